@@ -26,7 +26,10 @@ struct PeerIdentity {
   uint32_t uid = 0;     // kUnixSocket: of the peer process, as are gid and groups
   uint32_t gid = 0;
   std::vector<uint32_t> groups;
-  std::string name;     // kCertificate: common name
+  // The role in the peer's certificate. ROLE_NONE: a certificate without one, or a UNIX socket.
+  v1::Role role = v1::ROLE_NONE;
+  // kCertificate: the NAME of `cairn tls issue`; the common name if the certificate has no role.
+  std::string name;
   std::string address;  // for logs
   v1::Hello hello;      // what it said of itself (frames only)
 };
