@@ -5,6 +5,7 @@ namespace cairn {
 ExitCode ExitCodeOf(const Status& status) {
   switch (status.code()) {
     case ErrorCode::kOk: return ExitCode::kOk;
+    case ErrorCode::kWrongPort:
     case ErrorCode::kInvalidArgument: return ExitCode::kUsage;
     case ErrorCode::kNotFound: return ExitCode::kNotFound;
     case ErrorCode::kPermission:

@@ -45,6 +45,7 @@ std::string_view ErrorCodeName(ErrorCode code) {
     case ErrorCode::kUnauthenticated: return "unauthenticated";
     case ErrorCode::kTooLarge: return "too large";
     case ErrorCode::kWrongCluster: return "wrong cluster";
+    case ErrorCode::kWrongPort: return "wrong port";
     case ErrorCode::kInternal: return "internal error";
     case ErrorCode::kStaleEpoch: return "stale epoch";
     case ErrorCode::kUnknownSession: return "unknown session";
@@ -100,6 +101,7 @@ int ErrnoFromCode(ErrorCode code) {
     case ErrorCode::kCorruption:
     case ErrorCode::kUnavailable:
     case ErrorCode::kWrongCluster:
+    case ErrorCode::kWrongPort:
     case ErrorCode::kInternal:
     case ErrorCode::kStaleEpoch:
     case ErrorCode::kUnknownSession:

@@ -54,6 +54,7 @@ enum class ErrorCode : uint16_t {
   kTooLarge = 47,       // a size from outside is over its limit
   kWrongCluster = 48,
   kInternal = 49,       // a broken promise of our own
+  kWrongPort = 50,      // frames were sent to a gRPC port, or the other way round
   // What the planes say to each other.
   kStaleEpoch = 60,     // the placement group has moved on; fetch the map and try again
   kUnknownSession = 61,

@@ -35,6 +35,7 @@ grpc::StatusCode GrpcCode(ErrorCode code) {
     case ErrorCode::kStaleHandle:
     case ErrorCode::kBusy:
     case ErrorCode::kWrongCluster:
+    case ErrorCode::kWrongPort:
     case ErrorCode::kUnknownSession:
     case ErrorCode::kStaleRequest:
     case ErrorCode::kBelowMinActive: return grpc::StatusCode::FAILED_PRECONDITION;
