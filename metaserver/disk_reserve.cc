@@ -27,6 +27,8 @@ Need NeedOf(const v1::Command& command) {
     case v1::Command::kMakeSymlink:
     case v1::Command::kLink:
       return Need::kRoom;
+    case v1::Command::kRestore:
+      return command.restore().has_load() ? Need::kRoom : Need::kNothing;
     case v1::Command::kSetXattr:  // ACLs too
       return command.set_xattr().remove() ? Need::kNothing : Need::kRoom;
     case v1::Command::kLock:
