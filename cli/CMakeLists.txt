@@ -9,10 +9,11 @@ cairn_library(cairn_cli
           repair_throttle.cc scrub_set.cc scrub_start.cc scrub_status.cc scrub_text.cc
           server_drain.cc server_ls.cc server_maintenance.cc server_remove.cc server_show.cc
           server_undrain.cc session_evict.cc session_ls.cc status.cc survey.cc umount.cc umount_helper.cc version.cc where.cc
+          command_tree.cc completion.cc df.cc manual.cc pool_ls.cc usage.cc
           dev/clients.cc dev/dev_cluster.cc dev/free_ports.cc dev/metaservers.cc dev/process.cc
           dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
           chunkserver_view.cc disk_drain.cc disk_remove.cc disk_table.cc disk_target.cc
           disk_undrain.cc drain.cc remove_disks.cc
-  DEPS cairn_grpc cairn_rpc cairn_common cairn_proto CLI11::CLI11 OpenSSL::Crypto)
+  DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

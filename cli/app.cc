@@ -59,6 +59,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddUmountVerb(app, chosen);
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);
+  AddDfVerb(app, chosen);
   AddWhereVerb(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
@@ -77,21 +78,69 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddLayoutShowVerb(layout, chosen);
   CLI::App& pool = *app.add_subcommand("pool", "Settings of a pool");
   pool.require_subcommand(1);
+  AddPoolLsVerb(pool, chosen);
   AddPoolSetVerb(pool, chosen);
   CLI::App& cluster = *app.add_subcommand("cluster", "The birth of a cluster");
   cluster.require_subcommand(1);
   AddClusterInitVerb(cluster, chosen);
   AddVersionVerb(app, chosen);
+  AddManualVerb(app, chosen);
+  AddCompletionVerb(app, chosen);
 }
 
-ExitCode Tell(const Console& console, const Result<ExitCode>& result) {
-  if (result.has_value()) return *result;
-  const Status& status = result.error();
-  console.err << "cairn: "
-              << (status.message().empty() ? std::string(ErrorCodeName(status.code()))
-                                           : status.message())
-              << "\n";
-  return ExitCodeOf(status);
+void AddAliases(CLI::App& app) {
+  for (CLI::App* verb : app.get_subcommands({})) {
+    if (verb->get_name() == "ls") verb->alias("list");
+    if (verb->get_name() == "remove") verb->alias("rm");
+    AddAliases(*verb);
+  }
+}
+
+// Passes output on unbuffered and remembers whether there was any.
+class ObservedOutput final : public std::streambuf {
+ public:
+  explicit ObservedOutput(std::ostream& out) : out_(out) {}
+  bool used() const { return used_; }
+
+ private:
+  std::streamsize xsputn(const char* text, std::streamsize size) override {
+    used_ = used_ || size > 0;
+    return out_.write(text, size) ? size : 0;
+  }
+  int_type overflow(int_type next) override {
+    const char byte = traits_type::to_char_type(next);
+    return xsputn(&byte, 1) == 1 ? next : traits_type::eof();
+  }
+  int sync() override { return out_.flush() ? 0 : -1; }
+
+  std::ostream& out_;
+  bool used_ = false;
+};
+
+Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& console) {
+  CLI::App app("Cairn, a distributed file system.", "cairn");
+  app.set_version_flag("--version", "cairn " CAIRN_VERSION);
+  Action chosen;
+  AddVerbs(app, chosen);
+  AddAliases(app);
+  if (arguments.empty()) {
+    console.out << app.help();
+    return ExitCode::kUsage;
+  }
+  if (arguments[0] == "help") {
+    arguments.erase(arguments.begin());
+    arguments.emplace_back("--help");
+  }
+  std::reverse(arguments.begin(), arguments.end());  // CLI11 wants the last one first
+  try {
+    app.parse(std::move(arguments));
+  } catch (const CLI::Success& help) {
+    app.exit(help, console.out, console.err);
+    return ExitCode::kOk;
+  } catch (const CLI::ParseError& error) {
+    return Fail(ErrorCode::kInvalidArgument, "{}", ExplainUsageError(app, error));
+  }
+  return chosen(console);
 }
 }  // namespace
 
@@ -106,31 +155,27 @@ void AddServerArgument(CLI::App& verb, DiskTarget& server) {
   server.one_disk = false;
   verb.add_option("server", server.id, "Its id, as 'cairn server ls' shows it")
       ->required()
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("server", "server ls"));
 }
 
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk) {
   disk.one_disk = true;
   verb.add_option("disk", disk.id, "Its id, as 'cairn disk ls' shows it")
       ->required()
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("disk", "disk ls"));
 }
 
 ExitCode RunCairn(std::vector<std::string> arguments, const Console& console) {
-  CLI::App app("Cairn, a distributed file system.", "cairn");
-  Action chosen;
-  AddVerbs(app, chosen);
-  std::reverse(arguments.begin(), arguments.end());  // CLI11 wants the last one first
-  try {
-    app.parse(std::move(arguments));
-  } catch (const CLI::Success& help) {
-    app.exit(help, console.out, console.err);
-    return ExitCode::kOk;
-  } catch (const CLI::ParseError& error) {
-    console.err << "cairn: " << error.what() << "\n";
-    return ExitCode::kUsage;
-  }
-  return Tell(console, chosen(console));
+  const bool json = std::find(arguments.begin(), arguments.end(), "--json") != arguments.end();
+  ObservedOutput observed(console.out);
+  std::ostream out(&observed);
+  const Result<ExitCode> result =
+      ParseAndRun(std::move(arguments), Console{out, console.err, console.colour});
+  if (result.has_value()) return *result;
+  const ExitCode code = ExitCodeOf(result.error());
+  // A second document after an answer would break programs that read the output as one.
+  PrintFailure(result.error(), code, json && !observed.used(), console);
+  return code;
 }
 
 }  // namespace cairn

@@ -32,9 +32,13 @@ Status CheckSameCluster(const Birth& birth, const Survey& survey) {
   for (const MemberAnswer& answer : survey) {
     for (const std::string& other : {answer.says.cluster_id(), FoundedAs(answer)}) {
       if (other.empty() || other == birth.cluster_id) continue;
+      const std::string advice =
+          FoundedAs(answer).empty()
+              ? "to finish its birth, run 'cairn cluster init' with --id " + other
+              : "a cluster is founded only once, and 'cairn status' shows it";
       return Status::Error(ErrorCode::kWrongCluster,
-                           "the metaserver at {} belongs to cluster {} already, not to {}",
-                           answer.address.ToString(), other, birth.cluster_id);
+                           "the metaserver at {} belongs to cluster {} already; {}",
+                           answer.address.ToString(), other, advice);
     }
   }
   return OkStatus();
@@ -47,7 +51,7 @@ std::string Silent(const Birth& birth, const Survey& survey) {
     if (answer != nullptr && answer->answered.ok()) continue;
     silent += fmt::format("{}the metaserver at {} does not answer", silent.empty() ? "" : "; ",
                           GrpcOf(founder).ToString());
-    if (answer != nullptr) silent += ": " + answer->answered.ToString();
+    if (answer != nullptr) silent += " (" + WhySilent(answer->answered) + ")";
   }
   return silent;
 }

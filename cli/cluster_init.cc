@@ -3,6 +3,7 @@
 
 #include "cli/certificates.h"
 #include "cli/cluster_birth.h"
+#include "cli/progress_line.h"
 #include "cli/survey.h"
 #include "cli/verb.h"
 #include "common/hash.h"
@@ -11,6 +12,8 @@ namespace cairn {
 
 namespace {
 constexpr Duration kFoundTime = std::chrono::seconds(20);
+// A birth that takes longer says what it waits for.
+constexpr Duration kQuietBirthTime = std::chrono::seconds(3);
 
 struct InitOptions {
   std::string meta;
@@ -99,7 +102,11 @@ ClusterAccess AccessTo(const Birth& birth, const InitOptions& options) {
   return access;
 }
 
-Status GiveBirth(AdminClient& client, const Birth& birth, Deadline deadline) {
+Status GiveBirth(AdminClient& client, const Birth& birth, Deadline deadline,
+                 const Console& console) {
+  const Console errors{console.err, console.err};
+  ProgressLine progress(errors, SystemClock(), /*rewrite=*/false);
+  const Deadline quiet = Deadline::After(kQuietBirthTime);
   for (;;) {
     ASSIGN_OR_RETURN(const BirthStep step,
                      TakeBirthStep(client, birth, /*born_before=*/false, deadline));
@@ -108,6 +115,7 @@ Status GiveBirth(AdminClient& client, const Birth& birth, Deadline deadline) {
       return Status(ErrorCode::kWrongCluster, LostText(birth, step.lost[0]));
     }
     if (deadline.Left() <= kRest) return Status(ErrorCode::kUnavailable, step.waits_for);
+    if (quiet.Passed()) progress.Show("waiting: " + step.waits_for);
     std::this_thread::sleep_for(kRest);
   }
 }
@@ -119,7 +127,7 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
   birth.copies = options.copies;
   const ClusterAccess access = AccessTo(birth, options);
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
-  const Status born = GiveBirth(client, birth, Deadline::After(kFoundTime));
+  const Status born = GiveBirth(client, birth, Deadline::After(kFoundTime), console);
   // Some may be adopted by now, and take no other id.
   if (!born.ok() && born.code() != ErrorCode::kWrongCluster) {
     return Fail(born.code(), "{}; repeat with --id {}", born.message(), birth.cluster_id);

@@ -69,8 +69,9 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
 Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console) {
   const Result<v1::GetHealthResponse> health = FetchHealth(options.cluster);
   if (options.check && !health.has_value()) {
-    console.err << "cairn: " << health.error().message() << "\n";
-    return static_cast<ExitCode>(kCheckCritical);
+    const auto code = static_cast<ExitCode>(kCheckCritical);
+    PrintFailure(health.error(), code, options.cluster.json, console);
+    return code;
   }
   RETURN_IF_ERROR(health);
   if (options.cluster.json) {

@@ -72,7 +72,7 @@ void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_option("directory", options->path, "A local path below a mount")->required();
   verb.add_option("--copies", options->copies, "Copies of each chunk")
-      ->check(CLI::PositiveNumber);
+      ->check(NumberOf("number of copies; give 1 or more"));
   verb.add_option("--chunk-size", options->chunk_size, "1M, 2M, 4M ... 64M");
   verb.add_flag("--inherit", options->inherit, "Back to what the cluster gives");
   verb.callback([&chosen, options] {

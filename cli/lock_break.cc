@@ -79,7 +79,7 @@ void AddLockBreakVerb(CLI::App& lock, Action& chosen) {
   AddClusterOptions(verb, options->target.cluster);
   AddLockedFile(verb, options->target);
   verb.add_option("--session", options->session, "Only those of this mount")
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("session", "session ls"));
   verb.add_option("--owner", options->owner, "Only those of this process or open file")
       ->needs("--session");
   verb.add_flag("--all", options->all, "Those of all mounts");

@@ -7,7 +7,7 @@ namespace cairn {
 void AddLockedFile(CLI::App& verb, LockTarget& target) {
   CLI::Option* path = verb.add_option("path", target.path, "A local path below a mount");
   verb.add_option("--inode", target.inode, "The file's inode instead")
-      ->check(CLI::PositiveNumber)
+      ->check(ListedNumberOf("inode", "lock ls"))
       ->excludes(path);
 }
 

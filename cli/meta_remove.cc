@@ -65,7 +65,7 @@ void AddMetaRemoveVerb(CLI::App& meta, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_option("server", options->server, "Its id, as 'cairn meta ls' shows it")
       ->required()
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("metaserver", "meta ls"));
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it is out")
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

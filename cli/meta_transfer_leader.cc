@@ -85,7 +85,7 @@ void AddMetaTransferLeaderVerb(CLI::App& meta, Action& chosen) {
   auto options = std::make_shared<TransferOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("server", options->server, "To which; whoever is furthest unless given")
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("metaserver", "meta ls"));
   verb.add_flag("--wait", options->wait, "Until another one leads");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Transfer(*options, console); };

@@ -60,6 +60,15 @@ std::string JsonList(const std::vector<std::string>& items) {
   return list + "]";
 }
 
+void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console) {
+  const std::string cause =
+      failure.message().empty() ? std::string(ErrorCodeName(failure.code())) : failure.message();
+  console.err << "cairn: " << cause << "\n";
+  if (!json) return;
+  console.out << fmt::format("{{\"error\":{},\"exit_code\":{}}}\n", QuoteJson(cause),
+                             static_cast<int>(code));
+}
+
 void Table::Add(std::vector<std::string> row, Colour colour) {
   CAIRN_CHECK(row.size() == header_.size());
   rows_.push_back({std::move(row), colour});

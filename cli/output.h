@@ -9,6 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/exit_code.h"
+#include "common/status.h"
+
 namespace cairn {
 
 struct Console {
@@ -33,6 +36,9 @@ std::string ToJson(const google::protobuf::Message& message);
 std::string QuoteJson(std::string_view text);
 // A JSON array of strings.
 std::string JsonList(const std::vector<std::string>& items);
+
+// Prints "cairn: CAUSE" on console.err and, if `json`, {"error", "exit_code"} on console.out.
+void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console);
 
 // Columns as wide as their widest cell, two blanks between. Colours do not count as width.
 class Table {

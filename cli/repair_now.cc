@@ -33,7 +33,7 @@ void AddRepairNowVerb(CLI::App& repair, Action& chosen) {
   auto options = std::make_shared<RepairNowOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--server", options->server, "Of this one only; of all of them unless given")
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("server", "server ls"));
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RepairNow(*options, console); };
   });

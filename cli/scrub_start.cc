@@ -116,7 +116,7 @@ void AddScrubStartVerb(CLI::App& scrub, Action& chosen) {
   auto options = std::make_shared<ScrubStartOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--server", options->server, "Of this one only; of all of them unless given")
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("server", "server ls"));
   CLI::Option* wait =
       verb.add_flag("--wait", options->wait, "Until all is read; exit code 7 if not all is whole");
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait; as long as it takes otherwise")

@@ -7,7 +7,7 @@ namespace cairn {
 namespace {
 void PrintServers(const Fleet& fleet, const Console& console) {
   const WallTime now = SystemClock().WallNow();
-  Table table({"SERVER", "STATE", "DISKS", "HOST", "RACK", "ADDRESS", "USED", "SIZE", "ACTIVE",
+  Table table({"SERVER", "STATE", "DISKS", "HOST", "RACK", "ADDRESS", "DISK USED", "SIZE", "GROUPS",
                "SYNCING", "LEADS", "BAD BLOCKS"});
   const auto heard = [&fleet](std::string text) { return fleet.led ? std::move(text) : "?"; };
   for (const ChunkserverView& view : ViewChunkservers(fleet.status)) {

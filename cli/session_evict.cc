@@ -38,7 +38,7 @@ void AddSessionEvictVerb(CLI::App& session, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_option("session", options->session, "Its id, as 'cairn session ls' shows it")
       ->required()
-      ->check(CLI::PositiveNumber);
+      ->check(ListedNumberOf("session", "session ls"));
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Evict(*options, console); };
   });

@@ -5,7 +5,9 @@
 #include "cli/dev/dev_cluster.h"
 #include "cli/group_view.h"
 #include "cli/interruption.h"
+#include "cli/pool_table.h"
 #include "cli/repair_text.h"
+#include "cli/space.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -14,8 +16,8 @@ namespace {
 // Only a leader hears the chunkservers: what they say is "?" if it is not `led`.
 void PrintChunkservers(const v1::GetStatusResponse& status, bool led, const Console& console) {
   const WallTime now = SystemClock().WallNow();
-  Table table({"CHUNKSERVER", "HOST", "ADDRESS", "STATE", "USED", "SIZE", "ACTIVE", "SYNCING",
-               "BAD BLOCKS"});
+  Table table({"CHUNKSERVER", "HOST", "ADDRESS", "STATE", "DISK USED", "SIZE", "GROUPS",
+               "SYNCING", "BAD BLOCKS"});
   for (const auto& server : status.chunkservers()) {
     const auto heard = [led](std::string text) { return led ? std::move(text) : "?"; };
     table.Add(
@@ -39,12 +41,7 @@ void PrintMounts(const v1::GetStatusResponse& status, const Console& console) {
 }
 
 void PrintPools(const v1::GetStatusResponse& status, const Console& console) {
-  Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS"});
-  for (const auto& pool : status.pools()) {
-    table.Add({std::to_string(pool.id()), std::to_string(pool.copies()),
-               std::to_string(pool.min_active()), FormatBytes(pool.chunk_size()),
-               std::to_string(pool.group_count())});
-  }
+  const Table table = PoolTable(status);
   if (table.empty()) return;
   console.out << "\n";
   table.Print(console);
@@ -64,15 +61,22 @@ std::string GroupsText(const v1::GetStatusResponse& status, bool led) {
                      status.reduced_groups(), status.unavailable_groups());
 }
 
+std::string SpaceText(const v1::GetStatusResponse& status, bool led) {
+  if (!led) return "not known without a leader";
+  const SpaceSum space = SumSpace(status);
+  return fmt::format("{} in all, {} in chunks, {} free", FormatBytes(space.total_bytes),
+                     FormatBytes(space.stored_bytes), FormatBytes(space.available_bytes));
+}
+
 void PrintStatus(const v1::GetStatusResponse& status, bool led, const GroupView& group,
                  const Console& console) {
   const auto& meta = status.metaserver();
   console.out << fmt::format(
       "cluster {}  version {}{}\nmetaserver {} is {}, term {}, applied {}\n{} inodes, {} in files\n"
-      "groups: {}\n\n",
+      "disks: {}\ngroups: {}\n\n",
       status.cluster_id().empty() ? "unborn" : status.cluster_id(), status.version(), Source(meta),
       meta.server(), meta.role(), meta.term(), meta.applied_index(), status.inodes(),
-      FormatBytes(status.file_bytes()), GroupsText(status, led));
+      FormatBytes(status.file_bytes()), SpaceText(status, led), GroupsText(status, led));
   if (IsUnderWay(status.repair())) console.out << RepairParagraph(status.repair()) << "\n";
   if (!group.members.empty()) {
     PrintGroup(group, console);

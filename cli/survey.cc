@@ -2,9 +2,11 @@
 
 #include <deque>
 #include <iterator>
+#include <map>
 #include <set>
 #include <thread>
 
+#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "cli/admin_client.h"
 #include "client/backoff.h"
@@ -124,11 +126,28 @@ const MemberAnswer* BestOf(const Survey& survey) {
   return best;
 }
 
+std::string WhySilent(const Status& status) {
+  if (status.code() == ErrorCode::kDeadlineExceeded) {
+    return "timed out; is the host up, and the port open in its firewall?";
+  }
+  // gRPC tells these causes only in the text of its error.
+  const auto says = [&](const char* text) { return absl::StrContains(status.message(), text); };
+  if (says("Connection refused")) return "connection refused; is cairn-metaserver running there?";
+  if (says("DNS resolution failed")) return "the name does not resolve; check DNS or /etc/hosts";
+  if (says("No route to host") || says("Network is unreachable")) return "no route to the host";
+  return status.ToString();
+}
+
 Status NobodyAnswers(const Survey& survey) {
-  std::string silent;
+  std::map<std::string, std::set<std::string>> addresses_by_cause;
   for (const MemberAnswer& answer : survey) {
-    silent += fmt::format("{}{}: {}", silent.empty() ? "" : "; ", answer.address.ToString(),
-                          answer.status.ok() ? answer.answered : answer.status);
+    const std::string cause = WhySilent(answer.status.ok() ? answer.answered : answer.status);
+    addresses_by_cause[cause].insert(answer.address.ToString());
+  }
+  std::string silent;
+  for (const auto& [cause, addresses] : addresses_by_cause) {
+    silent += silent.empty() ? "" : "; ";
+    silent += fmt::format("{} ({})", fmt::join(addresses, ", "), cause);
   }
   return Status::Error(ErrorCode::kUnavailable, "no metaserver answers: {}", silent);
 }

@@ -54,7 +54,10 @@ Survey TakeSurvey(AdminClient& client, const Question& question, Deadline deadli
 // highest term, else the one that has applied most. Null: none.
 const MemberAnswer* BestOf(const Survey& survey);
 
-// "no metaserver answers: ADDRESS: why; ..."
+// Says in an operator's words why a call to a metaserver got no answer.
+std::string WhySilent(const Status& status);
+
+// "no metaserver answers: ADDRESS, ADDRESS (why); ..."
 Status NobodyAnswers(const Survey& survey);
 
 // A survey in which the one that counts most has answered the question.

@@ -9,6 +9,7 @@
 #include "cli/cluster_lookup.h"
 #include "cli/disk_target.h"
 #include "cli/output.h"
+#include "cli/usage.h"
 #include "common/exit_code.h"
 #include "common/status.h"
 
@@ -26,6 +27,7 @@ void AddDiskArgument(CLI::App& verb, DiskTarget& disk);
 void AddClusterInitVerb(CLI::App& cluster, Action& chosen);
 void AddStatusVerb(CLI::App& app, Action& chosen);
 void AddHealthVerb(CLI::App& app, Action& chosen);
+void AddDfVerb(CLI::App& app, Action& chosen);
 void AddWhereVerb(CLI::App& app, Action& chosen);
 void AddEventsVerb(CLI::App& app, Action& chosen);
 void AddFsckVerb(CLI::App& app, Action& chosen);
@@ -47,6 +49,7 @@ void AddScrubStatusVerb(CLI::App& scrub, Action& chosen);
 void AddScrubSetVerb(CLI::App& scrub, Action& chosen);
 void AddLayoutSetVerb(CLI::App& layout, Action& chosen);
 void AddLayoutShowVerb(CLI::App& layout, Action& chosen);
+void AddPoolLsVerb(CLI::App& pool, Action& chosen);
 void AddPoolSetVerb(CLI::App& pool, Action& chosen);
 void AddMetaLsVerb(CLI::App& meta, Action& chosen);
 void AddMetaAddVerb(CLI::App& meta, Action& chosen);
@@ -59,6 +62,8 @@ void AddSessionLsVerb(CLI::App& session, Action& chosen);
 void AddSessionEvictVerb(CLI::App& session, Action& chosen);
 void AddMountVerb(CLI::App& app, Action& chosen);
 void AddUmountVerb(CLI::App& app, Action& chosen);
+void AddManualVerb(CLI::App& app, Action& chosen);
+void AddCompletionVerb(CLI::App& app, Action& chosen);
 void AddVersionVerb(CLI::App& app, Action& chosen);
 
 void AddDevUpVerb(CLI::App& dev, Action& chosen);

@@ -27,6 +27,23 @@ uint64_t Milliseconds(Duration duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
+// Primaries report the size of their groups, and every active member holds as much.
+std::map<uint32_t, uint64_t> StoredBytesByDisk(const MapSnapshot& map,
+                                               const ServersHealth& servers) {
+  std::map<uint32_t, uint64_t> stored;
+  for (const auto& [reporter, health] : servers) {
+    for (const v1::GroupUsage& usage : health.counters.usage) {
+      const v1::PlacementGroup* group = map.FindGroup(PgId(usage.group()));
+      const v1::Member* primary = group == nullptr ? nullptr : PrimaryOf(*group);
+      if (primary == nullptr || primary->server() != reporter.value) continue;
+      for (const v1::Member& member : group->members()) {
+        if (member.state() == v1::MEMBER_ACTIVE) stored[member.server()] += usage.bytes();
+      }
+    }
+  }
+  return stored;
+}
+
 class AdminService {
  public:
   explicit AdminService(AdminServiceParts parts) : parts_(std::move(parts)) {}
@@ -80,6 +97,7 @@ void AdminService::AddChunkservers(const MapSnapshot& map, const ServersHealth& 
                                    v1::GetStatusResponse& response) {
   std::map<uint32_t, std::pair<uint32_t, uint32_t>> memberships;  // active, syncing
   std::map<uint32_t, uint32_t> primaries;
+  std::map<uint32_t, uint64_t> stored = StoredBytesByDisk(map, servers);
   for (const auto& [id, group] : map.groups) {
     if (group.lost()) continue;  // what is left of it serves nobody
     for (const v1::Member& member : group.members()) {
@@ -98,6 +116,7 @@ void AdminService::AddChunkservers(const MapSnapshot& map, const ServersHealth& 
     status.set_silent_ms(Milliseconds(health.silence));
     status.set_total_bytes(health.counters.total_bytes);
     status.set_available_bytes(health.counters.available_bytes);
+    status.set_stored_bytes(stored[id.value]);
     status.set_checksum_errors(health.counters.checksum_errors);
     status.set_adopted_blocks(health.counters.adopted_blocks);
     status.set_active_groups(memberships[id.value].first);

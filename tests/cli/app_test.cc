@@ -65,8 +65,7 @@ class AppTest : public testing::Test {
 
 TEST_F(AppTest, WrongUsageExitsWithTwoAndOneLine) {
   for (const std::vector<std::string>& arguments :
-       std::vector<std::vector<std::string>>{{},
-                                             {"fly"},
+       std::vector<std::vector<std::string>>{{"fly"},
                                              {"dev"},
                                              {"dev", "kill", "chunk"},
                                              {"dev", "kill", "chunk", "x"},

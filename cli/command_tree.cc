@@ -1,0 +1,66 @@
+#include "cli/command_tree.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+
+namespace cairn {
+namespace {
+
+std::string DescriptionWithDefault(const CLI::Option& option) {
+  if (option.get_default_str().empty()) return option.get_description();
+  return option.get_description() + " (default " + option.get_default_str() + ")";
+}
+
+// CLI11 names a value by its type, followed by a colon and its checks.
+std::string PlaceholderOf(const CLI::Option& option) {
+  if (option.get_expected_min() == 0) return "";
+  const std::string type = option.get_type_name().substr(0, option.get_type_name().find(':'));
+  if (type == "INT" || type == "UINT") return "NUMBER";
+  return type == "TEXT" || type.empty() ? "VALUE" : type;
+}
+
+CommandOption DescribeOption(const CLI::Option& option) {
+  std::vector<std::string> names;
+  for (const std::string& name : option.get_snames()) names.push_back("-" + name);
+  for (const std::string& name : option.get_lnames()) names.push_back("--" + name);
+  return {names, PlaceholderOf(option), DescriptionWithDefault(option), option.get_required()};
+}
+
+}  // namespace
+
+std::string CommandNode::Path(const char* separator) const {
+  return absl::StrJoin(words, separator);
+}
+
+CommandNode DescribeCommand(const CLI::App& app) {
+  CommandNode command;
+  for (const CLI::App* above = &app; above != nullptr; above = above->get_parent()) {
+    command.words.insert(command.words.begin(), above->get_name());
+  }
+  command.aliases = app.get_aliases();
+  command.description = app.get_description();
+  command.footer = app.get_footer();
+  for (const CLI::Option* option : app.get_options()) {
+    if (option->nonpositional()) {
+      command.options.push_back(DescribeOption(*option));
+    } else {
+      command.arguments.push_back({absl::AsciiStrToUpper(option->get_single_name()),
+                                   DescriptionWithDefault(*option), option->get_required()});
+    }
+  }
+  for (const CLI::App* verb : app.get_subcommands({})) {
+    command.verbs.push_back(DescribeCommand(*verb));
+  }
+  return command;
+}
+
+std::vector<const CommandNode*> AllCommands(const CommandNode& root) {
+  std::vector<const CommandNode*> all = {&root};
+  for (const CommandNode& verb : root.verbs) {
+    const std::vector<const CommandNode*> below = AllCommands(verb);
+    all.insert(all.end(), below.begin(), below.end());
+  }
+  return all;
+}
+
+}  // namespace cairn

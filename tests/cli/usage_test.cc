@@ -1,0 +1,81 @@
+// What `cairn` says when it is called wrongly or cannot do what it is asked.
+#include "tests/cli/fleet_test.h"
+
+namespace cairn {
+namespace {
+
+class UsageTest : public FleetTest {
+ protected:
+  int Type(std::vector<std::string> words) {
+    out_.str("");
+    err_.str("");
+    return static_cast<int>(RunCairn(std::move(words), Console{out_, err_, false}));
+  }
+  std::string Refusal(std::vector<std::string> words) {
+    EXPECT_EQ(Type(std::move(words)), 2);
+    return err_.str();
+  }
+};
+
+TEST_F(UsageTest, CairnAlonePrintsItsHelp) {
+  EXPECT_EQ(Type({"--help"}), 0);
+  const std::string help = out_.str();
+  EXPECT_EQ(Type({}), 2);
+  EXPECT_EQ(out_.str(), help);
+  EXPECT_EQ(Type({"help", "server", "drain"}), 0);
+  EXPECT_THAT(out_.str(), testing::HasSubstr("--wait"));
+}
+
+TEST_F(UsageTest, TheVersionIsAVerbAndAnOption) {
+  EXPECT_EQ(Type({"version"}), 0);
+  const std::string version = out_.str();
+  EXPECT_EQ(Type({"--version"}), 0);
+  EXPECT_EQ(out_.str(), version);
+}
+
+TEST_F(UsageTest, AMistypedVerbGetsTheNearestOne) {
+  EXPECT_EQ(Refusal({"staus"}), "cairn: no verb \"staus\"; did you mean \"status\"?\n");
+  EXPECT_EQ(Refusal({"sevrer", "ls"}), "cairn: no verb \"sevrer\"; did you mean \"server\"?\n");
+  EXPECT_EQ(Refusal({"scurb", "status"}), "cairn: no verb \"scurb\"; did you mean \"scrub\"?\n");
+  EXPECT_EQ(Refusal({"server", "sl"}), "cairn: no verb \"sl\"; did you mean \"ls\"?\n");
+  EXPECT_EQ(Refusal({"init"}), "cairn: no verb \"init\"; did you mean \"cairn cluster init\"?\n");
+  EXPECT_EQ(Refusal({"lock", "pick"}), "cairn: no verb \"pick\"; 'cairn lock --help' lists them\n");
+}
+
+TEST_F(UsageTest, AGroupAloneNamesItsVerbs) {
+  EXPECT_EQ(Refusal({"lock"}), "cairn: 'cairn lock' needs a verb first: ls, break\n");
+}
+
+TEST_F(UsageTest, AMistypedOptionGetsTheNearestOne) {
+  EXPECT_EQ(Refusal({"pool", "set", "--min-activ=2"}),
+            "cairn: no option \"--min-activ\"; did you mean \"--min-active\"?\n");
+}
+
+TEST_F(UsageTest, ANameInPlaceOfANumberIsToldWhereTheNumbersAre) {
+  EXPECT_EQ(Refusal({"server", "show", "hostA"}),
+            "cairn: server: \"hostA\" is no server number; 'cairn server ls' shows them\n");
+  EXPECT_EQ(Refusal({"layout", "set", ".", "--copies", "0"}),
+            "cairn: --copies: \"0\" is no number of copies; give 1 or more\n");
+}
+
+TEST_F(UsageTest, ListIsAnotherNameForLs) {
+  AddServer(1);
+  EXPECT_EQ(Ask({"server", "list"}), 0);
+  EXPECT_THAT(out_.str(), testing::HasSubstr("stone1"));
+}
+
+TEST_F(UsageTest, AFailureIsJsonTooWhenJsonIsAskedFor) {
+  EXPECT_EQ(Refusal({"where", "--json"}), "cairn: path is required\n");
+  EXPECT_EQ(out_.str(), "{\"error\":\"path is required\",\"exit_code\":2}\n");
+}
+
+TEST_F(UsageTest, MetaserversThatAreAwayForOneReasonAreNamedTogether) {
+  for (int number = 1; number <= 3; ++number) group_.Stop(number);
+  EXPECT_EQ(Ask({"status"}), 5);
+  EXPECT_THAT(err_.str(),
+              testing::MatchesRegex("cairn: no metaserver answers: [0-9.:]+, [0-9.:]+, [0-9.:]+ "
+                                    ".connection refused; is cairn-metaserver running there..\n"));
+}
+
+}  // namespace
+}  // namespace cairn
