@@ -20,13 +20,14 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   constexpr uint32_t kRead = 4;  // R_OK
   Status allowed = FileSystemOf(request).CheckAccess(CallerOf(request), InodeOf(inode), kRead);
   if (!allowed.ok()) return ReplyStatus(request, allowed);
-  auto stream = std::make_unique<StreamPtr>(std::make_shared<DirectoryStream>(InodeOf(inode)));
-  file->fh = reinterpret_cast<uint64_t>(stream.get());
-  if (fuse_reply_open(request, file) == 0) stream.release();  // else nobody will release it
+  HandleOwner& handles = HandlesOf(request);
+  file->fh =
+      handles.Add(std::make_shared<StreamPtr>(std::make_shared<DirectoryStream>(InodeOf(inode))));
+  if (fuse_reply_open(request, file) != 0) handles.Remove(file->fh);  // nobody will release it
 }
 
 void ReleaseDirectory(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
-  delete StreamOf(file);
+  HandlesOf(request).Remove(file->fh);
   fuse_reply_err(request, 0);
 }
 

@@ -14,22 +14,15 @@ namespace cairn::fuse {
 
 namespace {
 
-std::unique_ptr<Handle> PutHandle(MountedFileSystem::Opened& opened, fuse_file_info* file) {
-  auto handle = std::make_unique<Handle>(Handle{std::move(opened.file)});
-  file->fh = reinterpret_cast<uint64_t>(handle.get());
+void PutHandle(HandleOwner& handles, MountedFileSystem::Opened& opened, fuse_file_info* file) {
+  file->fh = handles.Add(std::make_shared<Handle>(Handle{std::move(opened.file)}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
-  return handle;
 }
 
-// A reply that was refused (the caller was killed) means that no release will come.
-void SettleHandle(fuse_req_t request, std::unique_ptr<Handle> handle, MountedFileSystem& files,
-                  int reply_error) {
-  (void)request;  // freed by the reply
-  if (reply_error == 0) {
-    handle.release();  // NOLINT(bugprone-unused-return-value): the kernel holds it now
-  } else {
-    files.Release(std::move(handle->file));
-  }
+// Also called when the reply to an open was refused (the caller was killed): no release will come.
+void CloseHandle(HandleOwner& handles, MountedFileSystem& files, const fuse_file_info* file) {
+  files.Release(std::move(HandleOf(file)->file));
+  handles.Remove(file->fh);
 }
 
 // Another mount has made the name since the kernel looked, for a file that programs here have open.
@@ -52,8 +45,9 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);
-  std::unique_ptr<Handle> handle = PutHandle(*opened, file);
-  SettleHandle(request, std::move(handle), files, fuse_reply_create(request, &parameters, file));
+  HandleOwner& handles = HandlesOf(request);
+  PutHandle(handles, *opened, file);
+  if (fuse_reply_create(request, &parameters, file) != 0) CloseHandle(handles, files, file);
 }
 
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
@@ -61,8 +55,9 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
-  std::unique_ptr<Handle> handle = PutHandle(*opened, file);
-  SettleHandle(request, std::move(handle), files, fuse_reply_open(request, file));
+  HandleOwner& handles = HandlesOf(request);
+  PutHandle(handles, *opened, file);
+  if (fuse_reply_open(request, file) != 0) CloseHandle(handles, files, file);
 }
 
 void Read(fuse_req_t request, fuse_ino_t, size_t size, off_t offset, fuse_file_info* file) {
@@ -101,9 +96,8 @@ void Sync(fuse_req_t request, fuse_ino_t, int, fuse_file_info* file) {
 }
 
 void Release(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
-  std::unique_ptr<Handle> handle(HandleOf(file));
-  FileSystemOf(request).locks().ReleaseFile(handle->file);
-  FileSystemOf(request).Release(std::move(handle->file));
+  FileSystemOf(request).locks().ReleaseFile(HandleOf(file)->file);
+  CloseHandle(HandlesOf(request), FileSystemOf(request), file);
   fuse_reply_err(request, 0);
 }
 

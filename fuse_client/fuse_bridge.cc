@@ -10,6 +10,10 @@ MountedFileSystem& FileSystemOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->files;
 }
 
+HandleOwner& HandlesOf(fuse_req_t request) {
+  return static_cast<MountContext*>(fuse_req_userdata(request))->handles;
+}
+
 Identity CallerOf(fuse_req_t request) {
   const fuse_ctx* context = fuse_req_ctx(request);
   Identity caller{context->uid, context->gid, {}, context->umask};

@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "client/mounted_file_system.h"
+#include "fuse_client/handle_owner.h"
 
 namespace cairn::fuse {
 
@@ -19,9 +20,11 @@ struct MountContext {
   std::function<void()> on_answering;
   KernelLink* link = nullptr;
   Duration timeout{};  // for writing back
+  HandleOwner handles{};
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
+HandleOwner& HandlesOf(fuse_req_t request);
 
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);

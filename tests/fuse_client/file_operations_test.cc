@@ -24,12 +24,13 @@ class OvertakenFileSystem : public FakeFileSystem {
   }
   Result<Opened> Open(const Identity&, InodeId, int) override {
     ++opened;
-    return Opened{*File(), nullptr};
+    return Opened{*File(), OpenFilePtr(open_files, nullptr)};
   }
   void Release(OpenFilePtr) override { ++released; }
 
   std::atomic<int> opened{0};
   std::atomic<int> released{0};
+  const std::shared_ptr<int> open_files = std::make_shared<int>();  // Each open file shares it.
 
  private:
   static Result<Entry> File() {
@@ -53,6 +54,20 @@ TEST_F(FileOperationsTest, ACreateThatFindsAFileThatIsOpenBecomesAnOpen) {
     EXPECT_EQ(files.released, 1) << "what the create opened";
     close(file);
   });
+}
+
+TEST_F(FileOperationsTest, AFileThatTheKernelNeverReleasesGoesWithTheMount) {
+  OvertakenFileSystem files;
+  const auto abort_with_an_open_file = [&] {
+    const int file = open(PathOf("name").c_str(), O_CREAT | O_RDWR, 0644);
+    EXPECT_EQ(files.open_files.use_count(), 2);
+    EXPECT_EQ(umount2(mount_point_.c_str(), MNT_FORCE | MNT_DETACH), 0);
+    close(file);
+  };
+  std::jthread user;
+  const auto begin = [&] { user = std::jthread(abort_with_an_open_file); };
+  EXPECT_TRUE(ServeMount(files, {"played", mount_point_, {}, begin, kRootInode, Squash()}).ok());
+  EXPECT_EQ(files.open_files.use_count(), 1);
 }
 
 }  // namespace
