@@ -14,6 +14,7 @@
 
 #include "common/descriptor.h"
 #include "common/mount_request.h"
+#include "common/proc_file.h"
 #include "common/run_apart.h"
 
 namespace cairn {
@@ -21,13 +22,6 @@ namespace cairn {
 namespace {
 
 namespace files = std::filesystem;
-
-std::string ReadText(const std::string& path) {
-  std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();  // does not throw when the process ends meanwhile, as an iterator would
-  return text.str();
-}
 
 // Empty: it cannot be seen.
 std::string NamespaceOf(const std::string& process) {
@@ -64,7 +58,7 @@ std::vector<MountPlace> FindPlaces(const MountEntry& mount) {
     const std::string space = process == 0 ? "" : NamespaceOf(name);
     if (seen.contains(space)) continue;
     // A process sees only what lies below its own root: another one may see more.
-    const auto mounts = ParseMountInfo(ReadText("/proc/" + name + "/mountinfo"));
+    const auto mounts = ParseMountInfo(ReadProcFile("/proc/" + name + "/mountinfo"));
     const MountEntry* there = FindIn(mounts, mount);
     if (there == nullptr) continue;
     places.push_back({process, there->mount_point});
@@ -75,7 +69,7 @@ std::vector<MountPlace> FindPlaces(const MountEntry& mount) {
 
 std::string PlaceText(const MountPlace& place) {
   if (place.process == 0) return place.mount_point;
-  std::string program = ReadText(fmt::format("/proc/{}/comm", place.process));
+  std::string program = ReadProcFile(fmt::format("/proc/{}/comm", place.process));
   while (program.ends_with('\n')) program.pop_back();
   return fmt::format("{} for process {} ({})", place.mount_point, place.process, program);
 }

@@ -12,6 +12,7 @@
 #include <iterator>
 #include <optional>
 
+#include "common/proc_file.h"
 #include "common/run_apart.h"
 #include "common/utab.h"
 
@@ -73,8 +74,7 @@ std::vector<MountEntry> ParseMountInfo(std::string_view text) {
 }
 
 std::vector<MountEntry> ListMounts() {
-  std::ifstream file("/proc/self/mountinfo");
-  return ParseMountInfo(std::string(std::istreambuf_iterator<char>(file), {}));
+  return ParseMountInfo(ReadProcFile("/proc/self/mountinfo"));
 }
 
 const MountEntry* MountOf(const std::vector<MountEntry>& mounts, const std::string& path) {

@@ -2,10 +2,10 @@
 
 #include <charconv>
 #include <csignal>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 #include <string>
+
+#include "common/proc_file.h"
 
 namespace cairn::fuse {
 
@@ -23,10 +23,7 @@ constexpr uint64_t kDumpingSignals = Bit(SIGQUIT) | Bit(SIGILL) | Bit(SIGTRAP) |
 
 // Whole: whoever is in many groups has a long status.
 std::string ReadProc(uint32_t thread, const char* name) {
-  std::ifstream file("/proc/" + std::to_string(thread) + "/" + name);
-  std::ostringstream text;
-  text << file.rdbuf();  // does not throw when the process ends meanwhile, as an iterator would
-  return text.str();
+  return ReadProcFile("/proc/" + std::to_string(thread) + "/" + name);
 }
 
 // The number behind "\nNAME:\t" in proc(5)'s status; 0 if there is none.

@@ -9,12 +9,12 @@
 #include <charconv>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <sstream>
 #include <thread>
 
 #include "common/boot_id.h"
 #include "common/file.h"
+#include "common/proc_file.h"
 
 namespace cairn {
 
@@ -29,8 +29,7 @@ struct ProcStat {
 
 // The second field is the program's name in parentheses and may hold anything; the rest is numbers.
 std::optional<ProcStat> ReadProcStat(pid_t pid) {
-  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  const std::string text(std::istreambuf_iterator<char>(file), {});
+  const std::string text = ReadProcFile("/proc/" + std::to_string(pid) + "/stat");
   const size_t name_end = text.rfind(')');
   if (name_end == std::string::npos) return std::nullopt;
   std::istringstream fields(text.substr(name_end + 1));
