@@ -22,6 +22,8 @@ cairn_library(cairn_metadata
           service/token_issuer.cc sessions/admission.cc sessions/lease_recalls.cc sessions/lease_table.cc
           sessions/notices.cc sessions/session_table.cc store/leveldb_store.cc store/memory_store.cc store/overlay.cc store/rows.cc
           store/schema.cc store/state_hash.cc store/state_home.cc store/transaction.cc store/view_rows.cc
+          operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
+          operations/set_export.cc
           operations/inline_data.cc
   DEPS cairn_permissions cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)

@@ -64,6 +64,9 @@ Need NeedOf(const v1::Command& command) {
     case v1::Command::kActivateGroups:
     case v1::Command::kSetPool:
     case v1::Command::kSetServer:
+    case v1::Command::kRaiseClusterVersion:
+    case v1::Command::kSetExport:
+    case v1::Command::kRemoveExport:
     case v1::Command::kSetSettings:
     case v1::Command::kNoteRepair:
     case v1::Command::kNameMetaserver:

@@ -14,6 +14,7 @@
 #include "metaserver/operations/apply.h"
 #include "metaserver/operations/new_entry.h"
 #include "metaserver/operations/replies.h"
+#include "metaserver/operations/required_version.h"
 #include "metaserver/state_marks.h"
 #include "metaserver/store/schema.h"
 #include "metaserver/store/told_view.h"
@@ -25,14 +26,6 @@ namespace cairn {
 namespace {
 
 constexpr Duration kLookForRoom = std::chrono::milliseconds(500);
-constexpr size_t kLongestMark = 32;  // bytes of a time and an empty message
-
-// A command that is nothing but a mark: told by its bytes, it is looked for in every entry.
-bool IsMark(const LogEntry& entry) {
-  if (entry.command.size() > kLongestMark) return false;
-  v1::Command command;
-  return command.ParseFromString(entry.command) && command.has_mark_hash();
-}
 
 v1::Outcome LeadershipLost() {
   v1::Outcome outcome;
@@ -160,6 +153,10 @@ v1::Time AppliedState::Now() {
 }
 
 void AppliedState::Propose(v1::Command command, std::function<void(Result<v1::Outcome>)> done) {
+  if (RequiredVersion(command) > kFirstClusterVersion) {  // an older member must never see it
+    Status allowed = CheckRequiredVersion(command, *View());
+    if (!allowed.ok()) return done(Fail(std::move(allowed)));
+  }
   if (reserve_ != nullptr) {
     Status admitted = reserve_->Admit(command);
     // One that has run is answered, however little room there is (rule M3).

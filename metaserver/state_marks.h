@@ -7,12 +7,22 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/command.pb.h"
 #include "cairn/v1/records.pb.h"
 #include "common/ids.h"
 #include "metaserver/store/schema.h"
 #include "metaserver/store/state_hash.h"
+#include "raft/core/log_entry.h"
 
 namespace cairn {
+
+// A command that is nothing but a mark: told by its bytes, it is looked for in every entry.
+inline bool IsMark(const LogEntry& entry) {
+  constexpr size_t kLongestMark = 32;  // bytes of a time and an empty message
+  if (entry.command.size() > kLongestMark) return false;
+  v1::Command command;
+  return command.ParseFromString(entry.command) && command.has_mark_hash();
+}
 
 // Thread-safe.
 class StateMarks {

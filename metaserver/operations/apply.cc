@@ -2,6 +2,7 @@
 
 #include "metaserver/operations/operations.h"
 #include "metaserver/operations/replies.h"
+#include "metaserver/operations/required_version.h"
 
 namespace cairn {
 
@@ -77,6 +78,12 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return SetSettings(command, txn);
     case v1::Command::kNoteRepair:
       return NoteRepair(command, txn);
+    case v1::Command::kRaiseClusterVersion:
+      return RaiseClusterVersion(command, txn);
+    case v1::Command::kSetExport:
+      return SetExport(command, txn);
+    case v1::Command::kRemoveExport:
+      return RemoveExport(command, txn);
     case v1::Command::kSetLayout:
       return SetLayout(command, txn);
     case v1::Command::kStartScrub:
@@ -118,6 +125,8 @@ v1::Outcome ApplyCommand(const v1::Command& command, MetadataTransaction& txn) {
   if (txn.state().cluster_id().empty() && !command.has_found_cluster()) {
     return FailedOutcome(Status(ErrorCode::kUnavailable, "the cluster is not founded"));
   }
+  const Status allowed = CheckRequiredVersion(command, txn.state());
+  if (!allowed.ok()) return FailedOutcome(allowed);
   const v1::RequestId* id = RequestIdOf(command);
   if (id == nullptr || id->session() == 0) return RunOrRollBack(command, txn);
 

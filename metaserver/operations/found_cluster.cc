@@ -1,5 +1,6 @@
 #include <sys/stat.h>
 
+#include "common/cluster_version.h"
 #include "common/data_directory.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/operations/pools.h"
@@ -63,6 +64,9 @@ Result<v1::Outcome> FoundCluster(const v1::Command& command, MetadataTransaction
     return Fail(ErrorCode::kWrongCluster, "this is cluster {}", state.cluster_id());
   }
   state.set_cluster_id(found.cluster_id());
+  if (found.cluster_version() > kFirstClusterVersion) {
+    state.set_cluster_version(found.cluster_version());
+  }
   state.set_next_inode(kRootInode.value + 1);
   state.set_next_server(1);
   state.set_next_session(1);

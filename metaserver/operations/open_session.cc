@@ -50,6 +50,11 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
       return Fail(ErrorCode::kPermission, "the session of client {} is not user {}'s",
                   open.client_id(), open.user());
     }
+    if (open.export_serial() != 0 &&
+        (!session || session->export_serial() != open.export_serial())) {
+      return Fail(ErrorCode::kPermission, "the session of client {} is not of this export",
+                  open.client_id());
+    }
     outcome.set_session(id.value);
     return outcome;
   }
@@ -64,6 +69,8 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
   *session.mutable_opened() = command.time();
   if (open.has_user()) session.set_user(open.user());
   session.set_leases(open.leases());
+  session.set_certificate(open.certificate());
+  session.set_export_serial(open.export_serial());
   txn.Put(schema::SessionKey(SessionId(outcome.session())), session);
   txn.PutNumber(client_key, outcome.session());
   return outcome;

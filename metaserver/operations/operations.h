@@ -15,6 +15,9 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
 Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RotateTokenKey(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> ReserveInodes(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> SetExport(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction& txn);
 
 // The namespace. Outcome.inode is the inode made or changed; for those that take a name away, the
 // one that lost it.

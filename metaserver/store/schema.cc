@@ -126,6 +126,9 @@ std::string NumberValue(uint64_t value) {
 std::string ClientKey(std::string_view client_id) {
   return std::string("c").append(client_id);
 }
+std::string ExportKey(std::string_view name) {
+  return std::string(kExportPrefix).append(name);
+}
 std::string DiskKey(std::string_view disk_uuid) {
   return std::string("u").append(disk_uuid);
 }

@@ -17,6 +17,7 @@
 //   P                                  RepairRecord: the repair under way, or the last
 //   E <sequence:8>                     EventRecord; the newest 1000
 //   q                                  Settings
+//   X <name>                           Export
 //   x <inode:8> <name>                 XattrRecord
 //   l <inode:8>                        LockRecord
 //   L <session:8> <owner:8> <inode:8>  1: the owner waits for a lock there; 0: it only holds some
@@ -63,6 +64,7 @@ std::string DiskKey(std::string_view disk_uuid);
 std::string RepairKey();
 std::string EventKey(uint64_t sequence);
 std::string SettingsKey();
+std::string ExportKey(std::string_view name);
 std::string FenceKey(uint64_t sequence);
 std::string TokenKeysKey();
 
@@ -81,6 +83,7 @@ inline constexpr std::string_view kPoolPrefix = "p";
 inline constexpr std::string_view kGroupPrefix = "g";
 inline constexpr std::string_view kServerPrefix = "v";
 inline constexpr std::string_view kEventPrefix = "E";
+inline constexpr std::string_view kExportPrefix = "X";
 inline constexpr std::string_view kFencePrefix = "f";
 
 }  // namespace cairn::schema

@@ -11,4 +11,5 @@ cairn_test(cairn_operations_test
           set_attributes_test.cc set_layout_test.cc set_pool_test.cc set_server_test.cc set_settings_test.cc
           set_xattr_test.cc sparse_chunks_test.cc start_scrub_test.cc times_test.cc unlink_test.cc
           unnamed_test.cc update_groups_test.cc xattrs_test.cc inline_data_test.cc extenders_busy_test.cc
+          raise_cluster_version_test.cc remove_export_test.cc required_version_test.cc set_export_test.cc
   DEPS cairn_metadata)

@@ -1,0 +1,19 @@
+// The cluster version says which log entries and disk formats a cluster may use (decision 0015).
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace cairn {
+
+// Release 0.1.
+inline constexpr uint32_t kFirstClusterVersion = 1;
+// The newest version that this program supports. Version 2 came with release 0.2.
+inline constexpr uint32_t kMaxClusterVersion = 2;
+
+// The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
+constexpr uint32_t ClusterVersionFrom(uint32_t field) {
+  return std::max(field, kFirstClusterVersion);
+}
+
+}  // namespace cairn

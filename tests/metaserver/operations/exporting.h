@@ -1,0 +1,31 @@
+// A namespace in a cluster that supports exports.
+#pragma once
+
+#include "tests/metaserver/operations/namespace.h"
+
+namespace cairn::testing {
+
+class ExportingTest : public NamespaceTest {
+ protected:
+  void SetUp() override {
+    v1::Command command;
+    command.mutable_raise_cluster_version()->set_version(2);
+    ASSERT_EQ(fs_.Run(command), Code::kOk);
+  }
+  v1::Outcome Export(const std::string& name, const std::string& path) {
+    v1::Command command;
+    v1::Export& rule = *command.mutable_set_export()->mutable_rule();
+    rule.set_name(name);
+    rule.set_path(path);
+    rule.set_inode(fs_.Resolve(path).value);
+    return fs_.Apply(fs_.Complete(command));
+  }
+  Code Unexport(const std::string& name, bool force = false) {
+    v1::Command command;
+    command.mutable_remove_export()->set_name(name);
+    command.mutable_remove_export()->set_force(force);
+    return fs_.Run(command);
+  }
+};
+
+}  // namespace cairn::testing

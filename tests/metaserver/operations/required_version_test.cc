@@ -1,0 +1,38 @@
+#include "metaserver/operations/required_version.h"
+
+#include "tests/metaserver/operations/namespace.h"
+
+namespace cairn::testing {
+namespace {
+
+class RequiredVersionTest : public NamespaceTest {};
+CAIRN_OVER_BOTH_STORES(RequiredVersionTest);
+
+TEST(CommandVersionsTest, OnlyCommandsOfTheFirstReleaseRunInVersionOne) {
+  const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
+  for (int i = 0; i < operations->field_count(); ++i) {
+    const auto* field = operations->field(i);
+    v1::Command command;
+    v1::Command::GetReflection()->MutableMessage(&command, field);
+    const bool early = field->number() <= v1::Command::kRaiseClusterVersionFieldNumber;
+    EXPECT_EQ(RequiredVersion(command) == kFirstClusterVersion, early) << field->name();
+    EXPECT_LE(RequiredVersion(command), kMaxClusterVersion) << field->name();
+  }
+}
+
+TEST_P(RequiredVersionTest, ANewFieldOfAnOldCommandWaitsForItsVersion) {
+  v1::Command open;
+  open.mutable_open_session()->set_client_id("mount");
+  open.mutable_open_session()->set_certificate("web");
+  const uint64_t hash = fs_.State().state_hash();
+  EXPECT_EQ(fs_.Run(open), Code::kNotSupported);
+  EXPECT_EQ(fs_.State().state_hash(), hash);
+
+  v1::Command raise;
+  raise.mutable_raise_cluster_version()->set_version(2);
+  ASSERT_EQ(fs_.Run(raise), Code::kOk);
+  EXPECT_EQ(fs_.Run(open), Code::kOk);
+}
+
+}  // namespace
+}  // namespace cairn::testing
