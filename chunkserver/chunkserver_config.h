@@ -24,7 +24,9 @@ struct ChunkserverConfig {
   LogOptions log;                    // [log] file, level
 };
 
-// kInvalidArgument names `name`, line and column, or the key that is missing.
-Result<ChunkserverConfig> ParseChunkserverConfig(std::string name, std::string_view text);
+// kInvalidArgument names `name`, line and column. The keys are in common/config_keys.cc.
+Result<ChunkserverConfig> ParseChunkserverConfig(const std::string& name, std::string_view text);
+// An empty `file` means /etc/cairn/chunkserver.toml, which need not exist.
+Result<ChunkserverConfig> LoadChunkserverConfig(const std::string& file);
 
 }  // namespace cairn

@@ -41,6 +41,7 @@ class LocalDisk final : public DiskServer {
   v1::Hello MakeHello() const override;
   LocalGrants* local_grants() const override { return grants_.get(); }
   ServerId id() const override { return directory_->identity().server; }
+  bool HasLease() const override { return table_.CheckLease().ok(); }
   bool refused() const override { return refused_; }
   void Start() override;
   void Join(DiskJoin join) override;

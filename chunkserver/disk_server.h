@@ -60,6 +60,8 @@ class DiskServer {
   virtual LocalGrants* local_grants() const { return nullptr; }
   // 0 until the cluster gave it one.
   virtual ServerId id() const = 0;
+  // The cluster has confirmed a recent heartbeat, so the disk may serve.
+  virtual bool HasLease() const { return false; }
   // The cluster wants it no more.
   virtual bool refused() const = 0;
 

@@ -52,6 +52,11 @@ Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
               peer.wanted_server(), here.empty() ? "nobody of the cluster" : here);
 }
 
+size_t DiskSet::CountServing() const {
+  return static_cast<size_t>(std::count_if(disks_.begin(), disks_.end(),
+                                           [](const auto& disk) { return disk->HasLease(); }));
+}
+
 LocalGrants* DiskSet::GrantsOf(ServerId server) const {
   for (const auto& disk : disks_) {
     if (server != ServerId() && disk->id() == server && !disk->refused()) {

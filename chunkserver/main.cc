@@ -1,4 +1,4 @@
-// cairn-chunkserver --config FILE: runs in the foreground until SIGTERM or SIGINT.
+// cairn-chunkserver [--config FILE]: runs in the foreground until SIGTERM or SIGINT.
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -10,9 +10,9 @@
 
 #include "chunkserver/chunkserver_config.h"
 #include "chunkserver/server.h"
-#include "common/file.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/service_notifier.h"
 
 namespace cairn {
 namespace {
@@ -35,12 +35,12 @@ void RaiseFileLimit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-Status Run(const std::string& config_file) {
+Status Run(const std::string& config_file, ServiceNotifier& notifier) {
   const sigset_t signals = BlockSignals();
   RaiseFileLimit();
-  ASSIGN_OR_RETURN(const std::string text, LoadFile(PosixFiles(), config_file));
-  ASSIGN_OR_RETURN(const ChunkserverConfig config, ParseChunkserverConfig(config_file, text));
+  ASSIGN_OR_RETURN(const ChunkserverConfig config, LoadChunkserverConfig(config_file));
   RETURN_IF_ERROR(InitLogging(config.log));
+  notifier.SetStatus("opening the disks");
   std::atomic<bool> refused = false;
   Status reason;
   ASSIGN_OR_RETURN(const std::unique_ptr<Chunkserver> server,
@@ -50,8 +50,7 @@ Status Run(const std::string& config_file) {
                      refused = true;
                      kill(getpid(), SIGTERM);
                    }));
-  int signal_number = 0;
-  sigwait(&signals, &signal_number);
+  notifier.WaitForSignal(signals, [&] { return server->Report(); });
   const Status stopped = server->Stop();
   return refused ? reason : stopped;
 }
@@ -63,9 +62,14 @@ int main(int argc, char** argv) {
   cairn::SkipLockOrderChecks();
   CLI::App app("Cairn chunkserver: stores and replicates chunks on its disks");
   std::string config_file;
-  app.add_option("--config", config_file, "chunkserver.toml")->required();
+  app.add_option("--config", config_file, "Read this file, not /etc/cairn/chunkserver.toml")
+      ->type_name("FILE")
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
+  app.set_version_flag("--version", "cairn-chunkserver " CAIRN_VERSION);
   CLI11_PARSE(app, argc, argv);
-  const cairn::Status status = cairn::Run(config_file);
+  cairn::ServiceNotifier notifier;
+  const cairn::Status status = cairn::Run(config_file, notifier);
+  notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;
   std::fprintf(stderr, "cairn-chunkserver: %s\n", status.ToString().c_str());
   return 1;

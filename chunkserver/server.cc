@@ -25,6 +25,7 @@ class LocalChunkserver final : public Chunkserver {
   ~LocalChunkserver() override { StopServing(); }
 
   Status Open(std::function<void(const Status&)> refused);
+  ServiceReport Report() const override;
   Status Stop() override;
 
  private:
@@ -109,6 +110,13 @@ Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   LOG_INFO("chunkserver listens address={}:{} socket={} disks={}", config_.listen.host,
            server_->port(), config_.unix_socket, disks_->size());
   return OkStatus();
+}
+
+ServiceReport LocalChunkserver::Report() const {
+  const size_t serving = disks_->CountServing();
+  if (serving == 0) return {"no disk in service: waiting for the cluster", server_->sweeps()};
+  return {fmt::format("{} of {} disks in service", serving, config_.directories.size()),
+          server_->sweeps()};
 }
 
 void LocalChunkserver::StopServing() {

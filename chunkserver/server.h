@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "chunkserver/chunkserver_config.h"
+#include "common/service_report.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -21,6 +22,8 @@ class Chunkserver {
                                                     std::function<void(const Status&)> refused);
   virtual ~Chunkserver() = default;  // as a crash would
 
+  // What the service manager is told. REQUIRES: not stopped.
+  virtual ServiceReport Report() const = 0;
   // Stops serving and leaves everything durable and marked so. Once. The first disk that could not
   // be left so is the error; the others are nevertheless.
   virtual Status Stop() = 0;

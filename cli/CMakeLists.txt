@@ -14,6 +14,7 @@ cairn_library(cairn_cli
           dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
           chunkserver_view.cc disk_drain.cc disk_remove.cc disk_table.cc disk_target.cc
           disk_undrain.cc drain.cc remove_disks.cc
+          config_texts.cc config_verbs.cc
   DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

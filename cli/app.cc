@@ -57,6 +57,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddDevFaultVerb(dev, chosen);
   AddMountVerb(app, chosen);
   AddUmountVerb(app, chosen);
+  AddConfigVerbs(app, chosen);
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);

@@ -4,7 +4,6 @@
 #include <filesystem>
 
 #include "cli/certificates.h"
-#include "common/config.h"
 #include "common/file.h"
 
 namespace cairn {
@@ -15,18 +14,32 @@ std::string FromEnvironment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-Result<ClusterAccess> FromConfig(const std::string& path) {
-  ASSIGN_OR_RETURN(const std::string text, LoadFile(PosixFiles(), path));
-  return ParseClientConfig(path, text);
+Result<ClusterAccess> AccessOfConfig(const HostConfig& config) {
+  ClusterAccess access;
+  ASSIGN_OR_RETURN(access.metaservers, config.Metaservers());
+  access.mount_source = config.text("mount_source");
+  access.tls = config.Tls();
+  return access;
 }
 
-Result<ClusterAccess> FromDirectory(const std::string& directory) {
+// The default certificates are in tls/ beside the file.
+std::string ConfigDirectoryOf(const std::string& file) {
+  return std::filesystem::path(file).parent_path().string();
+}
+
+Result<ClusterAccess> FromConfig(const std::string& path, CertificateUse use) {
+  ASSIGN_OR_RETURN(const HostConfig config,
+                   HostConfig::Load(ConfigKind::kClient, path, ConfigDirectoryOf(path), use));
+  return AccessOfConfig(config);
+}
+
+Result<ClusterAccess> FromDirectory(const std::string& directory, CertificateUse use) {
   const std::string config = directory + "/client.toml";
   if (!PosixFiles().Exists(config)) {
     return Fail(ErrorCode::kNotFound, "{} is not the directory of a dev cluster (no client.toml)",
                 directory);
   }
-  ASSIGN_OR_RETURN(ClusterAccess access, FromConfig(config));
+  ASSIGN_OR_RETURN(ClusterAccess access, FromConfig(config, use));
   access.directory = directory;
   return access;
 }
@@ -42,40 +55,29 @@ Status CheckTcp(const std::vector<Address>& metaservers, const std::string& wher
   return OkStatus();
 }
 
-// The frames of the same hosts, at their usual port.
-std::string MountSource(const std::vector<Address>& metaservers) {
-  std::string source;
-  for (Address address : metaservers) {
-    address.port = kMetaserverFramesPort;
-    source += (source.empty() ? "" : ",") + address.ToString();
-  }
-  return source;
-}
-
 Result<ClusterAccess> FromAddresses(const std::string& text, const ClusterOptions& options,
                                     const LookupEnvironment& environment) {
   ClusterAccess access;
   ASSIGN_OR_RETURN(access.metaservers, ParseAddresses(text, kMetaserverGrpcPort));
   RETURN_IF_ERROR(CheckTcp(access.metaservers, "--cluster"));
-  access.mount_source = MountSource(access.metaservers);
-  if (options.tls_directory.empty() && PosixFiles().Exists(environment.client_config)) {
-    ASSIGN_OR_RETURN(const ClusterAccess configured, FromConfig(environment.client_config));
-    access.tls = configured.tls;
-  }
+  access.mount_source = DefaultMountSource(access.metaservers);
+  ASSIGN_OR_RETURN(access.tls, FindHostCertificates(options, environment));
   return access;
 }
 
 Result<ClusterAccess> FindAny(const ClusterOptions& options, const LookupEnvironment& environment) {
   if (!options.directory.empty()) {
     ASSIGN_OR_RETURN(const std::string directory, DevDirectory(options.directory, environment));
-    return FromDirectory(directory);
+    return FromDirectory(directory, options.use);
   }
   const std::string& named = options.cluster.empty() ? environment.cluster : options.cluster;
   if (!named.empty()) return FromAddresses(named, options, environment);
-  if (PosixFiles().Exists(environment.client_config)) return FromConfig(environment.client_config);
+  if (PosixFiles().Exists(environment.client_config)) {
+    return FromConfig(environment.client_config, options.use);
+  }
   if (!environment.default_directory.empty() &&
       PosixFiles().Exists(environment.default_directory + "/client.toml")) {
-    return FromDirectory(environment.default_directory);
+    return FromDirectory(environment.default_directory, options.use);
   }
   return Fail(ErrorCode::kNotFound,
               "no cluster: give --dir or --cluster, set CAIRN_CLUSTER, write {}, or start one with "
@@ -98,36 +100,36 @@ LookupEnvironment LookupEnvironment::OfProcess() {
 }
 
 Result<ClusterAccess> ParseClientConfig(const std::string& name, std::string_view text) {
-  ConfigReader reader(name, text);
-  const std::vector<std::string> metaservers = reader.Strings("metaservers");
-  ClusterAccess access;
-  access.mount_source = reader.String("mount_source", "");
-  access.tls = {reader.String("tls.ca", ""), reader.String("tls.certificate", ""),
-                reader.String("tls.key", "")};
-  RETURN_IF_ERROR(reader.Finish());
-  if (metaservers.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "{}: 'metaservers' names no metaserver", name);
+  ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Parse(ConfigKind::kClient, name, text));
+  return AccessOfConfig(config);
+}
+
+Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
+                                      const LookupEnvironment& environment) {
+  if (!options.tls_directory.empty()) {
+    // With --tls-dir a mount prefers the admin certificate too.
+    const std::string directory = std::filesystem::absolute(options.tls_directory).string();
+    const TlsFiles found = FindClientCertificates(directory, CertificateUse::kCommand);
+    return found.empty() ? CertificateFiles(directory, "admin") : found;
   }
-  for (const std::string& text_address : metaservers) {
-    ASSIGN_OR_RETURN(Address address, ParseAddress(text_address, kMetaserverGrpcPort));
-    access.metaservers.push_back(std::move(address));
-  }
-  RETURN_IF_ERROR(CheckTcp(access.metaservers, name));
-  if (access.mount_source.empty()) access.mount_source = MountSource(access.metaservers);
-  return access;
+  const std::string& file = environment.client_config;
+  ASSIGN_OR_RETURN(const HostConfig config,
+                   HostConfig::Load(ConfigKind::kClient, IsConfigAbsent(file) ? "" : file,
+                                    ConfigDirectoryOf(file), options.use));
+  return config.Tls();
 }
 
 Result<ClusterAccess> FindCluster(const ClusterOptions& options,
                                   const LookupEnvironment& environment) {
   ASSIGN_OR_RETURN(ClusterAccess access, FindAny(options, environment));
   if (!options.tls_directory.empty()) {
-    access.tls =
-        CertificateFiles(std::filesystem::absolute(options.tls_directory).string(), "admin");
+    ASSIGN_OR_RETURN(access.tls, FindHostCertificates(options, environment));
   }
   if (access.tls.empty()) {
     return Fail(ErrorCode::kInvalidArgument,
-                "no certificates: give --tls-dir, or [tls] ca, certificate and key in {}",
-                environment.client_config);
+                "no certificates in {}/tls: make them with 'cairn tls issue', give --tls-dir, or "
+                "set [tls] ca, certificate and key in {}",
+                ConfigDirectoryOf(environment.client_config), environment.client_config);
   }
   return access;
 }

@@ -7,6 +7,7 @@
 
 #include "common/status.h"
 #include "rpc/address.h"
+#include "rpc/host_config.h"
 #include "rpc/tls.h"
 
 namespace cairn {
@@ -20,6 +21,7 @@ struct ClusterOptions {
   std::string cluster;
   std::string tls_directory;  // ca.crt, admin.crt, admin.key
   bool json = false;
+  CertificateUse use = CertificateUse::kCommand;
 };
 
 // What the process was born into.
@@ -40,6 +42,10 @@ struct ClusterAccess {
 
 // Parses a client.toml: metaservers = ["HOST:PORT", ...], mount_source, [tls] ca, certificate, key.
 Result<ClusterAccess> ParseClientConfig(const std::string& name, std::string_view text);
+
+// Those of --tls-dir, else those that client.toml names, else those in /etc/cairn/tls, else empty.
+Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
+                                      const LookupEnvironment& environment);
 
 // kNotFound: nothing names a cluster. kInvalidArgument names the file or flag that is wrong.
 Result<ClusterAccess> FindCluster(const ClusterOptions& options,

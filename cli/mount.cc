@@ -39,7 +39,13 @@ Result<ClusterAccess> AccessFor(const MountOptionsGiven& given) {
     if (access.has_value()) access->mount_source += given.first;
     return access;
   }
-  if (!access.has_value()) access = ClusterAccess{};
+  if (!access.has_value()) {
+    access = ClusterAccess{};
+    // Without --tls-dir, cairn-fuse looks for this host's certificates itself.
+    if (!given.cluster.tls_directory.empty()) {
+      ASSIGN_OR_RETURN(access->tls, FindHostCertificates(given.cluster, LookupEnvironment()));
+    }
+  }
   access->mount_source = given.first;
   return access;
 }
@@ -58,9 +64,18 @@ std::string WithAbsoluteFiles(const std::string& options) {
   return text;
 }
 
+// A single argument is the mount point, so a source alone would be taken for a directory.
+Status CheckMountPointGiven(const MountOptionsGiven& given) {
+  const bool is_source = given.first.find(":/") < given.first.find('/');
+  if (!given.second.empty() || !is_source) return OkStatus();
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "say where to mount it: cairn mount {} MOUNTPOINT", given.first);
+}
+
 // Source, mount point and options, as cairn-fuse takes them. The mount point is as the kernel names
 // it, so that the process can be told by it from wherever one looks.
 Result<std::vector<std::string>> ArgumentsFor(const MountOptionsGiven& given) {
+  RETURN_IF_ERROR(CheckMountPointGiven(given));
   ASSIGN_OR_RETURN(const ClusterAccess access, AccessFor(given));
   const bool own_files = given.options.find("ca=") != std::string::npos;
   const std::string& place = given.second.empty() ? given.first : given.second;
@@ -91,6 +106,7 @@ Result<ExitCode> Mount(const MountOptionsGiven& given) {
 void AddMountVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb = *app.add_subcommand("mount", "Mounts a cluster as a local directory");
   auto given = std::make_shared<MountOptionsGiven>();
+  given->cluster.use = CertificateUse::kMount;
   AddClusterOptions(verb, given->cluster);
   // Two words, not a list: of that "[fd00::1]" would be another one.
   verb.add_option("source", given->first,

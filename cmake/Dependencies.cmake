@@ -38,6 +38,8 @@ pkg_check_modules(ISAL QUIET IMPORTED_TARGET libisal)
 cairn_require(ISAL_FOUND libisal-dev)
 pkg_check_modules(FUSE3 QUIET IMPORTED_TARGET fuse3)
 cairn_require(FUSE3_FOUND libfuse3-dev)
+pkg_check_modules(SYSTEMD QUIET IMPORTED_TARGET libsystemd)
+cairn_require(SYSTEMD_FOUND libsystemd-dev)
 
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 cairn_require(ASIO_INCLUDE_DIR libasio-dev)

@@ -57,6 +57,10 @@ struct ConfigReader::State {
         CheckKnown(*inner, path + ".");
       } else if (IsTableOfKnown(path)) {
         if (inner == nullptr) WrongType(node, path, "a table");
+      } else if (known.contains(key.str())) {
+        // A line that is appended to a file lands in its last table.
+        Report(key.source().begin,
+               fmt::format("unknown key '{}': move '{}' above the first [table]", path, key.str()));
       } else {
         Report(key.source().begin, fmt::format("unknown key '{}'", path));
       }
@@ -72,6 +76,10 @@ struct ConfigReader::State {
 ConfigReader::ConfigReader(std::string name, std::string_view text)
     : state_(std::make_unique<State>()) {
   state_->name = std::move(name);
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
+    state_->Report({1, 1}, "the file is in UTF-16; save it as UTF-8");
+    return;
+  }
   try {
     state_->root = toml::parse(text);
   } catch (const toml::parse_error& error) {
@@ -139,6 +147,11 @@ std::vector<std::string> ConfigReader::Strings(std::string_view key) {
 
 bool ConfigReader::Has(std::string_view key) const {
   return state_->root.at_path(key).node() != nullptr;
+}
+
+std::string ConfigReader::Origin(std::string_view key) const {
+  const toml::node* node = state_->root.at_path(key).node();
+  return node == nullptr ? "" : fmt::format("{}:{}", state_->name, node->source().begin.line);
 }
 
 void ConfigReader::Refuse(std::string_view key, std::string text) {

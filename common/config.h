@@ -32,6 +32,8 @@ class ConfigReader {
 
   // For what one key alone does not tell. Has() does not count as reading the key.
   bool Has(std::string_view key) const;
+  // "FILE:LINE" of the key, or empty if the file does not have it.
+  std::string Origin(std::string_view key) const;
   // An error at the place of the key, or of an element: "directories[1]". REQUIRES: it is there.
   void Refuse(std::string_view key, std::string text);
 

@@ -4,13 +4,17 @@
 
 #include <CLI/CLI.hpp>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 
+#include "common/await.h"
 #include "common/exit_code.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/thread.h"
 #include "common/utab.h"
 #include "fuse_client/background.h"
+#include "fuse_client/mount_defaults.h"
 #include "fuse_client/mount_options.h"
 #include "fuse_client/mount_point.h"
 #include "fuse_client/mount_session.h"
@@ -22,6 +26,7 @@ namespace cairn {
 namespace {
 
 constexpr char kFuseConf[] = "/etc/fuse.conf";
+constexpr Duration kSilentWait = std::chrono::seconds(3);
 // Of mount(8).
 constexpr int kMountUsage = 1;
 constexpr int kMountNoResources = 2;
@@ -66,7 +71,10 @@ int FailureCode(const CommandLine& line, const Status& status) {
 }
 
 void Describe(CLI::App& app, CommandLine& line) {
-  app.add_option("source", line.source, "HOST[:PORT][,HOST[:PORT]...][:/DIRECTORY]")->required();
+  app.set_version_flag("--version", "cairn-fuse " CAIRN_VERSION);
+  app.add_option("source", line.source,
+                 "HOST[:PORT],...[:/DIRECTORY], or :/DIRECTORY with /etc/cairn/client.toml")
+      ->required();
   app.add_option("mount_point", line.mount_point, "an existing directory")->required();
   app.add_option("-o", line.options, "comma-separated mount options");
   app.add_flag(line.helper ? "--foreground" : "-f,--foreground", line.foreground,
@@ -83,14 +91,17 @@ void Describe(CLI::App& app, CommandLine& line) {
 Result<MountArguments> Prepare(const CommandLine& line) {
   std::string joined;
   for (const std::string& word : line.options) joined += (joined.empty() ? "" : ",") + word;
-  ASSIGN_OR_RETURN(MountArguments arguments, ParseMountArguments(line.source, joined, line.sloppy));
+  // The mount table keeps the source as it was given: `mount -a` compares it with fstab.
+  ASSIGN_OR_RETURN(const std::string source, CompleteMountSource(line.source));
+  ASSIGN_OR_RETURN(MountArguments arguments, ParseMountArguments(source, joined, line.sloppy));
   if (arguments.remount) {
     if (line.IsForOthers()) RETURN_IF_ERROR(fuse::EnterNamespace(line.mount_namespace));
     // What is not mentioned stays as it is.
     ASSIGN_OR_RETURN(const std::string now, fuse::OptionsAt(line.mount_point));
-    return ParseMountArguments(line.source, now + "," + joined, line.sloppy);
+    return ParseMountArguments(source, now + "," + joined, line.sloppy);
   }
   RETURN_IF_ERROR(CompleteFor(geteuid(), kFuseConf, arguments));
+  RETURN_IF_ERROR(CompleteCertificates(arguments));
   arguments.log.name = "cairn-fuse";
   ResolvePaths(arguments, std::filesystem::current_path());
   return arguments;
@@ -134,13 +145,25 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   return settled;
 }
 
+// Says on standard error what it is waiting for if the cluster does not answer soon.
+Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options) {
+  absl::Notification finished;
+  Thread notice("mount-notice", [&] {
+    if (AwaitUntil(finished, Deadline::After(kSilentWait))) return;
+    std::fprintf(stderr, "cairn-fuse: %s\n", MountWaitText(options).c_str());
+  });
+  Result<std::unique_ptr<MountedFileSystem>> files = MountedFileSystem::Mount(options);
+  finished.Notify();
+  notice.Join();
+  return files;
+}
+
 Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
   RETURN_IF_ERROR(InitLogging(arguments.log));
   if (!arguments.tls.empty()) {
     ASSIGN_OR_RETURN(arguments.mount.tls, TlsContext::Load(arguments.tls));
   }
-  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files,
-                   MountedFileSystem::Mount(arguments.mount));
+  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
   RETURN_IF_ERROR(Serve(*files, arguments, line, background));
   LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
   return files->FlushAll(Deadline::After(arguments.mount.timeout));

@@ -45,11 +45,12 @@ cairn_library(cairn_metacluster
   DEPS cairn_metadata absl::strings)
 # Wiring: configuration, ports, threads.
 cairn_library(cairn_metaserver_wiring
-  SOURCES server.cc session_ticker.cc
+  SOURCES server.cc service_report.cc session_ticker.cc
   DEPS cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc
-  DEPS cairn_metaserver_wiring CLI11::CLI11)
+  DEPS cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)
+target_compile_definitions(cairn-metaserver PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # g++ 12 sees an overflow in the move of an empty std::string inside tl::unexpected that is not there.
 set_source_files_properties(service/metadata_files.cc PROPERTIES COMPILE_OPTIONS
                             $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)

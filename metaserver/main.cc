@@ -1,4 +1,4 @@
-// cairn-metaserver --config FILE: runs in the foreground until SIGTERM or SIGINT.
+// cairn-metaserver [--config FILE]: runs in the foreground until SIGTERM or SIGINT.
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -10,16 +10,16 @@
 #include <memory>
 #include <string>
 
-#include "common/file.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/service_notifier.h"
 #include "metaserver/metaserver_config.h"
 #include "metaserver/server.h"
 
 namespace cairn {
 namespace {
 
-// Blocked in all threads from now on; taken by sigwait.
+// Blocked in all threads from now on; taken by WaitForSignal().
 sigset_t BlockSignals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -37,12 +37,12 @@ void RaiseFileLimit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-Status Run(const std::string& config_file) {
+Status Run(const std::string& config_file, ServiceNotifier& notifier) {
   const sigset_t signals = BlockSignals();
   RaiseFileLimit();
-  ASSIGN_OR_RETURN(const std::string text, LoadFile(PosixFiles(), config_file));
-  ASSIGN_OR_RETURN(const MetaserverConfig config, ParseMetaserverConfig(config_file, text));
+  ASSIGN_OR_RETURN(const MetaserverConfig config, LoadMetaserverConfig(config_file));
   RETURN_IF_ERROR(InitLogging(config.log));
+  notifier.SetStatus("opening the metadata");
   std::atomic<bool> failed = false;
   Status reason;
   ASSIGN_OR_RETURN(const std::unique_ptr<Metaserver> server,
@@ -51,9 +51,9 @@ Status Run(const std::string& config_file) {
                      failed = true;
                      kill(getpid(), SIGTERM);
                    }));
-  int signal_number = 0;
-  sigwait(&signals, &signal_number);
+  const int signal_number = notifier.WaitForSignal(signals, [&] { return server->Report(); });
   if (failed) {
+    notifier.SetStatus(reason.message());
     LOG_ERROR("stopping because of a failure reason={}", reason);
     std::fprintf(stderr, "cairn-metaserver: %s\n", reason.ToString().c_str());
     std::_Exit(EXIT_FAILURE);  // to stop in good order would ask the disk again
@@ -69,9 +69,14 @@ int main(int argc, char** argv) {
   cairn::SkipLockOrderChecks();
   CLI::App app("Cairn metaserver: keeps the namespace and the cluster map");
   std::string config_file;
-  app.add_option("--config", config_file, "metaserver.toml")->required();
+  app.add_option("--config", config_file, "Read this file, not /etc/cairn/metaserver.toml")
+      ->type_name("FILE")
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
+  app.set_version_flag("--version", "cairn-metaserver " CAIRN_VERSION);
   CLI11_PARSE(app, argc, argv);
-  const cairn::Status status = cairn::Run(config_file);
+  cairn::ServiceNotifier notifier;
+  const cairn::Status status = cairn::Run(config_file, notifier);
+  notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;
   std::fprintf(stderr, "cairn-metaserver: %s\n", status.ToString().c_str());
   return 1;

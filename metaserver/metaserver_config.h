@@ -22,7 +22,9 @@ struct MetaserverConfig {
   LogOptions log;                        // [log] file, level
 };
 
-// kInvalidArgument names `name`, line and column, or the key that is missing.
-Result<MetaserverConfig> ParseMetaserverConfig(std::string name, std::string_view text);
+// kInvalidArgument names `name`, line and column. The keys are in common/config_keys.cc.
+Result<MetaserverConfig> ParseMetaserverConfig(const std::string& name, std::string_view text);
+// An empty `file` means /etc/cairn/metaserver.toml, which need not exist.
+Result<MetaserverConfig> LoadMetaserverConfig(const std::string& file);
 
 }  // namespace cairn

@@ -37,6 +37,7 @@
 #include "metaserver/service/server_admin.h"
 #include "metaserver/service/service_gate.h"
 #include "metaserver/service/token_issuer.h"
+#include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
 #include "raft/frame_transport.h"
@@ -72,6 +73,7 @@ class RunningMetaserver final : public Metaserver {
   Status Start(const MetaserverConfig& config);
   uint16_t port() const override { return frames_->port(); }
   uint16_t grpc_port() const override { return grpc_->port(); }
+  ServiceReport Report() const override { return ReportOf(node_->Describe(), frames_->sweeps()); }
   Status Stop() override;
 
  private:

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "common/service_report.h"
 #include "common/status.h"
 #include "metaserver/metaserver_config.h"
 
@@ -23,6 +24,8 @@ class Metaserver {
 
   virtual uint16_t port() const = 0;  // of frames
   virtual uint16_t grpc_port() const = 0;
+  // What the service manager is told. REQUIRES: not stopped.
+  virtual ServiceReport Report() const = 0;
   // Stops serving and leaves everything durable and marked so. Once.
   virtual Status Stop() = 0;
 };

@@ -10,6 +10,7 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
+#include <atomic>
 #include <cerrno>
 #include <thread>
 #include <utility>
@@ -94,6 +95,7 @@ class FrameServerImpl final : public FrameServer {
   void Run();
 
   uint16_t port() const override { return options_.listen.port; }
+  uint64_t sweeps() const override;
   void SetHello(const v1::Hello& hello) override {
     absl::MutexLock lock(&shared_->mu);
     shared_->hello = WithVersions(hello);
@@ -105,6 +107,7 @@ class FrameServerImpl final : public FrameServer {
     std::shared_ptr<ServerWorker> worker = std::make_shared<ServerWorker>();
     asio::executor_work_guard<asio::io_context::executor_type> guard{worker->io.get_executor()};
     asio::steady_timer sweep{worker->io};
+    std::atomic<uint64_t> sweeps{0};
     std::thread thread;
   };
 
@@ -240,8 +243,15 @@ void FrameServerImpl::Sweep(Loop& loop) {
     // A copy: a connection that closes leaves the set.
     auto connections = loop.worker->connections;
     for (const auto& connection : connections) connection->Sweep();
+    ++loop.sweeps;
     Sweep(loop);
   });
+}
+
+uint64_t FrameServerImpl::sweeps() const {
+  uint64_t least = loops_.front()->sweeps;
+  for (size_t i = 1; i < doors_; ++i) least = std::min(least, loops_[i]->sweeps.load());
+  return least;
 }
 
 void FrameServerImpl::Stop() {

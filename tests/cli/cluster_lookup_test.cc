@@ -65,6 +65,8 @@ TEST_F(ClusterLookupTest, AddressesUseTheCertificatesOfTheHost) {
   options_.tls_directory.clear();
   environment_.client_config = scratch_.path() + "/absent";
   EXPECT_THAT(Found(), HasSubstr("no certificates"));
+  const std::string certificate = scratch_.Write("tls/client.crt", "");
+  EXPECT_EQ(FindCluster(options_, environment_).value().tls.certificate, certificate);
 }
 
 TEST_F(ClusterLookupTest, TheMountSourceIsTheFramesPortOfTheSameHosts) {

@@ -38,8 +38,9 @@ cairn_decoders(fuzz_chunkserver
   SOURCES chunkserver/replication/fence_list.cc chunkserver/replication/group_table.cc chunkserver/replication/wire.cc
           chunkserver/service/request_checks.cc chunkserver/service/token_gate.cc chunkserver/store/chunk_format.cc
   DEPS fuzz_rpc)
-cairn_decoders(fuzz_chunkserver_settings SOURCES chunkserver/chunkserver_config.cc DEPS fuzz_rpc)
-cairn_decoders(fuzz_metaserver_settings SOURCES metaserver/metaserver_config.cc DEPS fuzz_rpc)
+cairn_decoders(fuzz_host_config SOURCES common/config_keys.cc rpc/host_config.cc DEPS fuzz_rpc)
+cairn_decoders(fuzz_chunkserver_settings SOURCES chunkserver/chunkserver_config.cc DEPS fuzz_host_config)
+cairn_decoders(fuzz_metaserver_settings SOURCES metaserver/metaserver_config.cc DEPS fuzz_host_config)
 cairn_decoders(fuzz_local_reads
   SOURCES client/local_door.cc client/local_grant.cc client/local_page_view.cc common/await.cc common/wait_limit.cc
           rpc/dial.cc rpc/packet.cc

@@ -1,6 +1,7 @@
-// The servers' configuration files.
+// The configuration files.
 #include "chunkserver/chunkserver_config.h"
 #include "metaserver/metaserver_config.h"
+#include "rpc/host_config.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn {
@@ -48,11 +49,17 @@ void TryMetaserver(std::string_view text) {
   CAIRN_CHECK(config->log_segment_bytes >= 64u << 10 && config->log_segment_bytes <= 256u << 20);
 }
 
+void TryClient(std::string_view text) {
+  const Result<HostConfig> config = HostConfig::Parse(ConfigKind::kClient, "client.toml", text);
+  if (config && config->Metaservers()) CAIRN_CHECK(!config->text("mount_source").empty());
+}
+
 }  // namespace
 
 void TryInput(std::string_view bytes) {
   TryChunkserver(bytes);
   TryMetaserver(bytes);
+  TryClient(bytes);
 }
 
 }  // namespace cairn

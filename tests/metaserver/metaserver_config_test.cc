@@ -29,8 +29,8 @@ TEST(MetaserverConfig, AnUnknownKeyIsNamedWithItsPlace) {
   EXPECT_THAT(config.error().message(), ::testing::HasSubstr("listen_grpc"));
 }
 
-TEST(MetaserverConfig, WithoutCertificatesItDoesNotStart) {
-  EXPECT_THAT(Parse("directory = '/d'\n"), StatusIs(ErrorCode::kInvalidArgument));
+TEST(MetaserverConfig, CertificatesHaveADefaultPlace) {
+  EXPECT_EQ(Parse("directory = '/d'\n").value().tls.certificate, "/etc/cairn/tls/metaserver.crt");
 }
 
 TEST(MetaserverConfig, AnAddressThatIsNoneIsNamed) {
