@@ -1,0 +1,21 @@
+# Runs after CPack has staged the components. Adds what Debian policy asks of every package.
+string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+foreach(part ${CPACK_COMPONENTS_ALL})
+  set(root "${CPACK_TEMPORARY_DIRECTORY}/${part}")
+  set(doc "${root}/usr/share/doc/cairn-${part}")
+  file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}")
+  file(WRITE "${doc}/changelog" "cairn (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
+       "  * The changes are listed in /usr/share/doc/cairn-tools/NEWS.gz.\n\n"
+       " -- ${CPACK_PACKAGE_CONTACT}  ${date}\n")
+  execute_process(COMMAND gzip -9n "${doc}/changelog" COMMAND_ERROR_IS_FATAL ANY)
+  if(part STREQUAL "tools")
+    execute_process(COMMAND gzip -9nc "${CMAKE_CURRENT_LIST_DIR}/../../CHANGELOG.md" OUTPUT_FILE "${doc}/NEWS.gz"
+                    COMMAND_ERROR_IS_FATAL ANY)
+    file(MAKE_DIRECTORY "${root}/etc/cairn/tls")
+  endif()
+  file(GLOB programs "${root}/usr/bin/*")
+  execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
+                  COMMAND_ERROR_IS_FATAL ANY)
+  # The modes must not depend on the builder's umask.
+  execute_process(COMMAND chmod -R u=rwX,go=rX,a-s "${root}" COMMAND_ERROR_IS_FATAL ANY)
+endforeach()

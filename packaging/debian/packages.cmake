@@ -1,0 +1,32 @@
+# The settings of CPack: one Debian package for each component.
+set(CPACK_GENERATOR DEB)
+set(CPACK_DEB_COMPONENT_INSTALL ON)
+set(CPACK_COMPONENTS_ALL tools server client)
+set(CPACK_VERBATIM_VARIABLES ON)
+set(CPACK_SET_DESTDIR ON)
+set(CPACK_INSTALL_PREFIX /usr)
+set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
+set(CPACK_PACKAGE_CONTACT ${CAIRN_PACKAGE_MAINTAINER})
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/finish.cmake)
+set(CPACK_CAIRN_STRIP ${CMAKE_STRIP})
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION admin)
+set(CPACK_DEBIAN_PACKAGE_SOURCE cairn)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+
+set(about "Cairn is a distributed file system that keeps several copies of each file on
+different machines and is mounted through FUSE.")
+set(CPACK_DEBIAN_TOOLS_DESCRIPTION "distributed file system (command line)\n${about}\n
+This package contains the cairn command and the manual.")
+set(CPACK_DEBIAN_SERVER_DESCRIPTION "distributed file system (servers)\n${about}\n
+This package contains the metaserver, the chunkserver and their systemd units.")
+set(CPACK_DEBIAN_CLIENT_DESCRIPTION "distributed file system (FUSE client)\n${about}\n
+This package contains the FUSE client and the helpers for mount and umount.")
+
+set(tools "cairn-tools (= ${PROJECT_VERSION})")
+set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "${tools}, fuse3")
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${tools}, systemd | systemd-sysusers, systemd | systemd-tmpfiles")
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/server/)
+include(CPack)

@@ -1,0 +1,30 @@
+"""The last commit, cloned and built in a bare Debian 12 as docs/operations/install.md says."""
+
+from installed import SOURCE, WRITE_AND_READ, bare_debian, main, require_root, run
+
+
+def clone_and_configure(root, shell):
+    git = ("git", "-c", f"safe.directory={SOURCE}", "-C", SOURCE)
+    run("git", "init", "--bare", "--initial-branch=main", root / "srv/cairn.git")
+    run("git", "-C", root / "srv/cairn.git", "config", "receive.shallowUpdate", "true")
+    run(*git, "push", root / "srv/cairn.git", "HEAD:refs/heads/main")
+    shell("""apt-get install -y -qq --no-install-recommends git
+             git clone file:///srv/cairn.git /root/cairn
+             cd /root/cairn
+             scripts/install_packages.sh --runtime
+             cmake --preset release""")
+
+
+def a_fresh_clone_builds_and_runs_without_its_checkout():
+    with bare_debian() as (root, shell):
+        clone_and_configure(root, shell)
+        shell("""cd /root/cairn
+                 scripts/build_packages.sh
+                 cmake --install build/release --strip""", timeout=5400)
+        assert len(list(root.glob("root/cairn/build/release/packages/*.deb"))) == 3
+        shell("rm -r /root/cairn /srv/cairn.git\n" + WRITE_AND_READ)
+
+
+if __name__ == "__main__":
+    require_root()
+    main(a_fresh_clone_builds_and_runs_without_its_checkout)
