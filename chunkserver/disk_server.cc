@@ -15,6 +15,7 @@
 #include "chunkserver/service/chunk_service.h"
 #include "chunkserver/service/fault_service.h"
 #include "chunkserver/service/token_gate.h"
+#include "common/cluster_version.h"
 #include "common/data_directory.h"
 #include "common/logging.h"
 #include "rpc/channel_pool.h"
@@ -66,6 +67,7 @@ class LocalDisk final : public DiskServer {
   const std::string path_;
   const DiskSurroundings around_;
   std::atomic<bool> refused_{false};
+  std::atomic<bool> format_warned_{false};
   absl::Mutex failure_mu_;  // a leaf
   std::optional<Status> unrecorded_ ABSL_GUARDED_BY(failure_mu_);  // why the disk is not trusted
   std::unique_ptr<DataDirectory> directory_;
@@ -165,6 +167,7 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
   request.set_incarnation(directory_->incarnation().value);
   request.set_rack(around_.config->rack);
   request.set_chunkserver(join.chunkserver.value);
+  request.set_max_cluster_version(kMaxClusterVersion);
   *request.mutable_frames() = join.frames;
   request.mutable_frames()->set_boot_id(directory_->boot_id());
   return request;
@@ -195,11 +198,18 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
+  vitals.set_max_cluster_version(kMaxClusterVersion);
   AddGroups(vitals);
   return vitals;
 }
 
 bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
+  // A full disk goes on serving in its old format, and the next heartbeat tries again.
+  const Status raised =
+      answer.provisional() ? OkStatus() : directory_->RaiseFormat(answer.cluster_version());
+  if (!raised.ok() && !format_warned_.exchange(true)) {
+    LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
+  }
   gate_->Hear(answer);
   return replica_->context().fences.Take(answer);
 }

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "common/crc32c.h"
@@ -108,10 +109,11 @@ Status DataDirectory::Load() {
   ASSIGN_OR_RETURN(const std::string text, LoadFile(files_, file));
   ASSIGN_OR_RETURN(const Fields fields, ParseFields(text, file));
   ASSIGN_OR_RETURN(const uint64_t version, NumberOf(fields, "format", file));
-  if (version != kDataDirectoryVersion) {
+  if (version < kFirstClusterVersion || version > kMaxClusterVersion) {
     return Status::Error(ErrorCode::kUnimplemented,
-                         "{} has format {}, this program knows format {}", path_, version,
-                         kDataDirectoryVersion);
+                         "{} has format {}, this program knows formats {} to {}: install the "
+                         "release that the rest of the cluster runs",
+                         path_, version, kFirstClusterVersion, kMaxClusterVersion);
   }
   if (const std::string role = TextOf(fields, "role"); role != role_) {
     return Status::Error(ErrorCode::kInvalidArgument, "{} is the directory of a {}, not of a {}",
@@ -128,6 +130,7 @@ Status DataDirectory::Load() {
   }
   absl::MutexLock lock(&mu_);
   identity_ = {std::move(cluster), ServerId(static_cast<uint32_t>(server))};
+  format_ = static_cast<uint32_t>(version);
   disk_uuid_ = TextOf(fields, "disk");
   stores_boot_id_ = TextOf(fields, "boot");
   clean_stop_ = clean != 0;
@@ -157,7 +160,7 @@ Status DataDirectory::Save(bool clean) {
       files_, path_ + "/identity",
       WithChecksum(fmt::format("{}\nformat {}\nrole {}\ncluster {}\nserver {}\ndisk {}\n"
                                "incarnation {}\nboot {}\nclean {}\n",
-                               kTitle, kDataDirectoryVersion, role_, identity_.cluster_id,
+                               kTitle, format_, role_, identity_.cluster_id,
                                identity_.server, disk_uuid_, incarnation_, stores_boot_id_,
                                clean ? 1 : 0)));
 }
@@ -183,6 +186,25 @@ Status DataDirectory::SetIdentity(const std::string& cluster_id, ServerId server
   identity_ = {cluster_id, server};
   Status saved = Save(false);
   if (!saved.ok()) identity_ = {};
+  return saved;
+}
+
+uint32_t DataDirectory::format() const {
+  absl::MutexLock lock(&mu_);
+  return format_;
+}
+
+Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
+  if (cluster_version > kMaxClusterVersion) {
+    return Status::Error(ErrorCode::kNotSupported,
+                         "this program supports cluster version {}, not {}: upgrade it",
+                         kMaxClusterVersion, cluster_version);
+  }
+  absl::MutexLock lock(&mu_);
+  if (cluster_version <= format_) return OkStatus();
+  const uint32_t before = std::exchange(format_, cluster_version);
+  Status saved = Save(false);
+  if (!saved.ok()) format_ = before;
   return saved;
 }
 

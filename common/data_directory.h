@@ -11,13 +11,13 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/boot_id.h"
+#include "common/cluster_version.h"
 #include "common/file.h"
 #include "common/ids.h"
 #include "common/status.h"
 
 namespace cairn {
 
-inline constexpr uint32_t kDataDirectoryVersion = 1;
 inline constexpr size_t kMaxClusterIdBytes = 64;
 
 inline constexpr std::string_view kMetaserverRole = "metaserver";
@@ -59,6 +59,11 @@ class DataDirectory {
 
   // Durable on return. The same identity again is ok; kWrongCluster names both when it has another.
   Status SetIdentity(const std::string& cluster_id, ServerId server);
+  // The cluster version that a program must support to open this directory. A new one has 1.
+  uint32_t format() const;
+  // Locks out programs that do not support `cluster_version`. Never lowers the format. Durable on
+  // return. kNotSupported: this program does not support that version.
+  Status RaiseFormat(uint32_t cluster_version);
   // The stores have been opened and, after an unclean boot, repaired: from now on what they write
   // counts as written in this boot. Call at each start, after opening the stores.
   Status MarkRecovered();
@@ -87,6 +92,7 @@ class DataDirectory {
   bool unclean_boot_ = false;
   mutable absl::Mutex mu_;
   DataIdentity identity_ ABSL_GUARDED_BY(mu_);
+  uint32_t format_ ABSL_GUARDED_BY(mu_) = kFirstClusterVersion;
   std::string stores_boot_id_ ABSL_GUARDED_BY(mu_);  // boot in which the stores were last whole
 };
 

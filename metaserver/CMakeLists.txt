@@ -41,6 +41,7 @@ cairn_library(cairn_metacluster
           placement/plan_members.cc placement/plan_moves.cc placement/target_loads.cc service/admin_service.cc
           service/check_chunks.cc service/layout_admin.cc service/leader_call.cc service/lock_admin.cc service/server_admin.cc
           service/service_gate.cc service/cluster_birth.cc
+          cluster/metaserver_versions.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
   DEPS cairn_metadata absl::strings)
 # Wiring: configuration, ports, threads.

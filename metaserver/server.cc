@@ -37,6 +37,7 @@
 #include "metaserver/service/server_admin.h"
 #include "metaserver/service/service_gate.h"
 #include "metaserver/service/token_issuer.h"
+#include "metaserver/service/upgrade_admin.h"
 #include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
@@ -227,7 +228,8 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   RETURN_IF_ERROR(directory_->MarkRecovered());
   maps_ = std::make_unique<MapCache>(*state_);
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_->Get());
-  return CheckIdentity(*map, *directory_);
+  RETURN_IF_ERROR(CheckIdentity(*map, *directory_));
+  return directory_->RaiseFormat(map->cluster_version);
 }
 
 void RunningMetaserver::MakeServices() {
@@ -279,6 +281,7 @@ void RunningMetaserver::MakeServices() {
                                   metadata_->ShutOut(session, std::move(done));
                                 }});
   RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get()});
+  RegisterUpgradeAdmin(services_, {state_.get(), maps_.get(), registry_.get(), group_.get()});
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});
   checks_->Register(services_);
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });

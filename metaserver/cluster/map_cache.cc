@@ -21,6 +21,7 @@ Result<std::shared_ptr<const MapSnapshot>> LoadMap(const ReadView& view) {
   if (state) {
     map->cluster_id = state->cluster_id();
     map->version = state->map_version();
+    map->cluster_version = ClusterVersionFrom(state->cluster_version());
   }
   RETURN_IF_ERROR(LoadAll(view, schema::kPoolPrefix, map->pools));
   RETURN_IF_ERROR(LoadAll(view, schema::kGroupPrefix, map->groups));

@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "cairn/v1/records.pb.h"
+#include "common/cluster_version.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "metaserver/replicated_state.h"
@@ -24,6 +25,7 @@ struct MapSnapshot {
   std::map<PgId, v1::PlacementGroup> groups;
   std::map<ServerId, v1::ServerRecord> servers;
   v1::Settings settings;
+  uint32_t cluster_version = kFirstClusterVersion;
 
   // What a holder of version `since` lacks; only the version when it lacks nothing.
   v1::ClusterMap ChangesSince(uint64_t since) const;

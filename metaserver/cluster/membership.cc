@@ -38,6 +38,15 @@ Status CheckJoinShape(const v1::JoinRequest& request) {
   return CheckEndpoint(request.frames());
 }
 
+Status CheckChunkserverVersion(uint32_t max_cluster_version, const MapSnapshot& map) {
+  const uint32_t supported = ClusterVersionFrom(max_cluster_version);
+  if (supported >= map.cluster_version) return OkStatus();
+  return Status::Error(ErrorCode::kNotSupported,
+                       "the cluster has version {}, and this chunkserver supports only version {}: "
+                       "upgrade it",
+                       map.cluster_version, supported);
+}
+
 const v1::ServerRecord* FindDisk(const MapSnapshot& map, const std::string& disk_uuid) {
   for (const auto& [id, record] : map.servers) {
     if (record.disk_uuid() == disk_uuid) return &record;
@@ -94,6 +103,7 @@ Membership::Membership(ReplicatedState& state, MapCache& maps, ServerRegistry& r
 Result<const v1::ServerRecord*> Membership::CheckJoin(const v1::JoinRequest& request,
                                                       const MapSnapshot& map) const {
   RETURN_IF_ERROR(CheckJoinShape(request));
+  RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), map));
   if (!request.cluster_id().empty() && request.cluster_id() != map.cluster_id) {
     return Fail(ErrorCode::kWrongCluster, "this is cluster {}, the chunkserver belongs to {}",
                 map.cluster_id, request.cluster_id());
@@ -150,11 +160,13 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   if (record == nullptr) {
     return Fail(ErrorCode::kNotFound, "server {} has not joined", request.server());
   }
+  RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), *map));
   RETURN_IF_ERROR(registry_.NoteHeartbeat(request, *record));
   // Read after it counts as heard: the lease must come with every removal that went before.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, maps_.Get());
   v1::HeartbeatResponse response;
   *response.mutable_changes() = now->ChangesSince(request.map_version());
+  response.set_cluster_version(now->cluster_version);
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());

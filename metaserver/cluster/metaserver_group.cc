@@ -124,6 +124,7 @@ v1::ListMetaserversResponse MetaserverGroup::List() const {
   response.set_commit_index(status.core.commit.value);
   response.set_applied_index(status.applied.value);
   response.set_changing(status.core.changing);
+  response.set_max_cluster_version(kMaxClusterVersion);
   response.set_trouble(status.trouble);
   response.set_leader_silent_ms(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(status.leader_silence).count()));
@@ -223,6 +224,8 @@ void MetaserverGroup::Meet(const std::string& address, Added done) {
       address, v1::ADMIN_LIST_METASERVERS, std::make_shared<v1::ListMetaserversRequest>(),
       [this, address, done = std::move(done)](const Result<Known>& known) mutable {
         if (!known) return done(Fail(known.error()));
+        const Status supported = CheckSupports(*known, parts_.directory->format());
+        if (!supported.ok()) return done(Fail(supported));
         const std::string& cluster = known->cluster_id();
         if (cluster.empty()) return NameOrInvite(address, std::move(done));
         const ServerId id(known->server());
@@ -286,6 +289,7 @@ void MetaserverGroup::Invite(ServerId id, const std::string& address, Added done
 
 Result<v1::AddMetaserverResponse> MetaserverGroup::AddLearner(ServerId id,
                                                               const std::string& address) {
+  RETURN_IF_ERROR(PrepareMember(id, address, parts_.directory->format()));
   const raft::CoreStatus core = parts_.node->Describe().core;
   raft::Members learners = core.membership.learners;
   learners.emplace(id, address);

@@ -57,7 +57,20 @@ class MetaserverGroup {
   using Hashed = std::function<void(Result<v1::GetStateHashResponse>)>;
   void GetStateHash(const v1::GetStateHashRequest& request, Hashed done);
 
+  // Raises the format of every member's directory, so that no program that lacks cluster version
+  // `version` can be a member any more. `done` runs on another thread and gets the term in which
+  // this holds. kNotSupported: a member runs an older program, and nothing was changed; kBusy: a
+  // member does not answer, or the group is changing; kNotLeader.
+  using Prepared = std::function<void(const Result<Term>&)>;
+  void PrepareAll(uint32_t version, Prepared done);
+  // This member's part of PrepareAll. kWrongCluster: another metaserver is meant.
+  Status Prepare(const v1::PrepareUpgradeRequest& request);
+
  private:
+  static Status CheckSupports(const v1::ListMetaserversResponse& member, uint32_t version);
+  // These two wait for the network. REQUIRES: the caller runs on caller_.
+  Status PrepareAllNow(uint32_t version);
+  Status PrepareMember(ServerId id, const std::string& address, uint32_t version);
   Result<v1::AddMetaserverResponse> AdvanceMember(ServerId id);
   void Meet(const std::string& address, Added done);
   template <typename Response>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -62,6 +63,7 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
     entry.counters.usage.clear();
     entry.counters.copies.clear();
     entry.counters.scrub.Clear();
+    entry.counters.max_cluster_version = 0;
   }
   entry.incarnation = incarnation;
   if (entry.shunned) return;
@@ -101,6 +103,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
                     {request.usage().begin(), request.usage().end()},
                     {request.copies().begin(), request.copies().end()},
                     request.scrub()};
+  entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
   return OkStatus();
 }
 

@@ -34,6 +34,7 @@ struct ServerCounters {
   std::vector<v1::GroupUsage> usage;     // of the groups it is the primary of
   std::vector<v1::CopyProgress> copies;  // catch-ups it runs
   v1::ScrubProgress scrub;
+  uint32_t max_cluster_version = 0;  // that its program supports; 0: this start has not said it
 };
 
 // Thread-safe.

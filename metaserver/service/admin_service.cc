@@ -55,7 +55,10 @@ class AdminService {
   void SetPool(const v1::SetPoolRequest& request, std::function<void(Status)> done);
   void Found(const v1::FoundClusterRequest& request, std::function<void(Status)> done) {
     FoundCluster({parts_.state, parts_.maps, parts_.directory,
-                  [group = parts_.group] { return group->membership(); }},
+                  [group = parts_.group] { return group->membership(); },
+                  [group = parts_.group](auto prepared) {
+                    group->PrepareAll(kMaxClusterVersion, std::move(prepared));
+                  }},
                  request, std::move(done));
   }
 
@@ -125,6 +128,7 @@ void AdminService::AddChunkservers(const MapSnapshot& map, const ServersHealth& 
     status.set_state(record.state());
     *status.mutable_maintenance_until() = record.maintenance_until();
     status.set_rack(record.rack());
+    status.set_max_cluster_version(health.counters.max_cluster_version);
     status.set_chunkserver(ChunkserverOf(record).value);
     status.set_disk_uuid(record.disk_uuid());
     *status.mutable_scrub() = health.counters.scrub;
@@ -166,6 +170,7 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
   response.set_cluster_id(map->cluster_id);
   response.set_version(kVersion);
   response.set_map_version(map->version);
+  response.set_cluster_version(map->cluster_version);
   const v1::ListMetaserversResponse group = parts_.group->List();
   v1::MetaserverStatus& metaserver = *response.mutable_metaserver();
   metaserver.set_server(group.server());

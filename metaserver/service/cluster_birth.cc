@@ -55,6 +55,16 @@ v1::Command MakeBirthCommand(const v1::FoundClusterRequest& request,
   return command;
 }
 
+void ProposeBirth(const BirthParts& parts, v1::Command command, std::function<void(Status)> done) {
+  parts.state->Propose(std::move(command),
+                       [parts, done = std::move(done)](const Result<v1::Outcome>& outcome) {
+                         const Status status = StatusOfOutcome(outcome);
+                         parts.maps->Invalidate();
+                         if (status.ok()) LOG_INFO("cluster founded");
+                         done(status);
+                       });
+}
+
 }  // namespace
 
 Status CheckIdentity(const MapSnapshot& map, const DataDirectory& directory) {
@@ -84,13 +94,21 @@ void FoundCluster(const BirthParts& parts, const v1::FoundClusterRequest& reques
     return done(Status::Error(ErrorCode::kWrongCluster, "this directory belongs to cluster {}",
                               identity.cluster_id));
   }
-  parts.state->Propose(MakeBirthCommand(request, parts.members()),
-                       [parts, done = std::move(done)](const Result<v1::Outcome>& outcome) {
-                         const Status status = StatusOfOutcome(outcome);
-                         parts.maps->Invalidate();
-                         if (status.ok()) LOG_INFO("cluster founded");
-                         done(status);
-                       });
+  if (!parts.prepare) {
+    return ProposeBirth(parts, MakeBirthCommand(request, parts.members()), std::move(done));
+  }
+  parts.prepare([parts, request, done = std::move(done)](const Result<Term>& term) {
+    v1::Command command = MakeBirthCommand(request, parts.members());
+    if (term) {
+      command.set_only_in_term(term->value);
+      command.mutable_found_cluster()->set_cluster_version(kMaxClusterVersion);
+    } else if (term.error().code() == ErrorCode::kNotSupported) {
+      LOG_WARN("the cluster begins at version 1 reason=\"{}\"", term.error().message());
+    } else {
+      return done(term.error());
+    }
+    ProposeBirth(parts, std::move(command), done);
+  });
 }
 
 }  // namespace cairn

@@ -16,6 +16,9 @@ struct BirthParts {
   MapCache* maps = nullptr;
   DataDirectory* directory = nullptr;
   std::function<raft::Membership()> members;  // the group that is born with it
+  // MetaserverGroup::PrepareAll for the newest version. If this is null, or a founder runs an older
+  // program, the cluster begins at version 1.
+  std::function<void(std::function<void(const Result<Term>&)>)> prepare = nullptr;
 };
 
 // Commits the birth, on the leader of metaservers that were adopted for this cluster. Asking again

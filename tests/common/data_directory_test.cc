@@ -120,9 +120,18 @@ TEST_F(DataDirectoryTest, OneWhoseDiskFailedIsRefusedWithTheCause) {
 
 TEST_F(DataDirectoryTest, ANewerFormatIsRefused) {
   ASSERT_THAT(PosixFiles().MakeDirectory(path_), IsOk());
-  WriteIdentity("cairn data directory\nformat 2\ncrc32c 5fc94e4a\n");
+  WriteIdentity("cairn data directory\nformat 99\ncrc32c b58fc30f\n");
   const auto opened = Open();
   EXPECT_THAT(opened, StatusIs(ErrorCode::kUnimplemented));
+}
+
+TEST_F(DataDirectoryTest, TheFormatRisesOnlyOnRequestAndNeverFalls) {
+  EXPECT_EQ((*Open())->format(), 1u);
+  EXPECT_THAT((*Open())->RaiseFormat(kMaxClusterVersion + 1), StatusIs(ErrorCode::kNotSupported));
+  EXPECT_EQ((*Open())->format(), 1u);
+  EXPECT_THAT((*Open())->RaiseFormat(2), IsOk());
+  EXPECT_THAT((*Open())->RaiseFormat(1), IsOk());
+  EXPECT_EQ((*Open())->format(), 2u);
 }
 
 TEST_F(DataDirectoryTest, KillWithoutRebootIsUncleanButTheCacheSurvived) {

@@ -5,6 +5,7 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/metadata.pb.h"
+#include "common/cluster_version.h"
 #include "rpc/channel_pool.h"
 #include "rpc/grpc_channel.h"
 #include "tests/common/status_matchers.h"
@@ -77,13 +78,15 @@ class ServerTest : public ::testing::Test {
     EXPECT_THAT(Call("Admin/GetStatus", v1::GetStatusRequest(), response), IsOk());
     return response;
   }
-  Result<v1::JoinResponse> Join(uint64_t incarnation) {
+  Result<v1::JoinResponse> Join(uint64_t incarnation,
+                                uint32_t max_cluster_version = kMaxClusterVersion) {
     v1::JoinRequest request;
     request.set_disk_uuid("disk-1");
     request.mutable_frames()->set_host("localhost");
     request.mutable_frames()->set_port(1);
     request.set_boot_id("boot");
     request.set_incarnation(incarnation);
+    request.set_max_cluster_version(max_cluster_version);
     v1::JoinResponse response;
     RETURN_IF_ERROR(Await([&] { return Call("Cluster/Join", request, response); }));
     return response;
@@ -114,6 +117,31 @@ TEST_F(ServerTest, IsBornServesAndRemembersOverARestart) {
   EXPECT_EQ(GetStatus().cluster_id(), "c1");
   EXPECT_EQ(Join(2)->server(), joined->server());
   EXPECT_EQ(GetStatus().chunkservers_size(), 1);
+}
+
+TEST_F(ServerTest, ANewClusterHasTheNewestVersionAndRefusesOlderChunkservers) {
+  Start();
+  ASSERT_THAT(Found("c1"), IsOk());
+  EXPECT_EQ(GetStatus().cluster_version(), kMaxClusterVersion);
+  EXPECT_THAT(Join(1, /*max_cluster_version=*/0), StatusIs(ErrorCode::kNotSupported));
+  EXPECT_EQ(GetStatus().chunkservers_size(), 0);
+}
+
+TEST_F(ServerTest, PreparesOnlyItselfAndOnlyForAVersionThatItSupports) {
+  Start();
+  ASSERT_THAT(Adopt("c1"), IsOk());
+  const auto prepare = [this](const std::string& cluster, uint32_t server, uint32_t version) {
+    v1::PrepareUpgradeRequest request;
+    request.set_cluster_id(cluster);
+    request.set_server(server);
+    request.set_cluster_version(version);
+    v1::PrepareUpgradeResponse response;
+    return Call("Admin/PrepareUpgrade", request, response);
+  };
+  EXPECT_THAT(prepare("c2", 1, kMaxClusterVersion), StatusIs(ErrorCode::kWrongCluster));
+  EXPECT_THAT(prepare("c1", 2, kMaxClusterVersion), StatusIs(ErrorCode::kWrongCluster));
+  EXPECT_THAT(prepare("c1", 1, kMaxClusterVersion + 1), StatusIs(ErrorCode::kNotSupported));
+  EXPECT_THAT(prepare("c1", 1, kMaxClusterVersion), IsOk());
 }
 
 TEST_F(ServerTest, ServesTheNamespaceOverFrames) {
