@@ -12,7 +12,7 @@ cairn_library(cairn_cli
           command_tree.cc completion.cc df.cc manual.cc pool_ls.cc usage.cc
           dev/clients.cc dev/dev_cluster.cc dev/free_ports.cc dev/metaservers.cc dev/process.cc
           dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
-          upgrade_state.cc upgrade_verbs.cc
+          export_verbs.cc upgrade_state.cc upgrade_verbs.cc
           chunkserver_view.cc disk_drain.cc disk_remove.cc disk_table.cc disk_target.cc
           disk_undrain.cc drain.cc remove_disks.cc
           config_texts.cc config_verbs.cc

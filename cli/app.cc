@@ -66,6 +66,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddFsckVerb(app, chosen);
   AddFleetVerbs(app, chosen);
   AddMountsVerbs(app, chosen);
+  AddExportVerbs(app, chosen);
   AddUpgradeVerbs(app, chosen);
   CLI::App& meta = *app.add_subcommand("meta", "The group of metaservers");
   meta.require_subcommand(1);

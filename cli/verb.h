@@ -60,6 +60,7 @@ void AddLockLsVerb(CLI::App& lock, Action& chosen);
 void AddLockBreakVerb(CLI::App& lock, Action& chosen);
 void AddSessionLsVerb(CLI::App& session, Action& chosen);
 void AddSessionEvictVerb(CLI::App& session, Action& chosen);
+void AddExportVerbs(CLI::App& app, Action& chosen);   // set, ls, remove
 void AddUpgradeVerbs(CLI::App& app, Action& chosen);  // check, finalize
 void AddConfigVerbs(CLI::App& app, Action& chosen);  // scaffold, check, show
 void AddMountVerb(CLI::App& app, Action& chosen);

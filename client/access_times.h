@@ -37,6 +37,9 @@ class AccessTimes {
         table_(table),
         executor_(executor) {}
 
+  // No read is noted from now on. REQUIRES: nothing has been read yet.
+  void Disable() { rule_ = AccessTimeRule::kNever; }
+
   // Contents of the inode, whose times are as given, were read just now.
   void NoteRead(InodeId inode, InodeTimes times);
   // Lays what is not told yet over what the metaserver said.
@@ -59,7 +62,7 @@ class AccessTimes {
   // False: there is nothing to tell.
   bool TellOne();
 
-  const AccessTimeRule rule_;
+  AccessTimeRule rule_;
   MetadataClient metadata_;
   InodeTable* const table_;
   Executor* const executor_;

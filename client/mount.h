@@ -67,6 +67,7 @@ class Mount final : public MountedFileSystem {
   Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
                                                    uint64_t cookie, uint32_t limit,
                                                    bool attributes) override;
+  std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }
   Result<FileSystemSpace> Space() override;
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
 

@@ -95,6 +95,7 @@ Mount::Mount(MountOptions options)
 
 Status Mount::Start() {
   RETURN_IF_ERROR(session_.Start(Deadline::After(options_.timeout)));
+  if (const auto rule = session_.export_rule(); rule && rule->read_only()) access_times_.Disable();
   executor_.RunAfter(options_.token_renewal, [this] { KeepTokens(); });
   executor_.RunAfter(LocalReads::kLookEvery, [this] { LetGoOfUnused(); });
   if (options_.leases) listener_.Start();

@@ -206,6 +206,9 @@ class MountedFileSystem {
   virtual void SetKernelCache(KernelCache* kernel) = 0;
   virtual FileLocks& locks() = 0;
 
+  // What the metaservers confine this mount to; nullopt: nothing.
+  virtual std::optional<v1::Export> GetExport() const { return std::nullopt; }
+
   virtual Result<FileSystemSpace> Space() = 0;
   // Flushes every open file's buffers; for unmount.
   virtual Status FlushAll(Deadline deadline) = 0;

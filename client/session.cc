@@ -70,6 +70,11 @@ std::string Session::cluster_id() const {
   return cluster_id_;
 }
 
+std::optional<v1::Export> Session::export_rule() const {
+  absl::MutexLock lock(&mu_);
+  return export_rule_;
+}
+
 Result<SessionId> Session::Ensure(Deadline deadline) {
   if (SessionId current = Current(); current != SessionId{}) return current;
   RETURN_IF_ERROR(OpenAgain(deadline, SessionId{}));
@@ -131,6 +136,8 @@ Status Session::SendOpen(Deadline deadline) {
   if (current_ != opened) LOG_INFO("session opened session={}", opened);
   current_ = opened;
   cluster_id_ = response.cluster_id();
+  export_rule_.reset();
+  if (response.has_export_rule()) export_rule_ = response.export_rule();
   return OkStatus();
 }
 

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/common.pb.h"
 #include "client/connect_troubles.h"
 #include "client/lease_book.h"
 #include "client/metaserver_link.h"
@@ -57,6 +59,8 @@ class Session {
   // follows: a file that is made after another was written is younger, as on a local disk.
   RisingClock& file_clock() { return file_clock_; }
   std::string cluster_id() const;
+  // What the newest session was confined to when it was opened.
+  std::optional<v1::Export> export_rule() const;
 
  private:
   // Asks by link_, which learns what time it is for the metaserver.
@@ -79,6 +83,7 @@ class Session {
   mutable absl::Mutex mu_;
   SessionId current_ ABSL_GUARDED_BY(mu_);
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
+  std::optional<v1::Export> export_rule_ ABSL_GUARDED_BY(mu_);
   bool opening_ ABSL_GUARDED_BY(mu_) = false;  // an OpenSession is on its way; one at a time
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   bool check_soon_ ABSL_GUARDED_BY(mu_) = false;

@@ -14,6 +14,7 @@
 #include "common/thread.h"
 #include "common/utab.h"
 #include "fuse_client/background.h"
+#include "fuse_client/export_options.h"
 #include "fuse_client/mount_defaults.h"
 #include "fuse_client/mount_options.h"
 #include "fuse_client/mount_point.h"
@@ -164,6 +165,7 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
     ASSIGN_OR_RETURN(arguments.mount.tls, TlsContext::Load(arguments.tls));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
+  if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
   RETURN_IF_ERROR(Serve(*files, arguments, line, background));
   LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
   return files->FlushAll(Deadline::After(arguments.mount.timeout));

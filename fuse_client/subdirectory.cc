@@ -15,12 +15,36 @@ Status Explain(const Status& error, std::string_view path) {
   }
   return Status::Error(error.code(), "directory {} of the cluster: {}", path, error.message());
 }
+
+// Where the part of `path` begins that lies below the export's directory.
+Result<size_t> SkipExportPath(const v1::Export& rule, std::string_view path) {
+  std::string walked = "/";
+  size_t begin = 0;
+  while (walked != rule.path()) {
+    if (begin >= path.size()) {
+      return Fail(ErrorCode::kAccessDenied,
+                  "the certificate \"{}\" may mount only {} and what is below it: end the source "
+                  "with :{}",
+                  rule.name(), rule.path(), rule.path());
+    }
+    const size_t end = std::min(path.find('/', begin), path.size());
+    const std::string_view name = path.substr(begin, end - begin);
+    begin = end + 1;
+    if (!name.empty() && name != ".") walked.append(walked == "/" ? "" : "/").append(name);
+  }
+  return begin;
+}
 }  // namespace
 
 Result<InodeId> FindSubdirectory(MountedFileSystem& files, const Identity& who,
                                  std::string_view path) {
   InodeId inode = kRootInode;
-  for (size_t begin = 0; begin < path.size();) {
+  size_t begin = 0;
+  if (const std::optional<v1::Export> rule = files.GetExport()) {
+    ASSIGN_OR_RETURN(begin, SkipExportPath(*rule, path));
+    inode = InodeId(rule->inode());
+  }
+  while (begin < path.size()) {
     const size_t end = std::min(path.find('/', begin), path.size());
     const std::string_view name = path.substr(begin, end - begin);
     begin = end + 1;

@@ -23,7 +23,7 @@ cairn_library(cairn_metadata
           sessions/notices.cc sessions/session_table.cc store/leveldb_store.cc store/memory_store.cc store/overlay.cc store/rows.cc
           store/schema.cc store/state_hash.cc store/state_home.cc store/transaction.cc store/view_rows.cc
           operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
-          operations/set_export.cc
+          operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
           operations/inline_data.cc
   DEPS cairn_permissions cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
@@ -41,7 +41,7 @@ cairn_library(cairn_metacluster
           placement/plan_members.cc placement/plan_moves.cc placement/target_loads.cc service/admin_service.cc
           service/check_chunks.cc service/layout_admin.cc service/leader_call.cc service/lock_admin.cc service/server_admin.cc
           service/service_gate.cc service/cluster_birth.cc
-          cluster/metaserver_versions.cc service/upgrade_admin.cc
+          cluster/metaserver_versions.cc service/export_admin.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
   DEPS cairn_metadata absl::strings)
 # Wiring: configuration, ports, threads.

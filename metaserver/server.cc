@@ -31,6 +31,7 @@
 #include "metaserver/service/check_chunks.h"
 #include "metaserver/service/cluster_birth.h"
 #include "metaserver/service/cluster_service.h"
+#include "metaserver/service/export_admin.h"
 #include "metaserver/service/layout_admin.h"
 #include "metaserver/service/lock_admin.h"
 #include "metaserver/service/metadata_service.h"
@@ -277,9 +278,9 @@ void RunningMetaserver::MakeServices() {
        [this](SessionId id) { return sessions_->Silence(id); },
        [this](SessionId id) { return leases_->LeasesOf(id); },
        [this] { return sessions_->Troubles(); }});
-  RegisterLockAdmin(services_, {state_.get(), tell_woken, [this](SessionId session, auto done) {
-                                  metadata_->ShutOut(session, std::move(done));
-                                }});
+  const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
+  RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
+  RegisterExportAdmin(services_, {state_.get(), evict});
   RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get()});
   RegisterUpgradeAdmin(services_, {state_.get(), maps_.get(), registry_.get(), group_.get()});
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});

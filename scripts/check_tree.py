@@ -90,6 +90,7 @@ COVERED_BY = {
     "chunkserver/server.cc": "tests/cluster/smoke_test.py",
     "metaserver/main.cc": "tests/cluster/smoke_test.py",
     "metaserver/cluster/metaserver_versions.cc": "tests/compatibility/stored_cluster_test.py",
+    "metaserver/service/export_admin.cc": "tests/cluster/export_test.py",
     "metaserver/service/upgrade_admin.cc": "tests/compatibility/stored_cluster_test.py",
 }
 NO_TEST = {"chunkserver/service/fault_service.cc": "one call into common/fault_plan, tested there"}

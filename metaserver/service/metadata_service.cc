@@ -50,7 +50,11 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
 
 template <typename Request, typename Response, typename Run>
 void MetadataService::Serve(Dispatcher& dispatcher, v1::Method method, Run run) {
-  dispatcher.Handle<Request, Response>(method, [this, run](Call<Request, Response> call) {
+  dispatcher.HandleRaw(method, [this, method](const std::shared_ptr<ServerCall>& call) {
+    Result<std::shared_ptr<ServerCall>> admitted = exports_.Admit(method, call);
+    admitted ? admitted_.Dispatch(method, *std::move(admitted)) : call->Fail(admitted.error());
+  });
+  admitted_.Handle<Request, Response>(method, [this, run](Call<Request, Response> call) {
     if (IsTrusted(call.peer())) return run(std::move(call));
     const Request& request = call.request();
     const Status status = CheckReach(call.peer(), SessionIn(request), InodesIn(request));

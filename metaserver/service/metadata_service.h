@@ -16,6 +16,7 @@
 #include "common/clock.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/service/cluster_view.h"
+#include "metaserver/service/export_gate.h"
 #include "metaserver/service/peer_rights.h"
 #include "metaserver/service/removed_inodes.h"
 #include "metaserver/service/token_issuer.h"
@@ -197,6 +198,8 @@ class MetadataService {
   const ClusterSpace& space_;
   PlacementGroups& groups_;
   TokenIssuer& tokens_;
+  ExportGate exports_{state_, sessions_, tokens_};
+  Dispatcher admitted_;  // the handlers behind exports_
   RemovedInodes removed_;
   std::atomic<bool> leads_{false};
   mutable absl::Mutex mu_;

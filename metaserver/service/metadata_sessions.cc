@@ -17,19 +17,14 @@ std::optional<uint32_t> UserOf(const v1::OpenSessionCommand& open) {
   return open.has_user() ? std::optional(open.user()) : std::nullopt;
 }
 
-struct OpenFiles {
-  std::vector<InodeId> held;
-  std::vector<InodeId> unnamed;  // held if their rows say so
-};
-
 // A user who speaks for himself may lie: what he could not open he does not hold.
-OpenFiles Believed(const ReadView& view, const PeerIdentity& peer,
-                   const v1::OpenSessionRequest& request) {
+ClaimedFiles Believed(const ReadView& view, const PeerIdentity& peer,
+                      const v1::OpenSessionRequest& request) {
   std::vector<InodeId> claimed(request.open_inodes().begin(), request.open_inodes().end());
   if (IsTrusted(peer)) return {std::move(claimed), {}};
   std::ranges::sort(claimed);
   claimed.erase(std::unique(claimed.begin(), claimed.end()), claimed.end());
-  OpenFiles files;
+  ClaimedFiles files;
   Reach reach(view, CallerOf(peer));
   for (const InodeId inode : claimed) {
     const auto record = LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode));
@@ -86,8 +81,13 @@ void MetadataService::OpenSession(Call<v1::OpenSessionRequest, v1::OpenSessionRe
   open.set_mount_point(call.request().mount_point());
   open.set_leases(call.request().leases());
   if (const auto user = ConfinedTo(call.peer())) open.set_user(*user);
-  OpenFiles files = Believed(*state_.View(), call.peer(), call.request());
-  Propose(std::move(command), [this, call, files = std::move(files)](auto outcome) mutable {
+  ClaimedFiles files = Believed(*state_.View(), call.peer(), call.request());
+  const auto rule = exports_.BindSession(call.peer(), open, files);
+  if (!rule) {
+    LOG_WARN("mount refused peer={} reason={}", call.peer().address, rule.error());
+    return call.Fail(rule.error());
+  }
+  Propose(std::move(command), [this, call, rule, files = std::move(files)](auto outcome) mutable {
     if (!outcome) return call.Fail(outcome.error());
     const SessionId session(outcome->session());
     const std::unique_ptr<ReadView> view = state_.View();
@@ -101,6 +101,7 @@ void MetadataService::OpenSession(Call<v1::OpenSessionRequest, v1::OpenSessionRe
     if (!state) return call.Fail(state.error());
     v1::OpenSessionResponse response;
     response.set_session(session.value);
+    if (*rule) *response.mutable_export_rule() = **rule;
     response.set_cluster_id(state->cluster_id());
     response.set_near_full(space_.NearFull());
     *response.mutable_now() = state_.Now();
