@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""The programs of the last release and the current ones in one cluster."""
+
+import concurrent.futures
+import contextlib
+import shutil
+import threading
+
+from released import NEW, RELEASES, old_programs
+from harness import main, wait_until
+from mixed_cluster import SERVERS, isolate, mixed_cluster, using
+from sample_tree import assert_tree, describe, make_tree, pattern, write
+
+STORED = (RELEASES[-1] / "tree.txt").read_text().splitlines()
+
+
+@contextlib.contextmanager
+def verified_load(first, second):
+    """The two mounts take turns in writing a file that the other one reads."""
+    stop = threading.Event()
+
+    def verify(mount, number):
+        found = (mount / f"load/{number}").read_bytes()
+        assert found == pattern(f"{number} 0", 6000), f"file {number} differs"
+
+    def work():
+        count = 0
+        while not stop.is_set():
+            writer, reader = (first, second) if count % 2 else (second, first)
+            write(writer / f"load/{count}", 6000)
+            verify(reader, count)
+            count += 1
+        return count
+
+    (first / "load").mkdir()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(work)
+        try:
+            yield
+        finally:
+            stop.set()
+        written = running.result(180)
+    assert written > 0
+    for number in range(written):
+        verify(first, number)
+    print(f"     {written} files written and verified")
+
+
+def exercise(cluster, name):
+    """Each of the first two mounts makes every kind of change, and all metaservers agree."""
+    first, second = cluster.mounts[:2]
+    for writer, reader in ((first, second), (second, first)):
+        top = f"{name}-{writer.name}"
+        make_tree(writer / top)
+        assert_tree(reader / top, describe(writer / top))
+        assert (reader / top / "chunk").read_bytes() == pattern("chunk 0", 4097)
+    cluster.meta_hash()
+
+
+def assert_blocked(cluster, words):
+    refused = cluster.cairn("upgrade", "finalize", check=False)
+    assert refused.returncode == 6 and words in refused.stderr, refused
+    assert not cluster.upgrade("check")["ready"] and cluster.formats() == {1}
+
+
+def add_again(cluster, number):
+    return cluster.cairn("meta", "add", cluster.frames[number], "--grpc", cluster.grpc[number],
+                         check=False)
+
+
+def start_empty_metaserver(cluster, number, programs):
+    shutil.rmtree(cluster.data("meta", number))
+    starts = cluster.log("meta", number).count("metaserver started")
+    with using(programs):
+        cluster.start("meta", number)
+    wait_until(lambda: cluster.log("meta", number).count("metaserver started") > starts, 60,
+               f"meta{number} to start")
+
+
+def a_rolling_upgrade_and_the_way_back_lose_nothing():
+    old = old_programs()
+    with mixed_cluster() as cluster:
+        cluster.open_stored(RELEASES[-1], old)
+        with verified_load(cluster.mount_with(old), cluster.mount_with(NEW)):
+            exercise(cluster, "old-servers")
+            cluster.replace("meta", 1, NEW)
+            cluster.replace("chunk", 1, NEW)
+            for leader in (1, 2):
+                cluster.lead(leader)
+                exercise(cluster, f"mixed-leader{leader}")
+                assert_blocked(cluster, "metaserver 2 on 127.0.0.1 runs an older release")
+            for server in (("meta", 2), ("meta", 3), ("chunk", 2)):
+                cluster.replace(*server, NEW)
+            assert_blocked(cluster, "runs an older release")
+            cluster.replace("chunk", 3, NEW)
+            exercise(cluster, "new-servers")
+            cluster.cairn("upgrade", "check")
+            for server in reversed(SERVERS):
+                cluster.replace(*server, old)
+                cluster.meta_hash()
+            exercise(cluster, "back")
+        fresh = cluster.mount_with(old)
+        assert_tree(fresh / "stored", STORED)
+        assert_tree(fresh / "load", describe(cluster.mounts[1] / "load"))
+        with using(old):
+            cluster.cairn("fsck")
+
+
+def snapshots_travel_between_the_releases():
+    old = old_programs()
+    with mixed_cluster() as cluster:
+        cluster.open_stored(RELEASES[-1])
+        for leader, number, programs in ((1, 2, old), (2, 3, NEW)):
+            cluster.lead(leader)
+            cluster.cairn("meta", "remove", number)
+            cluster.stop("meta", number)
+            start_empty_metaserver(cluster, number, programs)
+            added = add_again(cluster, number)
+            assert added.returncode == 0, added
+            cluster.meta_hash()
+            assert (cluster.data("meta", number) / "state-current").exists(), "no snapshot was sent"
+        assert cluster.formats() == {1}
+
+
+def assert_old_server_ends(cluster, kind, number, words):
+    with using(old_programs()):
+        cluster.start(kind, number)
+    assert cluster.processes[f"{kind}{number}"].wait(60) != 0
+    assert words in cluster.log(kind, number), words
+
+
+def after_finalizing_old_servers_are_refused_and_old_clients_are_not():
+    old = old_programs()
+    with mixed_cluster() as cluster:
+        cluster.open_stored(RELEASES[-1])
+        with verified_load(cluster.mount_with(old), cluster.mount_with(NEW)):
+            assert cluster.upgrade("finalize") == {
+                "changed": True, "previous_version": 1, "cluster_version": 2}
+            cluster.cairn("export", "set", "test", "--path", "/stored", "--ro")
+            exercise(cluster, "finalized")
+        assert_tree(cluster.mount_with(old) / "stored", STORED)
+        with using(old):
+            assert len(cluster.status()["chunkservers"]) == 3
+        wait_until(lambda: cluster.formats() == {2}, 60, "all directories to have format 2")
+        cluster.lead(1)
+        for kind in ("meta", "chunk"):
+            cluster.stop(kind, 3)
+            assert_old_server_ends(cluster, kind, 3, "has format 2, this program knows format 1")
+
+        cluster.cairn("meta", "remove", 3)
+        start_empty_metaserver(cluster, 3, old)
+        refused = add_again(cluster, 3)
+        assert refused.returncode == 1 and "runs an older release" in refused.stderr, refused
+        cluster.stop("meta", 3)
+        start_empty_metaserver(cluster, 3, NEW)
+        added = add_again(cluster, 3)
+        assert added.returncode == 0 and cluster.formats() == {2}, added
+        cluster.meta_hash()
+
+        shutil.rmtree(cluster.data("chunk", 3))
+        assert_old_server_ends(cluster, "chunk", 3, "this chunkserver supports only version 1")
+
+
+def a_cluster_with_an_old_founder_begins_at_version_one():
+    with mixed_cluster() as cluster:
+        cluster.write_files()
+        for number, programs in ((1, NEW), (2, NEW), (3, old_programs())):
+            with using(programs):
+                cluster.start("meta", number)
+        cluster.found()
+        assert cluster.upgrade("check")["cluster_version"] == 1
+        cluster.meta_hash()
+
+
+if __name__ == "__main__":
+    isolate()
+    main(a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
+         after_finalizing_old_servers_are_refused_and_old_clients_are_not,
+         a_cluster_with_an_old_founder_begins_at_version_one)

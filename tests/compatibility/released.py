@@ -1,0 +1,57 @@
+"""The releases that are kept in releases/, and their programs.
+
+Importing this module also makes the modules of tests/cluster importable. Run as a script, it
+builds the programs of the newest release and prints where they are.
+"""
+
+import os
+import pathlib
+import shutil
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "cluster"))
+
+from harness import SOURCE, binaries, run  # noqa: E402
+
+RELEASES = sorted((HERE / "releases").iterdir(),
+                  key=lambda path: [int(part) for part in path.name.split(".")])
+PROGRAMS = ["cairn", "cairn-metaserver", "cairn-chunkserver", "cairn-fuse"]
+NEW = binaries().resolve()
+
+
+def missing_in(directory):
+    return [name for name in PROGRAMS if not (directory / name).exists()]
+
+
+def old_programs(release=RELEASES[-1]):
+    """$CAIRN_OLD_BIN, or else the release built from git history beside the current programs."""
+    if named := os.environ.get("CAIRN_OLD_BIN"):
+        directory = pathlib.Path(named).resolve()
+        assert not missing_in(directory), f"CAIRN_OLD_BIN={named} lacks {missing_in(directory)}"
+        return directory
+    commit = (release / "commit").read_text().strip()
+    place = NEW.parent / f"release-{commit[:7]}"
+    if missing_in(place / "bin"):
+        build(commit, place)
+    return place / "bin"
+
+
+def build(commit, place):
+    known = run("git", "-C", SOURCE, "cat-file", "-e", commit, check=False).returncode == 0
+    assert known, f"commit {commit} is missing: run 'git fetch --unshallow' or set CAIRN_OLD_BIN"
+    shutil.rmtree(place, ignore_errors=True)
+    source = place / "source"
+    source.mkdir(parents=True)
+    run("git", "-C", SOURCE, "archive", "-o", source / "source.tar", commit)
+    run("tar", "-xf", "source.tar", cwd=source)
+    run("cmake", "-S", source, "-B", source / "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
+        "-DCMAKE_CXX_FLAGS_DEBUG=-O0")
+    run("ninja", "-C", source / "build", "-j", len(os.sched_getaffinity(0)), *PROGRAMS,
+        timeout=3000)
+    (source / "build/bin").rename(place / "bin")
+    shutil.rmtree(source)
+
+
+if __name__ == "__main__":
+    print(old_programs())
