@@ -20,13 +20,13 @@ constexpr size_t kLongestExportName = 255;
 constexpr int kExportsPerPage = 200;
 
 Status CheckExportName(const std::string& name) {
-  const bool plain =
-      name.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") ==
-      std::string::npos;
+  const bool plain = name.find_first_not_of(
+                         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@") ==
+                     std::string::npos;
   if (plain && !name.empty() && name.size() <= kLongestExportName) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
                        "an export has the name of one client certificate: 1 to {} letters, digits, "
-                       "'.', '-' or '_'",
+                       "'.', '-', '_' or '@'",
                        kLongestExportName);
 }
 
