@@ -59,6 +59,9 @@ class LocalDisk final : public DiskServer {
   void MakeReplication();
   v1::JoinRequest MakeJoinRequest(const DiskJoin& join) const;
   Status Joined(const std::string& cluster_id, ServerId server);
+  void JoinRestore(const std::string& cluster_id);
+  std::string ProvisionalCluster() const;
+  bool HandOverToRestore();
   std::optional<v1::HeartbeatRequest> Vitals();
   void AddDamage(v1::HeartbeatRequest& vitals);
   void AddGroups(v1::HeartbeatRequest& vitals);
@@ -70,6 +73,10 @@ class LocalDisk final : public DiskServer {
   std::atomic<bool> format_warned_{false};
   absl::Mutex failure_mu_;  // a leaf
   std::optional<Status> unrecorded_ ABSL_GUARDED_BY(failure_mu_);  // why the disk is not trusted
+  mutable absl::Mutex restore_mu_;  // a leaf
+  // The restored cluster that this process has joined while the disk still has its old identity.
+  std::string provisional_cluster_ ABSL_GUARDED_BY(restore_mu_);
+  std::atomic<bool> hand_over_warned_{false};
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<LocalPage> page_;  // null: clients do not read by themselves
   std::unique_ptr<ChunkStore> store_;
@@ -145,11 +152,12 @@ std::nullopt_t LocalDisk::FallSilent() {
 }
 
 v1::Hello LocalDisk::MakeHello() const {
+  const std::string provisional = ProvisionalCluster();
   const DataIdentity identity = directory_->identity();
   v1::Hello hello;
   hello.set_min_version(kProtocolVersion);
   hello.set_max_version(kProtocolVersion);
-  hello.set_cluster_id(identity.cluster_id);
+  hello.set_cluster_id(provisional.empty() ? identity.cluster_id : provisional);
   hello.set_server(identity.server.value);
   hello.set_incarnation(directory_->incarnation().value);
   hello.set_role(v1::ROLE_CHUNKSERVER);
@@ -161,6 +169,7 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
   v1::JoinRequest request;
   request.set_cluster_id(identity.cluster_id);
   request.set_server(identity.server.value);
+  request.set_first_of_process(true);
   request.set_disk_uuid(directory_->disk_uuid());
   request.set_host(around_.config->host);
   request.set_boot_id(directory_->boot_id());
@@ -174,9 +183,38 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
 }
 
 Status LocalDisk::Joined(const std::string& cluster_id, ServerId server) {
-  RETURN_IF_ERROR(directory_->SetIdentity(cluster_id, server));
+  const bool provisional = !cluster_id.empty() && ProvisionalCluster() == cluster_id;
+  if (!provisional) RETURN_IF_ERROR(directory_->SetIdentity(cluster_id, server));
   channels_->SetHello(MakeHello());
   return OkStatus();
+}
+
+void LocalDisk::JoinRestore(const std::string& cluster_id) {
+  if (!directory_->has_identity() || directory_->identity().cluster_id == cluster_id) return;
+  LOG_WARN("joining a restored cluster, no chunk changes before it is confirmed directory={}",
+           path_);
+  absl::MutexLock lock(&restore_mu_);
+  provisional_cluster_ = cluster_id;
+}
+
+std::string LocalDisk::ProvisionalCluster() const {
+  absl::MutexLock lock(&restore_mu_);
+  return provisional_cluster_;
+}
+
+// From here on the old cluster's metaservers refuse this disk. False: try again.
+bool LocalDisk::HandOverToRestore() {
+  const std::string cluster_id = ProvisionalCluster();
+  if (cluster_id.empty()) return true;
+  if (const Status changed = directory_->ChangeCluster(cluster_id); !changed.ok()) {
+    if (hand_over_warned_.exchange(true)) return false;
+    LOG_ERROR("a disk cannot take the new cluster id directory={} reason={}", path_, changed);
+    return false;
+  }
+  LOG_INFO("disk handed over to the restored cluster directory={} cluster={}", path_, cluster_id);
+  absl::MutexLock lock(&restore_mu_);
+  provisional_cluster_.clear();
+  return true;
 }
 
 std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
@@ -194,6 +232,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   // First how far it is, then what was found: who sees the end sees all of that.
   *vitals.mutable_scrub() = scrubber_->Progress();
   AddDamage(vitals);
+  vitals.set_provisional(!ProvisionalCluster().empty());
   FenceList& fences = replica_->context().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
@@ -210,6 +249,7 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   if (!raised.ok() && !format_warned_.exchange(true)) {
     LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
   }
+  if (!answer.provisional() && !HandOverToRestore()) return false;
   gate_->Hear(answer);
   return replica_->context().fences.Take(answer);
 }
@@ -284,6 +324,7 @@ void LocalDisk::Join(DiskJoin join) {
     told(server);
     return OkStatus();
   };
+  options.joins_restore = [this](const std::string& cluster_id) { JoinRestore(cluster_id); };
   options.vitals = [this] { return Vitals(); };
   options.heard = [this](const v1::HeartbeatResponse& answer) { return Heard(answer); };
   options.refused = [this, told = std::move(join.refused)](const Status& reason) {

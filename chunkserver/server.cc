@@ -10,6 +10,7 @@
 #include "common/fault_plan.h"
 #include "common/faulty_file.h"
 #include "common/logging.h"
+#include "rpc/dial.h"
 #include "rpc/local_page_layout.h"
 #include "rpc/server.h"
 
@@ -17,6 +18,33 @@ namespace cairn {
 namespace {
 
 constexpr int kFrameThreads = 3;
+constexpr Duration kNameCheckTime = std::chrono::seconds(1);
+
+// These are warnings only, because the name service may come up after this server.
+void WarnOfUnknownNames(const ChunkserverConfig& config) {
+  const auto check = [](const char* key, const std::string& host) {
+    if (host.empty()) return;
+    const auto found = Resolve(host, 0, Deadline::After(kNameCheckTime));
+    if (found.has_value()) return;
+    LOG_WARN("a name in '{}' does not resolve; correct the configuration, or add it to DNS or to "
+             "/etc/hosts on all servers and clients name={} reason={}",
+             key, host, found.error());
+  };
+  check("host", config.host);
+  for (const Address& metaserver : config.metaservers) check("metaservers", metaserver.host);
+}
+
+// Other files are left alone, but they often mean that the wrong directory was named.
+void WarnOfOtherFiles(FileSystem& files, const std::string& directory) {
+  if (files.Exists(directory + "/identity")) return;
+  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
+    if (name == "lost+found" || name == "lock" || name.ends_with(".toml")) continue;
+    LOG_WARN("the directory of a new disk is not empty; if it is the wrong one, correct "
+             "'directories' in the configuration directory={} found={}",
+             directory, name);
+    return;
+  }
+}
 
 class LocalChunkserver final : public Chunkserver {
  public:
@@ -52,6 +80,7 @@ Status LocalChunkserver::OpenDisks() {
   std::vector<std::unique_ptr<DiskServer>> disks;
   Status first;
   for (const std::string& directory : config_.directories) {
+    WarnOfOtherFiles(*files_, directory);
     Result<std::unique_ptr<DiskServer>> disk = DiskServer::Open(directory, around);
     if (disk.has_value()) {
       disks.push_back(*std::move(disk));
@@ -107,6 +136,7 @@ Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   RETURN_IF_ERROR(Listen());
   OpenDoor();
   disks_->Join(FramesEndpoint(), std::move(refused));
+  WarnOfUnknownNames(config_);
   LOG_INFO("chunkserver listens address={}:{} socket={} disks={}", config_.listen.host,
            server_->port(), config_.unix_socket, disks_->size());
   return OkStatus();

@@ -75,6 +75,13 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddMetaRemoveVerb(meta, chosen);
   AddMetaTransferLeaderVerb(meta, chosen);
   AddMetaHashVerb(meta, chosen);
+  CLI::App& snapshot = *meta.add_subcommand("snapshot", "Backup and restore of the metadata");
+  snapshot.require_subcommand(1);
+  AddSnapshotSaveVerb(snapshot, chosen);
+  AddSnapshotVerifyVerb(snapshot, chosen);
+  AddSnapshotRestoreVerb(snapshot, chosen);
+  AddSnapshotCheckVerb(snapshot, chosen);
+  AddSnapshotConfirmVerb(snapshot, chosen);
   CLI::App& layout = *app.add_subcommand("layout", "Copies and chunk size, per directory");
   layout.require_subcommand(1);
   AddLayoutSetVerb(layout, chosen);

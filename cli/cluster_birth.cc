@@ -159,9 +159,8 @@ Result<BirthStep> PlanBirth(const Birth& birth, bool born_before, const Survey& 
   return PlanFirstBirth(birth, survey);
 }
 
-namespace {
-Status Adopt(AdminClient& client, const Birth& birth, const v1::MetaserverMember& founder,
-             Deadline deadline) {
+Status AdoptFounder(AdminClient& client, const Birth& birth, const v1::MetaserverMember& founder,
+                    Deadline deadline) {
   v1::AdoptMetaserverRequest request;
   request.set_cluster_id(birth.cluster_id);
   request.set_server(founder.server());
@@ -171,6 +170,7 @@ Status Adopt(AdminClient& client, const Birth& birth, const v1::MetaserverMember
                        client::Earlier(deadline, kPatientSurveyTime));
 }
 
+namespace {
 // The caller becomes the owner of /.
 Status Found(AdminClient& client, const Birth& birth, Deadline deadline) {
   v1::FoundClusterRequest request;
@@ -193,7 +193,7 @@ Result<BirthStep> TakeBirthStep(AdminClient& client, const Birth& birth, bool bo
   ASSIGN_OR_RETURN(BirthStep step, PlanBirth(birth, born_before, survey));
   Status done;
   for (const v1::MetaserverMember& founder : step.adopt) {
-    if (done.ok()) done = Adopt(client, birth, founder, deadline);
+    if (done.ok()) done = AdoptFounder(client, birth, founder, deadline);
   }
   if (step.kind == BirthStep::Kind::kFound) done = Found(client, birth, deadline);
   if (!done.ok() && !client::IsTransient(done.code())) return Fail(done);

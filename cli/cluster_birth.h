@@ -44,6 +44,13 @@ Result<BirthStep> PlanBirth(const Birth& birth, bool born_before, const Survey& 
 Result<BirthStep> TakeBirthStep(AdminClient& client, const Birth& birth, bool born_before,
                                 Deadline deadline);
 
+// Makes one empty metaserver a member of the group of founders.
+Status AdoptFounder(AdminClient& client, const Birth& birth, const v1::MetaserverMember& founder,
+                    Deadline deadline);
+
+// Parses the argument of --meta.
+Result<std::vector<v1::MetaserverMember>> ParseFounders(const std::string& text);
+
 // How to bring back one that lost its directory, in words.
 std::string LostText(const Birth& birth, const GroupMember& member);
 

@@ -67,6 +67,7 @@ Status CheckDistinct(const std::vector<v1::MetaserverMember>& founders) {
   }
   return OkStatus();
 }
+}  // namespace
 
 Result<std::vector<v1::MetaserverMember>> ParseFounders(const std::string& text) {
   std::vector<v1::MetaserverMember> founders;
@@ -93,6 +94,7 @@ Result<std::vector<v1::MetaserverMember>> ParseFounders(const std::string& text)
               text);
 }
 
+namespace {
 ClusterAccess AccessTo(const Birth& birth, const InitOptions& options) {
   ClusterAccess access;
   for (const v1::MetaserverMember& founder : birth.founders) {

@@ -54,6 +54,9 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   for (v1::HealthItem& item : DiagnoseMetaservers(MakeGroupView(answers.survey))) {
     *health.add_items() = std::move(item);
   }
+  for (v1::HealthItem& item : DiagnoseMetaserverClocks(answers.survey)) {
+    *health.add_items() = std::move(item);
+  }
   if (answers.best().Leads()) {
     health.MergeFrom(*answers.best().answer);
   } else {

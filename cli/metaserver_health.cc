@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/clock_skew.h"
 #include "common/disk_room.h"
 
 namespace cairn {
@@ -73,6 +74,20 @@ std::vector<v1::HealthItem> DiagnoseMetaservers(const GroupView& group) {
       items.push_back(Item("META_BEHIND", "warning", NameOf(member), WhyBehind(member)));
     }
     DiagnoseRoom(member, items);
+  }
+  return items;
+}
+
+std::vector<v1::HealthItem> DiagnoseMetaserverClocks(const Survey& survey) {
+  std::vector<v1::HealthItem> items;
+  const MemberAnswer* leader = BestOf(survey);
+  if (leader == nullptr || !leader->Leads() || !leader->says.has_time()) return items;
+  for (const MemberAnswer& member : survey) {
+    const int64_t ahead = SecondsAhead(member.says.time().seconds(), leader->says.time().seconds());
+    if (!member.says.has_time() || !IsClockSkewed(ahead)) continue;
+    items.push_back(Item("CLOCK_SKEW", "warning",
+                         fmt::format("metaserver {}", member.says.server()),
+                         fmt::format("on {}: {}", member.address.host, ClockSkewText(ahead))));
   }
   return items;
 }

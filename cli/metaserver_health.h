@@ -13,4 +13,7 @@ namespace cairn {
 // META_BEHIND (warnings).
 std::vector<v1::HealthItem> DiagnoseMetaservers(const GroupView& group);
 
+// CLOCK_SKEW for each metaserver whose clock is far from the leader's.
+std::vector<v1::HealthItem> DiagnoseMetaserverClocks(const Survey& survey);
+
 }  // namespace cairn

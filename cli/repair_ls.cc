@@ -58,6 +58,7 @@ Result<ExitCode> ListRepair(const RepairLsOptions& options, const Console& conso
     console.out << json << fmt::format(",\"from_leader\":{}}}\n", led);
     return ExitCode::kOk;
   }
+  console.out << RebalanceText(repair.rebalance());
   PrintRecord(repair.repair(), console);
   PrintGroups(repair, options.all ? repair.groups_size() : kFirstGroups, console);
   if (!led) console.out << "which groups are short of copies is not known without a leader\n";

@@ -87,6 +87,16 @@ std::string RepairParagraph(const v1::RepairRecord& repair) {
          RiskText(repair);
 }
 
+std::string RebalanceText(const v1::Rebalance& rebalance) {
+  std::string text;
+  for (const auto& disk : rebalance.disks()) {
+    text += fmt::format("FILLING disk {}: {} %, {} of about {} placement groups, about {} left\n",
+                        disk.disk(), Percent(disk.groups(), disk.wanted_groups()), disk.groups(),
+                        disk.wanted_groups(), FormatBytes(disk.bytes_left()));
+  }
+  return text;
+}
+
 std::string GroupProgress(const v1::GroupRepair& group) {
   if (!group.waits().empty()) return group.waits();
   if (group.member() == 0 || group.total_bytes() == 0) return "starting";

@@ -14,8 +14,11 @@ void PrintScrubs(const Fleet& fleet, const Console& console) {
     v1::ScrubProgress pass;
     pass.set_total_bytes(scrub.total_bytes());
     pass.set_done_bytes(scrub.done_bytes());
-    table.Add({std::to_string(server.server()), heard(scrub.running() ? "ordered" : "paced"),
-               heard(ScrubPassText(pass)), heard(std::to_string(scrub.found_blocks())),
+    // The last word of a server that is not heard says nothing about its pass now.
+    const char* kind = scrub.running() ? "ordered" : "paced";
+    table.Add({std::to_string(server.server()), heard(server.up() ? kind : "down"),
+               heard(server.up() ? ScrubPassText(pass) : "-"),
+               heard(std::to_string(scrub.found_blocks())),
                heard(std::to_string(scrub.mended_blocks())),
                heard(std::to_string(server.damaged_chunks())),
                heard(std::to_string(scrub.differing_chunks())), heard(ScrubAgeText(scrub))},
@@ -32,9 +35,9 @@ Result<ExitCode> ShowScrubs(const ClusterOptions& options, const Console& consol
   }
   std::string list;
   for (const auto& server : fleet.status.chunkservers()) {
-    list += fmt::format("{}{{\"server\":{},\"damaged_chunks\":{},\"scrub\":{}}}",
+    list += fmt::format("{}{{\"server\":{},\"damaged_chunks\":{},\"scrub\":{},\"up\":{}}}",
                         list.empty() ? "" : ",", server.server(), server.damaged_chunks(),
-                        ToJson(server.scrub()));
+                        ToJson(server.scrub()), server.up());
   }
   console.out << fmt::format("{{\"from_leader\":{},\"servers\":[{}]}}", fleet.led, list) << "\n";
   return ExitCode::kOk;

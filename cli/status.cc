@@ -78,6 +78,7 @@ void PrintStatus(const v1::GetStatusResponse& status, bool led, const GroupView&
       meta.server(), meta.role(), meta.term(), meta.applied_index(), status.inodes(),
       FormatBytes(status.file_bytes()), SpaceText(status, led), GroupsText(status, led));
   if (IsUnderWay(status.repair())) console.out << RepairParagraph(status.repair()) << "\n";
+  if (status.has_rebalance()) console.out << RebalanceText(status.rebalance()) << "\n";
   if (!group.members.empty()) {
     PrintGroup(group, console);
     console.out << "\n";

@@ -22,6 +22,7 @@ void InodeTable::Wake(InodeId inode) {
   rests_.erase(it->second.age);
   states_[inode] = std::move(it->second.state);
   resting_.erase(it);
+  session_->opens().SetResting(resting_.size());
 }
 
 bool InodeTable::LayToRest(const InodeStatePtr& state, InodeStatePtr& oldest) {
@@ -31,6 +32,7 @@ bool InodeTable::LayToRest(const InodeStatePtr& state, InodeStatePtr& oldest) {
   if (!may_rest) return false;
   state->cache.Clear();
   resting_[state->id] = {state, rests_.insert(rests_.end(), state->id)};
+  session_->opens().SetResting(resting_.size());
   states_.erase(state->id);
   if (resting_.size() > kMostResting) oldest = resting_.at(rests_.front()).state;
   return true;

@@ -105,6 +105,11 @@ uint64_t OpenRegistry::close_rounds() const {
   return rounds_;
 }
 
+size_t OpenRegistry::CountInUse() const {
+  absl::MutexLock lock(&mu_);
+  return holds_.size() - std::min(holds_.size(), resting_.load(std::memory_order_relaxed));
+}
+
 size_t OpenRegistry::queued() const {
   absl::MutexLock lock(&mu_);
   return queue_.size();

@@ -1,6 +1,7 @@
 // Which inodes this mount holds open, as the metaserver should know it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <vector>
 
@@ -52,10 +53,15 @@ class OpenRegistry {
   // the session: what it announced of the file lasts as long as the session (rule L5).
   bool IsSpoilt(SessionId session, InodeId inode) const;
   std::vector<InodeId> Held() const;
+  // So many of the held files have no handle and are only kept for the next open.
+  void SetResting(size_t count) { resting_.store(count, std::memory_order_relaxed); }
+  // The number of the others, for operators.
+  size_t CountInUse() const;
 
  private:
   bool IsExtended(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
+  std::atomic<size_t> resting_{0};
   mutable absl::Mutex mu_;
   SessionId session_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, uint64_t> holds_ ABSL_GUARDED_BY(mu_);

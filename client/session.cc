@@ -196,6 +196,7 @@ void Session::Renew() {
     return;
   }
   v1::RenewSessionRequest request;
+  request.set_open_files(opens_.CountInUse());
   request.set_session(session.value);
   if (options_.troubles != nullptr) {
     for (const std::string& trouble : options_.troubles->Lasting()) {

@@ -10,6 +10,8 @@ namespace cairn {
 inline constexpr uint32_t kFirstClusterVersion = 1;
 // The newest version that this program supports. Version 2 came with release 0.2.
 inline constexpr uint32_t kMaxClusterVersion = 2;
+// A restored cluster has at least this version, because its log begins with the restore.
+inline constexpr uint32_t kRestoreClusterVersion = 2;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -62,6 +62,11 @@ std::string TextOf(const Fields& fields, std::string_view key) {
   return found == fields.end() ? std::string() : found->second;
 }
 
+bool FitsIdentityFile(const std::string& cluster_id) {
+  const bool printable = cluster_id.find_first_of(" \n") == std::string::npos;
+  return printable && !cluster_id.empty() && cluster_id.size() <= 128;
+}
+
 std::string FailureFile(const std::string& directory) {
   return directory + "/disk-failed";
 }
@@ -116,7 +121,8 @@ Status DataDirectory::Load() {
                          path_, version, kFirstClusterVersion, kMaxClusterVersion);
   }
   if (const std::string role = TextOf(fields, "role"); role != role_) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} is the directory of a {}, not of a {}",
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "{} is the directory of a {}, not of a {}: give each server its own",
                          path_, role, role_);
   }
   ASSIGN_OR_RETURN(const uint64_t server, NumberOf(fields, "server", file));
@@ -145,8 +151,9 @@ Status DataDirectory::StartNewDirectory() {
   for (const char* name : {"state", "chunks", "index"}) {
     if (files_.Exists(path_ + "/" + name)) {
       return Status::Error(ErrorCode::kInvalidArgument,
-                           "{} holds '{}' but no identity: it is not an empty directory", path_,
-                           name);
+                           "{} holds '{}' but no identity: it is not an empty directory. Choose "
+                           "another one, or empty it if its contents are no longer needed",
+                           path_, name);
     }
   }
   disk_uuid_ = RandomHex(kDiskUuidBytes);
@@ -171,8 +178,7 @@ DataIdentity DataDirectory::identity() const {
 }
 
 Status DataDirectory::SetIdentity(const std::string& cluster_id, ServerId server) {
-  const bool printable = cluster_id.find_first_of(" \n") == std::string::npos;
-  if (cluster_id.empty() || cluster_id.size() > 128 || !printable || server.value == 0) {
+  if (!FitsIdentityFile(cluster_id) || server.value == 0) {
     return Status::Error(ErrorCode::kInvalidArgument, "'{}' with server {} is not an identity",
                          cluster_id, server);
   }
@@ -205,6 +211,17 @@ Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
   const uint32_t before = std::exchange(format_, cluster_version);
   Status saved = Save(false);
   if (!saved.ok()) format_ = before;
+  return saved;
+}
+
+Status DataDirectory::ChangeCluster(const std::string& cluster_id) {
+  if (!FitsIdentityFile(cluster_id)) {
+    return Status::Error(ErrorCode::kInvalidArgument, "'{}' is not a cluster id", cluster_id);
+  }
+  absl::MutexLock lock(&mu_);
+  std::string before = std::exchange(identity_.cluster_id, cluster_id);
+  Status saved = Save(false);
+  if (!saved.ok()) identity_.cluster_id = std::move(before);
   return saved;
 }
 

@@ -24,7 +24,7 @@ cairn_library(cairn_metadata
           store/schema.cc store/state_hash.cc store/state_home.cc store/transaction.cc store/view_rows.cc
           operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
           operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
-          operations/inline_data.cc
+          operations/inline_data.cc operations/restore.cc
   DEPS cairn_permissions cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
 # Cluster: membership, placement, administration.
@@ -43,11 +43,17 @@ cairn_library(cairn_metacluster
           service/service_gate.cc service/cluster_birth.cc
           cluster/metaserver_versions.cc service/export_admin.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
+          cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
   DEPS cairn_metadata absl::strings)
+# Saving and restoring the metadata.
+cairn_library(cairn_metabackup
+  SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc
+          backup/snapshot_source.cc
+  DEPS cairn_metacluster)
 # Wiring: configuration, ports, threads.
 cairn_library(cairn_metaserver_wiring
   SOURCES server.cc service_report.cc session_ticker.cc
-  DEPS cairn_metacluster cairn_grpc)
+  DEPS cairn_metabackup cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc
   DEPS cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)

@@ -10,6 +10,7 @@
 #include "common/data_directory.h"
 #include "common/faulty_file.h"
 #include "common/logging.h"
+#include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
 #include "metaserver/cluster/chunk_check.h"
 #include "metaserver/cluster/chunk_inspector.h"
@@ -26,6 +27,7 @@
 #include "metaserver/cluster/reaper.h"
 #include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/cluster/timeline.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/service/admin_service.h"
 #include "metaserver/service/check_chunks.h"
@@ -124,6 +126,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> checks_;
   std::unique_ptr<MetaserverGroup> group_;
+  std::unique_ptr<BackupService> backups_;
   Dispatcher services_;
   Dispatcher gate_;
   std::unique_ptr<FrameServer> frames_;
@@ -155,7 +158,10 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   monitor_->Start();
   reaper_->Start();
   checks_->Start();
-  repairs_->Start();
+  repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
+    backups_->Tick();
+    (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
+  });
   ticker_->Start();
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
@@ -285,6 +291,10 @@ void RunningMetaserver::MakeServices() {
   RegisterUpgradeAdmin(services_, {state_.get(), maps_.get(), registry_.get(), group_.get()});
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});
   checks_->Register(services_);
+  backups_ = std::make_unique<BackupService>(
+      BackupParts{state_.get(), maps_.get(), registry_.get(), inspector_.get(), &clock_},
+      [this] { return BackupService::Group{group_->List().cluster_id(), group_->membership()}; });
+  backups_->Register(services_);
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });
   gate_ = MakeServiceGate(services_, *state_);
 }
@@ -351,6 +361,7 @@ void RunningMetaserver::TakePart() {
 Status RunningMetaserver::StopServing() {
   if (node_ != nullptr) node_->Refuse();
   if (checks_ != nullptr) checks_->Stop();
+  if (backups_ != nullptr) backups_->Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);
     grpc_->Stop();

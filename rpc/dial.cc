@@ -30,7 +30,8 @@ Addresses ResolveNow(const std::string& host, uint16_t port, int flags) {
   addrinfo* list = nullptr;
   int error = getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &list);
   if (error != 0) {
-    return Fail(ErrorCode::kUnavailable, "resolve {}: {}", host, gai_strerror(error));
+    return Fail(ErrorCode::kUnavailable, "resolve {}: {} (check the name, DNS and /etc/hosts)",
+                host, gai_strerror(error));
   }
   std::vector<SocketAddress> found;
   for (addrinfo* one = list; one != nullptr; one = one->ai_next) {

@@ -86,7 +86,9 @@ class GrpcServerImpl final : public GrpcServer {
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || port_ == 0) {
       return Status::Error(ErrorCode::kUnavailable,
-                           "cannot listen on {} (gRPC): in use, or not an address of this host",
+                           "cannot listen on {} (gRPC): in use, or not an address of this host; "
+                           "stop the process that listens there ('ss -lnp' names it), or "
+                           "configure another address",
                            options_.listen.ToString());
     }
     SetServing(false);

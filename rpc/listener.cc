@@ -19,8 +19,15 @@ constexpr int kBacklog = 1024;
 constexpr Duration kResolveTimeout = std::chrono::seconds(10);
 
 Status InUse(const std::string& name, int error) {
-  return Status::Error(ErrorCode::kUnavailable, "listen on {}: {}", name,
-                       Status::FromErrno(error, "bind").message());
+  const char* advice = "";
+  if (error == EADDRINUSE) {
+    advice = "; stop the process that listens there ('ss -lnp' names it), or configure another "
+             "address";
+  } else if (error == EADDRNOTAVAIL) {
+    advice = "; configure an address of this machine, or 0.0.0.0 for all of them";
+  }
+  return Status::Error(ErrorCode::kUnavailable, "listen on {}: {}{}", name,
+                       Status::FromErrno(error, "bind").message(), advice);
 }
 
 Result<int> Listen(const sockaddr* name, socklen_t size, const std::string& text,

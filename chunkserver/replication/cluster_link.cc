@@ -86,12 +86,16 @@ bool ClusterLink::Join() {
                                            Deadline::After(kCallWait));
     if (status.ok()) {
       const ServerId server(response.server());
+      if (response.provisional() && options_.joins_restore) {
+        options_.joins_restore(response.cluster_id());
+      }
       if (const Status kept = options_.joined(response.cluster_id(), server); !kept.ok()) {
         options_.refused(kept);
         return false;
       }
       options_.join.set_cluster_id(response.cluster_id());
       options_.join.set_server(server.value);
+      options_.join.set_first_of_process(false);
       table_.SetSelf(server, Incarnation(options_.join.incarnation()));
       LOG_INFO("joined the cluster cluster={} server={} incarnation={}", response.cluster_id(),
                server, options_.join.incarnation());
@@ -114,6 +118,8 @@ Status ClusterLink::Heartbeat() {
   request->set_server(options_.join.server());
   request->set_incarnation(options_.join.incarnation());
   request->set_map_version(table_.map_version());
+  request->set_cluster_id(options_.join.cluster_id());
+  request->mutable_time()->set_seconds(clock_.WallNow().seconds);
   v1::HeartbeatResponse response;
   // The lease counts from before the request left: the metaserver counts from when it arrived.
   const BootTime sent = clock_.Now();

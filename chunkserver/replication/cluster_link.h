@@ -35,6 +35,8 @@ struct ClusterLinkOptions {
   v1::JoinRequest join;  // what this server says of itself; cluster and server are filled in later
   // This server now belongs to a cluster: to be durable before it is used.
   std::function<Status(const std::string& cluster_id, ServerId server)> joined;
+  // Runs before `joined` if the cluster is a restore that is not confirmed yet. May be empty.
+  std::function<void(const std::string& cluster_id)> joins_restore;
   // What the heartbeat reports; nothing when the disk has failed and the cluster shall notice.
   std::function<std::optional<v1::HeartbeatRequest>()> vitals;
   // Takes what else a heartbeat's answer tells. False: something is missing without which nothing

@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "chunkserver/replication/wire.h"
+
 namespace cairn {
 
 void FsckPath::ListStored(const ListStoredCall& call) {
@@ -26,6 +28,11 @@ void FsckPath::ListStored(const ListStoredCall& call) {
       stored.set_index(chunk.id.index);
       stored.set_group(chunk.group.value);
       stored.set_bytes(chunk.bytes);
+      if (!request.with_summaries()) continue;
+      const Result<std::optional<ChunkInfo>> info = context_.store.Info(chunk.id);
+      context_.HeardStore(internal::StatusOf(info));
+      if (!info.has_value()) return call.Fail(info.error());
+      if (info->has_value()) *stored.mutable_summary() = SummaryOf(**info);
     }
     response.set_end(chunks->size() < request.limit());
     call.Reply(response);
@@ -36,14 +43,26 @@ void FsckPath::SetAside(const SetAsideCall& call) {
   context_.disk.Submit(call.deadline(), [this, call] {
     v1::SetAsideResponse response;
     for (const v1::StoredChunk& chunk : call.request().chunks()) {
-      const Result<bool> done = SetOneAside({InodeId(chunk.inode()), chunk.index()},
-                                            PgId(chunk.group()), call.deadline());
+      const ChunkId id{InodeId(chunk.inode()), chunk.index()};
+      const Result<bool> done = call.request().restoring()
+                                    ? SetAsideForRestore(id, PgId(chunk.group()))
+                                    : SetOneAside(id, PgId(chunk.group()), call.deadline());
       context_.HeardStore(internal::StatusOf(done));
       if (!done.has_value()) return call.Fail(done.error());
       response.set_set_aside(response.set_aside() + (*done ? 1 : 0));
     }
     call.Reply(response);
   });
+}
+
+// Nobody can write to a group that is not known here. A request that comes late finds it known.
+Result<bool> FsckPath::SetAsideForRestore(ChunkId id, PgId group) {
+  RETURN_IF_ERROR(context_.table.CheckLease());
+  const HeldChunk held(context_.gates.Get(id), Deadline::After(kHoldWait));
+  if (!held.ok() || context_.table.Current(group).group != nullptr) {
+    return Fail(ErrorCode::kBusy, "group {} is in service", group);
+  }
+  return context_.store.SetAsideNow(id, group);
 }
 
 Result<bool> FsckPath::SetOneAside(ChunkId id, PgId group, Deadline deadline) {

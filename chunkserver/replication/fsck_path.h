@@ -24,6 +24,7 @@ class FsckPath {
   void SetAside(const SetAsideCall& call);
 
  private:
+  Result<bool> SetAsideForRestore(ChunkId id, PgId group);
   Result<bool> SetOneAside(ChunkId id, PgId group, Deadline deadline);
   Result<bool> SetHeldAside(ChunkId id, PgId group, Deadline deadline);
 

@@ -63,10 +63,12 @@ class LocalChunkStore final : public ChunkStore {
     return LimitDoomedFiles();
   }
 
-  Result<bool> SetAside(ChunkId id, PgId group) override {
+  Result<bool> SetAside(ChunkId id, PgId group) override { return MoveAside(id, group, true); }
+  Result<bool> SetAsideNow(ChunkId id, PgId group) override { return MoveAside(id, group, false); }
+  Result<bool> MoveAside(ChunkId id, PgId group, bool only_idle) {
     bool done = false;
     RETURN_IF_ERROR(Change(id, [&](Chunk& chunk) -> Status {
-      ASSIGN_OR_RETURN(done, SetChunkAside(parts_, chunk, group));
+      ASSIGN_OR_RETURN(done, SetChunkAside(parts_, chunk, group, only_idle));
       return OkStatus();
     }));
     return done;

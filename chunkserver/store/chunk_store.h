@@ -183,6 +183,8 @@ class ChunkStore {
   // kept for a day under another name (rule C11). False: no such chunk in this group.
   // kBusy: it may have been changed within timing::kSealIdle, and nothing happened.
   virtual Result<bool> SetAside(ChunkId id, PgId group) = 0;
+  // The same without kBusy, for a caller that knows that nobody can write the chunk.
+  virtual Result<bool> SetAsideNow(ChunkId id, PgId group) { return SetAside(id, group); }
 
   virtual Result<std::optional<ChunkInfo>> Info(ChunkId id) = 0;
   // How many blocks the chunk holds; 0 if it is absent. Cheap for one in use.

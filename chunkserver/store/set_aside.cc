@@ -19,10 +19,10 @@ Status CheckUntouched(const StoreParts& parts, ChunkId id, const ChunkRow& row) 
 
 }  // namespace
 
-Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group) {
+Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool only_idle) {
   ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
   if (!row || row->group != group) return false;
-  RETURN_IF_ERROR(CheckUntouched(parts, chunk.id(), *row));
+  if (only_idle) RETURN_IF_ERROR(CheckUntouched(parts, chunk.id(), *row));
   // The file first: files without rows are removed at a start, rows without a file are looked for
   // in aside/. What is sealed is on disk already.
   const AsideFile aside{chunk.id(), std::max<int64_t>(0, parts.clock.WallNow().seconds)};

@@ -10,7 +10,7 @@ inline constexpr std::chrono::seconds kAsideKept = std::chrono::hours(24);
 inline constexpr Duration kAsideLookEvery = std::chrono::minutes(1);
 
 // See ChunkStore::SetAside. REQUIRES: the chunk's lock is held exclusively.
-Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group);
+Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool only_idle);
 
 // For a start: a chunk whose file was moved and whose rows were not yet removed is whole again.
 // REQUIRES: nobody else uses the store.

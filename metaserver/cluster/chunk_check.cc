@@ -9,6 +9,7 @@
 #include "common/logging.h"
 #include "metaserver/cluster/countdown.h"
 #include "metaserver/cluster/file_paths.h"
+#include "metaserver/operations/restore.h"
 #include "metaserver/store/rows.h"
 
 namespace cairn {
@@ -270,6 +271,8 @@ Result<v1::CheckChunksResponse> ChunkCheck::Page(const v1::CheckChunksRequest& r
   const Term term = state_.ServingTerm();
   if (term == Term()) return Fail(ErrorCode::kNotLeader, "this metaserver does not lead");
   if (!state_.IsBorn()) return Fail(ErrorCode::kUnavailable, "there is no cluster yet");
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  if (map->restoring) return Fail(RestoreNotConfirmed());
   Walk walk{term, request.repair(), deadline, EndOf(InodeId(request.after_inode())), {}, {}, {}, 0};
   do {
     RETURN_IF_ERROR(CheckRange(walk));

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
 namespace cairn {
@@ -235,8 +236,9 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
                                             const ClusterShape& shape) {
   std::vector<v1::HealthItem> items;
   const ChunkserverDisks disks(map);
-  DiagnoseGroups(map, servers, shape, disks, items);
+  if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
   DiagnoseDamage(servers, disks, items);
+  DiagnoseSetup(map, servers, shape, items);
   DiagnoseAway(map, servers, disks, items);
   for (const auto& [server, record] : map.servers) {
     DiagnoseDisk(disks.NameOf(server), HealthOf(servers, server).counters, items);

@@ -19,6 +19,9 @@ Result<std::shared_ptr<const MapSnapshot>> LoadMap(const ReadView& view) {
   auto map = std::make_shared<MapSnapshot>();
   ASSIGN_OR_RETURN(const auto state, LoadRow<v1::StateRecord>(view, schema::StateKey()));
   if (state) {
+    map->next_server = state->next_server();
+    map->restoring = state->has_restore();
+    map->restore = state->restore();
     map->cluster_id = state->cluster_id();
     map->version = state->map_version();
     map->cluster_version = ClusterVersionFrom(state->cluster_version());
@@ -41,6 +44,8 @@ auto* FindIn(const Map& map, Key key) {
 
 v1::ClusterMap MapSnapshot::ChangesSince(uint64_t since) const {
   v1::ClusterMap changes;
+  // A chunkserver that knows no group serves, copies and deletes nothing.
+  if (restoring) return changes;
   changes.set_version(version);
   if (since == version) return changes;
   const bool foreign = since > version;  // not from this history: it gets everything

@@ -24,6 +24,10 @@ struct MapSnapshot {
   std::map<PoolId, v1::Pool> pools;
   std::map<PgId, v1::PlacementGroup> groups;
   std::map<ServerId, v1::ServerRecord> servers;
+  uint32_t next_server = 0;
+  // While a restore is not confirmed, `groups` says nothing about what the disks hold.
+  bool restoring = false;
+  v1::RestoreState restore;
   v1::Settings settings;
   uint32_t cluster_version = kFirstClusterVersion;
 

@@ -97,6 +97,7 @@ Status MemberMonitor::Tick() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   std::map<ServerId, ServerView> views;
   registry_.NoteLook();
+  if (map->restoring) return OkStatus();
   Signature seen = Look(*map, views);
   if (seen != settled_) {
     ASSIGN_OR_RETURN(const bool moved, TickMembers(term, *map, views));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "metaserver/cluster/join_check.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/placement/chunkserver_of.h"
@@ -62,7 +63,7 @@ bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record)
          request.frames().SerializeAsString() == record.frames().SerializeAsString();
 }
 
-v1::Command MakeJoinCommand(const v1::JoinRequest& request) {
+v1::Command MakeJoinCommand(const v1::JoinRequest& request, bool restoring) {
   v1::Command command;
   v1::JoinServerCommand& join = *command.mutable_join_server();
   join.set_disk_uuid(request.disk_uuid());
@@ -72,6 +73,7 @@ v1::Command MakeJoinCommand(const v1::JoinRequest& request) {
   join.set_incarnation(request.incarnation());
   join.set_rack(request.rack());
   join.set_chunkserver(request.chunkserver());
+  if (restoring) join.set_restored_id(request.server());
   return command;
 }
 
@@ -104,18 +106,16 @@ Result<const v1::ServerRecord*> Membership::CheckJoin(const v1::JoinRequest& req
                                                       const MapSnapshot& map) const {
   RETURN_IF_ERROR(CheckJoinShape(request));
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), map));
-  if (!request.cluster_id().empty() && request.cluster_id() != map.cluster_id) {
-    return Fail(ErrorCode::kWrongCluster, "this is cluster {}, the chunkserver belongs to {}",
-                map.cluster_id, request.cluster_id());
-  }
   const v1::ServerRecord* record = FindDisk(map, request.disk_uuid());
-  if (request.server() != 0 && (record == nullptr || record->id() != request.server())) {
-    return Fail(ErrorCode::kWrongCluster, "cluster {} never gave disk {} the server id {}",
-                map.cluster_id, request.disk_uuid(), request.server());
-  }
+  RETURN_IF_ERROR(CheckDiskBelongs(request, record, map));
   if (record == nullptr) return record;
-  if (request.incarnation() < record->incarnation()) {
-    return Fail(ErrorCode::kStaleRequest, "disk {} has been started again since", record->id());
+  const bool started_elsewhere =
+      request.incarnation() == record->incarnation() && request.boot_id() != record->boot_id();
+  if (request.incarnation() < record->incarnation() || started_elsewhere) {
+    return Fail(ErrorCode::kStaleRequest,
+                "disk {} has been started again since, on {}; if the directory was copied, for "
+                "example with a cloned machine, empty the copy to join it as a new server",
+                record->id(), record->host());
   }
   RETURN_IF_ERROR(
       registry_.CheckWelcome(ServerId(record->id()), Incarnation(request.incarnation())));
@@ -131,7 +131,7 @@ void Membership::Join(const v1::JoinRequest& request,
   if (*record != nullptr && SaysTheSame(request, **record)) {
     return done(FinishJoin(ServerId((*record)->id())));
   }
-  state_.Propose(MakeJoinCommand(request),
+  state_.Propose(MakeJoinCommand(request, (*map)->restoring),
                  [this, done = std::move(done)](Result<v1::Outcome> outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
@@ -151,13 +151,15 @@ Result<v1::JoinResponse> Membership::FinishJoin(ServerId server) {
   v1::JoinResponse response;
   response.set_cluster_id(map->cluster_id);
   response.set_server(server.value);
+  response.set_provisional(map->restoring);
   return response;
 }
 
 Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& request) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const v1::ServerRecord* record = map->FindServer(ServerId(request.server()));
-  if (record == nullptr) {
+  const bool foreign = !request.cluster_id().empty() && request.cluster_id() != map->cluster_id;
+  if (record == nullptr || foreign) {
     return Fail(ErrorCode::kNotFound, "server {} has not joined", request.server());
   }
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), *map));
@@ -171,6 +173,7 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());
   admission->Tell(request, response);
+  response.set_provisional(now->restore.phase() == v1::RestoreState::WAITING);
   const WallTime wall = clock_.WallNow();
   response.mutable_time()->set_seconds(wall.seconds);
   response.mutable_time()->set_nanoseconds(wall.nanoseconds);

@@ -118,6 +118,7 @@ v1::ListMetaserversResponse MetaserverGroup::List() const {
   response.set_cluster_id(parts_.directory->identity().cluster_id);
   response.set_server(status.self.value);
   response.set_role(RoleOf(status));
+  response.mutable_time()->set_seconds(SystemClock().WallNow().seconds);
   response.set_term(status.core.term.value);
   response.set_leader(status.core.leader.value);
   response.set_last_index(status.core.last_index.value);

@@ -180,6 +180,7 @@ void Reaper::Defer(const ReapItem& item, const Status& why) {
 
 Result<size_t> Reaper::RunOnce() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  if (map->restoring) return 0;
   const BootTime now = clock_.Now();
   std::erase_if(deferred_, [&](const auto& entry) { return entry.second <= now; });
   const std::unique_ptr<ReadView> view = state_.View();

@@ -15,7 +15,8 @@ RepairWatch::~RepairWatch() {
   Stop();
 }
 
-void RepairWatch::Start() {
+void RepairWatch::Start(std::function<void()> each_second) {
+  each_second_ = std::move(each_second);
   thread_ = std::thread([this] {
     pthread_setname_np(pthread_self(), "repair-watch");
     Run();
@@ -37,6 +38,7 @@ void RepairWatch::Run() {
       AwaitUntil(mu_, absl::Condition(&stopping_), Deadline::After(std::chrono::seconds(1)));
       if (stopping_) return;
     }
+    if (each_second_) each_second_();
     const Status status = Tick();
     if (!status.ok()) LOG_WARN("the state of repair could not be recorded reason=\"{}\"", status);
   }
@@ -56,6 +58,7 @@ Status RepairWatch::Tick() {
   if (term == Term()) return OkStatus();  // the leader watches
   RETURN_IF_ERROR(LoadTracker(term));
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  if (map->restoring) return OkStatus();
   const WallTime wall = clock_.WallNow();
   const RepairLook look = LookAtRepair(LookAtShape(*map, registry_, wall));
   std::optional<v1::NoteRepairCommand> note = tracker_.Next(look, clock_.Now(), wall);

@@ -2,6 +2,7 @@
 // and the next leader goes on from there.
 #pragma once
 
+#include <functional>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
@@ -22,7 +23,8 @@ class RepairWatch {
       : state_(state), maps_(maps), registry_(registry), clock_(clock) {}
   ~RepairWatch();  // Stop()s
 
-  void Start();
+  // `each_second` runs on the same thread before each look, and may block on the log too.
+  void Start(std::function<void()> each_second = nullptr);
   void Stop();
   // One look. Blocks on the log. Run by the thread, or by a test instead of it.
   Status Tick();
@@ -35,6 +37,7 @@ class RepairWatch {
   MapCache& maps_;
   ServerRegistry& registry_;
   const Clock& clock_;
+  std::function<void()> each_second_;
   RepairTracker tracker_;
   Term tracked_in_;  // the term the tracker was loaded in
   absl::Mutex mu_;

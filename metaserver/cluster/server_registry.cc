@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/clock_skew.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
 
@@ -103,6 +104,11 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
                     {request.usage().begin(), request.usage().end()},
                     {request.copies().begin(), request.copies().end()},
                     request.scrub()};
+  entry.counters.provisional = request.provisional();
+  if (request.has_time()) {
+    entry.counters.clock_ahead_seconds =
+        SecondsAhead(request.time().seconds(), clock_.WallNow().seconds);
+  }
   entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
   return OkStatus();
 }

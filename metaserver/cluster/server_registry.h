@@ -35,6 +35,8 @@ struct ServerCounters {
   std::vector<v1::CopyProgress> copies;  // catch-ups it runs
   v1::ScrubProgress scrub;
   uint32_t max_cluster_version = 0;  // that its program supports; 0: this start has not said it
+  int64_t clock_ahead_seconds = 0;  // of this metaserver's
+  bool provisional = false;         // its disk has not taken the id of this restored cluster yet
 };
 
 // Thread-safe.

@@ -3,6 +3,7 @@
 #include "metaserver/operations/operations.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
+#include "metaserver/operations/restore.h"
 
 namespace cairn {
 
@@ -93,6 +94,7 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
     case v1::Command::kMarkHash:
       return v1::Outcome();  // whoever applies the entry knows index and hash
     case v1::Command::kRestore:
+      return Restore(command, txn);
     case v1::Command::OPERATION_NOT_SET:
       break;
   }
@@ -122,7 +124,10 @@ bool IsFinal(const v1::Outcome& outcome) {
 }  // namespace
 
 v1::Outcome ApplyCommand(const v1::Command& command, MetadataTransaction& txn) {
-  if (txn.state().cluster_id().empty() && !command.has_found_cluster()) {
+  if (txn.state().has_restore() && !RunsDuringRestore(command)) {
+    return FailedOutcome(RestoreNotConfirmed());
+  }
+  if (txn.state().cluster_id().empty() && !command.has_found_cluster() && !command.has_restore()) {
     return FailedOutcome(Status(ErrorCode::kUnavailable, "the cluster is not founded"));
   }
   const Status allowed = CheckRequiredVersion(command, txn.state());

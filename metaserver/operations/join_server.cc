@@ -1,5 +1,7 @@
 #include <google/protobuf/util/message_differencer.h>
 
+#include <algorithm>
+
 #include "metaserver/operations/operations.h"
 #include "metaserver/placement/chunkserver_of.h"
 
@@ -55,6 +57,17 @@ Result<uint32_t> ChooseChunkserver(const v1::JoinServerCommand& join,
   return first ? ChunkserverOf(*first).value : named;
 }
 
+// A disk that was added after a snapshot keeps its id when it joins the restored cluster.
+Result<uint32_t> ChooseServerId(const v1::JoinServerCommand& join, const MetadataTransaction& txn) {
+  const uint32_t id = join.restored_id();
+  if (id == 0) return txn.state().next_server();
+  ASSIGN_OR_RETURN(const auto taken, txn.Get(schema::ServerKey(ServerId(id))));
+  if (taken || id == UINT32_MAX || txn.state().restore().phase() != v1::RestoreState::WAITING) {
+    return Fail(ErrorCode::kWrongCluster, "server {} cannot join the restore any more", id);
+  }
+  return id;
+}
+
 }  // namespace
 
 Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& txn) {
@@ -83,9 +96,10 @@ Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& 
     server.set_chunkserver(chunkserver);
     if (google::protobuf::util::MessageDifferencer::Equals(server, *stored)) return outcome;
   } else {
-    server.set_id(state.next_server());
-    outcome.set_server(server.id());
-    state.set_next_server(server.id() + 1);
+    ASSIGN_OR_RETURN(const uint32_t id, ChooseServerId(join, txn));
+    server.set_id(id);
+    outcome.set_server(id);
+    state.set_next_server(std::max(state.next_server(), id + 1));
     txn.PutNumber(disk_key, server.id());
     ASSIGN_OR_RETURN(const uint32_t chunkserver, ChooseChunkserver(join, server, nullptr, txn));
     server.set_chunkserver(chunkserver);

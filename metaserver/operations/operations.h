@@ -61,6 +61,7 @@ Result<v1::Outcome> SetLayout(const v1::Command& command, MetadataTransaction& t
 Result<v1::Outcome> NoteRepair(const v1::Command& command, MetadataTransaction& txn);
 
 // The metaservers themselves.
+Result<v1::Outcome> Restore(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> NameMetaserver(const v1::Command& command, MetadataTransaction& txn);
 
 }  // namespace cairn

@@ -11,7 +11,7 @@ uint32_t RequiredVersion(const v1::Command& command) {
     case v1::Command::kRemoveExport:
       return kExportsVersion;
     case v1::Command::kRestore:
-      return kRestoreVersion;
+      return kRestoreClusterVersion;
     case v1::Command::kOpenSession: {
       const v1::OpenSessionCommand& open = command.open_session();
       const bool plain = open.certificate().empty() && open.export_serial() == 0;
@@ -64,8 +64,8 @@ uint32_t RequiredVersion(const v1::Command& command) {
 }
 
 Status CheckRequiredVersion(const v1::Command& command, const v1::StateRecord& state) {
-  // A restore begins before there is a cluster. Like the founding of one, its proposer must call
-  // MetaserverGroup::PrepareAll first, and it must set the version along with the cluster id.
+  // A restore begins before there is a cluster. `cairn meta snapshot restore` has sent
+  // PrepareUpgrade to every member by then, and the first record sets the version.
   if (state.cluster_id().empty() && command.has_restore()) return OkStatus();
   const uint32_t required = RequiredVersion(command);
   const uint32_t current = ClusterVersionFrom(state.cluster_version());

@@ -13,8 +13,6 @@ namespace cairn {
 
 // Exports, and the certificate and export of a session.
 inline constexpr uint32_t kExportsVersion = 2;
-// Restoring metadata from a snapshot file.
-inline constexpr uint32_t kRestoreVersion = 2;
 
 // The lowest cluster version in which all metaservers apply `command` alike.
 uint32_t RequiredVersion(const v1::Command& command);

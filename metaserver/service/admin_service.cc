@@ -12,6 +12,7 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
 #include "metaserver/placement/chunkserver_of.h"
+#include "metaserver/placement/rebalance_progress.h"
 #include "metaserver/service/cluster_birth.h"
 #include "metaserver/store/scan_rows.h"
 #include "metaserver/store/schema.h"
@@ -183,6 +184,9 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
     const ServersHealth servers = LookAtServers(*map, *parts_.registry);
     AddChunkservers(*map, servers, response);
     CountGroups(*map, servers, response);
+    const v1::Rebalance rebalance = EstimateRebalance(
+        LookAtShape(*map, *parts_.registry, parts_.clock->WallNow()), MovePolicy());
+    if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;
   }
   RETURN_IF_ERROR(AddRows(*parts_.state->View(), response));
   return response;

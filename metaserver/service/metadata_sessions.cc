@@ -116,6 +116,9 @@ void MetadataService::OpenSession(Call<v1::OpenSessionRequest, v1::OpenSessionRe
 void MetadataService::RenewSession(Call<v1::RenewSessionRequest, v1::RenewSessionResponse> call) {
   const SessionId session(call.request().session());
   if (Status status = Hear(call.peer(), session); !status.ok()) return call.Fail(status);
+  if (call.request().has_open_files()) {
+    sessions_.NoteFilesInUse(session, call.request().open_files());
+  }
   const auto& troubles = call.request().troubles();
   sessions_.NoteTroubles(session, {troubles.begin(), troubles.end()});
   v1::RenewSessionResponse response;

@@ -7,10 +7,14 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "common/printable.h"
+#include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/release.h"
 #include "metaserver/cluster/repair_state.h"
+#include "metaserver/cluster/timeline.h"
+#include "metaserver/placement/rebalance_progress.h"
 #include "metaserver/store/rows.h"
 #include "metaserver/store/scan_rows.h"
 #include "metaserver/store/schema.h"
@@ -27,7 +31,12 @@ class ServerAdmin {
  public:
   explicit ServerAdmin(ServerAdminParts parts) : parts_(parts) {}
 
-  void SetServer(const v1::SetServerRequest& request, Done done);
+  void SetServer(const v1::SetServerRequest& request, const PeerIdentity& peer, Done done);
+  // The command that records who has done something to a server.
+  v1::Command MakeEvent(const char* code, uint32_t server, const std::string& what,
+                        const PeerIdentity& peer) const;
+  // `then` runs even if the event is lost with the leadership: what it tells of has happened.
+  void Record(v1::Command event, std::function<void()> then);
   using RemoveDone = std::function<void(Result<v1::RemoveServerResponse>)>;
   void RemoveServer(const v1::RemoveServerRequest& request, RemoveDone done);
   void SetSettings(const v1::SetSettingsRequest& request, Done done);
@@ -75,12 +84,44 @@ Result<v1::Command> ServerAdmin::MakeSetServer(const v1::SetServerRequest& reque
   return command;
 }
 
-void ServerAdmin::SetServer(const v1::SetServerRequest& request, Done done) {
+v1::Command ServerAdmin::MakeEvent(const char* code, uint32_t server, const std::string& what,
+                                   const PeerIdentity& peer) const {
+  const auto map = parts_.maps->Get();
+  const bool known = map.has_value() && (*map)->servers.contains(ServerId(server));
+  const std::string who = peer.kind == PeerIdentity::Kind::kUnixSocket
+                              ? fmt::format("local user {}", peer.uid)
+                              : fmt::format("{} from {}", peer.name, peer.address);
+  v1::Command command;
+  AddEventTo(command, "info", code,
+             known ? ChunkserverDisks(**map).NameOf(ServerId(server))
+                   : fmt::format("chunkserver {}", server),
+             fmt::format("{} by {}", what, Printable(who)));
+  return command;
+}
+
+void ServerAdmin::Record(v1::Command event, std::function<void()> then) {
+  Propose(std::move(event), [then = std::move(then)](const Status&) { then(); });
+}
+
+// The code of the event, and what was done.
+std::pair<const char*, std::string> DescribeChange(const v1::SetServerRequest& request) {
+  if (request.state() == v1::SERVER_DRAINING) return {"SERVER_DRAINING", "drain ordered"};
+  if (request.state() != v1::SERVER_MAINTENANCE) return {"SERVER_IN_SERVICE", "put into service"};
+  return {"SERVER_MAINTENANCE",
+          fmt::format("put into maintenance for {} s", request.maintenance_seconds())};
+}
+
+void ServerAdmin::SetServer(const v1::SetServerRequest& request, const PeerIdentity& peer,
+                            Done done) {
   Result<v1::Command> command = MakeSetServer(request);
   if (!command.has_value()) return done(command.error());
   LOG_INFO("server set server={} state={}", request.server(),
            v1::ServerState_Name(request.state()));
-  Propose(*std::move(command), std::move(done));
+  const auto [code, what] = DescribeChange(request);
+  const v1::Command event = MakeEvent(code, request.server(), what, peer);
+  Propose(*std::move(command), [this, event, done = std::move(done)](const Status& status) {
+    status.ok() ? Record(event, [done] { done(OkStatus()); }) : done(status);
+  });
 }
 
 void ServerAdmin::ProposeRemoval(const v1::RemoveServerRequest& request, RemoveDone done) {
@@ -195,6 +236,8 @@ Result<v1::GetRepairResponse> ServerAdmin::GetRepair() {
   for (v1::GroupRepair& repair : ListRepairs(shape, MovePolicy(), kMostRepairsListed)) {
     *response.add_groups() = std::move(repair);
   }
+  const v1::Rebalance rebalance = EstimateRebalance(shape, MovePolicy());
+  if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;
   return response;
 }
 
@@ -225,13 +268,20 @@ void HandleChange(Dispatcher& dispatcher, v1::Method id, const std::shared_ptr<S
 
 void RegisterServerAdmin(Dispatcher& dispatcher, ServerAdminParts parts) {
   const auto admin = std::make_shared<ServerAdmin>(parts);
-  HandleChange<v1::SetServerRequest, v1::SetServerResponse>(dispatcher, v1::ADMIN_SET_SERVER, admin,
-                                                            &ServerAdmin::SetServer);
+  dispatcher.Handle<v1::SetServerRequest, v1::SetServerResponse>(
+      v1::ADMIN_SET_SERVER, [admin](Call<v1::SetServerRequest, v1::SetServerResponse> call) {
+        admin->SetServer(call.request(), call.peer(), [call](const Status& status) {
+          status.ok() ? call.Reply({}) : call.Fail(status);
+        });
+      });
   dispatcher.Handle<v1::RemoveServerRequest, v1::RemoveServerResponse>(
       v1::ADMIN_REMOVE_SERVER,
       [admin](Call<v1::RemoveServerRequest, v1::RemoveServerResponse> call) {
-        admin->RemoveServer(call.request(), [call](Result<v1::RemoveServerResponse> removed) {
-          call.Finish(std::move(removed));
+        const v1::Command event =
+            admin->MakeEvent("SERVER_REMOVED", call.request().server(), "removed", call.peer());
+        admin->RemoveServer(call.request(), [admin, call, event](const auto& removed) {
+          if (!removed.has_value()) return call.Fail(removed.error());
+          admin->Record(event, [call, removed] { call.Reply(*removed); });
         });
       });
   HandleChange<v1::SetSettingsRequest, v1::SetSettingsResponse>(dispatcher, v1::ADMIN_SET_SETTINGS,

@@ -186,7 +186,14 @@ void SessionTable::KeepAfterAll(SessionId session) {
 size_t SessionTable::OpenFiles(SessionId session) const {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
-  return entry == sessions_.end() ? 0 : entry->second.open.size();
+  if (entry == sessions_.end()) return 0;
+  return std::min<uint64_t>(entry->second.open.size(), entry->second.files_in_use);
+}
+
+void SessionTable::NoteFilesInUse(SessionId session, uint64_t count) {
+  absl::MutexLock lock(&mu_);
+  auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.files_in_use = count;
 }
 
 Duration SessionTable::Silence(SessionId session) const {

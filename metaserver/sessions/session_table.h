@@ -71,6 +71,9 @@ class SessionTable {
   // It could not be closed; it is told again at once.
   void KeepAfterAll(SessionId session);
 
+  // A mount keeps closed files open here while it has their leases. It says with each renewal how
+  // many its programs have open, and OpenFiles() answers no more than that.
+  void NoteFilesInUse(SessionId session, uint64_t count);
   size_t OpenFiles(SessionId session) const;
   Duration Silence(SessionId session) const;  // since it was heard; 0 when unknown
 
@@ -84,6 +87,7 @@ class SessionTable {
     BootTime last_heard;
     bool reclaimed = false;
     bool ending = false;
+    uint64_t files_in_use = UINT64_MAX;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
     std::vector<std::string> troubles;

@@ -35,6 +35,7 @@ class MetadataTransaction final : public ReadView {
 
   void Put(std::string key, const google::protobuf::MessageLite& row);
   void PutNumber(std::string key, uint64_t value);
+  void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }
   void Erase(std::string key) { rows_.Erase(std::move(key)); }
 
   // A new inode: its version becomes 1 and the counters include it.

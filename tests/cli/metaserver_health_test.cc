@@ -101,5 +101,16 @@ TEST(MetaserverHealthTest, MetaserversWithoutAnyClusterAreAnError) {
   EXPECT_EQ(items[0].severity(), "error");
 }
 
+TEST(MetaserverClocksTest, AClockFarFromTheLeadersIsReportedAndAnUntoldOneIsNot) {
+  Survey survey = {Member(1, 1), Member(2, 1), Member(3, 1)};
+  survey[0].says.mutable_time()->set_seconds(1000);
+  survey[1].says.mutable_time()->set_seconds(1120);
+  const std::vector<v1::HealthItem> items = DiagnoseMetaserverClocks(survey);
+  ASSERT_EQ(items.size(), 1u);
+  EXPECT_EQ(items[0].subject(), "metaserver 2");
+  EXPECT_EQ(items[0].text(),
+            "on 127.0.0.1: its clock is 120 s ahead of the leading metaserver's; run NTP on both");
+}
+
 }  // namespace
 }  // namespace cairn

@@ -45,11 +45,12 @@ cairn_decoders(fuzz_local_reads
   SOURCES client/local_door.cc client/local_grant.cc client/local_page_view.cc common/await.cc common/wait_limit.cc
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
+cairn_decoders(fuzz_backup_format SOURCES cli/snapshot_format.cc DEPS fuzz_common cairn_proto)
 cairn_decoders(fuzz_mount_settings SOURCES fuse_client/mount_options.cc DEPS fuzz_rpc)
 
 add_executable(cairn_fuzz_seeds make_seeds.cc disk_seeds.cc message_seeds.cc text_seeds.cc)
 cairn_setup_target(cairn_fuzz_seeds)
-target_link_libraries(cairn_fuzz_seeds PRIVATE fuzz_chunkserver fuzz_permissions fuzz_raft_wire leveldb::leveldb)
+target_link_libraries(cairn_fuzz_seeds PRIVATE fuzz_backup_format fuzz_chunkserver fuzz_permissions fuzz_raft_wire leveldb::leveldb)
 target_link_options(cairn_fuzz_seeds PRIVATE -fsanitize=fuzzer-no-link)
 add_library(fuzz_target OBJECT target.cc)
 cairn_setup_target(fuzz_target)
@@ -73,6 +74,7 @@ function(cairn_fuzzer name runs)
 endfunction()
 cairn_fuzzer(acl 50000 fuzz_permissions)
 cairn_fuzzer(address 30000 fuzz_rpc)
+cairn_fuzzer(backup 10000 fuzz_backup_format)
 cairn_fuzzer(chunk_request 50000 fuzz_chunkserver)
 cairn_fuzzer(chunk_rows 50000 fuzz_chunkserver)
 cairn_fuzzer(config 15000 fuzz_chunkserver_settings fuzz_metaserver_settings)

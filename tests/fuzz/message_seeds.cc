@@ -1,6 +1,7 @@
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/local.pb.h"
 #include "chunkserver/replication/wire.h"
+#include "cli/snapshot_format.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
 #include "raft/raft_wire.h"
@@ -147,6 +148,17 @@ std::string LocalAnswer() {
   return answer.SerializeAsString();
 }
 
+std::string BackupFile() {
+  BackupEncoder encoder;
+  v1::SnapshotRecord record;
+  record.mutable_header()->mutable_state()->set_cluster_id("5d1f0c");
+  std::string bytes = encoder.Encode(record);
+  for (const char* key : {"p", "q"}) record.mutable_block()->add_rows()->set_key(key);
+  bytes += encoder.Encode(record);
+  record.set_end(2);
+  return bytes + encoder.Encode(record);
+}
+
 }  // namespace
 
 Seeds MessageSeeds() {
@@ -159,6 +171,7 @@ Seeds MessageSeeds() {
   return {{"frame", {'\xff' + stream, '\x06' + stream}},
           {"hello", {'\0' + hello, '\x30' + detail}},
           {"acl", Acls()},
+          {"backup", {BackupFile()}},
           {"local_answer", {LocalAnswer()}},
           {"raft_core", RaftTalks()},
           {"raft_message", RaftMessages(Term(3), LogIndex(7))},

@@ -1,3 +1,4 @@
+add_subdirectory(backup)
 add_subdirectory(operations)
 add_subdirectory(service)
 add_subdirectory(sessions)

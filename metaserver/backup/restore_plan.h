@@ -1,0 +1,51 @@
+// Decides which stored copies a restored cluster goes on with. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "cairn/v1/chunk.pb.h"
+#include "cairn/v1/records.pb.h"
+#include "common/ids.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// The copies of one chunk by disk, with their summaries.
+using ChunkCopies = std::map<ServerId, v1::StoredChunk>;
+
+struct ChunkVerdict {
+  enum class Kind {
+    kIntact,      // It holds what it held when the snapshot was taken.
+    kChanged,     // It was written since.
+    kUnverified,  // Nothing proves that the best copy is complete and was current.
+    kTruncated,   // The file was cut since, so the chunk would show zeros or unrelated bytes.
+    kStray,       // The file had a hole or its end there.
+  };
+  Kind kind = Kind::kStray;
+  std::set<ServerId> keepers;  // Their copies are equal and stay; all others are set aside.
+};
+
+// `group` is the chunk's group as the snapshot has it. REQUIRES: there is a copy.
+ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
+                        const ChunkCopies& copies);
+
+// Which disks keep the chunks of one group.
+struct GroupTally {
+  void Add(const std::set<ServerId>& keepers);
+
+  uint64_t chunks = 0;
+  std::map<ServerId, uint64_t> kept;  // chunks by disk
+  std::set<ServerId> cover;           // Together these disks have every chunk.
+  uint64_t last_epoch = 0;            // of any chunk, also of those that are not kept
+};
+
+// The group's row in the new cluster. Its epoch is above every stored version and is not activated,
+// so the primary collects what only other active members have before it serves (rule C6).
+// REQUIRES: `disks` is not empty and holds every disk of the tally.
+v1::PlacementGroup PlanRestoredGroup(const v1::PlacementGroup& saved, const GroupTally& tally,
+                                     uint32_t copies,
+                                     const std::map<ServerId, v1::ServerRecord>& disks);
+
+}  // namespace cairn

@@ -1,0 +1,230 @@
+#include "metaserver/backup/restore_scan.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "metaserver/cluster/file_paths.h"
+#include "metaserver/cluster/outcome.h"
+#include "metaserver/store/scan_rows.h"
+
+namespace cairn {
+namespace {
+
+constexpr int kRestoreStepsPerPage = 20000;
+constexpr int kRestoreFilesPerPage = 1000;
+constexpr uint64_t kSetAsidePerPage = 100;  // Each costs its disk several fsyncs.
+constexpr size_t kRestoreInodesAtOnce = 256;
+constexpr int kRestoredGroupsPerCommand = 1000;
+constexpr size_t kRestoreNamesSearched = 10'000'000;
+
+}  // namespace
+
+Status RestoreScan::FindDisks() {
+  ASSIGN_OR_RETURN(map_, parts_.maps->Get());
+  if (!map_->restoring || map_->cluster_id.empty()) {
+    return Status(ErrorCode::kNotFound, "no restore waits for confirmation in this cluster");
+  }
+  disks_ = map_->servers;
+  for (const uint32_t disk : request_.without_disks()) {
+    disks_.erase(ServerId(disk));
+    // An interrupted confirmation has removed the disk already.
+    const bool may_be_removed = map_->restore.phase() == v1::RestoreState::CONFIRMING;
+    if (may_be_removed || map_->servers.contains(ServerId(disk))) continue;
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "there is no disk {}; 'cairn disk ls' shows them", disk);
+  }
+  if (disks_.empty() && !map_->groups.empty()) {
+    return Status(ErrorCode::kInvalidArgument, "a restore needs at least one of the old disks");
+  }
+  for (const auto& [id, disk] : disks_) {
+    const bool heard = parts_.registry->Counters(id).known;
+    if (heard && parts_.registry->Silence(id) < timing::kChunkLease) continue;
+    auto& absent = *page_.add_absent_disks();
+    absent.set_disk(id.value);
+    absent.set_host(disk.host());
+    page_.set_end(true);
+  }
+  return OkStatus();
+}
+
+Status RestoreScan::BeginConfirm() {
+  const bool has_begun = map_->restore.phase() == v1::RestoreState::CONFIRMING;
+  if (!has_begun || disks_.size() != map_->servers.size()) {
+    v1::RestoreCommand step;
+    *step.mutable_begin_confirm()->mutable_removed_disks() = request_.without_disks();
+    RETURN_IF_ERROR(Propose(std::move(step)));
+    RETURN_IF_ERROR(FindDisks());  // Another disk may have joined just before.
+  }
+  for (const auto& [id, disk] : disks_) {
+    if (!parts_.registry->Counters(id).provisional) continue;
+    return Status::Error(ErrorCode::kBusy,
+                         "disk {} on {} has not taken the new cluster id; see its log", id,
+                         disk.host());
+  }
+  return OkStatus();
+}
+
+Status RestoreScan::Begin() {
+  term_ = parts_.state->ServingTerm();
+  if (term_ == Term()) return Status(ErrorCode::kNotLeader, "this metaserver does not lead");
+  RETURN_IF_ERROR(FindDisks());
+  if (request_.confirm() && !page_.end()) RETURN_IF_ERROR(BeginConfirm());
+  if (page_.end()) return OkStatus();
+  next_key_ = schema::kInodePrefix;
+  inventory_ = std::make_unique<DiskInventory>(*parts_.inspector, disks_);
+  ASSIGN_OR_RETURN(copies_, inventory_->FetchNext());
+  return OkStatus();
+}
+
+Status RestoreScan::LoadFiles() {
+  const std::string from = std::exchange(next_key_, "");
+  return ScanRows<v1::InodeRecord>(*parts_.state->View(), schema::kInodePrefix, from,
+                                   [&](std::string_view key, v1::InodeRecord inode) {
+                                     if (files_.size() == kRestoreInodesAtOnce) {
+                                       next_key_ = key;
+                                       return false;
+                                     }
+                                     files_.push_back(std::move(inode));
+                                     return true;
+                                   });
+}
+
+Status RestoreScan::Step() {
+  if (files_.empty() && !next_key_.empty()) RETURN_IF_ERROR(LoadFiles());
+  if (files_.empty() && copies_.empty()) {
+    page_.set_end(true);
+    return OkStatus();
+  }
+  const v1::InodeRecord& file =
+      files_.empty() ? v1::InodeRecord::default_instance() : files_.front();
+  const uint64_t inode = file.attributes().inode();
+  // A file without a name is about to be removed, so its chunks do not matter.
+  const bool matters = IsRegularFile(file) && file.attributes().links() > 0;
+  if (!files_.empty() && (copies_.empty() || inode < copies_.begin()->second.inode())) {
+    if (matters) FinishFile(file);
+    files_.pop_front();
+    return OkStatus();
+  }
+  NoteNumbers();
+  if (inode != copies_.begin()->second.inode()) {
+    page_.set_orphan_chunks(page_.orphan_chunks() + 1);
+  } else if (matters) {
+    CompareWithFile(file);
+  }
+  ASSIGN_OR_RETURN(copies_, inventory_->FetchNext());
+  return OkStatus();
+}
+
+void RestoreScan::NoteNumbers() {
+  for (const auto& [disk, copy] : copies_) {
+    finish_.set_last_inode(std::max(finish_.last_inode(), copy.inode()));
+    finish_.set_last_session(std::max(finish_.last_session(), copy.summary().last_session()));
+    finish_.set_last_group(std::max(finish_.last_group(), copy.group()));
+    uint64_t& epoch = tallies_[PgId(copy.group())].last_epoch;
+    epoch = std::max(epoch, copy.summary().version_epoch());
+  }
+}
+
+void RestoreScan::CompareWithFile(const v1::InodeRecord& file) {
+  const v1::StoredChunk& chunk = copies_.begin()->second;
+  const v1::PlacementGroup* group = map_->FindGroup(PgId(chunk.group()));
+  if (group != nullptr && group->lost()) return;  // It stays lost, and counts as missing.
+  const ChunkVerdict verdict =
+      group == nullptr ? ChunkVerdict() : JudgeChunk(file, *group, copies_);
+  ++verdicts_[verdict.kind];
+  tallies_[PgId(chunk.group())].Add(verdict.keepers);
+  const bool is_last =
+      chunk.index() >= file.attributes().size() / file.file().layout().chunk_size();
+  const bool may_be_longer =
+      verdict.kind != ChunkVerdict::Kind::kIntact && !verdict.keepers.empty();
+  needs_cut_ = needs_cut_ || (is_last && may_be_longer);
+  for (const auto& [disk, copy] : copies_) {
+    if (verdict.keepers.contains(disk)) continue;
+    *unusable_[disk].add_chunks() = copy;
+    page_.set_set_aside_copies(page_.set_aside_copies() + 1);
+  }
+}
+
+void RestoreScan::FinishFile(const v1::InodeRecord& file) {
+  using Kind = ChunkVerdict::Kind;
+  v1::RestoredFile result;
+  result.set_inode(file.attributes().inode());
+  for (const v1::ChunkRun& run : file.file().runs()) {
+    result.set_chunks(result.chunks() + run.count());
+  }
+  result.set_truncated(verdicts_[Kind::kTruncated]);
+  result.set_changed(verdicts_[Kind::kChanged]);
+  result.set_unverified(verdicts_[Kind::kUnverified]);
+  const uint64_t affected = result.chunks() - verdicts_[Kind::kIntact];
+  result.set_missing(affected - result.truncated() - result.changed() - result.unverified());
+  if (std::exchange(needs_cut_, false)) cuts_.mutable_reconcile()->add_cut_files(result.inode());
+  if (affected > 0) *page_.add_affected_files() = std::move(result);
+  page_.set_files_checked(page_.files_checked() + 1);
+  verdicts_.clear();
+}
+
+void RestoreScan::NameFiles() {
+  std::vector<v1::ChunkFinding> findings;
+  for (const auto& file : page_.affected_files()) findings.emplace_back().set_inode(file.inode());
+  AddPaths(*parts_.state->View(), {}, findings, kRestoreNamesSearched);
+  auto finding = findings.begin();
+  for (auto& file : *page_.mutable_affected_files()) file.set_path((finding++)->path());
+}
+
+Status RestoreScan::ApplyPage() {
+  for (auto& [disk, request] : unusable_) {
+    request.set_restoring(true);
+    RETURN_IF_ERROR(inventory_->SetAside(disk, request));
+  }
+  if (cuts_.has_reconcile()) RETURN_IF_ERROR(Propose(cuts_));
+  return page_.end() ? Finish() : OkStatus();
+}
+
+Status RestoreScan::Finish() {
+  // Members are named by their current process, which may have been restarted during the scan.
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, parts_.maps->Get());
+  if (now->servers.size() != disks_.size()) {
+    return Status(ErrorCode::kBusy, "a disk was removed meanwhile; run the command again");
+  }
+  v1::RestoreCommand step;
+  for (const auto& [id, group] : map_->groups) {
+    *step.mutable_reconcile()->add_groups() =
+        PlanRestoredGroup(group, tallies_[id], map_->CopiesOf(group), now->servers);
+    if (step.reconcile().groups_size() < kRestoredGroupsPerCommand) continue;
+    RETURN_IF_ERROR(Propose(std::exchange(step, {})));
+  }
+  if (step.has_reconcile()) RETURN_IF_ERROR(Propose(step));
+  for (const auto& [id, disk] : disks_) {
+    (*finish_.mutable_scrub_orders())[id.value] = parts_.registry->Counters(id).scrub.order();
+  }
+  *step.mutable_finish() = finish_;
+  return Propose(std::move(step));
+}
+
+Status RestoreScan::Propose(v1::RestoreCommand step) {
+  v1::Command command;
+  command.set_only_in_term(term_.value);
+  *command.mutable_restore() = std::move(step);
+  Status status = StatusOfOutcome(parts_.state->ProposeAndWait(std::move(command)));
+  parts_.maps->Invalidate();
+  return status;
+}
+
+Result<v1::CheckRestoreResponse> RestoreScan::Next() {
+  if (!page_.absent_disks().empty()) return page_;
+  if (parts_.state->ServingTerm() != term_) {
+    return Fail(ErrorCode::kNotFound, "the leader has changed; run the command again");
+  }
+  for (int steps = 0; steps < kRestoreStepsPerPage && !page_.end(); ++steps) {
+    RETURN_IF_ERROR(Step());
+    if (page_.affected_files_size() >= kRestoreFilesPerPage) break;
+    if (request_.confirm() && page_.set_aside_copies() >= kSetAsidePerPage) break;
+  }
+  NameFiles();
+  if (request_.confirm()) RETURN_IF_ERROR(ApplyPage());
+  unusable_.clear();
+  cuts_.Clear();
+  return std::exchange(page_, {});
+}
+
+}  // namespace cairn

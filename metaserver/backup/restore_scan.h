@@ -1,0 +1,74 @@
+// One comparison of the restored files with the chunks on the disks, a page at a time. Its memory
+// grows with the number of groups and disks, not with that of files or chunks.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cairn/v1/backup.pb.h"
+#include "metaserver/backup/disk_inventory.h"
+#include "metaserver/cluster/map_cache.h"
+#include "metaserver/cluster/server_registry.h"
+#include "metaserver/replicated_state.h"
+
+namespace cairn {
+
+// Everything must outlive its users.
+struct BackupParts {
+  ReplicatedState* state = nullptr;
+  MapCache* maps = nullptr;
+  ServerRegistry* registry = nullptr;
+  ChunkInspector* inspector = nullptr;
+  const Clock* clock = nullptr;
+};
+
+// Thread-compatible. Calls block on the log and on chunkservers.
+class RestoreScan {
+ public:
+  RestoreScan(const BackupParts& parts, v1::CheckRestoreRequest request)
+      : parts_(parts), request_(std::move(request)) {}
+
+  // kNotFound: no restore waits. kBusy: the disks have not all taken the new cluster id yet.
+  Status Begin();
+  // When confirming, the last page puts the cluster into service.
+  // REQUIRES: all calls so far have succeeded, and no page was the last.
+  Result<v1::CheckRestoreResponse> Next();
+
+ private:
+  Status FindDisks();
+  Status BeginConfirm();
+  Status LoadFiles();
+  // Takes one chunk or finishes one file.
+  Status Step();
+  void NoteNumbers();
+  void CompareWithFile(const v1::InodeRecord& file);
+  void FinishFile(const v1::InodeRecord& file);
+  void NameFiles();
+  Status ApplyPage();
+  Status Finish();
+  Status Propose(v1::RestoreCommand step);
+
+  const BackupParts parts_;
+  const v1::CheckRestoreRequest request_;
+  Term term_;
+  std::shared_ptr<const MapSnapshot> map_;
+  std::map<ServerId, v1::ServerRecord> disks_;
+  std::unique_ptr<DiskInventory> inventory_;
+  ChunkCopies copies_;  // of the next chunk
+  std::deque<v1::InodeRecord> files_;
+  std::string next_key_;  // of the inode after files_; empty at the end
+  std::map<PgId, GroupTally> tallies_;
+  v1::RestoreCommand::Finish finish_;
+  // These describe the first of files_.
+  std::map<ChunkVerdict::Kind, uint64_t> verdicts_;
+  bool needs_cut_ = false;
+  // These describe the current page.
+  v1::CheckRestoreResponse page_;
+  std::map<ServerId, v1::SetAsideRequest> unusable_;
+  v1::RestoreCommand cuts_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,93 @@
+#include "metaserver/backup/snapshot_source.h"
+
+#include <chrono>
+#include <vector>
+
+#include "metaserver/cluster/outcome.h"
+#include "metaserver/operations/restore.h"
+#include "metaserver/placement/group_row.h"
+#include "metaserver/store/rows.h"
+
+namespace cairn {
+namespace {
+
+constexpr int kEpochsPerCommand = 1000;
+// A block becomes one log entry at a restore, and has to leave room for the largest row.
+constexpr size_t kSnapshotBlockBytes = size_t{512} << 10;
+
+}  // namespace
+
+Status SnapshotSource::Begin() {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  if (map->restoring) return RestoreNotConfirmed();
+  if (map->cluster_id.empty()) return Status(ErrorCode::kNotFound, "there is no cluster to save");
+  std::vector<v1::Command> commands(1);
+  for (const auto& [id, group] : map->groups) {
+    epochs_[id] = group.epoch() + 1;
+    // A group without a primary gets a new epoch anyway before it takes another write.
+    if (group.lost() || PrimaryOf(group) == nullptr) continue;
+    if (commands.back().update_groups().groups_size() == kEpochsPerCommand) commands.emplace_back();
+    v1::PlacementGroup& next = *commands.back().mutable_update_groups()->add_groups();
+    next = group;
+    BeginEpoch(group, next);
+  }
+  for (v1::Command& command : commands) {
+    if (!command.has_update_groups()) continue;
+    // A conflict means that the group has left the old epoch by itself, which is as good.
+    RETURN_IF_ERROR(StatusOfOutcome(state_.ProposeAndWait(std::move(command))));
+  }
+  maps_.Invalidate();
+  leases_end_ = clock_.Now() + (epochs_.empty() ? Duration(0) : timing::kMemberRemoved);
+  return OkStatus();
+}
+
+Status SnapshotSource::ReadHeader(v1::SnapshotHeader& header) {
+  const Term term = state_.ServingTerm();
+  std::unique_ptr<ReadView> view = state_.View();
+  if (term == Term() || !state_.LeaseHolds(term)) {
+    return Status(ErrorCode::kNotLeader, "this metaserver is not sure that it leads");
+  }
+  ASSIGN_OR_RETURN(*header.mutable_state(), LoadState(*view));
+  header.set_id(id_);
+  *header.mutable_time() = state_.Now();
+  rows_ = std::make_unique<ViewRows>(std::move(view));
+  return OkStatus();
+}
+
+Status SnapshotSource::ReadBlock(v1::SnapshotBlock& block) {
+  for (size_t size_bytes = 0; size_bytes < kSnapshotBlockBytes;) {
+    v1::SnapshotBlock::Row row;
+    ASSIGN_OR_RETURN(const bool found, rows_->Next(*row.mutable_key(), *row.mutable_value()));
+    if (!found) break;
+    if (!BelongsInSnapshot(row.key())) continue;
+    if (row.key().starts_with(schema::kGroupPrefix)) {
+      v1::PlacementGroup group;
+      RETURN_IF_ERROR(ParseRow(row.key(), row.value(), group));
+      group.set_epoch(epochs_[PgId(group.id())]);  // This is 0 for a group made since Begin().
+      row.set_value(group.SerializeAsString());
+    }
+    size_bytes += row.ByteSizeLong();
+    ++row_count_;
+    *block.add_rows() = std::move(row);
+  }
+  return OkStatus();
+}
+
+Result<v1::SaveSnapshotResponse> SnapshotSource::Next() {
+  v1::SaveSnapshotResponse response;
+  const auto wait = std::chrono::ceil<std::chrono::milliseconds>(leases_end_ - clock_.Now());
+  if (wait.count() > 0) {
+    response.set_wait_ms(static_cast<uint32_t>(wait.count()));
+    return response;
+  }
+  v1::SnapshotRecord& record = *response.mutable_record();
+  if (rows_ == nullptr) {
+    RETURN_IF_ERROR(ReadHeader(*record.mutable_header()));
+    return response;
+  }
+  RETURN_IF_ERROR(ReadBlock(*record.mutable_block()));
+  if (record.block().rows().empty()) record.set_end(row_count_);
+  return response;
+}
+
+}  // namespace cairn

@@ -1,0 +1,46 @@
+// Produces the records of one snapshot from one view of the rows.
+//
+// A restore has to know which chunks were written after the snapshot. Every group is therefore
+// moved to a new epoch first, and the view is taken once no server can write in an older one. The
+// saved group rows carry that epoch: a chunk of an older epoch has not been written since.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cairn/v1/backup.pb.h"
+#include "common/clock.h"
+#include "metaserver/cluster/map_cache.h"
+#include "metaserver/replicated_state.h"
+#include "metaserver/store/view_rows.h"
+
+namespace cairn {
+
+// Thread-compatible. Everything given to it must outlive it.
+class SnapshotSource {
+ public:
+  SnapshotSource(ReplicatedState& state, MapCache& maps, const Clock& clock, std::string id)
+      : state_(state), maps_(maps), clock_(clock), id_(std::move(id)) {}
+
+  // Advances the epochs; blocks on the log. kReadOnly: the cluster is being restored.
+  Status Begin();
+  // The next record, or how long to wait for the first one. REQUIRES: Begin() has succeeded.
+  Result<v1::SaveSnapshotResponse> Next();
+
+ private:
+  Status ReadHeader(v1::SnapshotHeader& header);
+  Status ReadBlock(v1::SnapshotBlock& block);
+
+  ReplicatedState& state_;
+  MapCache& maps_;
+  const Clock& clock_;
+  const std::string id_;
+  std::map<PgId, uint64_t> epochs_;
+  BootTime leases_end_;
+  std::unique_ptr<ViewRows> rows_;
+  uint64_t row_count_ = 0;
+};
+
+}  // namespace cairn

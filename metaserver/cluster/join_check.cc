@@ -1,0 +1,47 @@
+#include "metaserver/cluster/join_check.h"
+
+#include "metaserver/operations/restore.h"
+
+namespace cairn {
+
+Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* record,
+                        const MapSnapshot& map) {
+  const uint32_t id = request.server();
+  if (map.restoring && id == 0) {
+    return Status(ErrorCode::kUnavailable, RestoreNotConfirmed().message());
+  }
+  const bool comes_over = map.restoring && request.cluster_id() == map.restore.source_cluster();
+  if (!comes_over && !request.cluster_id().empty() && request.cluster_id() != map.cluster_id) {
+    return Status::Error(ErrorCode::kWrongCluster,
+                         "this is cluster {}, the disk belongs to {}: correct 'metaservers' in the "
+                         "configuration, or, if the data on the disk is no longer needed, empty "
+                         "its directory to join as a new server",
+                         map.cluster_id, request.cluster_id());
+  }
+  // A process that has served the old cluster still holds its map, fences and token keys.
+  if (comes_over && !request.first_of_process()) {
+    return Status(ErrorCode::kWrongCluster,
+                  "the cluster was restored from a snapshot: start this chunkserver again, in the "
+                  "version of the metaservers, and it joins with its data");
+  }
+  if (id == 0 || (record != nullptr && record->id() == id)) return OkStatus();
+  const bool unknown = record == nullptr && map.FindServer(ServerId(id)) == nullptr;
+  if (unknown && comes_over && id >= map.restore.first_new_server()) {
+    if (map.restore.phase() == v1::RestoreState::WAITING) return OkStatus();
+    return Status(ErrorCode::kWrongCluster,
+                  "the restore was confirmed without this disk; empty the directory to join as a "
+                  "new server");
+  }
+  if (unknown && id < map.next_server) {
+    return Status::Error(ErrorCode::kWrongCluster,
+                         "server {} was removed from this cluster; empty the directory to join as "
+                         "a new one",
+                         id);
+  }
+  return Status::Error(ErrorCode::kWrongCluster,
+                       "cluster {} never gave disk {} the server id {}: check that the metaservers "
+                       "do not run on an old copy of their directories",
+                       map.cluster_id, request.disk_uuid(), id);
+}
+
+}  // namespace cairn

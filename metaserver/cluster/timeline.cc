@@ -1,0 +1,77 @@
+#include "metaserver/cluster/timeline.h"
+
+#include <memory>
+#include <utility>
+
+#include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/outcome.h"
+#include "metaserver/store/scan_rows.h"
+
+namespace cairn {
+namespace {
+
+constexpr char kServerDownEvent[] = "SERVER_DOWN";
+constexpr char kServerUpEvent[] = "SERVER_UP";
+constexpr int kEventsPerTick = 100;  // A command takes no more; the rest follows at the next tick.
+
+}  // namespace
+
+void AddEventTo(v1::Command& command, const char* severity, const char* code, std::string subject,
+                std::string text) {
+  v1::EventRecord& event = *command.mutable_note_repair()->add_events();
+  event.set_severity(severity);
+  event.set_code(code);
+  event.set_subject(std::move(subject));
+  event.set_text(std::move(text));
+}
+
+Status Timeline::LoadDownServers() {
+  down_.clear();
+  const auto replay = [&](std::string_view, const v1::EventRecord& event) {
+    if (event.code() == kServerDownEvent) down_.insert(event.subject());
+    if (event.code() == kServerUpEvent) down_.erase(event.subject());
+    return true;
+  };
+  return ScanRows<v1::EventRecord>(*state_.View(), schema::kEventPrefix, schema::kEventPrefix,
+                                   replay);
+}
+
+void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {
+  const ChunkserverDisks disks(map);
+  for (const auto& [id, record] : map.servers) {
+    if (command.note_repair().events_size() == kEventsPerTick) return;
+    const ServerView::Presence presence = registry_.View(record).presence;
+    const std::string name = disks.NameOf(id);
+    if (presence == ServerView::Presence::kGone && down_.insert(name).second) {
+      AddEventTo(command, "warning", kServerDownEvent, name,
+                 fmt::format("on {}: its heartbeats have stopped", record.host()));
+    } else if (presence == ServerView::Presence::kAlive && down_.erase(name) > 0) {
+      AddEventTo(command, "info", kServerUpEvent, name,
+                 fmt::format("on {}: it is back", record.host()));
+    }
+  }
+}
+
+Status Timeline::Tick(ServerId self) {
+  const Term term = state_.ServingTerm();
+  if (term == Term() || !state_.IsBorn()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  v1::Command command;
+  command.set_only_in_term(term.value);
+  if (term != announced_) {
+    RETURN_IF_ERROR(LoadDownServers());
+    AddEventTo(command, "info", "LEADER_ELECTED", fmt::format("metaserver {}", self),
+               fmt::format("it leads in term {}", term));
+  }
+  AddServerEvents(*map, command);
+  if (!command.has_note_repair()) return OkStatus();
+  Status recorded = StatusOfOutcome(state_.ProposeAndWait(std::move(command)));
+  if (!recorded.ok()) {
+    RETURN_IF_ERROR(LoadDownServers());
+    return recorded;
+  }
+  announced_ = term;
+  return OkStatus();
+}
+
+}  // namespace cairn

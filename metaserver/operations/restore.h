@@ -1,0 +1,22 @@
+// Which rows a snapshot holds, and which commands run while one is being restored. Pure.
+#pragma once
+
+#include <string_view>
+
+#include "cairn/v1/command.pb.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// False for the state row, which the header carries, and for rows that mean nothing in another
+// cluster: sessions with their replies and locks, fences, token keys and the repair record.
+bool BelongsInSnapshot(std::string_view key);
+
+// The answer to a request that has to wait until the restore is confirmed.
+Status RestoreNotConfirmed();
+
+// True for the few commands that change neither files nor placement groups, and for the restore's
+// own.
+bool RunsDuringRestore(const v1::Command& command);
+
+}  // namespace cairn

@@ -1,0 +1,45 @@
+#include "tests/metaserver/backup/backup_fixture.h"
+
+namespace cairn {
+namespace {
+
+using ::testing::HasSubstr;
+using JoinCheckTest = BackupFixture;
+
+TEST_F(JoinCheckTest, ARemovedServerIsToldSo) {
+  RequireOk(Join(4));
+  v1::Command remove;
+  remove.mutable_remove_server()->set_server(4);
+  RequireOk(StatusOfPropose(remove));
+  EXPECT_EQ(Restart(4).message(),
+            "server 4 was removed from this cluster; empty the directory to join as a new one");
+  servers_[9].id = 9;
+  EXPECT_THAT(Join(9).message(), HasSubstr("never gave disk disk-9 the server id 9"));
+}
+
+TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
+  v1::JoinRequest request = JoinRequestOf(1);
+  request.set_cluster_id("other");
+  EXPECT_THAT(JoinWith(request).message(),
+              ::testing::AllOf(HasSubstr("correct 'metaservers'"), HasSubstr("empty its")));
+}
+
+TEST_F(JoinCheckTest, ACloneOfADirectoryCannotJoinBesideTheOriginal) {
+  servers_[1].boot = "boot-of-the-clone";
+  EXPECT_THAT(Join(1).message(), HasSubstr("cloned machine"));
+}
+
+TEST_F(JoinCheckTest, ARestoreTakesNeitherOldProcessesNorNewDisks) {
+  SaveAll();
+  RestoreWith({});
+  const auto join = [&](uint32_t disk) {
+    v1::JoinRequest request = JoinRequestOf(disk);
+    request.set_max_cluster_version(kMaxClusterVersion);
+    return JoinWith(request);
+  };
+  EXPECT_THAT(join(1).message(), HasSubstr("start this chunkserver again"));
+  EXPECT_THAT(join(4), StatusIs(ErrorCode::kUnavailable));
+}
+
+}  // namespace
+}  // namespace cairn
