@@ -20,10 +20,6 @@ endif()
 
 enable_testing()
 add_subdirectory(proto)
-if(CAIRN_PRECOMPILED)
-  target_link_libraries(cairn_precompiled PRIVATE cairn_proto absl::synchronization absl::flat_hash_map
-                        spdlog::spdlog tl::expected)
-endif()
 add_subdirectory(common)
 add_subdirectory(permissions)
 add_subdirectory(rpc)

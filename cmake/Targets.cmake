@@ -1,13 +1,22 @@
 # Every translation unit starts from one precompiled header; the headers are most of a build's time.
 option(CAIRN_PRECOMPILED "Start every translation unit from one precompiled header" ON)
-if(CAIRN_PRECOMPILED)
-  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "// Carries the precompiled header.\n")
-  add_library(cairn_precompiled OBJECT ${CMAKE_BINARY_DIR}/precompiled.cc)
-  target_include_directories(cairn_precompiled PRIVATE ${CMAKE_SOURCE_DIR})
-  target_precompile_headers(cairn_precompiled PRIVATE ${CMAKE_SOURCE_DIR}/cmake/precompiled.h)
+function(cairn_precompiled_header name header)
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
+  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
+  target_precompile_headers(${name} PRIVATE ${CMAKE_SOURCE_DIR}/cmake/${header})
+  target_link_libraries(${name} PRIVATE cairn_proto absl::synchronization absl::flat_hash_map
+                        spdlog::spdlog tl::expected)
   # Never out of a cache: g++ knows #pragma once files of a precompiled header by their times, and one
   # made from another checkout's files defines everything twice.
-  set_target_properties(cairn_precompiled PROPERTIES CXX_COMPILER_LAUNCHER "")
+  set_target_properties(${name} PROPERTIES
+                        CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile_precompiled.sh)
+endfunction()
+if(CAIRN_PRECOMPILED)
+  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "// Carries the precompiled header.\n")
+  cairn_precompiled_header(cairn_precompiled precompiled.h)
+  cairn_precompiled_header(cairn_precompiled_tests precompiled_tests.h)
+  target_compile_options(cairn_precompiled_tests PRIVATE -O0)
+  target_link_libraries(cairn_precompiled_tests PRIVATE GTest::gmock)
 endif()
 
 # Several files of a target at a time: the headers of one cost more than all the rest. Off, an edit
@@ -55,9 +64,16 @@ function(cairn_full_test name timeout)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS full TIMEOUT ${timeout})
 endfunction()
+# Optimising the bodies of tests takes far longer than it saves, unless they compute much: OPTIMIZED.
 function(cairn_test name)
-  cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "OPTIMIZED" "TIER;TIMEOUT" "SOURCES;DEPS" ${ARGN})
   cairn_executable(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} cairn_test_main)
+  if(NOT ARG_OPTIMIZED)
+    target_compile_options(${name} PRIVATE -O0)
+    if(CAIRN_PRECOMPILED)
+      target_precompile_headers(${name} REUSE_FROM cairn_precompiled_tests)
+    endif()
+  endif()
   if(NOT ARG_TIER)
     set(ARG_TIER ci)
   endif()
