@@ -1,0 +1,3 @@
+---
+cairn_mounts:
+  - path: /mnt/cairn

@@ -1,0 +1,15 @@
+---
+- name: Install the missing packages
+  ansible.builtin.import_tasks: packages.yml
+
+- name: Create the configuration directories
+  ansible.builtin.file:
+    path: /etc/cairn/tls
+    state: directory
+    mode: "0755"
+
+- name: Write client.toml
+  ansible.builtin.template:
+    src: client.toml.j2
+    dest: /etc/cairn/client.toml
+    mode: "0644"

@@ -1,0 +1,11 @@
+---
+- name: Wait until the cluster can spare a server
+  ansible.builtin.import_tasks: wait.yml
+
+- name: Restart the server
+  ansible.builtin.include_role:
+    name: "{{ cairn_kind }}"
+    tasks_from: restart
+
+- name: Wait until the server has caught up
+  ansible.builtin.import_tasks: wait.yml

@@ -1,0 +1,38 @@
+---
+# Sets up the server of cairn_kind with cairn_directories and cairn_settings, and starts it.
+- name: Inspect the data directories
+  ansible.builtin.import_tasks: read_identities.yml
+
+- name: Check that the disks of new data directories are mounted
+  ansible.builtin.shell: |
+    path={{ item | quote }}
+    until [ -e "$path" ]; do path=$(dirname "$path"); done
+    if [ "$(stat -L -c %m "$path")" = / ]; then
+      echo {{ item | quote }} is on the root file system. Mount its disk, or set cairn_allow_root_file_system. >&2
+      exit 1
+    fi
+  loop: "{{ cairn_empty_directories | reject('match', '/var/lib/cairn/') }}"
+  when: not cairn_allow_root_file_system | bool
+  changed_when: false
+
+- name: Create the data directories
+  ansible.builtin.file:
+    path: "{{ item }}"
+    state: directory
+    owner: cairn
+    group: cairn
+    mode: "0750"
+  loop: "{{ cairn_empty_directories }}"
+
+- name: Configure the {{ cairn_kind }}
+  ansible.builtin.template:
+    src: server.toml.j2
+    dest: /etc/cairn/{{ cairn_kind }}.toml
+    mode: "0644"
+    validate: cairn config check {{ cairn_kind }} --file %s
+
+- name: Start the {{ cairn_kind }}
+  ansible.builtin.systemd:
+    name: cairn-{{ cairn_kind }}
+    state: started
+    enabled: true

@@ -1,0 +1,3 @@
+---
+# Importing this empty task list makes the role's variables available to a play.
+[]

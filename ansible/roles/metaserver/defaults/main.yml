@@ -1,0 +1,3 @@
+---
+cairn_metaserver_directory: /var/lib/cairn/metaserver
+cairn_metaserver_settings: {}
