@@ -233,6 +233,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   *vitals.mutable_scrub() = scrubber_->Progress();
   AddDamage(vitals);
   vitals.set_provisional(!ProvisionalCluster().empty());
+  if (around_.tls != nullptr) *vitals.mutable_certificate() = around_.tls->expiry();
   FenceList& fences = replica_->context().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());

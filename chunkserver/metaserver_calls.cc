@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rpc/refusal_log.h"
+
 namespace cairn {
 namespace {
 
@@ -46,6 +48,11 @@ Status MetaserverCalls::Ask(const PeerPointer& peer, const std::string& method,
                             const google::protobuf::MessageLite& request,
                             google::protobuf::MessageLite& response, Deadline deadline) {
   Status status = peer->channel->Call(method, request, response, deadline);
+  if (IsHandshakeRefusal(status.code())) {
+    // The server keeps trying: another metaserver may accept it, or a certificate may be replaced.
+    LogRefusal("connection to a metaserver failed cause=" + status.message());
+    status = Status(ErrorCode::kUnavailable, status.message());
+  }
   absl::MutexLock lock(&mu_);
   const bool hung = status.code() == ErrorCode::kDeadlineExceeded;
   peer->hung_at = hung ? SystemClock().Now() : BootTime{};

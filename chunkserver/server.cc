@@ -130,7 +130,7 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 }
 
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
-  ASSIGN_OR_RETURN(tls_, TlsContext::Load(config_.tls));
+  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config_.tls, v1::ROLE_CHUNKSERVER));
   metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());

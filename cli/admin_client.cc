@@ -5,6 +5,7 @@
 
 #include "cli/survey.h"
 #include "client/backoff.h"
+#include "rpc/refusal_log.h"
 
 namespace cairn {
 
@@ -44,6 +45,7 @@ Status AdminClient::FindLeader(Duration patience) {
       return answer.status.code() == ErrorCode::kDeadlineExceeded;
     });
     const Status silent = NobodyAnswers(survey);
+    if (IsHandshakeRefusal(silent.code())) return silent;
     return slow ? Status(ErrorCode::kDeadlineExceeded, silent.message()) : silent;
   }
   RETURN_IF_ERROR(best->answered);

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "client/backoff.h"
+#include "rpc/refusal_log.h"
 
 namespace cairn {
 
@@ -94,6 +95,9 @@ Status CheckSameFounders(const Birth& birth, const Survey& survey) {
 
 Result<BirthStep> PlanFirstBirth(const Birth& birth, const Survey& survey) {
   RETURN_IF_ERROR(CheckSameFounders(birth, survey));
+  for (const MemberAnswer& answer : survey) {
+    if (IsHandshakeRefusal(answer.status.code())) return Fail(answer.status);
+  }
   if (std::string silent = Silent(birth, survey); !silent.empty()) return Wait(std::move(silent));
   BirthStep step;
   step.kind = BirthStep::Kind::kFound;

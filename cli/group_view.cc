@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "rpc/refusal_log.h"
+
 namespace cairn {
 
 namespace {
@@ -70,6 +72,16 @@ void TakeLeadersWords(const v1::MetaserverInfo& info, const v1::ListMetaserversR
   if (!member.Answers() && info.heard()) member.trouble = "answers the leader, but not here";
 }
 
+// Returns why the handshake with this gRPC address is refused, or an empty text.
+std::string RefusalAt(const std::string& grpc, const Survey& survey) {
+  for (const MemberAnswer& answer : survey) {
+    if (IsHandshakeRefusal(answer.status.code()) && answer.address.ToString() == grpc) {
+      return answer.status.message();
+    }
+  }
+  return "";
+}
+
 void AddListed(const Survey& survey, const MemberAnswer& best, GroupView& group) {
   for (const v1::MetaserverInfo& info : best.says.members()) {
     GroupMember member;
@@ -77,6 +89,7 @@ void AddListed(const Survey& survey, const MemberAnswer& best, GroupView& group)
     member.address = TextOf(info.address().frames());
     member.grpc = TextOf(info.address().grpc());
     member.part = info.part();
+    member.trouble = RefusalAt(member.grpc, survey);
     if (const MemberAnswer* answer = AnswerOf(info, group.cluster_id, survey)) {
       TakeOwnWords(*answer, group.cluster_id, member);
     }

@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cli/admin_client.h"
 #include "client/backoff.h"
+#include "rpc/refusal_log.h"
 
 namespace cairn {
 
@@ -96,8 +97,7 @@ bool CountsMore(const MemberAnswer& a, const MemberAnswer& b) {
 
 bool MemberAnswer::Answers() const {
   return status.code() != ErrorCode::kUnavailable &&
-         status.code() != ErrorCode::kDeadlineExceeded &&
-         status.code() != ErrorCode::kUnauthenticated;
+         status.code() != ErrorCode::kDeadlineExceeded && !IsHandshakeRefusal(status.code());
 }
 
 bool MemberAnswer::Leads() const {
@@ -139,6 +139,9 @@ std::string WhySilent(const Status& status) {
 }
 
 Status NobodyAnswers(const Survey& survey) {
+  for (const MemberAnswer& answer : survey) {
+    if (IsHandshakeRefusal(answer.status.code())) return answer.status;
+  }
   std::map<std::string, std::set<std::string>> addresses_by_cause;
   for (const MemberAnswer& answer : survey) {
     const std::string cause = WhySilent(answer.status.ok() ? answer.answered : answer.status);

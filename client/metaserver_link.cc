@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "rpc/refusal_log.h"
+
 namespace cairn::client {
 
 namespace {
@@ -53,10 +55,19 @@ MetaserverLink::Answer MetaserverLink::Call(v1::Method method,
   Troubles troubles;
   bool repeated = false;
   bool patient = false;
+  bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {
     Result<RawReply> reply = patient ? TryPatiently(channel, method, request, deadline)
                                      : Try(channel, method, request, deadline);
+    // The bad certificate or the wrong port may be that of this one metaserver only.
+    if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && !refused) {
+      refused = true;
+      if (ChannelPointer other = Seek(channel->address(), /*answered=*/true, deadline)) {
+        channel = std::move(other);
+        continue;
+      }
+    }
     if (reply.has_value() || !IsTransient(reply.error().code())) {
       if (reply.has_value() && !learned_.exchange(true)) LearnMembers(deadline);
       return {std::move(reply), repeated};
@@ -169,6 +180,8 @@ MetaserverLink::ChannelPointer MetaserverLink::AskRound(MetaserverMembers::Round
     if (standing == Standing::kRefuses) refusing = channel;
     if (standing == Standing::kRefuses) ++refusals;
   }
+  // A mount that was never served does not wait for a silent minority.
+  if (!learned_ && round.heard.empty() && 2 * refusals > round.asked.size()) return refusing;
   // If all refuse, the request itself will say what is wrong.
   return refusals > 0 && refusals == round.asked.size() ? refusing : doubted;
 }

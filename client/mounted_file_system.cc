@@ -41,6 +41,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
                                  LeaseBook* leases, const ConnectTroubles* troubles) {
   SessionOptions session;
   session.troubles = troubles;
+  session.tls = options.tls.get();
   session.leases = options.leases ? leases : nullptr;
   session.near_full = near_full;
   session.client_id = options.client_id;

@@ -198,6 +198,7 @@ void Session::Renew() {
   v1::RenewSessionRequest request;
   request.set_open_files(opens_.CountInUse());
   request.set_session(session.value);
+  if (options_.tls != nullptr) *request.mutable_certificate() = options_.tls->expiry();
   if (options_.troubles != nullptr) {
     for (const std::string& trouble : options_.troubles->Lasting()) {
       request.add_troubles(Printable(trouble));

@@ -18,6 +18,7 @@
 #include "client/request_numbers.h"
 #include "common/ids.h"
 #include "common/rising_clock.h"
+#include "rpc/tls.h"
 
 namespace cairn::client {
 
@@ -29,6 +30,7 @@ struct SessionOptions {
   NearFull* near_full = nullptr;  // hears what the metaserver says of the disks
   LeaseBook* leases = nullptr;    // null: this mount takes none
   const ConnectTroubles* troubles = nullptr;  // told with every renewal
+  const TlsContext* tls = nullptr;            // its expiry is told with every renewal
 };
 
 // A session that the metaserver no longer knows is lost for good: what was open under it answers

@@ -162,7 +162,7 @@ Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options) 
 Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
   RETURN_IF_ERROR(InitLogging(arguments.log));
   if (!arguments.tls.empty()) {
-    ASSIGN_OR_RETURN(arguments.mount.tls, TlsContext::Load(arguments.tls));
+    ASSIGN_OR_RETURN(arguments.mount.tls, TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);

@@ -7,6 +7,8 @@
 #include "common/logging.h"
 #include "raft/raft_wire.h"
 #include "rpc/peer_trust.h"
+#include "rpc/refusal_log.h"
+#include "rpc/roles.h"
 
 namespace cairn {
 
@@ -22,10 +24,17 @@ Duration PatienceFor(const raft::Message& message) {
   return std::holds_alternative<raft::SnapshotPiece>(message.body) ? kInstallTime : kReplyTime;
 }
 
-bool IsMetaserver(const PeerIdentity& peer) {
-  if (peer.kind == PeerIdentity::Kind::kCertificate && !peer.name.starts_with("metaserver")) {
-    return false;
+Status CheckSenderCertificate(const PeerIdentity& peer) {
+  if (peer.kind != PeerIdentity::Kind::kCertificate) return OkStatus();
+  Status accepted = CheckMetaserverIdentity({peer.role, peer.name});
+  if (!accepted.ok()) {
+    LogRefusal(fmt::format("metaserver refused peer={} cause={}", WithoutPort(peer.address),
+                           accepted.message()));
   }
+  return accepted;
+}
+
+bool IsMetaserver(const PeerIdentity& peer) {
   return IsTrusted(peer) && peer.hello.role() == v1::ROLE_METASERVER;
 }
 
@@ -156,6 +165,9 @@ void FrameTransport::Answered(Peer& peer, const Result<RawReply>& reply) {
     }
   } else if (reply.error().code() == ErrorCode::kNotFound) {
     node_->NoteStranger(peer.id);
+  } else if (reply.error().code() == ErrorCode::kPermission) {
+    LogRefusal(fmt::format("another metaserver refuses this one server={} cause={}", peer.id,
+                           reply.error().message()));
   }
   absl::MutexLock lock(&mu_);
   --under_way_;
@@ -195,6 +207,9 @@ void RegisterRaftService(Dispatcher& dispatcher, RaftNode& node,
         if (const std::string& theirs = call.peer().hello.cluster_id(); theirs != cluster_id()) {
           return call.Fail(Status::Error(ErrorCode::kWrongCluster, "this is cluster {}, not {}",
                                          cluster_id(), theirs));
+        }
+        if (const Status accepted = CheckSenderCertificate(call.peer()); !accepted.ok()) {
+          return call.Fail(accepted);
         }
         if (!IsMetaserver(call.peer()) || call.peer().hello.server() != proto.from()) {
           return call.Fail(Status(ErrorCode::kPermission, "not a message of that metaserver"));

@@ -11,6 +11,10 @@
 
 namespace cairn {
 
+// Ends every message about a connection to the wrong port.
+inline constexpr std::string_view kPortsExplained =
+    "mounts use a metaserver's port 7400 (listen); cairn and chunkservers use 7401 (grpc_listen)";
+
 struct Address {
   std::string host;       // name, IPv4 or IPv6 without brackets; empty with a UNIX socket only
   uint16_t port = 0;

@@ -12,6 +12,7 @@
 #include "rpc/connection.h"
 #include "rpc/dial.h"
 #include "rpc/hello.h"
+#include "rpc/refusal_log.h"
 
 namespace cairn {
 namespace {
@@ -135,6 +136,12 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline dead
   RETURN_IF_ERROR(ConnectFault(deadline));
   ASSIGN_OR_RETURN(auto stream,
                    Dial(address_, options_.tls.get(), options_.resolver, deadline));
+  if (stream->tls_peer().speaks_grpc) {
+    // An address from the cluster map is not a mistake: the port may have passed to another server.
+    const bool from_map = options_.hello.wanted_server() != 0;
+    return Fail(from_map ? ErrorCode::kUnavailable : ErrorCode::kWrongPort, "{} is a gRPC port: {}",
+                name_, kPortsExplained);
+  }
   stream->GiveUpAfter(options_.silence);
   auto connection = std::make_shared<Connection>(
       std::move(stream), Connection::Options{name_, options_.hello, poller_, options_.faults});
@@ -184,6 +191,7 @@ Status FrameChannel::ConnectFault(Deadline deadline) {
 
 void FrameChannel::NoteFailure(const Status& why) {
   LOG_DEBUG("connection failed peer={} cause={}", name_, why.ToString());
+  if (IsHandshakeRefusal(why.code())) LogRefusal("connection failed cause=" + why.message());
   last_failure_ = why;
   retry_at_ = SystemClock().Now() + back_off_;
   back_off_ = std::min(back_off_ * 2, kLongestBackOff);

@@ -62,6 +62,10 @@ Status Connection::TakeFrame(Frame frame, std::vector<Completed>& completed) {
   if (frame.header.kind == FrameKind::kGoodbye) {
     absl::MutexLock lock(&mu_);
     Status told = ParseDetail(frame);
+    if (const std::string file = stream_->certificate_file();
+        told.code() == ErrorCode::kUnauthenticated && !file.empty()) {
+      told = Status::Error(told.code(), "{} is refused: {}", file, told.message());
+    }
     goodbye_ = true;
     why_ = Explain(told);
     return OkStatus();

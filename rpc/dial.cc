@@ -169,7 +169,8 @@ Result<std::unique_ptr<Stream>> Dial(const Address& address, const TlsContext* t
     auto share = deadline.Left() / static_cast<int64_t>(found.size() - i);
     auto stream = TryOne(found[i], tls, Deadline::After(share));
     if (stream.has_value()) return stream;
-    last = stream.error();
+    // A refused certificate says more than another address of the name where nobody listens.
+    if (last.code() != ErrorCode::kUnauthenticated) last = stream.error();
   }
   return Fail(last.code(), "connect to {}: {}", address.ToString(), last.message());
 }

@@ -1,6 +1,24 @@
 #include "rpc/dispatcher.h"
 
+#include "rpc/refusal_log.h"
+#include "rpc/rights.h"
+#include "rpc/roles.h"
+
 namespace cairn {
+namespace {
+
+void RefuseForRole(v1::Method method, ServerCall& call) {
+  const PeerIdentity& peer = call.peer();
+  const Status why = Status::Error(
+      ErrorCode::kPermission, "the {} certificate \"{}\" may not call {}{}",
+      CertificateRoleName(peer.role), peer.name, v1::Method_Name(method),
+      RoleMayCall(v1::ROLE_ADMIN, method) ? "; use an admin certificate" : "");
+  LogRefusal(
+      fmt::format("call refused peer={} cause={}", WithoutPort(peer.address), why.message()));
+  call.Fail(why);
+}
+
+}  // namespace
 
 void Dispatcher::HandleRaw(v1::Method method, RawHandler handler) {
   bool is_new = handlers_.emplace(method, std::move(handler)).second;
@@ -14,6 +32,7 @@ void Dispatcher::Dispatch(v1::Method method, std::shared_ptr<ServerCall> call) c
                              static_cast<int>(method)));
     return;
   }
+  if (!RoleMayCall(call->peer().role, method)) return RefuseForRole(method, *call);
   found->second(std::move(call));
 }
 

@@ -100,7 +100,8 @@ class Dispatcher {
     });
   }
 
-  // Answers kUnimplemented for a method nobody handles.
+  // Answers kUnimplemented for a method nobody handles, and kPermission for one that the role of
+  // the peer may not call (rpc/rights.h).
   void Dispatch(v1::Method method, std::shared_ptr<ServerCall> call) const;
 
  private:

@@ -22,6 +22,7 @@ class GrpcChannel {
   virtual ~GrpcChannel() = default;
 
   // `method` is "/cairn.v1.Cluster/Heartbeat". Blocks until the answer or the deadline.
+  // kUnauthenticated and kWrongPort come as soon as the handshake has failed, with the reason.
   virtual Status Call(const std::string& method, const google::protobuf::MessageLite& request,
                       google::protobuf::MessageLite& response, Deadline deadline) = 0;
 };

@@ -10,8 +10,9 @@
 
 namespace cairn {
 
-// Without TLS when `tls` is null. Errors name the file that cannot be read.
-Result<std::shared_ptr<grpc::ServerCredentials>> GrpcServerCredentials(const TlsContext* tls);
-Result<std::shared_ptr<grpc::ChannelCredentials>> GrpcChannelCredentials(const TlsContext* tls);
+// Without TLS when `tls` is null. A server follows the reloads of `tls`.
+// REQUIRES: `tls` and the result outlive the server.
+std::shared_ptr<grpc::ServerCredentials> GrpcServerCredentials(const TlsContext* tls);
+std::shared_ptr<grpc::ChannelCredentials> GrpcChannelCredentials(const TlsCredentials* tls);
 
 }  // namespace cairn

@@ -74,14 +74,14 @@ class GrpcServerImpl final : public GrpcServer {
   ~GrpcServerImpl() override { Stop(); }
 
   Status Listen() {
-    ASSIGN_OR_RETURN(auto credentials, GrpcServerCredentials(options_.tls.get()));
+    credentials_ = GrpcServerCredentials(options_.tls.get());
     grpc::EnableDefaultHealthCheckService(true);
     grpc::ServerBuilder builder;
     // Else a second server takes the same port in silence and gets every other call.
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
     builder.SetMaxReceiveMessageSize(kMaxGrpcMessageSize);
     builder.SetMaxSendMessageSize(kMaxGrpcMessageSize);
-    builder.AddListeningPort(options_.listen.ToString(), credentials, &port_);
+    builder.AddListeningPort(options_.listen.ToString(), credentials_, &port_);
     builder.RegisterCallbackGenericService(&service_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || port_ == 0) {
@@ -115,6 +115,7 @@ class GrpcServerImpl final : public GrpcServer {
 
   const GrpcServerOptions options_;
   GenericService service_;
+  std::shared_ptr<grpc::ServerCredentials> credentials_;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;  // ends before the service it calls
 };

@@ -9,6 +9,8 @@
 
 #include "rpc/grpc_deadline.h"
 #include "rpc/grpc_status.h"
+#include "rpc/refusal_log.h"
+#include "rpc/roles.h"
 
 namespace cairn {
 
@@ -20,14 +22,26 @@ Deadline DeadlineOf(const grpc::ServerContextBase& context) {
       std::clamp(TimeUntil(context.raw_deadline()), Duration::zero(), kLongestCall));
 }
 
-PeerIdentity IdentityOf(const grpc::ServerContextBase& context) {
+std::vector<std::string> PropertyValues(const grpc::AuthContext& peer, const char* property) {
+  std::vector<std::string> values;
+  for (const grpc::string_ref& value : peer.FindPropertyValues(property)) {
+    values.emplace_back(value.data(), value.size());
+  }
+  return values;
+}
+
+Result<PeerIdentity> IdentityOf(const grpc::ServerContextBase& context) {
   PeerIdentity identity;
   identity.address = context.peer();
-  const auto names = context.auth_context()->FindPropertyValues(GRPC_X509_CN_PROPERTY_NAME);
-  if (context.auth_context()->IsPeerAuthenticated()) {
-    identity.kind = PeerIdentity::Kind::kCertificate;
-    if (!names.empty()) identity.name = {names[0].data(), names[0].size()};
-  }
+  const std::shared_ptr<const grpc::AuthContext> peer = context.auth_context();
+  if (!peer->IsPeerAuthenticated()) return identity;
+  const std::vector<std::string> names = PropertyValues(*peer, GRPC_X509_CN_PROPERTY_NAME);
+  ASSIGN_OR_RETURN(const CertificateIdentity holder,
+                   ParseCertificateIdentity(names.empty() ? "" : names[0],
+                                            PropertyValues(*peer, GRPC_PEER_URI_PROPERTY_NAME)));
+  identity.kind = PeerIdentity::Kind::kCertificate;
+  identity.role = holder.role;
+  identity.name = holder.name;
   return identity;
 }
 
@@ -76,9 +90,9 @@ class UnaryReactor final : public grpc::ServerGenericBidiReactor {
 class GrpcServerCall final : public ServerCall {
  public:
   GrpcServerCall(UnaryReactor& reactor, std::shared_ptr<Claim> claim, grpc::Slice body,
-                 const grpc::ServerContextBase& context)
+                 PeerIdentity peer, const grpc::ServerContextBase& context)
       : reactor_(reactor), claim_(std::move(claim)), body_(std::move(body)),
-        peer_(IdentityOf(context)), deadline_(DeadlineOf(context)) {}
+        peer_(std::move(peer)), deadline_(DeadlineOf(context)) {}
   ~GrpcServerCall() override {
     Fail(Status(ErrorCode::kInternal, "the call was dropped without an answer"));
   }
@@ -114,9 +128,14 @@ class GrpcServerCall final : public ServerCall {
 
 void UnaryReactor::OnReadDone(bool ok) {
   auto body = Flatten(request_);
-  if (ok && body.has_value()) {
+  Result<PeerIdentity> peer = IdentityOf(context_);
+  if (!peer.has_value()) {
+    LogRefusal(fmt::format("call refused peer={} cause={}", WithoutPort(context_.peer()),
+                           peer.error().message()));
+    if (claim_->Take()) Refuse(peer.error());
+  } else if (ok && body.has_value()) {
     dispatcher_.Dispatch(method_, std::make_shared<GrpcServerCall>(
-                                      *this, claim_, std::move(*body), context_));
+                                      *this, claim_, std::move(*body), *std::move(peer), context_));
   } else if (claim_->Take()) {
     Refuse(Status(ErrorCode::kInvalidArgument, "the call has no request"));
   }

@@ -1,5 +1,6 @@
 #include "rpc/server_connection.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -9,6 +10,7 @@
 
 #include "common/logging.h"
 #include "rpc/hello.h"
+#include "rpc/refusal_log.h"
 #include "rpc/server_call.h"
 
 namespace cairn {
@@ -25,6 +27,13 @@ constexpr size_t kMaxUnansweredBytes = 64u << 20;
 constexpr size_t kMaxUnsentBytes = 16u << 20;
 // Answers that handlers held back and gave all at once to a peer that does not read.
 constexpr size_t kMaxQueuedAnswers = 1u << 30;
+
+void SendGoodbye(FrameWriter& writer, const Status& why) {
+  FrameHeader header;
+  header.kind = FrameKind::kGoodbye;
+  auto goodbye = MakeFrame(header, MakeDetail(why), {});
+  if (goodbye.has_value()) (void)writer.Send(*std::move(goodbye));
+}
 
 }  // namespace
 
@@ -126,16 +135,28 @@ void ServerConnection::TakeFrame(Frame frame) {
 void ServerConnection::TakeHello(const Frame& frame) {
   auto hello = ParseHello(frame);
   if (!hello.has_value()) return Refuse(hello.error());
+  if (const Status identified = Identify(*hello); !identified.ok()) return Refuse(identified);
   if (refuse_) return Refuse(Status::Error(ErrorCode::kUnavailable, "too many connections"));
   const Result<FrameService> service = shared_->choose(*hello);
   if (!service.has_value()) return Refuse(service.error());
   Status checked = CheckHello(service->hello, *hello);
   if (!checked.ok()) return Refuse(checked);
-  if (peer_.kind == PeerIdentity::Kind::kCertificate) peer_.name = stream_->PeerName();
   peer_.hello = *std::move(hello);
   dispatcher_ = service->dispatcher;
   const std::shared_ptr<ServerWorker> worker = shared_->WorkerOf(service->lane);
   worker == nullptr ? Open(service->hello) : MoveTo(worker, service->hello);
+}
+
+Status ServerConnection::Identify(const v1::Hello& hello) {
+  const CertificateIdentity identity = stream_->tls_peer().identity;
+  peer_.role = identity.role;
+  peer_.name = identity.name;
+  if (MayActAs(peer_.role, hello.role())) return OkStatus();
+  return Status::Error(ErrorCode::kUnauthenticated,
+                       "the certificate \"{0}\" has the role {1}, not {2}; use one from "
+                       "'cairn tls issue {2} NAME'",
+                       peer_.name, CertificateRoleName(peer_.role),
+                       CertificateRoleName(hello.role()));
 }
 
 void ServerConnection::MoveTo(const std::shared_ptr<ServerWorker>& worker, const v1::Hello& ours) {
@@ -223,8 +244,30 @@ void ServerConnection::EndAfter(const Status& failure) {
 }
 
 void ServerConnection::Refuse(const Status& why) {
-  LOG_WARN("connection refused peer={} cause={}", peer_.address, why.ToString());
+  if (IsHandshakeRefusal(why.code())) {
+    LogRefusal(fmt::format("connection refused peer={} cause={}", WithoutPort(peer_.address),
+                           why.message()));
+  } else {
+    LOG_WARN("connection refused peer={} cause={}", peer_.address, why.ToString());
+  }
+  if (stream_->tls_peer().speaks_no_tls) AskForCertificate();
   Dismiss(why);
+}
+
+// A mount without certificates sends plain frames, and understands only a plain goodbye. Only
+// metaservers send it: it is final, and a mount keeps trying a chunkserver it cannot reach.
+void ServerConnection::AskForCertificate() {
+  {
+    absl::MutexLock lock(&shared_->mu);
+    if (shared_->hello.role() != v1::ROLE_METASERVER) return;
+  }
+  const int duplicate = fcntl(stream_->descriptor(), F_DUPFD_CLOEXEC, 0);
+  if (duplicate < 0) return;
+  const std::unique_ptr<Stream> plain = Stream::Plain(duplicate);
+  FrameWriter writer(*plain, kMaxUnsentBytes);
+  SendGoodbye(writer, Status(ErrorCode::kUnauthenticated,
+                             "no certificates; put them into /etc/cairn/tls ('cairn tls issue "
+                             "client NAME') or give ca=,cert=,key="));
 }
 
 void ServerConnection::Dismiss(const Status& why) {
@@ -237,10 +280,7 @@ void ServerConnection::Dismiss(const Status& why) {
 }
 
 void ServerConnection::SayGoodbye(const Status& why) {
-  FrameHeader header;
-  header.kind = FrameKind::kGoodbye;
-  auto goodbye = MakeFrame(header, MakeDetail(why), {});
-  if (goodbye.has_value()) (void)writer_.Send(*std::move(goodbye));
+  SendGoodbye(writer_, why);
 }
 
 void ServerConnection::EndForStop() {

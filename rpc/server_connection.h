@@ -83,11 +83,13 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   bool Overloaded() const;
   void TakeFrame(Frame frame);
   void TakeHello(const Frame& frame);
+  Status Identify(const v1::Hello& hello);
   void MoveTo(const std::shared_ptr<ServerWorker>& worker, const v1::Hello& ours);
   void Arrive(const std::shared_ptr<ServerWorker>& worker, const v1::Hello& ours);
   void Open(const v1::Hello& ours);
   void TakeRequest(Frame frame);
   void EndAfter(const Status& failure);
+  void AskForCertificate();
   void Dismiss(const Status& why);
   void SayGoodbye(const Status& why);
   void Linger();

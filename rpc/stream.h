@@ -10,6 +10,7 @@
 
 #include "common/clock.h"
 #include "common/status.h"
+#include "rpc/roles.h"
 #include "rpc/tls.h"
 
 namespace cairn {
@@ -26,6 +27,14 @@ struct IoResult {
   IoState state = IoState::kOk;
   size_t bytes = 0;
   bool drained = false;  // reading: nothing more was there at that moment
+};
+
+// What the TLS handshake has shown about the other side.
+struct TlsPeer {
+  CertificateIdentity identity;
+  bool has_metaserver_dns_name = false;
+  bool speaks_grpc = false;
+  bool speaks_no_tls = false;  // The handshake failed because its first bytes were something else.
 };
 
 // Owns the descriptor and closes it on destruction. One thread may read while another writes; two
@@ -54,8 +63,10 @@ class Stream {
   virtual IoResult Read(std::span<std::byte> first, std::span<std::byte> rest) = 0;
   // Writes a prefix of `pieces`. After kWantWrite the next call must begin with the same bytes.
   virtual IoResult Write(std::span<const iovec> pieces) = 0;
-  // Common name in the peer's certificate; empty without TLS. REQUIRES: the handshake is over.
-  virtual std::string PeerName() const { return {}; }
+  // Empty without TLS. REQUIRES: the handshake is over.
+  virtual TlsPeer tls_peer() const { return {}; }
+  // The file of this side's certificate; empty without TLS.
+  virtual std::string certificate_file() const { return {}; }
   // Why the last Read, Write or Handshake failed. kUnauthenticated: certificates.
   virtual Status error() const = 0;
 

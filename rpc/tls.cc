@@ -1,85 +1,120 @@
 #include "rpc/tls.h"
 
-#include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <unistd.h>
+#include <pthread.h>
+#include <sys/stat.h>
+
+#include <csignal>
+#include <utility>
+
+#include "common/await.h"
+#include "common/logging.h"
+#include "rpc/tls_credentials.h"
 
 namespace cairn {
 namespace {
 
-constexpr size_t kReadAheadBytes = 64u << 10;
+constexpr Duration kWatchPeriod = std::chrono::seconds(1);
 
-std::string LastReason() {
-  unsigned long error = ERR_peek_last_error();
-  const char* reason = ERR_reason_error_string(error);
-  ERR_clear_error();
-  return reason != nullptr ? reason : "unknown reason";
+// The stamp changes when one of the files is written, replaced, or gets another owner or mode.
+std::string StampOf(const TlsFiles& files) {
+  std::string stamp;
+  for (const std::string* path : {&files.ca, &files.certificate, &files.key}) {
+    struct stat file {};
+    (void)::stat(path->c_str(), &file);  // A missing file is stamped with zeros.
+    stamp += fmt::format("{} {} {}.{};", file.st_ino, file.st_size, file.st_ctim.tv_sec,
+                         file.st_ctim.tv_nsec);
+  }
+  return stamp;
 }
 
-Status BadFile(const char* what, const std::string& path) {
-  std::string reason = LastReason();
-  if (access(path.c_str(), F_OK) != 0) {
-    return Status::Error(ErrorCode::kNotFound, "{} {} does not exist", what, path);
+void LogCertificateProblems(const TlsCredentials& credentials, v1::Role use) {
+  if (const Status valid = credentials.CheckValid(); !valid.ok()) {
+    LOG_ERROR("peers will refuse this process cause={}", valid.message());
   }
-  return Status::Error(ErrorCode::kInvalidArgument, "cannot load {} {}: {}", what, path, reason);
-}
-
-Status LoadInto(SSL_CTX* context, const TlsFiles& files) {
-  if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
-    return BadFile("CA certificate", files.ca);
+  if (use != v1::ROLE_METASERVER) return;
+  if (const Status accepted = credentials.CheckMetaserver(); !accepted.ok()) {
+    LOG_WARN("the certificate does not suit a metaserver cause={}", accepted.message());
   }
-  if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
-    return BadFile("certificate", files.certificate);
-  }
-  // OpenSSL compares the key with the certificate here.
-  if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
-    return BadFile("private key", files.key);
-  }
-  return OkStatus();
-}
-
-void Configure(SSL_CTX* context) {
-  SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
-  // AES-128 first: the bulk of what TLS costs here is the cipher.
-  SSL_CTX_set_ciphersuites(context,
-                           "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
-                           "TLS_CHACHA20_POLY1305_SHA256");
-  SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  SSL_CTX_set_mode(context,
-                   SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_num_tickets(context, 0);
-  // One recv for many records instead of two for each.
-  SSL_CTX_set_read_ahead(context, 1);
-  SSL_CTX_set_default_read_buffer_len(context, kReadAheadBytes);
-}
-
-Result<SSL_CTX*> MakeContext(const SSL_METHOD* method, const TlsFiles& files) {
-  ERR_clear_error();
-  SSL_CTX* context = SSL_CTX_new(method);
-  if (context == nullptr) return Fail(ErrorCode::kInternal, "no TLS context: {}", LastReason());
-  Configure(context);
-  Status loaded = LoadInto(context, files);
-  if (loaded.ok()) return context;
-  SSL_CTX_free(context);
-  return Fail(std::move(loaded));
 }
 
 }  // namespace
 
+TlsContext::TlsContext(TlsFiles files, v1::Role use,
+                       std::shared_ptr<const TlsCredentials> credentials)
+    : files_(std::move(files)), use_(use), credentials_(std::move(credentials)) {}
+
+TlsContext::~TlsContext() {
+  stopping_.Notify();
+  if (watcher_.joinable()) watcher_.join();
+}
+
 Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files) {
-  std::shared_ptr<TlsContext> context(new TlsContext());
-  context->files_ = files;
-  ASSIGN_OR_RETURN(context->client_, MakeContext(TLS_client_method(), files));
-  ASSIGN_OR_RETURN(context->server_, MakeContext(TLS_server_method(), files));
+  ASSIGN_OR_RETURN(auto loaded, TlsCredentials::Load(files));
+  return std::shared_ptr<const TlsContext>(new TlsContext(files, v1::ROLE_NONE, std::move(loaded)));
+}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::LoadAndWatch(const TlsFiles& files,
+                                                                   v1::Role use) {
+  const std::string stamp = StampOf(files);  // Taken first, so that no change is missed.
+  ASSIGN_OR_RETURN(auto loaded, TlsCredentials::Load(files));
+  if (IsServerRole(use)) RETURN_IF_ERROR(loaded->CheckRole(use));
+  LogCertificateProblems(*loaded, use);
+  std::shared_ptr<TlsContext> context(new TlsContext(files, use, std::move(loaded)));
+  context->StartWatching(stamp);
   return std::shared_ptr<const TlsContext>(std::move(context));
 }
 
-TlsContext::~TlsContext() {
-  SSL_CTX_free(client_);
-  SSL_CTX_free(server_);
+Status TlsContext::Reload() const {
+  ASSIGN_OR_RETURN(auto loaded, TlsCredentials::Load(files_));
+  RETURN_IF_ERROR(loaded->CheckValid());
+  RETURN_IF_ERROR(loaded->CheckRole(use_));
+  // A metaserver that is alone works with any common name, and may keep it.
+  if (use_ == v1::ROLE_METASERVER && credentials()->CheckMetaserver().ok()) {
+    RETURN_IF_ERROR(loaded->CheckMetaserver());
+  }
+  absl::MutexLock lock(&mu_);
+  credentials_.swap(loaded);
+  return OkStatus();
+}
+
+std::shared_ptr<const TlsCredentials> TlsContext::credentials() const {
+  absl::MutexLock lock(&mu_);
+  return credentials_;
+}
+
+v1::CertificateExpiry TlsContext::expiry() const {
+  return credentials()->expiry;
+}
+
+// The thread blocks all signals, because the programs expect theirs on particular threads.
+void TlsContext::StartWatching(const std::string& loaded_stamp) {
+  sigset_t all, before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  watcher_ = std::thread([this, loaded_stamp] { Watch(loaded_stamp); });
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  (void)pthread_setname_np(watcher_.native_handle(), "tls-watch");
+}
+
+// Files that were refused are tried again each time, since a certificate may become valid.
+void TlsContext::Watch(std::string loaded_stamp) const {
+  std::string refused_stamp, logged_stamp;
+  while (!AwaitUntil(stopping_, Deadline::After(kWatchPeriod))) {
+    const std::string stamp = StampOf(files_);
+    if (stamp == loaded_stamp) continue;
+    const Status reloaded = Reload();
+    if (reloaded.ok()) {
+      loaded_stamp = stamp;
+      LOG_INFO("certificate reloaded file={} expires=\"{}\"", files_.certificate,
+               CertificateTimeText(expiry().not_after()));
+    } else if (stamp != refused_stamp) {
+      refused_stamp = stamp;  // The files may be in the middle of being copied.
+    } else if (stamp != logged_stamp) {
+      logged_stamp = stamp;
+      LOG_ERROR("certificate not reloaded, the previous one stays in use cause={}",
+                reloaded.message());
+    }
+  }
 }
 
 }  // namespace cairn

@@ -1,15 +1,21 @@
 // TLS 1.3 with certificates on both sides, from the cluster's own CA. Any certificate that CA
-// signed is accepted; what a certificate's name allows is not decided here.
+// signed is accepted; rpc/rights.h decides what its holder may call.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <thread>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
+#include "cairn/v1/common.pb.h"
+#include "cairn/v1/hello.pb.h"
 #include "common/status.h"
 
-struct ssl_ctx_st;
-
 namespace cairn {
+
+struct TlsCredentials;
 
 struct TlsFiles {
   std::string ca;           // PEM
@@ -18,23 +24,38 @@ struct TlsFiles {
   bool empty() const { return ca.empty(); }
 };
 
-// The loaded form of TlsFiles. Immutable, thread-safe, shared by all connections.
+// Holds the credentials that new connections are made with. Thread-safe.
 class TlsContext {
  public:
-  // kInvalidArgument or kNotFound names the file and OpenSSL's reason; a key that does not belong
-  // to the certificate is refused here.
+  // Reads the files once. Errors name the file and the reason; a key that does not belong to the
+  // certificate is refused here.
   static Result<std::shared_ptr<const TlsContext>> Load(const TlsFiles& files);
+  // Also starts a thread that reloads the files within a second of a change. `use` is the role that
+  // the process works in; a server gets kPermission for a certificate of another role. One that is
+  // not valid now is only logged, since a new file or a corrected clock mends that.
+  static Result<std::shared_ptr<const TlsContext>> LoadAndWatch(const TlsFiles& files,
+                                                                v1::Role use);
   ~TlsContext();
 
-  ssl_ctx_st* client() const { return client_; }
-  ssl_ctx_st* server() const { return server_; }
+  // Reads the files again. If they are incomplete, or peers would refuse them, the error says why
+  // and the present credentials stay in use.
+  Status Reload() const;
+
+  std::shared_ptr<const TlsCredentials> credentials() const;
+  v1::CertificateExpiry expiry() const;
   const TlsFiles& files() const { return files_; }
 
  private:
-  TlsContext() = default;
-  ssl_ctx_st* client_ = nullptr;
-  ssl_ctx_st* server_ = nullptr;
-  TlsFiles files_;
+  TlsContext(TlsFiles files, v1::Role use, std::shared_ptr<const TlsCredentials> credentials);
+  void StartWatching(const std::string& loaded_stamp);
+  void Watch(std::string loaded_stamp) const;
+
+  const TlsFiles files_;
+  const v1::Role use_;
+  mutable absl::Mutex mu_;
+  mutable std::shared_ptr<const TlsCredentials> credentials_ ABSL_GUARDED_BY(mu_);
+  absl::Notification stopping_;
+  std::thread watcher_;
 };
 
 }  // namespace cairn

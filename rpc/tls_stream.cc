@@ -12,18 +12,18 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "rpc/address.h"
 #include "rpc/socket_bio.h"
+#include "rpc/tls_credentials.h"
 
 namespace cairn {
 namespace {
 
 constexpr size_t kRecordBytes = 16384;
 
-// What the peer, or our own check of it, had against the certificates.
-bool IsAboutCertificates(unsigned long error) {
-  switch (ERR_GET_REASON(error)) {
-    case SSL_R_CERTIFICATE_VERIFY_FAILED:
-    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+// Tells whether the peer has sent an alert against our certificate.
+bool IsCertificateAlert(int reason) {
+  switch (reason) {
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
@@ -41,7 +41,11 @@ bool IsAboutCertificates(unsigned long error) {
 // SSL objects are not thread-safe: the mutex is held for one record at a time, never while waiting.
 class TlsStream final : public Stream {
  public:
-  TlsStream(int descriptor, SSL* ssl) : Stream(descriptor), ssl_(ssl) {}
+  TlsStream(int descriptor, SSL* ssl, std::shared_ptr<const TlsCredentials> credentials)
+      : Stream(descriptor), credentials_(std::move(credentials)), ssl_(ssl) {
+    SSL_set_app_data(ssl, this);
+    SSL_set_verify(ssl, SSL_get_verify_mode(ssl), OnVerify);
+  }
   ~TlsStream() override { SSL_free(ssl_); }
 
   IoResult Handshake() override {
@@ -79,15 +83,17 @@ class TlsStream final : public Stream {
     return total;
   }
 
-  std::string PeerName() const override {
+  TlsPeer tls_peer() const override {
     absl::MutexLock lock(&mu_);
-    X509* certificate = SSL_get0_peer_certificate(ssl_);
-    if (certificate == nullptr) return {};
-    std::array<char, 256> name{};
-    int length = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName,
-                                           name.data(), static_cast<int>(name.size()));
-    return length > 0 ? std::string(name.data(), static_cast<size_t>(length)) : std::string();
+    const unsigned char* protocol = nullptr;
+    unsigned size = 0;
+    SSL_get0_alpn_selected(ssl_, &protocol, &size);
+    TlsPeer peer = peer_;
+    peer.speaks_grpc = std::string_view(reinterpret_cast<const char*>(protocol), size) == "h2";
+    return peer;
   }
+
+  std::string certificate_file() const override { return credentials_->certificate.path; }
 
   Status error() const override {
     absl::MutexLock lock(&mu_);
@@ -95,6 +101,40 @@ class TlsStream final : public Stream {
   }
 
  private:
+  // OpenSSL calls this during the handshake, for each certificate of the peer's chain.
+  static int OnVerify(int verified, X509_STORE_CTX* verification) {
+    const auto* ssl = static_cast<const SSL*>(
+        X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    auto* stream = static_cast<TlsStream*>(SSL_get_app_data(ssl));
+    stream->mu_.AssertHeld();
+    if (verified != 1) return stream->RefusePeer(verification);
+    return X509_STORE_CTX_get_error_depth(verification) > 0 ? 1 : stream->Identify(verification);
+  }
+
+  int RefusePeer(X509_STORE_CTX* verification) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    peer_problem_ = DescribePeerFailure(verification, credentials_->ca.path);
+    return 0;
+  }
+
+  int Identify(X509_STORE_CTX* verification) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    X509* certificate = X509_STORE_CTX_get0_cert(verification);
+    const Result<CertificateIdentity> identity = IdentityOfCertificate(certificate);
+    if (!identity) {
+      X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REJECTED);
+      peer_problem_ = "the peer is refused: " + identity.error().message();
+      return 0;
+    }
+    // Another authority than ours may have given a client the key usage of a server.
+    const bool may_serve = identity->role == v1::ROLE_NONE || IsServerRole(identity->role);
+    if (SSL_is_server(ssl_) == 0 && !may_serve) {
+      X509_STORE_CTX_set_error(verification, X509_V_ERR_INVALID_PURPOSE);
+      return RefusePeer(verification);
+    }
+    peer_.identity = *identity;
+    peer_.has_metaserver_dns_name = HasMetaserverDnsName(certificate);
+    return 1;
+  }
+
   // The end that follows some bytes is told by the next Read.
   static IoResult Partial(IoResult total, const IoResult& last) {
     total.drained = last.state == IoState::kWantRead;
@@ -157,16 +197,35 @@ class TlsStream final : public Stream {
     if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING && shook_hands_) {
       return {IoState::kClosed, 0, true};
     }
-    const char* reason = ERR_reason_error_string(error);
-    error_ = Status::Error(
-        IsAboutCertificates(error) ? ErrorCode::kUnauthenticated : ErrorCode::kUnavailable,
-        "TLS: {}", reason != nullptr ? reason : "unknown failure");
+    error_ = ProtocolError(error);
     return {IoState::kFailed, 0, false};
   }
 
+  Status ProtocolError(unsigned long error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (!peer_problem_.empty()) return Status(ErrorCode::kUnauthenticated, peer_problem_);
+    const int reason = ERR_GET_REASON(error);
+    const char* text = ERR_reason_error_string(error);
+    if (text == nullptr) text = "unknown failure";
+    if (IsCertificateAlert(reason)) return credentials_->ExplainRefusal(text);
+    if (reason == SSL_R_NO_APPLICATION_PROTOCOL) {
+      return Status::Error(ErrorCode::kWrongPort, "the peer speaks gRPC: {}", kPortsExplained);
+    }
+    peer_.speaks_no_tls =
+        reason == SSL_R_WRONG_VERSION_NUMBER && SSL_is_server(ssl_) == 1 && !shook_hands_;
+    if (peer_.speaks_no_tls || reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+      return Status::Error(ErrorCode::kUnauthenticated,
+                           "the peer has no certificate; it needs one of the CA in {}",
+                           credentials_->ca.path);
+    }
+    return Status::Error(ErrorCode::kUnavailable, "TLS: {}", text);
+  }
+
+  const std::shared_ptr<const TlsCredentials> credentials_;
   mutable absl::Mutex mu_;
   SSL* const ssl_ ABSL_PT_GUARDED_BY(mu_);
   Status error_ ABSL_GUARDED_BY(mu_);
+  TlsPeer peer_ ABSL_GUARDED_BY(mu_);
+  std::string peer_problem_ ABSL_GUARDED_BY(mu_);  // why its certificate was refused
   bool shook_hands_ ABSL_GUARDED_BY(mu_) = false;
 };
 
@@ -175,7 +234,8 @@ class TlsStream final : public Stream {
 Result<std::unique_ptr<Stream>> MakeTlsStream(int descriptor, const TlsContext& context,
                                               Stream::Side side) {
   bool is_client = side == Stream::Side::kClient;
-  SSL* ssl = SSL_new(is_client ? context.client() : context.server());
+  std::shared_ptr<const TlsCredentials> credentials = context.credentials();
+  SSL* ssl = SSL_new(is_client ? credentials->client.get() : credentials->server.get());
   BIO* bio = NewSocketBio(descriptor);
   if (ssl == nullptr || bio == nullptr) {
     SSL_free(ssl);
@@ -185,7 +245,7 @@ Result<std::unique_ptr<Stream>> MakeTlsStream(int descriptor, const TlsContext& 
   }
   SSL_set_bio(ssl, bio, bio);  // ssl owns it now
   is_client ? SSL_set_connect_state(ssl) : SSL_set_accept_state(ssl);
-  return std::make_unique<TlsStream>(descriptor, ssl);
+  return std::make_unique<TlsStream>(descriptor, ssl, std::move(credentials));
 }
 
 }  // namespace cairn

@@ -25,7 +25,8 @@ cairn_decoders(fuzz_raft
 target_compile_options(cairn_proto PRIVATE -O0 -fno-sanitize=all)
 cairn_decoders(fuzz_rpc
   SOURCES rpc/address.cc rpc/chunk_token.cc rpc/frame.cc rpc/frame_reader.cc rpc/hello.cc rpc/payload.cc rpc/socket_bio.cc
-          rpc/stream.cc rpc/tls.cc rpc/tls_stream.cc
+          rpc/stream.cc rpc/tls.cc rpc/tls_stream.cc rpc/certificate.cc rpc/roles.cc rpc/tls_credentials.cc
+          common/await.cc common/wait_limit.cc
   DEPS fuzz_common cairn_proto OpenSSL::SSL OpenSSL::Crypto)
 cairn_decoders(fuzz_permissions SOURCES permissions/access.cc permissions/acl.cc permissions/xattr_rules.cc
                DEPS fuzz_common cairn_proto)
@@ -42,7 +43,7 @@ cairn_decoders(fuzz_host_config SOURCES common/config_keys.cc rpc/host_config.cc
 cairn_decoders(fuzz_chunkserver_settings SOURCES chunkserver/chunkserver_config.cc DEPS fuzz_host_config)
 cairn_decoders(fuzz_metaserver_settings SOURCES metaserver/metaserver_config.cc DEPS fuzz_host_config)
 cairn_decoders(fuzz_local_reads
-  SOURCES client/local_door.cc client/local_grant.cc client/local_page_view.cc common/await.cc common/wait_limit.cc
+  SOURCES client/local_door.cc client/local_grant.cc client/local_page_view.cc
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
 cairn_decoders(fuzz_backup_format SOURCES cli/snapshot_format.cc DEPS fuzz_common cairn_proto)
@@ -90,5 +91,6 @@ cairn_fuzzer(mount_options 10000 fuzz_mount_settings)
 cairn_fuzzer(mount_table 10000 fuzz_common)
 cairn_fuzzer(raft_core 10000 fuzz_raft_wire)
 cairn_fuzzer(raft_message 50000 fuzz_raft_wire)
+cairn_fuzzer(role_uri 20000 fuzz_rpc)
 cairn_fuzzer(snapshot 30000 fuzz_raft)
 cairn_fuzzer(token 30000 fuzz_chunkserver)

@@ -44,6 +44,34 @@ TEST(TlsContextTest, AKeyOfAnotherCertificateIsRefused) {
   EXPECT_EQ(ErrorOf(TlsContext::Load(files)).code(), ErrorCode::kInvalidArgument);
 }
 
+TEST(TlsContextTest, FilesWithAByteOrderMarkAndCrLfLoad) {
+  TestAuthority authority("a");
+  const TlsFiles files = authority.Issue("x");
+  for (const std::string& path : {files.ca, files.certificate, files.key}) {
+    std::string text = "\xEF\xBB\xBF";
+    std::ifstream lines(path);
+    for (std::string line; std::getline(lines, line);) text += line + "\r\n";
+    std::ofstream(path) << text;
+  }
+  const auto loaded = TlsContext::Load(files);
+  EXPECT_TRUE(loaded.has_value()) << loaded.error().message();
+}
+
+TEST(TlsContextTest, TheExpiryIsThatOfTheAuthorityIfItEndsFirst) {
+  TestAuthority authority("a");
+  const TlsFiles brief = authority.Issue("x");
+  EXPECT_EQ((*TlsContext::Load(brief))->expiry().file(), brief.certificate);
+  const TlsFiles lasting = authority.Issue("x", "DNS:cairn", 0, 5000);
+  EXPECT_EQ((*TlsContext::Load(lasting))->expiry().file(), lasting.ca);
+}
+
+TEST(TlsContextTest, AServerDoesNotStartWithAnotherRole) {
+  TestAuthority authority("a");
+  const TlsFiles files = authority.Issue("x", "URI:cairn://admin/ann");
+  EXPECT_THAT(ErrorOf(TlsContext::LoadAndWatch(files, v1::ROLE_CHUNKSERVER)).message(),
+              HasSubstr(files.certificate + " has the role admin"));
+}
+
 class TlsTest : public RpcFixture {
  protected:
   TlsTest() : RpcFixture(Carrier::kTls) {}

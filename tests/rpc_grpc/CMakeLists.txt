@@ -1,4 +1,4 @@
 # A binary of its own: gRPC is slow to compile and to link.
 cairn_test(rpc_grpc_test
-  SOURCES ${CMAKE_SOURCE_DIR}/tests/rpc/grpc_bridge_test.cc
-  DEPS cairn_grpc cairn_cli)
+  SOURCES ${CMAKE_SOURCE_DIR}/tests/rpc/grpc_bridge_test.cc ${CMAKE_SOURCE_DIR}/tests/rpc/handshake_test.cc
+  DEPS cairn_grpc cairn_cli cairn_test_certificates)

@@ -14,6 +14,8 @@
 namespace cairn {
 namespace {
 
+constexpr long kDaySeconds = 24L * 3600;
+
 using KeyPointer = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
 using CertificatePointer = std::unique_ptr<X509, decltype(&X509_free)>;
 
@@ -28,7 +30,7 @@ CertificatePointer MakeCertificate(const std::string& name, EVP_PKEY* key, long 
   X509_set_version(made.get(), X509_VERSION_3);
   ASN1_INTEGER_set(X509_get_serialNumber(made.get()), serial);
   X509_gmtime_adj(X509_getm_notBefore(made.get()), -60);
-  X509_gmtime_adj(X509_getm_notAfter(made.get()), 3600);
+  X509_gmtime_adj(X509_getm_notAfter(made.get()), 730 * kDaySeconds);
   X509_set_pubkey(made.get(), key);
   X509_NAME_add_entry_by_txt(X509_get_subject_name(made.get()), "CN", MBSTRING_ASC,
                              reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
@@ -79,10 +81,17 @@ TestAuthority::TestAuthority(const std::string& name) : keys_(std::make_unique<K
 TestAuthority::~TestAuthority() { std::filesystem::remove_all(directory_); }
 
 TlsFiles TestAuthority::Issue(const std::string& common_name) {
+  return Issue(common_name, "DNS:cairn");  // gRPC asks for it
+}
+
+TlsFiles TestAuthority::Issue(const std::string& common_name, const std::string& names,
+                              int from_day, int until_day) {
   KeyPointer key = MakeKey();
   auto certificate = MakeCertificate(common_name, key.get(), ++keys_->last_serial);
   X509_set_issuer_name(certificate.get(), X509_get_subject_name(keys_->certificate.get()));
-  AddExtension(certificate.get(), NID_subject_alt_name, "DNS:cairn");  // gRPC asks for it
+  AddExtension(certificate.get(), NID_subject_alt_name, names.c_str());
+  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), from_day * kDaySeconds - 60);
+  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), until_day * kDaySeconds);
   CAIRN_CHECK(X509_sign(certificate.get(), keys_->key.get(), EVP_sha256()) > 0);
   std::string base = directory_ + "/" + common_name + "-" + std::to_string(keys_->last_serial);
   WritePem(base + ".pem", certificate.get());

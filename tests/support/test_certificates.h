@@ -17,8 +17,11 @@ class TestAuthority {
   TestAuthority(const TestAuthority&) = delete;
   TestAuthority& operator=(const TestAuthority&) = delete;
 
-  // A certificate signed by this authority, valid for an hour.
+  // A certificate signed by this authority, valid for a year.
   TlsFiles Issue(const std::string& common_name);
+  // `names` are the alternative names as OpenSSL writes them; the days are counted from now.
+  TlsFiles Issue(const std::string& common_name, const std::string& names, int from_day = 0,
+                 int until_day = 365);
   std::shared_ptr<const TlsContext> Context(const std::string& common_name);
 
  private:
