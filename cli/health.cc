@@ -1,3 +1,5 @@
+#include <map>
+
 #include "cli/admin_client.h"
 #include "cli/metaserver_health.h"
 #include "cli/verb.h"
@@ -41,6 +43,18 @@ CheckExit Judge(const v1::GetHealthResponse& health) {
   return worst;
 }
 
+// Only a metaserver itself knows when its certificate expires.
+void AddFollowerCertificates(const Survey& survey, v1::GetHealthResponse& health) {
+  std::map<std::string, v1::HealthItem> by_subject;  // One may have answered at two addresses.
+  for (const MemberAnswer& member : survey) {
+    if (member.answer == nullptr || member.Leads()) continue;
+    for (const auto& item : static_cast<const v1::GetHealthResponse&>(*member.answer).items()) {
+      if (item.code() == "CERT_EXPIRING") by_subject.emplace(item.subject(), item);
+    }
+  }
+  for (const auto& [subject, item] : by_subject) *health.add_items() = item;
+}
+
 // Of the metaservers by the word of all, of the rest by the word of the leader.
 Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
@@ -57,6 +71,7 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   for (v1::HealthItem& item : DiagnoseMetaserverClocks(answers.survey)) {
     *health.add_items() = std::move(item);
   }
+  AddFollowerCertificates(answers.survey, health);
   if (answers.best().Leads()) {
     health.MergeFrom(*answers.best().answer);
   } else {

@@ -137,7 +137,7 @@ class RunningMetaserver final : public Metaserver {
 
 Status RunningMetaserver::Start(const MetaserverConfig& config) {
   if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
-  ASSIGN_OR_RETURN(tls_, TlsContext::Load(config.tls));
+  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
   // In a place of its own: whatever else lies in the directory is not ours to remove.
   const std::string reserve = config.directory + "/reserve";
   ballast_ = std::make_unique<Ballast>(files(), reserve);
@@ -283,7 +283,8 @@ void RunningMetaserver::MakeServices() {
        kTakesFaults ? &faults_ : nullptr, [this](SessionId id) { return sessions_->OpenFiles(id); },
        [this](SessionId id) { return sessions_->Silence(id); },
        [this](SessionId id) { return leases_->LeasesOf(id); },
-       [this] { return sessions_->Troubles(); }});
+       [this] { return sessions_->Troubles(); }, tls_.get(),
+       [this] { return sessions_->Certificates(); }});
   const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
   RegisterExportAdmin(services_, {state_.get(), evict});

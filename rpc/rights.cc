@@ -84,8 +84,9 @@ bool RoleMayCall(v1::Role role, v1::Method method) {
     case v1::ADMIN_GET_REPAIR:
       return client || admin || metaserver || chunkserver;
 
-    // The leader adopts a metaserver that is added.
+    // The leader adopts a metaserver that is added, and prepares the others for an upgrade.
     case v1::ADMIN_ADOPT_METASERVER:
+    case v1::ADMIN_PREPARE_UPGRADE:
       return admin || metaserver;
 
     // Administration.
@@ -111,6 +112,10 @@ bool RoleMayCall(v1::Role role, v1::Method method) {
     case v1::ADMIN_SAVE_SNAPSHOT:
     case v1::ADMIN_LOAD_SNAPSHOT:
     case v1::ADMIN_CHECK_RESTORE:
+    case v1::ADMIN_FINALIZE_UPGRADE:
+    case v1::ADMIN_SET_EXPORT:
+    case v1::ADMIN_REMOVE_EXPORT:
+    case v1::ADMIN_LIST_EXPORTS:
       return admin;
 
     case v1::METHOD_NONE:

@@ -110,6 +110,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
         SecondsAhead(request.time().seconds(), clock_.WallNow().seconds);
   }
   entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
+  entry.counters.certificate = request.certificate();
   return OkStatus();
 }
 

@@ -37,6 +37,7 @@ struct ServerCounters {
   uint32_t max_cluster_version = 0;  // that its program supports; 0: this start has not said it
   int64_t clock_ahead_seconds = 0;  // of this metaserver's
   bool provisional = false;         // its disk has not taken the id of this restored cluster yet
+  v1::CertificateExpiry certificate{};
 };
 
 // Thread-safe.

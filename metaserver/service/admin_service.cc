@@ -16,6 +16,7 @@
 #include "metaserver/service/cluster_birth.h"
 #include "metaserver/store/scan_rows.h"
 #include "metaserver/store/schema.h"
+#include "rpc/tls_credentials.h"
 
 namespace cairn {
 namespace {
@@ -68,6 +69,7 @@ class AdminService {
                           v1::GetStatusResponse& response);
   static void AddChunkservers(const MapSnapshot& map, const ServersHealth& servers,
                               v1::GetStatusResponse& response);
+  std::vector<v1::HealthItem> JudgeCertificates(const MapSnapshot& map) const;
   Status AddRows(const ReadView& view, v1::GetStatusResponse& response);
 
   AdminServiceParts parts_;
@@ -192,9 +194,23 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
   return response;
 }
 
+// Every metaserver judges its own certificate, and the leader also those that are reported to it.
+std::vector<v1::HealthItem> AdminService::JudgeCertificates(const MapSnapshot& map) const {
+  if (parts_.tls == nullptr) return {};
+  std::vector<CertificateInUse> all;
+  if (parts_.state->Serves()) {
+    all = ReportedCertificates(map, LookAtServers(map, *parts_.registry), *parts_.state->View(),
+                               parts_.mount_certificates());
+  }
+  const std::string self = fmt::format("metaserver {}", parts_.directory->identity().server);
+  all.insert(all.begin(), CertificateInUse{self, parts_.tls->expiry()});
+  return DiagnoseCertificates(all, parts_.clock->WallNow());
+}
+
 Result<v1::GetHealthResponse> AdminService::GetHealth() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   v1::GetHealthResponse response;
+  for (v1::HealthItem& item : JudgeCertificates(*map)) *response.add_items() = std::move(item);
   if (!parts_.state->Serves()) return response;  // chunkservers speak to the leader alone
   const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
   for (v1::HealthItem& item : DiagnoseCluster(*map, LookAtServers(*map, *parts_.registry), shape)) {
@@ -277,9 +293,21 @@ void RegisterChanges(Dispatcher& dispatcher, const std::shared_ptr<AdminService>
       });
 }
 
-void RegisterGroup(Dispatcher& dispatcher, MetaserverGroup& group) {
+// A group whose members refuse each other's certificates would never elect a leader.
+Status CheckMayJoinGroup(const v1::AdoptMetaserverRequest& request, const TlsContext* tls) {
+  if (tls == nullptr || request.founders_size() == 1) return OkStatus();
+  const Status accepted = tls->credentials()->CheckMetaserver();
+  if (accepted.ok()) return OkStatus();
+  return Status::Error(accepted.code(), "metaserver {} cannot join the group: {}", request.server(),
+                       accepted.message());
+}
+
+void RegisterGroup(Dispatcher& dispatcher, MetaserverGroup& group, const TlsContext* tls) {
   dispatcher.Handle<v1::AdoptMetaserverRequest, v1::AdoptMetaserverResponse>(
-      v1::ADMIN_ADOPT_METASERVER, [&group](auto call) {
+      v1::ADMIN_ADOPT_METASERVER, [&group, tls](auto call) {
+        if (const Status may = CheckMayJoinGroup(call.request(), tls); !may.ok()) {
+          return call.Fail(may);
+        }
         Answer<decltype(call), v1::AdoptMetaserverResponse>(call, group.Adopt(call.request()));
       });
   dispatcher.Handle<v1::ListMetaserversRequest, v1::ListMetaserversResponse>(
@@ -307,7 +335,7 @@ void RegisterGroup(Dispatcher& dispatcher, MetaserverGroup& group) {
 }  // namespace
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts) {
-  RegisterGroup(dispatcher, *parts.group);
+  RegisterGroup(dispatcher, *parts.group, parts.tls);
   const auto service = std::make_shared<AdminService>(std::move(parts));
   RegisterReads(dispatcher, service);
   RegisterChanges(dispatcher, service);

@@ -8,12 +8,14 @@
 #include "cairn/v1/admin.pb.h"
 #include "common/data_directory.h"
 #include "common/fault_plan.h"
+#include "metaserver/cluster/certificate_health.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/metaserver_group.h"
 #include "metaserver/cluster/mount_health.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
 #include "rpc/dispatcher.h"
+#include "rpc/tls.h"
 
 namespace cairn {
 
@@ -33,6 +35,8 @@ struct AdminServiceParts {
   std::function<uint64_t(SessionId)> leases;
   // What mounts say of servers they cannot work with.
   std::function<MountTroubles()> troubles = nullptr;
+  const TlsContext* tls = nullptr;  // null: certificates are not judged
+  std::function<MountCertificates()> mount_certificates = nullptr;
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

@@ -121,6 +121,8 @@ void MetadataService::RenewSession(Call<v1::RenewSessionRequest, v1::RenewSessio
   }
   const auto& troubles = call.request().troubles();
   sessions_.NoteTroubles(session, {troubles.begin(), troubles.end()});
+  // An ordinary user of this host must not be able to raise an error in the cluster's health.
+  if (IsTrusted(call.peer())) sessions_.NoteCertificate(session, call.request().certificate());
   v1::RenewSessionResponse response;
   response.set_reclaim(!sessions_.IsReclaimed(session));
   response.set_near_full(space_.NearFull());

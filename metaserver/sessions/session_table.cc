@@ -219,6 +219,25 @@ std::map<SessionId, std::vector<std::string>> SessionTable::Troubles() const {
   return all;
 }
 
+void SessionTable::NoteCertificate(SessionId session, const v1::CertificateExpiry& expiry) {
+  std::string file = expiry.file();
+  CutText(file, kLongestTrouble);
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end()) return;
+  entry->second.certificate.set_file(file);
+  entry->second.certificate.set_not_after(expiry.not_after());
+}
+
+std::map<SessionId, v1::CertificateExpiry> SessionTable::Certificates() const {
+  absl::MutexLock lock(&mu_);
+  std::map<SessionId, v1::CertificateExpiry> all;
+  for (const auto& [session, entry] : sessions_) {
+    if (entry.certificate.not_after() != 0) all.emplace(session, entry.certificate);
+  }
+  return all;
+}
+
 void SessionTable::HoldLocked(SessionId session, Entry& entry, InodeId inode) {
   const auto [open, fresh] = entry.open.try_emplace(inode);
   open->second = ++opens_;

@@ -15,6 +15,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/common.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
@@ -81,6 +82,9 @@ class SessionTable {
   // nothing are left out. More, and longer ones, than anybody reads are not kept.
   void NoteTroubles(SessionId session, std::vector<std::string> troubles);
   std::map<SessionId, std::vector<std::string>> Troubles() const;
+  // When the certificate of a mount expires, as it has last reported.
+  void NoteCertificate(SessionId session, const v1::CertificateExpiry& expiry);
+  std::map<SessionId, v1::CertificateExpiry> Certificates() const;
 
  private:
   struct Entry {
@@ -91,6 +95,7 @@ class SessionTable {
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
     std::vector<std::string> troubles;
+    v1::CertificateExpiry certificate{};
   };
   struct Removal {
     int count = 0;  // of names being taken away
