@@ -11,6 +11,7 @@ cairn_library(cairn_cli
           server_undrain.cc session_evict.cc session_ls.cc status.cc survey.cc umount.cc umount_helper.cc version.cc where.cc
           command_tree.cc completion.cc df.cc manual.cc pool_ls.cc usage.cc
           snapshot_file.cc snapshot_format.cc snapshot_restore.cc snapshot_save.cc
+          tls_init_ca.cc tls_issue.cc tls_renew.cc tls_status.cc tls_verbs.cc
           dev/clients.cc dev/dev_cluster.cc dev/free_ports.cc dev/metaservers.cc dev/process.cc
           dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
           export_verbs.cc upgrade_state.cc upgrade_verbs.cc

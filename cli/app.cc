@@ -68,6 +68,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddMountsVerbs(app, chosen);
   AddExportVerbs(app, chosen);
   AddUpgradeVerbs(app, chosen);
+  AddTlsVerbs(app, chosen);
   CLI::App& meta = *app.add_subcommand("meta", "The group of metaservers");
   meta.require_subcommand(1);
   AddMetaLsVerb(meta, chosen);

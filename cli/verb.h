@@ -68,6 +68,7 @@ void AddSessionEvictVerb(CLI::App& session, Action& chosen);
 void AddExportVerbs(CLI::App& app, Action& chosen);   // set, ls, remove
 void AddUpgradeVerbs(CLI::App& app, Action& chosen);  // check, finalize
 void AddConfigVerbs(CLI::App& app, Action& chosen);  // scaffold, check, show
+void AddTlsVerbs(CLI::App& app, Action& chosen);  // init-ca, issue, status, renew
 void AddMountVerb(CLI::App& app, Action& chosen);
 void AddUmountVerb(CLI::App& app, Action& chosen);
 void AddManualVerb(CLI::App& app, Action& chosen);

@@ -39,11 +39,13 @@ Status WriteCertificates(const DevCluster& cluster) {
   RETURN_IF_ERROR(
       EnsureAuthority(cluster.TlsDirectory(), "Cairn cluster " + cluster.shape().cluster_id));
   for (const DevMember& member : cluster.Servers()) {
-    const char* role = member.role == DevRole::kMeta ? "metaserver-" : "chunkserver-";
-    RETURN_IF_ERROR(EnsureCertificate(cluster.TlsDirectory(), member.name(), role + member.name()));
+    const v1::Role role =
+        member.role == DevRole::kMeta ? v1::ROLE_METASERVER : v1::ROLE_CHUNKSERVER;
+    RETURN_IF_ERROR(EnsureCertificate(cluster.TlsDirectory(), member.name(), member.name(), role));
   }
-  RETURN_IF_ERROR(EnsureCertificate(cluster.TlsDirectory(), "client", "client-dev"));
-  return internal::StatusOf(EnsureCertificate(cluster.TlsDirectory(), "admin", "admin-dev"));
+  RETURN_IF_ERROR(EnsureCertificate(cluster.TlsDirectory(), "client", "dev", v1::ROLE_CLIENT));
+  return internal::StatusOf(
+      EnsureCertificate(cluster.TlsDirectory(), "admin", "dev", v1::ROLE_ADMIN));
 }
 }  // namespace
 

@@ -4,6 +4,7 @@ cairn_test(cli_test
           fake_group.cc fsck_test.cc group_view_test.cc layout_verbs_test.cc lock_verbs_test.cc meta_verbs_test.cc
           df_test.cc metaserver_health_test.cc usage_test.cc
           snapshot_format_test.cc
+          tls_verbs_test.cc
           mount_texts_test.cc output_test.cc process_test.cc progress_line_test.cc
           quantities_test.cc repair_text_test.cc repair_verbs_test.cc scrub_verbs_test.cc server_drain_test.cc
           server_verbs_test.cc session_verbs_test.cc shape_test.cc status_watch_test.cc survey_test.cc umount_helper_test.cc
