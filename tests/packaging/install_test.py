@@ -17,6 +17,8 @@ def man_page(name):
 def the_installed_programs_run_a_cluster():
     with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
         assert (PREFIX / "bin/cairn-chunkserver").samefile(f"/proc/{c.pid('chunk1')}/exe")
+        version = run(PREFIX / "bin/cairn", "version").stdout.split()[1]
+        assert c.status()["version"] == version
         data = os.urandom(1 << 20)
         (c.mounts[0] / "file").write_bytes(data)
         assert (c.mounts[1] / "file").read_bytes() == data
