@@ -83,6 +83,17 @@ TEST_F(RuleC11FsckPath, AChunkIsSetAsideHereAloneAndOnce) {
   EXPECT_EQ(*SetAside(kChunk), 0u);
 }
 
+TEST_F(RuleC11FsckPath, ALateRequestOfARestoreDoesNotTouchAGroupInService) {
+  WriteChunk(5);
+  cluster_.store(kA).SealAll();
+  v1::SetAsideRequest request;
+  request.set_restoring(true);
+  *request.mutable_chunks() = List(0, 0, 1)->chunks();
+  const Result<RawReply> reply = cluster_.Call(kA, v1::CHUNK_SET_ASIDE, request)->Get();
+  EXPECT_EQ(internal::StatusOf(reply).code(), ErrorCode::kBusy);
+  EXPECT_TRUE(cluster_.store(kA).Has(kChunk));
+}
+
 TEST_F(RuleC11FsckPath, AChunkThatWasWrittenAMomentAgoStays) {
   WriteChunk(5);
   EXPECT_EQ(CodeOf(SetAside(kChunk)), ErrorCode::kBusy);

@@ -93,6 +93,14 @@ TEST_F(RuleC11SetAside, WhatMayHaveBeenWrittenAMomentAgoIsLeftAlone) {
   EXPECT_TRUE(*store_->SetAside(kChunk, kGroup));
 }
 
+TEST_F(RuleC11SetAside, ARestoreSetsAsideWhatWasJustWritten) {
+  ASSERT_OK(Fill(0, 5000, 'a'));
+  EXPECT_TRUE(*store_->SetAsideNow(kChunk, kGroup));
+  CloseAndOpen();
+  EXPECT_FALSE(store_->Info(kChunk)->has_value());
+  EXPECT_EQ(Aside().size(), 1u);
+}
+
 TEST_F(RuleC11SetAside, AnOverwriteOfASealedChunkSavesIt) {
   MakeSealed();
   ASSERT_OK(Fill(0, 10, 'b'));
