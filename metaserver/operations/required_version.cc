@@ -12,6 +12,9 @@ uint32_t RequiredVersion(const v1::Command& command) {
       return kExportsVersion;
     case v1::Command::kRestore:
       return kRestoreClusterVersion;
+    case v1::Command::kJoinServer:
+      if (command.join_server().restored_id() != 0) return kRestoreClusterVersion;
+      return kFirstClusterVersion;
     case v1::Command::kOpenSession: {
       const v1::OpenSessionCommand& open = command.open_session();
       const bool plain = open.certificate().empty() && open.export_serial() == 0;
@@ -44,7 +47,6 @@ uint32_t RequiredVersion(const v1::Command& command) {
     case v1::Command::kReleaseOrphan:
     case v1::Command::kRemoveOrphan:
     case v1::Command::kFinishTrim:
-    case v1::Command::kJoinServer:
     case v1::Command::kCreateGroups:
     case v1::Command::kUpdateGroups:
     case v1::Command::kSetPool:

@@ -1,6 +1,5 @@
 #include "metaserver/service/export_admin.h"
 
-#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <utility>
@@ -12,23 +11,12 @@
 #include "metaserver/cluster/where.h"
 #include "metaserver/service/export_scope.h"
 #include "metaserver/store/scan_rows.h"
+#include "rpc/roles.h"
 
 namespace cairn {
 namespace {
 
-constexpr size_t kLongestExportName = 255;
 constexpr int kExportsPerPage = 200;
-
-Status CheckExportName(const std::string& name) {
-  const bool plain = name.find_first_not_of(
-                         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@") ==
-                     std::string::npos;
-  if (plain && !name.empty() && name.size() <= kLongestExportName) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument,
-                       "an export has the name of one client certificate: 1 to {} letters, digits, "
-                       "'.', '-', '_' or '@'",
-                       kLongestExportName);
-}
 
 Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& path) {
   const Result<InodeId> inode = FindInode(view, InodeId(0), path);
@@ -47,7 +35,7 @@ Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& pat
 
 Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
   if (!state.Serves()) return Fail(ErrorCode::kNotLeader, "this metaserver does not lead");
-  RETURN_IF_ERROR(CheckExportName(rule.name()));
+  RETURN_IF_ERROR(CheckIdentityName(rule.name()));
   // A restriction of a newer release must not be stored and then ignored.
   if (!v1::SquashMode_IsValid(rule.squash()) ||
       !v1::Export::GetReflection()->GetUnknownFields(rule).empty()) {
@@ -120,7 +108,7 @@ void ServeSetExport(const ExportAdminParts& parts,
 
 void ServeRemoveExport(const ExportAdminParts& parts,
                        const Call<v1::RemoveExportRequest, v1::RemoveExportResponse>& call) {
-  if (const Status named = CheckExportName(call.request().name()); !named.ok()) {
+  if (const Status named = CheckIdentityName(call.request().name()); !named.ok()) {
     return call.Fail(named);
   }
   v1::Command command;
