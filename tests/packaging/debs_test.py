@@ -40,7 +40,8 @@ def the_packages_work_in_a_bare_debian_and_a_purge_leaves_the_data():
             (root / name).write_text(name)
         shell("systemctl enable cairn-metaserver; apt-get purge -y -qq cairn-tools; id cairn")
         assert [(root / name).read_text() for name in kept] == kept
-        assert shell("find /usr /etc/systemd -name '*cairn*'") == ""
+        left = shell("find /usr /etc/systemd -name '*cairn*' ! -name Pitcairn")
+        assert not left, left
 
 
 if __name__ == "__main__":

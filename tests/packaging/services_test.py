@@ -1,0 +1,83 @@
+"""The packaged units under a real systemd, in one container of tests/hosts."""
+
+import sys
+
+from installed import SOURCE, main, require_root, wait_until
+
+sys.path.append(str(SOURCE / "tests/hosts"))
+import packages  # noqa: E402
+from machines import network  # noqa: E402
+
+UNITS = "cairn-metaserver cairn-chunkserver"
+
+
+def show(host, name):
+    """One property of both units."""
+    lines = host.run(f"systemctl show --value -p {name} {UNITS}").stdout.splitlines()
+    return [line for line in lines if line]
+
+
+def wait_for_service(host):
+    serving = ["metaserver 1: leader", "2 of 2 disks in service"]
+    wait_until(lambda: show(host, "StatusText") == serving, 120, serving)
+
+
+def start_with_copied_keys_and_two_disks(host):
+    host.run(f"""
+        cairn tls init-ca
+        cairn tls issue metaserver,chunkserver,client,admin node1 --out issued
+        cp issued/* /etc/cairn/tls
+        cairn config scaffold client --metaservers node1 >/etc/cairn/client.toml
+        install -d -o cairn -g cairn /srv/disk1/cairn /data2/cairn
+        echo 'directories = ["/srv/disk1/cairn", "/data2/cairn"]
+              unix_socket = "/run/cairn/chunkserver.sock"' >/etc/cairn/chunkserver.toml
+        systemctl enable --now {UNITS}""", timeout=300)
+    assert all("waiting" in text for text in show(host, "StatusText"))
+    host.run("cairn cluster init --meta node1 --copies 1")
+    wait_for_service(host)
+
+
+def write_and_reboot(hosts, host):
+    host.run("""echo ':/ /mnt cairn _netdev,nofail 0 0' >>/etc/fstab
+                systemctl daemon-reload
+                systemctl start mnt.mount
+                test -S /run/cairn/chunkserver.sock
+                cp /usr/bin/bash /mnt/file""")
+    host.shut_down()
+    hosts.power_on(host.name)
+    wait_for_service(host)
+    host.run("cmp /usr/bin/bash /mnt/file; umount /mnt")
+
+
+def let_the_watchdog_restart_a_frozen_server(host):
+    host.run("""mkdir /run/systemd/system/cairn-metaserver.service.d; cd $_
+                printf '[Service]\nWatchdogSec=10\nLimitCORE=0\n' >quick.conf
+                systemctl daemon-reload
+                systemctl restart cairn-metaserver
+                systemctl kill --signal STOP cairn-metaserver""")
+    wait_until(lambda: show(host, "NRestarts") == ["1", "0"], 120, "a restart by the watchdog")
+    wait_for_service(host)
+
+
+def the_services_live_from_installation_to_purge():
+    with network("node1", debs=packages.current()) as hosts:
+        host = hosts["node1"]
+        host.run("apt-get install -y -qq --no-install-recommends /srv/debs/*.deb")
+        assert show(host, "ActiveState") == ["inactive"] * 2
+        start_with_copied_keys_and_two_disks(host)
+
+        processes = show(host, "MainPID")
+        host.run("dpkg --install /srv/debs/*.deb")  # runs the scripts of an upgrade
+        assert show(host, "MainPID") == processes
+
+        write_and_reboot(hosts, host)
+        let_the_watchdog_restart_a_frozen_server(host)
+
+        host.run("apt-get purge -y -qq cairn-tools")
+        assert show(host, "MainPID") == ["0"] * 2
+        host.run("ls /var/lib/cairn/metaserver/identity /data2/cairn/identity /etc/cairn/ca/ca.key")
+
+
+if __name__ == "__main__":
+    require_root()
+    main(the_services_live_from_installation_to_purge)
