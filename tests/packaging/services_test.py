@@ -46,7 +46,11 @@ def write_and_reboot(hosts, host):
     host.shut_down()
     hosts.power_on(host.name)
     wait_for_service(host)
-    host.run("cmp /usr/bin/bash /mnt/file; umount /mnt")
+    host.run("cmp /usr/bin/bash /mnt/file")
+    sockets = host.run("cat /proc/net/unix").stdout.split()
+    # One is listening, and each accepted connection has its name too.
+    assert sockets.count("/run/cairn/chunkserver.sock.local") > 1, "the mount reads over TCP"
+    host.run("umount /mnt")
 
 
 def let_the_watchdog_restart_a_frozen_server(host):
