@@ -65,6 +65,7 @@ std::string MountUnit(const MountDescription& mount) {
       "Description=Cairn at {}\n"
       "Wants=network-online.target\n"
       "After=network-online.target\n"
+      "After=cairn-metaserver.service cairn-chunkserver.service\n"
       "\n"
       "[Mount]\n"
       "What={}\n"

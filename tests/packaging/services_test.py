@@ -38,9 +38,8 @@ def start_with_copied_keys_and_two_disks(host):
 
 
 def write_and_reboot(hosts, host):
-    host.run("""echo ':/ /mnt cairn _netdev,nofail 0 0' >>/etc/fstab
-                systemctl daemon-reload
-                systemctl start mnt.mount
+    host.run("""cairn mount --print-unit /mnt >/etc/systemd/system/mnt.mount
+                systemctl enable --now mnt.mount
                 test -S /run/cairn/chunkserver.sock
                 cp /usr/bin/bash /mnt/file""")
     host.shut_down()
