@@ -107,9 +107,8 @@ Result<ClusterAccess> ParseClientConfig(const std::string& name, std::string_vie
 Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
                                       const LookupEnvironment& environment) {
   if (!options.tls_directory.empty()) {
-    // With --tls-dir a mount prefers the admin certificate too.
     const std::string directory = std::filesystem::absolute(options.tls_directory).string();
-    const TlsFiles found = FindClientCertificates(directory, CertificateUse::kCommand);
+    const TlsFiles found = FindClientCertificates(directory, options.use);
     return found.empty() ? CertificateFiles(directory, "admin") : found;
   }
   const std::string& file = environment.client_config;

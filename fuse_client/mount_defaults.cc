@@ -1,7 +1,5 @@
 #include "fuse_client/mount_defaults.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <vector>
@@ -47,9 +45,10 @@ Result<std::string> CompleteMountSource(const std::string& source, const std::st
 Status CompleteCertificates(MountArguments& arguments, const std::string& directory) {
   if (NamesAllFiles(arguments.tls)) return OkStatus();
   const Result<TlsFiles> files = WithHostCertificates(arguments.tls, directory);
-  // A UNIX socket needs no certificate, so a user who cannot read the host's key goes without.
-  const bool usable = files.has_value() && access(files->key.c_str(), R_OK) == 0;
-  if (!usable && HasUnixSocket(arguments.mount.metaservers)) return OkStatus();
+  // A UNIX socket needs no certificate, so such a mount goes without if the host's do not load.
+  if (HasUnixSocket(arguments.mount.metaservers) && !(files && TlsContext::Load(*files))) {
+    return OkStatus();
+  }
   RETURN_IF_ERROR(files);
   arguments.tls = *files;
   return OkStatus();

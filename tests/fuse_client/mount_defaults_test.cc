@@ -31,6 +31,7 @@ TEST_F(MountDefaultsTest, OptionsGoBeforeTheFileAndTheFileBeforeTheDefaults) {
   etc_.Write("tls/client.crt", "");
   const std::string key = etc_.Write("tls/client.key", "");
   EXPECT_EQ(KeyOf("a", ""), key);
+  EXPECT_EQ(KeyOf("unix:/s", ""), "");  // the empty files do not load
   etc_.Write("client.toml", "[tls]\ncertificate = '/c'\nkey = '/k'");
   EXPECT_EQ(KeyOf("a", ""), "/k");
   EXPECT_EQ(KeyOf("a", "cert=/x,key=/y"), "/y");
