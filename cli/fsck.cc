@@ -86,7 +86,8 @@ void PrintSummary(const v1::CheckChunksResponse& all, bool repair, const Console
                                server);
   }
   const std::string counts = CountsText(all);
-  console.out << Seen(all) << ": " << (counts.empty() ? "all is well" : counts) << "\n";
+  const char* const clean = all.silent_servers().empty() ? "all is well" : "no fault among these";
+  console.out << Seen(all) << ": " << (counts.empty() ? clean : counts) << "\n";
   const bool orphans = counts.find("ORPHAN") != std::string::npos;
   if (orphans && !repair) {
     console.out << "--repair sets ORPHAN chunks aside; they are deleted a day later\n";

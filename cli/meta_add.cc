@@ -62,7 +62,7 @@ Status CheckGrpcAnswers(AdminClient& client, const v1::MetaserverAddress& addres
   v1::ListMetaserversResponse says;
   const Status status = client.CallAt(grpc, "ListMetaservers", v1::ListMetaserversRequest(), says,
                                       Deadline::After(kPatientSurveyTime));
-  if (status.ok()) return OkStatus();
+  if (status.ok() || status.code() == ErrorCode::kUnauthenticated) return status;
   return Status::Error(ErrorCode::kNotFound,
                        "no metaserver answers by gRPC at {} (--grpc says where): {}",
                        grpc.ToString(), status);

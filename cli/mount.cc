@@ -1,13 +1,18 @@
+#include <sys/mman.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
 
+#include "absl/strings/strip.h"
 #include "cli/dev/clients.h"
 #include "cli/dev/servers.h"
 #include "cli/mount_texts.h"
 #include "cli/verb.h"
+#include "common/descriptor.h"
 #include "common/mount_table.h"
+#include "common/proc_file.h"
 
 namespace cairn {
 
@@ -28,6 +33,34 @@ Status Execute(std::vector<std::string> arguments) {
   raw.push_back(nullptr);
   ::execv(raw[0], raw.data());
   return Status::FromErrno(errno, "start " + arguments[0]);
+}
+
+// Runs cairn-fuse until the mount stands or has failed, and turns what it says into JSON. It ends
+// by its own timeout. `arguments` are the program, the source, the mount point and the options.
+Result<ExitCode> MountAndAnswerInJson(const std::vector<std::string>& arguments,
+                                      const Console& console) {
+  const Descriptor errors(::memfd_create("mount-errors", MFD_CLOEXEC));
+  const pid_t child = errors.get() < 0 ? -1 : ::fork();
+  if (child == 0) {
+    ::dup2(errors.get(), STDERR_FILENO);
+    fmt::print(stderr, "{}\n", Execute(arguments).message());
+    ::_exit(static_cast<int>(ExitCode::kFailed));
+  }
+  int end = 0;
+  if (child < 0 || ::waitpid(child, &end, 0) < 0) {
+    return Fail(Status::FromErrno(errno, "run " + arguments[0]));
+  }
+  const std::string said = ReadProcFile(fmt::format("/proc/self/fd/{}", errors.get()));
+  const auto code = WIFEXITED(end) ? static_cast<ExitCode>(WEXITSTATUS(end)) : ExitCode::kFailed;
+  if (code != ExitCode::kOk) {
+    const std::string cause(absl::StripSuffix(absl::StripPrefix(said, "cairn-fuse: "), "\n"));
+    PrintFailure(Status(ErrorCode::kInternal, cause), code, /*json=*/true, console);
+    return code;
+  }
+  console.err << said;
+  console.out << fmt::format("{{\"source\":{},\"mount_point\":{}}}\n", QuoteJson(arguments[1]),
+                             QuoteJson(arguments[2]));
+  return code;
 }
 
 // A source that is named needs no cluster, only certificates, which -o may give. One that begins
@@ -90,14 +123,16 @@ Result<ExitCode> Print(const MountOptionsGiven& given, const Console& console) {
   ASSIGN_OR_RETURN(const std::vector<std::string> arguments, ArgumentsFor(given));
   const std::string mount_point = std::filesystem::path(arguments[1]).lexically_normal().string();
   const MountDescription mount{arguments[0], mount_point, arguments.size() > 2 ? arguments[3] : ""};
-  console.out << (given.print_unit ? MountUnit(mount) : FstabLine(mount));
+  const std::string text = given.print_unit ? MountUnit(mount) : FstabLine(mount);
+  console.out << (given.cluster.json ? "{\"text\":" + QuoteJson(text) + "}\n" : text);
   return ExitCode::kOk;
 }
 
-Result<ExitCode> Mount(const MountOptionsGiven& given) {
+Result<ExitCode> Mount(const MountOptionsGiven& given, const Console& console) {
   ASSIGN_OR_RETURN(std::vector<std::string> arguments, ArgumentsFor(given));
   ASSIGN_OR_RETURN(const std::string program, SiblingProgram("cairn-fuse"));
   arguments.insert(arguments.begin(), program);
+  if (given.cluster.json && !given.foreground) return MountAndAnswerInJson(arguments, console);
   if (given.foreground) arguments.push_back("-f");
   return Fail(Execute(std::move(arguments)));
 }
@@ -121,7 +156,8 @@ void AddMountVerb(CLI::App& app, Action& chosen) {
       ->excludes(fstab);
   verb.callback([&chosen, given] {
     chosen = [given](const Console& console) {
-      return given->print_fstab || given->print_unit ? Print(*given, console) : Mount(*given);
+      if (given->print_fstab || given->print_unit) return Print(*given, console);
+      return Mount(*given, console);
     };
   });
 }

@@ -102,7 +102,8 @@ TEST_F(FsckTest, SilentServersAreNamedOnceAndSeven) {
   EXPECT_EQ(Ask({"fsck"}), 7);
   EXPECT_THAT(out_.str(), HasSubstr("\nchunkserver 3 did not answer: what it stores was not looked "
                                     "at\nchunkserver 9 did not answer: what it stores was not "
-                                    "looked at\n14 stored chunks looked at: all is well\n"));
+                                    "looked at\n14 stored chunks looked at: no fault among "
+                                    "these\n"));
 }
 
 TEST_F(FsckTest, JsonIsOneDocument) {
