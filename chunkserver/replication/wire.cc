@@ -63,6 +63,7 @@ v1::ChunkSummary SummaryOf(const ChunkInfo& info) {
   summary.set_last_session(info.last_session.value);
   summary.set_last_sequence(info.last_sequence);
   summary.set_chunk_size(info.chunk_size);
+  summary.set_present_blocks(info.present_blocks);
   return summary;
 }
 

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <vector>
 
+#include "metaserver/operations/restore.h"
 #include "metaserver/operations/sparse_chunks.h"
 #include "metaserver/placement/group_row.h"
 
@@ -72,8 +73,15 @@ ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& g
   const v1::StoredChunk* newest = &copies.begin()->second;
   if (!WasWrittenInSnapshot(file.file(), newest->index())) return {Kind::kStray, {}};
   for (const auto& [disk, copy] : copies) {
-    if (copy.summary().generation() > file.file().generation()) return {Kind::kTruncated, {}};
     if (FreshnessOf(copy) > FreshnessOf(*newest)) newest = &copy;
+  }
+  const v1::ChunkSummary& summary = newest->summary();
+  const bool written = summary.version_epoch() >= group.epoch();
+  const bool complete = summary.present_blocks() >= BlocksInSnapshot(file, newest->index());
+  if (summary.generation() > file.file().generation()) {
+    // Every write after a cut leaves the new stamp, also on chunks that the cut did not touch.
+    const bool reachable = summary.generation() - file.file().generation() < kRestoreGenerationStep;
+    if (!written || !complete || !reachable) return {Kind::kTruncated, {}};
   }
   std::map<uint32_t, EqualCopies> by_digest;
   for (const auto& [disk, copy] : copies) {
@@ -83,15 +91,14 @@ ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& g
     equal.current += WasCurrentInSnapshot(group, disk) ? 1 : 0;
   }
   const auto is_weaker = [](const auto& a, const auto& b) {
-    return std::tuple(a.second.current, a.second.disks.size()) <
-           std::tuple(b.second.current, b.second.disks.size());
+    return std::tuple(a.second.disks.size(), a.second.current) <
+           std::tuple(b.second.disks.size(), b.second.current);
   };
   const EqualCopies& best = std::max_element(by_digest.begin(), by_digest.end(), is_weaker)->second;
-  if (newest->summary().version_epoch() >= group.epoch()) return {Kind::kChanged, best.disks};
-  const bool complete = by_digest.size() == 1 && newest->summary().present_blocks() >=
-                                                     BlocksInSnapshot(file, newest->index());
-  const bool proven = best.current >= 2 || (best.current == 1 && complete);
-  return {proven ? Kind::kIntact : Kind::kUnverified, best.disks};
+  const bool undisputed = by_digest.size() == 1 || (!written && best.current >= 2);
+  if (!complete || !undisputed) return {Kind::kUnverified, best.disks};
+  if (written) return {Kind::kChanged, best.disks};
+  return {best.current > 0 ? Kind::kIntact : Kind::kUnverified, best.disks};
 }
 
 void GroupTally::Add(const std::set<ServerId>& keepers) {

@@ -24,9 +24,16 @@ Status RestoreScan::FindDisks() {
   if (!map_->restoring || map_->cluster_id.empty()) {
     return Status(ErrorCode::kNotFound, "no restore waits for confirmation in this cluster");
   }
+  const auto is_up = [&](ServerId id) {
+    return parts_.registry->Counters(id).known &&
+           parts_.registry->Silence(id) < timing::kChunkLease;
+  };
   disks_ = map_->servers;
   for (const uint32_t disk : request_.without_disks()) {
-    disks_.erase(ServerId(disk));
+    if (disks_.erase(ServerId(disk)) > 0 && is_up(ServerId(disk))) {
+      return Status::Error(ErrorCode::kNotEmpty,
+                           "disk {} has joined: take it out of --without, or stop it first", disk);
+    }
     // An interrupted confirmation has removed the disk already.
     const bool may_be_removed = map_->restore.phase() == v1::RestoreState::CONFIRMING;
     if (may_be_removed || map_->servers.contains(ServerId(disk))) continue;
@@ -37,8 +44,7 @@ Status RestoreScan::FindDisks() {
     return Status(ErrorCode::kInvalidArgument, "a restore needs at least one of the old disks");
   }
   for (const auto& [id, disk] : disks_) {
-    const bool heard = parts_.registry->Counters(id).known;
-    if (heard && parts_.registry->Silence(id) < timing::kChunkLease) continue;
+    if (is_up(id)) continue;
     auto& absent = *page_.add_absent_disks();
     absent.set_disk(id.value);
     absent.set_host(disk.host());
@@ -139,7 +145,11 @@ void RestoreScan::CompareWithFile(const v1::InodeRecord& file) {
       verdict.kind != ChunkVerdict::Kind::kIntact && !verdict.keepers.empty();
   needs_cut_ = needs_cut_ || (is_last && may_be_longer);
   for (const auto& [disk, copy] : copies_) {
-    if (verdict.keepers.contains(disk)) continue;
+    if (verdict.keepers.contains(disk)) {
+      // A chunk cannot be read while its stamp is above the generation, which the cut raises.
+      needs_cut_ = needs_cut_ || copy.summary().generation() > file.file().generation();
+      continue;
+    }
     *unusable_[disk].add_chunks() = copy;
     page_.set_set_aside_copies(page_.set_aside_copies() + 1);
   }

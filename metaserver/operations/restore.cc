@@ -140,10 +140,11 @@ Status BeginRestoreConfirm(const v1::RestoreCommand::BeginConfirm& begin,
 Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
   if (!inode || !IsRegularFile(*inode)) return OkStatus();
+  inode->mutable_file()->set_generation(inode->file().generation() + kRestoreGenerationStep);
   RETURN_IF_ERROR(AddExtender(id, kOldClusterSession, {}, txn));
   const Result<bool> cut = CutForTheGone(*inode, txn);
   if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
-  if (cut.value_or(false)) txn.StoreInode(*inode);
+  txn.StoreInode(*inode);
   return OkStatus();
 }
 

@@ -8,6 +8,10 @@
 
 namespace cairn {
 
+// A file that is cut by a restore skips so many generations, to get past the stamps that the old
+// cluster has left on its chunks.
+inline constexpr uint64_t kRestoreGenerationStep = uint64_t{1} << 32;
+
 // False for the state row, which the header carries, and for rows that mean nothing in another
 // cluster: sessions with their replies and locks, fences, token keys and the repair record.
 bool BelongsInSnapshot(std::string_view key);

@@ -190,6 +190,9 @@ def move_on(c, files):
     os.truncate(c.mount / "truncated", 5000)
     (c.mount / "rewritten").write_bytes(os.urandom(9000))
     write_at(c.mount / "appended", len(files["appended"]), os.urandom(2 * MIB))
+    for _ in range(3):  # Each cut raises the generation, which the next write stamps on its chunk.
+        write_at(c.mount / "overwritten0", 30000, b"tail")
+        os.truncate(c.mount / "overwritten0", 25000)
     write_at(c.mount / "holed", 0, os.urandom(9000))
     write_at(c.mount / "inline0", 4000, os.urandom(9000))
     (c.mount / "same0").rename(c.mount / "renamed")

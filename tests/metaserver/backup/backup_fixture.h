@@ -50,14 +50,15 @@ class BackupFixture : public ClusterFixture {
   }
 
   // Writes a chunk on all disks, in the current epoch of group 1.
-  void WriteChunk(uint64_t inode, uint32_t index = 0, uint64_t generation = 0) {
+  void WriteChunk(uint64_t inode, uint32_t index = 0, uint64_t generation = 0,
+                  uint32_t blocks = 1) {
     v1::StoredChunk chunk;
     chunk.set_inode(inode);
     chunk.set_index(index);
     chunk.set_group(1);
     chunk.mutable_summary()->set_version_epoch(Group(1).epoch());
     chunk.mutable_summary()->set_generation(generation);
-    chunk.mutable_summary()->set_present_blocks(1);
+    chunk.mutable_summary()->set_present_blocks(blocks);
     for (const uint32_t disk : {1u, 2u, 3u}) disks_.chunks[disk][{InodeId(inode), index}] = chunk;
   }
   // A file of one block.

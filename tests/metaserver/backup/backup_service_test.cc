@@ -92,8 +92,8 @@ TEST_F(BackupTest, AConfirmationListsCutsAndSetsAsideWhatMovedOn) {
   for (const uint64_t inode : {10u, 11u, 12u, 13u}) MakeFile(inode);
   SaveAll();
   for (auto& [disk, chunks] : disks_.chunks) chunks.erase({InodeId(11), 0});
-  WriteChunk(12);
-  WriteChunk(13, 0, /*generation=*/1);
+  WriteChunk(12, 0, /*generation=*/40);
+  WriteChunk(13, 0, /*generation=*/1, /*blocks=*/0);
   RestoreWith({1, 2, 3});
   const auto report = Compare(true).value();
   ASSERT_EQ(report.affected_files_size(), 3);
@@ -102,6 +102,7 @@ TEST_F(BackupTest, AConfirmationListsCutsAndSetsAsideWhatMovedOn) {
   EXPECT_EQ(report.affected_files(2).truncated(), 1u);
   EXPECT_EQ(MapOfFile(10).cuts_size(), 0);
   EXPECT_EQ(MapOfFile(12).cuts_size(), 1);
+  EXPECT_GT(MapOfFile(12).generation(), 40u);
   EXPECT_FALSE(disks_.chunks[2].contains({InodeId(13), 0}));
   EXPECT_EQ(Heartbeat(1).value().changes().groups_size(), Groups());
   EXPECT_THAT(Compare(false), StatusIs(ErrorCode::kNotFound));
@@ -130,6 +131,7 @@ TEST_F(BackupTest, AnAbsentDiskHasToBeNamedAndCannotComeBack) {
   EXPECT_EQ(Compare(true).value().absent_disks_size(), 1);
   EXPECT_EQ(Map()->restore.phase(), v1::RestoreState::WAITING);
   EXPECT_THAT(Compare(true, 9), StatusIs(ErrorCode::kInvalidArgument));
+  EXPECT_THAT(Compare(true, 2), StatusIs(ErrorCode::kNotEmpty));
   EXPECT_THAT(Compare(true, 3), IsOk());
   EXPECT_EQ(Group(1).members_size(), 2);
   EXPECT_THAT(ComeOver(3), StatusIs(ErrorCode::kWrongCluster));
@@ -138,7 +140,7 @@ TEST_F(BackupTest, AnAbsentDiskHasToBeNamedAndCannotComeBack) {
 TEST_F(BackupTest, AnInterruptedConfirmationIsRepeatedByTheNextLeader) {
   MakeFile(10);
   SaveAll();
-  WriteChunk(10, 0, /*generation=*/1);
+  WriteChunk(10, 0, /*generation=*/1, /*blocks=*/0);
   RestoreWith({1, 2, 3});
   RequireOk(Heartbeat(3, /*provisional=*/true));
   EXPECT_THAT(Compare(true), StatusIs(ErrorCode::kBusy));

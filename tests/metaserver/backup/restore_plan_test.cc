@@ -93,6 +93,26 @@ TEST_F(RestorePlanTest, NoCopyIsKeptOfAChunkThatWasCutOrFillsAHole) {
   ExpectVerdict(Kind::kStray, "");
 }
 
+TEST_F(RestorePlanTest, AWholeChunkThatWasWrittenAfterACutElsewhereIsKept) {
+  Store(1, 5).set_generation(1);
+  ExpectVerdict(Kind::kChanged, "1");
+  Store(1, 5, /*blocks=*/6);
+  ExpectVerdict(Kind::kTruncated, "");
+}
+
+TEST_F(RestorePlanTest, AnOldMemberThatWasCatchingUpDoesNotBeatTwoNewOnes) {
+  Store(1, 6).set_digest(1);
+  Store(4, 6).set_digest(2);
+  Store(5, 6).set_digest(2);
+  ExpectVerdict(Kind::kUnverified, "45");
+}
+
+TEST_F(RestorePlanTest, ACutThatStoppedBeforeItsStampOnAllCopiesIsNoticed) {
+  Store(1, 4, /*blocks=*/6);
+  Store(2, 4, /*blocks=*/6);
+  ExpectVerdict(Kind::kUnverified, "12");
+}
+
 TEST_F(RestorePlanTest, AGroupGoesWhereItsChunksAre) {
   tally_.Add({ServerId(2), ServerId(4), ServerId(5)});
   tally_.Add({ServerId(4), ServerId(5)});
