@@ -97,6 +97,7 @@ bool ChunkClient::Curable(const Status& status) {
     case ErrorCode::kTokenRefused:
     case ErrorCode::kFenced:
     case ErrorCode::kBusy:
+    case ErrorCode::kUnauthenticated:  // The server may be replaced, or a certificate renewed.
       return true;
     default:
       return IsTransient(status.code());
@@ -115,6 +116,8 @@ void ChunkClient::Cure(const InodeStatePtr& state, const Failure& failure, Deadl
   if (code == ErrorCode::kStaleGeneration) {
     v1::GetAttributesRequest request;
     request.set_inode(state->id.value);
+    // Under an export, a file without a name there is shown only to a session that holds it.
+    if (metadata_->session().export_rule()) request.set_session(state->session.value);
     auto entry =
         metadata_->Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
     absl::MutexLock lock(&state->mu);

@@ -132,6 +132,8 @@ void WriteBehind::NotLeft(const InodeStatePtr& state, const Status& cause) {
 void WriteBehind::LayOverNewest(const InodeStatePtr& state, ErrorCode refusal) {
   v1::GetAttributesRequest request;
   request.set_inode(state->id.value);
+  // Under an export, a file without a name there is shown only to a session that holds it.
+  if (metadata_->session().export_rule()) request.set_session(state->session.value);
   auto entry = metadata_->Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
   // The contents of a file that its user may not read he is told only to write it.
   if (entry.has_value() && !entry->file().has_layout()) entry = AskToExtend(state);

@@ -138,6 +138,13 @@ void ExportGate::ConfinedCall::Reply(const google::protobuf::MessageLite& respon
   const auto* listing = dynamic_cast<const v1::ReadDirectoryResponse*>(&response);
   if (listing != nullptr && request_.inode) {
     const std::unique_ptr<ReadView> view = gate_.state_.View();
+    const Result<v1::InodeRecord> directory = LoadInode(*view, *request_.inode);
+    if (!directory || !SomeCallerMay(rule_, directory->attributes(), kMayExecute)) {
+      // stat(2) would not tell the attributes either.
+      v1::ReadDirectoryResponse names = *listing;
+      for (v1::DirectoryEntry& item : *names.mutable_entries()) item.clear_entry();
+      return call_->Reply(names, std::move(bytes));
+    }
     for (const v1::DirectoryEntry& item : listing->entries()) {
       NoteLink(*view, item.entry().attributes(), *request_.inode);
     }

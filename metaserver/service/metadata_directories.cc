@@ -155,6 +155,7 @@ void MetadataService::ReadDirectory(
     entry.mutable_entry()->set_lease(v1::LEASE_NONE);
     leases_.AskWriter(session, inode, false, [this, inode, reply, &entry](const auto& written) {
       ShowWritten(inode, written, *entry.mutable_entry());
+      *entry.mutable_entry() = WithoutContents(entry.entry());
     });
   }
 }

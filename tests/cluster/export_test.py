@@ -172,6 +172,18 @@ def open_files_and_exports_outlive_the_leader():
         assert_fails(try_mount(cluster, "web", "/")[1], 4, "may mount only")
 
 
+def a_file_that_is_moved_out_stays_usable_while_it_is_open():
+    with hand_made_cluster(metaservers=1) as cluster:
+        web = make_web(cluster)
+        cluster.cairn("export", "set", "web", "--path", "/srv/web")
+        with open(mount(cluster, "web", "/srv/web") / "sub/page", "r+b", 0) as file:
+            moved = (web / "sub/page").rename(cluster.mount / "page")
+            moved.write_bytes(BYTES[:9000])
+            file.write(BYTES)
+            os.fsync(file.fileno())
+        assert moved.read_bytes() == BYTES
+
+
 def more_exports_than_one_page_are_listed():
     with hand_made_cluster(metaservers=1, mounts=0) as cluster:
         names = [f"client{number:03}" for number in range(202)]
@@ -184,4 +196,5 @@ def more_exports_than_one_page_are_listed():
 if __name__ == "__main__":
     main(the_verbs_say_what_they_did, a_mount_gets_its_export_and_no_more,
          a_change_reaches_running_mounts_and_their_open_files,
+         a_file_that_is_moved_out_stays_usable_while_it_is_open,
          open_files_and_exports_outlive_the_leader, more_exports_than_one_page_are_listed)

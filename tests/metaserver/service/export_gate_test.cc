@@ -186,6 +186,21 @@ TEST_F(ExportGateTest, TheMetaserverSquashesWhateverTheMountSays) {
   EXPECT_EQ(CodeOf(Change(v1::METADATA_SET_ATTRIBUTES, cut)), Code::kAccessDenied);
 }
 
+TEST_F(ExportGateTest, ADirectoryThatMayNotBeSearchedListsOnlyNames) {
+  v1::SetAttributesRequest change;
+  change.set_inode(web_);
+  change.set_mode(0744);
+  ASSERT_EQ(CodeOf(Change(v1::METADATA_SET_ATTRIBUTES, change)), Code::kOk);
+  MountWeb(/*read_only=*/false, v1::SQUASH_ALL);
+  v1::ReadDirectoryRequest list;
+  list.set_inode(web_);
+  list.set_limit(10);
+  list.set_attributes(true);
+  const auto listed = ValueOf(Ask<v1::ReadDirectoryResponse>(v1::METADATA_READ_DIRECTORY, list));
+  ASSERT_EQ(listed.entries_size(), 1);
+  EXPECT_FALSE(listed.entries(0).has_entry());
+}
+
 TEST_F(ExportGateTest, AFileWithVeryManyNamesIsInsideOnlyOnceItWasFoundThere) {
   for (int i = 0; i < 70; ++i) ASSERT_EQ(LinkInto(1, std::to_string(i), outside_), Code::kOk);
   ASSERT_EQ(LinkInto(web_, "link", outside_), Code::kOk);
