@@ -46,9 +46,16 @@ def write_and_reboot(hosts, host):
     hosts.power_on(host.name)
     wait_for_service(host)
     host.run("cmp /usr/bin/bash /mnt/file")
-    sockets = host.run("cat /proc/net/unix").stdout.split()
-    # One is listening, and each accepted connection has its name too.
-    assert sockets.count("/run/cairn/chunkserver.sock.local") > 1, "the mount reads over TCP"
+
+
+def read_through_the_local_socket(host):
+    # A mount knows local servers by the boot id. The units see the kernel's, not the container's.
+    host.run("""umount /proc/sys/kernel/random/boot_id
+                systemctl restart mnt.mount
+                cmp /usr/bin/bash /mnt/file""")
+    # Two sockets are listening, and each accepted connection has its listener's name.
+    sockets = host.run("cat /proc/net/unix").stdout
+    assert sockets.count("/run/cairn/chunkserver.sock") > 2, sockets
     host.run("umount /mnt")
 
 
@@ -74,6 +81,7 @@ def the_services_live_from_installation_to_purge():
         assert show(host, "MainPID") == processes
 
         write_and_reboot(hosts, host)
+        read_through_the_local_socket(host)
         let_the_watchdog_restart_a_frozen_server(host)
 
         host.run("apt-get purge -y -qq cairn-tools")
