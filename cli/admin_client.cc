@@ -44,7 +44,7 @@ Status AdminClient::FindLeader(Duration patience) {
     const bool slow = std::any_of(survey.begin(), survey.end(), [](const MemberAnswer& answer) {
       return answer.status.code() == ErrorCode::kDeadlineExceeded;
     });
-    const Status silent = NobodyAnswers(survey);
+    Status silent = NobodyAnswers(survey);
     if (IsHandshakeRefusal(silent.code())) return silent;
     return slow ? Status(ErrorCode::kDeadlineExceeded, silent.message()) : silent;
   }

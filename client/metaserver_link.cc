@@ -60,6 +60,10 @@ MetaserverLink::Answer MetaserverLink::Call(v1::Method method,
   for (;;) {
     Result<RawReply> reply = patient ? TryPatiently(channel, method, request, deadline)
                                      : Try(channel, method, request, deadline);
+    // A running mount waits for another leader or a renewed certificate, as it does in an outage.
+    if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && learned_) {
+      reply = Fail(Status(ErrorCode::kUnavailable, reply.error().message()));
+    }
     // The bad certificate or the wrong port may be that of this one metaserver only.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && !refused) {
       refused = true;

@@ -1,6 +1,5 @@
 #include "rpc/server_connection.h"
 
-#include <fcntl.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -27,13 +26,6 @@ constexpr size_t kMaxUnansweredBytes = 64u << 20;
 constexpr size_t kMaxUnsentBytes = 16u << 20;
 // Answers that handlers held back and gave all at once to a peer that does not read.
 constexpr size_t kMaxQueuedAnswers = 1u << 30;
-
-void SendGoodbye(FrameWriter& writer, const Status& why) {
-  FrameHeader header;
-  header.kind = FrameKind::kGoodbye;
-  auto goodbye = MakeFrame(header, MakeDetail(why), {});
-  if (goodbye.has_value()) (void)writer.Send(*std::move(goodbye));
-}
 
 }  // namespace
 
@@ -250,24 +242,7 @@ void ServerConnection::Refuse(const Status& why) {
   } else {
     LOG_WARN("connection refused peer={} cause={}", peer_.address, why.ToString());
   }
-  if (stream_->tls_peer().speaks_no_tls) AskForCertificate();
   Dismiss(why);
-}
-
-// A mount without certificates sends plain frames, and understands only a plain goodbye. Only
-// metaservers send it: it is final, and a mount keeps trying a chunkserver it cannot reach.
-void ServerConnection::AskForCertificate() {
-  {
-    absl::MutexLock lock(&shared_->mu);
-    if (shared_->hello.role() != v1::ROLE_METASERVER) return;
-  }
-  const int duplicate = fcntl(stream_->descriptor(), F_DUPFD_CLOEXEC, 0);
-  if (duplicate < 0) return;
-  const std::unique_ptr<Stream> plain = Stream::Plain(duplicate);
-  FrameWriter writer(*plain, kMaxUnsentBytes);
-  SendGoodbye(writer, Status(ErrorCode::kUnauthenticated,
-                             "no certificates; put them into /etc/cairn/tls ('cairn tls issue "
-                             "client NAME') or give ca=,cert=,key="));
 }
 
 void ServerConnection::Dismiss(const Status& why) {
@@ -280,7 +255,10 @@ void ServerConnection::Dismiss(const Status& why) {
 }
 
 void ServerConnection::SayGoodbye(const Status& why) {
-  SendGoodbye(writer_, why);
+  FrameHeader header;
+  header.kind = FrameKind::kGoodbye;
+  auto goodbye = MakeFrame(header, MakeDetail(why), {});
+  if (goodbye.has_value()) (void)writer_.Send(*std::move(goodbye));
 }
 
 void ServerConnection::EndForStop() {

@@ -89,7 +89,6 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   void Open(const v1::Hello& ours);
   void TakeRequest(Frame frame);
   void EndAfter(const Status& failure);
-  void AskForCertificate();
   void Dismiss(const Status& why);
   void SayGoodbye(const Status& why);
   void Linger();

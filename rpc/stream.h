@@ -34,7 +34,6 @@ struct TlsPeer {
   CertificateIdentity identity;
   bool has_metaserver_dns_name = false;
   bool speaks_grpc = false;
-  bool speaks_no_tls = false;  // The handshake failed because its first bytes were something else.
 };
 
 // Owns the descriptor and closes it on destruction. One thread may read while another writes; two

@@ -210,9 +210,9 @@ class TlsStream final : public Stream {
     if (reason == SSL_R_NO_APPLICATION_PROTOCOL) {
       return Status::Error(ErrorCode::kWrongPort, "the peer speaks gRPC: {}", kPortsExplained);
     }
-    peer_.speaks_no_tls =
+    const bool speaks_no_tls =
         reason == SSL_R_WRONG_VERSION_NUMBER && SSL_is_server(ssl_) == 1 && !shook_hands_;
-    if (peer_.speaks_no_tls || reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+    if (speaks_no_tls || reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
       return Status::Error(ErrorCode::kUnauthenticated,
                            "the peer has no certificate; it needs one of the CA in {}",
                            credentials_->ca.path);

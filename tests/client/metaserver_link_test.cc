@@ -88,6 +88,17 @@ TEST_F(MetaserverLinkTest, OneAddressIsEnoughToFindTheOthers) {
   EXPECT_EQ(metas().requests(2), 1u);
 }
 
+TEST_F(MetaserverLinkTest, ARefusedCertificateIsFinalOnlyBeforeTheFirstAnswer) {
+  const Status refusal(ErrorCode::kUnauthenticated, "expired");
+  Link({1, 2, 3});
+  cluster_.script().Add({v1::METADATA_STATFS, refusal, false, /*hold=*/false, 4});
+  EXPECT_THAT(Answered(20s).message(), ::testing::HasSubstr("expired"));
+  cluster_.script().Clear();
+  ASSERT_TRUE(Answered(20s));
+  cluster_.script().Add({v1::METADATA_STATFS, refusal, false, /*hold=*/false, 4});
+  EXPECT_TRUE(Answered(20s));
+}
+
 TEST_F(MetaserverLinkTest, FollowsATransferWithoutARest) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));

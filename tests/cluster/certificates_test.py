@@ -47,9 +47,12 @@ class RoleCluster(HandMadeCluster):
 
     def sign_again(self, certificate, *options):
         """Makes with openssl what `cairn tls` does not make."""
-        certificate.write_text(run(
-            "openssl", "x509", "-in", certificate, "-CA", self.authority / "ca.crt",
-            "-CAkey", self.authority / "ca.key", *options).stdout)
+        request = self.root / "request"
+        run("openssl", "x509", "-x509toreq", "-copy_extensions", "copy", "-in", certificate,
+            "-key", certificate.with_suffix(".key"), "-out", request)
+        run("openssl", "x509", "-req", "-copy_extensions", "copy", "-in", request,
+            "-CA", self.authority / "ca.crt", "-CAkey", self.authority / "ca.key",
+            "-out", certificate, *options)
         return certificate
 
     def tls_table(self, name):
@@ -162,12 +165,33 @@ def a_chunkserver_joins_once_its_expired_certificate_is_renewed():
         assert made.logged("meta1", "expired") == 1 and not made.logged("meta1", "Handshake")
 
 
+def a_mount_outlasts_servers_that_restart_with_expired_certificates():
+    with role_cluster(chunkservers=3, copies=3) as made:
+        def write_files(name):
+            data = os.urandom(1 << 20)
+            files = [made.mount / f"{name}{number}" for number in range(12)]
+            for file in files:
+                file.write_bytes(data)
+            run("sync", *files)
+            assert all(file.read_bytes() == data for file in files)
+
+        made.up().mount_with(made.directory / "web/client.crt").check_returncode()
+        write_files("before")
+        for kind, number in (("chunk", 1), ("meta", made.leader())):
+            name = f"{kind}{number}"
+            made.sign_again(made.directory / name / f"{kind}server.crt", "-days", -1)
+            made.kill(kind, number)
+            made.start(kind, number)
+            made.await_line(name, "peers will refuse this process")
+            write_files(kind)
+
+
 def a_metaserver_that_its_peers_would_refuse_is_named():
     with role_cluster() as made:
         def spoil():
             (made.root / "names").write_text("subjectAltName=DNS:cairn\n")
             return made.sign_again(made.directory / "meta1/metaserver.crt", "-subj", "/CN=hostA",
-                                   "-clrext", "-extfile", made.root / "names")
+                                   "-extfile", made.root / "names")
 
         made.write_files()
         certificate = spoil()
@@ -244,6 +268,7 @@ def the_authority_is_replaced_under_a_mount():
 if __name__ == "__main__":
     main(bad_certificates_and_ports_are_explained,
          a_chunkserver_joins_once_its_expired_certificate_is_renewed,
+         a_mount_outlasts_servers_that_restart_with_expired_certificates,
          a_metaserver_that_its_peers_would_refuse_is_named,
          health_warns_until_the_certificates_are_renewed,
          the_authority_is_replaced_under_a_mount)
