@@ -153,8 +153,9 @@ std::string SubjectNames(const CertificateRequest& request) {
   std::vector<std::string> names;
   const v1::Role role = request.identity.role;
   if (role != v1::ROLE_NONE) names.push_back("URI:" + IdentityUri(request.identity));
-  if (MayActAs(role, v1::ROLE_METASERVER))
+  if (MayActAs(role, v1::ROLE_METASERVER)) {
     names.push_back(std::string("DNS:") + kMetaserverDnsName);
+  }
   for (std::string host : request.hosts) {
     if (host.ends_with('.')) host.pop_back();
     if (absl::AsciiStrToLower(host) == kMetaserverDnsName) continue;
@@ -209,8 +210,8 @@ Result<std::vector<std::string>> ListCertificates(const std::string& directory) 
   RETURN_IF_ERROR(files);
   std::vector<std::string> names;
   for (const std::string& file : *files) {
-    if (file.ends_with(".crt") && file != "ca.crt")
-      names.push_back(file.substr(0, file.rfind('.')));
+    if (!file.ends_with(".crt") || file == "ca.crt") continue;
+    names.push_back(file.substr(0, file.rfind('.')));
   }
   return names;
 }

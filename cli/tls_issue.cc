@@ -96,6 +96,7 @@ Result<ExitCode> IssueCertificates(const TlsIssueOptions& options, const Console
     rows.push_back(MakeCertificateRow(files.certificate, request.identity, not_after, "issued"));
   }
   PrintCertificates(rows, options.json, console);
+  WarnIfAuthorityEndsFirst(rows, authority.not_after(), console);
   return ExitCode::kOk;
 }
 }  // namespace

@@ -48,6 +48,7 @@ Result<ExitCode> RenewCertificates(const TlsRenewOptions& options, const Console
     rows.push_back(MakeCertificateRow(file.path, identity, not_after, "renewed"));
   }
   PrintCertificates(rows, options.json, console);
+  WarnIfAuthorityEndsFirst(rows, authority.not_after(), console);
   return ExitCode::kOk;
 }
 }  // namespace

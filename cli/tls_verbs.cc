@@ -72,6 +72,14 @@ void PrintCertificates(const std::vector<CertificateRow>& rows, bool json, const
   table.Print(console);
 }
 
+void WarnIfAuthorityEndsFirst(const std::vector<CertificateRow>& rows, int64_t authority_not_after,
+                              const Console& console) {
+  if (rows.empty() || rows.front().not_after <= authority_not_after) return;
+  console.err << "cairn: warning: the authority expires earlier, on "
+              << CertificateTimeText(authority_not_after)
+              << ", and its certificates stop working then; replace it before that day\n";
+}
+
 void AddTlsVerbs(CLI::App& app, Action& chosen) {
   CLI::App& tls =
       *app.add_subcommand("tls", "The cluster's certificate authority and certificates");

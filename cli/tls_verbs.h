@@ -28,6 +28,8 @@ struct CertificateRow {
 CertificateRow MakeCertificateRow(const std::string& file, const CertificateIdentity& identity,
                                   int64_t not_after, const std::string& state);
 void PrintCertificates(const std::vector<CertificateRow>& rows, bool json, const Console& console);
+void WarnIfAuthorityEndsFirst(const std::vector<CertificateRow>& rows, int64_t authority_not_after,
+                              const Console& console);
 
 void AddTlsInitCaVerb(CLI::App& tls, Action& chosen);
 void AddTlsIssueVerb(CLI::App& tls, Action& chosen);

@@ -82,6 +82,13 @@ TEST_F(TlsVerbsTest, OnlyServersServeAndOnlyMetaserversHaveTheGrpcName) {
   }
 }
 
+TEST_F(TlsVerbsTest, ACertificateThatOutlastsItsAuthorityGetsAWarning) {
+  ASSERT_EQ(Issue({"client", "web", "--days", "9000"}), ExitCode::kOk);
+  EXPECT_THAT(err_.str(), HasSubstr("the authority expires earlier"));
+  ASSERT_EQ(Renew(), ExitCode::kOk);
+  EXPECT_EQ(err_.str(), "");
+}
+
 TEST_F(TlsVerbsTest, WrongUsageWritesNothing) {
   EXPECT_EQ(Issue({"client"}), ExitCode::kUsage);
   EXPECT_EQ(Issue({"client,server", "web"}), ExitCode::kUsage);
