@@ -18,6 +18,8 @@ namespace {
 constexpr Duration kConnectPatience = std::chrono::seconds(1);
 // The outcome of a probe is believed for this long.
 constexpr Duration kProbePeriod = std::chrono::seconds(1);
+// A probe makes two handshakes, which take long on an overloaded host.
+constexpr Duration kLongestProbe = std::chrono::seconds(3);
 
 // A peer whose host acknowledges nothing for so long is connected to anew. TCP itself would repeat
 // at intervals that double up to two minutes, and notice as late that the network is back.
@@ -90,14 +92,14 @@ class GrpcConnection {
     const Deadline patience =
         Deadline::After(std::min<Duration>(deadline.Left() / 2, kConnectPatience));
     while (state != GRPC_CHANNEL_READY) {
-      if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) RETURN_IF_ERROR(FindRefusal(patience));
+      if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) RETURN_IF_ERROR(FindRefusal(deadline));
       if (!channel_->WaitForStateChange(state, GrpcTimeAfter(patience.Left()))) break;
       state = channel_->GetState(true);
     }
     return OkStatus();
   }
 
-  // Leaves half of the time to gRPC's own next attempt.
+  // Leaves most of the caller's time to gRPC's own next attempt.
   Status FindRefusal(Deadline deadline) {
     if (tls_ == nullptr) return OkStatus();
     {
@@ -105,8 +107,10 @@ class GrpcConnection {
       if (!next_probe_.Passed()) return refusal_;
       next_probe_ = Deadline::After(kProbePeriod);
     }
-    const Status found = ProbeForRefusal(address_, *tls_, Deadline::After(deadline.Left() / 2));
+    const Status found = ProbeForRefusal(
+        address_, *tls_, Deadline::After(std::min<Duration>(deadline.Left() / 4, kLongestProbe)));
     absl::MutexLock lock(&mu_);
+    next_probe_ = Deadline::After(kProbePeriod);
     refusal_ = found;
     return refusal_;
   }

@@ -356,7 +356,8 @@ TEST_F(GrpcBridgeTest, ReflectionGivesFilesWithTheirImports) {
     names.push_back(file.name());
   }
   EXPECT_THAT(names, testing::UnorderedElementsAre(
-                         "cairn/v1/admin.proto", "cairn/v1/common.proto",
+                         "cairn/v1/admin.proto", "cairn/v1/backup.proto", "cairn/v1/common.proto",
+                         "cairn/v1/exports.proto", "cairn/v1/upgrade.proto",
                          "cairn/v1/methods.proto", "cairn/v1/records.proto",
                          "google/protobuf/descriptor.proto"));
   request.set_file_by_filename("no/such.proto");
