@@ -43,6 +43,7 @@ Status ProbeForRefusal(const Address& address, const TlsContext& tls, Deadline d
     const Result<bool> hangs_up = HangsUpAfterHandshake(address, tls, deadline);
     if (!hangs_up && IsHandshakeRefusal(hangs_up.error().code())) return hangs_up.error();
     if (!hangs_up.value_or(false)) return OkStatus();
+    if (!tls.credentials()->CheckValid().ok()) break;  // That explains the first time already.
   }
   const Status why = tls.credentials()->ExplainRefusal("its log has the reason");
   return Status::Error(why.code(), "{}: {}", address.ToString(), why.message());
