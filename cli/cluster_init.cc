@@ -107,7 +107,8 @@ ClusterAccess AccessTo(const Birth& birth, const InitOptions& options) {
 Status GiveBirth(AdminClient& client, const Birth& birth, Deadline deadline,
                  const Console& console) {
   const Console errors{console.err, console.err};
-  ProgressLine progress(errors, SystemClock(), /*rewrite=*/false);
+  const SystemClock clock;
+  ProgressLine progress(errors, clock, /*rewrite=*/false);
   const Deadline quiet = Deadline::After(kQuietBirthTime);
   for (;;) {
     ASSIGN_OR_RETURN(const BirthStep step,

@@ -5,6 +5,7 @@
 
 #include "cli/app.h"
 #include "tests/cli/fake_group.h"
+#include "tests/cli/fleet_test.h"
 
 namespace cairn {
 namespace {
@@ -92,13 +93,26 @@ TEST_F(ClusterInitTest, TriesAnAdoptionAgain) {
   EXPECT_EQ(group_.Peek(2).adopted, 1);
 }
 
+TEST_F(ClusterInitTest, SaysWhatItWaitsFor) {
+  HeardOutput errors;
+  group_.Change(2, [](FakeMember& member) {
+    member.adoption_errors.assign(1000, Status(ErrorCode::kUnavailable, "not yet"));
+  });
+  errors.When("waiting: not yet", [this] {
+    group_.Change(2, [](FakeMember& member) { member.adoption_errors.clear(); });
+  });
+  EXPECT_EQ(RunCairn({"cluster", "init", "--meta", group_.Founders(), "--tls-dir", tls_},
+                     Console{out_, errors, false}),
+            ExitCode::kOk);
+}
+
 TEST_F(ClusterInitTest, AFailureTellsTheIdThatSomeHaveByNow) {
   group_.Change(2, [](FakeMember& member) {
     member.adoption_errors.push_back(Status(ErrorCode::kIoError, "its disk"));
   });
   EXPECT_EQ(Init(group_.Founders()), 1);
-  EXPECT_EQ(err_.str(),
-            "cairn: its disk; repeat with --id " + group_.Peek(1).adoption.cluster_id() + "\n");
+  EXPECT_THAT(err_.str(), testing::EndsWith("cairn: its disk; repeat with --id " +
+                                            group_.Peek(1).adoption.cluster_id() + "\n"));
 }
 
 TEST_F(ClusterInitTest, TakesEachAddressOnce) {
