@@ -1,5 +1,6 @@
 #include "rpc/tls.h"
 
+#include <openssl/crypto.h>
 #include <pthread.h>
 #include <sys/stat.h>
 
@@ -12,6 +13,11 @@
 
 namespace cairn {
 namespace {
+
+// A thread of gRPC may still be connecting when main() returns, so OpenSSL must not free its locks
+// at exit. The option counts only if it comes before every other use of OpenSSL.
+[[maybe_unused]] const int kOpenSslOutlivesMain =
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 constexpr Duration kWatchPeriod = std::chrono::seconds(1);
 
