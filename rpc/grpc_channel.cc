@@ -46,6 +46,14 @@ grpc::ChannelArguments Arguments(bool tls) {
   return arguments;
 }
 
+// Tells whether the peer accepted the TCP connection but no call could be sent over it.
+bool FailedInHandshake(const grpc::Status& status) {
+  const std::string text = status.error_message();
+  const auto says = [&](const char* words) { return text.find(words) != std::string::npos; };
+  return text.starts_with("failed to connect") &&
+         (says("Socket closed") || says("Ssl handshake failed"));
+}
+
 // A channel of gRPC, which keeps the credentials that it was made with. Thread-safe.
 class GrpcConnection {
  public:
@@ -69,6 +77,11 @@ class GrpcConnection {
     grpc::Slice body(request.SerializeAsString());
     grpc::ByteBuffer answer;
     const grpc::Status status = Exchange(context, method, grpc::ByteBuffer(&body, 1), answer);
+    if (tls_ != nullptr && FailedInHandshake(status)) {
+      // The first probe has run out of time. The peer is there, so it is worth the rest.
+      RETURN_IF_ERROR(ProbeForRefusal(
+          address_, *tls_, Deadline::After(std::min<Duration>(deadline.Left(), kLongestProbe))));
+    }
     RETURN_IF_ERROR(NameCertificate(FromGrpc(status, context, method + " at " + peer_)));
     ASSIGN_OR_RETURN(const grpc::Slice bytes, Flatten(answer));
     if (!response.ParseFromArray(bytes.begin(), static_cast<int>(bytes.size()))) {
