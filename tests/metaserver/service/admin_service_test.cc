@@ -1,5 +1,7 @@
 #include "metaserver/service/admin_service.h"
 
+#include <future>
+
 #include "metaserver/store/schema.h"
 #include "tests/common/temporary_directory.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
@@ -47,7 +49,15 @@ TEST_F(AdminServiceTest, TellsAnUnbornServerFromALeader) {
   v1::FoundClusterRequest request;
   request.set_cluster_id("c1");
   request.set_copies(1);
-  ASSERT_THAT(Ask<v1::FoundClusterResponse>(dispatcher_, v1::ADMIN_FOUND_CLUSTER, request), IsOk());
+  const auto call = std::make_shared<FakeCall>(request.SerializeAsString());
+  dispatcher_.Dispatch(v1::ADMIN_FOUND_CLUSTER, call);
+  // The group's thread founds the cluster, and runs its tasks in order.
+  const auto idle = std::make_shared<std::promise<void>>();
+  const std::future<void> founded = idle->get_future();
+  group_->PrepareAll(kFirstClusterVersion, [idle](const Result<Term>&) { idle->set_value(); });
+  ASSERT_EQ(founded.wait_for(60s), std::future_status::ready);
+  ASSERT_THAT(call->status, IsOk());
+  EXPECT_EQ(directory_->format(), kMaxClusterVersion);
   EXPECT_EQ(GetStatus()->metaserver().role(), "leader");
   EXPECT_EQ(GetStatus()->metaserver().server(), 1u);
   EXPECT_EQ(GetStatus()->cluster_id(), "c1");
