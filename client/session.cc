@@ -125,6 +125,11 @@ Status Session::SendOpen(Deadline deadline) {
   ASSIGN_OR_RETURN(
       v1::OpenSessionResponse response,
       AskTheTime<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, deadline));
+  if (const std::string ours = cluster_id(); !ours.empty() && ours != response.cluster_id()) {
+    return Status::Error(ErrorCode::kWrongCluster,
+                         "the metaservers now hold cluster {}, not {}: mount again",
+                         response.cluster_id(), ours);
+  }
   SessionId opened(response.session());
   if (opened == SessionId{}) {
     return Status::Error(ErrorCode::kCorruption, "the metaserver gave session 0");

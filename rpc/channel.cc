@@ -89,6 +89,7 @@ class FrameChannel final : public Channel {
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   v1::Hello last_peer_ ABSL_GUARDED_BY(mu_);
+  std::string first_cluster_ ABSL_GUARDED_BY(mu_);  // the first that a peer has named
   // Until then calls fail at once with last_failure_: a dead server must not cost every call a
   // connect timeout.
   BootTime retry_at_ ABSL_GUARDED_BY(mu_){};
@@ -125,6 +126,7 @@ void FrameChannel::Forget(const ConnectionPointer& broken) {
   if (connection_ != broken) return;
   if (broken->saw_hello()) {
     last_peer_ = broken->peer_hello();
+    if (first_cluster_.empty()) first_cluster_ = last_peer_.cluster_id();
     back_off_ = kFirstBackOff;
   } else {
     NoteFailure(broken->broken_because());
@@ -143,8 +145,15 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline dead
                 name_, kPortsExplained);
   }
   stream->GiveUpAfter(options_.silence);
+  v1::Hello hello = options_.hello;
+  // A mount makes its first channels before it knows its cluster. They must not lead it into
+  // another one at the same address, where its inode and session numbers mean something else.
+  if (hello.role() == v1::ROLE_CLIENT && hello.cluster_id().empty()) {
+    absl::MutexLock lock(&mu_);
+    hello.set_cluster_id(first_cluster_);
+  }
   auto connection = std::make_shared<Connection>(
-      std::move(stream), Connection::Options{name_, options_.hello, poller_, options_.faults});
+      std::move(stream), Connection::Options{name_, hello, poller_, options_.faults});
   RETURN_IF_ERROR(connection->Start());
   return connection;
 }

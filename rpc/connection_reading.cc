@@ -90,6 +90,11 @@ Status Connection::TakeHello(const Frame& frame) {
   if (!hello.has_value()) return Explain(hello.error());
   Status checked = CheckHello(options_.hello, *hello);
   if (!checked.ok()) return Explain(checked);
+  // An empty metaserver may join any cluster while this connection lasts.
+  if (options_.hello.role() == v1::ROLE_CLIENT && !options_.hello.cluster_id().empty() &&
+      hello->role() == v1::ROLE_METASERVER && hello->cluster_id().empty()) {
+    return Explain(Status(ErrorCode::kUnavailable, "the metaserver belongs to no cluster yet"));
+  }
   absl::MutexLock lock(&mu_);
   peer_hello_ = *std::move(hello);
   saw_hello_ = true;
