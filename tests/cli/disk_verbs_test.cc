@@ -77,7 +77,7 @@ TEST_F(DiskVerbsTest, LsInJsonTellsAllOfIt) {
 
 TEST_F(DiskVerbsTest, AChunkserverIsOneLineWithTheSumOfItsDisks) {
   EXPECT_EQ(Ask({"server", "ls"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), HasSubstr("3       up     2      stone  -     10.0.0.3:7410  8.0 GiB  "
+  EXPECT_THAT(out_.str(), HasSubstr("3       up     2      stone  -     10.0.0.3:7410  8.0 GiB    "
                                     "20.0 GiB  8       0        0      0\n"));
   EXPECT_EQ(Word(out_.str(), 2, 0), "5");
   ChangeServerOf(4, [](auto& disk) {
