@@ -65,7 +65,7 @@ class Host:
             file.write_text(text)
             file.chmod(0o600 if ".ssh" in path else 0o644)
         (self.directory / "upper/root/packages").symlink_to("/srv/packages")
-        (self.directory / "upper/root/cairn").symlink_to("/srv/source")
+        (self.directory / "upper/root/source").symlink_to("/srv/source")
 
     def _first_files(self):
         host_key = (self.network.image.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()

@@ -12,7 +12,7 @@ from image import SOURCE
 from machines import NAMES, network, timed, wait_until
 
 FIRST_CLUSTER = SOURCE / "docs/operations/first_cluster.md"
-ON_BARE_HOSTS = {"ansible.md"}
+ON_BARE_HOSTS = {"README.md", "ansible.md"}
 WAIT_HEALTHY = "timeout 120 sh -c 'until cairn health --check; do sleep 0.5; done'"
 
 
@@ -30,6 +30,9 @@ class Actions:
 
     def run(self, host, *command):
         self._hosts[host].run(" ".join(command))
+
+    def install(self, host):
+        self._hosts[host].run("apt-get install -y --no-install-recommends ./packages/cairn-*.deb")
 
     def lose(self, host):
         self._hosts.destroy(host)
