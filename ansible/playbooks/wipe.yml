@@ -21,6 +21,16 @@
         quiet: true
         fail_msg: That is not the cairn_cluster_name of this inventory. Nothing was deleted.
 
+    - name: Check that the hosts belong to that cluster
+      ansible.builtin.shell: |
+        cd /etc/cairn || exit 0
+        [ -e cluster_name ] || ls ./*.toml || exit 0
+        grep -qxF -e {{ cairn_cluster_name | quote }} cluster_name && exit 0
+        echo "/etc/cairn/cluster_name is missing or names another cluster. Nothing was deleted." >&2
+        exit 1
+      changed_when: false
+      check_mode: false
+
     - name: Unmount
       ansible.builtin.include_role:
         name: client
@@ -45,8 +55,16 @@
         tasks_from: wipe
       when: "'cairn_metaservers' in group_names"
 
-    - name: Delete the configuration and the certificates
+    - name: Delete the certificates, but not a CA that is kept among them
+      ansible.builtin.shell:
+        cmd: |
+          cd /etc/cairn/tls || exit 1
+          for role in metaserver chunkserver client admin; do rm -f "$role.crt" "$role.key"; done
+          [ -e ca.key ] || rm -f ca.crt
+        removes: /etc/cairn/tls/ca.crt
+
+    - name: Delete the configuration
       ansible.builtin.file:
         path: /etc/cairn/{{ item }}
         state: absent
-      loop: [metaserver.toml, chunkserver.toml, client.toml, tls]
+      loop: [metaserver.toml, chunkserver.toml, client.toml, cluster_name]

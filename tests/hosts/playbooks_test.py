@@ -105,8 +105,11 @@ def a_new_setting_restarts_its_server_and_a_new_certificate_none(cluster):
 def wipe_needs_the_name_and_leaves_no_data(cluster):
     cluster.chunkservers.append("node2")
     cluster.expect_refusal("Nothing was deleted", "wipe", confirm="another")
+    cluster.expect_refusal("names another cluster", "wipe", confirm="lab", cluster_name="lab")
+    cluster.hosts["node1"].run("touch /var/lib/cairn/chunkserver/thesis")
     cluster.hosts["node1"].run("cmp /usr/bin/cairn /mnt/cairn/file")
     cluster.play("wipe", confirm="trial")
+    cluster.hosts["node1"].run("rm /var/lib/cairn/chunkserver/thesis")
     for name in cluster.chunkservers + ["client1"]:
         left = cluster.hosts[name].run("""set +e
             find /var/lib/cairn /etc/cairn /srv/disk? -type f 2>/dev/null

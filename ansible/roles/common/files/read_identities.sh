@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prints the identity file of each data directory, or "empty DIRECTORY" if it is still unused.
-# Fails for a directory that holds other files, so that no playbook changes or deletes those.
+# Fails for a directory without an identity that holds other files: it is probably the wrong one.
 #   read_identities.sh DIRECTORY...
 set -euo pipefail
 

@@ -13,3 +13,11 @@
     src: client.toml.j2
     dest: /etc/cairn/client.toml
     mode: "0644"
+
+# It is never overwritten, so that wipe.yml notices an inventory that was copied or is out of date.
+- name: Record the cluster's name
+  ansible.builtin.copy:
+    content: "{{ cairn_cluster_name }}\n"
+    dest: /etc/cairn/cluster_name
+    mode: "0644"
+    force: false

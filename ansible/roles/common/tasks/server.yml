@@ -3,6 +3,27 @@
 - name: Inspect the data directories
   ansible.builtin.import_tasks: read_identities.yml
 
+- name: Check that the server does not leave its data for empty directories
+  when: cairn_empty_directories | length == cairn_directories | length
+  block:
+    - name: Read the present configuration
+      ansible.builtin.command: cairn config show {{ cairn_kind }} --json
+      register: cairn_present
+      changed_when: false
+      failed_when: false
+      check_mode: false
+
+    - name: Look for data in its directories
+      ansible.builtin.shell: |
+        if [ -e {{ item | quote }}/identity ] && [ ! -e {{ item | quote }}/disk-failed ]; then
+          echo {{ item | quote }} holds the data of this server. Name it in the inventory, or move it away. >&2
+          exit 1
+        fi
+      vars:
+        cairn_keys: "{{ cairn_present.stdout | default('{}', true) | from_json }}"
+      loop: "{{ (cairn_keys.directories.value | default([]) + [cairn_keys.directory.value | default('')]) | select | list }}"
+      changed_when: false
+
 - name: Check that the disks of new data directories are mounted
   ansible.builtin.shell: |
     path={{ item | quote }}

@@ -9,14 +9,18 @@
     state: stopped
     enabled: false
 
-# The directory stays because it may be a mount point. The identity goes last, so that an
+# The directory and files that are not Cairn's stay. The identity goes last, so that an
 # interrupted run can be repeated.
 - name: Empty the data directories
   ansible.builtin.shell: |
     set -e
     cd {{ item | quote }}
-    find . -xdev -mindepth 1 ! -path './lost+found*' ! -path ./identity -delete
+    rm -rf --one-file-system lock disk-failed {{ cairn_own_names[cairn_kind] }}
     rm identity
+  vars:
+    cairn_own_names:
+      metaserver: log reserve state state-current state-[0-9]*
+      chunkserver: aside chunks index
   loop: "{{ cairn_directories }}"
   when: item not in cairn_empty_directories
   changed_when: true

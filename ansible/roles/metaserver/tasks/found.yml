@@ -18,6 +18,12 @@
         quiet: true
         fail_msg: "{{ cairn_copies }} copies need as many chunkservers. Add hosts to cairn_chunkservers or lower cairn_copies."
 
+    - name: Check that the disks of all chunkservers were inspected
+      ansible.builtin.assert:
+        that: cairn_chunkserver_hosts | map('extract', hostvars) | rejectattr('cairn_disk_clusters', 'defined') | list | length == 0
+        quiet: true
+        fail_msg: A cluster is founded only when every chunkserver was reached. Run site.yml again, without --limit.
+
     - name: Check that no chunkserver holds the data of an earlier cluster
       ansible.builtin.assert:
         that: >-
