@@ -64,7 +64,8 @@ tidy_one() {
   fuse=$(pkg-config --cflags fuse3)
   # shellcheck disable=SC2086  # several flags
   clang-tidy --quiet --checks=-bugprone-suspicious-include \
-    --header-filter="/($ours)\$" "$1" -- -std=c++20 -I. -isystem "$build/proto" $fuse 2>/dev/null
+    --header-filter="/($ours)\$" "$1" -- -std=c++20 -I. -isystem "$build/proto" $fuse \
+    -DCAIRN_VERSION='"0"' 2>/dev/null
 }
 export -f tidy_one
 export build
