@@ -110,7 +110,12 @@ def snapshots_travel_between_the_releases():
     old = old_programs()
     with mixed_cluster() as cluster:
         cluster.open_stored(RELEASES[-1])
-        for leader, number, programs in ((1, 2, old), (2, 3, NEW)):
+        cluster.stop("meta", 2)
+        with using(old):
+            cluster.start("meta", 2)
+        cluster.meta_hash()
+        # A member cannot take the lead in its first second, so no newcomer is asked to.
+        for leader, number, programs in ((2, 3, NEW), (1, 2, old)):
             cluster.lead(leader)
             cluster.cairn("meta", "remove", number)
             cluster.stop("meta", number)
