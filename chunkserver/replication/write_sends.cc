@@ -16,6 +16,14 @@ bool HasTrims(PendingWrite& write, uint64_t generation) {
   return generation >= write.trim;
 }
 
+int AttemptsAt(PendingWrite& write, ServerId server) {
+  absl::MutexLock lock(&write.mu);
+  for (const PendingWrite::Target& target : write.targets) {
+    if (target.server == server) return target.attempts;
+  }
+  return 0;
+}
+
 }  // namespace
 
 void WritePath::SendFirst(const PendingWritePtr& write, const ChunkGatePtr& gate) {
@@ -162,7 +170,11 @@ void WritePath::ResendLater(const PendingWritePtr& write, const ChunkGatePtr& ga
     if (write->finished) return;
   }
   const auto delay = std::chrono::milliseconds(std::min(5 << std::min(attempts, 6), 300));
-  context_.urgent.RunAfter(delay, [this, gate, server] { Resend(gate, server); });
+  // A resend covers all failed writes, and each failure sets a timer. Only the timer of a write's
+  // latest attempt acts, or their number would multiply with every round.
+  context_.urgent.RunAfter(delay, [this, write, gate, server, made = AttemptsAt(*write, server)] {
+    if (AttemptsAt(*write, server) <= made) Resend(gate, server);
+  });
 }
 
 void WritePath::Resend(const ChunkGatePtr& gate, ServerId server) {
