@@ -20,7 +20,7 @@ new_files() {
   {
     git diff --name-only --diff-filter=A --no-renames "$first_release" -- "$@"
     git ls-files --others --exclude-standard -- "$@"
-  } | sort -u
+  } | LC_ALL=C sort -u
 }
 
 mapfile -t sources < <(new_files '*.cc')
@@ -33,7 +33,7 @@ failed=0
 check() {
   local title=$1
   shift
-  "$@" || { echo "lint: $title found faults" >&2; failed=1; }
+  "$@" || { echo "lint: $title found faults"; failed=1; }
 }
 
 work=$(mktemp -d)
@@ -58,17 +58,30 @@ make_batches() {
   done
 }
 
-# clang-tidy tells how many faults of older files it left out on its standard error.
+# A batch that passed is remembered by a hash of all that clang-tidy reads, and is not read again.
+# On its standard error clang-tidy only tells how many faults of older files it left out.
 tidy_one() {
-  local fuse
-  fuse=$(pkg-config --cflags fuse3)
-  # shellcheck disable=SC2086  # several flags
-  clang-tidy --quiet --checks=-bugprone-suspicious-include \
-    --header-filter="/($ours)\$" "$1" -- -std=c++20 -I. -isystem "$build/proto" $fuse \
-    -DCAIRN_VERSION='"0"' 2>/dev/null
+  local batch=$1 flags passed
+  set -o pipefail
+  read -ra flags < <(pkg-config --cflags fuse3)
+  flags+=(-std=c++20 -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"')
+  passed=$cache/$({
+    clang-tidy --version
+    cat .clang-tidy tests/.clang-tidy scripts/lint.sh
+    clang++ -E -frewrite-includes -P "${flags[@]}" "$batch"
+  } | sha256sum | cut -d ' ' -f 1) || return
+  [ ! -e "$passed" ] || return 0
+  if ! clang-tidy --quiet --checks=-bugprone-suspicious-include \
+    --header-filter="/($ours)\$" "$batch" -- "${flags[@]}" 2>/dev/null; then
+    echo "lint: clang-tidy failed on $(cut -d '"' -f 2 "$batch" | xargs)"
+    return 1
+  fi
+  touch "$passed"
 }
 export -f tidy_one
-export build
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/clang-tidy
+mkdir -p "$cache"
+export build cache
 ours=$(IFS='|'; echo "${sources[*]}|${headers[*]}")
 export ours
 tidy() {

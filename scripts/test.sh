@@ -16,6 +16,7 @@ esac
 
 passed=0
 failed=0
+failures=()
 
 # Runs ctest in one build and adds up its tests from its own report.
 run_tests() {
@@ -28,9 +29,12 @@ run_tests() {
   count_all=$(sed -nE 's/.*tests passed, [0-9]+ tests failed out of ([0-9]+).*/\1/p' "$report")
   count_failed=$(sed -nE 's/.*tests passed, ([0-9]+) tests failed out of [0-9]+.*/\1/p' "$report")
   if [ -z "$count_all" ]; then
-    echo "no test ran in $build with label $label" >&2
+    failures+=("no test ran in $build with label $label")
     failed=$((failed + 1))
     return
+  fi
+  if [ "$count_failed" -gt 0 ]; then
+    failures+=("$build: $(sed -n '/^The following tests FAILED/,$p' "$report")")
   fi
   failed=$((failed + count_failed))
   passed=$((passed + count_all - count_failed))
@@ -53,10 +57,11 @@ scripts/install_packages.sh
 
 build release
 echo "== lint"
-if scripts/lint.sh build/release; then
+if scripts/lint.sh build/release 2>&1 | tee build/release/lint.log; then
   passed=$((passed + 1))
 else
   failed=$((failed + 1))
+  failures+=("$(grep -E 'error|warning|^lint:' build/release/lint.log | tail -20)")
 fi
 run_tests build/release '^ci$'
 build asan --target unit_tests
@@ -68,5 +73,6 @@ if [ "$full" = yes ]; then
   run_tests build/release '^full$'
 fi
 
+[ "$failed" -eq 0 ] || printf '%s\n' "== what failed" "${failures[@]}"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]
