@@ -81,7 +81,9 @@ bool Core::Admits(const Message& message, Time now) {
   if (message.incarnation < newest && !SeededBugIs(SeededBug::kOldIncarnationHeard)) return false;
   if (message.incarnation > newest) {
     const bool known = std::exchange(newest, message.incarnation) != Incarnation();
-    if (known) restarted_[message.from] = now;
+    // A member that is being added has usually been started for that a moment ago.
+    const bool added = std::holds_alternative<Leader>(role_) && !membership().IsVoter(message.from);
+    if (known || added) restarted_[message.from] = now;
     ForgetProgressOf(message.from);
   }
   return true;

@@ -114,7 +114,7 @@ def snapshots_travel_between_the_releases():
         with using(old):
             cluster.start("meta", 2)
         cluster.meta_hash()
-        # A member cannot take the lead in its first second, so no newcomer is asked to.
+        # The old release hands the lead to a newcomer too early, so it is not asked to.
         for leader, number, programs in ((2, 3, NEW), (1, 2, old)):
             cluster.lead(leader)
             cluster.cairn("meta", "remove", number)
