@@ -99,13 +99,14 @@ Status Mount::Start() {
   if (const auto rule = session_.export_rule(); rule && rule->read_only()) access_times_.Disable();
   executor_.RunAfter(options_.token_renewal, [this] { KeepTokens(); });
   executor_.RunAfter(LocalReads::kLookEvery, [this] { LetGoOfUnused(); });
+  if (options_.cluster_id.empty() && !session_.cluster_id().empty()) {
+    // From now on, channels refuse servers of another cluster.
+    v1::Hello hello = ChannelOptionsFor(options_, troubles_).hello;
+    hello.set_cluster_id(session_.cluster_id());
+    channels_->SetHello(hello);
+    listening_->SetHello(hello);
+  }
   if (options_.leases) listener_.Start();
-  if (!options_.cluster_id.empty() || session_.cluster_id().empty()) return OkStatus();
-  // Channels made from now on refuse servers of another cluster.
-  v1::Hello hello = ChannelOptionsFor(options_, troubles_).hello;
-  hello.set_cluster_id(session_.cluster_id());
-  channels_->SetHello(hello);
-  listening_->SetHello(hello);
   return OkStatus();
 }
 

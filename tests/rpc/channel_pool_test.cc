@@ -55,5 +55,17 @@ TEST_F(ChannelPoolTest, ANewHelloIsForNewChannels) {
   EXPECT_EQ(ErrorOf(Ask(*after, kEcho, "x")).code(), ErrorCode::kWrongCluster);
 }
 
+TEST_F(ChannelPoolTest, AClientRefusesAnotherClusterAtAnAddressThatItHadNotReached) {
+  StartServer();
+  ChannelOptions options = NewChannelOptions();
+  options.hello.clear_cluster_id();
+  options.hello.set_role(v1::ROLE_CLIENT);
+  ChannelPool pool(options);
+  pool.Get(ServerAddress());
+  options.hello.set_cluster_id("cluster-b");
+  pool.SetHello(options.hello);
+  EXPECT_EQ(ErrorOf(Ask(*pool.Get(ServerAddress()), kEcho, "x")).code(), ErrorCode::kWrongCluster);
+}
+
 }  // namespace
 }  // namespace cairn
