@@ -138,7 +138,8 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
     console.out << app.help();
     return ExitCode::kUsage;
   }
-  if (arguments[0] == "help") {
+  const bool help_verb = arguments[0] == "help";
+  if (help_verb) {
     arguments.erase(arguments.begin());
     arguments.emplace_back("--help");
   }
@@ -146,6 +147,9 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
   try {
     app.parse(std::move(arguments));
   } catch (const CLI::Success& help) {
+    if (help_verb && app.remaining_size() > 0) {
+      return Fail(ErrorCode::kInvalidArgument, "{}", ExplainUsageError(app, help));
+    }
     app.exit(help, console.out, console.err);
     return ExitCode::kOk;
   } catch (const CLI::ParseError& error) {

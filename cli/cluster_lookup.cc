@@ -5,6 +5,7 @@
 
 #include "cli/certificates.h"
 #include "common/file.h"
+#include "rpc/certificate.h"
 
 namespace cairn {
 
@@ -12,6 +13,13 @@ namespace {
 std::string FromEnvironment(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
+}
+
+bool HasClientRole(const std::string& certificate) {
+  const Result<CertificateFile> file = LoadCertificateFile("certificate", certificate);
+  if (!file) return false;
+  const Result<CertificateIdentity> identity = IdentityOfCertificate(file->first());
+  return identity && identity->role == v1::ROLE_CLIENT;
 }
 
 Result<ClusterAccess> AccessOfConfig(const HostConfig& config) {
@@ -108,7 +116,10 @@ Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
                                       const LookupEnvironment& environment) {
   if (!options.tls_directory.empty()) {
     const std::string directory = std::filesystem::absolute(options.tls_directory).string();
-    const TlsFiles found = FindClientCertificates(directory, options.use);
+    // Before certificates had roles a mount took admin.crt, and with those it still does.
+    const bool has_roles = HasClientRole(directory + "/client.crt");
+    const TlsFiles found =
+        FindClientCertificates(directory, has_roles ? options.use : CertificateUse::kCommand);
     return found.empty() ? CertificateFiles(directory, "admin") : found;
   }
   const std::string& file = environment.client_config;

@@ -82,7 +82,12 @@ Result<ExitCode> CheckConfig(const ConfigVerbOptions& options, const Console& co
 
 Result<ExitCode> ShowConfig(const ConfigVerbOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const ConfigKind kind, ChosenConfigKind(options));
-  ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Load(kind, options.file));
+  // Verbs look for certificates beside the client.toml that they read.
+  std::string directory = kConfigDirectory;
+  if (kind == ConfigKind::kClient && !options.file.empty()) {
+    directory = std::filesystem::absolute(options.file).parent_path().string();
+  }
+  ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Load(kind, options.file, directory));
   console.out << (options.json ? EffectiveConfigJson(kind, config)
                                : EffectiveConfigText(kind, config, options.origin));
   return ExitCode::kOk;

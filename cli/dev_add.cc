@@ -46,9 +46,24 @@ void Tell(const DevCluster& cluster, const DevMember& member, bool json, const C
       member.name(), frames, grpc, DirOption(cluster.directory(), LookupEnvironment::OfProcess()));
 }
 
+// It joins by itself, as a chunkserver does after `dev start`.
+Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const Console& console) {
+  const DevMember member{DevRole::kChunk, cluster.shape().chunk};
+  RETURN_IF_ERROR(StartServer(cluster, member));
+  const std::string frames = fmt::format("127.0.0.1:{}", cluster.shape().chunk_ports.back());
+  if (json) {
+    console.out << fmt::format("{{\"name\":{},\"number\":{},\"frames\":{}}}\n",
+                               QuoteJson(member.name()), member.number, QuoteJson(frames));
+  } else {
+    console.out << fmt::format("{:<9} {} frames\n", member.name(), frames);
+  }
+  return ExitCode::kOk;
+}
+
 Result<ExitCode> Add(const AddOptions& options, const Console& console) {
-  if (options.kind != "meta") {
-    return Fail(ErrorCode::kInvalidArgument, "'{}': only a meta can be added", options.kind);
+  const bool is_meta = options.kind == "meta";
+  if (!is_meta && options.kind != "chunk") {
+    return Fail(ErrorCode::kInvalidArgument, "'{}': say meta or chunk", options.kind);
   }
   ASSIGN_OR_RETURN(const std::string directory,
                    DevDirectory(options.directory, LookupEnvironment::OfProcess()));
@@ -59,9 +74,10 @@ Result<ExitCode> Add(const AddOptions& options, const Console& console) {
     return Fail(ErrorCode::kBusy, "{} is not founded yet: 'cairn dev up' comes first", directory);
   }
   Shape shape = cluster.shape();
-  RETURN_IF_ERROR(AddMetaserver(shape));
+  RETURN_IF_ERROR(is_meta ? AddMetaserver(shape) : AddChunkserver(shape));
   RETURN_IF_ERROR(cluster.SaveShape(std::move(shape)));
   RETURN_IF_ERROR(WriteServerFiles(cluster));
+  if (!is_meta) return StartNewChunkserver(cluster, options.json, console);
   const DevMember member{DevRole::kMeta, cluster.shape().meta};
   RETURN_IF_ERROR(StartServer(cluster, member));
   RETURN_IF_ERROR(AwaitAnswer(cluster, member));
@@ -72,9 +88,9 @@ Result<ExitCode> Add(const AddOptions& options, const Console& console) {
 
 void AddDevAddVerb(CLI::App& dev, Action& chosen) {
   CLI::App& verb = *dev.add_subcommand(
-      "add", "Starts one more metaserver, empty; 'cairn meta add' takes it into the group");
+      "add", "Starts one more server, empty; 'cairn meta add' takes a metaserver into the group");
   auto options = std::make_shared<AddOptions>();
-  verb.add_option("kind", options->kind, "meta")->required();
+  verb.add_option("kind", options->kind, "meta or chunk")->required();
   verb.add_option("--dir", options->directory, "Directory of the dev cluster");
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {

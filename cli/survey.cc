@@ -139,8 +139,11 @@ std::string WhySilent(const Status& status) {
 }
 
 Status NobodyAnswers(const Survey& survey) {
+  // A minority that refuses is not why the cluster does not answer.
+  size_t refusals = 0;
   for (const MemberAnswer& answer : survey) {
-    if (IsHandshakeRefusal(answer.status.code())) return answer.status;
+    if (!IsHandshakeRefusal(answer.status.code())) continue;
+    if (2 * ++refusals >= survey.size()) return answer.status;
   }
   std::map<std::string, std::set<std::string>> addresses_by_cause;
   for (const MemberAnswer& answer : survey) {

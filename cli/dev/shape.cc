@@ -50,6 +50,16 @@ Status CheckShape(const Shape& shape) {
   RETURN_IF_ERROR(CheckRange("--copies", shape.copies, 1, shape.chunk * shape.disks));
   return CheckRange("--min-active", shape.min_active, 0, shape.copies);
 }
+
+// Returns at least `count` free ports that no server of the shape has.
+Result<std::vector<uint16_t>> PortsOutside(const Shape& shape, size_t count) {
+  std::set<uint16_t> taken(shape.chunk_ports.begin(), shape.chunk_ports.end());
+  for (const MetaserverPorts& ports : shape.meta_ports) taken.insert({ports.frames, ports.grpc});
+  // A server that is down does not hold its ports.
+  ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(taken.size() + count));
+  std::erase_if(ports, [&](uint16_t port) { return taken.contains(port); });
+  return ports;
+}
 }  // namespace
 
 Result<Shape> NewShape(const ShapeFlags& flags) {
@@ -75,13 +85,20 @@ Status AddMetaserver(Shape& shape) {
     return Status::Error(ErrorCode::kInvalidArgument, "a dev cluster has at most {} metaservers",
                          kMaxDevMetaservers);
   }
-  std::set<uint16_t> taken(shape.chunk_ports.begin(), shape.chunk_ports.end());
-  for (const MetaserverPorts& ports : shape.meta_ports) taken.insert({ports.frames, ports.grpc});
-  // A server that is down does not hold its ports.
-  ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(taken.size() + 2));
-  std::erase_if(ports, [&](uint16_t port) { return taken.contains(port); });
+  ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, PortsOutside(shape, 2));
   shape.meta_ports.push_back({ports[0], ports[1]});
   ++shape.meta;
+  return OkStatus();
+}
+
+Status AddChunkserver(Shape& shape) {
+  if (shape.chunk >= kMaxDevServers) {
+    return Status::Error(ErrorCode::kInvalidArgument, "a dev cluster has at most {} chunkservers",
+                         kMaxDevServers);
+  }
+  ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, PortsOutside(shape, 1));
+  shape.chunk_ports.push_back(ports[0]);
+  ++shape.chunk;
   return OkStatus();
 }
 

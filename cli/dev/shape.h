@@ -45,8 +45,9 @@ struct ShapeFlags {
 
 // A new shape with a fresh cluster id and free ports. kInvalidArgument names the flag at fault.
 Result<Shape> NewShape(const ShapeFlags& flags);
-// One more metaserver, with ports that no server of the shape has. kInvalidArgument: enough.
+// One more server, with ports that no server of the shape has. kInvalidArgument: enough.
 Status AddMetaserver(Shape& shape);
+Status AddChunkserver(Shape& shape);
 // kInvalidArgument names the flag that differs from what it was made with, and both values.
 Status CheckSameShape(const Shape& shape, const ShapeFlags& flags);
 

@@ -69,6 +69,16 @@ TEST_F(ClusterLookupTest, AddressesUseTheCertificatesOfTheHost) {
   EXPECT_EQ(FindCluster(options_, environment_).value().tls.certificate, certificate);
 }
 
+TEST_F(ClusterLookupTest, AMountKeepsTheAdminCertificateBesideOneWithoutARole) {
+  for (const char* name : {"client.crt", "client.key", "admin.crt", "admin.key"}) {
+    scratch_.Write(std::string("old/") + name, "");
+  }
+  options_.tls_directory = scratch_.path() + "/old";
+  options_.use = CertificateUse::kMount;
+  EXPECT_EQ(FindCluster(options_, environment_).value().tls.certificate,
+            options_.tls_directory + "/admin.crt");
+}
+
 TEST_F(ClusterLookupTest, TheMountSourceIsTheFramesPortOfTheSameHosts) {
   options_.directory.clear();
   options_.cluster = "a,[::1]:9999";

@@ -53,14 +53,15 @@ TEST_F(ConfigVerbsTest, AScaffoldNamesTheMetaservers) {
 }
 
 TEST_F(ConfigVerbsTest, ShowTellsEachValueAndItsOrigin) {
+  const std::string ca = client_.substr(0, client_.rfind('/')) + "/tls/ca.crt";
   EXPECT_EQ(Cairn({"config", "show", "client", "--file", client_, "--origin"}),
             fmt::format(R"(metaservers = ["a"]                                 # {0}:1
 mount_source = "a:7400"                             # default
-tls.ca = "/etc/cairn/tls/ca.crt"                    # default
+{1:<50}  # default
 tls.certificate = "/c"                              # {0}:3
 tls.key = "/k"                                      # {0}:4
 )",
-                        client_));
+                        client_, "tls.ca = \"" + ca + "\""));
   EXPECT_THAT(Cairn({"config", "show", "client", "--file", client_, "--json"}),
               testing::StartsWith(R"({"metaservers":{"value":["a"],"origin":")" + client_ +
                                   R"(:1"},"mount_source":{"value":"a:7400","origin":"default"},)"));

@@ -34,6 +34,8 @@ TEST_F(UsageTest, TheVersionIsAVerbAndAnOption) {
 }
 
 TEST_F(UsageTest, AMistypedVerbGetsTheNearestOne) {
+  EXPECT_EQ(Refusal({"help", "staus"}), Refusal({"staus"}));
+  EXPECT_THAT(Refusal({"meta", "backup"}), testing::HasSubstr("cairn meta snapshot"));
   EXPECT_EQ(Refusal({"staus"}), "cairn: no verb \"staus\"; did you mean \"status\"?\n");
   EXPECT_EQ(Refusal({"sevrer", "ls"}), "cairn: no verb \"sevrer\"; did you mean \"server\"?\n");
   EXPECT_EQ(Refusal({"scurb", "status"}), "cairn: no verb \"scurb\"; did you mean \"scrub\"?\n");

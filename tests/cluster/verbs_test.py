@@ -19,8 +19,7 @@ from harness import binaries, cluster, main, run, wait_until
 GOLDEN = pathlib.Path(__file__).with_name("verbs_golden.txt")
 
 # Each line succeeds after those before it. Of a line with "~" only the last line of output counts,
-# because what comes before it depends on timing. A metaserver cannot take the lead in its first
-# second, so the snapshot, which takes four, stands between `meta add` and the transfer.
+# because what comes before it depends on timing.
 TOUR = """
 version
 completion bash ~
@@ -74,14 +73,15 @@ disk remove 2
 session evict {session}
 dev add meta
 meta add {new_frames} --grpc {new_grpc} ~
+meta transfer-leader --wait ~
 meta snapshot save {root}/snapshot ~
 meta snapshot verify {root}/snapshot
-meta transfer-leader --wait ~
 meta remove 1 ~
 dev pause meta 1
 dev resume meta 1
 dev kill meta 1
 dev start meta 1
+dev add chunk
 dev down ~
 dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
@@ -172,6 +172,16 @@ def every_verb_answers_as_the_golden_file_says():
     assert not changes, "\n".join(changes)
 
 
+def an_added_chunkserver_takes_over_the_data():
+    with cluster(meta=1, chunkservers=1, copies=1) as made:
+        prepare(made)
+        made.cairn("dev", "add", "chunk")
+        wait_until(lambda: [each["up"] for each in made.status()["chunkservers"]] == [True, True],
+                   30, "the chunkserver to join")
+        made.cairn("server", "drain", 1, "--wait")
+        assert "all is well" in made.cairn("fsck").stdout
+
+
 def fails_with(result, exit_code):
     """Tells whether the verb gave this code, and one cause both as JSON and in words."""
     failure = json.loads(result.stdout or "{}")
@@ -221,4 +231,5 @@ def every_verb_tells_of_no_permission_and_of_a_cluster_that_is_away():
 if __name__ == "__main__":
     main(every_verb_is_listed_here_and_refuses_wrong_usage,
          every_verb_answers_as_the_golden_file_says,
+         an_added_chunkserver_takes_over_the_data,
          every_verb_tells_of_no_permission_and_of_a_cluster_that_is_away)
