@@ -12,6 +12,7 @@
 #include "common/logging.h"
 #include "rpc/dial.h"
 #include "rpc/local_page_layout.h"
+#include "rpc/missing_certificate.h"
 #include "rpc/server.h"
 
 namespace cairn {
@@ -19,6 +20,23 @@ namespace {
 
 constexpr int kFrameThreads = 3;
 constexpr Duration kNameCheckTime = std::chrono::seconds(1);
+
+// A server that cannot start with its certificate has the metaservers refuse it, so that their logs
+// name it as well. With another role than its own the call is refused before it is read.
+Result<std::shared_ptr<const TlsContext>> LoadCertificate(const ChunkserverConfig& config) {
+  auto tls = TlsContext::LoadAndWatch(config.tls, v1::ROLE_CHUNKSERVER);
+  if (tls) return tls;
+  const auto of_other_role = TlsContext::Load(config.tls);
+  if (!of_other_role) {
+    ReportMissingCertificate(config.metaservers);
+    return tls;
+  }
+  v1::HeartbeatResponse unused;
+  (void)MetaserverCalls(config.metaservers, *of_other_role)
+      .Call("/cairn.v1.Cluster/Heartbeat", v1::HeartbeatRequest(), unused,
+            Deadline::After(kRefusalReportTime));
+  return tls;
+}
 
 // These are warnings only, because the name service may come up after this server.
 void WarnOfUnknownNames(const ChunkserverConfig& config) {
@@ -130,15 +148,16 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 }
 
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
-  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config_.tls, v1::ROLE_CHUNKSERVER));
+  ASSIGN_OR_RETURN(tls_, LoadCertificate(config_));
   metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   OpenDoor();
   disks_->Join(FramesEndpoint(), std::move(refused));
   WarnOfUnknownNames(config_);
-  LOG_INFO("chunkserver listens address={}:{} socket={} disks={}", config_.listen.host,
-           server_->port(), config_.unix_socket, disks_->size());
+  const Address address{config_.listen.host, server_->port(), ""};
+  LOG_INFO("chunkserver listens address={} socket={} disks={}", address.ToString(),
+           config_.unix_socket, disks_->size());
   return OkStatus();
 }
 

@@ -21,6 +21,7 @@
 #include "fuse_client/mount_session.h"
 #include "fuse_client/namespace_move.h"
 #include "fuse_client/subdirectory.h"
+#include "rpc/missing_certificate.h"
 
 namespace cairn {
 
@@ -102,7 +103,9 @@ Result<MountArguments> Prepare(const CommandLine& line) {
     return ParseMountArguments(source, now + "," + joined, line.sloppy);
   }
   RETURN_IF_ERROR(CompleteFor(geteuid(), kFuseConf, arguments));
-  RETURN_IF_ERROR(CompleteCertificates(arguments));
+  const Status certified = CompleteCertificates(arguments);
+  if (!certified.ok() && !line.fake) ReportMissingCertificate(arguments.mount.metaservers);
+  RETURN_IF_ERROR(certified);
   arguments.log.name = "cairn-fuse";
   ResolvePaths(arguments, std::filesystem::current_path());
   return arguments;
@@ -162,7 +165,9 @@ Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options) 
 Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
   RETURN_IF_ERROR(InitLogging(arguments.log));
   if (!arguments.tls.empty()) {
-    ASSIGN_OR_RETURN(arguments.mount.tls, TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT));
+    auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
+    if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
+    ASSIGN_OR_RETURN(arguments.mount.tls, std::move(tls));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);

@@ -96,6 +96,7 @@ COVERED_BY = {
     "chunkserver/main.cc": "tests/cluster/smoke_test.py",
     "chunkserver/replication/peers.cc": "tests/cluster/smoke_test.py",
     "chunkserver/server.cc": "tests/cluster/smoke_test.py",
+    "rpc/missing_certificate.cc": "tests/cluster/certificates_test.py",
     "metaserver/main.cc": "tests/cluster/smoke_test.py",
     "metaserver/cluster/metaserver_versions.cc": "tests/compatibility/stored_cluster_test.py",
     "metaserver/service/export_admin.cc": "tests/cluster/export_test.py",

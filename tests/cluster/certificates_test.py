@@ -9,10 +9,10 @@ import sys
 import tempfile
 import time
 
-from hand_made import HandMadeCluster
+from hand_made import HandMadeCluster, free_ports
 from harness import binaries, main, run, wait_until
 
-USAGE, DENIED = 2, 4
+USAGE, NOT_FOUND, DENIED, UNAVAILABLE = 2, 3, 4, 5
 
 
 def cairn(*words, check=True):
@@ -147,8 +147,37 @@ def bad_certificates_and_ports_are_explained():
         refused(lambda: made.mount_with(client, made.grpc[1]), USAGE, "is a gRPC port")
         refused(lambda: made.verb_with(client, "status", address=made.frames[1]), USAGE,
                 "is not the gRPC port")
+        # One refusal does not hide that the others are down.
+        addresses = [made.frames[1], *(f"127.0.0.1:{port}" for port in free_ports(2))]
+        refused(lambda: cairn("status", "--cluster", ",".join(addresses), "--tls-dir",
+                              client.parent, check=False), UNAVAILABLE, "connection refused")
         # One right address is enough.
         made.mount_with(client, f"{made.grpc[1]},{made.frames[1]}").check_returncode()
+
+
+def a_host_that_cannot_start_is_in_the_log_of_the_metaserver():
+    with role_cluster(metaservers=1) as made:
+        def start_chunkserver():
+            config, = (made.directory / "chunk1").glob("*.toml")
+            return run(binaries() / "cairn-chunkserver", "--config", config, check=False)
+
+        made.write_files()
+        made.start("meta", 1)
+        made.found()
+        authority = made.directory / "meta1/ca.crt"
+        client, server = (made.directory / name
+                          for name in ("web/client.crt", "chunk1/chunkserver.crt"))
+        server.unlink()
+        refused(start_chunkserver, 1, str(server))
+        made.await_line("meta1", f"a certificate of the CA in {authority}")
+
+        for suffix in (".crt", ".key"):
+            client.with_suffix(suffix).rename(server.with_suffix(suffix))
+        refused(start_chunkserver, 1, f"{server} has the role client")
+        made.await_line("meta1", 'the client certificate "web" may not call')
+
+        refused(lambda: made.mount_with(client), NOT_FOUND, str(client))
+        made.await_line("meta1", f"has no certificate; it needs one of the CA in {authority}")
 
 
 def a_chunkserver_joins_once_its_expired_certificate_is_renewed():
@@ -267,6 +296,7 @@ def the_authority_is_replaced_under_a_mount():
 
 if __name__ == "__main__":
     main(bad_certificates_and_ports_are_explained,
+         a_host_that_cannot_start_is_in_the_log_of_the_metaserver,
          a_chunkserver_joins_once_its_expired_certificate_is_renewed,
          a_mount_outlasts_servers_that_restart_with_expired_certificates,
          a_metaserver_that_its_peers_would_refuse_is_named,
