@@ -106,7 +106,11 @@ bool ClusterLink::Join() {
       options_.refused(status);
       return false;
     }
-    if (last.ok()) LOG_WARN("no metaserver lets this server join yet reason={}", status);
+    if (last.ok()) {
+      const bool maybe_new = status.code() == ErrorCode::kNotLeader && options_.join.server() == 0;
+      LOG_WARN("no metaserver lets this server join yet reason={}{}", status,
+               maybe_new ? "; a new cluster has no leader before 'cairn cluster init'" : "");
+    }
     last = status;
   } while (Pause(kRetry));
   return false;

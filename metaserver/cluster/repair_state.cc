@@ -25,6 +25,7 @@ std::string BytesText(uint64_t bytes) {
 }
 
 std::string ServersText(const google::protobuf::RepeatedField<uint32_t>& servers) {
+  if (servers.empty()) return "cluster";
   return fmt::format("chunkserver{} {}", servers.size() == 1 ? "" : "s",
                      absl::StrJoin(servers, ", "));
 }
