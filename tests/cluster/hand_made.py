@@ -185,8 +185,7 @@ class HandMadeCluster(Cluster):
     def end(self):
         """Whatever state it is in."""
         for mount in self.mounts:
-            if os.path.ismount(mount):
-                run("umount", "-l", mount, check=False)
+            run("umount", "-l", mount, check=False)  # ismount() overlooks one that only fails.
         for process in self.processes.values():
             if process.poll() is None:
                 process.kill()

@@ -232,8 +232,7 @@ def cluster(**shape):
     finally:
         made.cairn("dev", "down", "--wipe", check=False, timeout=900)
         for mount in made.mounts:
-            if os.path.ismount(mount):
-                run("umount", "-l", mount, check=False)
+            run("umount", "-l", mount, check=False)  # ismount() overlooks one that only fails.
         made.remove_disks()
         shutil.rmtree(root, ignore_errors=True)
 

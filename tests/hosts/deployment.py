@@ -49,8 +49,8 @@ class Deployment:
         tasks = self._play(playbook, variables, options, check=True).stdout.split("\nTASK [")
         return [task.split("]")[0] for task in tasks if re.search(r"(?m)^changed:", task)]
 
-    def expect_refusal(self, text, playbook, **variables):
-        result = self._play(playbook, variables, "", check=False)
+    def expect_refusal(self, text, playbook, options="", **variables):
+        result = self._play(playbook, variables, options, check=False)
         assert result.returncode != 0 and text in result.stdout, result.stdout
 
     def ask(self, verb):

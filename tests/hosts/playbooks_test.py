@@ -102,6 +102,13 @@ def a_new_setting_restarts_its_server_and_a_new_certificate_none(cluster):
     cluster.expect_full_copies()
 
 
+def a_server_is_not_moved_away_from_its_data(cluster):
+    cluster.host_variables["node4"] = {"cairn_disks": ["/srv/elsewhere"]}
+    cluster.expect_refusal("/var/lib/cairn/chunkserver holds the data of this server", "site",
+                           "--limit node4")
+    del cluster.host_variables["node4"]
+
+
 def wipe_needs_the_name_and_leaves_no_data(cluster):
     cluster.chunkservers.append("node2")
     cluster.expect_refusal("Nothing was deleted", "wipe", confirm="another")
@@ -115,6 +122,12 @@ def wipe_needs_the_name_and_leaves_no_data(cluster):
             find /var/lib/cairn /etc/cairn /srv/disk? -type f 2>/dev/null
             pidof cairn-metaserver cairn-chunkserver; findmnt /mnt/cairn""", check=False).stdout
         assert not left, f"{name}: {left}"
+
+
+def no_cluster_is_founded_without_all_its_chunkservers(cluster):
+    cluster.metaservers = ["node1"]
+    cluster.expect_refusal("only when every chunkserver was reached", "site", "--limit node1")
+    cluster.play("wipe", "--limit node1", confirm="trial")
 
 
 def a_wiped_host_becomes_a_cluster_of_one(cluster):
@@ -136,7 +149,9 @@ STAGES = [
     a_chunkserver_is_drained,
     disks_are_replaced_in_their_hosts,
     a_new_setting_restarts_its_server_and_a_new_certificate_none,
+    a_server_is_not_moved_away_from_its_data,
     wipe_needs_the_name_and_leaves_no_data,
+    no_cluster_is_founded_without_all_its_chunkservers,
     a_wiped_host_becomes_a_cluster_of_one,
 ]
 
