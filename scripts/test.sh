@@ -61,7 +61,7 @@ if scripts/lint.sh build/release 2>&1 | tee build/release/lint.log; then
   passed=$((passed + 1))
 else
   failed=$((failed + 1))
-  failures+=("$(grep -E 'error|warning|^lint:' build/release/lint.log | tail -20)")
+  failures+=("$(grep -E 'error|warning|^lint:' build/release/lint.log | tail -20 || true)")
 fi
 run_tests build/release '^ci$'
 build asan --target unit_tests
