@@ -18,6 +18,13 @@ def version(number):
     return (struct.pack("<Q", number) + bytes(BLOCK - 8)) * BLOCKS
 
 
+def versions_in(data):
+    """One for each block. As on ext4, a read that overlaps a write may see a part of it."""
+    numbers = [struct.unpack_from("<Q", data, block * BLOCK)[0] for block in range(BLOCKS)]
+    assert data == b"".join(struct.pack("<Q", number).ljust(BLOCK, b"\0") for number in numbers)
+    return numbers
+
+
 def read_cold(file, length=BLOCK * BLOCKS):
     """Not from the kernel's cache of the mount."""
     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
@@ -61,19 +68,18 @@ def nobody_reads_old_bytes_after_a_primary_was_killed_and_restarted():
         wait_until(other.exists, 10, "the file to be there")
         writer = Writer(mine, pause=0.05)
         writer.start()
-        reads, descriptors, newest = 0, 0, 1
+        reads, descriptors, newest = 0, 0, [1] * BLOCKS
         try:
             for number in (1, 2, 3):
                 for step in (lambda n: c.kill("chunk", n), lambda n: c.start("chunk", n)):
                     step(number)
                     end = time.monotonic() + 3
                     while time.monotonic() < end:
-                        least = max(newest, writer.done)
+                        done = writer.done
                         with open(other, "rb", buffering=0) as file:
-                            data = read_cold(file)
-                        shown = struct.unpack_from("<Q", data)[0]
-                        assert data == version(shown), f"torn at {shown}"
-                        assert shown >= least, f"{shown} after {least}"
+                            shown = versions_in(read_cold(file))
+                        assert min(shown) >= done, f"{shown} after {done} was written"
+                        assert all(map(int.__ge__, shown, newest)), f"{shown} after {newest}"
                         newest, reads = shown, reads + 1
                         descriptors = max(descriptors, local_reads_of(c, 2))
         finally:
