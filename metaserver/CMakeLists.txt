@@ -22,6 +22,7 @@ cairn_library(cairn_metadata
           service/token_issuer.cc sessions/admission.cc sessions/lease_recalls.cc sessions/lease_table.cc
           sessions/notices.cc sessions/session_table.cc store/leveldb_store.cc store/memory_store.cc store/overlay.cc store/rows.cc
           store/schema.cc store/state_hash.cc store/state_home.cc store/transaction.cc store/view_rows.cc
+          operations/command_table.cc
           operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
           operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
           operations/inline_data.cc operations/restore.cc

@@ -1,5 +1,5 @@
-// The table of which role may call which method. The Dispatcher consults it before every handler,
-// so it holds for frames and for gRPC, on metaservers and on chunkservers.
+// Decides by rpc/method_table.cc which role may call which method. The Dispatcher asks before every
+// handler, so the answer holds for frames and for gRPC, on metaservers and on chunkservers.
 #pragma once
 
 #include "cairn/v1/hello.pb.h"

@@ -55,6 +55,8 @@ COVERED_BY = {
     "metaserver/backup/disk_inventory.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/backup/restore_scan.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/backup/snapshot_source.cc": "tests/metaserver/backup/backup_service_test.cc",
+    "metaserver/operations/command_table.cc":
+        "tests/metaserver/operations/required_version_test.cc",
     "metaserver/operations/restore.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/cluster/chunk_inspector.cc": "tests/cluster/fsck_test.py",
     "metaserver/cluster/chunk_remover.cc": "tests/metaserver/cluster/reaper_test.cc",
@@ -86,6 +88,7 @@ COVERED_BY = {
     "rpc/grpc_log.cc": "tests/rpc/handshake_test.cc",
     "rpc/grpc_probe.cc": "tests/rpc/handshake_test.cc",
     "rpc/tls_credentials.cc": "tests/rpc/handshake_test.cc",
+    "rpc/method_table.cc": "tests/rpc/rights_test.cc",
     "rpc/listener.cc": "tests/rpc/server_test.cc",
     "rpc/server_call.cc": "tests/rpc/server_test.cc",
     "rpc/server_connection.cc": "tests/rpc/server_test.cc",

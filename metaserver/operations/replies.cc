@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "metaserver/operations/command_table.h"
+
 namespace cairn {
 
 namespace {
@@ -70,42 +72,7 @@ v1::Outcome OutcomeOf(const v1::ReplyRecord& reply) {
 }  // namespace
 
 const v1::RequestId* RequestIdOf(const v1::Command& command) {
-  switch (command.operation_case()) {
-    case v1::Command::kSetAttributes:
-      return &command.set_attributes().id();
-    case v1::Command::kSetXattr:
-      return &command.set_xattr().id();
-    case v1::Command::kCreate:
-      return &command.create().id();
-    case v1::Command::kMakeNode:
-      return &command.make_node().id();
-    case v1::Command::kMakeDirectory:
-      return &command.make_directory().id();
-    case v1::Command::kMakeSymlink:
-      return &command.make_symlink().id();
-    case v1::Command::kLink:
-      return &command.link().id();
-    case v1::Command::kUnlink:
-      return &command.unlink().id();
-    case v1::Command::kRemoveDirectory:
-      return &command.remove_directory().id();
-    case v1::Command::kRename:
-      return &command.rename().id();
-    case v1::Command::kCommitWrite:
-      return &command.commit_write().id();
-    case v1::Command::kExtend:
-      return &command.extend().id();
-    case v1::Command::kEndExtend:
-      return &command.end_extend().id();
-    case v1::Command::kOpenTruncate:
-      return &command.open_truncate().request().id();
-    case v1::Command::kLock:
-      return &command.lock().id();
-    case v1::Command::kCancelLock:
-      return &command.cancel_lock().id();
-    default:
-      return nullptr;
-  }
+  return TraitsOf(command).request_id;
 }
 
 Result<std::optional<v1::Outcome>> FindReply(const v1::RequestId& id, MetadataTransaction& txn) {

@@ -6,30 +6,19 @@
 #include "cairn/v1/methods.pb.h"
 #include "metaserver/service/leader_call.h"
 #include "metaserver/service/peer_rights.h"
+#include "rpc/method_table.h"
 
 namespace cairn {
 namespace {
 
-bool IsMetadataMethod(int method) {
-  return method >= v1::METADATA_OPEN_SESSION && method <= v1::METADATA_SET_XATTR;
-}
-
-bool IsClusterMethod(int method) {
-  return method >= v1::CLUSTER_JOIN && method <= v1::CLUSTER_ACTIVATE_GROUPS;
-}
-
-bool NeedsLeader(int method) {
-  return IsClusterMethod(method) ||
-         (IsMetadataMethod(method) && method != v1::METADATA_FIND_LEADER);
-}
-
 void Serve(const Dispatcher& all, ReplicatedState& state, int method,
            std::shared_ptr<ServerCall> call) {
-  if (!IsMetadataMethod(method) && !IsTrusted(call->peer())) {
+  const MethodTraits traits = TraitsOf(static_cast<v1::Method>(method));
+  if (!traits.Allows(MethodTraits::kLocalUsers) && !IsTrusted(call->peer())) {
     return call->Fail(Status::Error(ErrorCode::kPermission, "user {} may not command the cluster",
                                     call->peer().uid));
   }
-  if (NeedsLeader(method)) {
+  if (traits.served_by == MethodTraits::ServedBy::kLeader) {
     call = MakeLeaderCall(std::move(call), state);
     if (call == nullptr) return;
     if (!state.IsBorn()) {

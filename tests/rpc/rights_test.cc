@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "rpc/method_table.h"
+
 namespace cairn {
 namespace {
 
@@ -24,7 +26,25 @@ TEST(RightsTest, EveryMethodHasARow) {
   for (const v1::Method method : MethodsCalled("")) {
     EXPECT_TRUE(RoleMayCall(v1::ROLE_METASERVER, method) ||
                 RoleMayCall(v1::ROLE_CHUNKSERVER, method) || RoleMayCall(v1::ROLE_ADMIN, method))
-        << v1::Method_Name(method) << " is missing in rpc/rights.cc";
+        << v1::Method_Name(method) << " is missing in rpc/method_table.cc";
+  }
+}
+
+TEST(RightsTest, LocalUsersReachOnlyTheNamespaceOfAMetaserver) {
+  for (const v1::Method method : MethodsCalled("")) {
+    const std::string& name = v1::Method_Name(method);
+    EXPECT_EQ(TraitsOf(method).Allows(MethodTraits::kLocalUsers), name.starts_with("METADATA_"))
+        << name;
+  }
+}
+
+TEST(RightsTest, RuleM6OnlyTheLeaderAnswersMountsAndChunkservers) {
+  for (const char* service : {"METADATA_", "CLUSTER_"}) {
+    for (const v1::Method method : MethodsCalled(service)) {
+      EXPECT_EQ(TraitsOf(method).served_by == MethodTraits::ServedBy::kLeader,
+                method != v1::METADATA_FIND_LEADER)
+          << v1::Method_Name(method);
+    }
   }
 }
 

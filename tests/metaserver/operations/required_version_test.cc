@@ -1,5 +1,6 @@
 #include "metaserver/operations/required_version.h"
 
+#include "metaserver/operations/command_table.h"
 #include "tests/metaserver/operations/namespace.h"
 
 namespace cairn::testing {
@@ -18,6 +19,22 @@ TEST(CommandVersionsTest, OnlyCommandsOfTheFirstReleaseRunInVersionOne) {
     EXPECT_EQ(RequiredVersion(command) == kFirstClusterVersion, early) << field->name();
     EXPECT_LE(RequiredVersion(command), kMaxClusterVersion) << field->name();
   }
+}
+
+TEST(CommandTableTest, RuleM3EveryCommandWithARequestIdRunsOnce) {
+  const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
+  int with_id = 0;
+  for (int i = 0; i < operations->field_count(); ++i) {
+    const auto* field = operations->field(i);
+    const auto* id = field->message_type()->FindFieldByName("id");
+    if (id == nullptr || id->message_type() != v1::RequestId::descriptor()) continue;
+    v1::Command command;
+    auto* operation = v1::Command::GetReflection()->MutableMessage(&command, field);
+    const auto* expected = operation->GetReflection()->MutableMessage(operation, id);
+    EXPECT_EQ(TraitsOf(command).request_id, expected) << field->name();
+    ++with_id;
+  }
+  EXPECT_GT(with_id, 0);
 }
 
 TEST_P(RequiredVersionTest, ANewFieldOfAnOldCommandWaitsForItsVersion) {

@@ -1,0 +1,115 @@
+#include "rpc/method_table.h"
+
+namespace cairn {
+
+// The switch has no default, so a method without a row does not compile.
+MethodTraits TraitsOf(v1::Method method) {
+  using enum MethodTraits::Caller;
+  using enum MethodTraits::ServedBy;
+  // clang-format off
+  // NOLINTBEGIN(bugprone-branch-clone): each method has a row of its own.
+  switch (method) {
+    case v1::METADATA_OPEN_SESSION:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_RENEW_SESSION:    return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CLOSE_SESSION:    return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_LOOKUP:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_GET_ATTRIBUTES:   return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_SET_ATTRIBUTES:   return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CHECK_ACCESS:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CREATE:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_MAKE_NODE:        return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_MAKE_DIRECTORY:   return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_MAKE_SYMLINK:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_LINK:             return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_UNLINK:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_REMOVE_DIRECTORY: return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_RENAME:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_OPEN:             return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CLOSE:            return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_COMMIT_WRITE:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_READ_DIRECTORY:   return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_READ_SYMLINK:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_STATFS:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_FETCH_MAP:        return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_FIND_LEADER:      return {kMounts | kLocalUsers, kAnyServer};
+    case v1::METADATA_RENEW_TOKENS:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_EXTEND:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_LISTEN:           return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_LOCK:             return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_TEST_LOCK:        return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CANCEL_LOCK:      return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_GET_XATTR:        return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_LIST_XATTRS:      return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_SET_XATTR:        return {kMounts | kLocalUsers, kLeader};
+
+    case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};
+    case v1::CHUNK_SYNC:                return {kMounts, kAnyServer};
+    case v1::CHUNK_MAP:                 return {kMounts, kAnyServer};
+    // A chunkserver reads from another one for copy_file_range.
+    case v1::CHUNK_READ:                return {kMounts | kChunkservers, kAnyServer};
+    // The metaserver orders a removal, and the primary forwards it.
+    case v1::CHUNK_REMOVE:              return {kServers, kAnyServer};
+    case v1::CHUNK_LIST_STORED:         return {kMetaservers, kAnyServer};
+    case v1::CHUNK_SET_ASIDE:           return {kMetaservers, kAnyServer};
+    case v1::CHUNK_REPLICATE:           return {kChunkservers, kAnyServer};
+    case v1::CHUNK_SYNC_REPLICA:        return {kChunkservers, kAnyServer};
+    case v1::CHUNK_LIST_CHUNKS:         return {kChunkservers, kAnyServer};
+    case v1::CHUNK_LIST_BLOCKS:         return {kChunkservers, kAnyServer};
+    case v1::CHUNK_FETCH_BLOCKS:        return {kChunkservers, kAnyServer};
+    case v1::CHUNK_INSTALL_BLOCKS:      return {kChunkservers, kAnyServer};
+    case v1::CHUNK_BEGIN_CATCH_UP:      return {kChunkservers, kAnyServer};
+
+    case v1::CLUSTER_JOIN:              return {kChunkservers, kLeader};
+    case v1::CLUSTER_HEARTBEAT:         return {kChunkservers, kLeader};
+    case v1::CLUSTER_REPORT_MEMBER:     return {kChunkservers, kLeader};
+    case v1::CLUSTER_MEMBER_SYNCED:     return {kChunkservers, kLeader};
+    case v1::CLUSTER_ACTIVATE_GROUPS:   return {kChunkservers, kLeader};
+
+    case v1::RAFT_STEP:                 return {kMetaservers, kAnyServer};
+
+    // These four change nothing and show no file names.
+    case v1::ADMIN_GET_STATUS:          return {kMounts | kServers, kAnyServer};
+    case v1::ADMIN_GET_HEALTH:          return {kMounts | kServers, kAnyServer};
+    case v1::ADMIN_LIST_METASERVERS:    return {kMounts | kServers, kAnyServer};
+    case v1::ADMIN_GET_REPAIR:          return {kMounts | kServers, kAnyServer};
+    // The leader adopts a metaserver that is added, and prepares the others for an upgrade.
+    case v1::ADMIN_ADOPT_METASERVER:    return {kAdmins | kMetaservers, kAnyServer};
+    case v1::ADMIN_PREPARE_UPGRADE:     return {kAdmins | kMetaservers, kAnyServer};
+    // Only an administrator calls the rest.
+    case v1::ADMIN_FOUND_CLUSTER:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_WHERE:               return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_POOL:            return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_FAULTS:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_ADD_METASERVER:      return {kAdmins, kAnyServer};
+    case v1::ADMIN_REMOVE_METASERVER:   return {kAdmins, kAnyServer};
+    case v1::ADMIN_TRANSFER_LEADER:     return {kAdmins, kAnyServer};
+    case v1::ADMIN_GET_STATE_HASH:      return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_SERVER:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_REMOVE_SERVER:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_SETTINGS:        return {kAdmins, kAnyServer};
+    case v1::ADMIN_LIST_EVENTS:         return {kAdmins, kAnyServer};
+    case v1::ADMIN_SKIP_GRACE:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_START_SCRUB:         return {kAdmins, kAnyServer};
+    case v1::ADMIN_CHECK_CHUNKS:        return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_LAYOUT:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_LIST_LOCKS:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_BREAK_LOCK:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_EVICT_SESSION:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_SAVE_SNAPSHOT:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_LOAD_SNAPSHOT:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_CHECK_RESTORE:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_FINALIZE_UPGRADE:    return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_EXPORT:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_REMOVE_EXPORT:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_LIST_EXPORTS:        return {kAdmins, kAnyServer};
+
+    case v1::METHOD_NONE:
+    case v1::Method_INT_MIN_SENTINEL_DO_NOT_USE_:
+    case v1::Method_INT_MAX_SENTINEL_DO_NOT_USE_: break;
+  }
+  // NOLINTEND(bugprone-branch-clone)
+  // clang-format on
+  return {0, kAnyServer};
+}
+
+}  // namespace cairn
