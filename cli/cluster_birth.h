@@ -1,5 +1,5 @@
 // The birth of a cluster on empty metaservers: all of them are adopted into one group, the one that
-// leads is then told to found (DESIGN 10). 'cluster init' and 'dev up' share it.
+// leads is then told to found. 'cluster init' and 'dev up' share it.
 #pragma once
 
 #include <cstdint>

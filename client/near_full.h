@@ -1,5 +1,5 @@
 // Whether a disk of the cluster was said to be nearly full a moment ago: then a write returns only
-// when chunkservers have it, so that it is told itself when there is no room (DESIGN 6.8).
+// when chunkservers have it, so that it is told itself when there is no room.
 #pragma once
 
 #include <atomic>

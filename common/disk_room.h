@@ -27,7 +27,7 @@ constexpr bool IsFull(uint64_t total_bytes, uint64_t writable_bytes) {
   return total_bytes > 0 && writable_bytes == 0;
 }
 
-// More than 95 % of it is used: mounts write through (DESIGN 6.8).
+// More than 95 % of it is used: mounts write through.
 constexpr bool IsNearFull(uint64_t total_bytes, uint64_t writable_bytes) {
   return writable_bytes < total_bytes / 20;
 }

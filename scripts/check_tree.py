@@ -4,11 +4,13 @@
   scripts/check_tree.py [ROOT]       lists `path:line: rule` and exits 1 if anything is wrong
   scripts/check_tree.py --self-test  breaks each rule in a small tree and sees that it is told
 """
+import ast
 import os
 import re
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 
 # The one table of who may include whom; ARCHITECTURE.md quotes it and is compared with it. A folder
 # may always include itself. "proto" is the generated code, cairn/v1/*.
@@ -107,10 +109,12 @@ COVERED_BY = {
 }
 NO_TEST = {"chunkserver/service/fault_service.cc": "one call into common/fault_plan, tested there"}
 
-MAX_LINES = 400
+MAX_FUNCTION_LINES = 60
+MAX_TEST_FUNCTION_LINES = 80
 MAX_COLUMNS = {".h": 100, ".cc": 100, ".py": 100, ".sh": 100, ".proto": 140, ".cmake": 140}
 CODE = set(MAX_COLUMNS)
-README_LINES = (10, 40)
+README_LEAST_LINES = 10
+README_COLUMNS = 120
 README_FOLDERS = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "bench"})
 UNFINISHED = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME"]) + r")\b")
 OWN_CONSTANT = re.compile(r"^(?:constexpr|const) .*?\b(k[A-Z]\w*)\b *[{=\[]")
@@ -118,6 +122,12 @@ OWN_CONSTANT = re.compile(r"^(?:constexpr|const) .*?\b(k[A-Z]\w*)\b *[{=\[]")
 WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Timeout|Deadline)"
                              r"|chrono::system_clock)\b")
 TIMED_WAITS = {"common/await.h", "common/await.cc"}
+SAFETY_RULES = "docs/safety_rules.md"
+RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z][A-Za-z]))")
+# These pages are a newcomer's way into the tree, so the paths that they name must exist.
+GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
+FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| -> .*)* \{( +//.*)?$")
+TABLE_ROW = re.compile(r"\s*case .*:( +return .*;)?( +//.*)?$")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]')
 
 
@@ -178,8 +188,62 @@ def check_lines(path, lines):
             yield number, f"{len(line)} columns, at most {limit}"
         if UNFINISHED.search(line):
             yield number, "unfinished work is not left in the tree"
-    if kind_of(path) in CODE and len(lines) > MAX_LINES:
-        yield MAX_LINES + 1, f"{len(lines)} lines, at most {MAX_LINES}: split it"
+
+
+def cpp_functions(lines: list[str]) -> list[tuple[int, int]]:
+    """Returns the first and last line number of each outermost function body."""
+    spans, first, depth = [], 0, 0
+    for number, line in enumerate(lines, 1):
+        if not first:
+            if FUNCTION_OPENS.search(line):
+                first, depth = number, 1
+            continue
+        code = re.sub(r""""(\\.|[^"])*"|'(\\.|[^'])'|//.*""", "", line)
+        depth += code.count("{") - code.count("}")
+        if depth <= 0:
+            spans.append((first, number))
+            first = 0
+    return spans
+
+
+def check_functions(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """Blank lines and the rows of a switch that is a table do not count."""
+    if path.endswith(".py"):
+        spans = [(node.lineno, node.end_lineno) for node in ast.walk(ast.parse("\n".join(lines)))
+                 if isinstance(node, ast.FunctionDef)]
+    else:
+        spans = cpp_functions(lines) if path.endswith((".h", ".cc")) else []
+    limit = MAX_TEST_FUNCTION_LINES if path.startswith("tests/") else MAX_FUNCTION_LINES
+    for first, last in spans:
+        length = sum(bool(line) and not TABLE_ROW.match(line) for line in lines[first - 1:last])
+        if length > limit:
+            yield first, f"a function of {length} lines, at most {limit}"
+
+
+def check_readme_columns(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """The row of a table cannot be wrapped, so there the limit holds for each cell."""
+    if os.path.basename(path) != "README.md":
+        return
+    for number, line in enumerate(lines, 1):
+        shown = re.sub(r"\]\([^)]*\)", "]", line)
+        width = max(map(len, shown.strip("| ").split(" | "))) if line[:1] == "|" else len(line)
+        if width > README_COLUMNS:
+            yield number, f"{width} columns, at most {README_COLUMNS}"
+
+
+def check_citations(lines_of: dict[str, list[str]]) -> Iterator[tuple[str, int, str]]:
+    rules = {line.split()[1] for line in lines_of.get(SAFETY_RULES, []) if line.startswith("### ")}
+    for path, lines in lines_of.items():
+        if kind_of(path) not in CODE | {".md", ".txt"}:
+            continue
+        for number, line in enumerate(lines, 1):
+            for rule in set(RULE_NUMBER.findall(line)) - rules:
+                yield path, number, f"rule {rule} is not in {SAFETY_RULES}"
+    for path in GUIDES:
+        for number, line in enumerate(lines_of.get(path, []), 1):
+            for named in re.findall(r"`(\w+/[\w/]+\.\w+)`", line):
+                if named not in lines_of:
+                    yield path, number, f"{named} does not exist"
 
 
 def check_waits(path, lines):
@@ -240,8 +304,8 @@ def check_readmes(files, lines_of):
                 yield readme, 1, f"missing, the folder has {len(members)} files"
             continue
         length = len(lines_of[readme])
-        if not README_LINES[0] <= length <= README_LINES[1]:
-            yield readme, 1, f"{length} lines, a README has {README_LINES[0]} to {README_LINES[1]}"
+        if length < README_LEAST_LINES:
+            yield readme, 1, f"{length} lines, a README has at least {README_LEAST_LINES}"
 
 
 def quoted_table(lines):
@@ -282,9 +346,11 @@ def check(root):
     for path, lines in lines_of.items():
         found = [check_includes(path, lines), check_lines(path, lines),
                  check_mirror(path, lines_of), check_script(root, path, lines),
-                 check_hiding(path, lines, lines_of), check_waits(path, lines)]
+                 check_hiding(path, lines, lines_of), check_waits(path, lines),
+                 check_functions(path, lines), check_readme_columns(path, lines)]
         problems += [(path, number, text) for group in found for number, text in group]
     problems += check_readmes(lines_of, lines_of)
+    problems += check_citations(lines_of)
     if "ARCHITECTURE.md" in lines_of:
         quote = check_quote(lines_of["ARCHITECTURE.md"])
         problems += [("ARCHITECTURE.md", number, text) for number, text in quote]
@@ -305,13 +371,21 @@ def self_test():
             "common/a.cc": '#include "common/a.h"\n', "tests/common/a_test.cc": "\n",
             "rpc/b.h": '#include "common/a.h"\n#include "cairn/v1/c.pb.h"\n',
             "rpc/one.h": "inline constexpr int kOne = 1;\n",
+            SAFETY_RULES: "### M1 A rule\n`tests/common/a_test.cc`\n",
+            "common/class.h": "// Rule M1.\nclass A {\n" + "  void F() {\n  }\n" * 300 + "};\n",
             "scripts/good.sh": "#!/bin/bash\ntrue\n"}
     bad = [
         ("common/b.h", '#include "rpc/b.h"\n', "common/b.h:1: common may not include rpc/b.h"),
         ("client/b.h", '\n#include "metaserver/b.h"\n', "client/b.h:2: client may not"),
         ("raft/core/b.h", '#include "common/file.h"\n', "raft/core may not include common/file.h"),
         ("metaserver/b.h", '#include "tests/b.h"\n', "may not include tests/b.h"),
-        ("common/long.h", "\n" * 401, "common/long.h:401: 401 lines"),
+        ("common/long.h", "void F() {\n" + '  G("}");\n' * 59 + "}\n", "1: a function of 61 lines"),
+        ("scripts/long.py", "def f():\n" + "    g()\n" * 60, "1: a function of 61 lines"),
+        ("README.md", "x" * 121 + "\n", "README.md:1: 121 columns"),
+        ("README.md", f"| a | {'x' * 121} |\n", "README.md:1: 121 columns"),
+        ("rpc/cites.h", "// See rule M2.\n", "rpc/cites.h:1: rule M2 is not in"),
+        ("tests/cites.h", "TEST(A, RuleC10Holds);\n", "tests/cites.h:1: rule C10 is not in"),
+        ("CONTRIBUTING.md", "`rpc/gone.h`\n", "rpc/gone.h does not exist"),
         ("common/wide.h", "x" * 101 + "\n", "common/wide.h:1: 101 columns"),
         ("proto/wide.proto", "x" * 141 + "\n", "proto/wide.proto:1: 141 columns"),
         ("common/blank.h", "x \n", "common/blank.h:1: trailing whitespace"),

@@ -36,7 +36,7 @@ class BlockRepair {
   Status CopyMissing(const Group& group, ChunkId id, ServerId from);
 
   // After an unclean stop: each suspect block is copied from a member that certainly has it as it
-  // was or newer; what matches nowhere is adopted as it is (DESIGN 6.4). kUnavailable: a block
+  // was or newer; what matches nowhere is adopted as it is. kUnavailable: a block
   // would have to be adopted while `patient` and a member has not been heard: its map may be
   // behind, or it may be starting as this server is; or a copy could not be fetched or put in
   // place.

@@ -55,10 +55,10 @@ struct ReplicaContext {
   void StopWorkers();
 
   // Looks at what the store answered: a disk that failed is not trusted again, this server stops
-  // serving and lets the cluster remove it (DESIGN 6.8).
+  // serving and lets the cluster remove it.
   void HeardStore(const Status& status);
   // What a write is answered with. Writers are told before a disk of the group is full, so that the
-  // write that meets it waits for its own answer (DESIGN 6.8).
+  // write that meets it waits for its own answer.
   v1::WriteChunkResponse WriteAnswer(PgId group);
 
   ChunkStore& store;

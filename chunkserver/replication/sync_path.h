@@ -1,5 +1,5 @@
 // fsync at the primary: data and index of the chunks are on disk on every member that must have
-// them, before the answer (DESIGN 6.5). Writes ordered before it are finished first. If the group
+// them, before the answer. Writes ordered before it are finished first. If the group
 // has lost power since the oldest write that it is to cover, it is refused with kIoError
 // (decision 0006).
 #pragma once

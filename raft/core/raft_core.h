@@ -29,7 +29,7 @@ struct CoreOptions {
   ServerId self;
   Incarnation incarnation;  // of this start, durable (rule M4)
   uint64_t seed = 0;        // spreads election timeouts
-  // The order of these is the proof of the lease (DESIGN 9).
+  // The order of these is the proof of the lease.
   Time heartbeat = std::chrono::milliseconds(100);
   Time lease = std::chrono::milliseconds(400);
   Time election_min = std::chrono::milliseconds(500);

@@ -1,4 +1,4 @@
-"""Disks that fill up: ENOSPC is told by the write that found no room (DESIGN 6.8), and files can be
+"""Disks that fill up: ENOSPC is told by the write that found no room, and files can be
 removed."""
 
 import contextlib
