@@ -18,7 +18,7 @@ class HandleOwner {
   uint64_t Add(std::shared_ptr<void> object) {
     const auto handle = reinterpret_cast<uint64_t>(object.get());
     const absl::MutexLock lock(&mu_);
-    objects_.emplace(handle, std::move(object));
+    objects_[handle] = std::move(object);
     return handle;
   }
 
