@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "common/await.h"
 #include "common/logging.h"
+#include "rpc/channel_pin.h"
 #include "rpc/connection.h"
 #include "rpc/dial.h"
 #include "rpc/hello.h"
@@ -54,6 +55,11 @@ class FrameChannel final : public Channel {
     return last_peer_;
   }
 
+  void Pin(const std::string& cluster_id) {
+    absl::MutexLock lock(&mu_);
+    first_cluster_ = cluster_id;
+  }
+
   void Close() override {
     std::shared_ptr<Connection> connection;
     {
@@ -89,7 +95,7 @@ class FrameChannel final : public Channel {
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   v1::Hello last_peer_ ABSL_GUARDED_BY(mu_);
-  std::string first_cluster_ ABSL_GUARDED_BY(mu_);  // the first that a peer has named
+  std::string first_cluster_ ABSL_GUARDED_BY(mu_);  // pinned, or the first that a peer named
   // Until then calls fail at once with last_failure_: a dead server must not cost every call a
   // connect timeout.
   BootTime retry_at_ ABSL_GUARDED_BY(mu_){};
@@ -211,6 +217,10 @@ void FrameChannel::NoteFailure(const Status& why) {
 std::shared_ptr<Channel> MakeChannel(Address address, ChannelOptions options,
                                      std::shared_ptr<Poller> poller) {
   return std::make_shared<FrameChannel>(std::move(address), std::move(options), std::move(poller));
+}
+
+void PinCluster(Channel& channel, const std::string& cluster_id) {
+  dynamic_cast<FrameChannel&>(channel).Pin(cluster_id);
 }
 
 }  // namespace cairn

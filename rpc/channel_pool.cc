@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "rpc/channel_pin.h"
+
 namespace cairn {
 
 namespace {
@@ -36,11 +38,7 @@ std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wante
 void ChannelPool::SetHello(const v1::Hello& hello) {
   absl::MutexLock lock(&mu_);
   options_.hello = hello;
-  if (hello.role() != v1::ROLE_CLIENT) return;
-  // A client's channel stays with the first cluster that it meets. One that has met none would
-  // accept any, so it is made anew when it is next asked for.
-  absl::erase_if(channels_,
-                 [](const auto& entry) { return entry.second->peer().cluster_id().empty(); });
+  for (const auto& [name, channel] : channels_) PinCluster(*channel, hello.cluster_id());
 }
 
 }  // namespace cairn

@@ -61,10 +61,10 @@ TEST_F(ChannelPoolTest, AClientRefusesAnotherClusterAtAnAddressThatItHadNotReach
   options.hello.clear_cluster_id();
   options.hello.set_role(v1::ROLE_CLIENT);
   ChannelPool pool(options);
-  pool.Get(ServerAddress());
+  const auto channel = pool.Get(ServerAddress());
   options.hello.set_cluster_id("cluster-b");
   pool.SetHello(options.hello);
-  EXPECT_EQ(ErrorOf(Ask(*pool.Get(ServerAddress()), kEcho, "x")).code(), ErrorCode::kWrongCluster);
+  EXPECT_EQ(ErrorOf(Ask(*channel, kEcho, "x")).code(), ErrorCode::kWrongCluster);
 }
 
 }  // namespace
