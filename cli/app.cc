@@ -147,7 +147,7 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
   try {
     app.parse(std::move(arguments));
   } catch (const CLI::Success& help) {
-    if (help_verb && app.remaining_size() > 0) {
+    if (help_verb && app.remaining_size(/*recurse=*/true) > 0) {
       return Fail(ErrorCode::kInvalidArgument, "{}", ExplainUsageError(app, help));
     }
     app.exit(help, console.out, console.err);

@@ -15,11 +15,11 @@ std::string FromEnvironment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-bool HasClientRole(const std::string& certificate) {
+bool PredatesRoles(const std::string& certificate) {
   const Result<CertificateFile> file = LoadCertificateFile("certificate", certificate);
   if (!file) return false;
   const Result<CertificateIdentity> identity = IdentityOfCertificate(file->first());
-  return identity && identity->role == v1::ROLE_CLIENT;
+  return identity && identity->role == v1::ROLE_NONE;
 }
 
 Result<ClusterAccess> AccessOfConfig(const HostConfig& config) {
@@ -117,7 +117,7 @@ Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
   if (!options.tls_directory.empty()) {
     const std::string directory = std::filesystem::absolute(options.tls_directory).string();
     // Before certificates had roles a mount took admin.crt, and with those it still does.
-    const bool has_roles = HasClientRole(directory + "/client.crt");
+    const bool has_roles = !PredatesRoles(directory + "/client.crt");
     const TlsFiles found =
         FindClientCertificates(directory, has_roles ? options.use : CertificateUse::kCommand);
     return found.empty() ? CertificateFiles(directory, "admin") : found;

@@ -1,3 +1,5 @@
+#include <filesystem>
+
 #include "cli/dev/metaservers.h"
 #include "cli/dev/server_files.h"
 #include "cli/dev/servers.h"
@@ -46,10 +48,14 @@ void Tell(const DevCluster& cluster, const DevMember& member, bool json, const C
       member.name(), frames, grpc, DirOption(cluster.directory(), LookupEnvironment::OfProcess()));
 }
 
-// It joins by itself, as a chunkserver does after `dev start`.
+// Returns when it listens. It joins by itself.
 Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const Console& console) {
   const DevMember member{DevRole::kChunk, cluster.shape().chunk};
   RETURN_IF_ERROR(StartServer(cluster, member));
+  WaitUntil(Deadline::After(kStartTime), [&] {
+    return std::filesystem::exists(cluster.SocketFile(member)) || !CheckRuns(cluster, member).ok();
+  });
+  RETURN_IF_ERROR(CheckRuns(cluster, member));
   const std::string frames = fmt::format("127.0.0.1:{}", cluster.shape().chunk_ports.back());
   if (json) {
     console.out << fmt::format("{{\"name\":{},\"number\":{},\"frames\":{}}}\n",

@@ -99,12 +99,13 @@ Status AddChunkserver(Shape& shape) {
   ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, PortsOutside(shape, 1));
   shape.chunk_ports.push_back(ports[0]);
   ++shape.chunk;
+  ++shape.added_chunk;
   return OkStatus();
 }
 
 Status CheckSameShape(const Shape& shape, const ShapeFlags& flags) {
   RETURN_IF_ERROR(CheckSame("--meta", shape.founders, flags.meta));
-  RETURN_IF_ERROR(CheckSame("--chunk", shape.chunk, flags.chunk));
+  RETURN_IF_ERROR(CheckSame("--chunk", shape.chunk - shape.added_chunk, flags.chunk));
   RETURN_IF_ERROR(CheckSame("--disks", shape.disks, flags.disks));
   RETURN_IF_ERROR(CheckSame("--copies", shape.copies, flags.copies));
   return CheckSame("--min-active", shape.min_active, flags.min_active);
@@ -134,6 +135,7 @@ std::string FormatShape(const Shape& shape) {
              "disks = {}\ncopies = {}\nmin_active = {}\nfounded = {}\nmounts = [{}]\n",
              QuoteToml(shape.cluster_id), shape.meta, shape.founders, shape.chunk, shape.disks,
              shape.copies, shape.min_active, shape.founded, mounts) +
+         (shape.added_chunk == 0 ? "" : fmt::format("added_chunk = {}\n", shape.added_chunk)) +
          Ports(shape);
 }
 
@@ -144,6 +146,7 @@ Result<Shape> ParseShape(const std::string& name, std::string_view text) {
   shape.meta = static_cast<int>(reader.Integer("meta", 1, 1, kMaxDevMetaservers));
   shape.founders = static_cast<int>(reader.Integer("founders", shape.meta, 1, shape.meta));
   shape.chunk = static_cast<int>(reader.Integer("chunk", 3, 1, kMaxDevServers));
+  shape.added_chunk = static_cast<int>(reader.Integer("added_chunk", 0, 0, shape.chunk - 1));
   shape.disks = static_cast<int>(reader.Integer("disks", 1, 1, kMaxDevDisks));
   const int most_copies = shape.chunk * shape.disks;
   shape.copies = static_cast<int>(reader.Integer("copies", 3, 1, most_copies));

@@ -25,6 +25,7 @@ struct Shape {
   int meta = 3;           // processes, whether they are in the group or not
   int founders = 3;       // the first so many founded the group; mounts are told of these
   int chunk = 3;
+  int added_chunk = 0;    // so many of them came by `dev add chunk`
   int disks = 1;          // of each chunkserver
   int copies = 3;
   int min_active = 0;     // 0: the default for that many copies

@@ -69,14 +69,14 @@ TEST_F(ClusterLookupTest, AddressesUseTheCertificatesOfTheHost) {
   EXPECT_EQ(FindCluster(options_, environment_).value().tls.certificate, certificate);
 }
 
-TEST_F(ClusterLookupTest, AMountKeepsTheAdminCertificateBesideOneWithoutARole) {
+TEST_F(ClusterLookupTest, AMountDoesNotBecomeAdminWhenItsCertificateIsDamaged) {
   for (const char* name : {"client.crt", "client.key", "admin.crt", "admin.key"}) {
     scratch_.Write(std::string("old/") + name, "");
   }
   options_.tls_directory = scratch_.path() + "/old";
   options_.use = CertificateUse::kMount;
   EXPECT_EQ(FindCluster(options_, environment_).value().tls.certificate,
-            options_.tls_directory + "/admin.crt");
+            options_.tls_directory + "/client.crt");
 }
 
 TEST_F(ClusterLookupTest, TheMountSourceIsTheFramesPortOfTheSameHosts) {

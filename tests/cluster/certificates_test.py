@@ -180,6 +180,17 @@ def a_host_that_cannot_start_is_in_the_log_of_the_metaserver():
         made.await_line("meta1", f"has no certificate; it needs one of the CA in {authority}")
 
 
+def a_mount_prefers_its_own_certificate_only_if_that_has_a_role():
+    with role_cluster(metaservers=1) as made:
+        made.write_files()
+        client = made.issue("client", "tls")
+        words = ["mount", "localhost", made.root, "--print-fstab", "--tls-dir", client.parent]
+        assert "client.crt" in cairn(*words).stdout
+        (made.root / "names").write_text("subjectAltName=DNS:cairn\n")
+        made.sign_again(client, "-extfile", made.root / "names")
+        assert "admin.crt" in cairn(*words).stdout
+
+
 def a_chunkserver_joins_once_its_expired_certificate_is_renewed():
     with role_cluster(metaservers=1) as made:
         made.write_files()
@@ -297,6 +308,7 @@ def the_authority_is_replaced_under_a_mount():
 if __name__ == "__main__":
     main(bad_certificates_and_ports_are_explained,
          a_host_that_cannot_start_is_in_the_log_of_the_metaserver,
+         a_mount_prefers_its_own_certificate_only_if_that_has_a_role,
          a_chunkserver_joins_once_its_expired_certificate_is_renewed,
          a_mount_outlasts_servers_that_restart_with_expired_certificates,
          a_metaserver_that_its_peers_would_refuse_is_named,

@@ -178,6 +178,7 @@ def an_added_chunkserver_takes_over_the_data():
         made.cairn("dev", "add", "chunk")
         wait_until(lambda: [each["up"] for each in made.status()["chunkservers"]] == [True, True],
                    30, "the chunkserver to join")
+        made.up()  # The options that it was made with still fit.
         made.cairn("server", "drain", 1, "--wait")
         assert "all is well" in made.cairn("fsck").stdout
 
