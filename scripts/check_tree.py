@@ -123,10 +123,10 @@ WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Time
                              r"|chrono::system_clock)\b")
 TIMED_WAITS = {"common/await.h", "common/await.cc"}
 SAFETY_RULES = "docs/safety_rules.md"
-RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z][A-Za-z]))")
+RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
 # These pages are a newcomer's way into the tree, so the paths that they name must exist.
 GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
-FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| -> .*)* \{( +//.*)?$")
+FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| ABSL_\w+| -> .*)* \{( +//.*)?$")
 TABLE_ROW = re.compile(r"\s*case .*:( +return .*;)?( +//.*)?$")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]')
 
@@ -193,7 +193,9 @@ def check_lines(path, lines):
 def cpp_functions(lines: list[str]) -> list[tuple[int, int]]:
     """Returns the first and last line number of each outermost function body."""
     spans, first, depth = [], 0, 0
-    for number, line in enumerate(lines, 1):
+    text = re.sub(r'(?s)\bR"(\w*)\(.*?\)\1"', lambda raw: "\n" * raw[0].count("\n"),
+                  "\n".join(lines))
+    for number, line in enumerate(text.split("\n"), 1):
         if not first:
             if FUNCTION_OPENS.search(line):
                 first, depth = number, 1
@@ -209,7 +211,12 @@ def cpp_functions(lines: list[str]) -> list[tuple[int, int]]:
 def check_functions(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
     """Blank lines and the rows of a switch that is a table do not count."""
     if path.endswith(".py"):
-        spans = [(node.lineno, node.end_lineno) for node in ast.walk(ast.parse("\n".join(lines)))
+        try:
+            tree = ast.parse("\n".join(lines))
+        except SyntaxError as error:
+            yield error.lineno, error.msg
+            return
+        spans = [(node.lineno, node.end_lineno) for node in ast.walk(tree)
                  if isinstance(node, ast.FunctionDef)]
     else:
         spans = cpp_functions(lines) if path.endswith((".h", ".cc")) else []

@@ -196,7 +196,7 @@ TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
   }
 }
 
-TEST_F(LeasedTest, TheKernelKeepsNothingThatWasReadWithoutALease) {
+TEST_F(LeasedTest, RuleL2TheKernelKeepsNothingThatWasReadWithoutALease) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());

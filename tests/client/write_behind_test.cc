@@ -273,7 +273,7 @@ TEST_F(RuleC9, AHandleFromBeforeTheCutWritesUnderTheNewGeneration) {
   Close(file);
 }
 
-TEST_F(WriteBehindTest, AppendsFindTheEndBuffersIncluded) {
+TEST_F(WriteBehindTest, RuleL7AppendsFindTheEndBuffersIncluded) {
   OpenFilePtr file = Create("a", O_RDWR | O_APPEND);
   ASSERT_TRUE(Write(file, 0, "one").ok());
   ASSERT_TRUE(Write(file, 0, "two").ok());
