@@ -35,6 +35,9 @@ def write_until_full(file):
             assert error.errno == errno.ENOSPC, error
             return pieces
         pieces += 1
+        # A mount may buffer 64 MiB of a file, which is more than the last 5 % of this small disk.
+        if pieces % 16 == 0:
+            os.fsync(file)
 
 
 def the_write_that_finds_no_room_says_so():
@@ -45,7 +48,7 @@ def the_write_that_finds_no_room_says_so():
         wait_until(lambda: c.health_codes() & {"FULL", "NEAR_FULL"}, 10, "health to say so")
         os.fsync(file)  # what was acknowledged is there, and nobody is told twice
         os.close(file)
-        assert (c.mount / "big").stat().st_size == pieces << 20
+        assert (c.mount / "big").stat().st_size == pieces << 20, "accepted writes were lost"
         (c.mount / "big").unlink()
         wait_until(lambda: not c.health_codes() & {"FULL", "NEAR_FULL"}, 60, "the room to be back")
         (c.mount / "small").write_bytes(b"x" * 100_000)
