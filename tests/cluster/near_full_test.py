@@ -3,6 +3,7 @@ removed."""
 
 import contextlib
 import errno
+import itertools
 import os
 import pathlib
 import tempfile
@@ -59,9 +60,9 @@ def the_write_that_finds_no_room_says_so():
 def filled_up(directory):
     """Somebody else takes all the room that is left there."""
     filler = pathlib.Path(directory) / "filler"
-    with open(filler, "wb") as file:
-        left = os.statvfs(directory)
-        os.posix_fallocate(file.fileno(), 0, left.f_bavail * left.f_frsize)
+    with open(filler, "wb", buffering=0) as file:
+        # The servers write meanwhile, so how much is left cannot be asked beforehand.
+        assert_no_room(file.writelines, itertools.repeat(PIECE))
     try:
         yield
     finally:
