@@ -30,6 +30,17 @@ TEST(NearFullTest, TheMetaserverKnowsAllDisks) {
   EXPECT_FALSE(near_full.Now());
 }
 
+TEST(NearFullTest, AMetaserverThatHasNotHeardYetDoesNotCancelAPrimarysWarning) {
+  ManualClock clock;
+  client::NearFull near_full(clock);
+  near_full.HeardOfDisk();
+  near_full.HeardOfCluster(false);
+  EXPECT_TRUE(near_full.Now());
+  clock.Advance(client::NearFull::kMetaserverLag);
+  near_full.HeardOfCluster(false);
+  EXPECT_FALSE(near_full.Now());
+}
+
 class NearFullMountTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
