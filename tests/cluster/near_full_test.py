@@ -36,13 +36,14 @@ def write_until_full(file):
             assert error.errno == errno.ENOSPC, error
             return pieces
         pieces += 1
-        # A mount may buffer 64 MiB of a file, which is more than the last 5 % of this small disk.
+        # A mount may buffer 64 MiB of a file, which is most of the last 5 % of this small disk.
         if pieces % 16 == 0:
             os.fsync(file)
 
 
 def the_write_that_finds_no_room_says_so():
-    with small_disk("1200m"), cluster(meta=1, chunkservers=1, copies=1) as c:
+    # The last 5 % must also outlast the 100 ms between two looks at the free space.
+    with small_disk("2400m"), cluster(meta=1, chunkservers=1, copies=1) as c:
         file = os.open(c.mount / "big", os.O_CREAT | os.O_WRONLY)
         pieces = write_until_full(file)
         assert pieces > 300, pieces
