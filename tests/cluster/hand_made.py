@@ -47,7 +47,8 @@ class HandMadeCluster(Cluster):
     configuration."""
 
     def __init__(self, root, metaservers=3, mounts=1, network=None, raft=None, chunkservers=1,
-                 copies=1):
+                 copies=1, mount_timeout=60):
+        self.mount_timeout = mount_timeout
         super().__init__(root, mounts=0)
         self.network, self.raft, self.copies = network, raft or {}, copies
         self.directory.mkdir()
@@ -158,7 +159,8 @@ class HandMadeCluster(Cluster):
         for number, mount in enumerate(self.mounts, 1):
             mount.mkdir()
             run(*self.inside(f"mount{number}"), binaries() / "cairn", "mount", mount,
-                "--dir", self.directory, "-o", f"log={self.directory}/log/mount{number}.log")
+                "--dir", self.directory,
+                "-o", f"log={self.directory}/log/mount{number}.log,timeout={self.mount_timeout}")
         return self
 
     def found(self):

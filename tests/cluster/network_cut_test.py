@@ -115,7 +115,8 @@ def cut_for_a_while(c, names, caller):
 
 def a_host_that_was_cut_off_is_back_at_once():
     with Hosts(4, mounts=2) as hosts, \
-            hand_made_cluster(network=hosts, mounts=2, chunkservers=4, copies=3) as c, \
+            hand_made_cluster(network=hosts, mounts=2, chunkservers=4, copies=3,
+                              mount_timeout=SECONDS + 60) as c, \
             Caller(make_and_remove(c.mounts[CUT_MOUNT])) as caller, \
             Caller(write_and_sync(c.mounts[OTHER_MOUNT])) as writer:
         late = []
