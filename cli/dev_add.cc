@@ -52,10 +52,14 @@ void Tell(const DevCluster& cluster, const DevMember& member, bool json, const C
 Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const Console& console) {
   const DevMember member{DevRole::kChunk, cluster.shape().chunk};
   RETURN_IF_ERROR(StartServer(cluster, member));
-  WaitUntil(Deadline::After(kStartTime), [&] {
+  const bool in_time = WaitUntil(Deadline::After(kStartTime), [&] {
     return std::filesystem::exists(cluster.SocketFile(member)) || !CheckRuns(cluster, member).ok();
   });
   RETURN_IF_ERROR(CheckRuns(cluster, member));
+  if (!in_time) {
+    return Fail(ErrorCode::kUnavailable, "{} runs but does not listen yet\n{}", member.name(),
+                LogTail(cluster, member));
+  }
   const std::string frames = fmt::format("127.0.0.1:{}", cluster.shape().chunk_ports.back());
   if (json) {
     console.out << fmt::format("{{\"name\":{},\"number\":{},\"frames\":{}}}\n",
