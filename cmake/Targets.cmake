@@ -1,15 +1,13 @@
 # Every translation unit starts from one precompiled header; the headers are most of a build's time.
 option(CAIRN_PRECOMPILED "Start every translation unit from one precompiled header" ON)
-# On, a full build is faster. Off, a changed proto or header rebuilds only what includes it.
-option(CAIRN_PRECOMPILE_OURS "Also precompile generated headers and those of common/" ON)
-function(cairn_precompiled_header name header)
-  if(NOT CAIRN_PRECOMPILE_OURS)
-    set(header precompiled_libraries.h)
-  endif()
+# It holds only libraries, so a changed proto or header rebuilds nothing but what includes it.
+function(cairn_precompiled_header name)
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
-  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
-  target_precompile_headers(${name} PRIVATE ${CMAKE_SOURCE_DIR}/cmake/${header})
-  target_link_libraries(${name} PRIVATE cairn_proto absl::synchronization absl::flat_hash_map
+  target_precompile_headers(${name} PRIVATE ${ARGN}
+    <algorithm> <atomic> <chrono> <deque> <filesystem> <functional> <list> <map> <optional> <set> <span> <thread> <variant>
+    <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/synchronization/mutex.h> <fmt/format.h>
+    <google/protobuf/descriptor.pb.h> <google/protobuf/generated_message_bases.h> <spdlog/spdlog.h> <tl/expected.hpp>)
+  target_link_libraries(${name} PRIVATE protobuf::libprotobuf absl::synchronization absl::flat_hash_map
                         spdlog::spdlog tl::expected)
   # Never out of a cache: g++ knows #pragma once files of a precompiled header by their times, and one
   # made from another checkout's files defines everything twice.
@@ -18,8 +16,8 @@ function(cairn_precompiled_header name header)
 endfunction()
 if(CAIRN_PRECOMPILED)
   file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "// Carries the precompiled header.\n")
-  cairn_precompiled_header(cairn_precompiled precompiled.h)
-  cairn_precompiled_header(cairn_precompiled_tests precompiled_tests.h)
+  cairn_precompiled_header(cairn_precompiled)
+  cairn_precompiled_header(cairn_precompiled_tests <gmock/gmock.h>)
   target_compile_options(cairn_precompiled_tests PRIVATE -O0)
   target_link_libraries(cairn_precompiled_tests PRIVATE GTest::gmock)
 endif()

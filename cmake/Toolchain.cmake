@@ -31,6 +31,9 @@ if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize=null,alignment,object-size,vptr
                       -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${CAIRN_SANITIZE})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CAIRN_SANITIZE MATCHES address)
+    add_compile_definitions(__SANITIZE_ADDRESS__)  # g++ defines it by itself.
+  endif()
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -39,7 +42,10 @@ endif()
 
 # For our own code only; generated code is compiled without.
 set(CAIRN_WARNINGS -Wall -Wextra -Wshadow -Wconversion -Werror)
-if(CAIRN_SANITIZE)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # g++ is the judge of warnings, but only clang checks which lock guards what.
+  set(CAIRN_WARNINGS -Wall -Wthread-safety)
+elseif(CAIRN_SANITIZE)
   # Instrumented, g++ 12 warns of overflows that are not there; the other builds watch over warnings.
   list(APPEND CAIRN_WARNINGS -Wno-error)
 endif()

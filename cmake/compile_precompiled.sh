@@ -13,8 +13,7 @@ while [ $# -gt 1 ]; do
   esac
   shift
 done
-[[ $output == *.gch ]] || exit 0
+[[ $output == *.[gp]ch ]] || exit 0
 
-# CMake's own wrapper is left out: it holds nothing but the path of our header.
 sed -e '1s/^[^:]*://' -e 's/\\$//' -e "s/['\"]/\\\\&/g" "$dependencies" | xargs printf '%s\n' |
-  grep -v '/cmake_pch\.hxx' | xargs -d '\n' cat | sha256sum >"$output.sum"
+  xargs -d '\n' cat | sha256sum >"$output.sum"

@@ -70,7 +70,7 @@ class Deadline {
   BootTime at_;
 };
 
-// The figures of the design's chapter 9. Their order is the proof that leases end before what they
+// The times of leases and of heartbeats. Their order is the proof that leases end before what they
 // protect passes on; they may only change together.
 namespace timing {
 using namespace std::chrono_literals;

@@ -9,6 +9,8 @@
 #include <tuple>
 #include <utility>
 
+#include "common/format.h"
+
 namespace cairn {
 
 template <typename Tag, typename Integer>
@@ -70,18 +72,15 @@ struct std::hash<cairn::Id<Tag, Integer>> {
 };
 
 template <typename Tag, typename Integer>
-struct fmt::formatter<cairn::Id<Tag, Integer>> : fmt::formatter<Integer> {
-  template <typename Context>
-  auto format(cairn::Id<Tag, Integer> id, Context& context) const {
-    return fmt::formatter<Integer>::format(id.value, context);
+struct fmt::formatter<cairn::Id<Tag, Integer>> : fmt::formatter<uint64_t> {
+  fmt::appender format(cairn::Id<Tag, Integer> id, fmt::format_context& context) const {
+    return cairn::internal::FormatNumber(*this, id.value, context);
   }
 };
 
 template <>
-struct fmt::formatter<cairn::ChunkId> {
-  constexpr auto parse(fmt::format_parse_context& context) { return context.begin(); }
-  template <typename Context>
-  auto format(const cairn::ChunkId& id, Context& context) const {
-    return fmt::format_to(context.out(), "{}/{}", id.inode.value, id.index);
+struct fmt::formatter<cairn::ChunkId> : fmt::formatter<fmt::string_view> {
+  fmt::appender format(const cairn::ChunkId& id, fmt::format_context& context) const {
+    return cairn::internal::FormatText(*this, fmt::format("{}/{}", id.inode, id.index), context);
   }
 };

@@ -21,9 +21,19 @@ struct LogOptions {
 // kInvalidArgument: unknown level; kIoError: the file cannot be opened.
 Status InitLogging(const LogOptions& options);
 
+namespace internal {
+// spdlog's own templates would compile all of fmt into every source that logs.
+template <typename... Args>
+void Log(spdlog::level::level_enum level, fmt::format_string<Args...> format, Args&&... args) {
+  spdlog::logger& logger = *spdlog::default_logger_raw();
+  if (!logger.should_log(level)) return;
+  logger.log(level, spdlog::string_view_t(fmt::format(format, std::forward<Args>(args)...)));
+}
+}  // namespace internal
+
 }  // namespace cairn
 
-#define LOG_DEBUG(...) ::spdlog::debug(__VA_ARGS__)
-#define LOG_INFO(...) ::spdlog::info(__VA_ARGS__)
-#define LOG_WARN(...) ::spdlog::warn(__VA_ARGS__)
-#define LOG_ERROR(...) ::spdlog::error(__VA_ARGS__)
+#define LOG_DEBUG(...) ::cairn::internal::Log(::spdlog::level::debug, __VA_ARGS__)
+#define LOG_INFO(...) ::cairn::internal::Log(::spdlog::level::info, __VA_ARGS__)
+#define LOG_WARN(...) ::cairn::internal::Log(::spdlog::level::warn, __VA_ARGS__)
+#define LOG_ERROR(...) ::cairn::internal::Log(::spdlog::level::err, __VA_ARGS__)

@@ -11,6 +11,8 @@
 #include <tl/expected.hpp>
 #include <utility>
 
+#include "common/format.h"
+
 namespace cairn {
 
 // Travels in frames and in reply rows on disk: never renumber, only append.
@@ -164,9 +166,8 @@ class StatusReturn {
 }  // namespace cairn
 
 template <>
-struct fmt::formatter<cairn::Status> : fmt::formatter<std::string> {
-  template <typename Context>
-  auto format(const cairn::Status& status, Context& context) const {
-    return fmt::formatter<std::string>::format(status.ToString(), context);
+struct fmt::formatter<cairn::Status> : fmt::formatter<fmt::string_view> {
+  fmt::appender format(const cairn::Status& status, fmt::format_context& context) const {
+    return cairn::internal::FormatText(*this, status.ToString(), context);
   }
 };
