@@ -9,7 +9,6 @@
 #include "absl/time/time.h"
 #include "common/await.h"
 #include "common/logging.h"
-#include "rpc/channel_pin.h"
 #include "rpc/connection.h"
 #include "rpc/dial.h"
 #include "rpc/hello.h"
@@ -55,7 +54,7 @@ class FrameChannel final : public Channel {
     return last_peer_;
   }
 
-  void Pin(const std::string& cluster_id) {
+  void PinCluster(const std::string& cluster_id) override {
     absl::MutexLock lock(&mu_);
     first_cluster_ = cluster_id;
   }
@@ -217,10 +216,6 @@ void FrameChannel::NoteFailure(const Status& why) {
 std::shared_ptr<Channel> MakeChannel(Address address, ChannelOptions options,
                                      std::shared_ptr<Poller> poller) {
   return std::make_shared<FrameChannel>(std::move(address), std::move(options), std::move(poller));
-}
-
-void PinCluster(Channel& channel, const std::string& cluster_id) {
-  dynamic_cast<FrameChannel&>(channel).Pin(cluster_id);
 }
 
 }  // namespace cairn

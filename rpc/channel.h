@@ -67,6 +67,9 @@ class Channel {
   virtual v1::Hello peer() const = 0;
   // Fails the calls under way with kCancelled and refuses new ones.
   virtual void Close() = 0;
+  // A mount makes its first channels before it knows its cluster. From its next connection on, a
+  // channel that was made without a cluster id refuses every other cluster.
+  virtual void PinCluster(const std::string& cluster_id) = 0;
 };
 
 class Poller;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "rpc/channel_pin.h"
 
 namespace cairn {
 
@@ -38,7 +37,7 @@ std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wante
 void ChannelPool::SetHello(const v1::Hello& hello) {
   absl::MutexLock lock(&mu_);
   options_.hello = hello;
-  for (const auto& [name, channel] : channels_) PinCluster(*channel, hello.cluster_id());
+  for (const auto& [name, channel] : channels_) channel->PinCluster(hello.cluster_id());
 }
 
 }  // namespace cairn

@@ -24,7 +24,8 @@ class ChannelPool {
   // The channel to `address`, made when first asked for; connects when first used.
   // `wanted`: who must answer there; 0: whoever does. The disks of a chunkserver share an address.
   std::shared_ptr<Channel> Get(const Address& address, ServerId wanted = ServerId(0));
-  void SetHello(const v1::Hello& hello);  // for channels made from now on
+  // New channels send this hello, and existing ones are pinned to its cluster.
+  void SetHello(const v1::Hello& hello);
   const std::shared_ptr<Poller>& poller() const { return poller_; }
 
  private:
