@@ -8,20 +8,16 @@ cairn_library(cairn_chunkstore
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc metaserver_calls.cc server.cc local/local_door.cc local/local_grants.cc
-          local/local_page.cc replication/attachment.cc replication/block_repair.cc
-          replication/chunk_gate.cc replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc
-          replication/damage_list.cc
+          local/local_page.cc replication/attachment.cc replication/block_repair.cc replication/chunk_gate.cc
+          replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc replication/damage_list.cc
           replication/epoch_barrier.cc replication/fence_list.cc replication/fsck_path.cc replication/group_jobs.cc
-          replication/group_table.cc replication/map_path.cc
-          replication/member_comparer.cc replication/member_faults.cc replication/member_path.cc
-          replication/member_probes.cc replication/peers.cc
+          replication/group_table.cc replication/map_path.cc replication/member_comparer.cc
+          replication/member_faults.cc replication/member_path.cc replication/member_probes.cc replication/peers.cc
           replication/primary_groups.cc replication/read_path.cc replication/replica.cc replication/removal_path.cc
           replication/replica_context.cc replication/surplus_chunks.cc replication/sync_path.cc
-          replication/takeover.cc replication/wire.cc replication/workers.cc replication/write_admission.cc
-          replication/write_path.cc
-          replication/write_sends.cc
-          scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc service/fault_service.cc
-          service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
+          replication/takeover.cc replication/wire.cc replication/write_admission.cc replication/write_path.cc
+          replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
+          service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
   DEPS cairn_chunkstore cairn_grpc)
 cairn_executable(cairn-chunkserver
   SOURCES main.cc

@@ -4,13 +4,10 @@
 #include <thread>
 
 #include "cli/survey.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
-
-using client::Earlier;
-using client::IsTransient;
 
 namespace {
 // A handover ends within a second, a change of membership when a majority has two more entries on

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
@@ -171,7 +171,7 @@ Status AdoptFounder(AdminClient& client, const Birth& birth, const v1::Metaserve
   for (const v1::MetaserverMember& each : birth.founders) *request.add_founders() = each;
   v1::AdoptMetaserverResponse response;
   return client.CallAt(GrpcOf(founder), "AdoptMetaserver", request, response,
-                       client::Earlier(deadline, kPatientSurveyTime));
+                       Earlier(deadline, kPatientSurveyTime));
 }
 
 namespace {
@@ -193,14 +193,14 @@ Result<BirthStep> TakeBirthStep(AdminClient& client, const Birth& birth, bool bo
   const v1::GetStatusRequest request;
   const v1::GetStatusResponse type;
   const Survey survey = TakeSurvey(client, {"GetStatus", &request, &type},
-                                   client::Earlier(deadline, kPatientSurveyTime));
+                                   Earlier(deadline, kPatientSurveyTime));
   ASSIGN_OR_RETURN(BirthStep step, PlanBirth(birth, born_before, survey));
   Status done;
   for (const v1::MetaserverMember& founder : step.adopt) {
     if (done.ok()) done = AdoptFounder(client, birth, founder, deadline);
   }
   if (step.kind == BirthStep::Kind::kFound) done = Found(client, birth, deadline);
-  if (!done.ok() && !client::IsTransient(done.code())) return Fail(done);
+  if (!done.ok() && !IsTransient(done.code())) return Fail(done);
   if (!done.ok()) return Wait(done.message());
   if (step.kind == BirthStep::Kind::kBorn || step.kind == BirthStep::Kind::kWait) return step;
   return Wait("no metaserver has said yet that the cluster is founded");

@@ -8,7 +8,7 @@
 #include "cli/interruption.h"
 #include "cli/progress_line.h"
 #include "cli/repair_text.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn {
 
@@ -43,7 +43,7 @@ Result<DrainLook> LookAtDrain(AdminClient& client, const DiskIds& disks) {
   const v1::GetStatusResponse type;
   const Result<Answers> answers =
       AskBest(client, {"GetStatus", &request, &type}, Deadline::After(kSurveyTime));
-  if (!answers.has_value() && !client::IsTransient(answers.error().code()))
+  if (!answers.has_value() && !IsTransient(answers.error().code()))
     return Fail(answers.error());
   if (!answers.has_value() || !answers->best().Leads()) return look;
   ReadLook(static_cast<const v1::GetStatusResponse&>(*answers->best().answer), disks, look);

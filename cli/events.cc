@@ -2,7 +2,7 @@
 #include "cli/interruption.h"
 #include "cli/quantities.h"
 #include "cli/verb.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn {
 
@@ -85,7 +85,7 @@ Result<ExitCode> Follow(AdminClient& client, const EventsOptions& options, const
   Status before;
   do {
     const Status shown = ShowNewer(client, limit, options.cluster.json, last, console);
-    if (!shown.ok() && !client::IsTransient(shown.code())) return Fail(shown);
+    if (!shown.ok() && !IsTransient(shown.code())) return Fail(shown);
     if (!shown.ok() && before.ok()) console.err << "cairn: " << shown.message() << "; waiting\n";
     if (shown.ok()) limit = 0;
     before = shown;

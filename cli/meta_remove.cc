@@ -3,7 +3,7 @@
 #include "cli/admin_client.h"
 #include "cli/survey.h"
 #include "cli/verb.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn {
 
@@ -20,7 +20,7 @@ Status RemoveStepByStep(AdminClient& client, const RemoveOptions& options, Deadl
   v1::RemoveMetaserverRequest request;
   request.set_server(options.server);
   bool asked = false;
-  const Deadline doubt = client::Earlier(deadline, std::chrono::seconds(1));
+  const Deadline doubt = Earlier(deadline, std::chrono::seconds(1));
   for (;;) {
     v1::RemoveMetaserverResponse step;
     const Status status = client.CallLeader("RemoveMetaserver", request, step, deadline);

@@ -8,7 +8,7 @@
 #include "cli/progress_line.h"
 #include "cli/scrub_text.h"
 #include "cli/verb.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn {
 
@@ -47,7 +47,7 @@ void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& l
 Result<ScrubLook> LookAtScrub(const ScrubStartOptions& options, const ScrubOrders& orders) {
   ScrubLook look;
   const Result<Fleet> fleet = FetchFleet(options.cluster);
-  if (!fleet.has_value() && !client::IsTransient(fleet.error().code())) {
+  if (!fleet.has_value() && !IsTransient(fleet.error().code())) {
     return Fail(fleet.error());
   }
   look.known = fleet.has_value() && fleet->led;

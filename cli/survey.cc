@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "cli/admin_client.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
@@ -120,7 +120,7 @@ const MemberAnswer* BestOf(const Survey& survey) {
   const MemberAnswer* best = nullptr;
   for (const MemberAnswer& answer : survey) {
     // Another one's answer may be of more use.
-    if (!answer.Answers() || client::IsTransient(answer.answered.code())) continue;
+    if (!answer.Answers() || IsTransient(answer.answered.code())) continue;
     if (best == nullptr || CountsMore(answer, *best)) best = &answer;
   }
   return best;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/attributes.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

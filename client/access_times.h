@@ -8,12 +8,12 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
-#include "client/executor.h"
 #include "client/inode_table.h"
 #include "client/metadata_client.h"
 #include "client/mounted_file_system.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/thread_pool.h"
 
 namespace cairn::client {
 
@@ -31,7 +31,7 @@ bool IsAccessTimeDue(AccessTimeRule rule, const InodeTimes& times, const WallTim
 class AccessTimes {
  public:
   AccessTimes(AccessTimeRule rule, MetaserverLink* link, Session* session, LeaseBook* leases,
-              InodeTable* table, Executor* executor)
+              InodeTable* table, ThreadPool* executor)
       : rule_(rule),
         metadata_(link, session, kPatience, leases),
         table_(table),
@@ -65,7 +65,7 @@ class AccessTimes {
   AccessTimeRule rule_;
   MetadataClient metadata_;
   InodeTable* const table_;
-  Executor* const executor_;
+  ThreadPool* const executor_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, WallTime> untold_ ABSL_GUARDED_BY(mu_);
   InodeId telling_ ABSL_GUARDED_BY(mu_);  // 0: none

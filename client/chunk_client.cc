@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "cairn/v1/chunk.pb.h"
-#include "client/backoff.h"
 #include "client/token_renewal.h"
+#include "common/backoff.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -55,7 +55,7 @@ std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset
 }
 
 ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
-                         Executor* executor, NearFull* near_full, LocalReads* local)
+                         ThreadPool* executor, NearFull* near_full, LocalReads* local)
     : channels_(channels),
       map_(map),
       metadata_(metadata),

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "client/cluster_map.h"
-#include "client/executor.h"
 #include "client/inode_state.h"
 #include "client/local_reads.h"
 #include "client/near_full.h"
 #include "client/unsynced_chunks.h"
+#include "common/thread_pool.h"
 #include "rpc/channel_pool.h"
 
 namespace cairn::client {
@@ -26,7 +26,7 @@ std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset
 class ChunkClient {
  public:
   ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
-              Executor* executor, NearFull* near_full, LocalReads* local);
+              ThreadPool* executor, NearFull* near_full, LocalReads* local);
 
   // Blocks [offset, offset + length) of the file, verified; inside one window. Never-written blocks
   // are zeros. kIoError: every copy is gone or damaged.
@@ -104,7 +104,7 @@ class ChunkClient {
   ChannelPool* const channels_;
   ClusterMapCache* const map_;
   MetadataClient* const metadata_;
-  Executor* const executor_;
+  ThreadPool* const executor_;
   NearFull* const near_full_;
   LocalReads* const local_;
   std::atomic<uint64_t> next_sequence_;

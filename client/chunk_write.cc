@@ -4,8 +4,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "cairn/v1/chunk.pb.h"
-#include "client/backoff.h"
 #include "client/chunk_client.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

@@ -1,8 +1,8 @@
 // Write-behind, last step: telling the metaserver what the chunkservers have acknowledged.
 #include <utility>
 
-#include "client/backoff.h"
 #include "client/write_behind.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -71,7 +71,7 @@ void WriteBehind::MaybeCommit(const InodeStatePtr& state) {
   const bool leaves_inode = state->MustLeaveInode();
   // Decided here, so that one commit is on its way however many threads ask.
   auto request = std::make_shared<v1::CommitWriteRequest>(TakeCommit(*state));
-  executor_->Run([this, state, request, leaves_inode] {
+  executor_->Submit([this, state, request, leaves_inode] {
     leaves_inode ? LeaveInode(state, *request) : Commit(state, *request);
   });
 }

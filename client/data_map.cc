@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/backoff.h"
-#include "client/block_range.h"
+#include "common/backoff.h"
+#include "common/block_range.h"
 
 namespace cairn::client {
 

@@ -18,7 +18,7 @@ void WriteBehind::Announce(const InodeStatePtr& state) {
   }
   for (const Segment& frame : ready) Send(state, frame);
   if (!chunks.has_value()) return;
-  executor_->Run([this, state, chunks] { Extend(state, *chunks); });
+  executor_->Submit([this, state, chunks] { Extend(state, *chunks); });
 }
 
 Result<v1::EntryResponse> WriteBehind::AskToExtend(const InodeStatePtr& state,

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/block_range.h"
+#include "common/block_range.h"
 
 namespace cairn::client {
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/backoff.h"
 #include "client/write_behind.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -117,7 +117,7 @@ void WriteBehind::Acknowledged(const InodeStatePtr& state, const Segment& frame,
     more = !state->buffer.empty() || state->CommitIsDue() || state->Clean();
   }
   if (!more) return;
-  executor_->Run([this, state] {
+  executor_->Submit([this, state] {
     Pump(state);
     table_->RetireIfIdle(state);
   });
@@ -129,7 +129,7 @@ void WriteBehind::AnnounceFirst(const InodeStatePtr& state, const Segment& frame
     absl::MutexLock lock(&state->mu);
     state->extension.Wait(frame);
   }
-  executor_->Run([this, state] { Pump(state); });
+  executor_->Submit([this, state] { Pump(state); });
 }
 
 void WriteBehind::ArmTimer(const InodeStatePtr& state) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

@@ -5,8 +5,8 @@
 
 #include "cairn/v1/records.pb.h"
 #include "client/attributes.h"
-#include "client/backoff.h"
 #include "client/mount.h"
+#include "common/backoff.h"
 #include "permissions/access.h"
 
 namespace cairn::client {

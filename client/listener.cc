@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/backoff.h"
 #include "client/open_file.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -223,7 +223,7 @@ void Locks::OnDecided(const std::vector<uint64_t>& sequences) {
 }
 
 void Locks::Look(uint64_t wait) {
-  executor_.Run([this, wait] { (void)LookAgain(wait); });
+  executor_.Submit([this, wait] { (void)LookAgain(wait); });
 }
 
 void Locks::LookAtAll() {

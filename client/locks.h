@@ -13,11 +13,11 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
-#include "client/executor.h"
 #include "client/file_locks.h"
 #include "client/held_locks.h"
 #include "client/metadata_client.h"
 #include "client/request_numbers.h"
+#include "common/thread_pool.h"
 
 namespace cairn::client {
 
@@ -105,7 +105,7 @@ class Locks final : public FileLocks {
   uint64_t releases_begun_ ABSL_GUARDED_BY(mu_) = 0;  // of open files
   uint64_t releases_ended_ ABSL_GUARDED_BY(mu_) = 0;
   // One thread, so that nobody asks about a wait whose cancel is on its way: it would seem granted.
-  Executor executor_;
+  ThreadPool executor_;
 };
 
 }  // namespace cairn::client

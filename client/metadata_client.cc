@@ -1,7 +1,7 @@
 #include "client/metadata_client.h"
 
 #include "client/attributes.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

@@ -9,8 +9,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/backoff.h"
 #include "client/metaserver_members.h"
+#include "common/backoff.h"
 #include "rpc/channel_pool.h"
 
 namespace cairn::client {

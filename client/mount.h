@@ -11,7 +11,6 @@
 #include "client/access_times.h"
 #include "client/chunk_client.h"
 #include "client/cluster_map.h"
-#include "client/executor.h"
 #include "client/file_ranges.h"
 #include "client/inode_table.h"
 #include "client/kernel_view.h"
@@ -28,6 +27,7 @@
 #include "client/recalls.h"
 #include "client/session.h"
 #include "client/write_behind.h"
+#include "common/thread_pool.h"
 #include "rpc/channel_pool.h"
 
 namespace cairn::client {
@@ -185,7 +185,7 @@ class Mount final : public MountedFileSystem {
   MetadataClient metadata_;
   Locks locks_{&metadata_};
   ClusterMapCache map_;
-  Executor executor_;
+  ThreadPool executor_;
   LocalReads local_;
   ChunkClient chunks_;
   InodeTable table_;

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/attributes.h"
-#include "client/backoff.h"
 #include "client/mount.h"
+#include "common/backoff.h"
 #include "permissions/access.h"
 
 namespace cairn::client {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

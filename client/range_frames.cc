@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

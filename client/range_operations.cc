@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "client/block_range.h"
 #include "client/mount.h"
+#include "common/block_range.h"
 
 namespace cairn::client {
 

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <optional>
 
-#include "client/backoff.h"
-#include "client/block_range.h"
+#include "common/backoff.h"
+#include "common/block_range.h"
 
 namespace cairn::client {
 

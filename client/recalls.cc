@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 
@@ -70,7 +70,7 @@ void Recalls::Take(const v1::Recall& recall, Listener& listener) {
     if (!is_repeated) asked.push_back(recall);
     if (!is_first) return;
   }
-  (IsClean(*state) ? clean_ : settling_).Run([this, state, &listener] { Settle(state, listener); });
+  (IsClean(*state) ? clean_ : settling_).Submit([this, state, &listener] { Settle(state, listener); });
 }
 
 v1::LeaseMode Recalls::Wanted(InodeId inode) {
@@ -88,7 +88,7 @@ void Recalls::Settle(const InodeStatePtr& state, Listener& listener) {
   const v1::LeaseMode keep = Wanted(state->id);
   if (keep == v1::LEASE_NONE) ForgetContents(state);
   if (IsClean(*state)) return AnswerAll(state, keep, listener);
-  settling_.Run([this, state, keep, &listener] {
+  settling_.Submit([this, state, keep, &listener] {
     Drain(state);
     AnswerAll(state, keep, listener);
   });
@@ -134,7 +134,7 @@ void Recalls::AnswerAll(const InodeStatePtr& state, v1::LeaseMode keep, Listener
 
 void Recalls::ForgetPages(const InodeStatePtr& state) {
   auto done = std::make_shared<absl::Notification>();
-  forgetting_.Run([this, state, done] {
+  forgetting_.Submit([this, state, done] {
     RefreshKernel(*state);
     done->Notify();
   });
@@ -159,7 +159,7 @@ void Recalls::OutdatePages(const InodeStatePtr& state) {
     ++state->pages_outdated;
     if (std::exchange(state->forgetting_pages, true)) return;
   }
-  forgetting_.Run([this, state] {
+  forgetting_.Submit([this, state] {
     for (;;) {
       RefreshKernel(*state);
       absl::MutexLock lock(&state->mu);

@@ -7,12 +7,12 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
-#include "client/executor.h"
 #include "client/inode_table.h"
 #include "client/kernel_view.h"
 #include "client/lease_book.h"
 #include "client/listener.h"
 #include "client/write_behind.h"
+#include "common/thread_pool.h"
 
 namespace cairn::client {
 
@@ -53,9 +53,9 @@ class Recalls {
   InodeTable* const table_;
   WriteBehind* const writes_;
   KernelView* const kernel_;
-  Executor settling_;  // waits for chunkservers
-  Executor clean_;     // has nothing to wait for: what a stuck file must not hold up
-  Executor forgetting_;
+  ThreadPool settling_;  // waits for chunkservers
+  ThreadPool clean_;     // has nothing to wait for: what a stuck file must not hold up
+  ThreadPool forgetting_;
   absl::Mutex mu_;
   // By inode: one answers for all that come meanwhile. They are repeated too.
   absl::flat_hash_map<InodeId, std::vector<v1::Recall>> under_way_ ABSL_GUARDED_BY(mu_);

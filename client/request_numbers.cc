@@ -1,6 +1,6 @@
 #include "client/request_numbers.h"
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

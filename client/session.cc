@@ -7,7 +7,7 @@
 
 #include "cairn/v1/metadata.pb.h"
 #include "client/attributes.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 #include "common/printable.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/backoff.h"
 #include "client/write_behind.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -88,7 +88,7 @@ void WriteBehind::WriteNext(const std::shared_ptr<Leaving>& leaving) {
   const WriteBuffer::Slice part = leaving->parts.back();
   leaving->parts.pop_back();
   auto done = [this, leaving](const Status& status, ChunkClient::Taken taken) {
-    executor_->Run([this, leaving, status, taken] {
+    executor_->Submit([this, leaving, status, taken] {
       status.ok() ? Written(leaving, taken) : NotLeft(leaving->state, status);
     });
   };

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/block_range.h"
+#include "common/block_range.h"
 
 namespace cairn::client {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cairn/v1/metadata.pb.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 
 namespace cairn::client {

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 
@@ -19,7 +19,7 @@ uint64_t ChargeOf(size_t bytes) {
 }  // namespace
 
 WriteBehind::WriteBehind(WriteBehindOptions options, ChunkClient* chunks, MetadataClient* metadata,
-                         InodeTable* table, Executor* executor, AccessTimes* access_times)
+                         InodeTable* table, ThreadPool* executor, AccessTimes* access_times)
     : options_(options),
       chunks_(chunks),
       metadata_(metadata),

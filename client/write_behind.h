@@ -4,9 +4,9 @@
 
 #include "client/access_times.h"
 #include "client/chunk_client.h"
-#include "client/executor.h"
 #include "client/inode_table.h"
 #include "client/write_budget.h"
+#include "common/thread_pool.h"
 
 namespace cairn::client {
 
@@ -27,7 +27,7 @@ struct WriteBehindOptions {
 class WriteBehind {
  public:
   WriteBehind(WriteBehindOptions options, ChunkClient* chunks, MetadataClient* metadata,
-              InodeTable* table, Executor* executor, AccessTimes* access_times);
+              InodeTable* table, ThreadPool* executor, AccessTimes* access_times);
 
   // Buffers `data`; waits for room. kFileTooBig: beyond the last possible chunk; kDeadlineExceeded:
   // no room came within the timeout; kWouldBlock: this mount has no lease to write the file, and of
@@ -118,7 +118,7 @@ class WriteBehind {
   ChunkClient* const chunks_;
   MetadataClient* const metadata_;
   InodeTable* const table_;
-  Executor* const executor_;
+  ThreadPool* const executor_;
   AccessTimes* const access_times_;  // goes with commits
   WriteBudget budget_;
 };

@@ -5,7 +5,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 
 namespace cairn::client {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/block_range.h"
+#include "common/block_range.h"
 #include "common/status.h"
 
 namespace cairn::client {

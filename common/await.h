@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include <concepts>
+
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
@@ -16,6 +18,11 @@ namespace cairn {
 // Waits for `condition`; false if the deadline passed first. A simulator links its own.
 // REQUIRES: `mu` is held, and no other lock.
 bool AwaitUntil(absl::Mutex& mu, const absl::Condition& condition, const Deadline& deadline);
+
+template <std::predicate Predicate>
+bool AwaitUntil(absl::Mutex& mu, const Predicate& predicate, const Deadline& deadline) {
+  return AwaitUntil(mu, absl::Condition(&predicate), deadline);
+}
 
 inline bool AwaitUntil(const absl::Notification& notification, const Deadline& deadline) {
   const WaitLimit limit(deadline);

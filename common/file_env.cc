@@ -224,8 +224,8 @@ leveldb::Status FileEnv::NewLogger(const std::string& path, leveldb::Logger** ou
 
 void FileEnv::Schedule(void (*function)(void*), void* argument) {
   absl::MutexLock lock(&mu_);
-  if (background_ == nullptr) background_ = std::make_unique<SerialExecutor>("leveldb");
-  background_->Run([function, argument] { function(argument); });
+  if (background_ == nullptr) background_ = std::make_unique<ThreadPool>("leveldb");
+  background_->Submit([function, argument] { function(argument); });
 }
 
 }  // namespace cairn

@@ -16,7 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/file.h"
-#include "common/serial_executor.h"
+#include "common/thread_pool.h"
 
 namespace cairn {
 
@@ -52,7 +52,7 @@ class FileEnv : public leveldb::EnvWrapper {
   FileSystem& files_;
   absl::Mutex mu_;
   // Made when there is something to do. A database that is closed has nothing left there.
-  std::unique_ptr<SerialExecutor> background_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<ThreadPool> background_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

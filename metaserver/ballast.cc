@@ -1,12 +1,9 @@
 #include "metaserver/ballast.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 #include <memory>
 
-#include "common/await.h"
 #include "common/disk_room.h"
 #include "common/logging.h"
 
@@ -71,23 +68,11 @@ void Ballast::Take(uint64_t size_bytes) {
 }
 
 void Ballast::Start() {
-  thread_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "ballast");
-    absl::MutexLock lock(&mu_);
-    while (!AwaitUntil(mu_, absl::Condition(&stopping_), Deadline::After(kTendEvery))) {
-      mu_.Unlock();
-      Tend();
-      mu_.Lock();
-    }
-  });
+  thread_.Start("ballast", kTendEvery, [this] { Tend(); });
 }
 
 void Ballast::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 }  // namespace cairn

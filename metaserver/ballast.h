@@ -5,11 +5,9 @@
 
 #include <atomic>
 #include <string>
-#include <thread>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/file.h"
+#include "common/periodic_thread.h"
 
 namespace cairn {
 
@@ -41,9 +39,7 @@ class Ballast {
   const std::string path_;
   bool is_whole_ = false;  // confined to whoever tends
   std::atomic<bool> is_given_up_{false};
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace cairn

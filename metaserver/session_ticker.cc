@@ -1,8 +1,5 @@
 #include "metaserver/session_ticker.h"
 
-#include <pthread.h>
-
-#include "common/await.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -23,23 +20,11 @@ void SessionTicker::Tick() {
 }
 
 void SessionTicker::Start() {
-  thread_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "session-ticker");
-    absl::MutexLock lock(&mu_);
-    while (!AwaitUntil(mu_, absl::Condition(&stopping_), Deadline::After(kTick))) {
-      mu_.Unlock();
-      Tick();
-      mu_.Lock();
-    }
-  });
+  thread_.Start("session-ticker", kTick, [this] { Tick(); });
 }
 
 void SessionTicker::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 }  // namespace cairn

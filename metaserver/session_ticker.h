@@ -3,11 +3,9 @@
 #pragma once
 
 #include <functional>
-#include <thread>
 #include <utility>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
+#include "common/periodic_thread.h"
 #include "metaserver/cluster/lock_release.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/token_issuer.h"
@@ -37,9 +35,7 @@ class SessionTicker {
   LockRelease& locks_;
   const std::function<uint64_t()> passed_fences_;
   int ticks_ = 0;  // confined to the thread
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace cairn

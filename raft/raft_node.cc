@@ -36,14 +36,7 @@ void RaftNode::Start() {
     work = Collect();
   }
   Finish(std::move(work));
-  ticking_ = true;
-  ticker_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "raft-tick");
-    while (ticking_) {
-      std::this_thread::sleep_for(kTick);
-      Tick();
-    }
-  });
+  ticker_.Start("raft-tick", kTick, [this] { Tick(); });
 }
 
 void RaftNode::Tick() {
@@ -55,7 +48,7 @@ void RaftNode::Tick() {
     work = Collect();
     if (Now() - idle_dropped_ > kSnapshotLife) {
       idle_dropped_ = Now();
-      house_.Run([this] { sender_.DropIdle(); });
+      house_.Submit([this] { sender_.DropIdle(); });
     }
     for (auto request = requests_.begin(); request != requests_.end();) {
       if (Now() - request->second.since < kRequestLife) break;  // tags grow with time
@@ -197,18 +190,18 @@ RaftNode::Work RaftNode::Collect() {
   Work work;
   for (raft::Ready ready = core_->TakeReady(); !ready.empty(); ready = core_->TakeReady()) {
     if (ready.write) {
-      disk_.Run([this, batch = *std::move(ready.write)] { Write(batch); });
+      disk_.Submit([this, batch = *std::move(ready.write)] { Write(batch); });
     }
     if (ready.incoming_piece) {
       // It is answered when it is stored: the sender must not be faster than this disk.
       std::vector<raft::Message> answers = KeepSnapshotReplies(ready.messages);
-      disk_.Run([this, piece = *std::move(ready.incoming_piece), answers = std::move(answers)] {
+      disk_.Submit([this, piece = *std::move(ready.incoming_piece), answers = std::move(answers)] {
         TakePiece(piece, answers);
       });
     }
-    if (ready.recovered) disk_.Run([this] { ForgetLost(); });
+    if (ready.recovered) disk_.Submit([this] { ForgetLost(); });
     for (const raft::SnapshotWanted& wanted : ready.snapshots_wanted) {
-      house_.Run([this, wanted] { SupplySnapshot(wanted); });
+      house_.Submit([this, wanted] { SupplySnapshot(wanted); });
     }
     std::move(ready.committed.begin(), ready.committed.end(), std::back_inserter(to_apply_));
     TakeMessages(std::move(ready.messages), work);
@@ -216,7 +209,7 @@ RaftNode::Work RaftNode::Collect() {
   }
   if (!to_apply_.empty() && !applying_) {
     applying_ = true;
-    apply_.Run([this] { ApplyCommitted(); });
+    apply_.Submit([this] { ApplyCommitted(); });
   }
   NoteLeadership(work);
   work.failure = core_->failure();
@@ -271,7 +264,7 @@ void RaftNode::NoteLeadership(Work& work) {
     serving_term_ = 0;
     for (Pending& pending : pending_) work.lost.push_back(std::move(pending.done));
     pending_.clear();
-    apply_.Run([this] { TellLeadership(); });
+    apply_.Submit([this] { TellLeadership(); });
   }
   leading_term_ = leading;
 }

@@ -18,7 +18,8 @@
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/file.h"
-#include "common/serial_executor.h"
+#include "common/periodic_thread.h"
+#include "common/thread_pool.h"
 #include "raft/core/raft_core.h"
 #include "raft/replicated_log.h"
 #include "raft/snapshot_sender.h"
@@ -214,14 +215,13 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
 
   std::atomic<uint64_t> serving_term_{0};
   std::atomic<uint64_t> applied_{0};
-  std::atomic<bool> ticking_{false};
   SnapshotSender sender_;  // confined to the snapshot thread
   raft::Time idle_dropped_ ABSL_GUARDED_BY(mu_){};
 
-  SerialExecutor disk_{"raft-disk"};
-  SerialExecutor apply_{"raft-apply"};
-  SerialExecutor house_{"raft-snapshot"};
-  std::thread ticker_;
+  ThreadPool disk_{"raft-disk"};
+  ThreadPool apply_{"raft-apply"};
+  ThreadPool house_{"raft-snapshot"};
+  PeriodicThread ticker_;
 };
 
 }  // namespace cairn

@@ -82,7 +82,7 @@ bool RaftNode::CanBeFetchedAgain(const Status& installed) {
 void RaftNode::InstallSnapshot(const raft::SnapshotPoint& point) {
   const Status status = InstallFile(point);
   if (!status.ok() && !CanBeFetchedAgain(status)) return StopBecause(status);
-  disk_.Run([this, point, status] {
+  disk_.Submit([this, point, status] {
     status.ok() ? FinishInstall(point) : RefuseSnapshot(point, status);
   });
 }

@@ -73,13 +73,13 @@ void RaftNode::CompactWhenDue() {
   const size_t usual = disk_full_ ? 1 : std::max(KeptSegments() + 1, segments_left_);
   if (compacting_ || storage_->segment_count() <= usual) return;
   compacting_ = true;
-  house_.Run([this] {
+  house_.Submit([this] {
     const Result<LogIndex> durable = machine_.MakeDurable();
     if (durable) {
-      disk_.Run([this, index = *durable] { Compact(index); });
+      disk_.Submit([this, index = *durable] { Compact(index); });
     } else if (durable.error().code() == ErrorCode::kNoSpace) {
       LOG_WARN("log not compacted, it grows until there is room error={}", durable.error());
-      disk_.Run([this] { compacting_ = false; });
+      disk_.Submit([this] { compacting_ = false; });
     } else {
       StopBecause(durable.error());
     }
@@ -136,7 +136,7 @@ void RaftNode::TakePiece(const raft::SnapshotPiece& piece,
   }
   incoming_.reset();
   if (status.ok()) {
-    return apply_.Run([this, point = piece.point] { InstallSnapshot(point); });
+    return apply_.Submit([this, point = piece.point] { InstallSnapshot(point); });
   }
   if (status.code() == ErrorCode::kDiskFailed) return StopBecause(status);
   LOG_WARN("a snapshot is fetched again index={} reason={}", piece.point.index, status);

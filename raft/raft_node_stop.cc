@@ -63,8 +63,7 @@ void RaftNode::Refuse() {
 
 void RaftNode::Stop() {
   Refuse();
-  ticking_ = false;
-  if (ticker_.joinable()) ticker_.join();
+  ticker_.Stop();
   disk_.Stop();
   apply_.Stop();
   house_.Stop();

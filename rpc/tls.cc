@@ -7,7 +7,6 @@
 #include <csignal>
 #include <utility>
 
-#include "common/await.h"
 #include "common/logging.h"
 #include "rpc/tls_credentials.h"
 
@@ -50,8 +49,7 @@ TlsContext::TlsContext(TlsFiles files, v1::Role use,
     : files_(std::move(files)), use_(use), credentials_(std::move(credentials)) {}
 
 TlsContext::~TlsContext() {
-  stopping_.Notify();
-  if (watcher_.joinable()) watcher_.join();
+  watcher_.Stop();
 }
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files) {
@@ -97,29 +95,26 @@ void TlsContext::StartWatching(const std::string& loaded_stamp) {
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  watcher_ = std::thread([this, loaded_stamp] { Watch(loaded_stamp); });
+  Stamps stamps{loaded_stamp, "", ""};
+  watcher_.Start("tls-watch", kWatchPeriod, [this, stamps]() mutable { ReloadIfChanged(stamps); });
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  (void)pthread_setname_np(watcher_.native_handle(), "tls-watch");
 }
 
 // Files that were refused are tried again each time, since a certificate may become valid.
-void TlsContext::Watch(std::string loaded_stamp) const {
-  std::string refused_stamp, logged_stamp;
-  while (!AwaitUntil(stopping_, Deadline::After(kWatchPeriod))) {
-    const std::string stamp = StampOf(files_);
-    if (stamp == loaded_stamp) continue;
-    const Status reloaded = Reload();
-    if (reloaded.ok()) {
-      loaded_stamp = stamp;
-      LOG_INFO("certificate reloaded file={} expires=\"{}\"", files_.certificate,
-               CertificateTimeText(expiry().not_after()));
-    } else if (stamp != refused_stamp) {
-      refused_stamp = stamp;  // The files may be in the middle of being copied.
-    } else if (stamp != logged_stamp) {
-      logged_stamp = stamp;
-      LOG_ERROR("certificate not reloaded, the previous one stays in use cause={}",
-                reloaded.message());
-    }
+void TlsContext::ReloadIfChanged(Stamps& stamps) const {
+  const std::string stamp = StampOf(files_);
+  if (stamp == stamps.loaded) return;
+  const Status reloaded = Reload();
+  if (reloaded.ok()) {
+    stamps.loaded = stamp;
+    LOG_INFO("certificate reloaded file={} expires=\"{}\"", files_.certificate,
+             CertificateTimeText(expiry().not_after()));
+  } else if (stamp != stamps.refused) {
+    stamps.refused = stamp;  // The files may be in the middle of being copied.
+  } else if (stamp != stamps.logged) {
+    stamps.logged = stamp;
+    LOG_ERROR("certificate not reloaded, the previous one stays in use cause={}",
+              reloaded.message());
   }
 }
 

@@ -4,13 +4,12 @@
 
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "cairn/v1/common.pb.h"
 #include "cairn/v1/hello.pb.h"
+#include "common/periodic_thread.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -48,14 +47,17 @@ class TlsContext {
  private:
   TlsContext(TlsFiles files, v1::Role use, std::shared_ptr<const TlsCredentials> credentials);
   void StartWatching(const std::string& loaded_stamp);
-  void Watch(std::string loaded_stamp) const;
+  // The states of the files when they were last loaded, refused, and logged as refused.
+  struct Stamps {
+    std::string loaded, refused, logged;
+  };
+  void ReloadIfChanged(Stamps& stamps) const;
 
   const TlsFiles files_;
   const v1::Role use_;
   mutable absl::Mutex mu_;
   mutable std::shared_ptr<const TlsCredentials> credentials_ ABSL_GUARDED_BY(mu_);
-  absl::Notification stopping_;
-  std::thread watcher_;
+  PeriodicThread watcher_;
 };
 
 }  // namespace cairn

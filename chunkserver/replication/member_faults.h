@@ -10,9 +10,9 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/cluster_reports.h"
-#include "chunkserver/replication/workers.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/thread_pool.h"
 
 namespace cairn {
 
@@ -25,7 +25,7 @@ class MemberFaults {
   static constexpr Duration kReportEvery = std::chrono::seconds(1);
   static constexpr Duration kAskSpaceEvery = std::chrono::seconds(1);
 
-  MemberFaults(ClusterReports& reports, Workers& workers) : reports_(reports), workers_(workers) {}
+  MemberFaults(ClusterReports& reports, ThreadPool& workers) : reports_(reports), workers_(workers) {}
 
   // It did what was asked of it in this group.
   void Answered(PgId group, ServerId server);
@@ -54,7 +54,7 @@ class MemberFaults {
   };
 
   ClusterReports& reports_;
-  Workers& workers_;
+  ThreadPool& workers_;
   SystemClock clock_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<ServerId, Member> members_ ABSL_GUARDED_BY(mu_);

@@ -48,7 +48,7 @@ ReplicaContext::~ReplicaContext() {
 }
 
 void ReplicaContext::StopWorkers() {
-  for (Workers* const workers : {&takeovers, &background, &urgent, &installs, &disk}) {
+  for (ThreadPool* const workers : {&takeovers, &background, &urgent, &installs, &disk}) {
     workers->Stop();
   }
 }

@@ -18,8 +18,8 @@
 #include "chunkserver/replication/member_faults.h"
 #include "chunkserver/replication/peers.h"
 #include "chunkserver/replication/primary_groups.h"
-#include "chunkserver/replication/workers.h"
 #include "chunkserver/store/chunk_store.h"
+#include "common/thread_pool.h"
 
 namespace cairn {
 
@@ -78,11 +78,11 @@ struct ReplicaContext {
   // Work that only waits for the disk; what others copy here, apart from what clients wait for;
   // work that waits for peers in the path of an operation; what has to end before a group serves;
   // long work over whole groups. Apart, so that none of them keeps another from ending.
-  Workers disk{"chunk-disk", 4};
-  Workers installs{"chunk-install", 2};
-  Workers urgent{"chunk-urgent", 4};
-  Workers takeovers{"chunk-takeover", 4};
-  Workers background{"chunk-copy", 4};
+  ThreadPool disk{"chunk-disk", 4};
+  ThreadPool installs{"chunk-install", 2};
+  ThreadPool urgent{"chunk-urgent", 4};
+  ThreadPool takeovers{"chunk-takeover", 4};
+  ThreadPool background{"chunk-copy", 4};
   MemberFaults faults;
 };
 

@@ -10,8 +10,8 @@
 #include "cairn/v1/common.pb.h"
 #include "chunkserver/replication/block_repair.h"
 #include "chunkserver/replication/replica_context.h"
-#include "chunkserver/replication/workers.h"
 #include "chunkserver/scrub/scrub_walk.h"
+#include "common/thread_pool.h"
 
 namespace cairn {
 
@@ -66,7 +66,7 @@ class Scrubber {
 
   mutable absl::Mutex mu_;
   v1::ScrubProgress progress_ ABSL_GUARDED_BY(mu_);
-  Workers worker_{"chunk-scrub", 1};
+  ThreadPool worker_{"chunk-scrub", 1};
 };
 
 }  // namespace cairn

@@ -12,7 +12,7 @@
 #include "cli/admin_client.h"
 #include "cli/dev/metaservers.h"
 #include "cli/survey.h"
-#include "client/backoff.h"
+#include "common/backoff.h"
 #include "common/data_directory.h"
 
 namespace cairn {
@@ -79,7 +79,7 @@ Status CheckAllUp(AdminClient& client, int disks, Deadline deadline) {
   const v1::GetStatusRequest request;
   const v1::GetStatusResponse type;
   ASSIGN_OR_RETURN(const Answers answers, AskBest(client, {"GetStatus", &request, &type},
-                                                  client::Earlier(deadline, kPatientSurveyTime)));
+                                                  Earlier(deadline, kPatientSurveyTime)));
   const MemberAnswer& best = answers.best();
   if (!best.Leads()) return Status(ErrorCode::kUnavailable, "no metaserver leads yet");
   int up = 0;

@@ -113,14 +113,14 @@ void BackupService::ForgetIdleJobs() {
 }
 
 void BackupService::Tick() {
-  executor_.Run([this] { ForgetIdleJobs(); });
+  executor_.Submit([this] { ForgetIdleJobs(); });
 }
 
 template <typename Request, typename Response>
 void BackupService::Handle(Dispatcher& dispatcher, v1::Method method,
                            Result<Response> (BackupService::*serve)(const Request&)) {
   dispatcher.Handle<Request, Response>(method, [this, serve](const Call<Request, Response>& call) {
-    executor_.Run([this, serve, call] { call.Finish((this->*serve)(call.request())); });
+    executor_.Submit([this, serve, call] { call.Finish((this->*serve)(call.request())); });
   });
 }
 

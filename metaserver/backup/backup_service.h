@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "common/serial_executor.h"
+#include "common/thread_pool.h"
 #include "metaserver/backup/restore_scan.h"
 #include "metaserver/backup/snapshot_source.h"
 #include "raft/core/membership.h"
@@ -59,7 +59,7 @@ class BackupService {
   const std::function<Group()> group_;
   std::map<std::string, Job<SnapshotSource, v1::SaveSnapshotResponse>> saves_;
   std::map<std::string, Job<RestoreScan, v1::CheckRestoreResponse>> scans_;
-  SerialExecutor executor_{"backup"};
+  ThreadPool executor_{"backup"};
 };
 
 }  // namespace cairn

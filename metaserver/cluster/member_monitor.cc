@@ -1,7 +1,5 @@
 #include "metaserver/cluster/member_monitor.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -9,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "common/await.h"
 #include "common/logging.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
@@ -46,37 +43,18 @@ MemberMonitor::~MemberMonitor() {
 }
 
 void MemberMonitor::Start() {
-  thread_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "member-monitor");
-    Run();
+  thread_.Start("member-monitor", kLookEvery, [this] {
+    const Status status = Tick();
+    if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
   });
 }
 
 void MemberMonitor::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 void MemberMonitor::Wake() {
-  absl::MutexLock lock(&mu_);
-  woken_ = true;
-}
-
-void MemberMonitor::Run() {
-  while (true) {
-    {
-      absl::MutexLock lock(&mu_);
-      const auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return woken_ || stopping_; };
-      AwaitUntil(mu_, absl::Condition(&due), Deadline::After(kLookEvery));
-      if (stopping_) return;
-      woken_ = false;
-    }
-    const Status status = Tick();
-    if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
-  }
+  thread_.Wake();
 }
 
 MemberMonitor::Signature MemberMonitor::Look(const MapSnapshot& map,

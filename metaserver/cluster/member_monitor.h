@@ -5,15 +5,13 @@
 #pragma once
 
 #include <map>
-#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/periodic_thread.h"
 #include "common/status.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
@@ -39,7 +37,6 @@ class MemberMonitor {
   // What a plan of members depends on.
   using Seen = std::tuple<ServerId, Incarnation, ServerView::Presence>;
   using Signature = std::pair<uint64_t, std::vector<Seen>>;
-  void Run();
   Signature Look(const MapSnapshot& map, std::map<ServerId, ServerView>& views) const;
   // Makes sure that who is removed as gone gets no lease meanwhile. False: somebody was heard.
   bool CondemnRemoved(const MapSnapshot& map, const std::map<ServerId, ServerView>& views,
@@ -59,10 +56,7 @@ class MemberMonitor {
   const Clock& clock_;
   BootTime next_moves_{};  // no look for moves before
   Signature settled_;      // nothing was to be done when things looked like this
-  absl::Mutex mu_;
-  bool woken_ ABSL_GUARDED_BY(mu_) = false;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace cairn

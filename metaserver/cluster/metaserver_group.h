@@ -15,8 +15,8 @@
 #include "cairn/v1/metadata.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/data_directory.h"
-#include "common/serial_executor.h"
 #include "common/status.h"
+#include "common/thread_pool.h"
 #include "metaserver/replicated_state.h"
 #include "raft/raft_node.h"
 #include "rpc/channel_pool.h"
@@ -88,7 +88,7 @@ class MetaserverGroup {
   const MetaserverGroupParts parts_;
   absl::Mutex mu_;
   std::map<std::string, ServerId> named_ ABSL_GUARDED_BY(mu_);  // by address, not yet adopted
-  SerialExecutor caller_{"meta-invite"};  // ends first: what it runs uses the rest
+  ThreadPool caller_{"meta-invite"};  // ends first: what it runs uses the rest
 };
 
 }  // namespace cairn

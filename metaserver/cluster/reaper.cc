@@ -1,12 +1,9 @@
 #include "metaserver/cluster/reaper.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "common/await.h"
 #include "common/logging.h"
 #include "metaserver/cluster/countdown.h"
 #include "metaserver/cluster/fence_watch.h"
@@ -59,33 +56,16 @@ Reaper::~Reaper() {
 }
 
 void Reaper::Start() {
-  thread_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "reaper");
-    Run();
+  thread_.Start("reaper", kIdle, [this] {
+    if (!state_.Serves()) return;  // the leader clears away
+    const Result<size_t> moved = RunOnce();
+    if (!moved.has_value()) LOG_WARN("chunks could not be removed reason=\"{}\"", moved.error());
+    thread_.SetPeriod(moved.has_value() && *moved > 0 ? kPace : kIdle);
   });
 }
 
 void Reaper::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
-  if (thread_.joinable()) thread_.join();
-}
-
-void Reaper::Run() {
-  Duration rest = kIdle;
-  while (true) {
-    {
-      absl::MutexLock lock(&mu_);
-      AwaitUntil(mu_, absl::Condition(&stopping_), Deadline::After(rest));
-      if (stopping_) return;
-    }
-    if (!state_.Serves()) continue;  // the leader clears away
-    const Result<size_t> moved = RunOnce();
-    if (!moved.has_value()) LOG_WARN("chunks could not be removed reason=\"{}\"", moved.error());
-    rest = moved.has_value() && *moved > 0 ? kPace : kIdle;
-  }
+  thread_.Stop();
 }
 
 // A member that is catching up hears of a removal from its primary: by being compared again, or,

@@ -6,14 +6,12 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/periodic_thread.h"
 #include "common/status.h"
 #include "metaserver/cluster/chunk_remover.h"
 #include "metaserver/cluster/map_cache.h"
@@ -40,7 +38,6 @@ class Reaper {
 
  private:
   struct Round;
-  void Run();
   bool GroupIsQuiet(const v1::PlacementGroup& group, const MapSnapshot& map) const;
   Result<std::set<PgId>> Address(ReapItem& item, const MapSnapshot& map) const;
   void AddToRequests(const ReapItem& item, size_t item_number, const MapSnapshot& map,
@@ -60,9 +57,7 @@ class Reaper {
   const Clock& clock_;
   ReapScan scan_;
   std::map<std::pair<InodeId, bool>, BootTime> deferred_;
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace cairn

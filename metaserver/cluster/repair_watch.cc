@@ -1,8 +1,5 @@
 #include "metaserver/cluster/repair_watch.h"
 
-#include <pthread.h>
-
-#include "common/await.h"
 #include "common/logging.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
@@ -17,31 +14,15 @@ RepairWatch::~RepairWatch() {
 
 void RepairWatch::Start(std::function<void()> each_second) {
   each_second_ = std::move(each_second);
-  thread_ = std::thread([this] {
-    pthread_setname_np(pthread_self(), "repair-watch");
-    Run();
+  thread_.Start("repair-watch", std::chrono::seconds(1), [this] {
+    if (each_second_) each_second_();
+    const Status status = Tick();
+    if (!status.ok()) LOG_WARN("the state of repair could not be recorded reason=\"{}\"", status);
   });
 }
 
 void RepairWatch::Stop() {
-  {
-    absl::MutexLock lock(&mu_);
-    stopping_ = true;
-  }
-  if (thread_.joinable()) thread_.join();
-}
-
-void RepairWatch::Run() {
-  while (true) {
-    {
-      absl::MutexLock lock(&mu_);
-      AwaitUntil(mu_, absl::Condition(&stopping_), Deadline::After(std::chrono::seconds(1)));
-      if (stopping_) return;
-    }
-    if (each_second_) each_second_();
-    const Status status = Tick();
-    if (!status.ok()) LOG_WARN("the state of repair could not be recorded reason=\"{}\"", status);
-  }
+  thread_.Stop();
 }
 
 Status RepairWatch::LoadTracker(Term term) {

@@ -3,12 +3,10 @@
 #pragma once
 
 #include <functional>
-#include <thread>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/periodic_thread.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/repair_state.h"
 #include "metaserver/cluster/server_registry.h"
@@ -30,7 +28,6 @@ class RepairWatch {
   Status Tick();
 
  private:
-  void Run();
   Status LoadTracker(Term term);
 
   ReplicatedState& state_;
@@ -40,9 +37,7 @@ class RepairWatch {
   std::function<void()> each_second_;
   RepairTracker tracker_;
   Term tracked_in_;  // the term the tracker was loaded in
-  absl::Mutex mu_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace cairn

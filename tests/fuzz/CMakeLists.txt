@@ -26,7 +26,7 @@ target_compile_options(cairn_proto PRIVATE -O0 -fno-sanitize=all)
 cairn_decoders(fuzz_rpc
   SOURCES rpc/address.cc rpc/chunk_token.cc rpc/frame.cc rpc/frame_reader.cc rpc/hello.cc rpc/payload.cc rpc/socket_bio.cc
           rpc/stream.cc rpc/tls.cc rpc/tls_stream.cc rpc/certificate.cc rpc/roles.cc rpc/tls_credentials.cc
-          common/await.cc common/wait_limit.cc
+          common/await.cc common/periodic_thread.cc common/thread.cc common/wait_limit.cc
   DEPS fuzz_common cairn_proto OpenSSL::SSL OpenSSL::Crypto)
 cairn_decoders(fuzz_permissions SOURCES permissions/access.cc permissions/acl.cc permissions/xattr_rules.cc
                DEPS fuzz_common cairn_proto)

@@ -152,7 +152,7 @@ void NodeGroup::Open(int number) {
   auto node = RaftNode::Open(std::move(options), *member.words, *member.wire);
   RequireOk(node);
   member.node = *std::move(node);
-  member.inbox = std::make_unique<SerialExecutor>("inbox");
+  member.inbox = std::make_unique<ThreadPool>("inbox");
   absl::MutexLock lock(&mu_);
   running_[IdOf(number)] = {member.node.get(), member.inbox.get()};
 }

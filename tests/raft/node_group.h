@@ -14,7 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/file.h"
-#include "common/serial_executor.h"
+#include "common/thread_pool.h"
 #include "raft/raft_node.h"
 #include "tests/common/temporary_directory.h"
 
@@ -105,7 +105,7 @@ class NodeGroup {
     std::unique_ptr<WordList> words = std::make_unique<WordList>();
     std::unique_ptr<Wire> wire;
     std::unique_ptr<RaftNode> node;
-    std::unique_ptr<SerialExecutor> inbox;
+    std::unique_ptr<ThreadPool> inbox;
   };
 
   void Open(int member);
@@ -117,7 +117,7 @@ class NodeGroup {
   raft::Members founders_;
   std::map<int, std::unique_ptr<Member>> members_;
   absl::Mutex mu_;  // what other threads look at
-  std::map<ServerId, std::pair<RaftNode*, SerialExecutor*>> running_ ABSL_GUARDED_BY(mu_);
+  std::map<ServerId, std::pair<RaftNode*, ThreadPool*>> running_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> cut_off_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -5,10 +5,10 @@ cairn_test(cairn_chunkreplication_test
           cluster_link_test.cc copy_board_test.cc copied_write_test.cc copy_pace_test.cc damage_list_test.cc
           epoch_barrier_test.cc fence_list_test.cc fsck_path_test.cc group_jobs_test.cc group_table_test.cc
           map_path_test.cc member_faults_test.cc member_path_test.cc member_probes_test.cc read_path_test.cc
-          removal_path_test.cc surplus_chunks_test.cc sync_path_test.cc takeover_test.cc wire_test.cc workers_test.cc
+          removal_path_test.cc surplus_chunks_test.cc sync_path_test.cc takeover_test.cc wire_test.cc
           write_admission_test.cc write_path_test.cc write_sends_test.cc ../scrub/scrub_walk_test.cc
-          ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc lease_start_test.cc
-          member_comparer_test.cc
+          ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc
+          lease_start_test.cc member_comparer_test.cc
   DEPS cairn_chunkreplication cairn_client)
 # g++ 12 sees an overflow in the concatenation of literals that is not there.
 set_source_files_properties(../chunkserver_config_test.cc PROPERTIES COMPILE_OPTIONS

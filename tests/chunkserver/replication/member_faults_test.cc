@@ -32,7 +32,7 @@ class MemberFaultsTest : public testing::Test {
  protected:
   void Fail(ErrorCode code) { faults_.Failed(kGroup, Epoch(1), kB, Status(code, "")); }
   RecordedReports reports_;
-  Workers workers_{"test", 1};
+  ThreadPool workers_{"test", 1};
   MemberFaults faults_{reports_, workers_};
 };
 

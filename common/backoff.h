@@ -12,7 +12,7 @@
 #include "common/hash.h"
 #include "common/status.h"
 
-namespace cairn::client {
+namespace cairn {
 
 // 5 ms, doubling to 500 ms, each a quarter longer or shorter so that mounts do not march in step.
 // Confined to one caller.
@@ -49,11 +49,4 @@ inline Deadline Earlier(const Deadline& deadline, Duration at_most) {
   return Deadline::After(std::min(deadline.Left(), at_most));
 }
 
-// REQUIRES: `mu` is held. False: the deadline passed first.
-template <typename Predicate>
-bool AwaitUntil(absl::Mutex& mu, const Predicate& predicate, const Deadline& deadline)
-    ABSL_NO_THREAD_SAFETY_ANALYSIS {
-  return cairn::AwaitUntil(mu, absl::Condition(&predicate), deadline);
-}
-
-}  // namespace cairn::client
+}  // namespace cairn

@@ -5,11 +5,11 @@
 
 #include "common/ids.h"
 
-namespace cairn::client {
+namespace cairn {
 
 constexpr uint64_t BlockStart(uint64_t offset) { return offset / kBlockSize * kBlockSize; }
 constexpr uint64_t BlockEnd(uint64_t end) {
   return (end + kBlockSize - 1) / kBlockSize * kBlockSize;
 }
 
-}  // namespace cairn::client
+}  // namespace cairn
