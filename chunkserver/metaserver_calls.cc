@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/backoff.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
@@ -11,52 +12,46 @@ namespace {
 // Three that hang must leave time for a fourth within a heartbeat's second.
 constexpr Duration kPatience = std::chrono::milliseconds(250);
 
-bool AskAnother(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kNotLeader ||
-         code == ErrorCode::kDeadlineExceeded;
-}
-
-Address GrpcOf(const v1::MetaserverMember& member) {
-  return ChooseAddress(member.address().grpc(), /*allow_unix=*/false);
-}
-
 }  // namespace
-
-MetaserverCalls::Peer::Peer(Address at, bool is_told, std::shared_ptr<const TlsContext> tls)
-    : address(std::move(at)), told(is_told), channel(GrpcChannel::Make(address, std::move(tls))) {}
 
 MetaserverCalls::MetaserverCalls(const std::vector<Address>& addresses,
                                  std::shared_ptr<const TlsContext> tls)
-    : tls_(std::move(tls)) {
-  for (const Address& address : addresses) {
-    peers_.push_back(std::make_shared<Peer>(address, /*is_told=*/true, tls_));
-  }
-}
+    : tls_(std::move(tls)), finder_(addresses, LeaderFinder::Port::kGrpc) {}
 
-std::vector<MetaserverCalls::PeerPointer> MetaserverCalls::InOrder() {
+std::vector<Address> MetaserverCalls::InOrder() {
   absl::MutexLock lock(&mu_);
-  std::vector<PeerPointer> order = peers_;
-  std::stable_sort(order.begin(), order.end(), [this](const PeerPointer& a, const PeerPointer& b) {
-    mu_.AssertHeld();
-    if (a->hung_at != b->hung_at) return a->hung_at < b->hung_at;
-    return a == preferred_ && b != preferred_;
-  });
-  return order;
+  LeaderFinder::Round round;
+  round.previous = preferred_;
+  round.previous_answers = true;
+  round.asks_hung = true;
+  while (const auto next = finder_.Next(round, SystemClock().Now())) round.asked.push_back(*next);
+  return round.asked;
 }
 
-Status MetaserverCalls::Ask(const PeerPointer& peer, const std::string& method,
+std::shared_ptr<GrpcChannel> MetaserverCalls::ChannelTo(const Address& address) {
+  absl::MutexLock lock(&mu_);
+  for (const auto& [known, channel] : channels_) {
+    if (known == address) return channel;
+  }
+  return channels_.emplace_back(address, GrpcChannel::Make(address, tls_)).second;
+}
+
+Status MetaserverCalls::Ask(const Address& address, const std::string& method,
                             const google::protobuf::MessageLite& request,
                             google::protobuf::MessageLite& response, Deadline deadline) {
-  Status status = peer->channel->Call(method, request, response, deadline);
+  Status status = ChannelTo(address)->Call(method, request, response, deadline);
   if (IsHandshakeRefusal(status.code())) {
     // The server keeps trying: another metaserver may accept it, or a certificate may be replaced.
     LogRefusal("connection to a metaserver failed cause=" + status.message());
     status = Status(ErrorCode::kUnavailable, status.message());
   }
   absl::MutexLock lock(&mu_);
-  const bool hung = status.code() == ErrorCode::kDeadlineExceeded;
-  peer->hung_at = hung ? SystemClock().Now() : BootTime{};
-  if (!AskAnother(status.code())) preferred_ = peer;
+  if (status.code() == ErrorCode::kDeadlineExceeded) {
+    finder_.Hangs(address, SystemClock().Now());
+  } else {
+    finder_.Responds(address);
+  }
+  if (!IsTransient(status.code())) preferred_ = address;
   return status;
 }
 
@@ -64,44 +59,32 @@ Status MetaserverCalls::Call(const std::string& method,
                              const google::protobuf::MessageLite& request,
                              google::protobuf::MessageLite& response, Deadline deadline) {
   Status status;
-  std::vector<PeerPointer> hung;
-  const std::vector<PeerPointer> order = InOrder();
+  std::vector<Address> hung;
+  const std::vector<Address> order = InOrder();
   const Duration share =
       std::max<Duration>(kPatience, deadline.Left() / static_cast<int64_t>(order.size()));
-  for (const PeerPointer& peer : order) {
-    status = Ask(peer, method, request, response,
+  for (const Address& address : order) {
+    status = Ask(address, method, request, response,
                  Deadline::After(std::min(share, deadline.Left())));
-    if (!AskAnother(status.code())) return status;
-    if (status.code() == ErrorCode::kDeadlineExceeded) hung.push_back(peer);
+    if (!IsTransient(status.code())) return status;
+    if (status.code() == ErrorCode::kDeadlineExceeded) hung.push_back(address);
   }
   // One that leads may only have been slow.
   for (size_t i = 0; i < hung.size() && !deadline.Passed(); ++i) {
     const auto rest = deadline.Left() / static_cast<int64_t>(hung.size() - i);
     status = Ask(hung[i], method, request, response, Deadline::After(rest));
-    if (!AskAnother(status.code())) return status;
+    if (!IsTransient(status.code())) return status;
   }
   return status;
 }
 
 void MetaserverCalls::Learn(const MetaserverList& members) {
   absl::MutexLock lock(&mu_);
-  std::vector<PeerPointer> peers;
-  for (const PeerPointer& peer : peers_) {
-    if (peer->told) peers.push_back(peer);
-  }
-  const size_t told = peers.size();
-  for (const v1::MetaserverMember& member : members) {
-    const Address address = GrpcOf(member);
-    const auto same = [&](const PeerPointer& peer) { return peer->address == address; };
-    if (address.host.empty() || address.port == 0 || peers.size() == told + kMostHeardOf ||
-        std::any_of(peers.begin(), peers.end(), same)) {
-      continue;
-    }
-    const auto known = std::find_if(peers_.begin(), peers_.end(), same);
-    peers.push_back(known != peers_.end() ? *known
-                                          : std::make_shared<Peer>(address, false, tls_));
-  }
-  peers_ = std::move(peers);
+  finder_.SetMembers(members);
+  std::erase_if(channels_, [this](const auto& entry) {
+    mu_.AssertHeld();
+    return !finder_.Knows(entry.first);
+  });
 }
 
 }  // namespace cairn

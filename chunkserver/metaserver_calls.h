@@ -9,15 +9,13 @@
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/cluster_link.h"
 #include "rpc/grpc_channel.h"
+#include "rpc/leader_finder.h"
 
 namespace cairn {
 
 // Thread-safe.
 class MetaserverCalls final : public MetaserverCaller {
  public:
-  // Heard of besides those that were told: a group has at most nine.
-  static constexpr size_t kMostHeardOf = 32;
-
   // REQUIRES: at least one address.
   MetaserverCalls(const std::vector<Address>& addresses, std::shared_ptr<const TlsContext> tls);
 
@@ -29,24 +27,17 @@ class MetaserverCalls final : public MetaserverCaller {
   void Learn(const MetaserverList& members) override;
 
  private:
-  struct Peer {
-    Peer(Address at, bool is_told, std::shared_ptr<const TlsContext> tls);
-    const Address address;
-    const bool told;
-    const std::unique_ptr<GrpcChannel> channel;
-    BootTime hung_at{};  // guarded by mu_
-  };
-  using PeerPointer = std::shared_ptr<Peer>;
-
-  std::vector<PeerPointer> InOrder();
-  Status Ask(const PeerPointer& peer, const std::string& method,
+  std::vector<Address> InOrder();
+  std::shared_ptr<GrpcChannel> ChannelTo(const Address& address);
+  Status Ask(const Address& address, const std::string& method,
              const google::protobuf::MessageLite& request, google::protobuf::MessageLite& response,
              Deadline deadline);
 
   const std::shared_ptr<const TlsContext> tls_;
   absl::Mutex mu_;
-  std::vector<PeerPointer> peers_ ABSL_GUARDED_BY(mu_);
-  PeerPointer preferred_ ABSL_GUARDED_BY(mu_);  // answered last
+  LeaderFinder finder_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::pair<Address, std::shared_ptr<GrpcChannel>>> channels_ ABSL_GUARDED_BY(mu_);
+  Address preferred_ ABSL_GUARDED_BY(mu_);  // answered last
 };
 
 }  // namespace cairn

@@ -10,14 +10,12 @@
 #include "absl/synchronization/mutex.h"
 #include "cli/admin_client.h"
 #include "common/backoff.h"
+#include "rpc/leader_finder.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
 
 namespace {
-// More than nine are no group; a liar cannot make us ask the whole world.
-constexpr size_t kMostAsked = 32;
-
 // The answers of a survey under way. The threads that ask are its own.
 class Asking {
  public:
@@ -25,9 +23,7 @@ class Asking {
       : client_(client), question_(question), deadline_(deadline) {}
   ~Asking() { Join(); }
 
-  // Once for each address.
   void Ask(const Address& address) {
-    if (asked_.size() == kMostAsked || !asked_.insert(address.ToString()).second) return;
     GrpcChannel& channel = client_.ChannelTo(address);
     threads_.emplace_back([this, &channel, address] {
       MemberAnswer answer = AskOne(channel, address);
@@ -37,7 +33,7 @@ class Asking {
   }
   // The next answer that came in; nothing once all are there.
   const MemberAnswer* Next() {
-    if (seen_ == asked_.size()) return nullptr;
+    if (seen_ == threads_.size()) return nullptr;
     absl::MutexLock lock(&mu_);
     const auto more = [this] {
       mu_.AssertReaderHeld();
@@ -77,16 +73,11 @@ class Asking {
   AdminClient& client_;
   const Question& question_;
   const Deadline deadline_;
-  std::set<std::string> asked_;
   size_t seen_ = 0;
   std::vector<std::thread> threads_;
   absl::Mutex mu_;
   std::deque<MemberAnswer> answers_ ABSL_GUARDED_BY(mu_);  // in the order they came
 };
-
-Address GrpcOf(const v1::MetaserverInfo& info) {
-  return ChooseAddress(info.address().grpc(), /*allow_unix=*/false);
-}
 
 bool CountsMore(const MemberAnswer& a, const MemberAnswer& b) {
   if (a.Leads() != b.Leads()) return a.Leads();
@@ -106,12 +97,22 @@ bool MemberAnswer::Leads() const {
 
 Survey TakeSurvey(AdminClient& client, const Question& question, Deadline deadline) {
   Asking asking(client, question, deadline);
-  for (const Address& address : client.configured()) asking.Ask(address);
+  LeaderFinder finder(client.configured(), LeaderFinder::Port::kGrpc);
+  LeaderFinder::Round round;
+  // A survey reports on every metaserver, so it asks each one as soon as it is known.
+  const auto ask_the_rest = [&] {
+    while (const std::optional<Address> next = finder.Next(round, SystemClock().Now())) {
+      if (round.asked.size() == LeaderFinder::kMaxLearned) return;
+      round.asked.push_back(*next);
+      asking.Ask(*next);
+    }
+  };
+  ask_the_rest();
   while (const MemberAnswer* answer = asking.Next()) {
     for (const v1::MetaserverInfo& info : answer->says.members()) {
-      const Address address = GrpcOf(info);
-      if (!address.host.empty() && address.port != 0) asking.Ask(address);
+      finder.Learn(ServerId(info.server()), info.address());
     }
+    ask_the_rest();
   }
   return asking.Finish();
 }

@@ -164,7 +164,7 @@ MetaserverLink::ChannelPointer MetaserverLink::Seek(const Address& doubted, bool
   return leader;
 }
 
-MetaserverLink::ChannelPointer MetaserverLink::AskRound(MetaserverMembers::Round round,
+MetaserverLink::ChannelPointer MetaserverLink::AskRound(LeaderFinder::Round round,
                                                         Deadline deadline) {
   ChannelPointer refusing, doubted;
   size_t refusals = 0;
@@ -178,7 +178,7 @@ MetaserverLink::ChannelPointer MetaserverLink::AskRound(MetaserverMembers::Round
     round.asked.push_back(*address);
     ChannelPointer channel = channels_->Get(*address);
     const Standing standing = Ask(*channel, round, deadline);
-    if (standing == Standing::kLeads && *address != round.doubted) return channel;
+    if (standing == Standing::kLeads && *address != round.previous) return channel;
     // It has just not served: it may be slow, or not know yet that it was replaced.
     if (standing == Standing::kLeads) doubted = channel;
     if (standing == Standing::kRefuses) refusing = channel;
@@ -190,7 +190,7 @@ MetaserverLink::ChannelPointer MetaserverLink::AskRound(MetaserverMembers::Round
   return refusals > 0 && refusals == round.asked.size() ? refusing : doubted;
 }
 
-MetaserverLink::Standing MetaserverLink::Ask(Channel& channel, MetaserverMembers::Round& round,
+MetaserverLink::Standing MetaserverLink::Ask(Channel& channel, LeaderFinder::Round& round,
                                              Deadline deadline) {
   const auto answer = channel.Call<v1::FindLeaderResponse>(
       v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(), Earlier(deadline, kAskTime));
@@ -213,7 +213,7 @@ MetaserverLink::Standing MetaserverLink::Ask(Channel& channel, MetaserverMembers
 }
 
 void MetaserverLink::LearnMembers(Deadline deadline) {
-  MetaserverMembers::Round round;
+  LeaderFinder::Round round;
   (void)Ask(*Current(), round, deadline);
 }
 

@@ -9,9 +9,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/metaserver_members.h"
 #include "common/backoff.h"
 #include "rpc/channel_pool.h"
+#include "rpc/leader_finder.h"
 
 namespace cairn::client {
 
@@ -70,15 +70,15 @@ class MetaserverLink {
   bool Rest(Backoff& backoff, Deadline deadline);
   // The member that says it leads, or null. Callers at the same time share one round of questions.
   ChannelPointer Seek(const Address& doubted, bool answered, Deadline deadline);
-  ChannelPointer AskRound(MetaserverMembers::Round round, Deadline deadline);
+  ChannelPointer AskRound(LeaderFinder::Round round, Deadline deadline);
   enum class Standing { kLeads, kFollows, kSilent, kRefuses };  // kRefuses: does not say
-  Standing Ask(Channel& channel, MetaserverMembers::Round& round, Deadline deadline);
+  Standing Ask(Channel& channel, LeaderFinder::Round& round, Deadline deadline);
 
   ChannelPool* const channels_;
   std::function<void()> on_trouble_;
   std::atomic<bool> learned_{false};
   absl::Mutex mu_;
-  MetaserverMembers members_ ABSL_GUARDED_BY(mu_);
+  LeaderFinder members_ ABSL_GUARDED_BY(mu_);
   ChannelPointer current_ ABSL_GUARDED_BY(mu_);   // to be asked next
   ChannelPointer leader_ ABSL_GUARDED_BY(mu_);    // found by the last round; null: nobody
   uint64_t leaders_found_ ABSL_GUARDED_BY(mu_) = 0;

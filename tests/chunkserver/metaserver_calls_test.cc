@@ -92,7 +92,9 @@ class MetaserverCallsTest : public testing::Test {
   static MetaserverCaller::MetaserverList List(const std::vector<const Metaserver*>& members) {
     MetaserverCaller::MetaserverList list;
     for (const Metaserver* metaserver : members) {
-      v1::Endpoint& grpc = *list.Add()->mutable_address()->mutable_grpc();
+      v1::MetaserverMember& member = *list.Add();
+      member.set_server(metaserver->address().port);
+      v1::Endpoint& grpc = *member.mutable_address()->mutable_grpc();
       grpc.set_host(metaserver->address().host);
       grpc.set_port(metaserver->address().port);
     }
