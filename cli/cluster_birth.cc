@@ -110,7 +110,7 @@ Result<BirthStep> PlanFirstBirth(const Birth& birth, const Survey& survey) {
 
 Status AllLost(const Birth& birth, const GroupView& group) {
   std::string text;
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     if (member.role == "unborn") text += (text.empty() ? "" : "; ") + LostText(birth, member);
   }
   return Status::Error(ErrorCode::kWrongCluster,
@@ -122,7 +122,7 @@ Status AllLost(const Birth& birth, const GroupView& group) {
 Result<BirthStep> PlanReturn(const Birth& birth, const Survey& survey) {
   const GroupView group = MakeGroupView(survey);
   BirthStep step;
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     if (member.role == "unborn" && !member.part.empty()) step.lost.push_back(member);
   }
   if (group.voters() > 0 ? group.HasQuorum()
@@ -134,7 +134,7 @@ Result<BirthStep> PlanReturn(const Birth& birth, const Survey& survey) {
       group.members.empty()
           ? Silent(birth, survey).empty()
           : std::all_of(group.members.begin(), group.members.end(),
-                        [](const GroupMember& member) { return member.Answers(); });
+                        [](const MemberView& member) { return member.Answers(); });
   const bool nobody_knows = group.cluster_id.empty() && Silent(birth, survey).empty();
   if (nobody_knows || (all_answer && !step.lost.empty())) return Fail(AllLost(birth, group));
   return Wait(fmt::format("{} of {} metaservers answer", group.answering_voters(),
@@ -142,7 +142,7 @@ Result<BirthStep> PlanReturn(const Birth& birth, const Survey& survey) {
 }
 }  // namespace
 
-std::string LostText(const Birth& birth, const GroupMember& member) {
+std::string LostText(const Birth& birth, const MemberView& member) {
   const std::string grpc = member.grpc.empty() ? "" : " --grpc " + member.grpc;
   if (member.server == 0) {
     return fmt::format("the metaserver at {} has lost its directory", member.grpc);

@@ -31,7 +31,7 @@ struct BirthStep {
   std::vector<v1::MetaserverMember> adopt;  // kAdopt: these are still empty
   // kBorn: members that answer with an empty directory. They are not who they were and must not
   // be adopted again under their old ids (rule M4).
-  std::vector<GroupMember> lost;
+  std::vector<MemberView> lost;
 };
 
 // `survey` is one with the question GetStatus. `born_before`: the cluster is known to have been
@@ -52,6 +52,6 @@ Status AdoptFounder(AdminClient& client, const Birth& birth, const v1::Metaserve
 Result<std::vector<v1::MetaserverMember>> ParseFounders(const std::string& text);
 
 // How to bring back one that lost its directory, in words.
-std::string LostText(const Birth& birth, const GroupMember& member);
+std::string LostText(const Birth& birth, const MemberView& member);
 
 }  // namespace cairn

@@ -42,7 +42,7 @@ const MemberAnswer* AnswerOf(const v1::MetaserverInfo& info, const std::string& 
   return at_its_address;
 }
 
-void TakeOwnWords(const MemberAnswer& answer, const std::string& cluster_id, GroupMember& member) {
+void TakeOwnWords(const MemberAnswer& answer, const std::string& cluster_id, MemberView& member) {
   const v1::ListMetaserversResponse& says = answer.says;
   member.grpc = answer.address.ToString();
   member.term = says.term();
@@ -61,7 +61,7 @@ void TakeOwnWords(const MemberAnswer& answer, const std::string& cluster_id, Gro
 }
 
 void TakeLeadersWords(const v1::MetaserverInfo& info, const v1::ListMetaserversResponse& leader,
-                      GroupMember& member) {
+                      MemberView& member) {
   member.needs_snapshot = info.needs_snapshot();
   member.heard = info.heard();
   const bool itself = info.server() == leader.server();
@@ -84,7 +84,7 @@ std::string RefusalAt(const std::string& grpc, const Survey& survey) {
 
 void AddListed(const Survey& survey, const MemberAnswer& best, GroupView& group) {
   for (const v1::MetaserverInfo& info : best.says.members()) {
-    GroupMember member;
+    MemberView member;
     member.server = info.server();
     member.address = TextOf(info.address().frames());
     member.grpc = TextOf(info.address().grpc());
@@ -103,12 +103,12 @@ void AddOthers(const Survey& survey, GroupView& group) {
   for (const MemberAnswer& answer : survey) {
     const std::string grpc = answer.address.ToString();
     const bool shown =
-        std::any_of(group.members.begin(), group.members.end(), [&](const GroupMember& member) {
+        std::any_of(group.members.begin(), group.members.end(), [&](const MemberView& member) {
           const bool same = answer.says.server() != 0 && member.server == answer.says.server();
           return same || member.grpc == grpc;
         });
     if (shown || !answer.status.ok()) continue;
-    GroupMember member;
+    MemberView member;
     member.server = answer.says.server();
     TakeOwnWords(answer, group.cluster_id, member);
     if (member.Answers() && member.role != "unborn") member.trouble = "not in the group";
@@ -127,12 +127,12 @@ uint32_t LeaderOf(const Survey& survey, const MemberAnswer& best) {
   return newest == nullptr ? 0 : newest->says.leader();
 }
 
-std::string Text(uint64_t number, const GroupMember& member) {
+std::string Text(uint64_t number, const MemberView& member) {
   return member.Answers() ? std::to_string(number) : "-";
 }
 
 // Could vote for what the leader proposes.
-bool Takes(const GroupMember& member) {
+bool Takes(const MemberView& member) {
   return member.role != "unborn" && (member.Answers() || member.heard);
 }
 
@@ -141,7 +141,7 @@ struct Count {
 };
 Count CountPart(const GroupView& group, const std::string& part) {
   Count count;
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     if (member.part != part) continue;
     ++count.all;
     if (Takes(member)) ++count.taking;
@@ -149,14 +149,14 @@ Count CountPart(const GroupView& group, const std::string& part) {
   return count;
 }
 
-Colour ColourOf(const GroupMember& member) {
+Colour ColourOf(const MemberView& member) {
   if (!member.Answers() || (member.role == "unborn" && !member.part.empty())) return Colour::kBad;
   return member.trouble.empty() ? Colour::kNone : Colour::kWarning;
 }
 }  // namespace
 
-const GroupMember* GroupView::Find(uint32_t server) const {
-  const auto found = std::find_if(members.begin(), members.end(), [&](const GroupMember& member) {
+const MemberView* GroupView::Find(uint32_t server) const {
+  const auto found = std::find_if(members.begin(), members.end(), [&](const MemberView& member) {
     return member.server == server && !member.part.empty();
   });
   return found == members.end() ? nullptr : &*found;
@@ -187,7 +187,7 @@ GroupView MakeGroupView(const Survey& survey) {
   }
   AddOthers(survey, group);
   std::stable_sort(group.members.begin(), group.members.end(),
-                   [](const GroupMember& a, const GroupMember& b) {
+                   [](const MemberView& a, const MemberView& b) {
                      if (a.part.empty() != b.part.empty()) return b.part.empty();
                      return a.server < b.server;
                    });
@@ -196,7 +196,7 @@ GroupView MakeGroupView(const Survey& survey) {
 
 void PrintGroup(const GroupView& group, const Console& console) {
   Table table({"METASERVER", "ADDRESS", "ROLE", "TERM", "LAST", "APPLIED", "BEHIND", "TROUBLE"});
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     table.Add({member.server == 0 ? "-" : std::to_string(member.server),
                member.address.empty() ? member.grpc : member.address, member.role,
                Text(member.term, member), Text(member.last_index, member),
@@ -209,7 +209,7 @@ void PrintGroup(const GroupView& group, const Console& console) {
 
 std::string MembersJson(const GroupView& group) {
   std::string list;
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     list += fmt::format(
         "{}{{\"server\":{},\"address\":{},\"grpc\":{},\"part\":{},\"role\":{},\"term\":{},"
         "\"last_index\":{},\"applied_index\":{},\"behind\":{},\"needs_snapshot\":{},"

@@ -11,7 +11,7 @@
 
 namespace cairn {
 
-struct GroupMember {
+struct MemberView {
   uint32_t server = 0;          // 0: not known
   std::string address;          // frames, HOST:PORT; empty: not known
   std::string grpc;             // where it was, or can be, asked
@@ -32,9 +32,9 @@ struct GroupView {
   std::string cluster_id;  // empty: nobody that answers is in a group
   uint32_t leader = 0;     // by the word of whoever answers; 0: nobody knows one
   bool changing = false;
-  std::vector<GroupMember> members;  // in order of id, those outside the group last
+  std::vector<MemberView> members;  // in order of id, those outside the group last
 
-  const GroupMember* Find(uint32_t server) const;
+  const MemberView* Find(uint32_t server) const;
   size_t voters() const;
   // Those that have the group's log and answer, here or the leader.
   size_t answering_voters() const;

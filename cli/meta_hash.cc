@@ -17,13 +17,13 @@ struct HashOptions {
 };
 
 struct MemberHash {
-  GroupMember member;
+  MemberView member;
   Status status;  // ok: `hash` is what its state's hash was there
   uint64_t hash = 0;
 };
 
 // Until the member has applied that index.
-MemberHash AwaitHash(GrpcChannel& channel, const GroupMember& member, uint64_t index,
+MemberHash AwaitHash(GrpcChannel& channel, const MemberView& member, uint64_t index,
                      Deadline deadline) {
   v1::GetStateHashRequest request;
   request.set_index(index);
@@ -43,7 +43,7 @@ Result<std::vector<MemberHash>> FetchHashes(AdminClient& client, uint64_t index,
   ASSIGN_OR_RETURN(const Answers answers, AskBest(client, {}, Deadline::After(kSurveyTime)));
   const GroupView group = MakeGroupView(answers.survey);
   std::vector<MemberHash> hashes;
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     if (!member.part.empty()) hashes.push_back({member, {}, 0});
   }
   std::vector<std::thread> threads;
@@ -55,7 +55,7 @@ Result<std::vector<MemberHash>> FetchHashes(AdminClient& client, uint64_t index,
     }
     GrpcChannel& channel = client.ChannelTo(*address);
     threads.emplace_back([&each, &channel, index, deadline] {
-      each = AwaitHash(channel, GroupMember(each.member), index, deadline);
+      each = AwaitHash(channel, MemberView(each.member), index, deadline);
     });
   }
   for (std::thread& thread : threads) thread.join();

@@ -17,12 +17,12 @@ v1::HealthItem Item(const char* code, const char* severity, std::string subject,
   return item;
 }
 
-std::string NameOf(const GroupMember& member) {
+std::string NameOf(const MemberView& member) {
   const std::string& address = member.address.empty() ? member.grpc : member.address;
   return fmt::format("metaserver {} at {}", member.server, address);
 }
 
-std::string WhyDown(const GroupMember& member) {
+std::string WhyDown(const MemberView& member) {
   if (member.role == "unborn") {
     return fmt::format(
         "its directory is empty: it is not the member it was; take it out with "
@@ -32,12 +32,12 @@ std::string WhyDown(const GroupMember& member) {
   return member.trouble.empty() ? "does not answer" : "does not answer: " + member.trouble;
 }
 
-std::string WhyBehind(const GroupMember& member) {
+std::string WhyBehind(const MemberView& member) {
   if (!member.trouble.empty()) return member.trouble;
   return "needs a snapshot";
 }
 
-void DiagnoseRoom(const GroupMember& member, std::vector<v1::HealthItem>& items) {
+void DiagnoseRoom(const MemberView& member, std::vector<v1::HealthItem>& items) {
   if (IsFull(member.disk_total_bytes, member.disk_writable_bytes)) {
     items.push_back(Item("META_FULL", "error", NameOf(member),
                          "its disk is full: while it leads new files are refused, removing works"));
@@ -66,7 +66,7 @@ std::vector<v1::HealthItem> DiagnoseMetaservers(const GroupView& group) {
     items.push_back(Item("META_NO_LEADER", "error", "metaservers",
                          "none of those that answer knows a leader: nothing is served"));
   }
-  for (const GroupMember& member : group.members) {
+  for (const MemberView& member : group.members) {
     if (member.part.empty()) continue;
     if (!member.Answers() || member.role == "unborn") {
       items.push_back(Item("META_DOWN", "warning", NameOf(member), WhyDown(member)));

@@ -4,7 +4,7 @@ cairn_library(cairn_client
           flush.cc held_locks.cc inode_state.cc inode_table.cc kernel_view.cc lease_book.cc leased.cc listener.cc
           local_door.cc local_grant.cc local_page_view.cc local_reads.cc locks.cc metadata_client.cc
           metaserver_link.cc mounted_file_system.cc namespace_operations.cc open_file.cc open_registry.cc
-          range_frames.cc range_operations.cc read_cache.cc reader.cc recalls.cc request_numbers.cc run_set.cc
-          session.cc stored_bytes.cc token_renewal.cc unnamed_files.cc unsynced_chunks.cc write_behind.cc
-          write_buffer.cc xattr_operations.cc small_files.cc small_writes.cc
-  DEPS cairn_permissions cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)
+          range_frames.cc range_operations.cc read_cache.cc reader.cc recalls.cc request_numbers.cc session.cc
+          stored_bytes.cc token_renewal.cc unnamed_files.cc unsynced_chunks.cc write_behind.cc write_buffer.cc
+          xattr_operations.cc small_files.cc small_writes.cc
+  DEPS cairn_namespace cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

@@ -64,7 +64,7 @@ DataMap::Place DataMap::Look(const InodeState& state, uint64_t offset) {
   if (const auto held = state.buffer.NextHeld(BlockStart(offset))) {
     place.held.emplace(BlockStart(held->first), BlockEnd(held->second));
   }
-  if (state.InInode() && offset < kMostInodeBytes) place.held.emplace(0, kMostInodeBytes);
+  if (state.InInode() && offset < kMaxInlineBytes) place.held.emplace(0, kMaxInlineBytes);
   return place;
 }
 

@@ -8,15 +8,11 @@
 #include <vector>
 
 #include "cairn/v1/common.pb.h"
-#include "client/run_set.h"
 #include "client/write_buffer.h"
+#include "namespace/limits.h"
+#include "namespace/run_set.h"
 
 namespace cairn::client {
-
-// A create announces so many chunks (metaserver/operations/extenders.h has the same figure).
-inline constexpr uint32_t kChunksOfNewFile = 16;
-// At once (metaserver/operations/runs.h).
-inline constexpr uint32_t kMaxExtendChunks = 65536;
 
 // A value: WriteBehind asks and sends. The announcement is made once and lasts until the file is
 // closed, so that appends cost no round trip each. Thread-compatible.

@@ -121,7 +121,7 @@ bool InodeState::FitsInode() const {
   // A file that was cut has, or had, chunks too; one that was only made longer is a hole.
   const bool began_here = file.cuts().empty() &&
                           (attributes.size() == 0 || !file.inline_data().empty());
-  return began_here && !has_chunks && !by_chunks && Size() <= kMostInodeBytes;
+  return began_here && !has_chunks && !by_chunks && Size() <= kMaxInlineBytes;
 }
 
 bool InodeState::LeaveIsDue() const {
@@ -131,7 +131,7 @@ bool InodeState::LeaveIsDue() const {
 
 std::vector<WriteBuffer::Slice> InodeState::SmallContents(uint64_t begin, uint64_t end) const {
   std::vector<WriteBuffer::Slice> slices;
-  if (begin >= kMostInodeBytes || !InInode()) return slices;
+  if (begin >= kMaxInlineBytes || !InInode()) return slices;
   auto add = [&](uint64_t first, std::string_view bytes) {
     const uint64_t from = std::max(begin, first);
     const uint64_t to = std::min(end, first + bytes.size());

@@ -16,13 +16,13 @@
 #include "client/extension.h"
 #include "client/file_tokens.h"
 #include "client/read_cache.h"
-#include "client/run_set.h"
 #include "client/small_writes.h"
 #include "client/stored_bytes.h"
 #include "client/unsynced_chunks.h"
 #include "client/write_buffer.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "namespace/run_set.h"
 
 namespace cairn::client {
 

@@ -7,20 +7,17 @@
 #include <string>
 #include <string_view>
 
-#include "client/run_set.h"
 #include "common/ids.h"
+#include "namespace/limits.h"
+#include "namespace/run_set.h"
 
 namespace cairn::client {
-
-// A file of at most this size has no chunks (metaserver/operations/inline_data.h has the same
-// figure).
-inline constexpr uint64_t kMostInodeBytes = kBlockSize;
 
 // Kept apart from the contents they were written over, so that they can be laid over newer ones. A
 // value. Thread-compatible.
 class SmallWrites {
  public:
-  // On top of what is there. REQUIRES: they end at kMostInodeBytes or before.
+  // On top of what is there. REQUIRES: they end at kMaxInlineBytes or before.
   void Write(uint64_t offset, std::span<const std::byte> data);
   void Add(const SmallWrites& newer);
 

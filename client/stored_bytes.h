@@ -5,7 +5,7 @@
 #include <map>
 
 #include "cairn/v1/common.pb.h"
-#include "client/run_set.h"
+#include "namespace/run_set.h"
 
 namespace cairn::client {
 

@@ -5,8 +5,8 @@
 #include <limits>
 #include <map>
 
-#include "client/run_set.h"
 #include "common/ids.h"
+#include "namespace/run_set.h"
 
 namespace cairn::client {
 

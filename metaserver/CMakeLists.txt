@@ -1,32 +1,24 @@
-# Namespace: rows, operations, sessions.
+# The replicated state, the Metadata service and sessions.
 cairn_library(cairn_metadata
-  SOURCES ballast.cc disk_reserve.cc inode_allocator.cc operations/access_time.cc operations/activate_groups.cc
-          operations/apply.cc operations/break_lock.cc operations/cancel_lock.cc operations/close_session.cc
-          operations/commit_write.cc operations/create.cc replicated_state.cc
-          operations/create_groups.cc operations/drop_link.cc operations/end_extend.cc operations/extend.cc
-          operations/extenders.cc operations/file_cuts.cc operations/finish_trim.cc operations/found_cluster.cc
-          operations/group_checks.cc operations/join_server.cc operations/link.cc
-          operations/lock.cc operations/lock_cycle.cc operations/lock_queue.cc operations/lock_ranges.cc
-          operations/locked_file.cc operations/make_directory.cc operations/make_node.cc operations/make_symlink.cc
-          operations/name_metaserver.cc operations/names.cc operations/new_entry.cc operations/note_repair.cc
-          operations/open_session.cc operations/open_truncate.cc operations/parents.cc operations/release_orphan.cc
-          operations/remove_directory.cc operations/remove_orphan.cc operations/remove_server.cc operations/rename.cc
-          operations/replies.cc operations/reserve_inodes.cc operations/rotate_token_key.cc operations/runs.cc operations/set_attributes.cc
-          operations/set_layout.cc operations/set_pool.cc operations/set_server.cc operations/set_settings.cc
-          operations/set_xattr.cc operations/sparse_chunks.cc operations/start_scrub.cc operations/times.cc
-          operations/unlink.cc operations/unnamed.cc operations/update_groups.cc operations/xattrs.cc
-          placement/group_row.cc placement/plan_loss.cc service/metadata_attributes.cc service/metadata_cluster.cc
-          service/metadata_directories.cc service/metadata_files.cc service/metadata_leases.cc service/metadata_locks.cc
-          service/metadata_names.cc service/metadata_removals.cc service/metadata_service.cc service/metadata_sessions.cc
-          service/metadata_tokens.cc service/metadata_xattrs.cc service/peer_rights.cc service/reach.cc
-          service/token_issuer.cc sessions/admission.cc sessions/lease_recalls.cc sessions/lease_table.cc
-          sessions/notices.cc sessions/session_table.cc store/leveldb_store.cc store/memory_store.cc store/overlay.cc store/rows.cc
-          store/schema.cc store/state_hash.cc store/state_home.cc store/transaction.cc store/view_rows.cc
-          operations/command_table.cc
+  SOURCES ballast.cc disk_reserve.cc inode_allocator.cc operations/activate_groups.cc operations/apply.cc
+          operations/break_lock.cc operations/cancel_lock.cc operations/lock.cc operations/lock_cycle.cc
+          operations/lock_queue.cc operations/lock_ranges.cc operations/locked_file.cc operations/close_session.cc
+          replicated_state.cc operations/create_groups.cc operations/found_cluster.cc operations/group_checks.cc
+          operations/join_server.cc operations/name_metaserver.cc operations/note_repair.cc operations/open_session.cc
+          operations/remove_server.cc operations/replies.cc operations/reserve_inodes.cc
+          operations/rotate_token_key.cc operations/set_layout.cc operations/set_pool.cc operations/set_server.cc
+          operations/set_settings.cc operations/start_scrub.cc operations/update_groups.cc placement/group_row.cc
+          placement/plan_loss.cc service/metadata_attributes.cc service/metadata_cluster.cc
+          service/metadata_directories.cc service/metadata_files.cc service/metadata_leases.cc
+          service/metadata_locks.cc service/metadata_names.cc service/metadata_removals.cc service/metadata_service.cc
+          service/metadata_sessions.cc service/metadata_tokens.cc service/metadata_xattrs.cc service/peer_rights.cc
+          service/reach.cc service/token_issuer.cc sessions/admission.cc sessions/lease_recalls.cc
+          sessions/lease_table.cc sessions/notices.cc sessions/session_table.cc store/leveldb_store.cc
+          store/memory_store.cc store/state_home.cc store/view_rows.cc operations/command_table.cc
           operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
           operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
-          operations/inline_data.cc operations/restore.cc
-  DEPS cairn_permissions cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
+          operations/restore.cc
+  DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
 # Cluster: membership, placement, administration.
 cairn_library(cairn_metacluster

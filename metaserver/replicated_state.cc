@@ -12,14 +12,15 @@
 #include "common/rising_clock.h"
 #include "metaserver/inode_allocator.h"
 #include "metaserver/operations/apply.h"
-#include "metaserver/operations/new_entry.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
 #include "metaserver/state_marks.h"
-#include "metaserver/store/schema.h"
+#include "metaserver/store/kv_store.h"
 #include "metaserver/store/told_view.h"
-#include "metaserver/store/transaction.h"
 #include "metaserver/store/view_rows.h"
+#include "namespace/operations/new_entry.h"
+#include "namespace/rows/schema.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

@@ -10,8 +10,8 @@
 #include "cairn/v1/command.pb.h"
 #include "cairn/v1/records.pb.h"
 #include "common/ids.h"
-#include "metaserver/store/schema.h"
-#include "metaserver/store/state_hash.h"
+#include "namespace/rows/schema.h"
+#include "namespace/rows/state_hash.h"
 #include "raft/core/log_entry.h"
 
 namespace cairn {

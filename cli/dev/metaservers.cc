@@ -55,7 +55,7 @@ Status AwaitMetaservers(DevCluster& cluster, AdminClient& client, Deadline deadl
     ASSIGN_OR_RETURN(const BirthStep step,
                      TakeBirthStep(client, birth, cluster.shape().founded, deadline));
     if (step.kind == BirthStep::Kind::kBorn) {
-      for (const GroupMember& lost : step.lost) warn(LostText(birth, lost));
+      for (const MemberView& lost : step.lost) warn(LostText(birth, lost));
       return RememberFounded(cluster);
     }
     if (deadline.Left() <= kRest) return Status(ErrorCode::kUnavailable, step.waits_for);

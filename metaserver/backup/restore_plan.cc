@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "metaserver/operations/restore.h"
-#include "metaserver/operations/sparse_chunks.h"
 #include "metaserver/placement/group_row.h"
+#include "namespace/operations/sparse_chunks.h"
 
 namespace cairn {
 namespace {

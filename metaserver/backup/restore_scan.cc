@@ -5,7 +5,7 @@
 
 #include "metaserver/cluster/file_paths.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {

@@ -6,7 +6,7 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/operations/restore.h"
 #include "metaserver/placement/group_row.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "common/printable.h"
 #include "metaserver/cluster/chunkserver_disks.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "rpc/certificate.h"
 
 namespace cairn {

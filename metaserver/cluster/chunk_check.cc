@@ -10,7 +10,7 @@
 #include "metaserver/cluster/countdown.h"
 #include "metaserver/cluster/file_paths.h"
 #include "metaserver/operations/restore.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

@@ -10,9 +10,9 @@
 #include "common/disk_room.h"
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/operations/pools.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/plan_groups.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/placement/locate.h"
+#include "namespace/locate.h"
 
 namespace cairn {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 

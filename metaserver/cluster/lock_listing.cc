@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "metaserver/cluster/file_paths.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 

@@ -4,7 +4,7 @@
 
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 

@@ -1,7 +1,7 @@
 #include "metaserver/cluster/map_cache.h"
 
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {

@@ -1,7 +1,7 @@
 #include "metaserver/cluster/mount_health.h"
 
 #include "common/printable.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

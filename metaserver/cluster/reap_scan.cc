@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {

@@ -13,8 +13,8 @@
 #include "cairn/v1/records.pb.h"
 #include "common/ids.h"
 #include "common/status.h"
-#include "metaserver/operations/runs.h"
 #include "metaserver/store/kv_store.h"
+#include "namespace/runs.h"
 
 namespace cairn {
 

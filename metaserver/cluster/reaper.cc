@@ -8,8 +8,8 @@
 #include "metaserver/cluster/countdown.h"
 #include "metaserver/cluster/fence_watch.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/placement/locate.h"
-#include "metaserver/store/rows.h"
+#include "namespace/locate.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

@@ -3,8 +3,8 @@
 #include "common/logging.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/store/rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 

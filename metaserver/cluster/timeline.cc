@@ -5,7 +5,7 @@
 
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "metaserver/operations/inline_data.h"
-#include "metaserver/operations/pools.h"
-#include "metaserver/placement/locate.h"
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/locate.h"
+#include "namespace/operations/inline_data.h"
+#include "namespace/pools.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cairn/v1/records.pb.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

@@ -2,11 +2,11 @@
 #include <vector>
 
 #include "metaserver/operations/add_event.h"
-#include "metaserver/operations/drop_link.h"
-#include "metaserver/operations/extenders.h"
 #include "metaserver/operations/locked_file.h"
 #include "metaserver/operations/operations.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/operations/drop_link.h"
+#include "namespace/operations/extenders.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 

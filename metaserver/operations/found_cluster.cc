@@ -3,8 +3,8 @@
 #include "common/cluster_version.h"
 #include "common/data_directory.h"
 #include "metaserver/operations/operations.h"
-#include "metaserver/operations/pools.h"
-#include "metaserver/operations/times.h"
+#include "namespace/pools.h"
+#include "namespace/times.h"
 
 namespace cairn {
 

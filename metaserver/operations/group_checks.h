@@ -3,7 +3,7 @@
 
 #include "cairn/v1/common.pb.h"
 #include "common/status.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

@@ -3,7 +3,7 @@
 
 #include "common/status.h"
 #include "metaserver/operations/lock_ranges.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

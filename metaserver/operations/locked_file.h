@@ -8,7 +8,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "metaserver/operations/lock_queue.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

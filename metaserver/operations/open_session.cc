@@ -1,5 +1,5 @@
 #include "metaserver/operations/operations.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 

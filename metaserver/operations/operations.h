@@ -5,7 +5,8 @@
 
 #include "cairn/v1/command.pb.h"
 #include "common/status.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/operations/operations.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 
@@ -18,28 +19,6 @@ Result<v1::Outcome> ReserveInodes(const v1::Command& command, MetadataTransactio
 Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> SetExport(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction& txn);
-
-// The namespace. Outcome.inode is the inode made or changed; for those that take a name away, the
-// one that lost it.
-Result<v1::Outcome> SetAttributes(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> SetXattr(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> Create(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> MakeNode(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> MakeDirectory(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> MakeSymlink(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> Link(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> Unlink(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> RemoveDirectory(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> Rename(const v1::Command& command, MetadataTransaction& txn);
-
-// Bytes of files.
-Result<v1::Outcome> CommitWrite(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> Extend(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> EndExtend(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> OpenTruncate(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> ReleaseOrphan(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> RemoveOrphan(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> FinishTrim(const v1::Command& command, MetadataTransaction& txn);
 
 // Locks. Grant, refusal, wait and cancel are all commands (rule L8). Each tells in Outcome.woken
 // whose requests wait no longer because of it: session and sequence, one after the other.

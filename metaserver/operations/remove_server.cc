@@ -4,8 +4,8 @@
 
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/operations.h"
-#include "metaserver/operations/pools.h"
 #include "metaserver/placement/plan_loss.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 namespace {

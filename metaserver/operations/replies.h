@@ -6,7 +6,7 @@
 
 #include "cairn/v1/command.pb.h"
 #include "common/status.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 

@@ -1,7 +1,7 @@
 #include "metaserver/operations/required_version.h"
 
 #include "metaserver/operations/command_table.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

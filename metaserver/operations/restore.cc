@@ -7,12 +7,12 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/operations/add_event.h"
-#include "metaserver/operations/drop_link.h"
-#include "metaserver/operations/extenders.h"
 #include "metaserver/operations/group_checks.h"
 #include "metaserver/operations/operations.h"
-#include "metaserver/operations/pools.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/operations/drop_link.h"
+#include "namespace/operations/extenders.h"
+#include "namespace/pools.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {

@@ -1,6 +1,6 @@
 #include "metaserver/operations/operations.h"
-#include "metaserver/operations/pools.h"
-#include "metaserver/operations/times.h"
+#include "namespace/pools.h"
+#include "namespace/times.h"
 
 namespace cairn {
 namespace {

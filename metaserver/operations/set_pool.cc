@@ -1,5 +1,5 @@
 #include "metaserver/operations/operations.h"
-#include "metaserver/operations/pools.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "metaserver/operations/operations.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 

@@ -14,8 +14,8 @@
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/rebalance_progress.h"
 #include "metaserver/service/cluster_birth.h"
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 #include "rpc/tls_credentials.h"
 
 namespace cairn {

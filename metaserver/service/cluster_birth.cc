@@ -7,7 +7,7 @@
 
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/operations/pools.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 namespace {

@@ -10,7 +10,7 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
 #include "metaserver/service/export_scope.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "rpc/roles.h"
 
 namespace cairn {

@@ -7,7 +7,7 @@
 #include "metaserver/operations/required_version.h"
 #include "metaserver/service/export_request.h"
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 #include "rpc/chunk_token.h"
 

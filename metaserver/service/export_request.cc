@@ -5,8 +5,8 @@
 #include <type_traits>
 
 #include "cairn/v1/metadata.pb.h"
-#include "metaserver/operations/access_time.h"
 #include "metaserver/service/export_scope.h"
+#include "namespace/operations/access_time.h"
 #include "permissions/access.h"
 
 namespace cairn {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
 namespace cairn {

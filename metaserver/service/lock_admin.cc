@@ -8,7 +8,7 @@
 #include "common/logging.h"
 #include "metaserver/cluster/lock_listing.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

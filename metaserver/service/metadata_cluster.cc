@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
 namespace cairn {

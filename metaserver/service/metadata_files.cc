@@ -4,12 +4,12 @@
 #include <atomic>
 #include <utility>
 
-#include "metaserver/operations/access_time.h"
-#include "metaserver/operations/names.h"
-#include "metaserver/operations/unnamed.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/reach.h"
-#include "metaserver/store/rows.h"
+#include "namespace/names.h"
+#include "namespace/operations/access_time.h"
+#include "namespace/operations/unnamed.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 #include "permissions/xattr_rules.h"
 #include "rpc/chunk_token.h"

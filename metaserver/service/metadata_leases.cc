@@ -3,11 +3,12 @@
 #include <utility>
 
 #include "common/logging.h"
-#include "metaserver/operations/times.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/peer_rights.h"
-#include "metaserver/store/rows.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/times.h"
+#include "namespace/uncommitted.h"
 
 namespace cairn {
 
@@ -28,12 +29,9 @@ bool IsGone(const ReadView& view, InodeId inode) {
 }  // namespace
 
 void LayOver(const v1::RecallAnswer& written, v1::Attributes& attributes) {
-  attributes.set_size(std::max(attributes.size(), written.size()));
-  if (!IsLater(written.modify_time(), attributes.modify_time())) return;
-  *attributes.mutable_modify_time() = written.modify_time();
-  if (IsLater(written.modify_time(), attributes.change_time())) {
-    *attributes.mutable_change_time() = written.modify_time();
-  }
+  const bool later = IsLater(written.modify_time(), attributes.modify_time());
+  OverlayUncommitted(written.size(), later ? std::optional(written.modify_time()) : std::nullopt,
+                     attributes);
 }
 
 SessionId MetadataService::AskerOf(const PeerIdentity& peer, SessionId session) {

@@ -5,7 +5,7 @@
 
 #include "metaserver/operations/lock_queue.h"
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

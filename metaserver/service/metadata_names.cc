@@ -1,8 +1,8 @@
 #include <utility>
 
-#include "metaserver/operations/names.h"
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/names.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
 namespace cairn {

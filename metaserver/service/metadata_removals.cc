@@ -2,7 +2,7 @@
 
 #include "common/logging.h"
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
 namespace cairn {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "metaserver/operations/file_cuts.h"
 #include "metaserver/service/reach.h"
-#include "metaserver/store/rows.h"
+#include "namespace/operations/file_cuts.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
 namespace cairn {

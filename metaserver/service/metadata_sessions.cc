@@ -8,7 +8,7 @@
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/peer_rights.h"
 #include "metaserver/service/reach.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

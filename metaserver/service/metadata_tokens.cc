@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "rpc/chunk_token.h"
 
 namespace cairn {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "permissions/access.h"
 #include "permissions/xattr_rules.h"
 

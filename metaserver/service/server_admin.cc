@@ -15,9 +15,9 @@
 #include "metaserver/cluster/repair_state.h"
 #include "metaserver/cluster/timeline.h"
 #include "metaserver/placement/rebalance_progress.h"
-#include "metaserver/store/rows.h"
-#include "metaserver/store/scan_rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "rpc/chunk_token.h"
 
 namespace cairn {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 

@@ -109,7 +109,7 @@ TEST(GroupViewTest, AllAreInOrderOfTheirIds) {
   sixth.says.set_applied_index(1);
   const GroupView group = MakeGroupView({seventh, sixth, Member(9, 9, 3)});
   std::vector<uint32_t> ids;
-  for (const GroupMember& member : group.members) ids.push_back(member.server);
+  for (const MemberView& member : group.members) ids.push_back(member.server);
   EXPECT_THAT(ids, testing::ElementsAre(1, 2, 3, 6, 7, 9));
 }
 

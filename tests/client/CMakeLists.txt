@@ -9,8 +9,7 @@ cairn_test(cairn_client_test
           flush_test.cc held_locks_test.cc kernel_view_test.cc lease_book_test.cc leased_test.cc local_door_test.cc
           locks_test.cc metadata_client_test.cc metaserver_link_test.cc mounted_file_system_test.cc
           namespace_operations_test.cc near_full_test.cc open_registry_test.cc range_frames_test.cc
-          range_operations_test.cc reader_test.cc request_numbers_test.cc run_set_test.cc session_test.cc
-          stored_bytes_test.cc token_renewal_test.cc unnamed_files_test.cc unsynced_chunks_test.cc
-          write_behind_test.cc write_buffer_test.cc xattr_operations_test.cc small_files_test.cc small_writes_test.cc
-          untold_writes_test.cc
+          range_operations_test.cc reader_test.cc request_numbers_test.cc session_test.cc stored_bytes_test.cc
+          token_renewal_test.cc unnamed_files_test.cc unsynced_chunks_test.cc write_behind_test.cc
+          write_buffer_test.cc xattr_operations_test.cc small_files_test.cc small_writes_test.cc untold_writes_test.cc
   DEPS cairn_fake_cluster cairn_client)

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "metaserver/operations/extenders.h"
+#include "namespace/operations/extenders.h"
 
 namespace cairn::client {
 namespace {

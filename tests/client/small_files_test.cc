@@ -13,7 +13,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-constexpr uint64_t kMost = client::kMostInodeBytes;
+constexpr uint64_t kMost = client::kMaxInlineBytes;
 
 class RuleL6 : public MountTest {
  protected:

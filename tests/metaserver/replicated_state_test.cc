@@ -5,8 +5,9 @@
 #include <set>
 #include <thread>
 
-#include "metaserver/store/rows.h"
-#include "metaserver/store/state_hash.h"
+#include "metaserver/store/kv_store.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/state_hash.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/test_stores.h"
 #include "tests/support/memory_log.h"

@@ -202,7 +202,7 @@ void NodeGroup::Deliver(raft::Message message) {
   const auto target = running_.find(message.to);
   if (target == running_.end() || cut_off_.contains(from) || cut_off_.contains(message.to)) return;
   RaftNode* node = target->second.first;
-  target->second.second->Run([this, node, from, message = std::move(message)] {
+  target->second.second->Submit([this, node, from, message = std::move(message)] {
     node->HandleRequest(message, [this, from](Result<std::optional<raft::Message>> reply) {
       if (!reply || !*reply) return;
       absl::MutexLock inner(&mu_);
@@ -212,7 +212,7 @@ void NodeGroup::Deliver(raft::Message message) {
         return;
       }
       RaftNode* back = sender->second.first;
-      sender->second.second->Run([back, answer = **reply] { back->HandleReply(answer); });
+      sender->second.second->Submit([back, answer = **reply] { back->HandleReply(answer); });
     });
   });
 }

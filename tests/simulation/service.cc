@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "metaserver/operations/replies.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/process.h"

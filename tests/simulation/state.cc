@@ -3,7 +3,8 @@
 #include <cstring>
 
 #include "metaserver/operations/apply.h"
-#include "metaserver/store/rows.h"
+#include "metaserver/store/kv_store.h"
+#include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/hash_bytes.h"
 #include "tests/simulation/request_id.h"

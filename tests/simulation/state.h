@@ -13,7 +13,7 @@
 
 #include "cairn/v1/command.pb.h"
 #include "metaserver/store/kv_store.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/transaction.h"
 #include "raft/core/message.h"
 #include "tests/simulation/random.h"
 

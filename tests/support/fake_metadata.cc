@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "client/run_set.h"
+#include "namespace/run_set.h"
 #include "tests/support/fake_serve.h"
 
 namespace cairn::testing {

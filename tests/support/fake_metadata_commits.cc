@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/run_set.h"
-#include "metaserver/operations/access_time.h"
+#include "namespace/operations/access_time.h"
+#include "namespace/run_set.h"
 #include "tests/support/fake_metadata.h"
 
 namespace cairn::testing {
@@ -56,13 +56,13 @@ Result<v1::EntryResponse> FakeMetadata::CommitWrite(const v1::CommitWriteRequest
     inode->mutable_file()->clear_inline_data();
   }
   uint64_t end = request.end();
-  client::RunSet runs(request.runs());
+  RunSet runs(request.runs());
   for (const v1::Cut& cut : inode->file().cuts()) {
     if (cut.generation() <= request.generation()) continue;
     end = std::min(end, cut.length());
     runs.CutAt((cut.length() + chunk_size_ - 1) / chunk_size_);
   }
-  runs.AddAll(client::RunSet(inode->file().runs()));
+  runs.AddAll(RunSet(inode->file().runs()));
   inode->mutable_file()->clear_runs();
   runs.CopyTo(inode->mutable_file()->mutable_runs());
   v1::Attributes& attributes = *inode->mutable_attributes();

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/run_set.h"
+#include "namespace/run_set.h"
 #include "rpc/chunk_token.h"
 #include "tests/support/fake_metadata.h"
 
@@ -48,7 +48,7 @@ void FakeMetadata::Cut(v1::FileMap& file, uint64_t size) {
   v1::Cut* cut = file.add_cuts();
   cut->set_generation(file.generation());
   cut->set_length(size);
-  client::RunSet runs(file.runs());
+  RunSet runs(file.runs());
   runs.CutAt((size + chunk_size_ - 1) / chunk_size_);
   file.clear_runs();
   runs.CopyTo(file.mutable_runs());

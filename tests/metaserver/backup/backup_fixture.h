@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "metaserver/backup/backup_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 

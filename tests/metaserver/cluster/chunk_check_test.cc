@@ -2,8 +2,8 @@
 
 #include <sys/stat.h>
 
-#include "metaserver/placement/locate.h"
-#include "metaserver/store/schema.h"
+#include "namespace/locate.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
 namespace cairn {

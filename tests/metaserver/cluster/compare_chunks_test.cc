@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "metaserver/cluster/stored_listings.h"
-#include "metaserver/placement/locate.h"
+#include "namespace/locate.h"
 
 namespace cairn {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "metaserver/operations/apply.h"
-#include "metaserver/store/schema.h"
-#include "metaserver/store/transaction.h"
+#include "namespace/rows/schema.h"
+#include "namespace/rows/transaction.h"
 #include "tests/common/require.h"
 
 namespace cairn {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <sys/stat.h>
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/fake_state.h"
 
 namespace cairn {

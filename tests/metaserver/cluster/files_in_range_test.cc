@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "metaserver/cluster/stored_listings.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_state.h"
 

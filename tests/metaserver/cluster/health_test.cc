@@ -1,6 +1,6 @@
 #include "metaserver/cluster/health.h"
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
 namespace cairn {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
 namespace cairn {

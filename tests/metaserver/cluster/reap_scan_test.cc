@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_state.h"
 

@@ -4,8 +4,8 @@
 #include <fstream>
 
 #include "absl/synchronization/notification.h"
-#include "metaserver/store/rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
 namespace cairn {

@@ -1,6 +1,6 @@
 #include "metaserver/cluster/timeline.h"
 
-#include "metaserver/store/scan_rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 

@@ -2,7 +2,7 @@
 
 #include <sys/stat.h>
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
 namespace cairn {

@@ -1,8 +1,8 @@
 // Two mounts and a file of 2.5 chunks that neither of them is writing to.
 #pragma once
 
-#include "metaserver/operations/extenders.h"
-#include "metaserver/operations/file_cuts.h"
+#include "namespace/operations/extenders.h"
+#include "namespace/operations/file_cuts.h"
 #include "tests/metaserver/operations/namespace.h"
 
 namespace cairn::testing {

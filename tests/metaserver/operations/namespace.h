@@ -14,8 +14,9 @@
 #include <vector>
 
 #include "metaserver/operations/apply.h"
-#include "metaserver/operations/runs.h"
-#include "metaserver/store/rows.h"
+#include "metaserver/store/kv_store.h"
+#include "namespace/rows/rows.h"
+#include "namespace/runs.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/test_stores.h"
 

@@ -1,4 +1,4 @@
-#include "metaserver/operations/pools.h"
+#include "namespace/pools.h"
 #include "tests/metaserver/operations/namespace.h"
 
 namespace cairn::testing {

@@ -2,7 +2,7 @@
 
 #include <future>
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/common/temporary_directory.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 #include "tests/metaserver/cluster/fake_call.h"

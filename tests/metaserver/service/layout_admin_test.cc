@@ -2,8 +2,8 @@
 
 #include <sys/stat.h>
 
-#include "metaserver/store/rows.h"
-#include "metaserver/store/schema.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 #include "tests/metaserver/cluster/fake_call.h"
 

@@ -1,6 +1,6 @@
 #include "metaserver/service/server_admin.h"
 
-#include "metaserver/store/schema.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 #include "tests/metaserver/cluster/fake_call.h"
 

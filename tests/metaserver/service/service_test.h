@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "metaserver/service/metadata_service.h"
-#include "metaserver/store/rows.h"
+#include "namespace/rows/rows.h"
 #include "tests/support/memory_log.h"
 
 namespace cairn::testing {
@@ -51,7 +51,7 @@ class RecordedCall final : public ServerCall {
   std::optional<Result<std::string>> answer_;
 };
 
-class FakeCluster final : public ClusterSpace, public PlacementGroups {
+class FakeClusterView final : public ClusterSpace, public PlacementGroups {
  public:
   Result<Space> CurrentSpace() const override { return Space{1000, 400}; }
   bool NearFull() const override { return near_full; }
@@ -102,7 +102,7 @@ class ServiceTest : public ::testing::Test {
 
   ManualClock clock_;
   std::vector<LogEntry> entries_;
-  FakeCluster cluster_;
+  FakeClusterView cluster_;
   PeerIdentity peer_;
   uint64_t sequence_ = 0;
   bool keeps_replies_ = true;  // false: each request says that all before it are answered

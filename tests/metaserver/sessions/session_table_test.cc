@@ -3,7 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "metaserver/store/schema.h"
+#include "metaserver/store/kv_store.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn::testing {
 

@@ -1,5 +1,3 @@
 cairn_test(cairn_metadata_store_test
-  SOURCES kv_store_test.cc leveldb_store_test.cc memory_store_test.cc overlay_test.cc rows_test.cc schema_test.cc
-          state_hash_test.cc state_home_test.cc
-          transaction_test.cc view_rows_test.cc
+  SOURCES kv_store_test.cc leveldb_store_test.cc memory_store_test.cc state_home_test.cc view_rows_test.cc
   DEPS cairn_metadata)

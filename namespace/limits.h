@@ -1,0 +1,25 @@
+// The limits of a file that mounts and metaservers must agree on.
+#pragma once
+
+#include <cstdint>
+
+#include "common/ids.h"
+
+namespace cairn {
+
+// The count of a run over all chunks of a file must fit its field.
+inline constexpr uint64_t kMaxChunks = (uint64_t{1} << 32) - 1;
+
+constexpr uint64_t MaxFileSize(uint32_t chunk_size) {
+  return kMaxChunks * chunk_size;
+}
+
+// A file of at most this size keeps its contents in its inode (rule L6).
+inline constexpr uint64_t kMaxInlineBytes = kBlockSize;
+
+// A mount reserves chunks before it writes past the committed size (rule L5). Creating a file
+// reserves the first kChunksOfNewFile, and one Extend request at most kMaxExtendChunks.
+inline constexpr uint32_t kChunksOfNewFile = 16;
+inline constexpr uint32_t kMaxExtendChunks = 65536;
+
+}  // namespace cairn

@@ -1,0 +1,70 @@
+#include "namespace/operations/inline_data.h"
+
+#include <algorithm>
+
+#include "namespace/operations/extenders.h"
+
+namespace cairn {
+
+namespace {
+
+Status CheckWhole(const v1::CommitWriteRequest& request, const v1::InodeRecord& inode) {
+  const uint64_t size_bytes = request.inline_data().size();
+  if (size_bytes > kMaxInlineBytes) {
+    return Status::Error(ErrorCode::kTooLarge, "{} bytes for inode {} itself", size_bytes,
+                         request.inode());
+  }
+  const bool whole = size_bytes != 0 && size_bytes == request.end() && request.runs().empty();
+  if (whole) return OkStatus();
+  return Status::Error(ErrorCode::kInvalidArgument, "{} bytes are not all of inode {}", size_bytes,
+                       inode.attributes().inode());
+}
+
+bool ReplacesWhatWasKnown(const v1::CommitWriteRequest& request, const v1::InodeRecord& inode) {
+  if (request.inline_version() == 0) return inode.attributes().size() == 0;
+  return IsInline(inode) && request.inline_version() == inode.attributes().version() &&
+         request.end() >= inode.attributes().size();
+}
+
+}  // namespace
+
+Status TakeInlineData(const v1::CommitWriteRequest& request, v1::InodeRecord& inode,
+                      MetadataTransaction& txn) {
+  RETURN_IF_ERROR(CheckWhole(request, inode));
+  v1::FileMap& file = *inode.mutable_file();
+  const bool had_chunks = !file.runs().empty() || file.generation() != 0;
+  if (had_chunks || !ReplacesWhatWasKnown(request, inode)) {
+    return Status::Error(ErrorCode::kStaleGeneration, "inode {} has other contents by now",
+                         request.inode());
+  }
+  ASSIGN_OR_RETURN(const bool others, MayHaveStrays(InodeId(request.inode()),
+                                                    SessionId(request.id().session()), txn));
+  if (others) {
+    return Status::Error(ErrorCode::kWouldBlock, "inode {} may be getting chunks",
+                         request.inode());
+  }
+  file.set_inline_data(request.inline_data());
+  return OkStatus();
+}
+
+Status LeaveInode(const v1::CommitWriteRequest& request, v1::InodeRecord& inode) {
+  if (!IsInline(inode) && request.inline_version() == 0) return OkStatus();
+  if (request.inline_version() != inode.attributes().version()) {
+    return Status::Error(ErrorCode::kStaleGeneration, "inode {} has other contents by now",
+                         request.inode());
+  }
+  inode.mutable_file()->clear_inline_data();
+  return OkStatus();
+}
+
+Result<bool> MayHaveStrays(InodeId inode, SessionId except, const MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(const auto trim, txn.Get(schema::TrimKey(inode)));
+  if (trim) return true;
+  ASSIGN_OR_RETURN(const auto extend, LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode)));
+  if (!extend || extend->runs().empty()) return false;  // a writer who has announced no chunk yet
+  const auto& sessions = extend->sessions();
+  return std::any_of(sessions.begin(), sessions.end(),
+                     [except](uint64_t session) { return session != except.value; });
+}
+
+}  // namespace cairn

@@ -1,0 +1,100 @@
+#include "namespace/runs.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace cairn {
+
+namespace {
+
+constexpr int kFewRuns = 16;  // put in their places one by one
+
+void SetRun(v1::ChunkRun& run, uint64_t first, uint64_t end) {
+  run.set_first(static_cast<uint32_t>(first));
+  run.set_count(static_cast<uint32_t>(end - first));
+}
+
+}  // namespace
+
+uint64_t CountChunks(const ChunkRuns& runs) {
+  uint64_t count = 0;
+  for (const v1::ChunkRun& run : runs) count += run.count();
+  return count;
+}
+
+Status CheckRun(const v1::ChunkRun& run) {
+  if (run.count() == 0) return Status(ErrorCode::kInvalidArgument, "a run of no chunks");
+  if (EndOfRun(run) <= kMaxChunks) return OkStatus();
+  return Status::Error(ErrorCode::kFileTooBig, "a run of {} chunks from {}", run.count(),
+                       run.first());
+}
+
+bool AddRun(ChunkRuns& runs, uint64_t first, uint64_t end) {
+  if (first >= end) return false;
+  auto from =
+      std::lower_bound(runs.begin(), runs.end(), first,
+                       [](const v1::ChunkRun& run, uint64_t at) { return EndOfRun(run) < at; });
+  auto to = std::upper_bound(from, runs.end(), end,
+                             [](uint64_t at, const v1::ChunkRun& run) { return at < run.first(); });
+  if (from == to) {  // touches none
+    const int index = static_cast<int>(from - runs.begin());
+    SetRun(*runs.Add(), first, end);
+    std::rotate(runs.pointer_begin() + index, runs.pointer_end() - 1, runs.pointer_end());
+    return true;
+  }
+  const uint64_t merged_first = std::min<uint64_t>(first, from->first());
+  const uint64_t merged_end = std::max(end, EndOfRun(*(to - 1)));
+  if (to - from == 1 && merged_first == from->first() && merged_end == EndOfRun(*from))
+    return false;
+  SetRun(*from, merged_first, merged_end);
+  runs.erase(from + 1, to);
+  return true;
+}
+
+bool AddRuns(ChunkRuns& runs, const ChunkRuns& more) {
+  if (more.size() <= kFewRuns) {
+    bool added = false;
+    for (const v1::ChunkRun& run : more) added = AddRun(runs, run.first(), EndOfRun(run)) || added;
+    return added;
+  }
+  std::vector<std::pair<uint64_t, uint64_t>> spans;
+  spans.reserve(static_cast<size_t>(runs.size()) + static_cast<size_t>(more.size()));
+  for (const v1::ChunkRun& run : runs) spans.emplace_back(run.first(), EndOfRun(run));
+  for (const v1::ChunkRun& run : more) spans.emplace_back(run.first(), EndOfRun(run));
+  std::sort(spans.begin(), spans.end());
+  const uint64_t before = CountChunks(runs);
+  runs.Clear();
+  for (const auto& [first, end] : spans) {
+    if (first >= end) continue;
+    if (runs.empty() || first > EndOfRun(*runs.rbegin())) {
+      SetRun(*runs.Add(), first, end);
+    } else {
+      v1::ChunkRun& last = *runs.rbegin();
+      SetRun(last, last.first(), std::max(end, EndOfRun(last)));
+    }
+  }
+  return CountChunks(runs) > before;
+}
+
+void CutRuns(ChunkRuns& runs, uint64_t end) {
+  while (!runs.empty() && runs.rbegin()->first() >= end) runs.RemoveLast();
+  if (runs.empty()) return;
+  v1::ChunkRun& last = *runs.rbegin();
+  if (EndOfRun(last) > end) SetRun(last, last.first(), end);
+}
+
+ChunkRuns RunsFrom(const ChunkRuns& runs, uint64_t first) {
+  ChunkRuns from;
+  for (const v1::ChunkRun& run : runs) {
+    if (EndOfRun(run) > first)
+      SetRun(*from.Add(), std::max<uint64_t>(run.first(), first), EndOfRun(run));
+  }
+  return from;
+}
+
+uint64_t EndOfRuns(const ChunkRuns& runs) {
+  return runs.empty() ? 0 : EndOfRun(*runs.rbegin());
+}
+
+}  // namespace cairn

@@ -1,0 +1,23 @@
+// How writes that a mount has not committed yet show in a file's attributes. The writing mount
+// applies this for its own programs, and the leader applies it for other mounts.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+
+#include "namespace/times.h"
+
+namespace cairn {
+
+// `end` is the offset behind the last written byte. Without `modify_time` the times stay.
+inline void OverlayUncommitted(uint64_t end, const std::optional<v1::Time>& modify_time,
+                               v1::Attributes& attributes) {
+  attributes.set_size(std::max(attributes.size(), end));
+  if (!modify_time) return;
+  *attributes.mutable_modify_time() = *modify_time;
+  if (IsLater(*modify_time, attributes.change_time())) {
+    *attributes.mutable_change_time() = *modify_time;
+  }
+}
+
+}  // namespace cairn
