@@ -1,10 +1,12 @@
 cairn_library(cairn_client
-  SOURCES access_times.cc attribute_changes.cc attributes.cc chunk_client.cc chunk_write.cc cluster_map.cc commit.cc
-          connect_troubles.cc data_map.cc extend.cc extension.cc file_operations.cc file_ranges.cc file_tokens.cc
-          flush.cc held_locks.cc inode_state.cc inode_table.cc kernel_view.cc lease_book.cc leased.cc listener.cc
-          local_door.cc local_grant.cc local_page_view.cc local_reads.cc locks.cc metadata_client.cc
-          metaserver_link.cc mounted_file_system.cc namespace_operations.cc open_file.cc open_registry.cc
-          range_frames.cc range_operations.cc read_cache.cc reader.cc recalls.cc request_numbers.cc session.cc
-          stored_bytes.cc token_renewal.cc unnamed_files.cc unsynced_chunks.cc write_behind.cc write_buffer.cc
-          xattr_operations.cc small_files.cc small_writes.cc
+  SOURCES file_operations.cc file_state.cc file_system.cc file_table.cc metadata_operations.cc range_operations.cc
+          cache/kernel_invalidator.cc cache/metadata_cache.cc cache/recall_handler.cc chunks/chunk_client.cc
+          chunks/cluster_map.cc chunks/file_tokens.cc chunks/token_renewal.cc chunks/unsynced_chunks.cc
+          local_read/local_connection.cc local_read/local_grant.cc local_read/local_page_view.cc
+          local_read/local_reads.cc locks/held_locks.cc locks/lock_manager.cc metadata/access_times.cc
+          metadata/connect_failures.cc metadata/conversions.cc metadata/event_listener.cc metadata/leader_channel.cc
+          metadata/metadata_client.cc metadata/open_registry.cc metadata/request_numbers.cc metadata/session.cc
+          ranges/range_frames.cc ranges/range_writer.cc read/file_reader.cc read/hole_finder.cc read/readahead.cc
+          write/commit_queue.cc write/file_contents.cc write/file_writer.cc write/small_writes.cc
+          write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc
   DEPS cairn_namespace cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

@@ -1,4 +1,4 @@
-// Locks of open files, as flock(2) and fcntl(2) ask for them: of the whole cluster, so that
+// LockManager of open files, as flock(2) and fcntl(2) ask for them: of the whole cluster, so that
 // processes of all mounts meet.
 #pragma once
 

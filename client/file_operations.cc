@@ -1,70 +1,29 @@
-// Open files.
+#include "client/file_operations.h"
+
 #include <fcntl.h>
-#include <sys/stat.h>
 
 #include <utility>
 
-#include "client/attributes.h"
-#include "client/mount.h"
+#include "client/metadata/conversions.h"
+#include "common/backoff.h"
+#include "permissions/access.h"
 
 namespace cairn::client {
 
 namespace {
-constexpr int kMostRefetches = 3;
 
-v1::OpenRequest MakeOpenRequest(const Identity& who, InodeId inode, int flags) {
-  v1::OpenRequest request;
-  *request.mutable_caller() = ToCaller(who);
-  request.set_inode(inode.value);
-  request.set_flags(static_cast<uint32_t>(flags));
-  return request;
+constexpr int kMaxRefetches = 3;
+constexpr int kReadLeaseTries = 3;
+// Without a metaserver, an open file is read from the chunkservers after this time.
+constexpr Duration kReadLeaseTimeout = std::chrono::seconds(2);
+constexpr Duration kReadLeasePause = std::chrono::seconds(5);
+
+bool Writes(int flags) {
+  return (flags & O_ACCMODE) != O_RDONLY;
 }
 
-bool HasSetId(const InodeState& state) {
-  absl::MutexLock lock(&state.mu);
-  return (state.attributes.mode() & (S_ISUID | S_ISGID)) != 0;
-}
-
-bool HasHandles(const InodeStatePtr& state) {
-  if (state == nullptr) return false;
-  absl::MutexLock lock(&state->mu);
-  return state->handles > 0;
-}
-}  // namespace
-
-Result<MountedFileSystem::Opened> Mount::FinishOpen(v1::EntryResponse response, SessionId session,
-                                                    const v1::Caller& opener, int flags) {
-  const std::string token = response.token();
-  Result<InodeStatePtr> state = table_.Acquire(response, session);
-  for (int i = 0; i < kMostRefetches && !state.has_value(); ++i) {
-    if (state.error().code() != ErrorCode::kBusy) break;
-    ASSIGN_OR_RETURN(response, FetchAttributes(InodeId(response.attributes().inode())));
-    state = table_.Acquire(response, session);
-  }
-  RETURN_IF_ERROR(state);
-  uint64_t errors = 0;
-  bool keep_cache = false;
-  {
-    absl::MutexLock lock(&(*state)->mu);
-    (*state)->tokens.Learn(token, flags, opener);
-    // As Linux does: a failure that nobody was told is told to whoever opens next.
-    errors = (*state)->errors - ((*state)->error_untold ? 1 : 0);
-    keep_cache = (*state)->cached_version == response.attributes().version();
-    (*state)->cached_version = response.attributes().version();
-    if (!keep_cache) (*state)->cache.Clear();
-    if (response.created() && (flags & O_ACCMODE) != O_RDONLY) {
-      (*state)->extension.BeginWithNewFile();
-    }
-    if (session_.opens().IsSpoilt(session, (*state)->id)) (*state)->extension.BeginSpoilt();
-  }
-  Entry entry = ToEntry(std::move(response));
-  entry.keep_cache = keep_cache;
-  return Opened{entry, std::make_shared<OpenFile>(*state, flags, errors)};
-}
-
-Result<MountedFileSystem::Opened> Mount::Create(const Identity& who, InodeId parent,
-                                                std::string_view name, uint32_t mode, int flags) {
-  RETURN_IF_ERROR(CheckChange(name));
+v1::CreateRequest MakeCreateRequest(const Identity& who, InodeId parent, std::string_view name,
+                                    uint32_t mode, int flags) {
   v1::CreateRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
@@ -72,139 +31,244 @@ Result<MountedFileSystem::Opened> Mount::Create(const Identity& who, InodeId par
   request.set_mode(mode);
   request.set_umask(who.umask);
   request.set_flags(static_cast<uint32_t>(flags));
-  uint64_t round = session_.opens().close_rounds();
-  ASSIGN_OR_RETURN(auto told, metadata_.ChangeAndTell<v1::EntryResponse>(v1::METADATA_CREATE,
-                                                                         std::move(request)));
-  auto& [response, session] = told;
+  return request;
+}
+
+// A lost write is the more important error, so it goes before the status of a wait.
+Status LossOr(FileHandle& handle, Status status) {
+  RETURN_IF_ERROR(handle.TakeError());
+  return status;
+}
+
+}  // namespace
+
+// ---- Opening ----
+
+Result<FileOperations::Opened> FileOperations::Create(const Identity& who, InodeId parent,
+                                                      std::string_view name, uint32_t mode,
+                                                      int flags) {
+  RETURN_IF_ERROR(names_.CheckChange(name));
+  const uint64_t round = mount_.session.opens().close_rounds();
+  ASSIGN_OR_RETURN(auto reply,
+                   mount_.metadata.ChangeInAnySession<v1::EntryResponse>(
+                       v1::METADATA_CREATE, MakeCreateRequest(who, parent, name, mode, flags)));
+  auto& [response, session] = reply;
   const InodeId inode(response.attributes().inode());
-  Renamed(response.also(), parent, name, inode);
-  bool close_was_under_way = round % 2 == 1 || round != session_.opens().close_rounds();
-  if (response.created()) return FinishOpen(std::move(response), session, ToCaller(who), flags);
-  const bool was_open = HasHandles(table_.Find(inode));
-  // The file was there, and a Close that named it may have come after this open: open it again.
-  Result<Opened> opened =
-      close_was_under_way ? Open(who, inode, flags & ~(O_TRUNC | O_CREAT | O_EXCL))
-                          : FinishOpen(std::move(response), session, ToCaller(who), flags);
+  names_.CacheName(response.also(), parent, name, inode);
+  if (response.created()) return FinishOpen(std::move(response), session, who, flags);
+
+  // The file existed. If a Close was in flight, it may have undone this open, so it is repeated.
+  const bool raced_with_close = round % 2 == 1 || round != mount_.session.opens().close_rounds();
+  const FileStatePtr known = mount_.files.Find(inode);
+  const bool was_open = known != nullptr && known->writer().HasHandles();
+  Result<Opened> opened = raced_with_close ? Open(who, inode, flags & ~(O_TRUNC | O_CREAT | O_EXCL))
+                                           : FinishOpen(std::move(response), session, who, flags);
   if (opened) opened->was_open = was_open;
   return opened;
 }
 
-Result<MountedFileSystem::Opened> Mount::OpenHeld(const v1::OpenRequest& request,
-                                                  const InodeStatePtr& cut) {
-  if (cut != nullptr) RETURN_IF_ERROR(writes_.BeginSizeChange(cut));
-  auto told = metadata_.ChangeAndTell<v1::EntryResponse>(v1::METADATA_OPEN, request);
-  if (cut != nullptr) {
-    if (told.has_value()) {
-      absl::MutexLock lock(&cut->mu);
-      cut->LearnOwnChange(told->first);
-    }
-    writes_.EndSizeChange(cut);
-  }
-  RETURN_IF_ERROR(told);
-  return FinishOpen(std::move(told->first), told->second, request.caller(),
-                    static_cast<int>(request.flags()));
+Result<FileOperations::Opened> FileOperations::CreateUnnamed(const Identity& who, InodeId directory,
+                                                             uint32_t mode, int flags) {
+  RETURN_IF_ERROR(mount_.CheckWritable());
+  ASSIGN_OR_RETURN(auto reply, mount_.metadata.ChangeInAnySession<v1::EntryResponse>(
+                                   v1::METADATA_CREATE,
+                                   MakeCreateRequest(who, directory, "", mode, flags | O_TMPFILE)));
+  return FinishOpen(std::move(reply.first), reply.second, who, flags);
 }
 
-Result<MountedFileSystem::Opened> Mount::Open(const Identity& who, InodeId inode, int flags) {
-  if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) RETURN_IF_ERROR(CheckWritable());
-  if (std::optional<Opened> here = OpenHere(who, inode, flags)) return *std::move(here);
-  Deadline deadline = Deadline::After(options_.timeout);
-  ASSIGN_OR_RETURN(SessionId held_under, session_.Ensure(deadline));
-  RETURN_IF_ERROR(session_.opens().Begin(inode, deadline));
-  InodeStatePtr cut = (flags & O_TRUNC) != 0 ? table_.Find(inode) : nullptr;
-  Result<Opened> opened = OpenHeld(MakeOpenRequest(who, inode, flags), cut);
-  session_.Release(held_under, inode);
+Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId inode, int flags) {
+  if (Writes(flags) || (flags & O_TRUNC) != 0) RETURN_IF_ERROR(mount_.CheckWritable());
+  if (std::optional<Opened> opened = OpenCached(who, inode, flags)) return *std::move(opened);
+  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  ASSIGN_OR_RETURN(const SessionId session, mount_.session.Ensure(deadline));
+  // This hold keeps a Close of the same inode from crossing the request.
+  RETURN_IF_ERROR(mount_.session.opens().Begin(inode, deadline));
+  Result<Opened> opened = SendOpen(who, inode, flags);
+  mount_.session.Release(session, inode);
   return opened;
 }
 
-void Mount::NoteRead(const OpenFile& file) {
-  if ((file.flags & O_NOATIME) != 0) return;
-  InodeTimes times;
-  {
-    absl::MutexLock lock(&file.state->mu);
-    times = TimesOf(file.state->attributes);
-    // Written since; the metaserver will say so too.
-    if (file.state->modify_pending) times.modify = file.state->modify_time;
-  }
-  access_times_.NoteRead(file.state->id, times);
+std::optional<FileOperations::Opened> FileOperations::OpenCached(const Identity& who, InodeId inode,
+                                                                 int flags) {
+  if ((flags & O_TRUNC) != 0) return std::nullopt;
+  std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode);
+  if (!cached || !cached->has_file() || cached->attributes().links() == 0) return std::nullopt;
+  v1::InodeRecord record;
+  *record.mutable_attributes() = cached->attributes();
+  // A refusal is left to the metaserver.
+  if (!CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)).ok()) return std::nullopt;
+  const FileStatePtr file = mount_.files.Reopen(inode, mount_.session.Current(), flags);
+  if (file == nullptr) return std::nullopt;
+  return MakeHandle(file, *std::move(cached), flags);
 }
 
-Result<std::vector<Payload>> Mount::Read(const OpenFilePtr& file, uint64_t offset, size_t length) {
-  const InodeStatePtr& state = file->state;
-  if (length == 0) return std::vector<Payload>{};
-  if (session_.Current() != state->session) {
-    return Fail(ErrorCode::kIoError, "the session that opened inode {} was lost", state->id);
+Result<FileOperations::Opened> FileOperations::SendOpen(const Identity& who, InodeId inode,
+                                                        int flags) {
+  v1::OpenRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_flags(static_cast<uint32_t>(flags));
+  const FileStatePtr truncated = (flags & O_TRUNC) != 0 ? mount_.files.Find(inode) : nullptr;
+  std::pair<v1::EntryResponse, SessionId> reply;
+  const auto send = [&]() -> Status {
+    ASSIGN_OR_RETURN(
+        reply, mount_.metadata.ChangeInAnySession<v1::EntryResponse>(v1::METADATA_OPEN, request));
+    if (truncated != nullptr) truncated->writer().LearnOwnChange(reply.first);
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(truncated != nullptr ? truncated->writer().WithWritesPaused(send) : send());
+  return FinishOpen(std::move(reply.first), reply.second, who, flags);
+}
+
+Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse response,
+                                                          SessionId session, const Identity& who,
+                                                          int flags) {
+  const InodeId inode(response.attributes().inode());
+  const std::string token = response.token();
+  Result<FileStatePtr> file = mount_.files.Acquire(response, session);
+  for (int i = 0; i < kMaxRefetches && !file && file.error().code() == ErrorCode::kBusy; ++i) {
+    ASSIGN_OR_RETURN(response, names_.FetchAttributes(inode));
+    file = mount_.files.Acquire(response, session);
   }
-  RETURN_IF_ERROR(PrepareRead(state, offset));
-  const bool leased = leases_.MayRead(state->id);
-  NoteRead(*file);
-  Result<std::vector<Payload>> bytes = reader_.Read(*file, offset, length);
-  // Nobody recalls what was read without a lease, so the kernel must not keep it. While no
-  // metaserver answers it may, until one does again (Listener).
-  if (options_.leases && !leased && leases_.IsKept()) recalls_.OutdatePages(state);
+  RETURN_IF_ERROR(file);
+  FileWriter& writer = (*file)->writer();
+  // The intent is set before the token, which lets other threads open the file from the cache.
+  if (response.created() && Writes(flags)) writer.OnCreated();
+  if (mount_.session.opens().IsTainted(session, inode)) writer.InheritTaintedIntent();
+  writer.tokens().Learn(token, flags, ToCaller(who));
+  return MakeHandle(*file, std::move(response), flags);
+}
+
+FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
+                                                  v1::EntryResponse response, int flags) {
+  auto handle = std::make_shared<FileHandle>(file, flags);
+  const bool keep_cache = file->pages()->OnOpen(response.attributes().version());
+  if (!keep_cache) file->reader().Invalidate();
+  Entry entry = names_.ToEntry(std::move(response));
+  entry.keep_cache = keep_cache;
+  return {entry, std::move(handle)};
+}
+
+// ---- Reading ----
+
+Result<std::vector<Payload>> FileOperations::Read(FileHandle& handle, uint64_t offset,
+                                                  size_t length) {
+  if (length == 0) return std::vector<Payload>{};
+  FileState& file = handle.file();
+  RETURN_IF_ERROR(mount_.session.CheckAlive(file.session(), file.id()));
+  RETURN_IF_ERROR(PrepareRead(file, offset));
+  const bool leased = mount_.cache.MayRead(file.id());
+  NoteRead(handle);
+  Result<std::vector<Payload>> bytes = file.reader().Read(handle.readahead(), offset, length);
+  // While no metaserver answers, the kernel keeps such pages. They go when one answers again.
+  if (mount_.options.leases && !leased && mount_.cache.IsRenewed()) {
+    mount_.kernel.OnPagesWithoutLease(file.pages());
+  }
   return bytes;
 }
 
-Status Mount::Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
-                    std::span<const std::byte> data, int flags) {
-  RETURN_IF_ERROR(CheckWritable());
-  RETURN_IF_ERROR(file->TakeError());
-  // A page has its place, whatever the descriptor says.
-  const bool of_page = flags == kOfPage;
-  if (of_page) flags = 0;
-  const WriteKind kind{(flags & O_APPEND) != 0, uid != 0, of_page};
-  const auto write = [&] { return writes_.Write(file->state, offset, kind, data); };
-  RETURN_IF_ERROR(AsWriter(file->state, write, of_page));
-  // Nobody may run the changed program with the owner's rights, not even for a second.
-  if (uid != 0 && HasSetId(*file->state)) RETURN_IF_ERROR(writes_.Flush(file->state));
-  if ((flags & (O_SYNC | O_DSYNC)) != 0) return Fsync(file);
-  return near_full_.Now() ? WriteThrough(file) : OkStatus();
+void FileOperations::NoteRead(FileHandle& handle) {
+  if ((handle.flags & O_NOATIME) != 0) return;
+  mount_.access_times.NoteRead(handle.inode, handle.writer().Times());
 }
 
-Status Mount::WriteThrough(const OpenFilePtr& file) {
-  const Status stored = writes_.AwaitStored(file->state, writes_.StartFlush(file->state));
-  RETURN_IF_ERROR(file->TakeError());
-  return stored;
+Status FileOperations::Refresh(FileState& file) {
+  if (mount_.options.leases) return PrepareRead(file, 0);
+  ASSIGN_OR_RETURN(const v1::EntryResponse response, names_.FetchAttributes(file.id()));
+  file.writer().Learn(response);
+  return OkStatus();
 }
 
-Status Mount::Flush(const OpenFilePtr& file) {
-  {
-    absl::MutexLock lock(&file->state->mu);
-    file->state->closing = file->state->handles == 1;
+Status FileOperations::PrepareRead(FileState& file, uint64_t offset) {
+  const uint64_t version = file.writer().ContentsVersion();
+  if (mount_.options.leases) {
+    // With an outdated size the read would be short, and the kernel would cut its pages there.
+    if (mount_.cache.MayRead(file.id(), version)) return OkStatus();
+    if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
+      return OkStatus();
+    }
+  } else if (version != 0 && offset < file.writer().Size()) {
+    return OkStatus();
   }
-  uint64_t newest = writes_.StartFlush(file->state);
-  Status committed = options_.sync_close ? writes_.AwaitCommitted(file->state, newest) : OkStatus();
-  // Whoever only reads checks no close, and would use up what a writer has to hear.
-  if ((file->flags & O_ACCMODE) != O_RDONLY) RETURN_IF_ERROR(file->TakeError());
-  return committed;
-}
-
-Status Mount::Fsync(const OpenFilePtr& file) {
-  uint64_t newest = writes_.StartFlush(file->state);
-  if (Status stored = writes_.AwaitStored(file->state, newest); !stored.ok()) {
-    RETURN_IF_ERROR(file->TakeError());
-    return stored;
+  Backoff backoff;
+  const KernelPages::LeaseWait wait(*file.pages());
+  for (int tries = 1;; ++tries) {
+    ASSIGN_OR_RETURN(const bool answered, RequestReadLease(file));
+    const bool refused = answered && mount_.options.leases && !mount_.cache.MayRead(file.id());
+    if (!refused || tries == kReadLeaseTries) return OkStatus();
+    backoff.Sleep(Deadline::After(mount_.options.timeout));
   }
-  // The commit is on its way meanwhile.
-  Status synced = writes_.Sync(file->state);
-  Status committed = writes_.AwaitCommitted(file->state, newest);
-  RETURN_IF_ERROR(file->TakeError());
-  RETURN_IF_ERROR(committed);
-  return synced;
 }
 
-void Mount::Release(OpenFilePtr file) {
-  {
-    OpenFile::ReadAheadPlan ended = file->EndReadAhead();
-    absl::MutexLock lock(&file->state->mu);
-    file->state->cache.Forget(ended.forget_begin, ended.forget_end);
-  }
-  writes_.StartFlush(file->state);
-  table_.Release(file->state);
+Result<bool> FileOperations::RequestReadLease(FileState& file) {
+  v1::GetAttributesRequest request;
+  request.set_inode(file.id().value);
+  request.set_session(file.session().value);
+  request.set_to_read(true);
+  const bool leases = mount_.options.leases;
+  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  // While a metaserver renews the leases, a slow reply means that it waits for the file's writer.
+  do {
+    const auto entry = mount_.metadata.Query<v1::EntryResponse>(
+        v1::METADATA_GET_ATTRIBUTES, request,
+        leases ? Earlier(deadline, kReadLeaseTimeout) : deadline);
+    if (entry.has_value()) {
+      skip_leases_until_ = BootTime{};
+      file.writer().Revalidate(*entry);
+      return true;
+    }
+    if (!leases || !IsTransient(entry.error().code()) || deadline.Passed()) {
+      return Fail(entry.error());
+    }
+  } while (mount_.cache.IsRenewed());
+  skip_leases_until_ = SystemClock().Now() + kReadLeasePause;
+  return false;
 }
 
-Status Mount::FlushAll(Deadline deadline) {
-  return writes_.FlushAll(deadline);
+// ---- Writing and closing ----
+
+Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
+                             std::span<const std::byte> data, int flags) {
+  RETURN_IF_ERROR(mount_.CheckWritable());
+  RETURN_IF_ERROR(handle.TakeError());
+  FileWriter& writer = handle.writer();
+  // A page has its own offset, whatever the flags of the descriptor are.
+  const bool writeback = flags == kOfPage;
+  if (writeback) flags = 0;
+  const WriteKind kind{
+      .append = (flags & O_APPEND) != 0, .clear_set_id = uid != 0, .writeback = writeback};
+  const auto write = [&] { return writer.Write(offset, kind, data); };
+  RETURN_IF_ERROR(handle.file().WithWriteLease(std::cref(write), writeback));
+  // Nobody may run the changed program with its owner's rights, not even for a second.
+  if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
+  if ((flags & (O_SYNC | O_DSYNC)) != 0) return Fsync(handle);
+  // Near a full disk, each write waits for the chunkservers, so that it gets its own ENOSPC.
+  if (mount_.near_full.Now()) return LossOr(handle, writer.AwaitStored(writer.StartFlush()));
+  return OkStatus();
+}
+
+Status FileOperations::Flush(FileHandle& handle) {
+  FileWriter& writer = handle.writer();
+  writer.OnClose();
+  const uint64_t newest = writer.StartFlush();
+  const Status committed = mount_.options.sync_close ? writer.AwaitCommitted(newest) : OkStatus();
+  // Readers do not check close(2), so they must not use up an error that a writer has to see.
+  return Writes(handle.flags) ? LossOr(handle, committed) : committed;
+}
+
+Status FileOperations::Fsync(FileHandle& handle) {
+  FileWriter& writer = handle.writer();
+  const uint64_t newest = writer.StartFlush();
+  if (const Status stored = writer.AwaitStored(newest); !stored.ok()) return LossOr(handle, stored);
+  const Status synced = writer.Sync();  // The commit is in flight meanwhile.
+  const Status committed = writer.AwaitCommitted(newest);
+  return LossOr(handle, committed.ok() ? synced : committed);
+}
+
+void FileOperations::Release(FileHandle& handle) {
+  handle.file().reader().Release(handle.readahead());
+  handle.writer().StartFlush();
+  handle.writer().RemoveHandle();
 }
 
 }  // namespace cairn::client

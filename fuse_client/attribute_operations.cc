@@ -21,8 +21,8 @@ WallTime ToWallTime(const timespec& time) {
   return {time.tv_sec, static_cast<uint32_t>(time.tv_nsec)};
 }
 
-SetAttributes ChangeFrom(const struct stat& attributes, int to_set, const fuse_file_info* file) {
-  SetAttributes change;
+AttributeChanges ChangeFrom(const struct stat& attributes, int to_set, const fuse_file_info* file) {
+  AttributeChanges change;
   if (to_set & FUSE_SET_ATTR_MODE) change.mode = attributes.st_mode & 07777u;
   if (to_set & FUSE_SET_ATTR_UID) change.uid = attributes.st_uid;
   if (to_set & FUSE_SET_ATTR_GID) change.gid = attributes.st_gid;

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 
 namespace cairn::fuse {
 

@@ -11,7 +11,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "fuse_client/directory_places.h"
 
 namespace cairn::fuse {

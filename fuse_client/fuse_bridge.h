@@ -7,7 +7,7 @@
 
 #include <functional>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "fuse_client/handle_owner.h"
 
 namespace cairn::fuse {

@@ -1,7 +1,7 @@
 // Tells the kernel that what it keeps of an inode is not right any more.
 #pragma once
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "fuse_client/fuse_bridge.h"
 
 namespace cairn::fuse {

@@ -167,7 +167,7 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   if (!arguments.tls.empty()) {
     auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
     if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
-    ASSIGN_OR_RETURN(arguments.mount.tls, std::move(tls));
+    ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);

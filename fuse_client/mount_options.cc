@@ -151,9 +151,9 @@ void SetAllowOther(MountArguments& arguments, bool allow) {
 bool ApplySwitch(MountArguments& arguments, std::string_view name) {
   using Whom = fuse::Squash::Whom;
   if (name == "no_unix") {
-    arguments.mount.allow_unix = false;
+    arguments.mount.transport.allow_unix = false;
   } else if (name == "no_local_reads") {
-    arguments.mount.local_reads = false;
+    arguments.mount.transport.local_reads = false;
   } else if (name == "allow_other" || name == "no_allow_other") {
     SetAllowOther(arguments, name == "allow_other");
   } else if (name == "root_squash") {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "fuse_client/squash.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "common/status.h"
 #include "fuse_client/squash.h"
 

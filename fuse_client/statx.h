@@ -1,7 +1,7 @@
 // Attributes as the kernel takes them for statx(2) when the time of birth is wanted.
 #pragma once
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "fuse_client/kernel_messages.h"
 
 namespace cairn::fuse {

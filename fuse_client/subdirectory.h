@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 
 namespace cairn::fuse {
 

@@ -10,6 +10,7 @@ namespace cairn {
 // The count of a run over all chunks of a file must fit its field.
 inline constexpr uint64_t kMaxChunks = (uint64_t{1} << 32) - 1;
 
+// Bytes can be written up to here. A truncate may set any size up to 8 EiB - 1.
 constexpr uint64_t MaxFileSize(uint32_t chunk_size) {
   return kMaxChunks * chunk_size;
 }

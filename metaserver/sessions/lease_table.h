@@ -26,7 +26,7 @@
 namespace cairn {
 
 // Leases one session is to have: when it gets more the oldest are recalled. Twice what a mount
-// remembers (client/lease_book.cc), so that as a rule it has forgotten those itself.
+// remembers (client/cache/metadata_cache.cc), so that as a rule it has forgotten those itself.
 inline constexpr size_t kMostLeases = 1u << 18;
 
 // Soft state of the leader. Thread-safe. Continuations run without its lock, on the thread whose

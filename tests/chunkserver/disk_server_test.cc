@@ -9,7 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "chunkserver/local/local_page.h"
-#include "client/local_page_view.h"
+#include "client/local_read/local_page_view.h"
 #include "common/data_directory.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"

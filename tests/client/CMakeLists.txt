@@ -1,15 +1,23 @@
 cairn_library(cairn_fake_cluster
   SOURCES ../support/fake_chunks.cc ../support/fake_cluster.cc ../support/fake_faults.cc
           ../support/fake_locks.cc ../support/fake_metadata.cc ../support/fake_metadata_commits.cc ../support/fake_metadata_handlers.cc
-          ../support/fake_metaservers.cc
-  DEPS cairn_metadata cairn_client cairn_rpc cairn_common cairn_proto)
+          ../support/fake_metaservers.cc ../../metaserver/sessions/notices.cc
+  DEPS cairn_namespace_operations cairn_client cairn_rpc cairn_common cairn_proto)
+# local_read/local_reads_test.cc needs a chunkserver, so tests/chunkserver/local builds it.
 cairn_test(cairn_client_test
-  SOURCES access_times_test.cc cluster_map_test.cc commit_test.cc connect_troubles_test.cc data_map_test.cc
-          extend_test.cc extension_test.cc file_operations_test.cc file_ranges_test.cc file_tokens_test.cc
-          flush_test.cc held_locks_test.cc kernel_view_test.cc lease_book_test.cc leased_test.cc local_door_test.cc
-          locks_test.cc metadata_client_test.cc metaserver_link_test.cc mounted_file_system_test.cc
-          namespace_operations_test.cc near_full_test.cc open_registry_test.cc range_frames_test.cc
-          range_operations_test.cc reader_test.cc request_numbers_test.cc session_test.cc stored_bytes_test.cc
-          token_renewal_test.cc unnamed_files_test.cc unsynced_chunks_test.cc write_behind_test.cc
-          write_buffer_test.cc xattr_operations_test.cc small_files_test.cc small_writes_test.cc untold_writes_test.cc
-  DEPS cairn_fake_cluster cairn_client)
+  SOURCES file_operations_test.cc file_system_test.cc metadata_operations_test.cc range_operations_test.cc
+          unnamed_files_test.cc xattr_operations_test.cc cache/kernel_invalidator_test.cc cache/leases_test.cc
+          cache/metadata_cache_test.cc chunks/cluster_map_test.cc chunks/file_tokens_test.cc
+          chunks/token_renewal_test.cc chunks/unsynced_chunks_test.cc local_read/local_connection_test.cc
+          locks/held_locks_test.cc locks/lock_manager_test.cc metadata/access_times_test.cc
+          metadata/connect_failures_test.cc metadata/leader_channel_test.cc metadata/metadata_client_test.cc
+          metadata/near_full_test.cc metadata/open_registry_test.cc metadata/request_numbers_test.cc
+          metadata/session_test.cc
+  DEPS cairn_fake_cluster)
+cairn_test(cairn_client_data_test
+  SOURCES ranges/range_frames_test.cc ranges/range_writer_test.cc read/file_reader_test.cc read/hole_finder_test.cc
+          read/readahead_test.cc write/commit_queue_test.cc write/commit_test.cc write/extend_test.cc
+          write/file_contents_test.cc write/file_writer_test.cc write/flush_test.cc write/small_files_test.cc
+          write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
+          write/write_buffer_test.cc write/write_intent_test.cc
+  DEPS cairn_fake_cluster)

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "client/open_file.h"
 #include "tests/support/fake_cluster.h"
 

@@ -2,8 +2,8 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include "tests/client/fake_kernel.h"
 #include "tests/client/mount_fixture.h"
-#include "tests/client/told_kernel.h"
 
 namespace cairn::testing {
 namespace {
@@ -33,7 +33,7 @@ TEST_F(RangeOperationsTest, OtherModesAndImpossibleRangesAreRefused) {
 
 TEST_F(RangeOperationsTest, AUsersChangeTakesSetIdBitsAway) {
   OpenFilePtr file = Create("a");
-  SetAttributes change;
+  AttributeChanges change;
   change.mode = 04755;
   ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
   ASSERT_TRUE(Allocate(file, 0, 0, 10, /*uid=*/1000).ok());
@@ -72,11 +72,11 @@ TEST_F(RangeOperationsTest, UnalignedCopiesGoThroughTheMount) {
 TEST_F(RangeOperationsTest, WhatWasStoredInPagesIsNoHole) {
   constexpr uint64_t kStored = 1u << 20;
   OpenFilePtr file = Create("a");
-  SetAttributes change;
+  AttributeChanges change;
   change.size = 4 * kStored;
   ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
   EXPECT_EQ(mount_->Seek(file, 0, SEEK_DATA).error().code(), ErrorCode::kBeyondEnd);
-  ToldKernel kernel;
+  FakeKernel kernel;
   kernel.write_back = [&] {
     EXPECT_TRUE(WriteWith(kOfPage, file, kStored, Pattern(kBlockSize)).ok());
   };

@@ -31,7 +31,7 @@ class ListedFileSystem : public FakeFileSystem {
     return Entry{.attributes = AttributesOf(inode.value)};
   }
   Result<Entry> SetAttributesOf(const Identity&, InodeId inode,
-                                const SetAttributes& change) override {
+                                const AttributeChanges& change) override {
     size_of_last_ = change.size.value_or(size_of_last_);
     return GetAttributes(inode);
   }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/file_locks.h"
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 
 namespace cairn::fuse {
 
@@ -33,7 +33,7 @@ class FakeFileSystem : public MountedFileSystem {
     entry.attributes.st_nlink = 2;
     return entry;
   }
-  Result<Entry> SetAttributesOf(const Identity&, InodeId, const SetAttributes&) override {
+  Result<Entry> SetAttributesOf(const Identity&, InodeId, const AttributeChanges&) override {
     return Absent();
   }
   Status CheckAccess(const Identity&, InodeId, uint32_t) override { return OkStatus(); }

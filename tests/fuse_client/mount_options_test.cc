@@ -43,8 +43,8 @@ TEST(MountOptionsTest, PassesOverTheWordsOfFstab) {
 }
 
 TEST(MountOptionsTest, LocalReadsAreOnUnlessSwitchedOff) {
-  EXPECT_TRUE(ParseMountArguments("m1", "")->mount.local_reads);
-  EXPECT_FALSE(ParseMountArguments("m1", "no-local-reads")->mount.local_reads);
+  EXPECT_TRUE(ParseMountArguments("m1", "")->mount.transport.local_reads);
+  EXPECT_FALSE(ParseMountArguments("m1", "no-local-reads")->mount.transport.local_reads);
 }
 
 TEST(MountOptionsTest, AccessTimesAreRelativeUnlessSaidOtherwise) {

@@ -100,7 +100,7 @@ class SlowFileSystem : public FakeFileSystem {
   Result<Entry> GetAttributes(InodeId inode) override {
     return inode == kFile ? File() : FakeFileSystem::GetAttributes(inode);
   }
-  Result<Entry> SetAttributesOf(const Identity&, InodeId, const SetAttributes&) override {
+  Result<Entry> SetAttributesOf(const Identity&, InodeId, const AttributeChanges&) override {
     return File();
   }
   Result<Opened> Create(const Identity&, InodeId, std::string_view, uint32_t, int) override {

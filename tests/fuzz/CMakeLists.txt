@@ -43,7 +43,7 @@ cairn_decoders(fuzz_host_config SOURCES common/config_keys.cc rpc/host_config.cc
 cairn_decoders(fuzz_chunkserver_settings SOURCES chunkserver/chunkserver_config.cc DEPS fuzz_host_config)
 cairn_decoders(fuzz_metaserver_settings SOURCES metaserver/metaserver_config.cc DEPS fuzz_host_config)
 cairn_decoders(fuzz_local_reads
-  SOURCES client/local_door.cc client/local_grant.cc client/local_page_view.cc
+  SOURCES client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
 cairn_decoders(fuzz_backup_format SOURCES cli/snapshot_format.cc DEPS fuzz_common cairn_proto)

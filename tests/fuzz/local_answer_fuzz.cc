@@ -7,7 +7,7 @@
 
 #include <filesystem>
 
-#include "client/local_grant.h"
+#include "client/local_read/local_grant.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn {
@@ -47,8 +47,8 @@ class Neighbour {
   }
   ~Neighbour() { std::filesystem::remove(LocalSocketPath(path_)); }
 
-  client::LocalDoorPtr ConnectAndAnswer(std::string_view answer) {
-    client::LocalDoorPtr door = *client::LocalDoor::Connect(path_, ServerId(2));
+  client::LocalConnectionPtr ConnectAndAnswer(std::string_view answer) {
+    client::LocalConnectionPtr door = *client::LocalConnection::Connect(path_, ServerId(2));
     peer_ = Descriptor(accept(listening_.get(), nullptr, nullptr));
     const int descriptors[] = {file_.get(), page_.get()};
     CAIRN_CHECK(SendPacket(peer_.get(), answer, descriptors).ok());
@@ -70,8 +70,8 @@ void TryInput(std::string_view bytes) {
   v1::ChunkAddress chunk;
   chunk.set_inode(1001);
   chunk.set_chunk_size(kMinChunkSize);
-  const client::LocalDoorPtr door = neighbour.ConnectAndAnswer(bytes);
-  Result<client::LocalDoor::Opened> opened = door->Ask(chunk);
+  const client::LocalConnectionPtr door = neighbour.ConnectAndAnswer(bytes);
+  Result<client::LocalConnection::Opened> opened = door->Ask(chunk);
   if (!opened.has_value()) return;
   const auto grant = client::LocalGrant::Make(door, chunk, *std::move(opened));
   if (!grant.has_value()) return;

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 #include "rpc/server.h"
 #include "tests/support/fake_chunks.h"
 #include "tests/support/fake_faults.h"

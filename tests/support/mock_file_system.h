@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "client/mounted_file_system.h"
+#include "client/file_system.h"
 
 namespace cairn {
 
@@ -11,7 +11,7 @@ class MockFileSystem : public MountedFileSystem {
  public:
   MOCK_METHOD(Result<Entry>, Lookup, (const Identity&, InodeId, std::string_view), (override));
   MOCK_METHOD(Result<Entry>, GetAttributes, (InodeId), (override));
-  MOCK_METHOD(Result<Entry>, SetAttributesOf, (const Identity&, InodeId, const SetAttributes&),
+  MOCK_METHOD(Result<Entry>, SetAttributesOf, (const Identity&, InodeId, const AttributeChanges&),
               (override));
   MOCK_METHOD(Status, CheckAccess, (const Identity&, InodeId, uint32_t), (override));
   MOCK_METHOD(Result<Entry>, MakeNode,

@@ -7,7 +7,7 @@
 
 #include <filesystem>
 
-#include "client/local_page_view.h"
+#include "client/local_read/local_page_view.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"
 

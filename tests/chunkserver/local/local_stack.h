@@ -12,7 +12,7 @@
 #include "chunkserver/local/local_door.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
-#include "client/local_reads.h"
+#include "client/local_read/local_reads.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"

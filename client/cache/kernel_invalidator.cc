@@ -1,0 +1,167 @@
+#include "client/cache/kernel_invalidator.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/await.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kMaxTracked = 1u << 15;  // Invalidating each of them takes 2 us.
+constexpr int kInvalidationThreads = 8;
+// Dropping pages takes microseconds, unless they are locked or dirty.
+constexpr Duration kProgressInterval = std::chrono::milliseconds(50);
+constexpr Duration kMaxPageStall = std::chrono::seconds(1);
+constexpr Duration kMaxWritebackTime = std::chrono::seconds(20);
+
+}  // namespace
+
+bool KernelPages::OnOpen(uint64_t version) {
+  absl::MutexLock lock(&mu_);
+  return std::exchange(version_, version) == version;
+}
+
+void KernelPages::OnOwnChange(uint64_t version) {
+  absl::MutexLock lock(&mu_);
+  if (version == version_ + 1) version_ = version;
+}
+
+uint64_t KernelPages::version() const {
+  absl::MutexLock lock(&mu_);
+  return version_;
+}
+
+KernelPages::LeaseWait::LeaseWait(KernelPages& pages) : pages_(pages) {
+  absl::MutexLock lock(&pages_.mu_);
+  ++pages_.lease_waits_;
+}
+
+KernelPages::LeaseWait::~LeaseWait() {
+  absl::MutexLock lock(&pages_.mu_);
+  --pages_.lease_waits_;
+}
+
+KernelInvalidator::KernelInvalidator(const Clock& clock)
+    : clock_(clock), pool_("client-kernel", kInvalidationThreads) {}
+
+void KernelInvalidator::SetKernel(KernelCache* kernel) {
+  absl::MutexLock lock(&kernel_mu_);
+  kernel_ = kernel;
+}
+
+// A write clears the set-id bits, and the kernel would run the file without asking again.
+bool KernelInvalidator::IsCacheable(const v1::Attributes& attributes) {
+  return !S_ISREG(attributes.mode()) || (attributes.mode() & (S_ISUID | S_ISGID)) == 0;
+}
+
+bool KernelInvalidator::TrackAttributes(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  if (now - rotated_ >= timing::kMountLease) {
+    tracked_before_ = std::exchange(tracked_, {});
+    rotated_ = now;
+  }
+  if (tracked_.size() >= kMaxTracked && !tracked_.contains(inode)) return false;
+  tracked_.insert(inode);
+  return true;
+}
+
+void KernelInvalidator::OnAllLeasesLost() {
+  absl::flat_hash_set<InodeId> inodes;
+  {
+    absl::MutexLock lock(&mu_);
+    inodes = std::exchange(tracked_, {});
+    inodes.insert(tracked_before_.begin(), tracked_before_.end());
+    tracked_before_.clear();
+  }
+  for (const InodeId inode : inodes) DropAttributes(inode);
+}
+
+void KernelInvalidator::OnOwnChange(v1::Method method, const v1::EntryResponse& reply) {
+  // The kernel knows about its own writes. An invalidation from the background would also make it
+  // discard a getattr reply in flight, and the read(2) that asked would stop at an outdated size.
+  if (method == v1::METADATA_COMMIT_WRITE || method == v1::METADATA_EXTEND ||
+      method == v1::METADATA_OPEN) {
+    return;
+  }
+  for (const v1::Witness& other : reply.also()) DropAttributes(InodeId(other.attributes().inode()));
+  if (!reply.created()) DropAttributes(InodeId(reply.attributes().inode()));
+}
+
+void KernelInvalidator::OnOwnChange(v1::Method, const v1::RemovedResponse& reply) {
+  for (const v1::Witness& other : reply.also()) DropAttributes(InodeId(other.attributes().inode()));
+  DropAttributes(InodeId(reply.inode()));
+}
+
+void KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
+                                 const std::function<uint64_t()>& write_count) {
+  {
+    absl::MutexLock lock(&pages->mu_);
+    pages->version_ = 0;
+    ++pages->requested_;
+  }
+  DropAttributes(pages->inode_);  // From now on every read(2) passes BeforeGetAttributes.
+  auto dropped = std::make_shared<absl::Notification>();
+  pool_.Submit([this, pages, dropped] {
+    DropStalePages(*pages);
+    dropped->Notify();
+  });
+
+  const Deadline limit = Deadline::After(kMaxWritebackTime);
+  Deadline stall = Deadline::After(kMaxPageStall);
+  uint64_t writes = write_count();
+  while (!AwaitUntil(*dropped, Deadline::After(kProgressInterval)) && !limit.Passed()) {
+    const uint64_t before = std::exchange(writes, write_count());
+    if (writes != before) {
+      stall = Deadline::After(kMaxPageStall);
+      continue;
+    }
+    absl::MutexLock lock(&pages->mu_);
+    if (pages->lease_waits_ > 0 || stall.Passed()) return;
+  }
+}
+
+void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
+  {
+    absl::MutexLock lock(&pages->mu_);
+    ++pages->requested_;
+    if (std::exchange(pages->scheduled_, true)) return;
+  }
+  pool_.Submit([this, pages] {
+    for (;;) {
+      DropStalePages(*pages);
+      absl::MutexLock lock(&pages->mu_);
+      pages->scheduled_ = pages->done_ != pages->requested_;
+      if (!pages->scheduled_) return;
+    }
+  });
+}
+
+void KernelInvalidator::BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end) {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  if (kernel_ != nullptr) kernel_->ForgetPages(inode, begin, end);
+}
+
+void KernelInvalidator::DropAttributes(InodeId inode) {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  if (kernel_ != nullptr && inode != InodeId(0)) kernel_->ForgetAttributes(inode);
+}
+
+void KernelInvalidator::DropStalePages(KernelPages& pages) {
+  uint64_t requested = 0;
+  {
+    absl::MutexLock lock(&pages.mu_);
+    requested = pages.requested_;
+    if (pages.done_ == requested) return;
+  }
+  {
+    absl::ReaderMutexLock lock(&kernel_mu_);
+    if (kernel_ != nullptr) kernel_->ForgetPages(pages.inode_);
+  }
+  absl::MutexLock lock(&pages.mu_);
+  pages.done_ = std::max(pages.done_, requested);
+}
+
+}  // namespace cairn::client

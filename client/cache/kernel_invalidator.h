@@ -1,0 +1,109 @@
+// Decides when the kernel must drop the attributes and pages that it caches. Other parts report
+// events, and only this class calls KernelCache.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/synchronization/mutex.h"
+#include "cairn/v1/metadata.pb.h"
+#include "client/file_system.h"
+#include "common/thread_pool.h"
+
+namespace cairn::client {
+
+// Whether the kernel's pages of one open file are current. Thread-safe. Its lock is a leaf.
+class KernelPages {
+ public:
+  explicit KernelPages(InodeId inode) : inode_(inode) {}
+
+  // The file is opened at `version`. Returns whether the kernel may keep its pages.
+  bool OnOpen(uint64_t version);
+  // A change of this mount made `version`. The pages stay valid if no other change came between.
+  void OnOwnChange(uint64_t version);
+  // Returns the version of the file for which the pages are valid, or 0.
+  uint64_t version() const;
+
+  // Exists while a call waits for a lease. That call may have pages locked, so a recall must not
+  // wait for the kernel meanwhile: two mounts would wait for each other (rule L4).
+  class LeaseWait {
+   public:
+    explicit LeaseWait(KernelPages& pages);
+    ~LeaseWait();
+    LeaseWait(const LeaseWait&) = delete;
+    LeaseWait& operator=(const LeaseWait&) = delete;
+
+   private:
+    KernelPages& pages_;
+  };
+
+ private:
+  friend class KernelInvalidator;
+
+  const InodeId inode_;
+  mutable absl::Mutex mu_;
+  uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
+  // The pages are stale while fewer invalidations are done than were requested.
+  uint64_t requested_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t done_ ABSL_GUARDED_BY(mu_) = 0;
+  bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
+  int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;
+};
+using KernelPagesPtr = std::shared_ptr<KernelPages>;
+
+// The kernel discards attributes that it asked for before an invalidation, so a reply that is in
+// flight does no harm. It always accepts the reply to a change, though. Only lookups and getattr
+// are therefore answered with a timeout. Thread-safe.
+class KernelInvalidator {
+ public:
+  explicit KernelInvalidator(const Clock& clock);
+
+  // With null nothing is invalidated, and the previous kernel is not called after this returns.
+  void SetKernel(KernelCache* kernel);
+  void Stop() { pool_.Stop(); }
+
+  // Attributes. None of these calls blocks.
+
+  // Returns whether the kernel may cache such attributes at all.
+  static bool IsCacheable(const v1::Attributes& attributes);
+  // Records that the kernel is about to get the attributes with a timeout. Call it before the last
+  // check of the lease, so that a lease that ends later finds the inode. Returns false if too many
+  // are tracked.
+  bool TrackAttributes(InodeId inode);
+  void OnLeaseLost(InodeId inode) { DropAttributes(inode); }
+  void OnAllLeasesLost();
+  void OnOwnChange(v1::Method method, const v1::EntryResponse& reply);
+  void OnOwnChange(v1::Method method, const v1::RemovedResponse& reply);
+  // The first write since the last commit was buffered. The kernel drops the attributes when it
+  // sends a write, but not when an asynchronous one completes.
+  void OnFirstWrite(InodeId inode) { DropAttributes(inode); }
+
+  // Pages. The kernel writes dirty pages back before it drops them, and waits for locked ones.
+
+  // Another mount is about to write. Waits for the pages to go as long as the kernel makes
+  // progress, which shows as a growing `write_count`. BeforeGetAttributes finishes the rest.
+  void OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
+  // The pages are under no lease, so nobody will recall them. They are dropped in the background.
+  void OnPagesWithoutLease(const KernelPagesPtr& pages);
+  // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.
+  void BeforeGetAttributes(KernelPages& pages) { DropStalePages(pages); }
+  // Bytes [begin, end) look like a hole, but programs may have stored into them through mmap(2).
+  void BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end);
+
+ private:
+  void DropAttributes(InodeId inode);
+  void DropStalePages(KernelPages& pages);
+
+  const Clock& clock_;
+  absl::Mutex mu_;
+  // Each set covers the length of one lease. Attributes from before both have expired.
+  absl::flat_hash_set<InodeId> tracked_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> tracked_before_ ABSL_GUARDED_BY(mu_);
+  BootTime rotated_ ABSL_GUARDED_BY(mu_){};
+  absl::Mutex kernel_mu_;  // Calls to the kernel share it, so that SetKernel waits for them.
+  KernelCache* kernel_ ABSL_GUARDED_BY(kernel_mu_) = nullptr;
+  ThreadPool pool_;
+};
+
+}  // namespace cairn::client

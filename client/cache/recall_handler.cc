@@ -1,0 +1,107 @@
+#include "client/cache/recall_handler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/backoff.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr int kRecallThreads = 8;
+
+bool IsDirty(const RecallableFile& file) {
+  return file.DirtyAttributes().has_value();
+}
+
+void FlushUntilClean(RecallableFile& file) {
+  const Deadline deadline = Deadline::After(timing::kRecall);
+  Backoff backoff;
+  while (IsDirty(file)) {
+    if (!file.Flush().ok() && !backoff.Sleep(deadline)) return;
+  }
+}
+
+}  // namespace
+
+RecallHandler::RecallHandler(MetadataCache* cache, Hooks hooks)
+    : cache_(cache),
+      hooks_(std::move(hooks)),
+      dirty_pool_("client-recall", kRecallThreads),
+      clean_pool_("client-clean", kRecallThreads) {}
+
+void RecallHandler::Stop() {
+  dirty_pool_.Stop();
+  clean_pool_.Stop();
+}
+
+void RecallHandler::Handle(const v1::Recall& recall) {
+  const InodeId inode(recall.inode());
+  if (recall.keep() == v1::LEASE_WRITE) {  // Another mount only wants the size and the time.
+    const FilePtr file = hooks_.find_file(inode);
+    return Answer(recall, file == nullptr ? std::nullopt : file->DirtyAttributes());
+  }
+  // The downgrade comes first. A write checks the lease under its file's lock, so it is either
+  // refused or seen by the checks below.
+  cache_->Downgrade(inode, recall.keep());
+  const FilePtr file = hooks_.find_file(inode);
+  const bool closed = recall.keep() == v1::LEASE_NONE && hooks_.close_if_idle(inode);
+  if (file == nullptr || closed) return Answer(recall);
+  if (!Enqueue(recall)) return;
+  ThreadPool& pool = IsDirty(*file) ? dirty_pool_ : clean_pool_;
+  pool.Submit([this, inode, file] { GiveBack(inode, file); });
+}
+
+bool RecallHandler::Enqueue(const v1::Recall& recall) {
+  absl::MutexLock lock(&mu_);
+  std::vector<v1::Recall>& pending = pending_[InodeId(recall.inode())];
+  const auto same = [&](const v1::Recall& other) { return other.number() == recall.number(); };
+  if (std::any_of(pending.begin(), pending.end(), same)) return false;
+  pending.push_back(recall);
+  return pending.size() == 1;
+}
+
+void RecallHandler::GiveBack(InodeId inode, const FilePtr& file) {
+  FlushUntilClean(*file);
+  const v1::LeaseMode kept = LowestRequested(inode);
+  if (kept == v1::LEASE_NONE) file->DropContents();
+  if (!IsDirty(*file)) return AnswerPending(inode, *file, kept);
+  dirty_pool_.Submit([this, inode, file, kept] {
+    FlushUntilClean(*file);
+    AnswerPending(inode, *file, kept);
+  });
+}
+
+v1::LeaseMode RecallHandler::LowestRequested(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  v1::LeaseMode lowest = v1::LEASE_READ;
+  for (const v1::Recall& recall : pending_[inode]) lowest = std::min(lowest, recall.keep());
+  return lowest;
+}
+
+// The leader repeats the recalls that get no answer here.
+void RecallHandler::AnswerPending(InodeId inode, const RecallableFile& file, v1::LeaseMode kept) {
+  const bool dirty = IsDirty(file);
+  std::vector<v1::Recall> recalls;
+  {
+    absl::MutexLock lock(&mu_);
+    recalls = std::move(pending_.extract(inode).mapped());
+  }
+  for (const v1::Recall& recall : recalls) {
+    if (!dirty && recall.keep() >= kept) Answer(recall);
+  }
+}
+
+void RecallHandler::Answer(const v1::Recall& recall,
+                           const std::optional<v1::Attributes>& dirty) const {
+  v1::RecallAnswer answer;
+  answer.set_number(recall.number());
+  if (dirty) {
+    answer.set_size(dirty->size());
+    *answer.mutable_modify_time() = dirty->modify_time();
+  }
+  hooks_.send_answer(std::move(answer));
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,68 @@
+// Gives a lease back when another mount needs the inode: it stops using the lease, commits the
+// buffered writes, drops the cached contents, and answers. README.md draws the steps.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "client/cache/metadata_cache.h"
+#include "common/thread_pool.h"
+
+namespace cairn::client {
+
+// What a recall needs from an open file.
+class RecallableFile {
+ public:
+  virtual ~RecallableFile() = default;
+
+  // Returns the attributes as this mount shows them, or nullopt if all writes are committed.
+  virtual std::optional<v1::Attributes> DirtyAttributes() const = 0;
+  // Commits all writes so far.
+  virtual Status Flush() = 0;
+  // Drops the readahead and the kernel's pages. Dirty pages become buffered writes.
+  virtual void DropContents() = 0;
+};
+
+// Thread-safe.
+class RecallHandler {
+ public:
+  using FilePtr = std::shared_ptr<RecallableFile>;
+  // None of these may block.
+  struct Hooks {
+    std::function<FilePtr(InodeId)> find_file;   // Returns null if the inode is not open.
+    std::function<bool(InodeId)> close_if_idle;  // Returns whether it closed the file.
+    std::function<void(v1::RecallAnswer)> send_answer;
+  };
+
+  RecallHandler(MetadataCache* cache, Hooks hooks);
+  ~RecallHandler() { Stop(); }
+
+  // Does not block. If the writes cannot be committed, no answer is sent. The leader then repeats
+  // the recall, and in the end it fences this mount.
+  void Handle(const v1::Recall& recall);
+  void Stop();
+
+ private:
+  // Returns whether this is the inode's only pending recall.
+  bool Enqueue(const v1::Recall& recall);
+  void GiveBack(InodeId inode, const FilePtr& file);
+  v1::LeaseMode LowestRequested(InodeId inode);
+  void AnswerPending(InodeId inode, const RecallableFile& file, v1::LeaseMode kept);
+  void Answer(const v1::Recall& recall,
+              const std::optional<v1::Attributes>& dirty = std::nullopt) const;
+
+  MetadataCache* const cache_;
+  const Hooks hooks_;
+  // Clean files have their own threads, so that a stuck chunkserver does not delay their answers.
+  ThreadPool dirty_pool_;
+  ThreadPool clean_pool_;
+  absl::Mutex mu_;
+  // One task per inode answers all recalls that arrive while it runs.
+  absl::flat_hash_map<InodeId, std::vector<v1::Recall>> pending_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,425 @@
+#include "client/chunks/chunk_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/chunks/token_renewal.h"
+#include "common/backoff.h"
+#include "common/crc32c.h"
+#include "common/logging.h"
+
+namespace cairn::client {
+
+namespace {
+
+// A silent primary is replaced within kMemberRemoved, so waiting longer for one reply is useless.
+constexpr Duration kLongestRead = timing::kMemberRemoved + std::chrono::milliseconds(500);
+// A primary finishes its writes once a silent member is removed.
+constexpr Duration kLongestWrite = timing::kMemberRemoved * 2;
+// This is longer than a primary waits for its members, because its reply names the cause.
+constexpr Duration kLongestSync = std::chrono::seconds(15);
+constexpr Duration kLongestRefresh = std::chrono::seconds(2);
+constexpr int kReadsOfDamage = 2;
+constexpr size_t kMostChunksInSync = 256;  // A try must end in time however much is unsynced.
+
+bool IsRetryable(const Status& status) {
+  switch (status.code()) {
+    case ErrorCode::kStaleEpoch:
+    case ErrorCode::kNotPrimary:
+    case ErrorCode::kBelowMinActive:
+    case ErrorCode::kStaleGeneration:
+    case ErrorCode::kUnknownSession:
+    case ErrorCode::kTokenRefused:
+    case ErrorCode::kFenced:
+    case ErrorCode::kBusy:
+    case ErrorCode::kUnauthenticated:  // The server may be replaced, or a certificate renewed.
+      return true;
+    default:
+      return IsTransient(status.code());
+  }
+}
+
+Payload Zeros(size_t length) {
+  Payload zeros = Payload::Allocate(length);
+  std::fill(zeros.writable().begin(), zeros.writable().end(), std::byte{0});
+  return zeros;
+}
+
+Result<Payload> VerifyRead(const ChunkFile& file, const v1::ReadChunkRequest& request,
+                           const RawReply& reply) {
+  ASSIGN_OR_RETURN(v1::ReadChunkResponse response, reply.Parse<v1::ReadChunkResponse>());
+  if (response.absent()) {
+    if (!request.must_exist()) return Zeros(request.length());
+    return Fail(ErrorCode::kIoError, "chunk {}/{} is missing", file.id().value,
+                request.chunk().index());
+  }
+  std::vector<uint32_t> crcs(response.crcs().begin(), response.crcs().end());
+  if (reply.payload.size() != request.length() || PieceCrcs(reply.payload.bytes(), 0) != crcs) {
+    return Fail(ErrorCode::kCorruption, "chunk {}/{} does not match its checksums at {}",
+                file.id().value, request.chunk().index(), request.offset());
+  }
+  return reply.payload;
+}
+
+std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
+  std::vector<bool> present(std::min<size_t>(map.present().size() * 8, chunk_size / kBlockSize));
+  for (size_t block = 0; block < present.size(); ++block) {
+    const auto byte = static_cast<unsigned char>(map.present()[block / 8]);
+    present[block] = (byte >> block % 8 & 1) != 0;
+  }
+  return present;
+}
+
+// The answers of requests sent side by side.
+struct SyncReplies {
+  absl::Mutex mu;
+  size_t missing ABSL_GUARDED_BY(mu) = 0;
+  UnsyncedChunks failed ABSL_GUARDED_BY(mu);
+  Status first_failure ABSL_GUARDED_BY(mu);
+  Status lost ABSL_GUARDED_BY(mu);
+
+  void Add(const UnsyncedChunks& chunks, const Status& status) {
+    absl::MutexLock lock(&mu);
+    --missing;
+    if (status.ok()) return;
+    if (status.code() == ErrorCode::kIoError && chunks.HasOwnWrites()) {
+      // Power was lost since they were written. What is there now is still to be synced: other
+      // chunks of the batch lost nothing.
+      failed.AddAll(chunks.WithoutOwnWrites());
+      if (lost.ok()) lost = status;
+      return;
+    }
+    failed.AddAll(chunks);
+    if (first_failure.ok()) first_failure = status;
+  }
+};
+
+struct SyncBatch {
+  std::shared_ptr<Channel> channel;
+  v1::SyncChunksRequest request;
+  UnsyncedChunks chunks;
+
+  void Add(v1::ChunkAddress address, Epoch oldest) {
+    chunks.Add(address.index(), oldest);
+    // A chunk without own writes has none that is older than this epoch.
+    request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
+    if (request.chunks_size() > 0) address.clear_token();  // that of the first one counts
+    *request.add_chunks() = std::move(address);
+  }
+};
+
+}  // namespace
+
+std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset) {
+  std::vector<uint32_t> crcs;
+  crcs.reserve(data.size() / kBlockSize + 2);
+  while (!data.empty()) {
+    size_t piece = std::min<size_t>(data.size(), kBlockSize - offset % kBlockSize);
+    crcs.push_back(Crc32c(data.first(piece)));
+    data = data.subspan(piece);
+    offset += piece;
+  }
+  return crcs;
+}
+
+ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
+                         ThreadPool* pool, NearFull* near_full, LocalReads* local)
+    : channels_(channels),
+      map_(map),
+      metadata_(metadata),
+      pool_(pool),
+      near_full_(near_full),
+      local_(local) {
+  // A mount that comes back with its session must not repeat the numbers of its earlier life.
+  WallTime now = SystemClock().WallNow();
+  next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
+}
+
+Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
+                                                    Deadline deadline) {
+  if (Status alive = metadata_->session().CheckAlive(file.session(), file.id()); !alive.ok()) {
+    local_->EndSession(file.session());
+    return Fail(std::move(alive));
+  }
+  Target target;
+  target.address = file.AddressOf(index);
+  target.address.set_inode(file.id().value);
+  target.address.set_session(file.session().value);
+  target.address.set_token(file.tokens().For(use));
+  ASSIGN_OR_RETURN(target.route, map_->Locate(file.layout(), index, deadline));
+  target.address.set_group(target.route.group.value);
+  target.address.set_epoch(target.route.epoch.value);
+  target.channel = channels_->Get(target.route.address, target.route.primary);
+  return target;
+}
+
+void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline) {
+  deadline = Earlier(deadline, kLongestRefresh);
+  const ErrorCode code = failure.status.code();
+  if (code == ErrorCode::kUnknownSession) return metadata_->session().CheckSoon();
+  // The next try of a fenced session fails with kIoError (rule L1).
+  if (code == ErrorCode::kFenced) return metadata_->session().Lost(file.session());
+  if (code == ErrorCode::kTokenRefused) {
+    return RenewTokens(*metadata_, file, failure.began, deadline);
+  }
+  if (code == ErrorCode::kStaleGeneration) {
+    const auto entry = metadata_->FetchOpenFile(file.id(), file.session(), deadline);
+    if (entry.has_value()) file.Learn(*entry);
+    return;
+  }
+  const Status fetched = map_->Refresh(failure.failed, file.layout(), deadline);
+  if (!fetched.ok()) LOG_DEBUG("cluster map not fetched cause=\"{}\"", fetched);
+}
+
+Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t length,
+                                      bool must_exist, Deadline deadline) {
+  const uint32_t chunk_size = file.chunk_size();
+  const auto index = static_cast<uint32_t>(offset / chunk_size);
+  must_exist = must_exist && file.HasChunk(index);  // The file may have been cut meanwhile.
+  ASSIGN_OR_RETURN(Target target, FindTarget(file, index, TokenUse::kRead, deadline));
+  const auto in_chunk = static_cast<uint32_t>(offset % chunk_size);
+  std::optional<Payload> here =
+      local_->Read(target.route, target.address, in_chunk, static_cast<uint32_t>(length));
+  if (here.has_value()) return *std::move(here);
+  v1::ReadChunkRequest request;
+  *request.mutable_chunk() = std::move(target.address);
+  request.set_offset(in_chunk);
+  request.set_length(static_cast<uint32_t>(length));
+  request.set_must_exist(must_exist);
+  ASSIGN_OR_RETURN(RawReply reply, target.channel->CallRaw(v1::CHUNK_READ, request, {},
+                                                           Earlier(deadline, kLongestRead)));
+  return VerifyRead(file, request, reply);
+}
+
+Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
+                                  Deadline deadline) {
+  Backoff backoff;
+  int damaged = 0;
+  bool missed = false;
+  for (;;) {
+    const BootTime began = SystemClock().Now();
+    Result<Payload> bytes = ReadOnce(file, offset, length, must_exist, deadline);
+    if (bytes.has_value()) return bytes;
+    BootTime failed = SystemClock().Now();
+    Status status = bytes.error();
+    if (status.code() == ErrorCode::kCorruption) {
+      if (++damaged < kReadsOfDamage) continue;
+      LOG_ERROR("read fails its checksums inode={} offset={}", file.id(), offset);
+      return Fail(ErrorCode::kIoError, "{}", status.message());
+    }
+    if (status.code() == ErrorCode::kChunkMissing) {
+      // Either our map is old, or every copy is gone.
+      if (std::exchange(missed, true)) return Fail(ErrorCode::kIoError, "{}", status.message());
+      status = Status(ErrorCode::kStaleGeneration, status.message());
+    }
+    if (!IsRetryable(status) || !backoff.Sleep(deadline)) return bytes;
+    PrepareRetry(file, {status, began, failed}, deadline);
+  }
+}
+
+void ChunkClient::Prefetch(ChunkFile& file, uint64_t offset, size_t length, Deadline deadline,
+                           PrefetchDone done) {
+  const uint32_t chunk_size = file.chunk_size();
+  Result<Target> target =
+      FindTarget(file, static_cast<uint32_t>(offset / chunk_size), TokenUse::kRead, deadline);
+  if (!target.has_value()) return done(std::nullopt);
+  v1::ReadChunkRequest request;
+  *request.mutable_chunk() = std::move(target->address);
+  request.set_offset(static_cast<uint32_t>(offset % chunk_size));
+  request.set_length(static_cast<uint32_t>(length));
+  request.set_must_exist(true);
+  auto finish = [length, done = std::move(done)](Result<RawReply> reply) {
+    if (!reply.has_value() || reply->payload.size() != length) return done(std::nullopt);
+    const auto response = reply->Parse<v1::ReadChunkResponse>();
+    if (!response.has_value() || response->absent()) return done(std::nullopt);
+    done(UnverifiedBlocks{std::move(reply->payload),
+                          {response->crcs().begin(), response->crcs().end()}});
+  };
+  target->channel->CallAsync(v1::CHUNK_READ, request, {}, Earlier(deadline, kLongestRead),
+                             std::move(finish));
+}
+
+bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
+  const Result<Route> route = map_->Get(file.layout(), index);
+  return route.has_value() && local_->WillRead(*route, {file.id(), index});
+}
+
+Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
+                                                    Deadline deadline) {
+  Backoff backoff;
+  for (;;) {
+    const BootTime began = SystemClock().Now();
+    Status status;
+    if (Result<Target> target = FindTarget(file, index, TokenUse::kSync, deadline);
+        target.has_value()) {
+      v1::MapChunkRequest request;
+      *request.mutable_chunk() = std::move(target->address);
+      const uint32_t chunk_size = request.chunk().chunk_size();
+      const auto map = target->channel->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,
+                                                                   Earlier(deadline, kLongestRead));
+      if (map.has_value()) return BitsOf(*map, chunk_size);
+      status = map.error();
+    } else {
+      status = target.error();
+    }
+    if (!IsRetryable(status) || !backoff.Sleep(deadline)) return Fail(status);
+    PrepareRetry(file, {status, began, SystemClock().Now()}, deadline);
+  }
+}
+
+// One write from its first try to its last. Its callbacks keep it alive.
+class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWrite> {
+ public:
+  PendingWrite(ChunkClient* client, ChunkFilePtr file, ChunkWrite write, Deadline deadline,
+               WriteDone done)
+      : client_(client),
+        file_(std::move(file)),
+        write_(std::move(write)),
+        deadline_(deadline),
+        done_(std::move(done)) {
+    for (uint32_t crc : PieceCrcs(write_.data.bytes(), write_.offset % kBlockSize)) {
+      request_.add_crcs(crc);
+    }
+    request_.set_sequence(client->next_sequence_++);
+    request_.set_fill(write_.fill);
+    if (write_.data.empty()) request_.set_length(static_cast<uint32_t>(write_.length));
+  }
+
+  void Send() {
+    began_ = SystemClock().Now();
+    const uint32_t chunk_size = file_->chunk_size();
+    const auto index = static_cast<uint32_t>(write_.offset / chunk_size);
+    Result<Target> target = client_->FindTarget(*file_, index, TokenUse::kWrite, deadline_);
+    if (!target.has_value()) return OnFailure(target.error());
+    if (write_.only_generation && *write_.only_generation != target->address.generation()) {
+      return done_(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
+    }
+    if (const Status found = FindSource(); !found.ok()) return OnFailure(found);
+    // This check comes after the address has listed the cuts, because a later cut drops the write
+    // anyway. A hole stores no bytes and so needs no reservation.
+    if (write_.fill != v1::WriteChunkRequest::FILL_HOLE &&
+        file_->NeedsReservation(write_.offset, write_.offset + write_.length)) {
+      return done_(OkStatus(), {.needs_reservation = true});
+    }
+    *request_.mutable_chunk() = std::move(target->address);
+    request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
+    target->channel->CallAsync(
+        v1::CHUNK_WRITE, request_, write_.data, Earlier(deadline_, kLongestWrite),
+        [self = shared_from_this()](const Result<RawReply>& reply) {
+          reply.has_value() ? self->OnSuccess(*reply) : self->OnFailure(reply.error());
+        });
+  }
+
+ private:
+  Status FindSource() {
+    if (write_.source == nullptr) return OkStatus();
+    const uint32_t chunk_size = write_.source->chunk_size();
+    const auto index = static_cast<uint32_t>(write_.source_offset / chunk_size);
+    v1::CopySource& copy = *request_.mutable_copy();
+    copy.set_must_exist(write_.source->HasChunk(index));
+    ASSIGN_OR_RETURN(Target source,
+                     client_->FindTarget(*write_.source, index, TokenUse::kRead, deadline_));
+    *copy.mutable_chunk() = std::move(source.address);
+    copy.set_offset(static_cast<uint32_t>(write_.source_offset % chunk_size));
+    return OkStatus();
+  }
+
+  void OnSuccess(const RawReply& reply) {
+    const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
+    if (response.near_full()) client_->near_full_->HeardOfDisk();
+    const v1::ChunkAddress& chunk = request_.chunk();
+    done_(OkStatus(), {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks()});
+  }
+
+  void OnFailure(const Status& status) {
+    if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
+    const Duration pause = backoff_.Next();
+    if (!IsRetryable(status) || deadline_.Left() <= pause) return done_(status, {});
+    const FailedTry failure{status, began_, SystemClock().Now()};
+    client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
+      self->client_->PrepareRetry(*self->file_, failure, self->deadline_);
+      self->Send();
+    });
+  }
+
+  ChunkClient* const client_;
+  const ChunkFilePtr file_;
+  const ChunkWrite write_;
+  const Deadline deadline_;
+  const WriteDone done_;
+  // Only one try runs at a time, so these need no lock.
+  v1::WriteChunkRequest request_;
+  BootTime began_;
+  Backoff backoff_;
+};
+
+void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done) {
+  std::make_shared<PendingWrite>(this, std::move(file), std::move(write), deadline, std::move(done))
+      ->Send();
+}
+
+// Syncs the first of what is left, and leaves there what is not synced.
+Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline) {
+  std::vector<SyncBatch> batches;
+  absl::flat_hash_map<const Channel*, size_t> batch_of;
+  UnsyncedChunks later;
+  size_t taken = 0;
+  for (const auto& [first, run] : outcome.left.runs()) {
+    for (uint64_t index = first; index < run.end; ++index) {
+      if (taken++ >= kMostChunksInSync) {
+        later.AddRange(index, run.end, run.oldest);
+        break;
+      }
+      ASSIGN_OR_RETURN(Target target,
+                       FindTarget(file, static_cast<uint32_t>(index), TokenUse::kSync, deadline));
+      auto [it, added] = batch_of.try_emplace(target.channel.get(), batches.size());
+      if (added) batches.push_back({target.channel, {}, {}});
+      batches[it->second].Add(std::move(target.address), run.oldest);
+    }
+  }
+  auto replies = std::make_shared<SyncReplies>();
+  {
+    absl::MutexLock lock(&replies->mu);
+    replies->missing = batches.size();
+  }
+  for (SyncBatch& batch : batches) {
+    batch.channel->CallAsync(v1::CHUNK_SYNC, batch.request, {}, Earlier(deadline, kLongestSync),
+                             [replies, chunks = batch.chunks](const Result<RawReply>& reply) {
+                               replies->Add(chunks, internal::StatusOf(reply));
+                             });
+  }
+  absl::MutexLock lock(&replies->mu);
+  auto all = [&]() ABSL_SHARED_LOCKS_REQUIRED(replies->mu) { return replies->missing == 0; };
+  if (!AwaitUntil(replies->mu, all, Deadline::After(kLongestSync * 2))) {
+    return Status::Error(ErrorCode::kDeadlineExceeded, "syncing inode {} is not answered",
+                         file.id());
+  }
+  outcome.left = std::move(later);
+  outcome.left.AddAll(replies->failed);
+  if (outcome.lost.ok()) outcome.lost = replies->lost;
+  return replies->first_failure;
+}
+
+SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout) {
+  Deadline deadline = Deadline::After(timeout);
+  Backoff backoff;
+  SyncOutcome outcome;
+  outcome.left = std::move(chunks);
+  while (!outcome.left.empty()) {
+    uint64_t before = outcome.left.count();
+    const BootTime began = SystemClock().Now();
+    outcome.status = SyncOnce(file, outcome, deadline);
+    BootTime now = SystemClock().Now();
+    if (outcome.left.count() < before) {
+      deadline = Deadline::After(timeout);
+      backoff = Backoff();
+      file.NoteProgress();
+    }
+    if (outcome.status.ok()) continue;
+    if (!IsRetryable(outcome.status) || !backoff.Sleep(deadline)) return outcome;
+    PrepareRetry(file, {outcome.status, began, now}, deadline);
+  }
+  return outcome;
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,116 @@
+// Calls of the Chunk service. Each call finds the chunk's primary, presents the file's token and
+// cuts, and retries until its deadline when the placement group or the file has changed.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "client/chunks/chunk_file.h"
+#include "client/chunks/cluster_map.h"
+#include "client/chunks/unsynced_chunks.h"
+#include "client/local_read/local_reads.h"
+#include "client/metadata/near_full.h"
+#include "common/thread_pool.h"
+
+namespace cairn::client {
+
+// Returns one CRC32C for each block that `data` touches. `offset` is its place in the chunk.
+std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset);
+
+// A change of one chunk. It carries `data`, or it fills whole blocks, or it copies whole blocks
+// from `source`. Data and copies are at most kMaxTransferBytes long.
+struct ChunkWrite {
+  uint64_t offset = 0;  // Offsets count from the start of the file.
+  uint64_t length = 0;
+  Payload data{};
+  v1::WriteChunkRequest::Fill fill = v1::WriteChunkRequest::FILL_NONE;
+  ChunkFilePtr source{};
+  uint64_t source_offset = 0;
+  // If the file was cut after this generation, the write fails with kStaleGeneration.
+  std::optional<uint64_t> only_generation{};
+
+  static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }
+};
+
+struct WriteAck {
+  uint64_t generation = 0;  // The file had this generation, and the group had this epoch.
+  Epoch epoch{};
+  uint32_t present_blocks = 0;  // The chunk held so many blocks afterwards.
+  // Nothing was written: the file was cut, and the bytes now lie past its size (rule L5).
+  bool needs_reservation = false;
+};
+
+struct UnverifiedBlocks {
+  Payload bytes;
+  std::vector<uint32_t> crcs;
+};
+
+struct SyncOutcome {
+  Status status;
+  UnsyncedChunks left;  // These are not on disk.
+  // An error here means that all copies lost power, and acknowledged writes may be gone. It is
+  // reported once: the chunks were then synced as they are, or are left without own writes.
+  Status lost;
+};
+
+// Thread-safe. Callbacks run once, on any thread, and must not block.
+class ChunkClient {
+ public:
+  using WriteDone = std::function<void(const Status&, const WriteAck&)>;
+  using PrefetchDone = std::function<void(std::optional<UnverifiedBlocks>)>;
+
+  ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
+              ThreadPool* pool, NearFull* near_full, LocalReads* local);
+
+  // Reads and verifies whole blocks of one chunk, at most kMaxTransferBytes. Unwritten blocks are
+  // zeros. Returns kIoError if every copy is gone or damaged.
+  Result<Payload> Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
+                       Deadline deadline);
+  // Tries such a read once, without waiting for the reply.
+  void Prefetch(ChunkFile& file, uint64_t offset, size_t length, Deadline deadline,
+                PrefetchDone done);
+  // Returns whether reads of the chunk will probably come from its file on this host.
+  bool ReadsLocally(const ChunkFile& file, uint32_t index) const;
+  // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
+  Result<std::vector<bool>> FetchPresent(ChunkFile& file, uint32_t index, Deadline deadline);
+
+  // Sends the first try on this thread. Retries carry the same sequence number. A copy fails with
+  // kNotSupported if the target's chunkserver cannot read the source.
+  void Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done);
+  // Brings the chunks to disk on every active member, with one request per primary. It gives up
+  // when no further chunk got there for `timeout`.
+  SyncOutcome Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout);
+
+ private:
+  class PendingWrite;
+  struct Target {
+    Route route;
+    std::shared_ptr<Channel> channel;
+    v1::ChunkAddress address;
+  };
+  struct FailedTry {
+    Status status;
+    BootTime began;
+    BootTime failed;
+  };
+
+  Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  // Fetches what the failure shows to be outdated: the map, the cuts or the tokens. It may block.
+  void PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline);
+  Result<Payload> ReadOnce(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
+                           Deadline deadline);
+  Status SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline);
+
+  ChannelPool* const channels_;
+  ClusterMapCache* const map_;
+  MetadataClient* const metadata_;
+  ThreadPool* const pool_;
+  NearFull* const near_full_;
+  LocalReads* const local_;
+  std::atomic<uint64_t> next_sequence_;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,44 @@
+// What a chunk call needs to know about the file that it works on.
+#pragma once
+
+#include <memory>
+
+#include "cairn/v1/chunk.pb.h"
+#include "cairn/v1/metadata.pb.h"
+#include "client/chunks/file_tokens.h"
+#include "common/ids.h"
+
+namespace cairn::client {
+
+// A call asks again before each try, because the file may be cut meanwhile. Thread-safe.
+class ChunkFile {
+ public:
+  ChunkFile(InodeId id, SessionId session) : id_(id), session_(session) {}
+  virtual ~ChunkFile() = default;
+
+  InodeId id() const { return id_; }
+  // The session that opened the file. When it is lost, every call fails with kIoError.
+  SessionId session() const { return session_; }
+  FileTokens& tokens() { return tokens_; }
+
+  virtual v1::Layout layout() const = 0;
+  virtual uint32_t chunk_size() const = 0;
+  // Returns the chunk's index and size, and the generation and the cuts that apply to it.
+  virtual v1::ChunkAddress AddressOf(uint32_t index) const = 0;
+  // Returns whether the chunk is known to exist, so that a missing one is an error (rule C10).
+  virtual bool HasChunk(uint32_t index) const = 0;
+  // Returns whether bytes [offset, end) of one chunk lie past the size unreserved (rule L5).
+  virtual bool NeedsReservation(uint64_t offset, uint64_t end) const = 0;
+  // Takes a reply of the metaserver, unless a newer one is known or it lacks the file's map.
+  virtual void Learn(const v1::EntryResponse& entry) = 0;
+  // A server has done something for the file, so callers that wait for it get more time.
+  virtual void NoteProgress() = 0;
+
+ private:
+  const InodeId id_;
+  const SessionId session_;
+  FileTokens tokens_;
+};
+using ChunkFilePtr = std::shared_ptr<ChunkFile>;
+
+}  // namespace cairn::client

@@ -1,0 +1,106 @@
+#include "client/chunks/token_renewal.h"
+
+#include <fcntl.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cairn/v1/metadata.pb.h"
+#include "common/backoff.h"
+#include "common/logging.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kMostTokens = 1000;  // in one request
+
+// In the order of `old`; empty where there is no new one.
+std::vector<std::string> AskForNew(MetadataClient& metadata, SessionId session,
+                                   const std::vector<std::string>& old, Deadline deadline) {
+  v1::RenewTokensRequest request;
+  request.set_session(session.value);
+  for (const std::string& token : old) request.add_tokens(token);
+  auto response =
+      metadata.Query<v1::RenewTokensResponse>(v1::METADATA_RENEW_TOKENS, request, deadline);
+  std::vector<std::string> renewed(old.size());
+  if (!response.has_value()) {
+    if (response.error().code() == ErrorCode::kUnknownSession) {
+      metadata.session().Lost(session);
+    }
+    LOG_DEBUG("tokens not renewed count={} cause=\"{}\"", old.size(), response.error());
+    return renewed;
+  }
+  for (size_t i = 0; i < old.size() && static_cast<int>(i) < response->tokens_size(); ++i) {
+    renewed[i] = response->tokens(static_cast<int>(i));
+  }
+  return renewed;
+}
+
+std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags,
+                      const v1::Caller& opener) {
+  v1::OpenRequest request;
+  *request.mutable_caller() = opener;
+  request.set_inode(file.id().value);
+  request.set_flags(static_cast<uint32_t>(flags));
+  // The session holds the inode already: this Open and a Close cannot meet (OpenRegistry).
+  auto entry =
+      metadata.Change<v1::EntryResponse>(v1::METADATA_OPEN, std::move(request), file.session());
+  if (entry.has_value()) return entry->token();
+  LOG_DEBUG("file not opened again inode={} cause=\"{}\"", file.id(), entry.error());
+  return {};
+}
+
+// The tokens of files of one session, and whose they are.
+struct Batch {
+  std::vector<std::string> old;
+  std::vector<std::pair<ChunkFilePtr, TokenUse>> owners;
+};
+
+void RenewBatch(MetadataClient& metadata, SessionId session, const Batch& batch,
+                Deadline deadline) {
+  const std::vector<std::string> renewed = AskForNew(metadata, session, batch.old, deadline);
+  for (size_t i = 0; i < renewed.size(); ++i) {
+    const auto& [file, use] = batch.owners[i];
+    if (!renewed[i].empty()) file->tokens().Replace(use, batch.old[i], renewed[i]);
+  }
+}
+
+}  // namespace
+
+void RenewAllTokens(MetadataClient& metadata, const std::vector<ChunkFilePtr>& files,
+                    Duration patience) {
+  const SessionId session = metadata.session().Current();
+  Batch batch;
+  for (const ChunkFilePtr& file : files) {
+    if (file->session() != session) continue;
+    for (const TokenUse use : {TokenUse::kRead, TokenUse::kWrite}) {
+      const std::string token = file->tokens().For(use);
+      if (token.empty()) continue;
+      batch.old.push_back(token);
+      batch.owners.emplace_back(file, use);
+    }
+    if (batch.old.size() + 2 <= kMostTokens) continue;
+    RenewBatch(metadata, session, std::exchange(batch, {}), Deadline::After(patience));
+  }
+  if (!batch.old.empty()) RenewBatch(metadata, session, batch, Deadline::After(patience));
+}
+
+void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Deadline deadline) {
+  std::optional<FileTokens::Rights> old = file.tokens().BeginRenewal(began, deadline);
+  if (!old) return;
+  FileTokens::Rights tokens = *std::move(old);
+  const std::vector<std::string> renewed =
+      AskForNew(metadata, file.session(), {tokens.read.token, tokens.write.token}, deadline);
+  const bool lost = metadata.session().Current() != file.session();
+  auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
+    if (!right.wanted || lost) return;
+    right.token = token.empty() ? OpenAgain(metadata, file, flags, right.opener) : token;
+  };
+  renew(tokens.read, renewed[0], O_RDONLY);
+  renew(tokens.write, renewed[1], O_WRONLY);
+  file.tokens().EndRenewal(std::move(tokens));
+}
+
+}  // namespace cairn::client

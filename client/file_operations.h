@@ -1,0 +1,55 @@
+// The calls on open files: open, read, write, close and fsync. file_system.h describes them.
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "client/metadata_operations.h"
+
+namespace cairn::client {
+
+// Thread-safe.
+class FileOperations {
+ public:
+  using Opened = MountedFileSystem::Opened;
+
+  FileOperations(const MountParts& mount, MetadataOperations& names)
+      : mount_(mount), names_(names) {}
+
+  Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
+                        int flags);
+  Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode, int flags);
+  Result<Opened> Open(const Identity& who, InodeId inode, int flags);
+  Result<std::vector<Payload>> Read(FileHandle& handle, uint64_t offset, size_t length);
+  Status Write(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
+               int flags);
+  Status Flush(FileHandle& handle);
+  Status Fsync(FileHandle& handle);
+  void Release(FileHandle& handle);
+
+  // Makes sure that what other mounts wrote is committed and known here.
+  Status Refresh(FileState& file);
+  // Updates the access time.
+  void NoteRead(FileHandle& handle);
+
+ private:
+  // Opens a file without a round trip, if it is open already and its cached attributes allow it.
+  std::optional<Opened> OpenCached(const Identity& who, InodeId inode, int flags);
+  Result<Opened> SendOpen(const Identity& who, InodeId inode, int flags);
+  Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
+                            int flags);
+  Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);
+  // Acquires the read lease if it can. A read goes on without one when no metaserver answers.
+  Status PrepareRead(FileState& file, uint64_t offset);
+  // Returns false if no metaserver answers.
+  Result<bool> RequestReadLease(FileState& file);
+
+  const MountParts mount_;
+  MetadataOperations& names_;
+  // Until then reads do not ask for leases, because no metaserver has answered.
+  std::atomic<BootTime> skip_leases_until_{};
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,84 @@
+// The parts that one open file has in each subsystem, and the handle of one open(2).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "client/cache/kernel_invalidator.h"
+#include "client/cache/recall_handler.h"
+#include "client/open_file.h"
+#include "client/read/file_reader.h"
+#include "client/write/file_writer.h"
+
+namespace cairn::client {
+
+class FileState;
+using FileStatePtr = std::shared_ptr<FileState>;
+
+// What all files of a mount share.
+struct FileContext {
+  const WriteContext& write;
+  const ReadContext& read;
+  std::function<void(FileState&)> on_maybe_idle;
+};
+
+// All handles of a file share it. It only passes events between its parts, and each part has its
+// own lock. Thread-safe.
+class FileState final : public FileWriter::Owner, public RecallableFile {
+ public:
+  FileState(const FileContext& context, InodeId id, SessionId session);
+
+  InodeId id() const { return writer_.id(); }
+  SessionId session() const { return writer_.session(); }
+  FileWriter& writer() { return writer_; }
+  FileReader& reader() { return reader_; }
+  const KernelPagesPtr& pages() const { return pages_; }
+
+  // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
+  // as often as it must.
+  Status WithWriteLease(const std::function<Status()>& change, bool for_writeback = false);
+
+  std::optional<v1::Attributes> DirtyAttributes() const override {
+    return writer_.DirtyAttributes();
+  }
+  Status Flush() override { return writer_.Flush(); }
+  void DropContents() override;
+
+ private:
+  friend class FileTable;
+
+  void OnContentsChanged(uint64_t begin, uint64_t end) override { reader_.Invalidate(begin, end); }
+  void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
+  void OnMaybeIdle() override { context_.on_maybe_idle(*this); }
+
+  const FileContext& context_;
+  const KernelPagesPtr pages_;
+  FileWriter writer_;
+  FileReader reader_;
+  bool closed_ = false;  // It has left the FileTable, whose lock guards this flag.
+};
+
+// Thread-safe.
+class FileHandle final : public OpenFile {
+ public:
+  FileHandle(FileStatePtr file, int open_flags)
+      : OpenFile(file->id(), file->session(), open_flags),
+        file_(std::move(file)),
+        errors_seen_(file_->writer().ErrorCursorForNewHandle()) {}
+  // Every OpenFile that a mount hands out is a FileHandle.
+  static FileHandle& Of(const OpenFilePtr& file) { return static_cast<FileHandle&>(*file); }
+
+  FileState& file() { return *file_; }
+  FileWriter& writer() { return file_->writer(); }
+  ReadaheadPolicy& readahead() { return readahead_; }
+  // Returns the error of a lost write, once (write/write_errors.h).
+  Status TakeError() { return writer().TakeError(errors_seen_); }
+
+ private:
+  const FileStatePtr file_;
+  WriteErrors::Cursor errors_seen_;
+  ReadaheadPolicy readahead_;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,328 @@
+// Builds a mount from its parts, passes each call to the part that serves it, and shuts it down.
+#include "client/file_system.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/chunks/token_renewal.h"
+#include "client/file_operations.h"
+#include "client/locks/lock_manager.h"
+#include "client/metadata/event_listener.h"
+#include "client/metadata_operations.h"
+#include "client/range_operations.h"
+#include "common/hash.h"
+#include "common/logging.h"
+
+namespace cairn {
+
+namespace client {
+namespace {
+
+constexpr int kFlushThreads = 4;  // Many small files are committed side by side.
+constexpr Duration kTokenRenewalTimeout = std::chrono::seconds(10);
+// An unmount spends at most so long on each of these.
+constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
+constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
+
+std::string HostName() {
+  char name[256] = {};
+  return gethostname(name, sizeof(name) - 1) == 0 ? name : "unknown";
+}
+
+ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& troubles) {
+  ChannelOptions channel;
+  channel.hello.set_role(v1::ROLE_CLIENT);
+  channel.hello.set_min_version(1);
+  channel.hello.set_max_version(1);
+  channel.hello.set_cluster_id(options.cluster_id);
+  channel.tls = options.transport.tls;
+  channel.on_connect = [&troubles](const Address& address, const Status& outcome, BootTime began) {
+    troubles.Note(address, outcome, began);
+  };
+  return channel;
+}
+
+SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
+                                 MetadataCache* leases, const ConnectFailures* troubles) {
+  SessionOptions session;
+  session.troubles = troubles;
+  session.tls = options.transport.tls.get();
+  session.leases = leases;
+  session.near_full = near_full;
+  session.client_id = options.client_id;
+  session.host = HostName();
+  session.mount_point = options.mount_point;
+  return session;
+}
+
+class Mount final : public MountedFileSystem {
+ public:
+  explicit Mount(MountOptions options);
+  ~Mount() override;
+  Status Start();
+
+  Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override {
+    return metadata_operations_.Lookup(who, parent, name);
+  }
+  Result<Entry> GetAttributes(InodeId inode) override {
+    return metadata_operations_.GetAttributes(inode);
+  }
+  Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
+                                const AttributeChanges& change) override {
+    return metadata_operations_.SetAttributesOf(who, inode, change);
+  }
+  Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask) override {
+    return metadata_operations_.CheckAccess(who, inode, mask);
+  }
+  Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
+                         uint64_t device) override {
+    return metadata_operations_.MakeNode(who, parent, name, mode, device);
+  }
+  Result<Entry> MakeDirectory(const Identity& who, InodeId parent, std::string_view name,
+                              uint32_t mode) override {
+    return metadata_operations_.MakeDirectory(who, parent, name, mode);
+  }
+  Result<Entry> MakeSymlink(const Identity& who, InodeId parent, std::string_view name,
+                            std::string_view target) override {
+    return metadata_operations_.MakeSymlink(who, parent, name, target);
+  }
+  Result<Entry> Link(const Identity& who, InodeId inode, InodeId new_parent,
+                     std::string_view new_name) override {
+    return metadata_operations_.Link(who, inode, new_parent, new_name);
+  }
+  Status Unlink(const Identity& who, InodeId parent, std::string_view name) override {
+    return metadata_operations_.Unlink(who, parent, name);
+  }
+  Status RemoveDirectory(const Identity& who, InodeId parent, std::string_view name) override {
+    return metadata_operations_.RemoveDirectory(who, parent, name);
+  }
+  Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
+                std::string_view new_name, uint32_t flags) override {
+    return metadata_operations_.Rename(who, parent, name, new_parent, new_name, flags);
+  }
+  Result<std::string> ReadSymlink(InodeId inode) override {
+    return metadata_operations_.ReadSymlink(inode);
+  }
+  Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
+                                                   uint64_t cookie, uint32_t limit,
+                                                   bool attributes) override {
+    return metadata_operations_.ReadDirectory(who, inode, cookie, limit, attributes);
+  }
+  Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name) override {
+    return metadata_operations_.GetXattr(who, inode, name);
+  }
+  Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode) override {
+    return metadata_operations_.ListXattrs(who, inode);
+  }
+  Status SetXattr(const Identity& who, InodeId inode, std::string_view name, std::string_view value,
+                  int flags) override {
+    return metadata_operations_.SetXattr(who, inode, name, value, flags);
+  }
+  Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name) override {
+    return metadata_operations_.RemoveXattr(who, inode, name);
+  }
+  Result<FileSystemSpace> Space() override { return metadata_operations_.Space(); }
+
+  Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
+                        int flags) override {
+    return file_operations_.Create(who, parent, name, mode, flags);
+  }
+  Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
+                               int flags) override {
+    return file_operations_.CreateUnnamed(who, directory, mode, flags);
+  }
+  Result<Opened> Open(const Identity& who, InodeId inode, int flags) override {
+    return file_operations_.Open(who, inode, flags);
+  }
+  Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset,
+                                    size_t length) override {
+    return file_operations_.Read(FileHandle::Of(file), offset, length);
+  }
+  Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
+               std::span<const std::byte> data, int flags) override {
+    return file_operations_.Write(uid, FileHandle::Of(file), offset, data, flags);
+  }
+  Status Flush(const OpenFilePtr& file) override {
+    return file_operations_.Flush(FileHandle::Of(file));
+  }
+  Status Fsync(const OpenFilePtr& file) override {
+    return file_operations_.Fsync(FileHandle::Of(file));
+  }
+  void Release(OpenFilePtr file) override { file_operations_.Release(FileHandle::Of(file)); }
+
+  Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
+                  uint64_t length) override {
+    return range_operations_.Allocate(uid, FileHandle::Of(file), mode, offset, length);
+  }
+  Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) override {
+    return range_operations_.Seek(FileHandle::Of(file), offset, whence);
+  }
+  Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
+                             uint64_t offset) override {
+    return range_operations_.CopyRange(uid, {FileHandle::Of(from.file), from.offset, from.length},
+                                       FileHandle::Of(to), offset);
+  }
+
+  // A change of names is on disk on a majority of the metaservers before its call returns.
+  Status FsyncDirectory(InodeId) override { return OkStatus(); }
+  Status FlushAll(Deadline deadline) override {
+    return FileWriter::FlushAll(files_.Dirty(), deadline);
+  }
+  void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
+  FileLocks& locks() override { return locks_; }
+  std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }
+
+ private:
+  WriteContext MakeWriteContext();
+  RecallHandler::Hooks RecallHooks();
+  EventListener::Handlers EventHandlers();
+  void OnAccessTimeCommitted(InodeId inode, const v1::EntryResponse& entry);
+  // These two schedule their own next run.
+  void RenewTokensOfOpenFiles();
+  void CloseUnusedFiles();
+
+  const MountOptions options_;
+  const SystemClock clock_;
+  ThreadPool pool_{"client-flush", kFlushThreads};
+
+  KernelInvalidator kernel_{clock_};
+  MetadataCache cache_{clock_, &kernel_};
+  MetadataCache* const leases_ = options_.leases ? &cache_ : nullptr;
+
+  NearFull near_full_{clock_};
+  ConnectFailures connect_failures_{clock_};
+  std::unique_ptr<ChannelPool> channels_ =
+      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-rpc");
+  std::unique_ptr<ChannelPool> event_channels_ =
+      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
+  LeaderChannel leader_{channels_.get(), options_.metaservers};
+  Session session_{&leader_, SessionOptionsFor(options_, &near_full_, leases_, &connect_failures_)};
+  MetadataClient metadata_{&leader_, &session_, options_.timeout, leases_};
+  AccessTimes access_times_;
+  LockManager locks_{&metadata_};
+
+  ClusterMapCache map_{&metadata_, options_.transport.allow_unix};
+  LocalReads local_{options_.transport.allow_unix && options_.transport.local_reads, clock_};
+  ChunkClient chunks_{channels_.get(), &map_, &metadata_, &pool_, &near_full_, &local_};
+
+  WriteBudget budget_{options_.buffers.write_behind_bytes};
+  const WriteContext write_context_ = MakeWriteContext();
+  const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
+  FileTable files_{write_context_, read_context_, &session_, leases_};
+  RecallHandler recalls_{&cache_, RecallHooks()};
+  EventListener events_;
+
+  const MountParts parts_{options_,      session_,   metadata_, cache_, kernel_,
+                          access_times_, near_full_, chunks_,   files_};
+  MetadataOperations metadata_operations_{parts_};
+  FileOperations file_operations_{parts_, metadata_operations_};
+  RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
+};
+
+Mount::Mount(MountOptions options)
+    : options_(std::move(options)),
+      access_times_(options_.access_times, &leader_, &session_, leases_, &pool_,
+                    std::bind_front(&Mount::OnAccessTimeCommitted, this)),
+      events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
+  connect_failures_.OnChange([this] { session_.CheckSoon(); });
+}
+
+WriteContext Mount::MakeWriteContext() {
+  const auto start_flushing_all = [this] {
+    for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) file->StartFlush();
+  };
+  return {.file_buffer_bytes = options_.buffers.write_behind_file_bytes,
+          .timeout = options_.timeout,
+          .budget = &budget_,
+          .chunks = &chunks_,
+          .metadata = &metadata_,
+          .access_times = &access_times_,
+          .kernel = &kernel_,
+          .pool = &pool_,
+          .start_flushing_all = start_flushing_all};
+}
+
+RecallHandler::Hooks Mount::RecallHooks() {
+  RecallHandler::Hooks hooks;
+  hooks.find_file = [this](InodeId inode) { return files_.Find(inode); };
+  hooks.close_if_idle = [this](InodeId inode) { return files_.CloseIfIdle(inode); };
+  hooks.send_answer = [this](v1::RecallAnswer answer) { events_.Answer(std::move(answer)); };
+  return hooks;
+}
+
+EventListener::Handlers Mount::EventHandlers() {
+  EventListener::Handlers handlers;
+  handlers.recalled = [this](const v1::Recall& recall) { recalls_.Handle(recall); };
+  handlers.locks_decided = [this](const std::vector<uint64_t>& waits) { locks_.OnDecided(waits); };
+  handlers.missed_recalls = [this] {
+    for (const FileStatePtr& file : files_.All()) kernel_.OnPagesWithoutLease(file->pages());
+  };
+  return handlers;
+}
+
+void Mount::OnAccessTimeCommitted(InodeId inode, const v1::EntryResponse& entry) {
+  if (const FileStatePtr file = files_.Find(inode)) file->writer().Learn(entry);
+}
+
+Status Mount::Start() {
+  RETURN_IF_ERROR(session_.Start(Deadline::After(options_.timeout)));
+  const std::optional<v1::Export> rule = session_.export_rule();
+  if (options_.read_only || (rule && rule->read_only())) access_times_.Disable();
+  pool_.RunAfter(options_.token_renewal, [this] { RenewTokensOfOpenFiles(); });
+  pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
+  if (options_.cluster_id.empty() && !session_.cluster_id().empty()) {
+    // From now on, channels refuse servers of another cluster.
+    v1::Hello hello = ChannelOptionsFor(options_, connect_failures_).hello;
+    hello.set_cluster_id(session_.cluster_id());
+    channels_->SetHello(hello);
+    event_channels_->SetHello(hello);
+  }
+  if (options_.leases) events_.Start();
+  return OkStatus();
+}
+
+void Mount::RenewTokensOfOpenFiles() {
+  std::vector<ChunkFilePtr> files;
+  for (const FileStatePtr& file : files_.All()) files.push_back(file->writer().Shared());
+  RenewAllTokens(metadata_, files, std::min(options_.timeout, kTokenRenewalTimeout));
+  pool_.RunAfter(options_.token_renewal, [this] { RenewTokensOfOpenFiles(); });
+}
+
+// A file that another mount has removed takes room as long as it is open here.
+void Mount::CloseUnusedFiles() {
+  local_.DropStale();
+  files_.CloseIdleWithoutLease();
+  pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
+}
+
+Mount::~Mount() {
+  const Status flushed = FlushAll(Deadline::After(options_.timeout));
+  if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
+  access_times_.CommitAll(Deadline::After(std::min(options_.timeout, kAccessTimesTimeout)));
+  locks_.EndWaits();
+  session_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));
+  events_.Stop();
+  recalls_.Stop();
+  kernel_.Stop();
+  pool_.Stop();
+  // Callbacks of the channels use the other parts, so the channels go first.
+  event_channels_.reset();
+  channels_.reset();
+}
+
+}  // namespace
+}  // namespace client
+
+Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions options) {
+  if (options.metaservers.empty()) {
+    return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
+  }
+  if (options.client_id.empty()) options.client_id = RandomHex(16);
+  auto mount = std::make_unique<client::Mount>(std::move(options));
+  RETURN_IF_ERROR(mount->Start());
+  return std::unique_ptr<MountedFileSystem>(std::move(mount));
+}
+
+}  // namespace cairn

@@ -1,0 +1,256 @@
+#include "client/file_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/write/stored_bytes.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kMaxIdleFiles = 1 << 13;
+constexpr size_t kMaxClosedFiles = 1 << 16;
+
+uint64_t AllocatedBytesOf(const v1::EntryResponse& entry) {
+  if (!entry.has_file()) return 0;
+  const v1::FileMap& map = entry.file();
+  const uint64_t size = entry.attributes().size();
+  // A listing leaves out the contents of a small file, and its layout with them.
+  if (!map.inline_data().empty() || !map.has_layout()) return size == 0 ? 0 : kBlockSize;
+  return StoredBytes(RunSet(map.runs()), PresentIn(map), map.layout().chunk_size(), size);
+}
+
+}  // namespace
+
+FileTable::FileTable(const WriteContext& write, const ReadContext& read, Session* session,
+                     MetadataCache* leases)
+    : context_{write, read, [this](FileState& file) { OnMaybeIdle(file); }},
+      session_(session),
+      leases_(leases) {}
+
+Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionId session) {
+  const InodeId inode(entry.attributes().inode());
+  absl::MutexLock lock(&mu_);
+  const auto closed = closed_.find(inode);
+  if (closed != closed_.end() &&
+      closed->second.state.attributes.version() > entry.attributes().version()) {
+    return Fail(ErrorCode::kBusy, "inode {} has changed since that answer", inode);
+  }
+  FileStatePtr file = FindLocked(inode);
+  // The state from a lost session stays with its handles, where it returns EIO.
+  const bool is_new = file == nullptr || file->session() != session;
+  if (is_new) file = std::make_shared<FileState>(context_, inode, session);
+  file->writer().Learn(entry);
+  if (file->writer().chunk_size() == 0) {
+    return Fail(ErrorCode::kCorruption, "inode {} came without a usable file map", inode);
+  }
+  MakeActive(inode);
+  if (is_new) {
+    active_[inode] = file;
+    Restore(*file);
+    session_->opens().Retain(inode);
+  }
+  file->writer().AddHandle();
+  return file;
+}
+
+void FileTable::Restore(FileState& file) {
+  const auto closed = closed_.find(file.id());
+  if (closed == closed_.end()) {
+    // An fsync must also cover what other mounts wrote, or this one long ago.
+    UnsyncedChunks all;
+    all.AddUnknown(file.writer().CommittedChunks());
+    return file.writer().InheritUnsynced(all);
+  }
+  const FileWriter::IdleState& state = closed->second.state;
+  file.pages()->OnOpen(closed->second.pages_version);
+  file.writer().InheritUnsynced(state.unsynced);
+  if (!state.unreported_error.ok()) file.writer().RecordError(state.unreported_error);
+  ForgetClosed(file.id());
+}
+
+FileStatePtr FileTable::Reopen(InodeId inode, SessionId session, int flags) {
+  absl::MutexLock lock(&mu_);
+  FileStatePtr file = FindLocked(inode);
+  if (file == nullptr || file->session() != session) return nullptr;
+  if (!file->writer().tokens().Cover(flags)) return nullptr;
+  MakeActive(inode);
+  file->writer().AddHandle();
+  return file;
+}
+
+FileStatePtr FileTable::Find(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return FindLocked(inode);
+}
+
+FileStatePtr FileTable::FindLocked(InodeId inode) const {
+  if (const auto active = active_.find(inode); active != active_.end()) return active->second;
+  const auto idle = idle_.find(inode);
+  return idle == idle_.end() ? nullptr : idle->second.file;
+}
+
+std::vector<FileStatePtr> FileTable::All() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<FileStatePtr> all;
+  all.reserve(active_.size() + idle_.size());
+  for (const auto& [inode, file] : active_) all.push_back(file);
+  for (const auto& [inode, idle] : idle_) all.push_back(idle.file);
+  return all;
+}
+
+std::vector<std::shared_ptr<FileWriter>> FileTable::Dirty() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<std::shared_ptr<FileWriter>> dirty;
+  for (const auto& [inode, file] : active_) {
+    if (!file->writer().IsClean()) dirty.push_back(file->writer().Shared());
+  }
+  return dirty;
+}
+
+// Handles are added only under the table's lock, so a file that is found without any stays so.
+void FileTable::OnMaybeIdle(FileState& file) {
+  const InodeId inode = file.id();
+  absl::ReleasableMutexLock lock(&mu_);
+  const bool is_current = FindLocked(inode).get() == &file;
+  if (file.closed_ || (is_current && idle_.contains(inode))) return;
+  std::optional<FileWriter::IdleState> state = file.writer().StateIfIdle();
+  if (!state) return;
+  file.reader().Invalidate();
+  if (!is_current) {  // The file was opened again under another session.
+    file.closed_ = true;
+    PassErrorOn(inode, state->unreported_error);
+  } else if (MayStayOpen(inode, *state)) {
+    MakeIdle(inode);
+    if (idle_.size() <= kMaxIdleFiles) return;
+    const InodeId oldest = idle_order_.front();
+    lock.Release();
+    CloseIfIdle(oldest);
+  } else {
+    const IntentState intent = state->intent;
+    MakeClosed(file, *std::move(state));
+    lock.Release();
+    session_->Release(file.session(), inode, intent);
+  }
+}
+
+bool FileTable::MayStayOpen(InodeId inode, const FileWriter::IdleState& state) const {
+  return leases_ != nullptr && leases_->MayRead(inode) && state.intent == IntentState::kNone &&
+         state.unreported_error.ok() && state.attributes.links() > 0;
+}
+
+bool FileTable::CloseIfIdle(InodeId inode, bool by_caller) {
+  FileStatePtr file;
+  {
+    absl::MutexLock lock(&mu_);
+    const auto idle = idle_.find(inode);
+    if (idle == idle_.end()) return false;
+    file = idle->second.file;
+    std::optional<FileWriter::IdleState> state = file->writer().StateIfIdle();
+    if (!state || (by_caller && !session_->opens().CloseAlone(inode))) return false;
+    MakeActive(inode);
+    MakeClosed(*file, *std::move(state));
+  }
+  session_->Release(file->session(), inode);
+  return true;
+}
+
+void FileTable::CloseIdleWithoutLease() {
+  std::vector<InodeId> inodes;
+  {
+    absl::MutexLock lock(&mu_);
+    for (const InodeId inode : idle_order_) {
+      if (!leases_->MayRead(inode)) inodes.push_back(inode);
+    }
+  }
+  for (const InodeId inode : inodes) CloseIfIdle(inode);
+}
+
+void FileTable::MakeActive(InodeId inode) {
+  const auto idle = idle_.find(inode);
+  if (idle == idle_.end()) return;
+  idle_order_.erase(idle->second.position);
+  active_[inode] = std::move(idle->second.file);
+  idle_.erase(idle);
+  session_->opens().SetIdleCount(idle_.size());
+}
+
+void FileTable::MakeIdle(InodeId inode) {
+  idle_[inode] = {std::move(active_.extract(inode).mapped()),
+                  idle_order_.insert(idle_order_.end(), inode)};
+  session_->opens().SetIdleCount(idle_.size());
+}
+
+void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
+  const InodeId inode = file.id();
+  file.closed_ = true;
+  if (state.attributes.links() > 0) {
+    ForgetClosed(inode);
+    if (!state.unreported_error.ok()) ++closed_with_error_;
+    closed_[inode] = {std::move(state), file.pages()->version(),
+                      closed_order_.insert(closed_order_.end(), inode)};
+    if (closed_.size() > kMaxClosedFiles) ForgetClosed(closed_order_.front());
+  } else if (leases_ != nullptr) {
+    leases_->Removed(inode);
+  }
+  active_.erase(inode);
+}
+
+void FileTable::OnRemoved(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  ForgetClosed(inode);
+}
+
+void FileTable::ForgetClosed(InodeId inode) {
+  const auto closed = closed_.find(inode);
+  if (closed == closed_.end()) return;
+  if (!closed->second.state.unreported_error.ok()) --closed_with_error_;
+  closed_order_.erase(closed->second.position);
+  closed_.erase(closed);
+}
+
+void FileTable::PassErrorOn(InodeId inode, const Status& error) {
+  if (error.ok()) return;
+  if (const auto active = active_.find(inode); active != active_.end()) {
+    return active->second->writer().RecordError(error);
+  }
+  const auto closed = closed_.find(inode);
+  if (closed == closed_.end() || !closed->second.state.unreported_error.ok()) return;
+  closed->second.state.unreported_error = error;
+  ++closed_with_error_;
+}
+
+Status FileTable::TakeUnreportedError(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  if (const auto active = active_.find(inode); active != active_.end()) {
+    return active->second->writer().TakeUnreportedError();
+  }
+  const auto closed = closed_.find(inode);
+  if (closed == closed_.end() || closed->second.state.unreported_error.ok()) return OkStatus();
+  --closed_with_error_;
+  return std::exchange(closed->second.state.unreported_error, OkStatus());
+}
+
+// A loss is recorded before its file becomes clean, so the order of the two checks misses none.
+bool FileTable::IsSettled() const {
+  absl::MutexLock lock(&mu_);
+  const auto settled = [](const auto& entry) {
+    const FileWriter& writer = entry.second->writer();
+    return writer.IsClean() && !writer.HasUnreportedError();
+  };
+  return closed_with_error_ == 0 && std::all_of(active_.begin(), active_.end(), settled);
+}
+
+FileWriter::Reconciled FileTable::Reconcile(v1::EntryResponse& entry) const {
+  const InodeId inode(entry.attributes().inode());
+  absl::MutexLock lock(&mu_);
+  if (const FileStatePtr file = FindLocked(inode)) return file->writer().Reconcile(entry);
+  if (const auto closed = closed_.find(inode); closed != closed_.end()) {
+    const v1::Attributes& known = closed->second.state.attributes;
+    if (known.version() > entry.attributes().version()) *entry.mutable_attributes() = known;
+  }
+  return {AllocatedBytesOf(entry), true};
+}
+
+}  // namespace cairn::client

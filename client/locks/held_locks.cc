@@ -1,0 +1,152 @@
+#include "client/locks/held_locks.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "common/backoff.h"
+
+namespace cairn::client {
+
+namespace {
+
+using Ranges = std::map<uint64_t, uint64_t>;
+
+// Takes [first, last] out.
+void Cut(Ranges& ranges, uint64_t first, uint64_t last) {
+  auto range = ranges.upper_bound(first);
+  if (range != ranges.begin()) --range;
+  while (range != ranges.end() && range->first <= last) {
+    const auto [begin, end] = *range;
+    if (end < first) {
+      ++range;
+      continue;
+    }
+    range = ranges.erase(range);
+    if (begin < first) ranges[begin] = first - 1;
+    if (end > last) ranges[last + 1] = end;
+  }
+}
+
+}  // namespace
+
+uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through,
+                          const Deadline& deadline) {
+  absl::MutexLock lock(&mu_);
+  const auto is_free = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    const auto holding = holdings_.find(owner);
+    return holding == holdings_.end() || holding->second.releasing == 0;
+  };
+  AwaitUntil(mu_, is_free, deadline);
+  Holding& holding = holdings_[owner];
+  holding.through = through;
+  ++holding.under_way;
+  return ++holding.requests;
+}
+
+void HeldLocks::End(std::map<LockOwner, Holding>::iterator holding) {
+  --holding->second.under_way;
+  if (holding->second.nothing()) holdings_.erase(holding);
+}
+
+void HeldLocks::EndRefused(const LockOwner& owner) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding != holdings_.end()) End(holding);
+}
+
+void HeldLocks::EndGranted(const LockOwner& owner, uint64_t first, uint64_t last) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end()) return;  // the session was lost meanwhile
+  Cut(holding->second.ranges, first, last);
+  holding->second.ranges[first] = last;
+  End(holding);
+}
+
+void HeldLocks::Close(Holding& holding) {
+  holding.closed = holding.requests;
+  ++holding.releasing;
+}
+
+bool HeldLocks::BeginRelease(const LockOwner& owner, std::optional<uint64_t> last_request) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end()) return false;
+  if (last_request && holding->second.requests != *last_request) return false;
+  Close(holding->second);
+  return true;
+}
+
+std::vector<LockOwner> HeldLocks::BeginReleases(const OpenFile* through, SessionId session,
+                                                InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  std::vector<LockOwner> owners;
+  for (auto at = holdings_.lower_bound({session, inode, 0, false}); at != holdings_.end(); ++at) {
+    if (at->first.session != session || at->first.inode != inode) break;
+    if (at->second.through != through) continue;
+    Close(at->second);
+    owners.push_back(at->first);
+  }
+  return owners;
+}
+
+void HeldLocks::EndRelease(const LockOwner& owner) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end()) return;  // the session was lost meanwhile
+  --holding->second.releasing;
+  if (holding->second.nothing()) holdings_.erase(holding);
+}
+
+bool HeldLocks::BeginTakingBack(const LockOwner& owner, uint64_t number, bool had_some) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end() || holding->second.requests != number) return false;
+  if (had_some && holding->second.closed < number) return false;
+  ++holding->second.releasing;
+  return true;
+}
+
+uint64_t HeldLocks::Mark(const LockOwner& owner) const {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  const bool alone = holding != holdings_.end() && holding->second.under_way == 0;
+  return alone ? holding->second.requests : 0;
+}
+
+void HeldLocks::LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uint64_t mark) {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end()) return;
+  Holding& held = holding->second;
+  if (held.requests != mark || held.under_way > 0) return;
+  Cut(held.ranges, first, last);
+  if (held.nothing()) holdings_.erase(holding);
+}
+
+void HeldLocks::Forget(const LockOwner& owner) {
+  absl::MutexLock lock(&mu_);
+  holdings_.erase(owner);
+}
+
+bool HeldLocks::MayHold(const LockOwner& owner) const {
+  absl::MutexLock lock(&mu_);
+  return holdings_.contains(owner);
+}
+
+bool HeldLocks::MayHold(const LockOwner& owner, uint64_t first, uint64_t last) const {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  if (holding == holdings_.end()) return false;
+  const Ranges& ranges = holding->second.ranges;
+  const auto after = ranges.upper_bound(last);
+  return after != ranges.begin() && std::prev(after)->second >= first;
+}
+
+uint64_t HeldLocks::LastRequest(const LockOwner& owner) const {
+  absl::MutexLock lock(&mu_);
+  const auto holding = holdings_.find(owner);
+  return holding == holdings_.end() ? 0 : holding->second.requests;
+}
+
+}  // namespace cairn::client

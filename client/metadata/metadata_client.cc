@@ -1,0 +1,71 @@
+#include "client/metadata/metadata_client.h"
+
+#include "client/metadata/conversions.h"
+#include "common/backoff.h"
+
+namespace cairn::client {
+
+Result<RawReply> MetadataClient::Ask(v1::Method method,
+                                     const google::protobuf::MessageLite& request,
+                                     Deadline deadline) {
+  Backoff backoff;
+  for (;;) {
+    Result<RawReply> reply = leader_->Call(method, request, deadline).reply;
+    bool busy = !reply.has_value() && reply.error().code() == ErrorCode::kBusy;
+    if (!busy || !backoff.Sleep(deadline)) return reply;
+  }
+}
+
+Result<v1::EntryResponse> MetadataClient::FetchOpenFile(InodeId inode, SessionId session,
+                                                        Deadline deadline) {
+  v1::GetAttributesRequest request;
+  request.set_inode(inode.value);
+  // Under an export, a file without a name there is shown only to a session that holds it.
+  if (session_->export_rule()) request.set_session(session.value);
+  return Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
+}
+
+void MetadataClient::SawTimeOf(const v1::EntryResponse& changed) {
+  session_->file_clock().Saw(FromTime(changed.attributes().change_time()));
+}
+
+Result<SessionId> MetadataClient::SessionFor(SessionId bound, Deadline deadline) {
+  if (bound == SessionId{}) return session_->Ensure(deadline);
+  if (session_->Current() == bound) return bound;
+  return Fail(ErrorCode::kIoError, "session {} was lost", bound);
+}
+
+Result<RawReply> MetadataClient::Run(v1::Method method,
+                                     const google::protobuf::MessageLite& request,
+                                     v1::RequestId& id, SessionId bound) {
+  const Deadline deadline = Deadline::After(timeout_);
+  Backoff backoff;
+  // What brings bytes to the servers may be what others wait for.
+  const bool flushes = method == v1::METADATA_COMMIT_WRITE || method == v1::METADATA_EXTEND;
+  if (!flushes) (void)session_->numbers().AwaitRoom(deadline);
+  HeldNumber number(session_->numbers(), id);
+  bool repeated = false;
+  for (;;) {
+    ASSIGN_OR_RETURN(SessionId session, SessionFor(bound, deadline));
+    id.set_session(session.value);
+    LeaderChannel::Answer answer = leader_->Call(method, request, deadline);
+    if (answer.reply.has_value()) return std::move(answer.reply);
+    repeated = repeated || answer.repeated;
+    Status status = std::move(answer.reply.error());
+    if (status.code() == ErrorCode::kUnknownSession) {
+      session_->Lost(session);
+      if (repeated) {
+        return Fail(ErrorCode::kIoError, "session {} was lost while a change was under way",
+                    session);
+      }
+    } else if (status.code() != ErrorCode::kBusy || !backoff.Sleep(deadline)) {
+      if (leases_ != nullptr && (repeated || IsTransient(status.code()))) leases_->DropEntries();
+      return Fail(std::move(status));
+    }
+    // kBusy is not kept with its number. While an earlier try may lie in the log unanswered the
+    // number stays: under another one the change could run a second time.
+    if (!repeated) number.Renew();
+  }
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,494 @@
+#include "client/metadata_operations.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "client/metadata/conversions.h"
+#include "common/backoff.h"
+#include "namespace/names.h"
+#include "permissions/access.h"
+#include "permissions/acl.h"
+#include "permissions/xattr_rules.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr uint32_t kMostEntries = 1000;
+
+template <typename Request>
+uint64_t ParentOf(const Request& request) {
+  if constexpr (requires { request.new_parent(); })
+    return request.new_parent();
+  else
+    return request.parent();
+}
+template <typename Request>
+std::string NameOf(const Request& request) {
+  if constexpr (requires { request.new_name(); })
+    return request.new_name();
+  else
+    return request.name();
+}
+
+uint64_t BlocksOf(const FileWriter::Reconciled& shown) {
+  return (shown.allocated_bytes + 511) / 512;
+}
+
+Entry EntryOf(const v1::Attributes& attributes, uint64_t blocks) {
+  const v1::Time& birth = attributes.birth_time();
+  return {.attributes = ToStat(attributes, blocks),
+          .birth_time = {birth.seconds(), birth.nanoseconds()}};
+}
+
+v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
+                                   const AttributeChanges& change) {
+  v1::SetAttributesRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  if (change.mode) request.set_mode(*change.mode);
+  if (change.uid) request.set_uid(*change.uid);
+  if (change.gid) request.set_gid(*change.gid);
+  if (change.size) request.set_size(*change.size);
+  if (change.access_time) *request.mutable_access_time() = ToTime(*change.access_time);
+  if (change.modify_time) *request.mutable_modify_time() = ToTime(*change.modify_time);
+  request.set_access_time_now(change.access_time_now);
+  request.set_modify_time_now(change.modify_time_now);
+  request.set_by_open_handle(change.by_open_handle);
+  return request;
+}
+
+// nullopt: only the metaserver has the value.
+std::optional<std::string> ValueIn(const v1::Attributes& attributes, std::string_view name) {
+  if (name == kAccessAclName) return attributes.access_acl();
+  if (name == kDefaultAclName) return attributes.default_acl();
+  return attributes.xattrs() == 0 ? std::optional<std::string>("") : std::nullopt;
+}
+
+}  // namespace
+
+// ---- Lookups and attributes ----
+
+Status MetadataOperations::CheckChange(std::string_view name) const {
+  RETURN_IF_ERROR(CheckName(name));
+  return mount_.CheckWritable();
+}
+
+FileWriter::Reconciled MetadataOperations::Reconcile(v1::EntryResponse& response) const {
+  const FileWriter::Reconciled shown = mount_.files.Reconcile(response);
+  mount_.access_times.Overlay(*response.mutable_attributes());
+  return shown;
+}
+
+Entry MetadataOperations::ToEntry(v1::EntryResponse response) const {
+  const FileWriter::Reconciled shown = Reconcile(response);
+  return EntryOf(response.attributes(), BlocksOf(shown));
+}
+
+Entry MetadataOperations::ToCacheableEntry(v1::EntryResponse response) const {
+  const FileWriter::Reconciled shown = Reconcile(response);
+  const v1::Attributes& attributes = response.attributes();
+  Entry entry = EntryOf(attributes, BlocksOf(shown));
+  if (shown.stable && KernelInvalidator::IsCacheable(attributes)) {
+    entry.valid = mount_.cache.KernelTimeout(InodeId(attributes.inode()), attributes.version());
+  }
+  return entry;
+}
+
+Result<v1::EntryResponse> MetadataOperations::FetchEntry(const Identity& who, InodeId parent,
+                                                         std::string_view name) {
+  v1::LookupRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  request.set_session(mount_.session.Current().value);
+  request.set_may_be_absent(true);
+  return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_LOOKUP, request);
+}
+
+Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode) {
+  v1::GetAttributesRequest request;
+  request.set_inode(inode.value);
+  request.set_session(mount_.session.Current().value);
+  return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
+}
+
+Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode) {
+  if (std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode)) return *std::move(cached);
+  return FetchAttributes(inode);
+}
+
+Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, InodeId parent,
+                                                        std::string_view name) {
+  const std::optional<InodeId> child = mount_.cache.FindName(parent, name);
+  const std::optional<v1::Attributes> directory =
+      child ? mount_.cache.FindAttributes(parent) : std::nullopt;
+  if (directory) {
+    RETURN_IF_ERROR(cairn::CheckAccess(*directory, ToCaller(who), kMayExecute));
+    if (*child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
+    Result<v1::EntryResponse> entry = FindAttributes(*child);
+    // Gone means that the name is, too, or stands for something else by now.
+    if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
+  }
+  ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
+  CacheName(found.also(), parent, name, InodeId(found.attributes().inode()));
+  if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such name");
+  return found;
+}
+
+void MetadataOperations::CacheName(const google::protobuf::RepeatedPtrField<v1::Witness>& also,
+                                   InodeId directory, std::string_view name,
+                                   std::optional<InodeId> child) {
+  for (const v1::Witness& witness : also) {
+    if (InodeId(witness.attributes().inode()) != directory) continue;
+    const uint64_t version = child ? witness.attributes().version() : 0;
+    return mount_.cache.LearnName(directory, version, name, child.value_or(InodeId(0)));
+  }
+  mount_.cache.LearnName(directory, 0, name, InodeId(0));
+}
+
+Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
+                                         std::string_view name) {
+  RETURN_IF_ERROR(CheckName(name));
+  ASSIGN_OR_RETURN(v1::EntryResponse response, FindEntry(who, parent, name));
+  return ToCacheableEntry(std::move(response));
+}
+
+Result<Entry> MetadataOperations::GetAttributes(InodeId inode) {
+  // A read(2) of pages that the kernel has begins with this question.
+  if (const FileStatePtr file = mount_.files.Find(inode)) {
+    mount_.kernel.BeforeGetAttributes(*file->pages());
+  }
+  ASSIGN_OR_RETURN(v1::EntryResponse response, FindAttributes(inode));
+  return ToCacheableEntry(std::move(response));
+}
+
+Status MetadataOperations::CheckAccess(const Identity& who, InodeId inode, uint32_t mask) {
+  if (const auto cached = mount_.cache.FindAttributes(inode)) {
+    return cairn::CheckAccess(*cached, ToCaller(who), mask);
+  }
+  v1::CheckAccessRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_mask(mask);
+  return internal::StatusOf(
+      mount_.metadata.Query<v1::CheckAccessResponse>(v1::METADATA_CHECK_ACCESS, request));
+}
+
+Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId inode,
+                                                  const AttributeChanges& change) {
+  RETURN_IF_ERROR(mount_.CheckWritable());
+  const FileStatePtr file = mount_.files.Find(inode);
+  // The commit of earlier writes may clear these bits, so it goes first.
+  const bool sets_id_bits = change.mode && (*change.mode & (S_ISUID | S_ISGID)) != 0;
+  if (file != nullptr && sets_id_bits) RETURN_IF_ERROR(file->Flush());
+  const bool sets_access_time = change.access_time || change.access_time_now;
+  const bool sets_modify_time = change.modify_time || change.modify_time_now;
+  if (sets_access_time) mount_.access_times.Forget(inode, Deadline::After(mount_.options.timeout));
+
+  const bool truncates = file != nullptr && change.size.has_value();
+  v1::EntryResponse response;
+  const auto send = [&]() -> Status {
+    v1::SetAttributesRequest request = ToRequest(who, inode, change);
+    request.set_drops_untold(truncates && file->writer().intent_state() == IntentState::kTainted);
+    ASSIGN_OR_RETURN(response, mount_.metadata.Change<v1::EntryResponse>(
+                                   v1::METADATA_SET_ATTRIBUTES, std::move(request)));
+    if (const FileStatePtr open = mount_.files.Find(inode)) {
+      open->writer().tokens().LearnAfterTruncate(response.token());
+      open->writer().LearnOwnChange(response);
+    }
+    return OkStatus();
+  };
+  if (truncates) {
+    RETURN_IF_ERROR(file->writer().WithWritesPaused(send));
+  } else if (file != nullptr && (sets_access_time || sets_modify_time)) {
+    // The commit of earlier reads and writes must not replace the time that is set now.
+    RETURN_IF_ERROR(file->writer().WithCommitsPaused(sets_modify_time, send));
+  } else {
+    RETURN_IF_ERROR(send());
+  }
+  return ToEntry(std::move(response));
+}
+
+// ---- Names ----
+
+template <typename Request>
+Result<Entry> MetadataOperations::MakeEntry(v1::Method method, Request request) {
+  const InodeId parent(ParentOf(request));
+  const std::string name = NameOf(request);
+  ASSIGN_OR_RETURN(v1::EntryResponse response,
+                   mount_.metadata.Change<v1::EntryResponse>(method, std::move(request)));
+  CacheName(response.also(), parent, name, InodeId(response.attributes().inode()));
+  return ToEntry(std::move(response));
+}
+
+Result<Entry> MetadataOperations::MakeNode(const Identity& who, InodeId parent,
+                                           std::string_view name, uint32_t mode, uint64_t device) {
+  RETURN_IF_ERROR(CheckChange(name));
+  v1::MakeNodeRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  request.set_mode(mode);
+  request.set_umask(who.umask);
+  request.set_device(device);
+  return MakeEntry(v1::METADATA_MAKE_NODE, std::move(request));
+}
+
+Result<Entry> MetadataOperations::MakeDirectory(const Identity& who, InodeId parent,
+                                                std::string_view name, uint32_t mode) {
+  RETURN_IF_ERROR(CheckChange(name));
+  v1::MakeDirectoryRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  request.set_mode(mode);
+  request.set_umask(who.umask);
+  return MakeEntry(v1::METADATA_MAKE_DIRECTORY, std::move(request));
+}
+
+Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId parent,
+                                              std::string_view name, std::string_view target) {
+  RETURN_IF_ERROR(CheckChange(name));
+  v1::MakeSymlinkRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  request.set_target(std::string(target));
+  return MakeEntry(v1::METADATA_MAKE_SYMLINK, std::move(request));
+}
+
+Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, InodeId new_parent,
+                                       std::string_view new_name) {
+  RETURN_IF_ERROR(CheckChange(new_name));
+  v1::LinkRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_new_parent(new_parent.value);
+  request.set_new_name(std::string(new_name));
+  return MakeEntry(v1::METADATA_LINK, std::move(request));
+}
+
+template <typename Request>
+Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Request request,
+                                                       InodeId parent, std::string_view name) {
+  const InodeId victim = mount_.cache.FindName(parent, name).value_or(InodeId(0));
+  const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
+  if (closed) request.set_closed(victim.value);
+  auto removed = mount_.metadata.Change<v1::RemovedResponse>(method, std::move(request));
+  if (closed) {
+    const bool told = removed.has_value() || !IsTransient(removed.error().code());
+    mount_.session.opens().FinishAlone(victim, told);
+  }
+  const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
+  if (gone) mount_.files.OnRemoved(InodeId(removed->inode()));
+  return removed;
+}
+
+Status MetadataOperations::Unlink(const Identity& who, InodeId parent, std::string_view name) {
+  RETURN_IF_ERROR(CheckChange(name));
+  v1::UnlinkRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  ASSIGN_OR_RETURN(const auto removed,
+                   Remove(v1::METADATA_UNLINK, std::move(request), parent, name));
+  CacheName(removed.also(), parent, name, InodeId(0));
+  return OkStatus();
+}
+
+Status MetadataOperations::RemoveDirectory(const Identity& who, InodeId parent,
+                                           std::string_view name) {
+  RETURN_IF_ERROR(CheckChange(name));
+  v1::RemoveDirectoryRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  ASSIGN_OR_RETURN(const auto removed, mount_.metadata.Change<v1::RemovedResponse>(
+                                           v1::METADATA_REMOVE_DIRECTORY, std::move(request)));
+  CacheName(removed.also(), parent, name, InodeId(0));
+  return OkStatus();
+}
+
+Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId parent,
+                                                std::string_view name, InodeId new_parent,
+                                                std::string_view new_name) {
+  if (mount_.files.IsSettled()) return OkStatus();
+  // The rename itself says what else is wrong with the names.
+  auto unknown = [](const Result<v1::EntryResponse>& entry) {
+    return IsTransient(entry.error().code()) ? entry.error() : OkStatus();
+  };
+  Result<v1::EntryResponse> replaced = FindEntry(who, new_parent, new_name);
+  if (!replaced.has_value()) return unknown(replaced);
+  Result<v1::EntryResponse> source = FindEntry(who, parent, name);
+  if (!source.has_value()) return unknown(source);
+  InodeId inode(source->attributes().inode());
+  FileStatePtr file = mount_.files.Find(inode);
+  return file == nullptr ? mount_.files.TakeUnreportedError(inode)
+                         : file->writer().FlushAndTakeError();
+}
+
+Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::string_view name,
+                                  InodeId new_parent, std::string_view new_name, uint32_t flags) {
+  RETURN_IF_ERROR(CheckName(name));
+  RETURN_IF_ERROR(CheckChange(new_name));
+  if ((flags & (RENAME_NOREPLACE | RENAME_EXCHANGE)) == 0) {
+    RETURN_IF_ERROR(FlushBeforeReplacing(who, parent, name, new_parent, new_name));
+  }
+  v1::RenameRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_parent(parent.value);
+  request.set_name(std::string(name));
+  request.set_new_parent(new_parent.value);
+  request.set_new_name(std::string(new_name));
+  request.set_flags(flags);
+  const std::optional<InodeId> moved = mount_.cache.FindName(parent, name);
+  const std::optional<InodeId> replaced = mount_.cache.FindName(new_parent, new_name);
+  ASSIGN_OR_RETURN(const auto removed,
+                   Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name));
+  // What is not known for sure is asked for again.
+  const bool exchanged = (flags & RENAME_EXCHANGE) != 0;
+  CacheName(removed.also(), parent, name, exchanged ? replaced : std::optional(InodeId(0)));
+  CacheName(removed.also(), new_parent, new_name, moved);
+  return OkStatus();
+}
+
+Result<std::string> MetadataOperations::ReadSymlink(InodeId inode) {
+  v1::ReadSymlinkRequest request;
+  request.set_inode(inode.value);
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadSymlinkResponse>(
+                                      v1::METADATA_READ_SYMLINK, request));
+  if (const auto cached = mount_.cache.FindAttributes(inode)) {
+    mount_.access_times.NoteRead(inode, TimesOf(*cached));
+  }
+  return response.target();
+}
+
+Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Identity& who,
+                                                                     InodeId inode, uint64_t cookie,
+                                                                     uint32_t limit,
+                                                                     bool attributes) {
+  v1::ReadDirectoryRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_cookie(cookie);
+  request.set_limit(std::clamp(limit, 1u, kMostEntries));
+  request.set_attributes(attributes);
+  request.set_by_open_handle(true);
+  request.set_session(mount_.session.Current().value);
+  const uint64_t asked = mount_.cache.Ticket();
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadDirectoryResponse>(
+                                      v1::METADATA_READ_DIRECTORY, request));
+  if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();  // removed
+  mount_.cache.Learn(asked, response, inode);
+  mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
+  std::vector<DirectoryItem> items;
+  items.reserve(static_cast<size_t>(response.entries_size()));
+  for (v1::DirectoryEntry& entry : *response.mutable_entries()) {
+    DirectoryItem& item = items.emplace_back();
+    item.name = std::move(*entry.mutable_name());
+    item.cookie = entry.cookie();
+    const bool complete = entry.entry().has_attributes();
+    if (complete) {
+      const FileWriter::Reconciled shown = Reconcile(*entry.mutable_entry());
+      item.attributes = ToStat(entry.entry().attributes(), BlocksOf(shown));
+    }
+    item.attributes.st_ino = entry.inode();
+    if (!complete) item.attributes.st_mode = entry.mode();
+  }
+  if (response.end() && !items.empty()) items.back().last = true;
+  return items;
+}
+
+Result<FileSystemSpace> MetadataOperations::Space() {
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS,
+                                                                            v1::StatFsRequest()));
+  return FileSystemSpace{response.total_bytes(), response.available_bytes(), response.inodes()};
+}
+
+// ---- Extended attributes ----
+
+std::optional<v1::Attributes> MetadataOperations::AttributesForXattr(InodeId inode,
+                                                                     std::string_view name) const {
+  std::optional<v1::Attributes> leased = mount_.cache.FindAttributes(inode);
+  if (leased || name != kCapabilityName) return leased;
+  // The kernel asks for it before each write, so what is known of an open file has to do: whoever
+  // gives it one meanwhile through another mount finds it gone with the write.
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file == nullptr) return std::nullopt;
+  return file->writer().CommittedAttributes();
+}
+
+Result<std::string> MetadataOperations::GetXattr(const Identity& who, InodeId inode,
+                                                 std::string_view name) {
+  if (const auto attributes = AttributesForXattr(inode, name)) {
+    RETURN_IF_ERROR(CheckXattr(*attributes, ToCaller(who), name, XattrUse::kRead));
+    const std::optional<std::string> value = ValueIn(*attributes, name);
+    if (value && !value->empty()) return *value;
+    if (value) return Fail(ErrorCode::kNoData, "{} of inode {}", name, inode);
+  }
+  v1::GetXattrRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_name(std::string(name));
+  request.set_session(mount_.session.Current().value);
+  ASSIGN_OR_RETURN(auto response,
+                   mount_.metadata.Query<v1::GetXattrResponse>(v1::METADATA_GET_XATTR, request));
+  return std::move(*response.mutable_value());
+}
+
+Result<std::vector<std::string>> MetadataOperations::ListXattrs(const Identity& who,
+                                                                InodeId inode) {
+  const std::optional<v1::Attributes> leased = mount_.cache.FindAttributes(inode);
+  if (leased && leased->xattrs() == 0) {
+    std::vector<std::string> names;
+    if (!leased->access_acl().empty()) names.emplace_back(kAccessAclName);
+    if (!leased->default_acl().empty()) names.emplace_back(kDefaultAclName);
+    return names;
+  }
+  v1::ListXattrsRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_session(mount_.session.Current().value);
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ListXattrsResponse>(
+                                      v1::METADATA_LIST_XATTRS, request));
+  return std::vector<std::string>(response.names().begin(), response.names().end());
+}
+
+Status MetadataOperations::ChangeXattr(v1::SetXattrRequest request) {
+  RETURN_IF_ERROR(mount_.CheckWritable());
+  const FileStatePtr file = mount_.files.Find(InodeId(request.inode()));
+  // The commit of what was written before would take it away again.
+  const bool lends_rights = !request.remove() && request.name() == kCapabilityName;
+  if (file != nullptr && lends_rights) RETURN_IF_ERROR(file->Flush());
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Change<v1::EntryResponse>(v1::METADATA_SET_XATTR,
+                                                                            std::move(request)));
+  if (file == nullptr) return OkStatus();
+  file->writer().LearnOwnChange(response);
+  return OkStatus();
+}
+
+Status MetadataOperations::SetXattr(const Identity& who, InodeId inode, std::string_view name,
+                                    std::string_view value, int flags) {
+  v1::SetXattrRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_name(std::string(name));
+  request.set_value(std::string(value));
+  request.set_flags(static_cast<uint32_t>(flags));
+  return ChangeXattr(std::move(request));
+}
+
+Status MetadataOperations::RemoveXattr(const Identity& who, InodeId inode, std::string_view name) {
+  v1::SetXattrRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  request.set_name(std::string(name));
+  request.set_remove(true);
+  return ChangeXattr(std::move(request));
+}
+
+}  // namespace cairn::client

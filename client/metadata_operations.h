@@ -1,0 +1,85 @@
+// The calls on names, attributes and extended attributes. Each is answered from the cache if a
+// lease allows that, and by the leader otherwise. file_system.h describes them.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/mount_parts.h"
+
+namespace cairn::client {
+
+// Thread-safe.
+class MetadataOperations {
+ public:
+  explicit MetadataOperations(const MountParts& mount) : mount_(mount) {}
+
+  Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name);
+  Result<Entry> GetAttributes(InodeId inode);
+  Result<Entry> SetAttributesOf(const Identity& who, InodeId inode, const AttributeChanges& change);
+  Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask);
+  Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
+                         uint64_t device);
+  Result<Entry> MakeDirectory(const Identity& who, InodeId parent, std::string_view name,
+                              uint32_t mode);
+  Result<Entry> MakeSymlink(const Identity& who, InodeId parent, std::string_view name,
+                            std::string_view target);
+  Result<Entry> Link(const Identity& who, InodeId inode, InodeId new_parent,
+                     std::string_view new_name);
+  Status Unlink(const Identity& who, InodeId parent, std::string_view name);
+  Status RemoveDirectory(const Identity& who, InodeId parent, std::string_view name);
+  Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
+                std::string_view new_name, uint32_t flags);
+  Result<std::string> ReadSymlink(InodeId inode);
+  Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
+                                                   uint64_t cookie, uint32_t limit,
+                                                   bool attributes);
+  Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name);
+  Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode);
+  Status SetXattr(const Identity& who, InodeId inode, std::string_view name, std::string_view value,
+                  int flags);
+  Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name);
+  Result<FileSystemSpace> Space();
+
+  // The calls on open files use these too.
+
+  // Checks, without a round trip, that the name is valid and the mount is writable.
+  Status CheckChange(std::string_view name) const;
+  Result<v1::EntryResponse> FetchAttributes(InodeId inode);
+  // Returns the entry as programs are to see it, with this mount's uncommitted changes on top.
+  Entry ToEntry(v1::EntryResponse response) const;
+  // Records what `name` stands for at the directory's version in `also`. A child of 0 means that
+  // the name is absent, and nullopt that it is unknown.
+  void CacheName(const google::protobuf::RepeatedPtrField<v1::Witness>& also, InodeId directory,
+                 std::string_view name, std::optional<InodeId> child);
+
+ private:
+  // These two try the cache first.
+  Result<v1::EntryResponse> FindEntry(const Identity& who, InodeId parent, std::string_view name);
+  Result<v1::EntryResponse> FindAttributes(InodeId inode);
+  Result<v1::EntryResponse> FetchEntry(const Identity& who, InodeId parent, std::string_view name);
+  FileWriter::Reconciled Reconcile(v1::EntryResponse& response) const;
+  // Like ToEntry, and lets the kernel cache the attributes while the lease lasts.
+  Entry ToCacheableEntry(v1::EntryResponse response) const;
+
+  template <typename Request>
+  Result<Entry> MakeEntry(v1::Method method, Request request);
+  // Sends a request that removes `name`. If its file is idle here, the same request closes it.
+  template <typename Request>
+  Result<v1::RemovedResponse> Remove(v1::Method method, Request request, InodeId parent,
+                                     std::string_view name);
+  // Commits the source of a rename that replaces a file. It fails if writes were lost, because the
+  // file that would be replaced is then the only good one.
+  Status FlushBeforeReplacing(const Identity& who, InodeId parent, std::string_view name,
+                              InodeId new_parent, std::string_view new_name);
+
+  Status ChangeXattr(v1::SetXattrRequest request);
+  // Returns attributes from which a question about `name` can be answered without a round trip.
+  std::optional<v1::Attributes> AttributesForXattr(InodeId inode, std::string_view name) const;
+
+  const MountParts mount_;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,80 @@
+#include "client/ranges/range_frames.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/backoff.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kFramesAtOnce = 8;
+constexpr Duration kSlack = std::chrono::seconds(5);
+
+struct FramesInFlight {
+  absl::Mutex mu;
+  size_t count ABSL_GUARDED_BY(mu) = 0;
+  RangeOutcome outcome ABSL_GUARDED_BY(mu);
+
+  void Fail(uint64_t offset, const Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
+    if (offset >= outcome.failed_at) return;
+    outcome.failed_at = offset;
+    outcome.status = status;
+  }
+};
+
+void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Status& status,
+             const WriteAck& ack) {
+  UncommittedWrites written;
+  if (status.ok() && !ack.needs_reservation) written = file.OnDirectWriteAck(offset, ack);
+  absl::MutexLock lock(&all.mu);
+  --all.count;
+  all.outcome.written.Add(written);
+  all.outcome.needs_reservation |= ack.needs_reservation;
+  if (ack.needs_reservation) {
+    all.Fail(offset, Status::Error(ErrorCode::kBusy, "inode {} was cut meanwhile", file.id()));
+  } else if (!status.ok()) {
+    all.Fail(offset, status);
+  }
+}
+
+// False: so many frames are still under way after all of them should have ended.
+bool AwaitAtMost(FramesInFlight& all, size_t frames, Duration timeout)
+    ABSL_EXCLUSIVE_LOCKS_REQUIRED(all.mu) {
+  const auto few = [&]() ABSL_SHARED_LOCKS_REQUIRED(all.mu) { return all.count <= frames; };
+  return AwaitUntil(all.mu, few, Deadline::After(timeout + kSlack));
+}
+
+}  // namespace
+
+RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
+                        const std::function<Result<std::optional<ChunkWrite>>()>& next,
+                        Duration timeout) {
+  const auto all = std::make_shared<FramesInFlight>();
+  uint64_t given_to = 0;
+  for (;;) {
+    Result<std::optional<ChunkWrite>> frame = next();
+    absl::ReleasableMutexLock lock(&all->mu);
+    if (!frame.has_value()) all->Fail(given_to, frame.error());
+    const bool may_send = AwaitAtMost(*all, kFramesAtOnce - 1, timeout);
+    if (!may_send || !all->outcome.status.ok() || !frame->has_value()) break;
+    ++all->count;
+    lock.Release();
+    const uint64_t offset = (*frame)->offset;
+    given_to = offset + (*frame)->length;
+    chunks.Write(file.Shared(), **std::move(frame), Deadline::After(timeout),
+                 [all, &file, offset](const Status& status, const WriteAck& ack) {
+                   OnReply(*all, file, offset, status, ack);
+                 });
+  }
+  absl::MutexLock lock(&all->mu);
+  if (!AwaitAtMost(*all, 0, timeout)) {
+    all->Fail(
+        0, Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not answered for", file.id()));
+  }
+  return all->outcome;
+}
+
+}  // namespace cairn::client

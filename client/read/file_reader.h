@@ -1,0 +1,46 @@
+// Assembles the reads of one file. Uncommitted writes lie on top. Below them are zeros for a hole,
+// a window that was read ahead, or the reply of a chunkserver.
+#pragma once
+
+#include <vector>
+
+#include "client/read/readahead.h"
+#include "client/write/file_writer.h"
+
+namespace cairn::client {
+
+// What all readers of a mount share.
+struct ReadContext {
+  ReadContext(ChunkClient* client, uint64_t readahead_limit, Duration read_timeout);
+
+  ChunkClient* const chunks;
+  const uint64_t max_readahead_bytes;
+  const Duration timeout;
+  const ByteCounter readahead_bytes;
+  Payload zeros;  // All reads of holes share this window.
+};
+
+// Thread-safe.
+class FileReader {
+ public:
+  FileReader(const ReadContext& context, FileWriter& file) : context_(context), file_(file) {}
+
+  // Reads up to the end of the file as this mount knows it. The slices share their bytes with the
+  // caches. Bytes are copied only where buffered writes cover a part of a slice.
+  Result<std::vector<Payload>> Read(ReadaheadPolicy& policy, uint64_t offset, uint64_t length);
+  // Drops what was read ahead for a handle.
+  void Release(ReadaheadPolicy& policy);
+  // Drops what was read ahead of bytes that have changed. It takes only a leaf lock.
+  void Invalidate(uint64_t begin = 0, uint64_t end = UINT64_MAX) { cache_.Invalidate(begin, end); }
+
+ private:
+  void ReadAhead(uint64_t from, uint64_t bytes, Deadline deadline);
+  Result<Payload> Assemble(const ReadPiece& piece, Deadline deadline);
+  Result<Payload> ReadStored(const ReadPiece& piece, Deadline deadline);
+
+  const ReadContext& context_;
+  FileWriter& file_;
+  ReadaheadCache cache_;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,60 @@
+#include "client/read/hole_finder.h"
+
+#include <algorithm>
+
+#include "common/block_range.h"
+
+namespace cairn::client {
+
+Result<uint64_t> HoleFinder::FindBlock(FileWriter& file, const KnownExtents& known, uint64_t offset,
+                                       bool present) const {
+  const auto index =
+      static_cast<uint32_t>(known.chunk_begin / (known.chunk_end - known.chunk_begin));
+  ASSIGN_OR_RETURN(const std::vector<bool> blocks,
+                   chunks_->FetchPresent(file, index, Deadline::After(timeout_)));
+  for (uint64_t at = offset; at < known.chunk_end; at = BlockStart(at) + kBlockSize) {
+    const uint64_t block = (at - known.chunk_begin) / kBlockSize;
+    if ((block < blocks.size() && blocks[block]) == present) return at;
+  }
+  return known.chunk_end;
+}
+
+Result<uint64_t> HoleFinder::NextData(FileWriter& file, uint64_t offset) const {
+  for (;;) {
+    const KnownExtents known = file.ExtentsFrom(offset);
+    if (offset >= known.size) {
+      return Fail(ErrorCode::kBeyondEnd, "no data of inode {} behind {}", file.id(), offset);
+    }
+    if (known.buffered && known.buffered->first <= offset) return offset;
+    const uint64_t buffered = known.buffered ? known.buffered->first : known.size;
+    uint64_t found = known.next_chunk.value_or(known.size);
+    if (known.written) {
+      ASSIGN_OR_RETURN(found, FindBlock(file, known, offset, /*present=*/true));
+    }
+    offset = std::min(buffered, found);
+    if (offset < known.size && (offset == buffered || offset < known.chunk_end)) return offset;
+  }
+}
+
+Result<uint64_t> HoleFinder::NextHole(FileWriter& file, uint64_t offset, uint64_t limit) const {
+  for (bool first = true;; first = false) {
+    const KnownExtents known = file.ExtentsFrom(offset);
+    if (offset >= known.size && first) {
+      return Fail(ErrorCode::kBeyondEnd, "inode {} ends before {}", file.id(), offset);
+    }
+    if (offset >= known.size) return known.size;
+    if (offset >= limit) return offset;
+    if (known.buffered && known.buffered->first <= offset) {
+      offset = known.buffered->second;
+      continue;
+    }
+    if (!known.written) return offset;
+    ASSIGN_OR_RETURN(const uint64_t found, FindBlock(file, known, offset, /*present=*/false));
+    if (found < known.chunk_end && (!known.buffered || found < known.buffered->first)) {
+      return std::min(found, known.size);
+    }
+    offset = found;
+  }
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,31 @@
+// Finds data and holes for lseek(2) and for copies. It combines the buffered writes, the written
+// chunks, and the blocks that a chunkserver has of each.
+#pragma once
+
+#include "client/chunks/chunk_client.h"
+#include "client/write/file_writer.h"
+
+namespace cairn::client {
+
+// A block is data or a hole as a whole. Room that was only allocated is a hole. Thread-safe.
+class HoleFinder {
+ public:
+  HoleFinder(ChunkClient* chunks, Duration timeout) : chunks_(chunks), timeout_(timeout) {}
+
+  // Returns the first byte of data from `offset` on, or kBeyondEnd if there is none.
+  Result<uint64_t> NextData(FileWriter& file, uint64_t offset) const;
+  // Returns the first byte of a hole from `offset` on. The end of the file counts as a hole. The
+  // search may stop anywhere from `limit` on. Returns kBeyondEnd if `offset` is outside the file.
+  Result<uint64_t> NextHole(FileWriter& file, uint64_t offset, uint64_t limit = UINT64_MAX) const;
+
+ private:
+  // Returns the first byte from `offset` on whose block is present, or absent, or else the chunk's
+  // end.
+  Result<uint64_t> FindBlock(FileWriter& file, const KnownExtents& known, uint64_t offset,
+                             bool present) const;
+
+  ChunkClient* const chunks_;
+  const Duration timeout_;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,1054 @@
+#include "client/write/file_writer.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/metadata/conversions.h"
+#include "common/backoff.h"
+#include "common/logging.h"
+#include "namespace/uncommitted.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kPieceBytes = 4u << 20;  // So much is buffered at once, with no write between.
+constexpr size_t kMaxFramesInFlight = 8;
+constexpr size_t kMaxSmallFramesInFlight = 64;  // This applies while they add up to under a window.
+constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get the other half.
+// A wait outlasts the calls that it waits for, because their errors name the cause.
+constexpr Duration kWaitSlack = std::chrono::seconds(5);
+
+// Returns the most that buffering so many bytes can cost.
+uint64_t MaxChargeOf(size_t bytes) {
+  return bytes + kSegmentOverhead * (bytes / kWindowBytes + 2);
+}
+
+bool MaySendMore(const WriteBuffer& buffer) {
+  return buffer.in_flight() < kMaxFramesInFlight ||
+         (buffer.in_flight() < kMaxSmallFramesInFlight && buffer.in_flight_bytes() < kWindowBytes);
+}
+
+// Another mount has replaced the inline data that the commit was based on (rule L6).
+bool IsInlineConflict(const v1::CommitWriteRequest& request, ErrorCode code) {
+  return (request.has_inline_data() || request.inline_version() != 0) &&
+         (code == ErrorCode::kStaleGeneration || code == ErrorCode::kWouldBlock);
+}
+
+}  // namespace
+
+// ---- Buffered ----
+
+Status FileWriter::Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data) {
+  RETURN_IF_ERROR(context_.metadata->session().CheckAlive(session(), id()));
+  while (!data.empty()) {
+    const std::span<const std::byte> piece = data.first(std::min(data.size(), kPieceBytes));
+    RETURN_IF_ERROR(BufferPiece(offset, kind, piece));
+    offset += piece.size();
+    kind.append = false;
+    data = data.subspan(piece.size());
+    Advance();
+  }
+  return OkStatus();
+}
+
+Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data) {
+  const Deadline deadline = Deadline::After(context_.timeout);
+  const uint64_t charge = MaxChargeOf(data.size());
+  RETURN_IF_ERROR(AcquireBudget(charge, deadline));
+  bool first = false;
+  {
+    absl::MutexLock lock(&mu_);
+    if (Status admitted = Admit(offset, kind, data.size(), deadline); !admitted.ok()) {
+      context_.budget->Release(charge);
+      return admitted;
+    }
+    WriteBuffer& buffer = contents_.buffer();
+    if (buffer.empty()) last_progress_ = SystemClock().Now();
+    const uint64_t before = buffer.charge();
+    buffer.Insert(offset, data, ++last_write_);
+    owner_.OnContentsChanged(offset, offset + data.size());
+    first = !next_effects_.set_modify_time;
+    NoteModified(kind.clear_set_id);
+    closing_ = false;
+    if (buffer.charge() > context_.file_buffer_bytes / 2 || context_.budget->Tight()) {
+      RequestFlush();
+    }
+    // Merged segments cost less than their parts, so more than the charge may go back.
+    context_.budget->Release(charge + before - buffer.charge());
+    ArmTimer();
+  }
+  if (first && context_.metadata->leases() != nullptr) context_.kernel->OnFirstWrite(id());
+  return OkStatus();
+}
+
+Status FileWriter::AcquireBudget(uint64_t charge, Deadline deadline) {
+  bool file_is_full = false;
+  {
+    absl::MutexLock lock(&mu_);
+    file_is_full = contents_.buffer().charge() + charge > context_.file_buffer_bytes;
+  }
+  if (file_is_full) StartFlush();
+  if (context_.budget->TryAcquire(charge)) return OkStatus();
+  context_.start_flushing_all();
+  if (context_.budget->Acquire(charge, deadline)) return OkStatus();
+  return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer {} bytes", charge);
+}
+
+// Waits until the write may be buffered, and decides where an O_APPEND goes. Only one mount holds
+// the write lease, and the previous holder has committed, so Size() is the true end of the file.
+Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline) {
+  const auto has_room = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    const WriteBuffer& buffer = contents_.buffer();
+    return !writes_paused_ &&
+           (buffer.empty() || buffer.charge() + MaxChargeOf(length) <= context_.file_buffer_bytes);
+  };
+  if (!AwaitUntil(mu_, has_room, deadline)) {
+    return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer writes of inode {}",
+                         id());
+  }
+  if (!(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
+  if (kind.append) offset = contents_.Size();
+  const uint64_t limit = MaxFileSize(contents_.chunk_size());
+  if (offset <= limit && length <= limit - offset) return OkStatus();
+  return Status::Error(ErrorCode::kFileTooBig, "inode {} cannot reach byte {}", id(), offset);
+}
+
+// This runs under the lock, so a recall that has downgraded the lease sees every admitted write.
+Status FileWriter::CheckLease() const {
+  const MetadataCache* leases = context_.metadata->leases();
+  if (leases == nullptr ||
+      (leases->MayWrite(id(), contents_.attributes().version()) && !intent_.ending())) {
+    return OkStatus();
+  }
+  return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id());
+}
+
+Status FileWriter::AcquireLease(bool for_writeback) {
+  const Deadline deadline = Deadline::After(context_.timeout);
+  const MetadataCache* leases = context_.metadata->leases();
+  // A dirty page was written already, so it must not queue behind mounts that wait for the lease
+  // (rule L4). A request that names chunks, even none, does not queue.
+  std::optional<v1::ChunkRun> chunks;
+  if (for_writeback) chunks.emplace();
+  Backoff backoff;
+  do {
+    {
+      // A last commit that is in flight would end the intent that begins here.
+      absl::MutexLock lock(&mu_);
+      const auto not_ending = [this]()
+                                  ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !intent_.ending(); };
+      AwaitUntil(mu_, not_ending, deadline);
+    }
+    ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks));
+    absl::MutexLock lock(&mu_);
+    Update(entry, Origin::kLease);
+    intent_.Begin();
+    if (for_writeback && accepts_writeback_) return OkStatus();
+    // The lease may be recalled already, and a new leader grants none at first.
+    if (leases != nullptr && leases->MayWrite(id())) return OkStatus();
+  } while (backoff.Sleep(deadline));
+  return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is written by others", id());
+}
+
+void FileWriter::AcceptWriteback(bool accept) {
+  absl::MutexLock lock(&mu_);
+  accepts_writeback_ = accept;
+}
+
+void FileWriter::NoteModified(bool clear_set_id) {
+  modify_time_ = context_.metadata->session().file_clock().Now();
+  next_effects_.set_modify_time = true;
+  next_effects_.clear_set_id |= clear_set_id;
+}
+
+// A round that has not ended is never made longer, or a steady writer would never be committed.
+void FileWriter::RequestFlush() {
+  flush_up_to_ = last_write_;
+  if (Acknowledged(round_end_) && contents_.commits().oldest_waiting() > round_end_) {
+    round_end_ = flush_up_to_;
+  }
+}
+
+uint64_t FileWriter::StartFlush() {
+  uint64_t newest = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    RequestFlush();
+    newest = last_write_;
+  }
+  Advance();
+  return newest;
+}
+
+void FileWriter::ArmTimer() {
+  if (std::exchange(timer_armed_, true)) return;
+  context_.pool->RunAfter(kFlushInterval, [self = Shared()] { self->OnTimer(); });
+}
+
+void FileWriter::OnTimer() {
+  bool clean = false;
+  {
+    absl::MutexLock lock(&mu_);
+    timer_armed_ = false;
+    clean = Clean();
+    RequestFlush();
+  }
+  if (clean) return owner_.OnMaybeIdle();
+  Advance();
+  absl::MutexLock lock(&mu_);
+  ArmTimer();
+}
+
+void FileWriter::Advance() {
+  bool has_waiting = false;
+  for (;;) {
+    std::optional<Segment> frame;
+    {
+      absl::MutexLock lock(&mu_);
+      WriteBuffer& buffer = contents_.buffer();
+      if (contents_.FitsInline()) {
+        if (buffer.oldest_write() <= flush_up_to_) contents_.QueueBufferInline();
+      } else if (MaySendMore(buffer)) {
+        frame = buffer.Take(flush_up_to_);
+      }
+      if (frame && (IsUnreserved(frame->offset, frame->end()) || contents_.HasInlineData())) {
+        intent_.Wait(*std::move(frame));
+        continue;
+      }
+      has_waiting = intent_.has_waiting();
+    }
+    if (!frame) break;
+    Send(*frame);
+  }
+  if (has_waiting) AdvanceWaitingFrames();
+  MaybeCommit();
+}
+
+// ---- Reserved ----
+
+bool FileWriter::IsUnreserved(uint64_t offset, uint64_t end) const {
+  return end > contents_.attributes().size() && !intent_.Covers(contents_.ChunkOf(offset));
+}
+
+void FileWriter::AdvanceWaitingFrames() {
+  std::vector<Segment> ready;
+  std::optional<v1::ChunkRun> chunks;
+  {
+    absl::MutexLock lock(&mu_);
+    if (contents_.MustPromote()) return;  // The promotion advances the file when it ends.
+    ready = intent_.TakeReady(contents_.chunk_size(), contents_.attributes().size());
+    chunks = intent_.BeginReserve(contents_.chunk_size());
+  }
+  for (const Segment& frame : ready) Send(frame);
+  if (chunks) context_.pool->Submit([self = Shared(), chunks] { self->Reserve(*chunks); });
+}
+
+void FileWriter::Reserve(const v1::ChunkRun& chunks) {
+  const Result<v1::EntryResponse> entry = SendExtend(chunks);
+  std::vector<Segment> refused;
+  {
+    absl::MutexLock lock(&mu_);
+    if (entry.has_value()) {
+      Update(*entry);
+      last_progress_ = SystemClock().Now();
+      intent_.Reserved();
+    } else {
+      refused = intent_.Refused();
+    }
+  }
+  for (const Segment& frame : refused) OnFrameDone(frame, entry.error(), {});
+  Advance();
+}
+
+Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRun>& chunks) {
+  v1::ExtendRequest request;
+  request.set_inode(id().value);
+  if (chunks) *request.mutable_chunks() = *chunks;
+  request.set_token(tokens().For(TokenUse::kWrite));
+  return context_.metadata->Change<v1::EntryResponse>(v1::METADATA_EXTEND, std::move(request),
+                                                      session());
+}
+
+// ---- Sent and acknowledged ----
+
+// The timeout counts from the file's last progress. Its frames thus share one timeout when the
+// servers are gone, and none runs out while they are only slow.
+void FileWriter::Send(const Segment& frame) {
+  Duration left{};
+  {
+    absl::MutexLock lock(&mu_);
+    left = last_progress_ + context_.timeout - SystemClock().Now();
+  }
+  context_.chunks->Write(Shared(), ChunkWrite::Of(frame.offset, frame.payload()),
+                         Deadline::After(std::max(left, Duration::zero())),
+                         [this, frame](const Status& status, const WriteAck& ack) {
+                           OnFrameDone(frame, status, ack);
+                         });
+}
+
+// This runs on the poller's thread, so it leaves all further calls to the pool.
+void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const WriteAck& ack) {
+  {
+    absl::MutexLock lock(&mu_);
+    WriteBuffer& buffer = contents_.buffer();
+    if (ack.needs_reservation) {
+      intent_.Wait(frame);
+    } else {
+      const uint64_t before = buffer.charge();
+      buffer.Finish(frame.offset);
+      context_.budget->Release(before - buffer.charge());
+      if (!IsTransient(status.code())) last_progress_ = SystemClock().Now();
+      status.ok() ? QueueForCommit(frame, ack) : DropFrame(frame, status);
+    }
+    if (buffer.empty() && !CommitIsDue() && !Clean()) return;
+  }
+  context_.pool->Submit([self = Shared()] {
+    self->Advance();
+    self->owner_.OnMaybeIdle();
+  });
+}
+
+void FileWriter::QueueForCommit(const Segment& frame, const WriteAck& ack) {
+  const uint32_t index = contents_.ChunkOf(frame.offset);
+  UncommittedWrites writes;
+  writes.end = frame.end();
+  writes.runs.Add(index);
+  if (ack.present_blocks > 0) writes.present[index] = ack.present_blocks;
+  writes.first_write = frame.first_write;
+  writes.last_write = frame.last_write;
+  contents_.ClipToCutsSince(ack.generation, writes);
+  contents_.commits().Add(writes);
+  unsynced_.Add(index, ack.epoch);
+}
+
+void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
+  LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
+            frame.length, cause);
+  errors_.Record(cause);
+  if (frame.end() > contents_.attributes().size() &&
+      intent_.Covers(contents_.ChunkOf(frame.offset))) {
+    intent_.Taint();  // The frame may have been stored all the same.
+  }
+  // A lost write must not clear the set-id bits along with some later write.
+  if (Clean()) next_effects_.clear_set_id = false;
+}
+
+// ---- Committed ----
+
+bool FileWriter::CommitIsDue() const {
+  const CommitQueue& commits = contents_.commits();
+  return commits.oldest_waiting() <= round_end_ && Acknowledged(round_end_) &&
+         !commits.committing() && commit_pauses_ == 0;
+}
+
+void FileWriter::MaybeCommit() {
+  absl::MutexLock lock(&mu_);
+  if (!CommitIsDue() && !PromotionIsDue()) return;
+  const bool promotes = contents_.MustPromote();
+  context_.pool->Submit([self = Shared(), promotes, request = BeginCommit()]() mutable {
+    promotes ? self->BeginPromotion(request) : self->Commit(std::move(request));
+  });
+}
+
+v1::CommitWriteRequest FileWriter::BeginCommit() {
+  const bool fits_inline = contents_.FitsInline();
+  const bool promotes = contents_.MustPromote();
+  CommitQueue& commits = contents_.commits();
+  commits.BeginCommit(contents_.buffer());
+  // The next round must cover all that held a part of the size back.
+  if (commits.has_waiting()) flush_up_to_ = last_write_;
+  round_end_ = flush_up_to_;
+  in_flight_effects_ = std::exchange(next_effects_, {});
+
+  const UncommittedWrites& writes = commits.in_flight();
+  v1::CommitWriteRequest request;
+  request.set_inode(id().value);
+  request.set_end(writes.end);
+  writes.runs.CopyTo(request.mutable_runs());
+  for (const auto& [index, blocks] : writes.present) {
+    v1::SparseChunk& present = *request.add_present();
+    present.set_index(index);
+    present.set_blocks(blocks);
+  }
+  if (in_flight_effects_.set_modify_time) *request.mutable_modify_time() = ToTime(modify_time_);
+  request.set_clear_set_id(in_flight_effects_.clear_set_id);
+  request.set_generation(contents_.map().generation());
+  request.set_token(tokens().For(TokenUse::kWrite));
+  if (fits_inline && !writes.small.empty()) AttachInlineData(request);
+
+  // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
+  // commit begins before the kernel has released the handle.
+  const bool closed = handles_ == 0 || (closing_ && fits_inline);
+  const bool complete = contents_.buffer().empty() && !commits.has_waiting();
+  request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
+  ReleaseLeaseIfLast(request);
+  return request;
+}
+
+void FileWriter::Commit(v1::CommitWriteRequest request) {
+  const std::optional<v1::Time> access_time = context_.access_times->Pending(id());
+  if (access_time) *request.mutable_access_time() = *access_time;
+  const auto reply =
+      context_.metadata->Change<v1::EntryResponse>(v1::METADATA_COMMIT_WRITE, request, session());
+  if (!reply.has_value() && IsInlineConflict(request, reply.error().code())) {
+    return RebaseInlineWrites(reply.error().code());
+  }
+  // A reply that came while the commit was in flight may have brought the write lease back.
+  if (reply.has_value()) ReleaseLeaseIfLast(request);
+  {
+    absl::MutexLock lock(&mu_);
+    if (!OnCommitReply(reply)) return ArmTimer();
+  }
+  if (access_time) context_.access_times->Committed(id(), *access_time);
+  Advance();
+  owner_.OnMaybeIdle();
+}
+
+bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
+  const ErrorCode code = reply.has_value() ? ErrorCode::kOk : reply.error().code();
+  const bool deleted = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
+  intent_.CommitAnswered(reply.has_value());
+  if (reply.has_value()) {
+    Update(*reply, Origin::kOwnChange);
+    last_progress_ = SystemClock().Now();
+  } else if (!deleted) {
+    const UncommittedWrites& writes = contents_.commits().in_flight();
+    const bool again = IsTransient(code) || code == ErrorCode::kBusy;
+    LOG_ERROR("written data not committed inode={} end={} again={} cause=\"{}\"", id(), writes.end,
+              again, reply.error());
+    if (again) {
+      if (commit_error_.ok()) errors_.Record(reply.error());  // Further tries report nothing new.
+      commit_error_ = reply.error();
+      ++failed_commits_;
+      RetryCommit();
+      return false;
+    }
+    errors_.Record(reply.error());
+    if (!writes.runs.empty()) intent_.Taint();
+  }
+  commit_error_ = OkStatus();
+  FinishCommit();
+  return true;
+}
+
+void FileWriter::FinishCommit() {
+  context_.budget->Release(contents_.commits().in_flight().charge);
+  in_flight_effects_ = {};
+  contents_.commits().FinishCommit();
+}
+
+void FileWriter::RetryCommit() {
+  next_effects_.set_modify_time |= in_flight_effects_.set_modify_time;
+  next_effects_.clear_set_id |= in_flight_effects_.clear_set_id;
+  in_flight_effects_ = {};
+  contents_.commits().RetryCommit();
+}
+
+void FileWriter::ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const {
+  MetadataCache* leases = context_.metadata->leases();
+  if (request.last() && leases != nullptr) leases->Downgrade(id(), v1::LEASE_READ);
+}
+
+// ---- Waiting and syncing ----
+
+bool FileWriter::Clean() const {
+  return contents_.buffer().empty() && direct_write_ == kNoWrite && contents_.commits().empty();
+}
+
+bool FileWriter::Acknowledged(uint64_t write) const {
+  return std::min(contents_.buffer().oldest_write(), direct_write_) > write;
+}
+
+bool FileWriter::Committed(uint64_t write) const {
+  return Acknowledged(write) && contents_.commits().oldest_write() > write;
+}
+
+template <typename Predicate>
+Status FileWriter::AwaitProgress(const Predicate& done) {
+  BootTime since = SystemClock().Now();
+  while (!AwaitUntil(mu_, done, Deadline::After(context_.timeout + kWaitSlack))) {
+    if (last_progress_ <= since) {
+      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", id());
+    }
+    since = last_progress_;
+  }
+  return OkStatus();
+}
+
+void FileWriter::NoteProgress() {
+  absl::MutexLock lock(&mu_);
+  last_progress_ = SystemClock().Now();
+}
+
+Status FileWriter::AwaitStored(uint64_t write) {
+  {
+    absl::MutexLock lock(&mu_);
+    const auto acknowledged = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Acknowledged(write); };
+    RETURN_IF_ERROR(AwaitProgress(acknowledged));
+    if (!contents_.HasInlineData()) return OkStatus();
+  }
+  return AwaitCommitted(write);
+}
+
+Status FileWriter::AwaitCommitted(uint64_t write) {
+  absl::MutexLock lock(&mu_);
+  const uint64_t failed_before = failed_commits_;
+  const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return Committed(write) || (failed_commits_ != failed_before && !commit_error_.ok());
+  };
+  RETURN_IF_ERROR(AwaitProgress(ended));
+  return Committed(write) ? OkStatus() : commit_error_;
+}
+
+// One sync runs at a time. A second caller waits and then repeats what the first one left, so each
+// fsync answers for itself.
+Status FileWriter::Sync() {
+  UnsyncedChunks chunks;
+  {
+    absl::MutexLock lock(&mu_);
+    RETURN_IF_ERROR(AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncing_; }));
+    if (unsynced_.empty()) return OkStatus();
+    std::swap(chunks, unsynced_);
+    syncing_ = true;
+  }
+  const SyncOutcome outcome = context_.chunks->Sync(*this, std::move(chunks), context_.timeout);
+  absl::MutexLock lock(&mu_);
+  syncing_ = false;
+  unsynced_.AddAll(outcome.left);
+  if (!outcome.lost.ok()) {
+    LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), outcome.lost);
+    errors_.Record(outcome.lost);
+  }
+  return outcome.status;
+}
+
+Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files,
+                            Deadline deadline) {
+  struct Started {
+    FileWriter* file;
+    uint64_t errors;
+    uint64_t failed_commits;
+  };
+  std::vector<Started> all;
+  for (const std::shared_ptr<FileWriter>& file : files) {
+    {
+      absl::MutexLock lock(&file->mu_);
+      all.push_back({file.get(), file->errors_.count(), file->failed_commits_});
+    }
+    file->StartFlush();
+  }
+  Status first_failure;
+  for (const Started& started : all) {
+    const FileWriter& file = *started.file;
+    absl::MutexLock lock(&file.mu_);
+    const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(file.mu_) {
+      return file.Clean() || file.failed_commits_ != started.failed_commits;
+    };
+    if (!AwaitUntil(file.mu_, ended, deadline)) {
+      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", file.id());
+    }
+    const bool lost = file.errors_.count() != started.errors;
+    if (first_failure.ok()) first_failure = lost ? file.errors_.last() : file.commit_error_;
+  }
+  return first_failure;
+}
+
+// ---- Small files ----
+
+void FileWriter::AttachInlineData(v1::CommitWriteRequest& request) const {
+  std::string bytes = contents_.map().inline_data();
+  if (!bytes.empty()) request.set_inline_version(contents_.attributes().version());
+  bytes.resize(contents_.attributes().size());
+  contents_.commits().in_flight().small.LayOver(bytes);
+  request.set_end(bytes.size());
+  request.set_inline_data(std::move(bytes));
+}
+
+// A promotion reserves chunk 0, writes it, and commits it. Its commit is in flight all that time.
+struct FileWriter::Promotion {
+  v1::CommitWriteRequest commit;
+  std::vector<WriteBuffer::Slice> unwritten;
+  uint32_t present_blocks = 0;
+  // This is set if the inode has committed bytes. Another mount may promote them too, and they must
+  // not overwrite what it writes afterwards.
+  std::optional<uint64_t> generation;
+};
+
+bool FileWriter::PromotionIsDue() const {
+  return (intent_.has_waiting() || contents_.inline_forbidden()) && contents_.MustPromote() &&
+         !contents_.commits().committing() && commit_pauses_ == 0;
+}
+
+Status FileWriter::ForcePromotion() {
+  uint64_t errors_before = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    contents_.set_inline_forbidden(true);
+    errors_before = errors_.count();
+  }
+  Advance();
+  absl::MutexLock lock(&mu_);
+  const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return !contents_.HasInlineData() || errors_.count() != errors_before;
+  };
+  RETURN_IF_ERROR(AwaitProgress(ended));
+  return contents_.HasInlineData() ? errors_.last() : OkStatus();
+}
+
+void FileWriter::BeginPromotion(const v1::CommitWriteRequest& commit) {
+  v1::ChunkRun first_chunks;
+  first_chunks.set_count(kChunksOfNewFile);
+  const Result<v1::EntryResponse> entry = SendExtend(first_chunks);
+  if (!entry.has_value()) return FailPromotion(entry.error());
+  const auto promotion = std::make_shared<Promotion>();
+  promotion->commit = commit;
+  {
+    absl::MutexLock lock(&mu_);
+    Update(*entry);
+    last_progress_ = SystemClock().Now();
+    intent_.BeginWithNewFile();
+    promotion->commit.set_generation(contents_.map().generation());
+    if (contents_.HasInlineData()) promotion->commit.add_runs()->set_count(1);
+    const SmallWrites& small = contents_.commits().in_flight().small;
+    if (std::string bytes = contents_.map().inline_data(); !bytes.empty()) {
+      promotion->generation = contents_.map().generation();
+      promotion->commit.set_inline_version(contents_.attributes().version());
+      small.LayOver(bytes);
+      promotion->unwritten.push_back({0, Payload::CopyOf(bytes)});
+    } else {  // Other mounts may have written between our bytes.
+      for (const auto& [first, end] : small.written().runs()) {
+        promotion->unwritten.push_back({first, Payload::CopyOf(small.Bytes(first, end))});
+      }
+    }
+  }
+  ContinuePromotion(promotion);
+}
+
+void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion) {
+  if (promotion->unwritten.empty()) {
+    // Committed inline data is durable, so its copy must be on disk before it is replaced.
+    if (promotion->generation) {
+      if (const Status synced = Sync(); !synced.ok()) return FailPromotion(synced);
+    }
+    const uint32_t blocks = promotion->present_blocks;
+    if (blocks > 0) promotion->commit.add_present()->set_blocks(blocks);
+    return Commit(std::move(promotion->commit));
+  }
+  const WriteBuffer::Slice& part = promotion->unwritten.back();
+  ChunkWrite write = ChunkWrite::Of(part.offset, part.bytes);
+  write.only_generation = promotion->generation;
+  promotion->unwritten.pop_back();
+  const auto done = [this, promotion](const Status& status, const WriteAck& ack) {
+    context_.pool->Submit([self = Shared(), promotion, status, ack] {
+      status.ok() ? self->OnPromotionAck(promotion, ack) : self->FailPromotion(status);
+    });
+  };
+  context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout), done);
+}
+
+void FileWriter::OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack) {
+  promotion->commit.set_generation(std::min(promotion->commit.generation(), ack.generation));
+  promotion->present_blocks = ack.present_blocks;
+  {
+    absl::MutexLock lock(&mu_);
+    last_progress_ = SystemClock().Now();
+    unsynced_.Add(0, ack.epoch);
+  }
+  ContinuePromotion(promotion);
+}
+
+// The frames that waited for the promotion are lost with it. The inode keeps its committed bytes.
+void FileWriter::FailPromotion(const Status& cause) {
+  if (cause.code() == ErrorCode::kStaleGeneration) return RebaseInlineWrites(cause.code());
+  LOG_ERROR("small file not moved into chunks inode={} cause=\"{}\"", id(), cause);
+  std::vector<Segment> refused;
+  {
+    absl::MutexLock lock(&mu_);
+    errors_.Record(cause);
+    contents_.set_inline_forbidden(false);
+    intent_.Taint();
+    refused = intent_.Refused();
+    FinishCommit();
+  }
+  for (const Segment& frame : refused) OnFrameDone(frame, cause, {});
+  Advance();
+  owner_.OnMaybeIdle();
+}
+
+// Another mount changed the file first. Our writes were kept apart from the old contents, so the
+// next commit lays them over the new ones.
+void FileWriter::RebaseInlineWrites(ErrorCode refusal) {
+  auto entry = context_.metadata->FetchOpenFile(id(), session(), Deadline::After(context_.timeout));
+  // A user who may not read the file gets its contents only by presenting the write token.
+  if (entry.has_value() && !entry->file().has_layout()) entry = SendExtend(std::nullopt);
+  absl::MutexLock lock(&mu_);
+  if (entry.has_value()) {
+    Update(*entry);
+    last_progress_ = SystemClock().Now();
+  }
+  if (refusal == ErrorCode::kWouldBlock) contents_.set_inline_forbidden(true);
+  intent_.CommitAnswered(/*accepted=*/false);
+  RetryCommit();
+  context_.pool->RunAfter(Backoff().Next(), [self = Shared()] { self->Advance(); });
+}
+
+// ---- Changes that are ordered with the writes ----
+
+Status FileWriter::WithWritesPaused(const std::function<Status()>& change) {
+  {
+    absl::MutexLock lock(&mu_);
+    const auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !writes_paused_; };
+    if (!AwaitUntil(mu_, alone, Deadline::After(context_.timeout))) {
+      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is being cut", id());
+    }
+    writes_paused_ = true;
+  }
+  Status status = Flush();
+  if (status.ok()) status = change();
+  {
+    absl::MutexLock lock(&mu_);
+    writes_paused_ = false;
+    owner_.OnContentsChanged(0, UINT64_MAX);
+  }
+  owner_.OnMaybeIdle();
+  return status;
+}
+
+Status FileWriter::WithCommitsPaused(bool sets_modify_time, const std::function<Status()>& change) {
+  bool superseded = false;
+  uint64_t newest = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    ++commit_pauses_;
+    const auto quiet = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+      return !contents_.commits().committing();
+    };
+    if (!AwaitUntil(mu_, quiet, Deadline::After(context_.timeout))) {
+      --commit_pauses_;
+      return Status::Error(ErrorCode::kDeadlineExceeded, "a commit of inode {} is not answered",
+                           id());
+    }
+    superseded = sets_modify_time && std::exchange(next_effects_.set_modify_time, false);
+    newest = last_write_;
+  }
+  Status status = change();
+  {
+    absl::MutexLock lock(&mu_);
+    if (!status.ok() && superseded && last_write_ == newest) next_effects_.set_modify_time = true;
+    --commit_pauses_;
+  }
+  MaybeCommit();
+  owner_.OnMaybeIdle();
+  return status;
+}
+
+Status FileWriter::WithDirectWrite(const std::function<Status()>& change) {
+  return WithWritesPaused([&]() -> Status {
+    {
+      absl::MutexLock lock(&mu_);
+      RETURN_IF_ERROR(CheckLease());
+      direct_write_ = ++last_write_;
+    }
+    Status status = ForcePromotion();
+    if (status.ok()) status = change();
+    absl::MutexLock lock(&mu_);
+    direct_write_ = kNoWrite;
+    return status;
+  });
+}
+
+Status FileWriter::ReserveRange(uint64_t begin, uint64_t end) {
+  const uint64_t size = CommittedAttributes().size();
+  if (end <= size) return OkStatus();
+  const uint64_t last = (end - 1) / chunk_size();
+  for (uint64_t next = std::max(begin, size) / chunk_size(); next <= last;) {
+    {
+      absl::MutexLock lock(&mu_);
+      if (intent_.Covers(static_cast<uint32_t>(next))) {
+        ++next;
+        continue;
+      }
+      intent_.Begin();
+    }
+    v1::ChunkRun chunks;
+    chunks.set_first(static_cast<uint32_t>(next));
+    chunks.set_count(static_cast<uint32_t>(std::min<uint64_t>(last + 1 - next, kMaxExtendChunks)));
+    ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks));
+    next = EndOfRun(chunks);
+    absl::MutexLock lock(&mu_);
+    Update(entry);
+    intent_.AddReserved(chunks.first(), next);
+  }
+  return OkStatus();
+}
+
+UncommittedWrites FileWriter::OnDirectWriteAck(uint64_t offset, const WriteAck& ack) {
+  absl::MutexLock lock(&mu_);
+  const uint32_t index = contents_.ChunkOf(offset);
+  UncommittedWrites writes;
+  writes.runs.Add(index);
+  writes.present[index] = ack.present_blocks;
+  contents_.ClipToCutsSince(ack.generation, writes);
+  unsynced_.Add(index, ack.epoch);
+  last_progress_ = SystemClock().Now();
+  return writes;
+}
+
+Status FileWriter::CommitDirectWrite(UncommittedWrites writes, bool clear_set_id) {
+  {
+    absl::MutexLock lock(&mu_);
+    writes.first_write = writes.last_write = std::exchange(direct_write_, kNoWrite);
+    contents_.commits().Add(writes);
+    NoteModified(clear_set_id);
+  }
+  return Flush();
+}
+
+void FileWriter::TaintIntent() {
+  absl::MutexLock lock(&mu_);
+  intent_.Taint();
+}
+
+// ---- Lost writes ----
+
+WriteErrors::Cursor FileWriter::ErrorCursorForNewHandle() const {
+  absl::MutexLock lock(&mu_);
+  return errors_.CursorForNewHandle();
+}
+
+Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
+  absl::MutexLock lock(&mu_);
+  return errors_.Take(cursor);
+}
+
+Status FileWriter::TakeUnreportedError() {
+  absl::MutexLock lock(&mu_);
+  return errors_.TakeUnreported();
+}
+
+Status FileWriter::FlushAndTakeError() {
+  WriteErrors::Cursor cursor = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    cursor = errors_.CursorForNewHandle();
+    (void)errors_.TakeUnreported();  // The cursor reports it, so the next handle must not.
+  }
+  Status flushed = Flush();
+  RETURN_IF_ERROR(TakeError(cursor));
+  return flushed;
+}
+
+void FileWriter::RecordError(const Status& error) {
+  absl::MutexLock lock(&mu_);
+  errors_.Record(error);
+}
+
+// ---- Handles ----
+
+void FileWriter::AddHandle() {
+  absl::MutexLock lock(&mu_);
+  ++handles_;
+}
+
+void FileWriter::OnCreated() {
+  absl::MutexLock lock(&mu_);
+  intent_.BeginWithNewFile();
+}
+
+void FileWriter::InheritTaintedIntent() {
+  absl::MutexLock lock(&mu_);
+  intent_.Begin();
+  intent_.Taint();
+}
+
+void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
+  absl::MutexLock lock(&mu_);
+  unsynced_.AddAll(chunks);
+}
+
+void FileWriter::OnClose() {
+  absl::MutexLock lock(&mu_);
+  closing_ = handles_ == 1;
+}
+
+void FileWriter::RemoveHandle() {
+  {
+    absl::MutexLock lock(&mu_);
+    --handles_;
+  }
+  owner_.OnMaybeIdle();
+}
+
+bool FileWriter::HasHandles() const {
+  absl::MutexLock lock(&mu_);
+  return handles_ > 0;
+}
+
+std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
+  absl::MutexLock lock(&mu_);
+  if (handles_ > 0 || !Clean() || commit_pauses_ > 0) return std::nullopt;
+  return IdleState{contents_.attributes(), intent_.state(), unsynced_, errors_.unreported()};
+}
+
+// ---- Replies of the metaserver ----
+
+void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
+  const uint64_t version = entry.attributes().version();
+  const uint64_t expected =
+      contents_.attributes().version() + (origin == Origin::kOwnChange ? 1 : 0);
+  const bool was_cut = entry.file().generation() > contents_.map().generation();
+  if (origin == Origin::kOwnChange) owner_.OnOwnChange(version);
+  const bool updated = contents_.Update(entry);
+  if (updated) contents_outdated_ = false;
+  if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {
+    owner_.OnContentsChanged(0, UINT64_MAX);
+  }
+}
+
+void FileWriter::Learn(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry);
+}
+
+void FileWriter::LearnOwnChange(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry, Origin::kOwnChange);
+}
+
+void FileWriter::Revalidate(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry, Origin::kLease);
+}
+
+FileWriter::Reconciled FileWriter::Reconcile(v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry);
+  // A listing brings the attributes of a small file without its contents.
+  contents_outdated_ = entry.attributes().version() > contents_.attributes().version();
+  if (!contents_outdated_) *entry.mutable_attributes() = contents_.attributes();
+  Overlay(*entry.mutable_attributes());
+  return {contents_.AllocatedBytes(), Clean() && !contents_outdated_};
+}
+
+void FileWriter::Overlay(v1::Attributes& attributes) const {
+  std::optional<v1::Time> modify_time;
+  if (next_effects_.set_modify_time || in_flight_effects_.set_modify_time) {
+    modify_time = ToTime(modify_time_);
+  }
+  OverlayUncommitted(contents_.UncommittedEnd(), modify_time, attributes);
+}
+
+// ---- Queries ----
+
+v1::Layout FileWriter::layout() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.map().layout();
+}
+
+uint32_t FileWriter::chunk_size() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.chunk_size();
+}
+
+v1::ChunkAddress FileWriter::AddressOf(uint32_t index) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.AddressOf(index);
+}
+
+bool FileWriter::HasChunk(uint32_t index) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.PresenceOf(index) == ChunkPresence::kStored;
+}
+
+bool FileWriter::NeedsReservation(uint64_t offset, uint64_t end) const {
+  absl::MutexLock lock(&mu_);
+  return IsUnreserved(offset, end);
+}
+
+uint64_t FileWriter::Size() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.Size();
+}
+
+bool FileWriter::IsClean() const {
+  absl::MutexLock lock(&mu_);
+  return Clean();
+}
+
+bool FileWriter::HasUnreportedError() const {
+  absl::MutexLock lock(&mu_);
+  return !errors_.unreported().ok();
+}
+
+bool FileWriter::HasInlineData() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.HasInlineData();
+}
+
+bool FileWriter::HasSetId() const {
+  absl::MutexLock lock(&mu_);
+  return (contents_.attributes().mode() & (S_ISUID | S_ISGID)) != 0;
+}
+
+uint64_t FileWriter::WriteCount() const {
+  absl::MutexLock lock(&mu_);
+  return last_write_;
+}
+
+IntentState FileWriter::intent_state() const {
+  absl::MutexLock lock(&mu_);
+  return intent_.state();
+}
+
+InodeTimes FileWriter::Times() const {
+  absl::MutexLock lock(&mu_);
+  InodeTimes times = TimesOf(contents_.attributes());
+  if (next_effects_.set_modify_time) times.modify = modify_time_;
+  return times;
+}
+
+uint64_t FileWriter::ContentsVersion() const {
+  absl::MutexLock lock(&mu_);
+  return contents_outdated_ ? 0 : contents_.attributes().version();
+}
+
+v1::Attributes FileWriter::CommittedAttributes() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.attributes();
+}
+
+RunSet FileWriter::CommittedChunks() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.committed_chunks();
+}
+
+std::optional<v1::Attributes> FileWriter::DirtyAttributes() const {
+  absl::MutexLock lock(&mu_);
+  if (Clean()) return std::nullopt;
+  v1::Attributes attributes = contents_.attributes();
+  Overlay(attributes);
+  return attributes;
+}
+
+std::vector<ReadPiece> FileWriter::PlanRead(uint64_t offset, uint64_t length) {
+  absl::MutexLock lock(&mu_);
+  const uint64_t size = contents_.Size();
+  if (offset >= size) return {};
+  return contents_.PlanRead(offset, offset + std::min(length, size - offset));
+}
+
+bool FileWriter::IsStored(uint64_t begin, uint64_t end) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.PresenceOf(contents_.ChunkOf(begin)) == ChunkPresence::kStored &&
+         !contents_.buffer().Touches(begin, end);
+}
+
+KnownExtents FileWriter::ExtentsFrom(uint64_t offset) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.ExtentsFrom(offset);
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,281 @@
+// The state machine that takes the writes of one file to the servers:
+//
+//   buffered -> reserved -> sent -> acknowledged -> committed
+//
+// The data goes first and the size that shows it last (rule L10), all within timing::kFlushDelay.
+// README.md says what moves a write from each phase to the next.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "client/cache/kernel_invalidator.h"
+#include "client/chunks/chunk_client.h"
+#include "client/metadata/access_times.h"
+#include "client/write/file_contents.h"
+#include "client/write/write_budget.h"
+#include "client/write/write_errors.h"
+#include "client/write/write_intent.h"
+
+namespace cairn::client {
+
+// What all writers of a mount share.
+struct WriteContext {
+  uint64_t file_buffer_bytes;
+  Duration timeout;
+  WriteBudget* budget;
+  ChunkClient* chunks;
+  MetadataClient* metadata;
+  AccessTimes* access_times;
+  KernelInvalidator* kernel;
+  ThreadPool* pool;
+  std::function<void()> start_flushing_all;  // A writer calls it when the budget is used up.
+};
+
+struct WriteKind {
+  bool append = false;        // The bytes go to the end of the file, whatever the offset is.
+  bool clear_set_id = false;  // The commit clears the set-id bits.
+  bool writeback = false;     // The kernel writes back a page that was changed through mmap(2).
+};
+
+// Thread-safe. It takes only leaf locks under its own, and never calls a server under it.
+class FileWriter final : public ChunkFile {
+ public:
+  // The object that contains the writer. Pending work keeps it alive.
+  class Owner : public std::enable_shared_from_this<Owner> {
+   public:
+    virtual ~Owner() = default;
+    // These two run under the writer's lock.
+    virtual void OnContentsChanged(uint64_t begin, uint64_t end) = 0;
+    virtual void OnOwnChange(uint64_t version) = 0;
+    // The file may have become idle. This runs without the lock.
+    virtual void OnMaybeIdle() = 0;
+  };
+
+  FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session)
+      : ChunkFile(id, session), context_(context), owner_(owner) {}
+  std::shared_ptr<FileWriter> Shared() { return {owner_.shared_from_this(), this}; }
+
+  // Writing.
+
+  // Buffers the data, and waits for room if it must. Without the write lease it returns
+  // kWouldBlock, and then nothing of a write of up to 4 MiB was buffered. Returns kFileTooBig
+  // beyond the last chunk.
+  Status Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data);
+  // Asks the metaserver for the write lease, which also brings the true size.
+  Status AcquireLease(bool for_writeback);
+  // While the lease is being given back, the kernel's dirty pages are accepted without it (rule
+  // L4).
+  void AcceptWriteback(bool accept);
+
+  // Flushing. A wait ends when the writes are done or lost, or when the file has made no progress
+  // for the timeout. A loss is not returned here: TakeError reports it.
+
+  // Starts to send all writes so far, and returns the number of the newest.
+  uint64_t StartFlush();
+  // Waits until chunkservers have the writes up to this one, or the metaserver if they are inline.
+  Status AwaitStored(uint64_t write);
+  // If a commit fails and will be retried, this returns its error.
+  Status AwaitCommitted(uint64_t write);
+  Status Flush() { return AwaitCommitted(StartFlush()); }
+  // Brings the acknowledged chunks to disk. Those that fail stay unsynced for the next call.
+  Status Sync();
+  // Flushes many files side by side, and returns the first failure or loss.
+  static Status FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files, Deadline deadline);
+
+  // Lost writes (write_errors.h).
+
+  WriteErrors::Cursor ErrorCursorForNewHandle() const;
+  // The writer's lock guards the cursor.
+  Status TakeError(WriteErrors::Cursor& cursor);
+  Status TakeUnreportedError();
+  // Flushes, and also returns a loss that was unreported or happens meanwhile.
+  Status FlushAndTakeError();
+  void RecordError(const Status& error);
+
+  // Changes that must be ordered with the writes. `change` runs without the lock.
+
+  // Flushes, and keeps new writes waiting while `change` runs.
+  Status WithWritesPaused(const std::function<Status()>& change);
+  // Runs `change` while no commit is in flight. If it sets the modify time, the earlier writes no
+  // longer do.
+  Status WithCommitsPaused(bool sets_modify_time, const std::function<Status()>& change);
+  // Runs a change that writes chunks without the buffer. New writes wait, inline data is promoted
+  // first, and a recall waits for the change. Returns kWouldBlock without the write lease.
+  Status WithDirectWrite(const std::function<Status()>& change);
+  // Such a change uses these three: before its frames, after each one, and at its end.
+  Status ReserveRange(uint64_t begin, uint64_t end);
+  UncommittedWrites OnDirectWriteAck(uint64_t offset, const WriteAck& ack);
+  Status CommitDirectWrite(UncommittedWrites writes, bool clear_set_id);
+  void TaintIntent();
+
+  // Handles.
+
+  void AddHandle();
+  // The file was created for writing, which reserved its first chunks.
+  void OnCreated();
+  // An earlier handle of this session left the intent tainted.
+  void InheritTaintedIntent();
+  void InheritUnsynced(const UnsyncedChunks& chunks);
+  // A descriptor is closed. If the file has one handle, no write is likely to follow.
+  void OnClose();
+  void RemoveHandle();
+  bool HasHandles() const;
+
+  struct IdleState {
+    v1::Attributes attributes;
+    IntentState intent = IntentState::kNone;
+    UnsyncedChunks unsynced;
+    Status unreported_error;
+  };
+  // Returns nullopt while the file has handles or unfinished work.
+  std::optional<IdleState> StateIfIdle() const;
+
+  // Replies of the metaserver.
+
+  void Learn(const v1::EntryResponse& entry) override;
+  // Cached contents stay valid if no other change came before this one.
+  void LearnOwnChange(const v1::EntryResponse& entry);
+  // For a reply that brings a lease. Cached contents are dropped if its version differs at all.
+  void Revalidate(const v1::EntryResponse& entry);
+
+  struct Reconciled {
+    uint64_t allocated_bytes = 0;
+    bool stable = false;  // No write of this mount will change the attributes.
+  };
+  // Learns the entry, then gives it the newest attributes with the uncommitted writes on top.
+  Reconciled Reconcile(v1::EntryResponse& entry);
+
+  // Queries. Each returns a copy of one moment.
+
+  v1::Layout layout() const override;
+  uint32_t chunk_size() const override;
+  v1::ChunkAddress AddressOf(uint32_t index) const override;
+  bool HasChunk(uint32_t index) const override;
+  bool NeedsReservation(uint64_t offset, uint64_t end) const override;
+  void NoteProgress() override;
+
+  uint64_t Size() const;
+  bool IsClean() const;
+  bool HasUnreportedError() const;
+  bool HasInlineData() const;
+  bool HasSetId() const;
+  uint64_t WriteCount() const;
+  IntentState intent_state() const;
+  InodeTimes Times() const;
+  // Returns the version of the known contents, or 0 if a listing has shown a newer one.
+  uint64_t ContentsVersion() const;
+  v1::Attributes CommittedAttributes() const;
+  RunSet CommittedChunks() const;
+  // Returns the attributes with the uncommitted writes on top, or nullopt if there are none.
+  std::optional<v1::Attributes> DirtyAttributes() const;
+  // The pieces stop at the end of the file.
+  std::vector<ReadPiece> PlanRead(uint64_t offset, uint64_t length);
+  // Returns whether chunkservers have the newest bytes of [begin, end), which lies in one chunk.
+  bool IsStored(uint64_t begin, uint64_t end) const;
+  KnownExtents ExtentsFrom(uint64_t offset) const;
+
+ private:
+  struct Promotion;
+  // What a commit does to the attributes, besides the size.
+  struct CommitEffects {
+    bool set_modify_time = false;
+    bool clear_set_id = false;
+  };
+
+  // Buffered.
+  Status BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data);
+  Status AcquireBudget(uint64_t charge, Deadline deadline);
+  Status Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Status CheckLease() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void NoteModified(bool clear_set_id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RequestFlush() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void OnTimer();
+  // Moves every write as far as it can go without waiting.
+  void Advance();
+
+  // Reserved.
+  bool IsUnreserved(uint64_t offset, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void AdvanceWaitingFrames();
+  void Reserve(const v1::ChunkRun& chunks);
+  Result<v1::EntryResponse> SendExtend(const std::optional<v1::ChunkRun>& chunks);
+
+  // Sent and acknowledged.
+  void Send(const Segment& frame);
+  void OnFrameDone(const Segment& frame, const Status& status, const WriteAck& ack);
+  void QueueForCommit(const Segment& frame, const WriteAck& ack) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void DropFrame(const Segment& frame, const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  // Committed.
+  bool CommitIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void MaybeCommit();
+  v1::CommitWriteRequest BeginCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Commit(v1::CommitWriteRequest request);
+  // Returns false if the commit will be retried.
+  bool OnCommitReply(const Result<v1::EntryResponse>& reply) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void FinishCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RetryCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
+
+  // Small files. A promotion moves inline data into chunk 0 (rule L6).
+  void AttachInlineData(v1::CommitWriteRequest& request) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool PromotionIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  Status ForcePromotion();
+  void BeginPromotion(const v1::CommitWriteRequest& commit);
+  void ContinuePromotion(const std::shared_ptr<Promotion>& promotion);
+  void OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack);
+  void FailPromotion(const Status& cause);
+  void RebaseInlineWrites(ErrorCode refusal);
+
+  enum class Origin { kUnknown, kOwnChange, kLease };
+  void Update(const v1::EntryResponse& entry, Origin origin = Origin::kUnknown)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Overlay(v1::Attributes& attributes) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool Clean() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // These ask about all writes up to `write`. A lost write counts as done.
+  bool Acknowledged(uint64_t write) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool Committed(uint64_t write) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  template <typename Predicate>
+  Status AwaitProgress(const Predicate& done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const WriteContext& context_;
+  Owner& owner_;
+
+  mutable absl::Mutex mu_;
+  FileContents contents_ ABSL_GUARDED_BY(mu_);
+  bool contents_outdated_ ABSL_GUARDED_BY(mu_) = false;
+  WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
+  WriteErrors errors_ ABSL_GUARDED_BY(mu_);
+
+  // Writes are numbered from 1, and round_end_ <= flush_up_to_ <= last_write_. Writes up to
+  // flush_up_to_ are to be sent. A commit is due when those up to round_end_ are acknowledged.
+  uint64_t last_write_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t flush_up_to_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t round_end_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t direct_write_ ABSL_GUARDED_BY(mu_) = kNoWrite;
+  bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
+  BootTime last_progress_ ABSL_GUARDED_BY(mu_);
+
+  WallTime modify_time_ ABSL_GUARDED_BY(mu_);  // The newest write was made at this time.
+  CommitEffects next_effects_ ABSL_GUARDED_BY(mu_);
+  CommitEffects in_flight_effects_ ABSL_GUARDED_BY(mu_);
+  Status commit_error_ ABSL_GUARDED_BY(mu_);  // The last commit failed so and will be retried.
+  uint64_t failed_commits_ ABSL_GUARDED_BY(mu_) = 0;
+
+  UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken its chunks out.
+  bool syncing_ ABSL_GUARDED_BY(mu_) = false;
+
+  uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
+  bool closing_ ABSL_GUARDED_BY(mu_) = false;
+  bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;
+  bool writes_paused_ ABSL_GUARDED_BY(mu_) = false;
+  int commit_pauses_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace cairn::client

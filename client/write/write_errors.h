@@ -1,0 +1,44 @@
+// Remembers that buffered writes of one file were lost, and reports that as Linux does. Each handle
+// that was open gets the error once, from write, close or fsync. If none has got it, the next
+// handle that is opened does. The lost bytes are not retried, so a later fsync succeeds.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "common/status.h"
+
+namespace cairn::client {
+
+// Thread-compatible.
+class WriteErrors {
+ public:
+  // The number of errors that a handle has seen.
+  using Cursor = uint64_t;
+
+  void Record(const Status& error) {
+    last_ = error;
+    ++count_;
+    unreported_ = true;
+  }
+
+  Cursor CursorForNewHandle() const { return unreported_ ? count_ - 1 : count_; }
+  // Returns the latest error if the cursor has not seen it, and advances the cursor.
+  Status Take(Cursor& cursor) {
+    if (std::exchange(cursor, count_) == count_) return OkStatus();
+    unreported_ = false;
+    return last_;
+  }
+  Status TakeUnreported() { return std::exchange(unreported_, false) ? last_ : OkStatus(); }
+
+  Status unreported() const { return unreported_ ? last_ : OkStatus(); }
+  uint64_t count() const { return count_; }
+  const Status& last() const { return last_; }
+
+ private:
+  Status last_;
+  uint64_t count_ = 0;
+  bool unreported_ = false;
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,399 @@
+// What a mount does with leases, and what it pays when it is alone.
+#include <sys/stat.h>
+
+#include <thread>
+
+#include "tests/client/fake_kernel.h"
+#include "tests/client/mount_fixture.h"
+
+namespace cairn::testing {
+
+namespace {
+
+class LeasedTest : public MountTest {
+ protected:
+  void SetUp() override {
+    MountOptions options = cluster_.Options();
+    options.leases = true;
+    Mount(std::move(options));
+    AwaitLeases();
+  }
+  // They count once the metaserver has answered twice.
+  void AwaitLeases() {
+    ASSERT_TRUE(Within(std::chrono::seconds(5), [&] {
+      EXPECT_TRUE(mount_->GetAttributes(kRootInode).has_value());
+      cluster_.script().ForgetEvents();
+      EXPECT_TRUE(mount_->GetAttributes(kRootInode).has_value());
+      return cluster_.script().events().empty();
+    }));
+  }
+  // Questions and changes that a caller waited for, or causes.
+  size_t RoundTrips() { return cluster_.script().events().size(); }
+  void ForgetRoundTrips() { cluster_.script().ForgetEvents(); }
+  struct stat Stat(InodeId inode) {
+    auto entry = mount_->GetAttributes(inode);
+    EXPECT_TRUE(entry.has_value()) << entry.error().ToString();
+    return entry.has_value() ? entry->attributes : (struct stat){};
+  }
+  bool IsThere(const std::string& name) {
+    auto entry = mount_->Lookup(who_, kRootInode, name);
+    if (!entry.has_value()) ExpectCode(entry.error(), ErrorCode::kNotFound);
+    return entry.has_value();
+  }
+  void AwaitCommitted() { ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 1)); }
+};
+
+TEST_F(LeasedTest, AMountAloneAsksOnce) {
+  OpenFilePtr file = Create("x");
+  ForgetRoundTrips();
+  EXPECT_TRUE(IsThere("x"));
+  EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
+  EXPECT_TRUE(mount_->CheckAccess(who_, inode_, R_OK).ok());
+  EXPECT_EQ(RoundTrips(), 0u);
+  EXPECT_FALSE(IsThere("absent"));
+  EXPECT_EQ(RoundTrips(), 1u);
+  EXPECT_FALSE(IsThere("absent"));
+  EXPECT_EQ(RoundTrips(), 1u);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, OwnChangesAreKnownAtOnce) {
+  EXPECT_FALSE(IsThere("a"));
+  Close(Create("a"));
+  EXPECT_TRUE(IsThere("a"));
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
+  EXPECT_FALSE(IsThere("a"));
+  EXPECT_TRUE(IsThere("b"));
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "b").ok());
+  EXPECT_FALSE(IsThere("b"));
+}
+
+TEST_F(LeasedTest, AnOpenReadAndCloseOfAFileThatIsKnownAskNobody) {
+  OpenFilePtr made = Create("x");
+  ASSERT_TRUE(Write(made, 0, "known").ok());
+  Close(std::move(made));
+  Close(Open(inode_, O_RDONLY).file);
+  AwaitCommitted();
+  ForgetRoundTrips();
+  MountedFileSystem::Opened opened = Open(inode_, O_RDONLY);
+  EXPECT_TRUE(opened.entry.keep_cache) << "of a large file the kernel has the bytes";
+  EXPECT_EQ(Read(opened.file, 0, 10), "known");
+  Close(std::move(opened.file));
+  EXPECT_EQ(RoundTrips(), 0u);
+}
+
+TEST_F(LeasedTest, ARenameIsOneRoundTrip) {
+  Close(Create("a"));
+  ForgetRoundTrips();
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
+  EXPECT_EQ(RoundTrips(), 1u);
+}
+
+TEST_F(LeasedTest, AThousandNamesAndTheirAttributesAreOneRoundTrip) {
+  constexpr uint32_t kFiles = 1000;
+  for (uint32_t i = 0; i < kFiles; ++i) Close(Create(std::to_string(i)));
+  SetUp();  // another mount
+  ForgetRoundTrips();
+  const auto items = mount_->ReadDirectory(who_, kRootInode, 0, kFiles, true);
+  ASSERT_TRUE(items.has_value());
+  ASSERT_EQ(items->size(), kFiles);
+  EXPECT_TRUE(items->back().last);
+  for (const DirectoryItem& item : *items) EXPECT_TRUE(IsThere(item.name));
+  EXPECT_EQ(RoundTrips(), 1u);
+}
+
+TEST_F(LeasedTest, ARecalledDirectoryIsAskedForAgain) {
+  EXPECT_FALSE(IsThere("absent"));
+  ForgetRoundTrips();
+  ASSERT_TRUE(cluster_.metadata().Recall(kRootInode.value, v1::LEASE_NONE));
+  EXPECT_FALSE(IsThere("absent"));
+  EXPECT_EQ(RoundTrips(), 1u);
+}
+
+TEST_F(LeasedTest, OnlyAWriterBuffers) {
+  OpenFilePtr made = Create("x");
+  EXPECT_TRUE(Write(made, 0, "x").ok());
+  Close(std::move(made));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_READ));
+  OpenFilePtr file = Open(inode_).file;
+  ForgetRoundTrips();
+  EXPECT_TRUE(Write(file, 0, "first").ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
+  EXPECT_TRUE(Write(file, 0, "second").ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, ARecallBringsWhatIsBufferedToTheServersFirst) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, Pattern(100000)).ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_READ));
+  EXPECT_EQ(SizeAtServer(), 100000u);
+  ForgetRoundTrips();
+  EXPECT_EQ(Read(file, 0, 10), Pattern(100000).substr(0, 10));
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 0u);  // it reads on
+  ASSERT_TRUE(Write(file, 0, "more").ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
+  Close(std::move(file));
+}
+
+// The answer to open(2) is from before a truncate(2) whose own came first, and brought the lease.
+TEST_F(LeasedTest, AReadKnowsWhatTheAnswerToAnotherCallBrought) {
+  constexpr size_t kLonger = 4096;
+  Close(Create("x"));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  cluster_.script().Add({v1::METADATA_OPEN, OkStatus(), true, true, 1});
+  OpenFilePtr file;
+  std::thread opener([&] { file = Open(inode_, O_RDONLY).file; });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  AttributeChanges longer;
+  longer.size = kLonger;
+  EXPECT_TRUE(mount_->SetAttributesOf(who_, inode_, longer).has_value());
+  cluster_.script().LetGo();
+  opener.join();
+  EXPECT_EQ(Read(file, 0, 2 * kLonger).size(), kLonger);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, AWriterTellsItsSizeAndWritesOn) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, "12345").ok());
+  v1::RecallAnswer answer;
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_WRITE, &answer));
+  EXPECT_EQ(answer.size(), 5u);
+  ASSERT_TRUE(Write(file, 5, "6").ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 0u);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, WhatOthersWroteIsReadAfterARecall) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, "mine").ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_.value, 2);
+  EXPECT_EQ(Read(file, 0, 10), "mi");
+  EXPECT_EQ(Stat(inode_).st_size, 2);
+  Close(std::move(file));
+}
+
+// The kernel writes whole pages: later it would bring back what others have changed by then.
+TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
+  for (const size_t size : {size_t{10}, size_t{100000}}) {
+    OpenFilePtr file = Create(std::to_string(size));
+    ASSERT_TRUE(Write(file, 0, Pattern(size)).ok());
+    ASSERT_TRUE(mount_->Fsync(file).ok());
+    FakeKernel kernel;
+    kernel.write_back = [&] { EXPECT_TRUE(WriteWith(kOfPage, file, 3, "stored").ok()); };
+    mount_->SetKernelCache(&kernel);
+    cluster_.script().ForgetEvents();
+    ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+    EXPECT_EQ(kernel.pages(), 1);
+    EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 0u);
+    EXPECT_EQ(cluster_.script().Count(v1::METADATA_COMMIT_WRITE), 1u);
+    mount_->SetKernelCache(nullptr);
+    EXPECT_EQ(Read(file, 0, 10), Pattern(size).substr(0, 3) + "stored" + Pattern(size)[9]);
+    Close(std::move(file));
+  }
+}
+
+TEST_F(LeasedTest, RuleL2TheKernelKeepsNothingThatWasReadWithoutALease) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  EXPECT_EQ(Read(file, 0, 5000), Pattern(5000));
+  EXPECT_EQ(kernel.pages(), 0);
+  cluster_.metadata().RefuseLeases();
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  const int recalled = kernel.pages();
+  EXPECT_EQ(Read(file, 0, 5000), Pattern(5000));
+  EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > recalled; }));
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, TheKernelForgetsItsPagesAfterATimeInWhichNothingWasRecalled) {
+  OpenFilePtr file = Create("x");
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  cluster_.metadata().ForgetOpens();  // a new leader, who knows of no lease
+  EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > 0; }));
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, WhatCannotBeFlushedKeepsTheAnswerWaiting) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
+  cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, true, 1});
+  const uint64_t recall = cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  EXPECT_EQ(SizeAtServer(), 0u);
+  cluster_.script().LetGo();
+  EXPECT_TRUE(cluster_.metadata().AwaitAnswer(recall));
+  EXPECT_EQ(SizeAtServer(), 5000u);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, FilesThatCannotBeFlushedHoldUpNoOther) {
+  OpenFilePtr clean = Create("clean");
+  const InodeId unwritten = inode_;
+  cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, true, 0});
+  std::vector<OpenFilePtr> files;
+  for (int i = 0; i < 20; ++i) {
+    files.push_back(Create("dirty" + std::to_string(i)));
+    ASSERT_TRUE(Write(files.back(), 0, Pattern(5000)).ok());
+    cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+  }
+  EXPECT_TRUE(cluster_.metadata().Recall(unwritten.value, v1::LEASE_NONE));
+  cluster_.script().Clear();
+  cluster_.script().LetGo();
+  for (OpenFilePtr& file : files) Close(std::move(file));
+  Close(std::move(clean));
+}
+
+// Another mount may have written since, and not told the servers yet.
+TEST_F(LeasedTest, AReadAsksAgainAsSoonAsAMetaserverIsThere) {
+  MountOptions options = cluster_.Options();
+  options.leases = true;
+  options.timeout = std::chrono::seconds(3);
+  Mount(std::move(options));
+  AwaitLeases();
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, Pattern(100000)).ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  cluster_.StopMetaserver();
+  ASSERT_TRUE(Within(std::chrono::seconds(10),
+                     [&] { return !mount_->GetAttributes(kRootInode).has_value(); }));
+  EXPECT_EQ(Read(file, 0, 1), Pattern(1));
+  cluster_.StartMetaserver();
+  AwaitLeases();
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ForgetRoundTrips();
+  EXPECT_EQ(Read(file, 0, 1), Pattern(1));
+  EXPECT_GE(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
+  Close(std::move(file));
+}
+
+// It may have to wait for whoever writes: what was read before is not what is there now.
+TEST_F(LeasedTest, ALateAnswerIsWaitedForWhileAMetaserverIsThere) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, "mine").ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_.value, 2);
+  cluster_.script().Add(
+      {v1::METADATA_GET_ATTRIBUTES, Status(ErrorCode::kDeadlineExceeded, "late")});
+  EXPECT_EQ(Read(file, 0, 10), "mi");
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, WhoeverClosesAFileWritesItNoMore) {
+  Close(Create("x"));
+  ASSERT_TRUE(
+      Within(std::chrono::seconds(10), [&] { return cluster_.metadata().Extended().empty(); }));
+  OpenFilePtr file = Open(inode_).file;
+  ForgetRoundTrips();
+  EXPECT_TRUE(Write(file, 0, "x").ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, AFileThatRestsIsClosedWhenOthersWantIt) {
+  OpenFilePtr file = Create("rests");
+  const InodeId rests = inode_;
+  ASSERT_TRUE(Write(file, 0, "small: its commit knows that it is closed").ok());
+  Close(std::move(file));
+  // Its timer has looked at it once more when the one of a later write has.
+  file = Create("later");
+  ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
+  ASSERT_TRUE(Within(std::chrono::seconds(10), [&] { return SizeAtServer() == 5000; }));
+  ASSERT_TRUE(cluster_.metadata().OpenInodes().contains(rests.value));
+  ASSERT_TRUE(cluster_.metadata().Recall(rests.value, v1::LEASE_NONE));
+  EXPECT_TRUE(Within(std::chrono::seconds(10),
+                     [&] { return !cluster_.metadata().OpenInodes().contains(rests.value); }));
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, NothingIsKeptOfAFileThatWasRemovedAndThenClosed) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "x").ok());
+  EXPECT_EQ(Stat(inode_).st_nlink, 0u);
+  Close(std::move(file));
+  ForgetRoundTrips();
+  (void)mount_->GetAttributes(inode_);
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
+}
+
+// After a change of leader, say: nobody would recall it.
+TEST_F(LeasedTest, AFileThatRestsWithoutALeaseIsClosed) {
+  OpenFilePtr file = Create("rests");
+  ASSERT_TRUE(Write(file, 0, "x").ok());
+  Close(std::move(file));
+  ASSERT_TRUE(cluster_.metadata().OpenInodes().contains(inode_.value));
+  cluster_.metadata().ForgetOpens();
+  EXPECT_TRUE(Within(std::chrono::seconds(10),
+                     [&] { return cluster_.metadata().OpenInodes().contains(inode_.value); }));
+  EXPECT_TRUE(Within(std::chrono::seconds(10),
+                     [&] { return !cluster_.metadata().OpenInodes().contains(inode_.value); }));
+}
+
+// The commit is tried again by itself (kBusy), or as another one.
+TEST_F(LeasedTest, AnAnswerFromBeforeTheLastCommitMakesNoWriter) {
+  for (const ErrorCode refusal : {ErrorCode::kBusy, ErrorCode::kUnavailable}) {
+    OpenFilePtr file = Create("x" + std::to_string(static_cast<int>(refusal)));
+    ASSERT_TRUE(Write(file, 0, "first").ok());
+    ForgetRoundTrips();
+    cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(refusal, "not yet"), false, false, 0});
+    std::thread closing([&] { Close(std::move(file)); });
+    ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 1));
+    cluster_.script().Add({v1::METADATA_SET_ATTRIBUTES, OkStatus(), true, true, 1});
+    std::thread changing([&] {
+      AttributeChanges change;
+      change.mode = 0600;
+      EXPECT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
+    });
+    ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+    cluster_.script().Clear();
+    closing.join();
+    ASSERT_TRUE(Within(std::chrono::seconds(10), [&] { return SizeAtServer() == 5; }));
+    cluster_.script().LetGo();
+    changing.join();
+    ForgetRoundTrips();
+    file = Open(inode_).file;
+    EXPECT_TRUE(Write(file, 0, "second").ok());
+    EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
+    Close(std::move(file));
+  }
+}
+
+TEST_F(LeasedTest, TheKernelIsToldOfWritesWhenTheyBeginAndNothingFromTheBackground) {
+  OpenFilePtr file = Create("x");
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  ASSERT_TRUE(Write(file, 0, Pattern(100000)).ok());
+  EXPECT_THAT(kernel.Forgotten(), ::testing::ElementsAre(inode_));
+  ASSERT_TRUE(Write(file, 100000, "more").ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  EXPECT_EQ(Read(file, 100000, 10), "more");
+  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 2)) << "the access time";
+  EXPECT_THAT(kernel.Forgotten(), ::testing::IsEmpty());
+  AttributeChanges change;
+  change.mode = 0600;
+  EXPECT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
+  EXPECT_THAT(kernel.Forgotten(), ::testing::ElementsAre(inode_));
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, RuleL1ALostSessionHasNoLeases) {
+  OpenFilePtr file = Create("x");
+  cluster_.metadata().DropSessions();
+  EXPECT_TRUE(Within(std::chrono::seconds(10),
+                     [&] { return Write(file, 0, "late").code() == ErrorCode::kIoError; }));
+  mount_->Release(std::move(file));
+}
+
+}  // namespace
+
+}  // namespace cairn::testing

@@ -1,0 +1,46 @@
+// A kernel that notes what it is told to forget.
+#pragma once
+
+#include <functional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "client/file_system.h"
+
+namespace cairn::testing {
+
+// Thread-safe.
+class FakeKernel final : public KernelCache {
+ public:
+  void ForgetAttributes(InodeId inode) override {
+    absl::MutexLock lock(&mu_);
+    forgotten_.push_back(inode);
+  }
+  void ForgetPages(InodeId) override {
+    if (write_back) std::thread(write_back).join();  // it waits for calls of its own
+    absl::MutexLock lock(&mu_);
+    ++pages_;
+  }
+  void ForgetPages(InodeId inode, uint64_t, uint64_t) override { ForgetPages(inode); }
+  // What was stored in pages, before they are forgotten. To be set before it is told anything.
+  std::function<void()> write_back;
+  // Whose attributes it has forgotten since the last time.
+  std::vector<InodeId> Forgotten() {
+    absl::MutexLock lock(&mu_);
+    return std::exchange(forgotten_, {});
+  }
+  // How often it has forgotten pages.
+  int pages() {
+    absl::MutexLock lock(&mu_);
+    return pages_;
+  }
+
+ private:
+  absl::Mutex mu_;
+  int pages_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<InodeId> forgotten_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::testing

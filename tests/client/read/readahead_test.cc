@@ -1,0 +1,48 @@
+#include "client/read/readahead.h"
+
+#include <gmock/gmock.h>
+
+#include "client/window.h"
+
+namespace cairn::client {
+
+namespace {
+
+class ReadaheadTest : public ::testing::Test {
+ protected:
+  ReadaheadWindowPtr Window(uint64_t number) {
+    return std::make_shared<ReadaheadWindow>(number * kWindowBytes, kWindowBytes, total_);
+  }
+
+  const ByteCounter total_ = std::make_shared<std::atomic<uint64_t>>(0);
+  ReadaheadCache cache_;
+};
+
+TEST_F(ReadaheadTest, AWriteAfterTheTicketRefusesOrDropsTheWindow) {
+  const uint64_t ticket = cache_.Ticket();
+  ASSERT_TRUE(cache_.Add(ticket, Window(0)));
+  ASSERT_TRUE(cache_.Add(ticket, Window(1)));
+  cache_.Invalidate(2 * kWindowBytes - 1, 2 * kWindowBytes + 1);
+  EXPECT_FALSE(cache_.Add(ticket, Window(2)));
+  EXPECT_EQ(cache_.Find(kWindowBytes), nullptr);
+  EXPECT_NE(cache_.Find(0), nullptr);
+  EXPECT_EQ(*total_, kWindowBytes);
+}
+
+TEST_F(ReadaheadTest, AFileHoldsNoMoreThanItsLimit) {
+  for (uint64_t number = 0; number < 100; ++number) cache_.Add(cache_.Ticket(), Window(number));
+  EXPECT_EQ(*total_, kFileReadaheadBytes);
+}
+
+TEST_F(ReadaheadTest, DoublesForASequenceAndEndsWithAJump) {
+  ReadaheadPolicy policy;
+  const uint64_t limit = 3 * kFirstReadaheadBytes;
+  EXPECT_EQ(policy.OnRead(0, 100, limit).bytes, kFirstReadaheadBytes);
+  EXPECT_EQ(policy.OnRead(100, 100, limit).bytes, 2 * kFirstReadaheadBytes);
+  EXPECT_EQ(policy.OnRead(200, 100, limit).bytes, limit);
+  EXPECT_EQ(policy.OnRead(kWindowBytes, 100, limit).bytes, 0u);
+}
+
+}  // namespace
+
+}  // namespace cairn::client
