@@ -1,5 +1,5 @@
-// LockManager of open files, as flock(2) and fcntl(2) ask for them: of the whole cluster, so that
-// processes of all mounts meet.
+// The interface for flock(2) and fcntl(2) locks on open files. The locks are cluster-wide: they
+// apply to the processes of all mounts.
 #pragma once
 
 #include <cstdint>
@@ -14,47 +14,52 @@ namespace cairn {
 class OpenFile;
 
 struct FileLock {
-  enum class Type { kNone, kShared, kExclusive };  // kNone lets go
+  enum class Type { kNone, kShared, kExclusive };  // kNone releases the lock.
 
   Type type = Type::kNone;
-  bool flock = false;  // of the whole file; never in the way of fcntl(2)'s
-  uint64_t owner = 0;  // as the kernel names it
-  uint32_t pid = 0;    // for people. Tested: who is in the way, 0 for one of another mount
-  uint64_t first = 0;  // bytes [first, last]
+  // A flock(2) lock covers the whole file and never conflicts with an fcntl(2) lock.
+  bool flock = false;
+  uint64_t owner = 0;  // The kernel's id for the lock owner.
+  // The pid is informational. Test() returns the conflicting holder's, or 0 if it is on another
+  // mount.
+  uint32_t pid = 0;
+  uint64_t first = 0;  // The lock covers bytes [first, last].
   uint64_t last = std::numeric_limits<int64_t>::max();
 };
 
-// Thread-safe. What is locked is let go when its owner closes the file, or the mount's session
-// ends. kIoError: the session under which the file was opened is lost, and its locks with it (rule
-// L1).
+// Thread-safe. A lock is released when its owner closes the file or the mount's session ends. Calls
+// fail with kIoError if the session that opened the file is lost, and its locks with it (rule L1).
 class FileLocks {
  public:
-  // Answers whether somebody takes the word. If not, its caller was killed: a lock that it got it
-  // does not keep, unless it had one there before.
+  // Delivers the result and returns whether the calling process received it. If not, the process
+  // was killed, and a lock it was just granted is released unless it already held one in that
+  // range.
   using Decided = std::function<bool(const Status&)>;
   virtual ~FileLocks() = default;
 
-  // Without waiting: kWouldBlock. `decided` runs once, before this returns.
+  // Acquires or releases a lock without waiting; a conflict gives kWouldBlock. `decided` runs once,
+  // before this returns.
   virtual void Set(const std::shared_ptr<OpenFile>& file, const FileLock& lock,
                    const Decided& decided) = 0;
-  // Who is in the way of `lock`; type kNone: nobody.
+  // Returns a lock that conflicts with `lock`, or one of type kNone if there is no conflict.
   virtual Result<FileLock> Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) = 0;
 
-  // A wait that may last for days and holds no thread. It has a number first, by which it can be
-  // interrupted from then on; `decided` runs once, on any thread, maybe before Await returns.
-  // kCancelled: interrupted, and the lock is not there; kDeadlock.
+  // Returns an id for Await(). The wait can be interrupted from now on.
   virtual uint64_t NumberWait() = 0;
+  // Waits for the lock, possibly for days, without occupying a thread. `decided` runs once, on any
+  // thread, possibly before Await() returns. It gets kCancelled if the wait was interrupted without
+  // acquiring the lock, and kDeadlock if waiting would deadlock.
   virtual void Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, const FileLock& lock,
                      Decided decided) = 0;
-  // Does not block. One that is decided already is left alone.
+  // Interrupts a wait unless it is already decided. It does not block.
   virtual void Interrupt(uint64_t wait) = 0;
-  // Whoever waits is told kIoError, and nobody is told anything afterwards.
+  // Fails all waits with kIoError. Their callbacks do not run afterwards.
   virtual void EndWaits() = 0;
 
-  // `owner` closed a descriptor of the file: its fcntl(2) locks there are gone, as POSIX has it.
-  // Costs nothing when it has none.
+  // Releases the fcntl(2) locks of `owner` on the file, as POSIX requires when it closes any
+  // descriptor of that file. It sends no request if the owner has no locks.
   virtual void ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) = 0;
-  // The last descriptor of the open file is closed: what belongs to it alone is gone.
+  // Releases the locks that belong to the open file itself, after its last descriptor is closed.
   virtual void ReleaseFile(const std::shared_ptr<OpenFile>& file) = 0;
 };
 

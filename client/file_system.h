@@ -1,6 +1,6 @@
-// The file system as a library: what a mount, or a program, does with a cluster. No FUSE types, no
-// kernel. Everything blocks until done or until the mount's timeout; servers that are gone are
-// waited for and met again by themselves.
+// The file system as a library, through which a mount or a program uses a cluster. It depends on
+// neither FUSE nor the kernel. Every call blocks until it completes or the mount's timeout expires.
+// The library waits for unreachable servers and reconnects automatically.
 #pragma once
 
 #include <sys/stat.h>
@@ -24,18 +24,19 @@
 
 namespace cairn {
 
-// Who makes a call; groups are fetched only where they can matter.
+// Identifies the caller. Its groups are fetched only where they can matter.
 struct Identity {
   uint32_t uid = 0;
   uint32_t gid = 0;
   std::vector<uint32_t> groups;
-  uint32_t umask = 0;  // of what it makes; a directory's default ACL goes before it
+  uint32_t umask = 0;  // This applies to new inodes, unless the directory has a default ACL.
 };
 
-// When reading changes st_atime.
+// Decides when a read updates st_atime.
 enum class AccessTimeRule {
   kNever,
-  kRelative,  // as with the mount option relatime: if not later than the last change, or a day old
+  // Like relatime, this updates it if it is a day old or not later than the last change.
+  kRelative,
   kAlways,
 };
 
@@ -54,27 +55,28 @@ struct BufferLimits {
 struct MountOptions {
   std::vector<Address> metaservers;
   TransportOptions transport;
-  std::string cluster_id;   // empty: take the cluster's word
-  std::string client_id;    // of this mount, for its whole life; random when empty
-  std::string mount_point;  // for operators only
+  std::string cluster_id;   // If this is empty, the mount accepts the id that the cluster reports.
+  std::string client_id;    // This identifies the mount for its lifetime. It is random if empty.
+  std::string mount_point;  // This is only shown to operators.
   Duration timeout = timing::kMountTimeout;
-  bool sync_close = false;  // close waits for the servers
+  bool sync_close = false;  // If set, close(2) waits for the servers.
   bool read_only = false;
   AccessTimeRule access_times = AccessTimeRule::kRelative;
-  // Attributes, names and bytes are kept under leases. Without, every call asks, and what two
-  // mounts write to one file at once is seen when the file is opened.
+  // If set, the mount caches attributes, names and data under leases. Otherwise every call asks a
+  // server, and concurrent writes by two mounts become visible when the file is opened.
   bool leases = true;
   BufferLimits buffers;
-  // So often the tokens of all open files are renewed. They live for an hour, and can be renewed
-  // for two more.
+  // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
+  // and can be renewed for two more.
   Duration token_renewal = std::chrono::minutes(20);
 };
 
 struct Entry {
   struct stat attributes {};
-  bool keep_cache = false;  // Open, Create: the kernel's pages of this inode are still right
+  bool keep_cache = false;  // Open and Create set this if the kernel's cached pages are valid.
   WallTime birth_time{};
-  // Lookup, GetAttributes: they may be used so long, unless KernelCache is told otherwise.
+  // Lookup and GetAttributes set how long the attributes may be cached. A call to KernelCache can
+  // invalidate them earlier.
   Duration valid{};
 };
 
@@ -83,19 +85,19 @@ struct AttributeChanges {
   std::optional<uint64_t> size;
   std::optional<WallTime> access_time, modify_time;
   bool access_time_now = false, modify_time_now = false;
-  bool by_open_handle = false;  // size: an open handle vouches for the right to write
+  bool by_open_handle = false;  // An open handle proves the right to change the size.
 };
 
 struct DirectoryItem {
   std::string name;
-  uint64_t cookie = 0;  // go on after this entry by passing it to ReadDirectory
-  // Complete when asked for by one who may search the directory; else st_ino, the type in st_mode,
-  // and st_nlink is 0.
+  uint64_t cookie = 0;  // Pass this to ReadDirectory to continue after this entry.
+  // These are complete if the caller requested them and may search the directory. Otherwise only
+  // st_ino and the type in st_mode are set, and st_nlink is 0.
   struct stat attributes {};
-  bool last = false;  // none follows
+  bool last = false;  // No entry follows this one.
 };
 
-// Instead of the flags of a write(2): of a page that was stored in through mmap(2).
+// Write takes this as its flags when the kernel writes back a page changed through mmap(2).
 inline constexpr int kOfPage = -1;
 
 struct FileSystemSpace {
@@ -110,22 +112,22 @@ using OpenFilePtr = std::shared_ptr<OpenFile>;
 
 class FileLocks;
 
-// What the kernel keeps of files, and should forget when others change them.
+// Invalidates the kernel's cached attributes and pages when other mounts change a file.
 class KernelCache {
  public:
   virtual ~KernelCache() = default;
-  // Attributes that were asked for before this are not used any more. Does not wait.
+  // Invalidates the attributes that the kernel requested before this call. It does not block.
   virtual void ForgetAttributes(InodeId inode) = 0;
-  // On return no page of the file is used that was read before. May wait for calls under way.
+  // Invalidates all pages of the file that were read before. It may wait for calls in flight.
   virtual void ForgetPages(InodeId inode) = 0;
-  // Of bytes [begin, end) only. What was stored there by mmap(2) it writes first.
+  // Invalidates only [begin, end). The kernel first writes back changes made there through mmap(2).
   virtual void ForgetPages(InodeId inode, uint64_t begin, uint64_t end) = 0;
 };
 
 // Thread-safe.
 class MountedFileSystem {
  public:
-  // Opens the session; kUnavailable or kDeadlineExceeded names who did not answer.
+  // Opens the session. A kUnavailable or kDeadlineExceeded error names the unresponsive server.
   static Result<std::unique_ptr<MountedFileSystem>> Mount(MountOptions options);
   // Flushes what is buffered, waiting at most the timeout, and closes the session.
   virtual ~MountedFileSystem() = default;
@@ -150,18 +152,19 @@ class MountedFileSystem {
                         InodeId new_parent, std::string_view new_name, uint32_t flags) = 0;
   virtual Result<std::string> ReadSymlink(InodeId inode) = 0;
 
-  // Extended attributes and ACLs, with the errors of xattr(7). kNoData: there is none of this name.
+  // These handle extended attributes and ACLs, with the errors of xattr(7). kNoData means that no
+  // attribute has this name.
   virtual Result<std::string> GetXattr(const Identity& who, InodeId inode,
                                        std::string_view name) = 0;
   virtual Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode) = 0;
-  // flags: XATTR_CREATE, XATTR_REPLACE.
+  // `flags` may contain XATTR_CREATE or XATTR_REPLACE.
   virtual Status SetXattr(const Identity& who, InodeId inode, std::string_view name,
                           std::string_view value, int flags) = 0;
   virtual Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name) = 0;
 
-  // Of a directory that `who` was allowed to read when it was opened (CheckAccess).
-  // Entries after `cookie` (0: from the start, without "." and ".."), about `limit` of them; an
-  // empty answer is the end.
+  // Returns about `limit` entries after `cookie`, without "." and "..". Cookie 0 starts the
+  // listing, and an empty result ends it.
+  // REQUIRES: CheckAccess allowed `who` to read the directory when it was opened.
   virtual Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
                                                            uint64_t cookie, uint32_t limit,
                                                            bool attributes) = 0;
@@ -169,56 +172,57 @@ class MountedFileSystem {
   struct Opened {
     Entry entry;
     OpenFilePtr file;
-    bool was_open = false;  // Create: the file was there, and this mount had it open already
+    bool was_open = false;  // Create sets this if the file existed and was open on this mount.
   };
-  // flags: O_ACCMODE, O_TRUNC, O_EXCL as open(2) has them.
+  // O_ACCMODE, O_TRUNC and O_EXCL in `flags` have the same meaning as in open(2).
   virtual Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name,
                                 uint32_t mode, int flags) = 0;
-  // open(2) with O_TMPFILE: a file without a name, that goes when it is closed unless Link gave it
-  // one, which O_EXCL forbids.
+  // Implements open(2) with O_TMPFILE. The file is deleted when it is closed, unless Link has given
+  // it a name. O_EXCL forbids such a link.
   virtual Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
                                        int flags) = 0;
   virtual Result<Opened> Open(const Identity& who, InodeId inode, int flags) = 0;
 
-  // Up to `length` bytes, fewer at the end of the file; slices to be read in order, not copied.
+  // Returns `length` bytes, or fewer at the end of the file, as ordered slices without copying.
   virtual Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset,
                                             size_t length) = 0;
-  // Buffered on return. `flags` are those of this one write, for fcntl(2) changes a descriptor's:
-  // with O_SYNC or O_DSYNC it is on disk of every copy, with O_APPEND `offset` is ignored. The
-  // set-id bits go unless `uid` is root's.
+  // Buffers the data. Each write passes its own `flags`, because fcntl(2) can change those of a
+  // descriptor. With O_SYNC or O_DSYNC the data is on disk on every copy on return. With O_APPEND
+  // `offset` is ignored. The write clears the set-id bits unless `uid` is root.
   virtual Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
                        std::span<const std::byte> data, int flags) = 0;
-  // fallocate(2): allocate, FALLOC_FL_KEEP_SIZE, _PUNCH_HOLE, _ZERO_RANGE; kNotSupported: others.
+  // Implements fallocate(2) for plain allocation, FALLOC_FL_KEEP_SIZE, _PUNCH_HOLE and _ZERO_RANGE.
+  // Returns kNotSupported for other modes.
   virtual Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
                           uint64_t length) = 0;
-  // lseek(2) with SEEK_DATA or SEEK_HOLE. kBeyondEnd: none follows, or `offset` is not in the file.
+  // Implements lseek(2) with SEEK_DATA or SEEK_HOLE. Returns kBeyondEnd if no match follows or
+  // `offset` is outside the file.
   virtual Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) = 0;
   struct FileRange {
     OpenFilePtr file;
     uint64_t offset = 0;
     uint64_t length = 0;
   };
-  // copy_file_range(2): how many bytes were copied, fewer than asked at the end of the source or
-  // when it takes long. Whole blocks go from server to server.
+  // Implements copy_file_range(2) and returns the number of bytes copied. The count is short at the
+  // end of the source or if the copy would take long. Whole blocks go from server to server.
   virtual Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                                      uint64_t offset) = 0;
-  // close(2): starts the flush; an error of an earlier flush is told here to one who may write,
-  // once.
+  // Starts the flush for close(2). It reports an earlier flush error once to a writable handle.
   virtual Status Flush(const OpenFilePtr& file) = 0;
-  // Data on disk on every active copy, size and directory entry committed.
+  // Waits until every active copy has the data on disk, and the size and name are committed.
   virtual Status Fsync(const OpenFilePtr& file) = 0;
   virtual Status FsyncDirectory(InodeId inode) = 0;
   virtual void Release(OpenFilePtr file) = 0;
 
-  // Null: it serves no more. It is not called after this returns.
+  // Sets the cache to invalidate. Null detaches it, and it is not called after this returns.
   virtual void SetKernelCache(KernelCache* kernel) = 0;
   virtual FileLocks& locks() = 0;
 
-  // What the metaservers confine this mount to; nullopt: nothing.
+  // Returns the export that the metaservers confine this mount to, or nullopt if there is none.
   virtual std::optional<v1::Export> GetExport() const { return std::nullopt; }
 
   virtual Result<FileSystemSpace> Space() = 0;
-  // Flushes every open file's buffers; for unmount.
+  // Flushes the buffers of every open file before an unmount.
   virtual Status FlushAll(Deadline deadline) = 0;
 };
 

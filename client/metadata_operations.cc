@@ -61,7 +61,7 @@ v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
   return request;
 }
 
-// nullopt: only the metaserver has the value.
+// Returns nullopt if only the metaserver has the value.
 std::optional<std::string> ValueIn(const v1::Attributes& attributes, std::string_view name) {
   if (name == kAccessAclName) return attributes.access_acl();
   if (name == kDefaultAclName) return attributes.default_acl();
@@ -130,7 +130,7 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
     RETURN_IF_ERROR(cairn::CheckAccess(*directory, ToCaller(who), kMayExecute));
     if (*child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
     Result<v1::EntryResponse> entry = FindAttributes(*child);
-    // Gone means that the name is, too, or stands for something else by now.
+    // If the inode is gone, the name was removed too or now refers to another inode.
     if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
   }
   ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
@@ -158,7 +158,7 @@ Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
 }
 
 Result<Entry> MetadataOperations::GetAttributes(InodeId inode) {
-  // A read(2) of pages that the kernel has begins with this question.
+  // The kernel requests the attributes before it serves a read(2) from its cached pages.
   if (const FileStatePtr file = mount_.files.Find(inode)) {
     mount_.kernel.BeforeGetAttributes(*file->pages());
   }
@@ -317,7 +317,7 @@ Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId par
                                                 std::string_view name, InodeId new_parent,
                                                 std::string_view new_name) {
   if (mount_.files.IsSettled()) return OkStatus();
-  // The rename itself says what else is wrong with the names.
+  // The rename request itself reports any other error with the names.
   auto unknown = [](const Result<v1::EntryResponse>& entry) {
     return IsTransient(entry.error().code()) ? entry.error() : OkStatus();
   };
@@ -349,7 +349,7 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   const std::optional<InodeId> replaced = mount_.cache.FindName(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,
                    Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name));
-  // What is not known for sure is asked for again.
+  // A name whose new target is uncertain is dropped from the cache and looked up again later.
   const bool exchanged = (flags & RENAME_EXCHANGE) != 0;
   CacheName(removed.also(), parent, name, exchanged ? replaced : std::optional(InodeId(0)));
   CacheName(removed.also(), new_parent, new_name, moved);
@@ -379,11 +379,12 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   request.set_attributes(attributes);
   request.set_by_open_handle(true);
   request.set_session(mount_.session.Current().value);
-  const uint64_t asked = mount_.cache.Ticket();
+  const uint64_t ticket = mount_.cache.Ticket();
   ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadDirectoryResponse>(
                                       v1::METADATA_READ_DIRECTORY, request));
-  if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();  // removed
-  mount_.cache.Learn(asked, response, inode);
+  // A reply without attributes means that the directory was removed.
+  if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
+  mount_.cache.Learn(ticket, response, inode);
   mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
   std::vector<DirectoryItem> items;
   items.reserve(static_cast<size_t>(response.entries_size()));
@@ -415,8 +416,8 @@ std::optional<v1::Attributes> MetadataOperations::AttributesForXattr(InodeId ino
                                                                      std::string_view name) const {
   std::optional<v1::Attributes> leased = mount_.cache.FindAttributes(inode);
   if (leased || name != kCapabilityName) return leased;
-  // The kernel asks for it before each write, so what is known of an open file has to do: whoever
-  // gives it one meanwhile through another mount finds it gone with the write.
+  // The kernel requests the capability before each write, so an open file's last known attributes
+  // must suffice. If another mount sets a capability meanwhile, the write removes it.
   const FileStatePtr file = mount_.files.Find(inode);
   if (file == nullptr) return std::nullopt;
   return file->writer().CommittedAttributes();
@@ -461,7 +462,7 @@ Result<std::vector<std::string>> MetadataOperations::ListXattrs(const Identity& 
 Status MetadataOperations::ChangeXattr(v1::SetXattrRequest request) {
   RETURN_IF_ERROR(mount_.CheckWritable());
   const FileStatePtr file = mount_.files.Find(InodeId(request.inode()));
-  // The commit of what was written before would take it away again.
+  // The commit of earlier writes would remove the capability, so it goes first.
   const bool lends_rights = !request.remove() && request.name() == kCapabilityName;
   if (file != nullptr && lends_rights) RETURN_IF_ERROR(file->Flush());
   ASSIGN_OR_RETURN(auto response, mount_.metadata.Change<v1::EntryResponse>(v1::METADATA_SET_XATTR,

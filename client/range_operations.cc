@@ -11,10 +11,10 @@ namespace cairn::client {
 
 namespace {
 
-// A copy that takes longer than a moment is told in parts: the caller goes on, and can be stopped.
+// A long copy returns a short count, so that the caller can be interrupted between the parts.
 constexpr uint64_t kMostCopiedAtOnce = 128u << 20;
 constexpr uint64_t kMostFilledAtOnce = 1u << 30;
-// So much is worth a question whether there is room, before a disk is filled in vain.
+// An allocation of this size checks the free space first, so that it does not fill a disk in vain.
 constexpr uint64_t kMuchRoom = 256u << 20;
 
 Result<v1::WriteChunkRequest::Fill> FillOf(int mode) {
@@ -32,7 +32,7 @@ Result<v1::WriteChunkRequest::Fill> FillOf(int mode) {
   return Fail(ErrorCode::kNotSupported, "fallocate in mode {:#x}", mode);
 }
 
-// Bytes of [begin, end) in chunks that were never written.
+// Counts the bytes of [begin, end) that lie in chunks that were never written.
 uint64_t NewBytes(const FileWriter& file, uint64_t begin, uint64_t end) {
   const uint32_t chunk_size = file.chunk_size();
   uint64_t bytes = end - begin;
@@ -71,7 +71,7 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
   }
   const auto fill = [&] { return ranges_.Fill(handle.writer(), filling); };
   if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return handle.file().WithWriteLease(fill);
-  // In parts: others who want the file have a turn in between.
+  // The range is filled in parts, so that other users of the file get a turn in between.
   const uint64_t end = offset + length;
   while (end - filling.offset > kMostFilledAtOnce) {
     const uint64_t next = BlockStart(filling.offset + kMostFilledAtOnce);
@@ -105,7 +105,7 @@ Result<uint64_t> RangeOperations::SeekHole(FileWriter& file, uint64_t offset) {
   while (WriteBackPages(file, known, hole, hole + kWindowBytes)) {
     known = file.WriteCount();
     const Result<uint64_t> next = holes_.NextHole(file, hole);
-    if (!next.has_value() || *next == hole) break;  // others write elsewhere
+    if (!next.has_value() || *next == hole) break;  // The new writes did not fill this hole.
     hole = *next;
   }
   return hole;
@@ -140,7 +140,7 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
     ASSIGN_OR_RETURN(copied, ranges_.Copy(to.writer(), copying));
     return OkStatus();
   });
-  // The servers cannot, or others cut the file all the time.
+  // The mount copies the data itself if the servers cannot, or if others keep truncating the file.
   const bool by_hand =
       status.code() == ErrorCode::kNotSupported || status.code() == ErrorCode::kBusy;
   if (by_hand) return CopyThrough(uid, from, to, offset);
@@ -149,7 +149,7 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
   return copied;
 }
 
-// What lies in front of the first whole block, the whole blocks, or what lies behind them.
+// Copies one part: the bytes before the first whole block, the whole blocks, or the rest.
 Result<uint64_t> RangeOperations::CopyPart(uint32_t uid, Source from, FileHandle& to,
                                            uint64_t offset) {
   const bool in_inode = from.handle.writer().HasInlineData();
@@ -175,7 +175,7 @@ Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, Fi
     const Source left{from.handle, from.offset + copied, wanted - copied};
     const Result<uint64_t> part = CopyPart(uid, left, to, offset + copied);
     if (!part.has_value() && copied == 0) return part;
-    if (!part.has_value() || *part == 0) break;  // the next call is told why
+    if (!part.has_value() || *part == 0) break;  // The next call reports the cause.
     copied += *part;
   }
   return copied;

@@ -25,7 +25,8 @@ class MemberFaults {
   static constexpr Duration kReportEvery = std::chrono::seconds(1);
   static constexpr Duration kAskSpaceEvery = std::chrono::seconds(1);
 
-  MemberFaults(ClusterReports& reports, ThreadPool& workers) : reports_(reports), workers_(workers) {}
+  MemberFaults(ClusterReports& reports, ThreadPool& workers)
+      : reports_(reports), workers_(workers) {}
 
   // It did what was asked of it in this group.
   void Answered(PgId group, ServerId server);

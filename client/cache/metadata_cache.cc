@@ -10,18 +10,19 @@ namespace cairn::client {
 namespace {
 constexpr size_t kMostNodes = 1u << 17;
 constexpr size_t kMostNames = 1u << 19;
-constexpr size_t kMostNamesOfOne = kMostNames / 2;  // others of that directory are asked for
-// Nobody is recalled because somebody read a file. Whoever deletes what was not read for days has
-// to hear of it, though.
+constexpr size_t kMostNamesOfOne = kMostNames / 2;  // Further names of a directory are not cached.
+// A read recalls no leases, so cached access times go stale. Entries expire after this time,
+// because a program that deletes long-unread files must see the reads of other mounts.
 constexpr Duration kReadByOthers = std::chrono::hours(1);
-constexpr size_t kMostLowerings = 1u << 13;
+constexpr size_t kMostDowngrades = 1u << 13;
 
-// As in a listing: what is open keeps them, and the others are too many.
+// Omits a map with inline data, as a listing does. Open files keep their own inline data, and the
+// other files are too many to cache it for.
 v1::FileMap WithoutContents(const v1::FileMap& file) {
   return file.inline_data().empty() ? file : v1::FileMap();
 }
 
-// abseil has a string_view of its own here.
+// This build of abseil has its own string_view type.
 absl::string_view Key(std::string_view name) {
   return {name.data(), name.size()};
 }
@@ -29,21 +30,21 @@ absl::string_view Key(std::string_view name) {
 
 uint64_t MetadataCache::Ticket() const {
   absl::MutexLock lock(&mu_);
-  return now_;
+  return ticket_;
 }
 
-v1::LeaseMode MetadataCache::LeftOf(uint64_t asked, InodeId inode, v1::LeaseMode mode) const {
-  if (asked < unknown_before_) return v1::LEASE_NONE;
-  const auto lowered = lowered_.find(inode);
-  if (lowered == lowered_.end()) return mode;
-  if (asked < lowered->second.to_none) return v1::LEASE_NONE;
-  return asked < lowered->second.to_read ? std::min(mode, v1::LEASE_READ) : mode;
+v1::LeaseMode MetadataCache::LeftOf(uint64_t ticket, InodeId inode, v1::LeaseMode mode) const {
+  if (ticket < unknown_before_) return v1::LEASE_NONE;
+  const auto downgraded = downgraded_.find(inode);
+  if (downgraded == downgraded_.end()) return mode;
+  if (ticket < downgraded->second.to_none) return v1::LEASE_NONE;
+  return ticket < downgraded->second.to_read ? std::min(mode, v1::LEASE_READ) : mode;
 }
 
-void MetadataCache::Put(uint64_t asked, const v1::Attributes& attributes, const v1::FileMap* file,
+void MetadataCache::Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
                         v1::LeaseMode mode) {
   const InodeId inode(attributes.inode());
-  mode = LeftOf(asked, inode, mode);
+  mode = LeftOf(ticket, inode, mode);
   if (mode == v1::LEASE_NONE) return Erase(inode);
   auto [place, fresh] = nodes_.try_emplace(inode);
   Node& node = place->second;
@@ -61,37 +62,37 @@ void MetadataCache::Put(uint64_t asked, const v1::Attributes& attributes, const 
   if (file != nullptr) {
     *node.entry.mutable_file() = WithoutContents(*file);
   } else if (attributes.version() > known + 1) {
-    node.entry.clear_file();  // more has changed than the name this tells of
+    node.entry.clear_file();  // More has changed than the name that this reply reports.
   }
   while (nodes_.size() > kMostNodes || (names_ > kMostNames && nodes_.size() > 1)) {
     Erase(ages_.front());
   }
 }
 
-void MetadataCache::Learn(uint64_t asked, const v1::EntryResponse& entry) {
+void MetadataCache::Learn(uint64_t ticket, const v1::EntryResponse& entry) {
   absl::MutexLock lock(&mu_);
   if (entry.has_attributes()) {
-    Put(asked, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
+    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
   }
   for (const v1::Witness& witness : entry.also()) {
-    Put(asked, witness.attributes(), nullptr, witness.lease());
+    Put(ticket, witness.attributes(), nullptr, witness.lease());
   }
 }
 
-void MetadataCache::Learn(uint64_t asked, const v1::RemovedResponse& removed) {
+void MetadataCache::Learn(uint64_t ticket, const v1::RemovedResponse& removed) {
   absl::MutexLock lock(&mu_);
   for (const v1::Witness& witness : removed.also()) {
-    if (witness.has_attributes()) Put(asked, witness.attributes(), nullptr, witness.lease());
+    if (witness.has_attributes()) Put(ticket, witness.attributes(), nullptr, witness.lease());
   }
-  // What lost a name: its link count has changed, and is not told.
+  // The inode that lost a name has a new link count, which the reply does not contain.
   if (removed.inode() == 0) return;
-  NoteLowered(InodeId(removed.inode()), v1::LEASE_NONE);
+  NoteDowngrade(InodeId(removed.inode()), v1::LEASE_NONE);
   Erase(InodeId(removed.inode()));
 }
 
 void MetadataCache::Removed(InodeId inode) {
   absl::MutexLock lock(&mu_);
-  NoteLowered(inode, v1::LEASE_NONE);
+  NoteDowngrade(inode, v1::LEASE_NONE);
   Erase(inode);
 }
 
@@ -102,7 +103,7 @@ void MetadataCache::LearnName(InodeId directory, uint64_t version, std::string_v
   if (found == nodes_.end()) return;
   Node& node = found->second;
   names_ -= node.names.erase(Key(name));
-  // Older than another change of ours that was answered before: that one may have been of the name.
+  // The reply to a newer change by this mount arrived first, and it may have changed this name.
   if (version < node.entry.attributes().version()) return;
   AddName(node, name, child);
 }
@@ -112,11 +113,11 @@ void MetadataCache::AddName(Node& node, std::string_view name, InodeId child) {
   if (node.names.try_emplace(Key(name), child).second) ++names_;
 }
 
-void MetadataCache::Learn(uint64_t asked, const v1::ReadDirectoryResponse& listing,
+void MetadataCache::Learn(uint64_t ticket, const v1::ReadDirectoryResponse& listing,
                           InodeId directory) {
   absl::MutexLock lock(&mu_);
   const v1::Witness& witness = listing.directory();
-  if (witness.has_attributes()) Put(asked, witness.attributes(), nullptr, witness.lease());
+  if (witness.has_attributes()) Put(ticket, witness.attributes(), nullptr, witness.lease());
   const auto found = nodes_.find(directory);
   const bool current = found != nodes_.end() &&
                        witness.attributes().version() == found->second.entry.attributes().version();
@@ -126,7 +127,7 @@ void MetadataCache::Learn(uint64_t asked, const v1::ReadDirectoryResponse& listi
   for (const v1::DirectoryEntry& item : listing.entries()) {
     const v1::EntryResponse& entry = item.entry();
     if (!entry.has_attributes()) continue;
-    Put(asked, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
+    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
   }
 }
 
@@ -143,9 +144,9 @@ const MetadataCache::Node* MetadataCache::FindFresh(InodeId inode) const {
 std::optional<v1::EntryResponse> MetadataCache::Find(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(inode);
-  const bool tells = node != nullptr && clock_.Now() - node->learned < kReadByOthers &&
-                     (node->entry.has_file() || !S_ISREG(node->entry.attributes().mode()));
-  return tells ? std::optional(node->entry) : std::nullopt;
+  const bool usable = node != nullptr && clock_.Now() - node->learned < kReadByOthers &&
+                      (node->entry.has_file() || !S_ISREG(node->entry.attributes().mode()));
+  return usable ? std::optional(node->entry) : std::nullopt;
 }
 
 std::optional<v1::Attributes> MetadataCache::FindAttributes(InodeId inode) const {
@@ -205,22 +206,22 @@ void MetadataCache::Erase(InodeId inode) {
   nodes_.erase(found);
 }
 
-void MetadataCache::NoteLowered(InodeId inode, v1::LeaseMode keep) {
-  Lowering& lowering = lowered_[inode];
-  (keep == v1::LEASE_NONE ? lowering.to_none : lowering.to_read) = ++now_;
-  lowerings_.emplace_back(now_, inode);
-  if (lowerings_.size() <= kMostLowerings) return;
-  const auto [at, oldest] = lowerings_.front();
-  lowerings_.pop_front();
-  const auto last = lowered_.find(oldest);
-  if (std::max(last->second.to_none, last->second.to_read) == at) lowered_.erase(last);
+void MetadataCache::NoteDowngrade(InodeId inode, v1::LeaseMode keep) {
+  DowngradeTickets& tickets = downgraded_[inode];
+  (keep == v1::LEASE_NONE ? tickets.to_none : tickets.to_read) = ++ticket_;
+  downgrade_history_.emplace_back(ticket_, inode);
+  if (downgrade_history_.size() <= kMostDowngrades) return;
+  const auto [at, oldest] = downgrade_history_.front();
+  downgrade_history_.pop_front();
+  const auto last = downgraded_.find(oldest);
+  if (std::max(last->second.to_none, last->second.to_read) == at) downgraded_.erase(last);
   unknown_before_ = std::max(unknown_before_, at);
 }
 
 void MetadataCache::Downgrade(InodeId inode, v1::LeaseMode keep) {
   {
     absl::MutexLock lock(&mu_);
-    NoteLowered(inode, keep);
+    NoteDowngrade(inode, keep);
     if (keep != v1::LEASE_NONE) {
       const auto found = nodes_.find(inode);
       if (found != nodes_.end()) found->second.mode = std::min(found->second.mode, keep);
@@ -247,7 +248,7 @@ bool MetadataCache::Renew(BootTime sent, uint64_t term) {
 void MetadataCache::Forget(v1::LeaseMode most) {
   {
     absl::MutexLock lock(&mu_);
-    unknown_before_ = ++now_;
+    unknown_before_ = ++ticket_;
     renewed_ = {};
     std::vector<InodeId> forgotten;
     for (const auto& [inode, node] : nodes_) {
@@ -269,7 +270,7 @@ void MetadataCache::DropAllLeases() {
 void MetadataCache::DropEntries() {
   {
     absl::MutexLock lock(&mu_);
-    unknown_before_ = ++now_;
+    unknown_before_ = ++ticket_;
     for (auto& [inode, node] : nodes_) {
       node.entry.Clear();
       DropNames(node);

@@ -1,5 +1,6 @@
-// What this mount may use without asking a metaserver (decision 0011): inodes with their
-// attributes, names of directories, absent ones too, each under a lease that can be recalled.
+// Caches the metadata that this mount may use without asking a metaserver (decision 0011): inodes
+// with their attributes, and directory entries, including negative ones. Each is held under a lease
+// that the metaserver can recall.
 #pragma once
 
 #include <cstdint>
@@ -21,86 +22,90 @@
 
 namespace cairn::client {
 
-// Thread-safe. The kernel is told without a lock of the book.
+// Thread-safe. It never holds its lock while it notifies the kernel.
 class MetadataCache {
  public:
-  // `kernel` hears when what it was told is under no lease any more; null: it is told nothing.
+  // The cache notifies `kernel` when a lease no longer covers what the kernel has cached. `kernel`
+  // may be null.
   explicit MetadataCache(const Clock& clock, KernelInvalidator* kernel = nullptr)
       : clock_(clock), kernel_(kernel) {}
 
-  // To be asked before a request is sent, and given back with its answer: a lease that was recalled
-  // in between is not taken for one.
+  // The caller takes a ticket before it sends a request, and passes it to Learn with the reply.
+  // This lets the cache ignore a lease that was recalled while the request was in flight.
   uint64_t Ticket() const;
-  void Learn(uint64_t asked, const v1::EntryResponse& entry);
-  void Learn(uint64_t asked, const v1::RemovedResponse& removed);
-  // The same for the answer to a change of this mount: the kernel's attributes are from before.
+  void Learn(uint64_t ticket, const v1::EntryResponse& entry);
+  void Learn(uint64_t ticket, const v1::RemovedResponse& removed);
+  // Learns the reply to a change by this mount, and reports that the kernel's attributes are stale.
   template <typename Response>
-  void LearnOwnChange(uint64_t asked, v1::Method method, const Response& response) {
-    Learn(asked, response);
+  void LearnOwnChange(uint64_t ticket, v1::Method method, const Response& response) {
+    Learn(ticket, response);
     if (kernel_ != nullptr) kernel_->OnOwnChange(method, response);
   }
-  // At `version` of the directory the name stood for `child`; 0: for nothing. From any answer, own
-  // changes too.
+  // Records that `name` referred to `child` at `version` of the directory, or did not exist if
+  // `child` is 0. Any reply can supply this, including the reply to a change by this mount.
   void LearnName(InodeId directory, uint64_t version, std::string_view name, InodeId child);
-  // The answers to one request, all taken in under one lock.
-  void Learn(uint64_t asked, const v1::ReadDirectoryResponse& listing, InodeId directory);
+  // Caches all entries of one listing atomically.
+  void Learn(uint64_t ticket, const v1::ReadDirectoryResponse& listing, InodeId directory);
 
-  // As the metaserver would answer now; nullopt: it has to be asked.
+  // These return what the metaserver would reply now, or nullopt if the caller must ask it.
   std::optional<v1::EntryResponse> Find(InodeId inode) const;
   std::optional<v1::Attributes> FindAttributes(InodeId inode) const;
   std::optional<InodeId> FindName(InodeId directory, std::string_view name) const;
-  // `version`: of the inode as the caller knows it. The lease may have come with an answer to
-  // another call, which this one has yet to learn from.
+  // Returns whether a lease covers `version`, the version of the inode that the caller knows. The
+  // lease may have come with a newer version, in a reply that the caller has not applied yet.
   bool MayRead(InodeId inode, uint64_t version = UINT64_MAX) const;
-  // How long the kernel may use the attributes of this version that it is about to be told. 0: not
-  // at all.
+  // Returns how long the kernel may cache this version of the attributes, which it is about to
+  // receive. Zero means that it must not cache them.
   Duration KernelTimeout(InodeId inode, uint64_t version) const;
-  // A metaserver answered lately.
+  // Returns whether a metaserver has renewed the leases within timing::kMountLease.
   bool IsRenewed() const;
-  // Also while no metaserver answers: nobody else reads the file before this mount is shut out.
-  // `version`: of the file as whoever asks knows it. He must have taken in the answer that brought
-  // the lease: others may have made the file longer before.
+  // Returns whether this mount holds the write lease. The lease stays valid while no metaserver
+  // replies, because no other mount reads the file until this one is fenced. `version` is the
+  // version that the caller knows. The caller must have applied the reply that granted the lease,
+  // because other mounts may have extended the file before the grant.
   bool MayWrite(InodeId inode, uint64_t version = UINT64_MAX) const;
 
-  // A recall, or the end of writing: no more than `keep` is left.
+  // Reduces the lease to at most `keep`, after a recall or when writing ends.
   void Downgrade(InodeId inode, v1::LeaseMode keep);
-  // It has no name any more, and was closed: nobody will ask about it, not even the kernel.
+  // Drops an inode that is unlinked and closed. Not even the kernel will ask about it again.
   void Removed(InodeId inode);
-  // The metaserver that leads in `term` answered a Listen sent at `sent`: it knows of all leases
-  // since. False: it is another term, and what was read in earlier ones is forgotten.
+  // Renews all leases as of `sent`, the send time of a Listen request that the leader of `term` has
+  // replied to. If the term has changed, it drops the read leases and returns false.
   bool Renew(BootTime sent, uint64_t term);
-  // It may know of none any more. Leases to write last as long as the session.
+  // This is called when the metaserver may have forgotten the read leases. Write leases last as
+  // long as the session.
   void DropReadLeases();
-  void DropAllLeases();  // the session is gone
-  // A change of this mount may have been made: nobody recalls what it changed.
+  void DropAllLeases();  // This is called when the session is lost.
+  // Drops the cached attributes and names when a change by this mount has an unknown outcome. A
+  // mount receives no recall for its own changes.
   void DropEntries();
 
  private:
   struct Node {
     v1::EntryResponse entry;
     v1::LeaseMode mode = v1::LEASE_NONE;
-    uint64_t writes_since = 0;  // the version with which the lease to write came
+    uint64_t writes_since = 0;  // The write lease was granted at this version.
     BootTime learned{};
     absl::flat_hash_map<std::string, InodeId> names;
     std::list<InodeId>::iterator age;
   };
-  struct Lowering {  // when it was last lowered to each
+  struct DowngradeTickets {  // The tickets at which a lease was last downgraded to each mode.
     uint64_t to_none = 0;
     uint64_t to_read = 0;
   };
 
-  // Null: it is not known, or not any more.
+  // Returns null if the inode is not cached or its lease has expired.
   const Node* FindFresh(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Duration TimeLeft(InodeId inode, uint64_t version) const;
-  void Put(uint64_t asked, const v1::Attributes& attributes, const v1::FileMap* file,
+  void Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
            v1::LeaseMode mode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  v1::LeaseMode LeftOf(uint64_t asked, InodeId inode, v1::LeaseMode mode) const
+  v1::LeaseMode LeftOf(uint64_t ticket, InodeId inode, v1::LeaseMode mode) const
       ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void AddName(Node& node, std::string_view name, InodeId child) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Erase(InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Forget(v1::LeaseMode most);
-  // An answer to what was asked before brings no more than `keep`.
-  void NoteLowered(InodeId inode, v1::LeaseMode keep) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Records a downgrade, so that replies to earlier requests grant at most `keep`.
+  void NoteDowngrade(InodeId inode, v1::LeaseMode keep) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropNames(Node& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsFresh() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
@@ -108,15 +113,15 @@ class MetadataCache {
   KernelInvalidator* const kernel_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, Node> nodes_ ABSL_GUARDED_BY(mu_);
-  std::list<InodeId> ages_ ABSL_GUARDED_BY(mu_);  // oldest first
-  size_t names_ ABSL_GUARDED_BY(mu_) = 0;         // in all nodes
+  std::list<InodeId> ages_ ABSL_GUARDED_BY(mu_);  // The oldest comes first.
+  size_t names_ ABSL_GUARDED_BY(mu_) = 0;         // This counts the names in all nodes.
   BootTime renewed_ ABSL_GUARDED_BY(mu_){};
   uint64_t term_ ABSL_GUARDED_BY(mu_) = 0;
-  // What was lowered lately. Whatever was asked before the oldest of them brings no lease.
-  uint64_t now_ ABSL_GUARDED_BY(mu_) = 0;
+  // These track recent downgrades. A reply grants no lease if its ticket predates that history.
+  uint64_t ticket_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t unknown_before_ ABSL_GUARDED_BY(mu_) = 0;
-  absl::flat_hash_map<InodeId, Lowering> lowered_ ABSL_GUARDED_BY(mu_);
-  std::deque<std::pair<uint64_t, InodeId>> lowerings_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, DowngradeTickets> downgraded_ ABSL_GUARDED_BY(mu_);
+  std::deque<std::pair<uint64_t, InodeId>> downgrade_history_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

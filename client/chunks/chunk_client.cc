@@ -70,7 +70,7 @@ std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
   return present;
 }
 
-// The answers of requests sent side by side.
+// Collects the replies to sync requests that are in flight in parallel.
 struct SyncReplies {
   absl::Mutex mu;
   size_t missing ABSL_GUARDED_BY(mu) = 0;
@@ -83,8 +83,8 @@ struct SyncReplies {
     --missing;
     if (status.ok()) return;
     if (status.code() == ErrorCode::kIoError && chunks.HasOwnWrites()) {
-      // Power was lost since they were written. What is there now is still to be synced: other
-      // chunks of the batch lost nothing.
+      // The servers lost power after these writes. The batch must still be synced, because its
+      // other chunks lost nothing.
       failed.AddAll(chunks.WithoutOwnWrites());
       if (lost.ok()) lost = status;
       return;
@@ -101,9 +101,9 @@ struct SyncBatch {
 
   void Add(v1::ChunkAddress address, Epoch oldest) {
     chunks.Add(address.index(), oldest);
-    // A chunk without own writes has none that is older than this epoch.
+    // A chunk with no unsynced write by this mount reports the current epoch.
     request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
-    if (request.chunks_size() > 0) address.clear_token();  // that of the first one counts
+    if (request.chunks_size() > 0) address.clear_token();  // Only the first chunk's token is used.
     *request.add_chunks() = std::move(address);
   }
 };
@@ -130,7 +130,7 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
       pool_(pool),
       near_full_(near_full),
       local_(local) {
-  // A mount that comes back with its session must not repeat the numbers of its earlier life.
+  // A mount that restarts and resumes its session must not reuse earlier sequence numbers.
   WallTime now = SystemClock().WallNow();
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
 }
@@ -175,7 +175,7 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
                                       bool must_exist, Deadline deadline) {
   const uint32_t chunk_size = file.chunk_size();
   const auto index = static_cast<uint32_t>(offset / chunk_size);
-  must_exist = must_exist && file.HasChunk(index);  // The file may have been cut meanwhile.
+  must_exist = must_exist && file.HasChunk(index);  // The file may have been truncated meanwhile.
   ASSIGN_OR_RETURN(Target target, FindTarget(file, index, TokenUse::kRead, deadline));
   const auto in_chunk = static_cast<uint32_t>(offset % chunk_size);
   std::optional<Payload> here =
@@ -267,7 +267,7 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
   }
 }
 
-// One write from its first try to its last. Its callbacks keep it alive.
+// Carries one write through all of its retries. Its callbacks keep it alive.
 class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWrite> {
  public:
   PendingWrite(ChunkClient* client, ChunkFilePtr file, ChunkWrite write, Deadline deadline,
@@ -295,8 +295,8 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
       return done_(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
     }
     if (const Status found = FindSource(); !found.ok()) return OnFailure(found);
-    // This check comes after the address has listed the cuts, because a later cut drops the write
-    // anyway. A hole stores no bytes and so needs no reservation.
+    // This check comes after the address has listed the truncations, because a later truncation
+    // drops the write anyway. A hole stores no bytes and so needs no reservation.
     if (write_.fill != v1::WriteChunkRequest::FILL_HOLE &&
         file_->NeedsReservation(write_.offset, write_.offset + write_.length)) {
       return done_(OkStatus(), {.needs_reservation = true});
@@ -358,7 +358,7 @@ void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, 
       ->Send();
 }
 
-// Syncs the first of what is left, and leaves there what is not synced.
+// Syncs the first of the remaining chunks. Chunks that are still unsynced stay in `outcome`.
 Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline) {
   std::vector<SyncBatch> batches;
   absl::flat_hash_map<const Channel*, size_t> batch_of;

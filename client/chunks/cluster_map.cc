@@ -44,7 +44,7 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()), server->second};
 }
 
-// A map has the rows of all pools, also of those that were asked for by nobody and have no groups.
+// A map lists all pools, including those that were never used and so have no groups yet.
 bool ClusterMapCache::Knows(const v1::Layout& layout) const {
   auto pool = pools_.find(layout.pool());
   return pool != pools_.end() && GroupsOf(pool->second, layout.generation()).count > 0;

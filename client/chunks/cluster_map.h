@@ -13,8 +13,9 @@
 
 namespace cairn::client {
 
-// The placement group of chunk `index`: namespace/locate.h chooses among the groups of the pool's
-// generation that the file was made in. kUnavailable: the pool is not known to have any of it.
+// Returns the placement group of chunk `index`. namespace/locate.h chooses it from the pool
+// generation that the file was created in. Returns kUnavailable if no group of that generation is
+// known.
 Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t index);
 
 // Thread-safe.
@@ -23,15 +24,15 @@ class ClusterMapCache {
   ClusterMapCache(MetadataClient* metadata, bool allow_unix)
       : metadata_(metadata), allow_unix_(allow_unix) {}
 
-  // From memory only. kUnavailable: not known, or no member of the group is active. kIoError: what
-  // the group held was given up as lost.
+  // Returns the route from the cached map. Returns kUnavailable if the route is unknown or the
+  // group has no active member, and kIoError if the group's data was declared lost.
   Result<Route> Get(const v1::Layout& layout, uint32_t index) const;
-  // As Get; fetches the map first if it does not know the pool.
+  // Works like Get, but fetches the map first if the pool is unknown.
   Result<Route> Locate(const v1::Layout& layout, uint32_t index, Deadline deadline);
-  // On return the map is not older than `moment` and has the groups of the layout, which are made
-  // on their first use: one fetch serves all who wait for the same ones.
+  // Ensures that the map is not older than `moment` and has the layout's groups, which are created
+  // on first use. Callers that wait for the same groups share one fetch.
   Status Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline);
-  // Takes in a map, or what changed in it.
+  // Applies a full map or an incremental update.
   void Apply(const v1::ClusterMap& map);
 
  private:
@@ -42,7 +43,7 @@ class ClusterMapCache {
   mutable absl::Mutex mu_;
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   bool fetching_ ABSL_GUARDED_BY(mu_) = false;
-  BootTime fresh_at_ ABSL_GUARDED_BY(mu_);  // when the last finished fetch was sent
+  BootTime fresh_at_ ABSL_GUARDED_BY(mu_);  // The last successful fetch was sent at this time.
   absl::flat_hash_map<uint32_t, v1::Pool> pools_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint32_t, v1::PlacementGroup> groups_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint32_t, Address> servers_ ABSL_GUARDED_BY(mu_);

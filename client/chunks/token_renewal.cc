@@ -14,9 +14,9 @@ namespace cairn::client {
 
 namespace {
 
-constexpr size_t kMostTokens = 1000;  // in one request
+constexpr size_t kMostTokens = 1000;  // One request carries at most this many.
 
-// In the order of `old`; empty where there is no new one.
+// Returns the new tokens in the order of `old`. A token that was not renewed is empty.
 std::vector<std::string> AskForNew(MetadataClient& metadata, SessionId session,
                                    const std::vector<std::string>& old, Deadline deadline) {
   v1::RenewTokensRequest request;
@@ -44,7 +44,7 @@ std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags
   *request.mutable_caller() = opener;
   request.set_inode(file.id().value);
   request.set_flags(static_cast<uint32_t>(flags));
-  // The session holds the inode already: this Open and a Close cannot meet (OpenRegistry).
+  // The session already holds the inode, so this Open cannot race with a Close (see OpenRegistry).
   auto entry =
       metadata.Change<v1::EntryResponse>(v1::METADATA_OPEN, std::move(request), file.session());
   if (entry.has_value()) return entry->token();
@@ -52,7 +52,7 @@ std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags
   return {};
 }
 
-// The tokens of files of one session, and whose they are.
+// Holds tokens of one session, and the file and use that each belongs to.
 struct Batch {
   std::vector<std::string> old;
   std::vector<std::pair<ChunkFilePtr, TokenUse>> owners;

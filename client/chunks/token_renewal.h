@@ -1,5 +1,5 @@
-// New tokens for old ones: for a file whose tokens a chunkserver has refused, and for all files now
-// and then, so that one that is not used for long stays open with the rights it was opened with.
+// Renews the tokens of one file when a chunkserver refuses them, and those of all files
+// periodically, so that an idle file keeps the rights it was opened with.
 #pragma once
 
 #include <vector>
@@ -9,12 +9,13 @@
 
 namespace cairn::client {
 
-// Once for all requests that were refused together: nothing is asked when tokens have come since
-// the refused try began. What cannot be renewed is opened again, as whoever opened it. Blocks at
-// most until the deadline; without success the old tokens stay.
+// Renews the tokens once for all requests that were refused together: it sends nothing if new
+// tokens have arrived since the refused attempt `began`. If a token cannot be renewed, it reopens
+// the file as the original opener. It blocks at most until the deadline, and keeps the old tokens
+// on failure.
 void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Deadline deadline);
 
-// Of all these files, many in one request. What cannot be renewed now stays as it is.
+// Renews the tokens of `files` in batches. A token that cannot be renewed now stays unchanged.
 void RenewAllTokens(MetadataClient& metadata, const std::vector<ChunkFilePtr>& files,
                     Duration patience);
 

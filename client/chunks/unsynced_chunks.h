@@ -1,4 +1,4 @@
-// Which chunks of a file the next fsync has to cover, and since when.
+// Tracks which chunks of a file the next fsync must cover, and since which epoch.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,12 @@
 
 namespace cairn::client {
 
-// Nothing that this mount wrote there is unsynced.
+// Marks a chunk in which this mount has no unsynced write.
 inline constexpr Epoch kNoOwnWrite{std::numeric_limits<uint64_t>::max()};
 
-// Chunk indexes, each with the epoch of its placement group in which the oldest write of this mount
-// was acknowledged that no fsync has covered (decision 0006). Neighbours that say the same are one
-// run. A value. Thread-compatible.
+// Maps each chunk index to the epoch of its placement group in which this mount's oldest unsynced
+// write was acknowledged (decision 0006). Adjacent chunks with the same epoch form one run. It is a
+// value type. Thread-compatible.
 class UnsyncedChunks {
  public:
   struct Run {
@@ -27,20 +27,21 @@ class UnsyncedChunks {
   void Add(uint32_t index, Epoch written) { AddRange(index, uint64_t{index} + 1, written); }
   void AddRange(uint64_t first, uint64_t end, Epoch written);
   void AddAll(const UnsyncedChunks& other);
-  // Chunks that hold what others may have written, or this mount long ago.
+  // Adds chunks that other mounts may have written, or that this mount wrote long ago.
   void AddUnknown(const RunSet& chunks);
 
   bool empty() const { return runs_.empty(); }
   uint64_t count() const;
   bool HasOwnWrites() const;
-  // The same chunks; that this mount wrote to them is forgotten.
+  // Returns the same chunks, all marked kNoOwnWrite.
   UnsyncedChunks WithoutOwnWrites() const;
-  const std::map<uint64_t, Run>& runs() const { return runs_; }  // first -> end and epoch, disjoint
+  // The runs are disjoint and keyed by their first index.
+  const std::map<uint64_t, Run>& runs() const { return runs_; }
 
  private:
-  // A run that has `index` inside begins there from now on.
+  // Splits the run that contains `index`, so that a new run begins there.
   void SplitAt(uint64_t index);
-  // Runs that meet in [first, end] and say the same become one.
+  // Merges adjacent runs in [first, end] that have the same epoch.
   void Merge(uint64_t first, uint64_t end);
 
   std::map<uint64_t, Run> runs_;

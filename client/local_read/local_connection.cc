@@ -13,8 +13,9 @@
 namespace cairn::client {
 namespace {
 
-// Said by a server these words mean one chunk only, and for now.
-bool IsOfTheDoor(ErrorCode code) {
+// Ask() reserves these codes for the state of the connection. In a server's reply they mean only
+// that one chunk is temporarily unavailable.
+bool IsConnectionError(ErrorCode code) {
   return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded ||
          code == ErrorCode::kCorruption || code == ErrorCode::kCancelled;
 }
@@ -42,13 +43,13 @@ Result<LocalConnection::Opened> LocalConnection::Ask(const v1::ChunkAddress& chu
   v1::OpenChunkRequest request;
   request.set_wanted_server(server_.value);
   *request.mutable_chunk() = chunk;
-  if (!asking_.TryLock()) return Fail(ErrorCode::kCancelled, "another thread is asking");
-  const auto ask = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(asking_) -> Result<Opened> {
+  if (!request_mu_.TryLock()) return Fail(ErrorCode::kCancelled, "another thread is asking");
+  const auto ask = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(request_mu_) -> Result<Opened> {
     ASSIGN_OR_RETURN(Packet packet, Exchange(request));
-    return Take(std::move(packet));
+    return ParseReply(std::move(packet));
   };
   Result<Opened> opened = ask();
-  asking_.Unlock();
+  request_mu_.Unlock();
   return opened;
 }
 
@@ -63,14 +64,14 @@ Result<Packet> LocalConnection::Exchange(const v1::OpenChunkRequest& request) {
   return Fail(ErrorCode::kUnavailable, "{}", packet.error().message());
 }
 
-Result<LocalConnection::Opened> LocalConnection::Take(Packet packet) {
+Result<LocalConnection::Opened> LocalConnection::ParseReply(Packet packet) {
   Opened opened;
   if (!opened.answer.ParseFromString(packet.bytes)) {
     return Fail(ErrorCode::kCorruption, "an answer about a local read does not parse");
   }
   if (opened.answer.code() != 0) {
     const auto code = static_cast<ErrorCode>(opened.answer.code());
-    return Fail(IsOfTheDoor(code) ? ErrorCode::kBusy : code, "{}", opened.answer.message());
+    return Fail(IsConnectionError(code) ? ErrorCode::kBusy : code, "{}", opened.answer.message());
   }
   const size_t expected = mapped_ == nullptr ? 2 : 1;
   if (packet.descriptors.size() != expected) {
@@ -86,7 +87,8 @@ Result<LocalConnection::Opened> LocalConnection::Take(Packet packet) {
 }
 
 bool LocalConnection::IsOpen() const {
-  // Not by reading: an answer to somebody else may lie before the end.
+  // A read cannot detect the close, because another thread's reply may precede the end of the
+  // stream.
   pollfd state{socket_.get(), POLLRDHUP, 0};
   return poll(&state, 1, 0) == 0;
 }

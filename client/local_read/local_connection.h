@@ -1,4 +1,4 @@
-// This mount's connection to the socket for local reads of one disk of this host.
+// A connection to the local-read socket of a chunkserver, for one disk of this host.
 #pragma once
 
 #include <atomic>
@@ -19,10 +19,11 @@ namespace cairn::client {
 // Thread-safe.
 class LocalConnection {
  public:
-  // A server that takes longer than this is held up by something that frames know how to wait for.
+  // The reply timeout. After it the read falls back to frames, which can wait for a slow server.
   static constexpr Duration kPatience = std::chrono::milliseconds(200);
 
-  // `socket` is that of frames. Does not wait. kUnavailable: nobody is there.
+  // Connects without blocking. `socket` is the path of the server's frame socket. Returns
+  // kUnavailable if no server listens.
   static Result<std::shared_ptr<LocalConnection>> Connect(const std::string& socket,
                                                           ServerId server);
 
@@ -30,26 +31,27 @@ class LocalConnection {
     v1::OpenChunkResponse answer;
     Descriptor file;
   };
-  // kCancelled: another thread is asking. kUnavailable, kDeadlineExceeded, kCorruption: the door is
-  // of no use any more. Others: the server says no.
+  // Requests the chunk's file. Returns kCancelled if another thread has a request in flight. After
+  // kUnavailable, kDeadlineExceeded or kCorruption the connection is unusable. Any other error is a
+  // refusal by the server.
   Result<Opened> Ask(const v1::ChunkAddress& chunk);
 
-  // Null before the first chunk was opened.
+  // Returns the server's shared page, or null until the first chunk has been opened.
   const LocalPageView* page() const { return page_.load(); }
-  // The server lives and has not shut this session out.
+  // Returns true if the server is alive and has not fenced this session.
   bool IsOpen() const;
 
  private:
   LocalConnection(Descriptor socket, ServerId server)
       : socket_(std::move(socket)), server_(server) {}
   Result<Packet> Exchange(const v1::OpenChunkRequest& request)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(asking_);
-  Result<Opened> Take(Packet packet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(asking_);
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(request_mu_);
+  Result<Opened> ParseReply(Packet packet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(request_mu_);
 
   const Descriptor socket_;
   const ServerId server_;
-  absl::Mutex asking_;                                              // nothing waits for it
-  std::unique_ptr<LocalPageView> mapped_ ABSL_GUARDED_BY(asking_);  // set once
+  absl::Mutex request_mu_;  // It is only taken with TryLock(), so no thread waits for it.
+  std::unique_ptr<LocalPageView> mapped_ ABSL_GUARDED_BY(request_mu_);  // It is set once.
   std::atomic<const LocalPageView*> page_{nullptr};
 };
 using LocalConnectionPtr = std::shared_ptr<LocalConnection>;

@@ -12,7 +12,7 @@
 namespace cairn::client {
 namespace {
 
-// As many bytes as the file has; false: it cannot be read.
+// Fills `out`, with zeros past the end of the file. Returns false on a read error.
 bool ReadFully(int file, uint64_t offset, std::span<std::byte> out) {
   while (!out.empty()) {
     const ssize_t got = pread(file, out.data(), out.size(), static_cast<off_t>(offset));
@@ -28,21 +28,22 @@ bool ReadFully(int file, uint64_t offset, std::span<std::byte> out) {
 
 }  // namespace
 
-Result<LocalGrantPtr> LocalGrant::Make(LocalConnectionPtr door, const v1::ChunkAddress& asked,
+Result<LocalGrantPtr> LocalGrant::Make(LocalConnectionPtr connection,
+                                       const v1::ChunkAddress& requested,
                                        LocalConnection::Opened opened) {
   const v1::OpenChunkResponse& answer = opened.answer;
   const auto blocks = static_cast<size_t>(answer.crcs_size());
-  if (answer.chunk_size() != asked.chunk_size() || blocks > asked.chunk_size() / kBlockSize ||
-      answer.present().size() != (blocks + 7) / 8) {
+  if (answer.chunk_size() != requested.chunk_size() ||
+      blocks > requested.chunk_size() / kBlockSize || answer.present().size() != (blocks + 7) / 8) {
     return Fail(ErrorCode::kCorruption, "an answer about a local read does not fit its chunk");
   }
   std::shared_ptr<LocalGrant> grant(new LocalGrant());
-  grant->door_ = std::move(door);
+  grant->connection_ = std::move(connection);
   grant->file_ = std::move(opened.file);
-  grant->id_ = {InodeId(asked.inode()), asked.index()};
-  grant->group_ = PgId(asked.group());
-  grant->epoch_ = asked.epoch();
-  grant->generation_ = asked.generation();
+  grant->id_ = {InodeId(requested.inode()), requested.index()};
+  grant->group_ = PgId(requested.group());
+  grant->epoch_ = requested.epoch();
+  grant->generation_ = requested.generation();
   grant->chunk_change_ = answer.chunk_change();
   grant->group_change_ = answer.group_change();
   grant->crcs_.assign(answer.crcs().begin(), answer.crcs().end());
@@ -56,7 +57,7 @@ bool LocalGrant::Fits(const v1::ChunkAddress& chunk) const {
 }
 
 bool LocalGrant::Unchanged() const {
-  const LocalPageView& page = *door_->page();
+  const LocalPageView& page = *connection_->page();
   return page.ChunkChange(id_) == chunk_change_ && page.GroupChange(group_) == group_change_;
 }
 
@@ -65,7 +66,7 @@ bool LocalGrant::IsPresent(size_t block) const {
   return ((static_cast<unsigned char>(present_[block / 8]) >> (block % 8)) & 1) != 0;
 }
 
-// False: a block does not match, or the file cannot be read.
+// Returns false if a block fails its CRC or the file cannot be read.
 bool LocalGrant::FillBlocks(uint32_t offset, std::span<std::byte> out) const {
   if (!ReadFully(file_.get(), offset, out)) return false;
   for (size_t at = 0; at < out.size(); at += kBlockSize) {
@@ -85,14 +86,15 @@ LocalGrant::Read LocalGrant::ReadBlocks(const Clock& clock, uint32_t offset,
   if (!Unchanged()) return {Outcome::kChanged, {}};
   Payload bytes = Payload::Allocate(length);
   const bool matches = FillBlocks(offset, bytes.writable());
-  // A byte of a later change is only seen after that change has begun. This look finds it (rule C8)
-  // without leaving it to the 32 bits of a CRC, and tells it from damage. And nobody else was the
-  // primary when the bytes were read, if the lease held then (rule C1): it is looked at first, for
-  // one that came anew after others had served came after the news of them.
+  // A change is counted before any of its bytes are visible. The second check of the counters
+  // therefore detects it (rule C8) without relying on a 32-bit CRC, and distinguishes it from
+  // damage. If the lease held, no other server was primary during the read (rule C1). The lease is
+  // checked first: a server that regains it after others have served publishes the group change
+  // before the new lease.
   std::atomic_thread_fence(std::memory_order_seq_cst);
-  const bool lease_held = door_->page()->LeaseHolds(clock.Now());
+  const bool lease_held = connection_->page()->LeaseHolds(clock.Now());
   if (!Unchanged()) return {Outcome::kChanged, {}};
-  if (!lease_held || !door_->IsOpen()) return {Outcome::kEnded, {}};
+  if (!lease_held || !connection_->IsOpen()) return {Outcome::kEnded, {}};
   if (!matches) return {Outcome::kDamaged, {}};
   return {Outcome::kBelieved, std::move(bytes)};
 }

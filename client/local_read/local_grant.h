@@ -1,5 +1,6 @@
-// The right to read one chunk's file without asking, and the rules by which what was read is
-// believed: right CRCs, and a page that showed the same before and after (rules C1, C8).
+// A grant allows reading one chunk's file without further requests. A read is valid if its CRCs
+// match, the server holds its lease (rule C1), and the shared page shows the same change counters
+// before and after it (rule C8: a reader never sees new bytes and then old ones).
 #pragma once
 
 #include <memory>
@@ -15,30 +16,31 @@ namespace cairn::client {
 // Immutable, thread-safe.
 class LocalGrant {
  public:
-  // kCorruption: the answer does not fit the chunk that was asked for.
-  static Result<std::shared_ptr<const LocalGrant>> Make(LocalConnectionPtr door,
-                                                        const v1::ChunkAddress& asked,
+  // Returns kCorruption if the reply does not fit the requested chunk.
+  static Result<std::shared_ptr<const LocalGrant>> Make(LocalConnectionPtr connection,
+                                                        const v1::ChunkAddress& requested,
                                                         LocalConnection::Opened opened);
 
-  // False: chunk or group are not what they were, and it will never be of use again.
+  // Returns false once the chunk or its group has changed. The grant never becomes valid again.
   bool IsCurrent() const { return Unchanged(); }
-  // It was given for this group, epoch and generation of the file (rule C9).
+  // Returns whether the grant is for this group, epoch and file generation (rule C9: truncation
+  // works by generations).
   bool Fits(const v1::ChunkAddress& chunk) const;
 
   enum class Outcome {
-    kBelieved,
-    kChanged,  // the chunk or its group did, or it is just being changed
-    kDamaged,  // nothing changed, and yet a block does not match
-    kEnded,    // the server has no lease, or is gone, or shut this session out
+    kBelieved,  // The bytes are valid.
+    kChanged,   // The chunk or its group has changed or is changing.
+    kDamaged,   // Nothing changed, but a block is unreadable or fails its CRC.
+    kEnded,     // The server has no lease, has exited, or has fenced this session.
   };
   struct Read {
     Outcome outcome = Outcome::kEnded;
-    Payload bytes;  // kBelieved
+    Payload bytes;  // This is set only for kBelieved.
   };
-  // REQUIRES: whole blocks inside the chunk.
+  // REQUIRES: the range consists of whole blocks inside the chunk.
   Read ReadBlocks(const Clock& clock, uint32_t offset, uint32_t length) const;
 
-  const LocalConnection& door() const { return *door_; }
+  const LocalConnection& connection() const { return *connection_; }
 
  private:
   LocalGrant() = default;
@@ -46,7 +48,7 @@ class LocalGrant {
   bool IsPresent(size_t block) const;
   bool FillBlocks(uint32_t offset, std::span<std::byte> out) const;
 
-  LocalConnectionPtr door_;
+  LocalConnectionPtr connection_;
   Descriptor file_;
   ChunkId id_;
   PgId group_;
@@ -55,7 +57,7 @@ class LocalGrant {
   uint64_t chunk_change_ = 0;
   uint64_t group_change_ = 0;
   std::vector<uint32_t> crcs_;
-  std::string present_;  // bit per block
+  std::string present_;  // It has one bit per block.
 };
 using LocalGrantPtr = std::shared_ptr<const LocalGrant>;
 

@@ -9,7 +9,7 @@ namespace cairn::client {
 
 Result<std::unique_ptr<LocalPageView>> LocalPageView::Map(const Descriptor& file) {
   struct stat attributes {};
-  // A shorter one would kill this process at its end.
+  // Reading the mapping past the end of a shorter file would kill this process.
   if (fstat(file.get(), &attributes) != 0 || !S_ISREG(attributes.st_mode) ||
       static_cast<uint64_t>(attributes.st_size) < sizeof(LocalPageLayout)) {
     return Fail(ErrorCode::kCorruption, "a page for local reads is too short");
@@ -35,7 +35,7 @@ uint64_t LocalPageView::ChunkChange(ChunkId id) const {
 }
 
 std::optional<uint64_t> LocalPageView::QuietChange(ChunkId id) const {
-  // In this order: what had ended by the first look had begun.
+  // `ended` is loaded first, so that every change it counts is also counted in `begun`.
   const uint64_t ended = page_->chunks[LocalSlotOf(id)].ended.load();
   const uint64_t begun = ChunkChange(id);
   if (ended != begun) return std::nullopt;

@@ -1,4 +1,5 @@
-// The reading side of a chunkserver's page (rpc/local_page_layout.h).
+// A read-only mapping of the shared page in which a chunkserver publishes its lease and its change
+// counters (rpc/local_page_layout.h).
 #pragma once
 
 #include <memory>
@@ -11,18 +12,19 @@
 
 namespace cairn::client {
 
-// Thread-safe. Stays readable after the server has ended; then it says nothing about that.
+// Thread-safe. The page stays readable after the server exits, and does not show that it has
+// exited.
 class LocalPageView {
  public:
-  // kCorruption: it is not a page of a version that is known here.
+  // Returns kCorruption if the file is not a page of a supported version.
   static Result<std::unique_ptr<LocalPageView>> Map(const Descriptor& file);
   ~LocalPageView();
   LocalPageView(const LocalPageView&) = delete;
   LocalPageView& operator=(const LocalPageView&) = delete;
 
-  // How often changes of the chunk have begun.
+  // Returns how many changes of the chunk have begun.
   uint64_t ChunkChange(ChunkId id) const;
-  // The same; nothing while one is under way.
+  // Returns the same count, or nullopt while a change is in progress.
   std::optional<uint64_t> QuietChange(ChunkId id) const;
   uint64_t GroupChange(PgId group) const;
   bool LeaseHolds(BootTime now) const;

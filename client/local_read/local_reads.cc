@@ -10,7 +10,7 @@
 namespace cairn::client {
 namespace {
 
-// The mount has other uses for descriptors.
+// Grants get at most a quarter of the descriptor limit, because the mount needs descriptors too.
 size_t GrantBudget(size_t wanted) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 16;
@@ -21,15 +21,15 @@ ChunkId IdOf(const v1::ChunkAddress& chunk) {
   return {InodeId(chunk.inode()), chunk.index()};
 }
 
-bool IsDoorBroken(ErrorCode code) {
+bool IsConnectionBroken(ErrorCode code) {
   return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded ||
          code == ErrorCode::kCorruption;
 }
 
 }  // namespace
 
-LocalReads::LocalReads(bool enabled, const Clock& clock, size_t most_grants)
-    : enabled_(enabled), clock_(clock), most_(GrantBudget(most_grants)) {}
+LocalReads::LocalReads(bool enabled, const Clock& clock, size_t max_grants)
+    : enabled_(enabled), clock_(clock), max_grants_(GrantBudget(max_grants)) {}
 
 LocalReads::Plan LocalReads::PlanRead(const Route& route, const v1::ChunkAddress& chunk,
                                       uint32_t length) {
@@ -38,22 +38,23 @@ LocalReads::Plan LocalReads::PlanRead(const Route& route, const v1::ChunkAddress
   if (session_ != SessionId(chunk.session())) Clear();
   session_ = SessionId(chunk.session());
   const bool is_new = !chunks_.contains(id);
-  Known* const known = Use(id);
-  if (known == nullptr) return {};
-  if (known->grant != nullptr && known->grant->Fits(chunk)) {
-    return MustShow(route.primary) ? Plan() : Plan{known->grant, nullptr};
+  ChunkEntry* const entry = Use(id);
+  if (entry == nullptr) return {};
+  if (entry->grant != nullptr && entry->grant->Fits(chunk)) {
+    return ClaimFrameRead(route.primary) ? Plan() : Plan{entry->grant, nullptr};
   }
-  known->grant.reset();
-  LocalConnectionPtr door = DoorOf(route);
-  if (door == nullptr || !IsWorthAsking(*known, is_new, length, *door, id)) return {};
-  return {nullptr, std::move(door)};
+  entry->grant.reset();
+  LocalConnectionPtr connection = ConnectionTo(route);
+  if (connection == nullptr || !ShouldRequestGrant(*entry, is_new, length, *connection, id))
+    return {};
+  return {nullptr, std::move(connection)};
 }
 
 std::optional<Payload> LocalReads::Read(const Route& route, const v1::ChunkAddress& chunk,
                                         uint32_t offset, uint32_t length) {
   if (!enabled_ || route.address.unix_path.empty()) return std::nullopt;
   Plan plan = PlanRead(route, chunk, length);
-  if (plan.ask != nullptr) plan.grant = Ask(route, plan.ask, chunk);
+  if (plan.connection != nullptr) plan.grant = FetchGrant(route, plan.connection, chunk);
   if (plan.grant == nullptr) return std::nullopt;
   return ReadWith(route, plan.grant, IdOf(chunk), offset, length);
 }
@@ -61,10 +62,10 @@ std::optional<Payload> LocalReads::Read(const Route& route, const v1::ChunkAddre
 bool LocalReads::WillRead(const Route& route, ChunkId id) {
   if (!enabled_ || route.address.unix_path.empty()) return false;
   absl::MutexLock lock(&mu_);
-  if (DoorOf(route) == nullptr) return false;
-  const auto known = chunks_.find(id);
-  if (known == chunks_.end()) return chunks_.size() < most_ || MakesRoom();
-  return known->second.grant != nullptr || !known->second.seen_change;
+  if (ConnectionTo(route) == nullptr) return false;
+  const auto entry = chunks_.find(id);
+  if (entry == chunks_.end()) return chunks_.size() < max_grants_ || CanEvict();
+  return entry->second.grant != nullptr || !entry->second.seen_change;
 }
 
 void LocalReads::EndSession(SessionId session) {
@@ -78,12 +79,12 @@ void LocalReads::Clear() {
   servers_.clear();
 }
 
-// The one that was used least recently goes for another.
-bool LocalReads::MakesRoom() const {
+// Only the least recently used entry is a candidate for eviction.
+bool LocalReads::CanEvict() const {
   return !by_use_.empty() && clock_.Now() >= chunks_.at(by_use_.back()).used + kKept;
 }
 
-LocalReads::Known* LocalReads::Use(ChunkId id) {
+LocalReads::ChunkEntry* LocalReads::Use(ChunkId id) {
   const BootTime now = clock_.Now();
   const auto found = chunks_.find(id);
   if (found != chunks_.end()) {
@@ -91,86 +92,87 @@ LocalReads::Known* LocalReads::Use(ChunkId id) {
     found->second.used = now;
     return &found->second;
   }
-  if (by_use_.size() >= most_) {
-    if (!MakesRoom()) return nullptr;
+  if (by_use_.size() >= max_grants_) {
+    if (!CanEvict()) return nullptr;
     chunks_.erase(by_use_.back());
     by_use_.pop_back();
   }
   by_use_.push_front(id);
-  Known& known = chunks_[id];
-  known.used = now;
-  known.by_use = by_use_.begin();
-  return &known;
+  ChunkEntry& entry = chunks_[id];
+  entry.used = now;
+  entry.by_use = by_use_.begin();
+  return &entry;
 }
 
 void LocalReads::DropStale() {
   absl::MutexLock lock(&mu_);
   for (auto& [id, server] : servers_) {
-    if (server.door != nullptr && !server.door->IsOpen()) CloseDoor(server);
+    if (server.connection != nullptr && !server.connection->IsOpen()) CloseConnection(server);
   }
-  for (auto& [id, known] : chunks_) {
-    if (known.grant == nullptr || known.grant->IsCurrent()) continue;
-    known.seen_change = known.grant->door().page()->ChunkChange(id);
-    known.grant.reset();
+  for (auto& [id, entry] : chunks_) {
+    if (entry.grant == nullptr || entry.grant->IsCurrent()) continue;
+    entry.seen_change = entry.grant->connection().page()->ChunkChange(id);
+    entry.grant.reset();
   }
 }
 
-bool LocalReads::MustShow(ServerId server) {
-  BootTime& show_after = servers_[server].show_after;
+bool LocalReads::ClaimFrameRead(ServerId server) {
+  BootTime& next_frame_read = servers_[server].next_frame_read;
   const BootTime now = clock_.Now();
-  if (now < show_after) return false;
-  show_after = now + kShowEvery;
+  if (now < next_frame_read) return false;
+  next_frame_read = now + kShowEvery;
   return true;
 }
 
-// A connect to a UNIX socket is done or refused at once.
-LocalConnectionPtr LocalReads::DoorOf(const Route& route) {
+// Connecting under the lock is safe: a connect to a UNIX socket succeeds or fails at once.
+LocalConnectionPtr LocalReads::ConnectionTo(const Route& route) {
   Server& server = servers_[route.primary];
   if (server.socket != route.address.unix_path) server = {route.address.unix_path, nullptr, {}, {}};
-  if (server.door != nullptr || clock_.Now() < server.connect_after) return server.door;
-  Result<LocalConnectionPtr> door = LocalConnection::Connect(server.socket, route.primary);
-  if (door.has_value()) {
-    server.door = *std::move(door);
+  if (server.connection != nullptr || clock_.Now() < server.connect_after) return server.connection;
+  Result<LocalConnectionPtr> connection = LocalConnection::Connect(server.socket, route.primary);
+  if (connection.has_value()) {
+    server.connection = *std::move(connection);
   } else {
-    LOG_DEBUG("no local reads server={} cause=\"{}\"", route.primary, door.error());
+    LOG_DEBUG("no local reads server={} cause=\"{}\"", route.primary, connection.error());
     server.connect_after = clock_.Now() + kConnectAgain;
   }
-  return server.door;
+  return server.connection;
 }
 
-bool LocalReads::IsWorthAsking(Known& known, bool is_new, uint32_t length,
-                               const LocalConnection& door, ChunkId id) {
-  if (clock_.Now() < known.ask_after) return false;
-  if (is_new && length < kWorthAsking) return false;
-  if (!known.seen_change || door.page() == nullptr) return true;
-  const std::optional<uint64_t> change = door.page()->QuietChange(id);
-  const bool rests = change == known.seen_change;
-  if (change) known.seen_change = change;
-  return rests;
+bool LocalReads::ShouldRequestGrant(ChunkEntry& entry, bool is_new, uint32_t length,
+                                    const LocalConnection& connection, ChunkId id) {
+  if (clock_.Now() < entry.retry_after) return false;
+  if (is_new && length < kMinFirstReadBytes) return false;
+  if (!entry.seen_change || connection.page() == nullptr) return true;
+  const std::optional<uint64_t> change = connection.page()->QuietChange(id);
+  const bool unchanged = change == entry.seen_change;
+  if (change) entry.seen_change = change;
+  return unchanged;
 }
 
-LocalGrantPtr LocalReads::Ask(const Route& route, const LocalConnectionPtr& door,
-                              const v1::ChunkAddress& chunk) {
-  ++asked_;
-  Result<LocalConnection::Opened> opened = door->Ask(chunk);
-  Result<LocalGrantPtr> grant =
-      opened.has_value() ? LocalGrant::Make(door, chunk, *std::move(opened)) : Fail(opened.error());
+LocalGrantPtr LocalReads::FetchGrant(const Route& route, const LocalConnectionPtr& connection,
+                                     const v1::ChunkAddress& chunk) {
+  ++grant_requests_;
+  Result<LocalConnection::Opened> opened = connection->Ask(chunk);
+  Result<LocalGrantPtr> grant = opened.has_value()
+                                    ? LocalGrant::Make(connection, chunk, *std::move(opened))
+                                    : Fail(opened.error());
   if (grant.has_value()) {
     absl::MutexLock lock(&mu_);
     if (session_ != SessionId(chunk.session())) return nullptr;
-    if (Known* const known = Use(IdOf(chunk)); known != nullptr) {
-      known->grant = *grant;
-      known->seen_change.reset();
-      servers_[route.primary].show_after = clock_.Now() + kShowEvery;
+    if (ChunkEntry* const entry = Use(IdOf(chunk)); entry != nullptr) {
+      entry->grant = *grant;
+      entry->seen_change.reset();
+      servers_[route.primary].next_frame_read = clock_.Now() + kShowEvery;
     }
     return *grant;
   }
   if (grant.error().code() == ErrorCode::kCancelled) return nullptr;
   LOG_DEBUG("no local read chunk={} cause=\"{}\"", IdOf(chunk), grant.error());
-  if (IsDoorBroken(grant.error().code())) {
-    ForgetDoor(route, *door);
+  if (IsConnectionBroken(grant.error().code())) {
+    ForgetConnection(route, *connection);
   } else {
-    Refused(*door, IdOf(chunk));
+    RecordRefusal(*connection, IdOf(chunk));
   }
   return nullptr;
 }
@@ -183,42 +185,44 @@ std::optional<Payload> LocalReads::ReadWith(const Route& route, const LocalGrant
     return std::move(read.bytes);
   }
   if (read.outcome == LocalGrant::Outcome::kDamaged) ++damaged_;
-  if (read.outcome == LocalGrant::Outcome::kEnded && !grant->door().IsOpen()) {
-    ForgetDoor(route, grant->door());
+  if (read.outcome == LocalGrant::Outcome::kEnded && !grant->connection().IsOpen()) {
+    ForgetConnection(route, grant->connection());
     return std::nullopt;
   }
-  // Without a lease the grant may be good again with the next one.
+  // The server has no lease. The grant is kept because the next lease may make it usable again.
   if (read.outcome == LocalGrant::Outcome::kEnded) return std::nullopt;
   absl::MutexLock lock(&mu_);
-  const auto known = chunks_.find(id);
-  if (known == chunks_.end() || known->second.grant != grant) return std::nullopt;
-  known->second.grant.reset();
-  known->second.seen_change = grant->door().page()->ChunkChange(id);
+  const auto entry = chunks_.find(id);
+  if (entry == chunks_.end() || entry->second.grant != grant) return std::nullopt;
+  entry->second.grant.reset();
+  entry->second.seen_change = grant->connection().page()->ChunkChange(id);
   if (read.outcome == LocalGrant::Outcome::kDamaged) {
-    known->second.ask_after = clock_.Now() + kAskAgain;
+    entry->second.retry_after = clock_.Now() + kAskAgain;
   }
   return std::nullopt;
 }
 
-void LocalReads::Refused(const LocalConnection& door, ChunkId id) {
+void LocalReads::RecordRefusal(const LocalConnection& connection, ChunkId id) {
   absl::MutexLock lock(&mu_);
-  Known* const known = Use(id);
-  if (known == nullptr) return;
-  known->ask_after = clock_.Now() + kAskAgain;
-  known->seen_change = door.page() == nullptr ? 0 : door.page()->ChunkChange(id);
+  ChunkEntry* const entry = Use(id);
+  if (entry == nullptr) return;
+  entry->retry_after = clock_.Now() + kAskAgain;
+  entry->seen_change = connection.page() == nullptr ? 0 : connection.page()->ChunkChange(id);
 }
 
-void LocalReads::ForgetDoor(const Route& route, const LocalConnection& door) {
+void LocalReads::ForgetConnection(const Route& route, const LocalConnection& connection) {
   absl::MutexLock lock(&mu_);
   const auto server = servers_.find(route.primary);
-  if (server != servers_.end() && server->second.door.get() == &door) CloseDoor(server->second);
+  if (server != servers_.end() && server->second.connection.get() == &connection)
+    CloseConnection(server->second);
 }
 
-void LocalReads::CloseDoor(Server& server) {
-  for (auto& [id, known] : chunks_) {
-    if (known.grant != nullptr && &known.grant->door() == server.door.get()) known.grant.reset();
+void LocalReads::CloseConnection(Server& server) {
+  for (auto& [id, entry] : chunks_) {
+    if (entry.grant != nullptr && &entry.grant->connection() == server.connection.get())
+      entry.grant.reset();
   }
-  server.door.reset();
+  server.connection.reset();
   server.connect_after = clock_.Now() + kConnectAgain;
 }
 

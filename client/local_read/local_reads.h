@@ -1,5 +1,6 @@
-// Reads chunks of this host's chunkservers from their files. Only a shortcut: whatever is unusual
-// is left to frames, which wait, mend, cut and know the errors. docs/formats/local_reads.md.
+// Reads chunks directly from the files of the chunkservers on this host. This is only a shortcut:
+// every unusual case falls back to frames (ordinary read requests), which handle waiting, repair,
+// truncation and errors. See docs/formats/local_reads.md.
 #pragma once
 
 #include <atomic>
@@ -18,88 +19,93 @@ namespace cairn::client {
 // Thread-safe.
 class LocalReads {
  public:
-  static constexpr size_t kMostGrants = 256;  // each holds a descriptor
-  // A chunk of which only so much is read once is not worth a grant.
-  static constexpr uint32_t kWorthAsking = 64u << 10;
-  static constexpr Duration kAskAgain = std::chrono::milliseconds(500);  // after a refusal
+  static constexpr size_t kMaxGrants = 256;  // Each grant holds a descriptor.
+  // The first read of a chunk requests a grant only if it is at least this long.
+  static constexpr uint32_t kMinFirstReadBytes = 64u << 10;
+  // The delay before a grant is requested again after a refusal or a damaged block.
+  static constexpr Duration kAskAgain = std::chrono::milliseconds(500);
   static constexpr Duration kLookEvery = std::chrono::seconds(2);
-  // One that was used within this time makes no room for another: of more chunks than there may be
-  // grants, read all over, as many as possible keep theirs.
+  // A chunk that was used within this time is not evicted. This avoids thrashing when random reads
+  // cover more chunks than there can be grants.
   static constexpr Duration kKept = std::chrono::seconds(1);
   static constexpr Duration kConnectAgain = std::chrono::seconds(3);
-  // So often one read goes by frames all the same: a server that thinks it has no clients copies
-  // to others as fast as it can (chunkserver/replication/copy_pace.h).
+  // At this interval one read uses frames despite its grant, because a server that sees no clients
+  // copies to other servers at full speed (chunkserver/replication/copy_pace.h).
   static constexpr Duration kShowEvery = std::chrono::milliseconds(500);
 
-  LocalReads(bool enabled, const Clock& clock, size_t most_grants = kMostGrants);
+  LocalReads(bool enabled, const Clock& clock, size_t max_grants = kMaxGrants);
 
-  // Whole blocks inside the chunk; nothing: frames have to be asked.
+  // Reads whole blocks inside the chunk. Returns nullopt if the caller must use frames.
   std::optional<Payload> Read(const Route& route, const v1::ChunkAddress& chunk, uint32_t offset,
                               uint32_t length);
-  // A read of that chunk would probably succeed: the kernel reads ahead of it.
+  // Returns whether a local read of the chunk would probably succeed. If so, the kernel does the
+  // read-ahead.
   bool WillRead(const Route& route, ChunkId id);
-  // Gives back what is of no use any more: as long as a removed file is open its room stays taken.
-  // To be called every kLookEvery.
+  // Drops stale grants and closed connections, because a removed file takes disk space as long as
+  // it is open. The owner must call this every kLookEvery.
   void DropStale();
-  // The session is over: what was given to it is given back.
+  // Drops the grants and connections of a session that has ended.
   void EndSession(SessionId session);
 
   struct Counters {
-    uint64_t reads = 0;    // believed
-    uint64_t asked = 0;    // for grants
-    uint64_t damaged = 0;  // nothing had changed, and yet a block did not match
+    uint64_t reads = 0;    // Local reads that succeeded.
+    uint64_t asked = 0;    // Requests for grants.
+    uint64_t damaged = 0;  // Reads that found a bad block in an unchanged chunk.
   };
-  Counters counters() const { return {reads_.load(), asked_.load(), damaged_.load()}; }
+  Counters counters() const { return {reads_.load(), grant_requests_.load(), damaged_.load()}; }
 
  private:
-  struct Known {
+  struct ChunkEntry {
     LocalGrantPtr grant;
-    // There was a grant, or was none to be had, when the chunk's changes were so many. While they
-    // grow from read to read it is not worth asking.
+    // The chunk's change count as last seen after a grant was dropped or refused. No grant is
+    // requested while the count grows from one read to the next.
     std::optional<uint64_t> seen_change;
-    BootTime ask_after;
+    BootTime retry_after;
     BootTime used;
     std::list<ChunkId>::iterator by_use;
   };
   struct Server {
     std::string socket;
-    LocalConnectionPtr door;
+    LocalConnectionPtr connection;
     BootTime connect_after;
-    BootTime show_after;
+    BootTime next_frame_read;
   };
 
-  // One of the two, or neither: frames have to be asked.
+  // Holds a grant to read with, or a connection to request one on. If both are null, the read uses
+  // frames.
   struct Plan {
     LocalGrantPtr grant;
-    LocalConnectionPtr ask;
+    LocalConnectionPtr connection;
   };
   Plan PlanRead(const Route& route, const v1::ChunkAddress& chunk, uint32_t length);
-  bool MakesRoom() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  // Null: it is not known, and there is no room.
-  Known* Use(ChunkId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  bool MustShow(ServerId server) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  LocalConnectionPtr DoorOf(const Route& route) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  bool IsWorthAsking(Known& known, bool is_new, uint32_t length, const LocalConnection& door,
-                     ChunkId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  LocalGrantPtr Ask(const Route& route, const LocalConnectionPtr& door,
-                    const v1::ChunkAddress& chunk);
+  bool CanEvict() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // Finds or adds the chunk's entry and marks it as used. Returns null if there is no room to add
+  // it.
+  ChunkEntry* Use(ChunkId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool ClaimFrameRead(ServerId server) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  LocalConnectionPtr ConnectionTo(const Route& route) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool ShouldRequestGrant(ChunkEntry& entry, bool is_new, uint32_t length,
+                          const LocalConnection& connection, ChunkId id)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  LocalGrantPtr FetchGrant(const Route& route, const LocalConnectionPtr& connection,
+                           const v1::ChunkAddress& chunk);
   std::optional<Payload> ReadWith(const Route& route, const LocalGrantPtr& grant, ChunkId id,
                                   uint32_t offset, uint32_t length);
-  void Refused(const LocalConnection& door, ChunkId id);
-  void ForgetDoor(const Route& route, const LocalConnection& door);
-  void CloseDoor(Server& server) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordRefusal(const LocalConnection& connection, ChunkId id);
+  void ForgetConnection(const Route& route, const LocalConnection& connection);
+  void CloseConnection(Server& server) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Clear() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const bool enabled_;
   const Clock& clock_;
-  const size_t most_;
+  const size_t max_grants_;
   std::atomic<uint64_t> reads_{0};
-  std::atomic<uint64_t> asked_{0};
+  std::atomic<uint64_t> grant_requests_{0};
   std::atomic<uint64_t> damaged_{0};
-  mutable absl::Mutex mu_;  // a leaf; not held while anything is read or asked
+  mutable absl::Mutex mu_;  // This is a leaf lock. It is never held during a read or a request.
   SessionId session_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<ChunkId, Known> chunks_ ABSL_GUARDED_BY(mu_);
-  std::list<ChunkId> by_use_ ABSL_GUARDED_BY(mu_);  // last used first
+  absl::flat_hash_map<ChunkId, ChunkEntry> chunks_ ABSL_GUARDED_BY(mu_);
+  std::list<ChunkId> by_use_ ABSL_GUARDED_BY(mu_);  // The most recently used chunk is first.
   absl::flat_hash_map<ServerId, Server> servers_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -11,7 +11,7 @@ namespace {
 
 using Ranges = std::map<uint64_t, uint64_t>;
 
-// Takes [first, last] out.
+// Removes [first, last] from the ranges.
 void Cut(Ranges& ranges, uint64_t first, uint64_t last) {
   auto range = ranges.upper_bound(first);
   if (range != ranges.begin()) --range;
@@ -39,13 +39,13 @@ uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through,
   AwaitUntil(mu_, is_free, deadline);
   Holding& holding = holdings_[owner];
   holding.through = through;
-  ++holding.under_way;
+  ++holding.in_flight;
   return ++holding.requests;
 }
 
 void HeldLocks::End(std::map<LockOwner, Holding>::iterator holding) {
-  --holding->second.under_way;
-  if (holding->second.nothing()) holdings_.erase(holding);
+  --holding->second.in_flight;
+  if (holding->second.empty()) holdings_.erase(holding);
 }
 
 void HeldLocks::EndRefused(const LockOwner& owner) {
@@ -57,14 +57,14 @@ void HeldLocks::EndRefused(const LockOwner& owner) {
 void HeldLocks::EndGranted(const LockOwner& owner, uint64_t first, uint64_t last) {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);
-  if (holding == holdings_.end()) return;  // the session was lost meanwhile
+  if (holding == holdings_.end()) return;  // The session was lost meanwhile.
   Cut(holding->second.ranges, first, last);
   holding->second.ranges[first] = last;
   End(holding);
 }
 
 void HeldLocks::Close(Holding& holding) {
-  holding.closed = holding.requests;
+  holding.last_request_at_close = holding.requests;
   ++holding.releasing;
 }
 
@@ -93,16 +93,16 @@ std::vector<LockOwner> HeldLocks::BeginReleases(const OpenFile* through, Session
 void HeldLocks::EndRelease(const LockOwner& owner) {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);
-  if (holding == holdings_.end()) return;  // the session was lost meanwhile
+  if (holding == holdings_.end()) return;  // The session was lost meanwhile.
   --holding->second.releasing;
-  if (holding->second.nothing()) holdings_.erase(holding);
+  if (holding->second.empty()) holdings_.erase(holding);
 }
 
 bool HeldLocks::BeginTakingBack(const LockOwner& owner, uint64_t number, bool had_some) {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);
   if (holding == holdings_.end() || holding->second.requests != number) return false;
-  if (had_some && holding->second.closed < number) return false;
+  if (had_some && holding->second.last_request_at_close < number) return false;
   ++holding->second.releasing;
   return true;
 }
@@ -110,8 +110,8 @@ bool HeldLocks::BeginTakingBack(const LockOwner& owner, uint64_t number, bool ha
 uint64_t HeldLocks::Mark(const LockOwner& owner) const {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);
-  const bool alone = holding != holdings_.end() && holding->second.under_way == 0;
-  return alone ? holding->second.requests : 0;
+  const bool idle = holding != holdings_.end() && holding->second.in_flight == 0;
+  return idle ? holding->second.requests : 0;
 }
 
 void HeldLocks::LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uint64_t mark) {
@@ -119,9 +119,9 @@ void HeldLocks::LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uin
   const auto holding = holdings_.find(owner);
   if (holding == holdings_.end()) return;
   Holding& held = holding->second;
-  if (held.requests != mark || held.under_way > 0) return;
+  if (held.requests != mark || held.in_flight > 0) return;
   Cut(held.ranges, first, last);
-  if (held.nothing()) holdings_.erase(holding);
+  if (held.empty()) holdings_.erase(holding);
 }
 
 void HeldLocks::Forget(const LockOwner& owner) {

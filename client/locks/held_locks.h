@@ -1,4 +1,4 @@
-// What this mount may have locked, so that closing a file on which it has nothing asks nobody.
+// Tracks the locks that this mount may hold, so that closing a file without locks sends no request.
 #pragma once
 
 #include <cstdint>
@@ -26,46 +26,53 @@ struct LockOwner {
   friend auto operator<=>(const LockOwner&, const LockOwner&) = default;
 };
 
-// Rather too much than too little: a range that is taken and let go at the same time counts as
-// held. Thread-safe.
+// The record errs towards holding: a range that is locked and unlocked concurrently counts as held.
+// Thread-safe.
 class HeldLocks {
  public:
-  // A request for a lock is about to go out, through this open file. Answers its number. Waits
-  // while what the owner had is being let go: the kernel uses names of owners again.
+  // Registers a lock request that is about to be sent through this open file, and returns its
+  // number. It first waits for any release of the owner's locks, because the kernel reuses owner
+  // ids.
   uint64_t Begin(const LockOwner& owner, const OpenFile* through, const Deadline& deadline);
-  // It was refused; or it was granted, or may have been: then bytes [first, last] count as locked.
+  // Ends a request that was refused.
   void EndRefused(const LockOwner& owner);
+  // Ends a request that was or may have been granted. Bytes [first, last] now count as locked.
   void EndGranted(const LockOwner& owner, uint64_t first, uint64_t last);
 
-  // The owner has closed the file, and all it has there is about to be let go, until EndRelease.
-  // False: it has nothing there, or `last_request` is given and it has locked again since.
+  // Starts releasing all locks of an owner that has closed the file; EndRelease() must follow.
+  // Returns false instead if the owner has none, or has made another request since `last_request`.
   bool BeginRelease(const LockOwner& owner, std::optional<uint64_t> last_request = std::nullopt);
-  // The same for those who have something in the inode through this open file, and through no other
-  // since.
+  // Does the same for every owner whose latest request on the inode came through this open file.
   std::vector<LockOwner> BeginReleases(const OpenFile* through, SessionId session, InodeId inode);
   void EndRelease(const LockOwner& owner);
-  // The same for what its request of this number got, if nobody wants it. `had_some`: it had some
-  // of the range before.
+  // Starts releasing the lock that request `number` acquired for a caller that is gone. Returns
+  // false instead if the owner has made a later request, or if it already held part of the range
+  // (`had_some`) and has not closed the file since.
   bool BeginTakingBack(const LockOwner& owner, uint64_t number, bool had_some);
 
-  // About to let go; the answer is for LetGo. 0: a request is under way, and may be run after it.
+  // Returns the mark for LetGo(); call it before sending an unlock. The mark is 0 if a lock request
+  // is in flight, because the metaserver may run that request after the unlock.
   uint64_t Mark(const LockOwner& owner) const;
+  // Records an unlock of the range, unless a lock request has raced with it.
   void LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uint64_t mark);
   void Forget(const LockOwner& owner);
 
   bool MayHold(const LockOwner& owner) const;
-  bool MayHold(const LockOwner& owner, uint64_t first, uint64_t last) const;  // some of the range
+  // Returns whether the owner may hold any part of the range.
+  bool MayHold(const LockOwner& owner, uint64_t first, uint64_t last) const;
   uint64_t LastRequest(const LockOwner& owner) const;
 
  private:
   struct Holding {
     const OpenFile* through = nullptr;
-    uint64_t requests = 0;  // ever
-    uint64_t under_way = 0;
-    uint64_t closed = 0;                  // its newest request when it closed the file last
-    uint64_t releasing = 0;               // BeginRelease without EndRelease
-    std::map<uint64_t, uint64_t> ranges;  // first -> last, disjoint
-    bool nothing() const { return under_way == 0 && releasing == 0 && ranges.empty(); }
+    uint64_t requests = 0;  // This counts all requests so far.
+    uint64_t in_flight = 0;
+    // The number of the owner's latest request when it last closed the file.
+    uint64_t last_request_at_close = 0;
+    uint64_t releasing = 0;  // This counts the releases in progress.
+    // Maps the first byte of each range to its last. The ranges are disjoint.
+    std::map<uint64_t, uint64_t> ranges;
+    bool empty() const { return in_flight == 0 && releasing == 0 && ranges.empty(); }
   };
   static void Close(Holding& holding);
   void End(std::map<LockOwner, Holding>::iterator holding) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

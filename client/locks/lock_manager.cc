@@ -11,7 +11,7 @@ namespace cairn::client {
 
 namespace {
 
-constexpr size_t kMostEarly = 1000;
+constexpr size_t kMaxEarlyDecisions = 1000;
 
 v1::LockType TypeOf(FileLock::Type type) {
   switch (type) {
@@ -45,7 +45,7 @@ Status SessionLost(SessionId session) {
   return Status::Error(ErrorCode::kIoError, "session {} was lost, and its locks", session);
 }
 
-// Not kCancelled: the kernel would take it for the answer to an interrupt of its own.
+// The code is not kCancelled, which the kernel would take for the reply to its own interrupt.
 Status MountEnds() {
   return Status(ErrorCode::kIoError, "the mount ends");
 }
@@ -60,7 +60,7 @@ LockManager::Cancel::Cancel(RequestNumbers& numbers, const v1::RequestId& waitin
 
 LockManager::LockManager(MetadataClient* metadata, Timing timing)
     : metadata_(metadata),
-      impatient_(metadata->WithTimeout(timing.patience)),
+      background_metadata_(metadata->WithTimeout(timing.background_timeout)),
       timing_(timing),
       pool_("client-locks", 1) {}
 
@@ -76,41 +76,42 @@ void LockManager::Set(const std::shared_ptr<OpenFile>& file, const FileLock& loc
     return;
   }
   const uint64_t ended = ReleasesEnded();
-  Asked asked = Begin(*file, lock);
-  Status status = Ask(asked, lock);
-  // The kernel does not wait until the last close is told: the next open may find the lock there.
+  Attempt attempt = Begin(*file, lock);
+  Status status = SendLock(attempt, lock);
+  // The kernel reports the last close asynchronously, so the conflicting lock may belong to a file
+  // that is already closed.
   if (status.code() == ErrorCode::kWouldBlock && AwaitReleases(ended)) {
-    asked = Begin(*file, lock);
-    status = Ask(asked, lock);
+    attempt = Begin(*file, lock);
+    status = SendLock(attempt, lock);
   }
-  if (!decided(status) && status.ok()) TakeBack(asked);
+  if (!decided(status) && status.ok()) UndoGrant(attempt);
 }
 
-LockManager::Asked LockManager::Begin(const OpenFile& file, const FileLock& lock) {
-  Asked asked;
-  asked.owner = OwnerOf(file, lock.owner, lock.flock);
-  asked.first = lock.first;
-  asked.last = lock.last;
-  asked.number = held_.Begin(asked.owner, &file, Deadline::After(metadata_->timeout()));
-  asked.had_some = held_.MayHold(asked.owner, lock.first, lock.last);
-  return asked;
+LockManager::Attempt LockManager::Begin(const OpenFile& file, const FileLock& lock) {
+  Attempt attempt;
+  attempt.owner = OwnerOf(file, lock.owner, lock.flock);
+  attempt.first = lock.first;
+  attempt.last = lock.last;
+  attempt.number = held_.Begin(attempt.owner, &file, Deadline::After(metadata_->timeout()));
+  attempt.had_some = held_.MayHold(attempt.owner, lock.first, lock.last);
+  return attempt;
 }
 
-Status LockManager::Ask(const Asked& asked, const FileLock& lock) {
+Status LockManager::SendLock(const Attempt& attempt, const FileLock& lock) {
   Status status = internal::StatusOf(metadata_->Change<v1::LockResponse>(
-      v1::METADATA_LOCK, RequestOf(asked.owner, lock), asked.owner.session));
-  const bool may_be_there = status.ok() || IsTransient(status.code());
-  may_be_there ? held_.EndGranted(asked.owner, lock.first, lock.last)
-               : held_.EndRefused(asked.owner);
+      v1::METADATA_LOCK, RequestOf(attempt.owner, lock), attempt.owner.session));
+  const bool may_be_granted = status.ok() || IsTransient(status.code());
+  may_be_granted ? held_.EndGranted(attempt.owner, lock.first, lock.last)
+                 : held_.EndRefused(attempt.owner);
   return status;
 }
 
-void LockManager::TakeBack(const Asked& asked) {
-  if (!held_.BeginTakingBack(asked.owner, asked.number, asked.had_some)) return;
-  const Status status = Release(impatient_, asked.owner, asked.first, asked.last);
-  held_.EndRelease(asked.owner);
+void LockManager::UndoGrant(const Attempt& attempt) {
+  if (!held_.BeginTakingBack(attempt.owner, attempt.number, attempt.had_some)) return;
+  const Status status = Release(background_metadata_, attempt.owner, attempt.first, attempt.last);
+  held_.EndRelease(attempt.owner);
   if (!IsTransient(status.code())) return;
-  pool_.RunAfter(timing_.ask_every, [this, asked] { TakeBack(asked); });
+  pool_.RunAfter(timing_.poll_interval, [this, attempt] { UndoGrant(attempt); });
 }
 
 Result<FileLock> LockManager::Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) {
@@ -123,25 +124,25 @@ Result<FileLock> LockManager::Test(const std::shared_ptr<OpenFile>& file, const 
   request.set_owner(lock.owner);
   request.set_first(lock.first);
   request.set_last(lock.last);
-  const auto ask = [&] {
+  const auto query = [&] {
     return metadata_->Query<v1::TestLockResponse>(v1::METADATA_TEST_LOCK, request);
   };
   const uint64_t ended = ReleasesEnded();
-  ASSIGN_OR_RETURN(v1::TestLockResponse answer, ask());
-  // It may be of a file that is closed already, as in Set().
-  if (answer.type() != v1::LOCK_NONE && AwaitReleases(ended)) {
-    ASSIGN_OR_RETURN(answer, ask());
+  ASSIGN_OR_RETURN(v1::TestLockResponse reply, query());
+  // The conflicting lock may belong to a file that is already closed, as in Set().
+  if (reply.type() != v1::LOCK_NONE && AwaitReleases(ended)) {
+    ASSIGN_OR_RETURN(reply, query());
   }
   FileLock found = lock;
-  if (answer.type() == v1::LOCK_NONE) {
+  if (reply.type() == v1::LOCK_NONE) {
     found.type = FileLock::Type::kNone;
     return found;
   }
-  const bool exclusive = answer.type() == v1::LOCK_EXCLUSIVE;
+  const bool exclusive = reply.type() == v1::LOCK_EXCLUSIVE;
   found.type = exclusive ? FileLock::Type::kExclusive : FileLock::Type::kShared;
-  found.pid = answer.pid();
-  found.first = answer.first();
-  found.last = answer.last();
+  found.pid = reply.pid();
+  found.first = reply.first();
+  found.last = reply.last();
   return found;
 }
 
@@ -154,47 +155,48 @@ uint64_t LockManager::NumberWait() {
 
 void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, const FileLock& lock,
                         Decided decided) {
-  const Asked asked = Begin(*file, lock);
-  v1::LockRequest request = RequestOf(asked.owner, lock);
+  const Attempt attempt = Begin(*file, lock);
+  v1::LockRequest request = RequestOf(attempt.owner, lock);
   request.set_wait(true);
-  const Result<v1::LockResponse> answer =
-      metadata_->ChangeKeepingId<v1::LockResponse>(v1::METADATA_LOCK, request, asked.owner.session);
-  const bool lost = !answer.has_value() && IsTransient(answer.error().code());
+  const Result<v1::LockResponse> reply = metadata_->ChangeKeepingId<v1::LockResponse>(
+      v1::METADATA_LOCK, request, attempt.owner.session);
+  const bool lost = !reply.has_value() && IsTransient(reply.error().code());
   {
     absl::MutexLock guard(&mu_);
     const auto found = waits_.find(wait);
     if (found != waits_.end()) {
       Wait& entry = found->second;
-      entry.asked = asked;
+      entry.attempt = attempt;
       entry.request = std::move(request);
       if (lost) entry.MarkInterrupted();
       if (!lost) entry.decided = std::exchange(decided, nullptr);
     }
   }
-  // It may stand in the queue, or come there yet: it is cancelled when somebody answers.
+  // A request without a reply may be queued, or may still arrive. It is cancelled once a metaserver
+  // replies.
   if (lost) Enqueue(wait);
   if (decided) {
-    (void)decided(lost ? answer.error() : MountEnds());
+    (void)decided(lost ? reply.error() : MountEnds());
     return;
   }
-  if (!answer.has_value()) return Settle(wait, answer.error());
-  answer->granted() ? Settle(wait, OkStatus()) : Enqueue(wait);
+  if (!reply.has_value()) return FinishWait(wait, reply.error());
+  reply->granted() ? FinishWait(wait, OkStatus()) : Enqueue(wait);
 }
 
 void LockManager::Enqueue(uint64_t wait) {
-  bool look = false;
+  bool poll_now = false;
   {
     absl::MutexLock lock(&mu_);
     const auto found = waits_.find(wait);
     if (found == waits_.end()) return;
     found->second.MarkQueued();
-    look = decided_early_.erase(found->second.request.id().sequence()) > 0 ||
-           found->second.interrupted();
-    if (!std::exchange(looks_armed_, true)) {
-      pool_.RunAfter(timing_.ask_every, [this] { LookAtAll(); });
+    poll_now = decided_early_.erase(found->second.request.id().sequence()) > 0 ||
+               found->second.interrupted();
+    if (!std::exchange(poll_timer_armed_, true)) {
+      pool_.RunAfter(timing_.poll_interval, [this] { PollAll(); });
     }
   }
-  if (look) Look(wait);
+  if (poll_now) SchedulePoll(wait);
 }
 
 void LockManager::Interrupt(uint64_t wait) {
@@ -203,45 +205,47 @@ void LockManager::Interrupt(uint64_t wait) {
     const auto found = waits_.find(wait);
     if (found == waits_.end()) return;
     found->second.MarkInterrupted();
-    if (!found->second.queued()) return;  // seen to when it is
+    if (!found->second.queued()) return;  // Enqueue() will handle the interrupt.
   }
-  Look(wait);
+  SchedulePoll(wait);
 }
 
 void LockManager::OnDecided(const std::vector<uint64_t>& sequences) {
   std::vector<uint64_t> waits;
   {
     absl::MutexLock lock(&mu_);
-    std::set<uint64_t> told(sequences.begin(), sequences.end());
+    std::set<uint64_t> unmatched(sequences.begin(), sequences.end());
     for (const auto& [wait, entry] : waits_) {
-      if (entry.queued() && told.erase(entry.request.id().sequence()) > 0) waits.push_back(wait);
+      if (entry.queued() && unmatched.erase(entry.request.id().sequence()) > 0)
+        waits.push_back(wait);
     }
-    if (decided_early_.size() > kMostEarly) decided_early_.clear();  // they are asked about anyway
-    decided_early_.merge(told);
+    // Dropping these is safe because every queued wait is polled periodically.
+    if (decided_early_.size() > kMaxEarlyDecisions) decided_early_.clear();
+    decided_early_.merge(unmatched);
   }
-  for (const uint64_t wait : waits) Look(wait);
+  for (const uint64_t wait : waits) SchedulePoll(wait);
 }
 
-void LockManager::Look(uint64_t wait) {
-  pool_.Submit([this, wait] { (void)LookAgain(wait); });
+void LockManager::SchedulePoll(uint64_t wait) {
+  pool_.Submit([this, wait] { (void)Poll(wait); });
 }
 
-void LockManager::LookAtAll() {
+void LockManager::PollAll() {
   std::vector<uint64_t> waits;
   {
     absl::MutexLock lock(&mu_);
     for (const auto& [wait, entry] : waits_) {
       if (entry.queued()) waits.push_back(wait);
     }
-    looks_armed_ = !waits.empty();
+    poll_timer_armed_ = !waits.empty();
   }
   if (waits.empty()) return;
-  (void)std::all_of(waits.begin(), waits.end(), [this](uint64_t wait) { return LookAgain(wait); });
-  pool_.RunAfter(timing_.ask_every, [this] { LookAtAll(); });
+  (void)std::all_of(waits.begin(), waits.end(), [this](uint64_t wait) { return Poll(wait); });
+  pool_.RunAfter(timing_.poll_interval, [this] { PollAll(); });
 }
 
-// The same request again: it is known by its place in the queue.
-Result<v1::LockResponse> LockManager::AskAbout(uint64_t wait, bool& interrupted) {
+// Resends the original request, which the metaserver finds in its queue, or sends the cancel.
+Result<v1::LockResponse> LockManager::SendPollOrCancel(uint64_t wait, bool& interrupted) {
   v1::LockRequest request;
   const Cancel* cancel = nullptr;
   {
@@ -254,36 +258,37 @@ Result<v1::LockResponse> LockManager::AskAbout(uint64_t wait, bool& interrupted)
     if (interrupted && entry.cancel == nullptr) {
       entry.cancel = std::make_unique<Cancel>(metadata_->session().numbers(), request.id());
     }
-    cancel = entry.cancel.get();  // lives until this thread settles it
+    cancel = entry.cancel.get();  // It lives until this thread finishes the wait.
   }
   const SessionId session(request.id().session());
   if (metadata_->session().Current() != session) return Fail(SessionLost(session));
-  auto answer = interrupted
-                    ? impatient_.Query<v1::LockResponse>(v1::METADATA_CANCEL_LOCK, cancel->request)
-                    : impatient_.Query<v1::LockResponse>(v1::METADATA_LOCK, request);
-  if (answer.has_value() || answer.error().code() != ErrorCode::kUnknownSession) return answer;
+  auto reply =
+      interrupted
+          ? background_metadata_.Query<v1::LockResponse>(v1::METADATA_CANCEL_LOCK, cancel->request)
+          : background_metadata_.Query<v1::LockResponse>(v1::METADATA_LOCK, request);
+  if (reply.has_value() || reply.error().code() != ErrorCode::kUnknownSession) return reply;
   metadata_->session().Lost(session);
   return Fail(SessionLost(session));
 }
 
-bool LockManager::LookAgain(uint64_t wait) {
+bool LockManager::Poll(uint64_t wait) {
   bool interrupted = false;
-  const Result<v1::LockResponse> answer = AskAbout(wait, interrupted);
-  if (!answer.has_value()) {
-    if (answer.error().code() == ErrorCode::kNotFound) return true;
-    if (!IsTransient(answer.error().code())) return Settle(wait, answer.error()), true;
-    LetInterruptedGo();
+  const Result<v1::LockResponse> reply = SendPollOrCancel(wait, interrupted);
+  if (!reply.has_value()) {
+    if (reply.error().code() == ErrorCode::kNotFound) return true;
+    if (!IsTransient(reply.error().code())) return FinishWait(wait, reply.error()), true;
+    FailInterruptedWaits();
     return false;
   }
-  if (answer->granted()) {
-    Settle(wait, OkStatus());
+  if (reply->granted()) {
+    FinishWait(wait, OkStatus());
   } else if (interrupted) {
-    Settle(wait, Status(ErrorCode::kCancelled, "interrupted"));
+    FinishWait(wait, Status(ErrorCode::kCancelled, "interrupted"));
   }
   return true;
 }
 
-void LockManager::LetInterruptedGo() {
+void LockManager::FailInterruptedWaits() {
   std::vector<Decided> interrupted;
   {
     absl::MutexLock lock(&mu_);
@@ -297,18 +302,18 @@ void LockManager::LetInterruptedGo() {
   }
 }
 
-void LockManager::Settle(uint64_t wait, const Status& status) {
+void LockManager::FinishWait(uint64_t wait, const Status& status) {
   absl::ReleasableMutexLock lock(&mu_);
   const auto found = waits_.find(wait);
   if (found == waits_.end()) return;
   const Wait entry = std::move(found->second);
   waits_.erase(found);
   lock.Release();
-  const Asked& asked = entry.asked;
-  status.ok() ? held_.EndGranted(asked.owner, asked.first, asked.last)
-              : held_.EndRefused(asked.owner);
-  const bool taken = entry.decided && entry.decided(status);
-  if (!taken && status.ok()) TakeBack(asked);
+  const Attempt& attempt = entry.attempt;
+  status.ok() ? held_.EndGranted(attempt.owner, attempt.first, attempt.last)
+              : held_.EndRefused(attempt.owner);
+  const bool delivered = entry.decided && entry.decided(status);
+  if (!delivered && status.ok()) UndoGrant(attempt);
 }
 
 void LockManager::EndWaits() {
@@ -335,17 +340,18 @@ Status LockManager::Release(MetadataClient& metadata, const LockOwner& owner, ui
   }
   if (!held_.MayHold(owner)) return OkStatus();
   const uint64_t mark = held_.Mark(owner);
-  FileLock nothing;
-  nothing.first = first;
-  nothing.last = last;
-  RETURN_IF_ERROR(metadata.Change<v1::LockResponse>(v1::METADATA_LOCK, RequestOf(owner, nothing),
+  FileLock unlock;
+  unlock.first = first;
+  unlock.last = last;
+  RETURN_IF_ERROR(metadata.Change<v1::LockResponse>(v1::METADATA_LOCK, RequestOf(owner, unlock),
                                                     owner.session));
   held_.LetGo(owner, first, last, mark);
   return OkStatus();
 }
 
-// Nobody is left who could: others would wait until the mount ends.
-void LockManager::ReleaseForSure(MetadataClient& metadata, const LockOwner& owner) {
+// The file is closed, so no caller can retry. Without a retry here, other processes would wait
+// until the mount ends.
+void LockManager::ReleaseWithRetry(MetadataClient& metadata, const LockOwner& owner) {
   const Status status = Release(metadata, owner, 0, FileLock().last);
   if (IsTransient(status.code())) {
     LOG_WARN("lock of a closed file not let go, tried again inode={} error={}", owner.inode,
@@ -355,21 +361,21 @@ void LockManager::ReleaseForSure(MetadataClient& metadata, const LockOwner& owne
   held_.EndRelease(owner);
 }
 
-// Unless the owner has locked again by then: that goes, with the rest, when it closes the file.
+// The retry is skipped if the owner has locked again. Its next close then releases all its locks.
 void LockManager::ReleaseLater(const LockOwner& owner) {
   const uint64_t last_request = held_.LastRequest(owner);
-  pool_.RunAfter(timing_.ask_every, [this, owner, last_request] {
-    if (held_.BeginRelease(owner, last_request)) ReleaseForSure(impatient_, owner);
+  pool_.RunAfter(timing_.poll_interval, [this, owner, last_request] {
+    if (held_.BeginRelease(owner, last_request)) ReleaseWithRetry(background_metadata_, owner);
   });
 }
 
 void LockManager::ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) {
-  const LockOwner of_ranges = OwnerOf(*file, owner, /*flock=*/false);
-  if (held_.BeginRelease(of_ranges)) ReleaseForSure(*metadata_, of_ranges);
+  const LockOwner fcntl_owner = OwnerOf(*file, owner, /*flock=*/false);
+  if (held_.BeginRelease(fcntl_owner)) ReleaseWithRetry(*metadata_, fcntl_owner);
 }
 
-// Of the owners that locked through this open file a process has closed it, and with that has
-// nothing there any more. Left are flock(2) and fcntl(2)'s F_OFD_SETLK.
+// Locks owned by a process were released when it closed its descriptor. Only flock(2) locks and
+// fcntl(2) F_OFD_SETLK locks remain.
 void LockManager::ReleaseFile(const std::shared_ptr<OpenFile>& file) {
   const std::vector<LockOwner> owners = held_.BeginReleases(file.get(), file->session, file->inode);
   if (owners.empty()) return;
@@ -377,7 +383,7 @@ void LockManager::ReleaseFile(const std::shared_ptr<OpenFile>& file) {
     absl::MutexLock lock(&mu_);
     ++releases_begun_;
   }
-  for (const LockOwner& owner : owners) ReleaseForSure(*metadata_, owner);
+  for (const LockOwner& owner : owners) ReleaseWithRetry(*metadata_, owner);
   absl::MutexLock lock(&mu_);
   ++releases_ended_;
 }
@@ -392,7 +398,7 @@ bool LockManager::AwaitReleases(uint64_t ended) {
   if (releases_begun_ == ended) return false;
   const uint64_t begun = releases_begun_;
   const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return releases_ended_ >= begun; };
-  return AwaitUntil(mu_, done, Deadline::After(timing_.patience));
+  return AwaitUntil(mu_, done, Deadline::After(timing_.background_timeout));
 }
 
 }  // namespace cairn::client

@@ -1,6 +1,6 @@
-// LockManager as the metaserver gives them. Whoever has to wait holds no thread: the request stands
-// in the metaserver's queue, and is asked about again when the session's listener hears that it was
-// decided, and now and then, so that a word that was lost does no harm.
+// Implements FileLocks with requests to the metaserver. A blocked request occupies no thread: it
+// waits in the metaserver's queue. The manager polls it when the session's listener reports a
+// decision, and also periodically, so that a lost notification does no harm.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +24,13 @@ namespace cairn::client {
 class LockManager final : public FileLocks {
  public:
   struct Timing {
-    Duration ask_every = std::chrono::seconds(2);
-    Duration patience = std::chrono::seconds(2);  // with a metaserver, for what nobody waits for
+    Duration poll_interval = std::chrono::seconds(2);
+    // The timeout of background requests to the metaserver, and of AwaitReleases().
+    Duration background_timeout = std::chrono::seconds(2);
   };
   explicit LockManager(MetadataClient* metadata) : LockManager(metadata, Timing()) {}
   LockManager(MetadataClient* metadata, Timing timing);
-  ~LockManager() override;  // EndWaits()
+  ~LockManager() override;  // It calls EndWaits().
 
   void Set(const std::shared_ptr<OpenFile>& file, const FileLock& lock,
            const Decided& decided) override;
@@ -42,22 +43,23 @@ class LockManager final : public FileLocks {
   void ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) override;
   void ReleaseFile(const std::shared_ptr<OpenFile>& file) override;
 
-  // These requests wait no longer (ListenResponse.locks).
+  // Reports that the metaserver has decided these queued requests (ListenResponse.locks).
   void OnDecided(const std::vector<uint64_t>& sequences);
 
  private:
-  // A cancel has to be the same request each time it is sent: a second one would find nothing to
-  // cancel, and say that the lock is there (rule L8).
+  // Every retry of a cancel must have the same request id. A new request would find nothing to
+  // cancel and would report the lock as granted (rule L8: the log decides between grant and
+  // cancel).
   struct Cancel {
     Cancel(RequestNumbers& numbers, const v1::RequestId& waiting);
     v1::CancelLockRequest request;
     HeldNumber number;
   };
-  // What somebody asked for, in case he is gone when he gets it.
-  struct Asked {
+  // Describes a lock request, so that the grant can be undone if the caller is gone by then.
+  struct Attempt {
     LockOwner owner;
-    uint64_t number = 0;    // of the owner's requests
-    bool had_some = false;  // of the range, before
+    uint64_t number = 0;    // This comes from HeldLocks::Begin().
+    bool had_some = false;  // The owner already held part of the range.
     uint64_t first = 0;
     uint64_t last = 0;
   };
@@ -78,48 +80,56 @@ class LockManager final : public FileLocks {
       state = queued() ? WaitState::kCancelling : WaitState::kSendingInterrupted;
     }
 
-    Asked asked;
-    v1::LockRequest request;  // as it was first sent: its id names it for ever
-    Decided decided;          // null: told already, all that is left is to have it cancelled
+    Attempt attempt;
+    v1::LockRequest request;  // Every poll resends this with its original id.
+    // This is null once the caller has its result; only the cancel then remains to be done.
+    Decided decided;
     WaitState state = WaitState::kSending;
     std::unique_ptr<Cancel> cancel;
   };
 
-  Asked Begin(const OpenFile& file, const FileLock& lock);
-  Status Ask(const Asked& asked, const FileLock& lock);
-  // Its caller was killed, and relies on nothing but what it had before or has by a later request.
-  void TakeBack(const Asked& asked);
-  // The metaserver has answered the first time.
+  Attempt Begin(const OpenFile& file, const FileLock& lock);
+  Status SendLock(const Attempt& attempt, const FileLock& lock);
+  // Releases a lock whose caller was killed. The owner keeps what it held before or requested
+  // later.
+  void UndoGrant(const Attempt& attempt);
+  // Marks the wait as queued after its first request has returned, and starts polling.
   void Enqueue(uint64_t wait);
   Status Release(MetadataClient& metadata, const LockOwner& owner, uint64_t first, uint64_t last);
-  // After HeldLocks::BeginRelease.
-  void ReleaseForSure(MetadataClient& metadata, const LockOwner& owner);
+  // Releases all locks of the owner and ends the release that HeldLocks::BeginRelease() began.
+  void ReleaseWithRetry(MetadataClient& metadata, const LockOwner& owner);
   void ReleaseLater(const LockOwner& owner);
   uint64_t ReleasesEnded() const;
-  // True: open files were being let go of since `ended` was read, and are by now.
+  // Waits for ReleaseFile() calls that had not finished when ReleasesEnded() returned `ended`.
+  // Returns true if there were any and they have now finished.
   bool AwaitReleases(uint64_t ended);
 
-  void Look(uint64_t wait);       // soon, on the pool's thread, where these run:
-  bool LookAgain(uint64_t wait);  // false: no metaserver answers
-  void LookAtAll();
-  Result<v1::LockResponse> AskAbout(uint64_t wait, bool& interrupted);
-  // Nobody answers: whoever was interrupted is told, and cancelled when somebody does.
-  void LetInterruptedGo();
-  void Settle(uint64_t wait, const Status& status);
+  // Schedules Poll() on the pool's thread, where all polling runs.
+  void SchedulePoll(uint64_t wait);
+  bool Poll(uint64_t wait);  // Returns false if no metaserver replies.
+  void PollAll();
+  Result<v1::LockResponse> SendPollOrCancel(uint64_t wait, bool& interrupted);
+  // Fails the interrupted waits with kCancelled while no metaserver replies. Their requests are
+  // cancelled once one does.
+  void FailInterruptedWaits();
+  void FinishWait(uint64_t wait, const Status& status);
 
   MetadataClient* const metadata_;
-  MetadataClient impatient_;
+  MetadataClient background_metadata_;
   const Timing timing_;
   HeldLocks held_;
   mutable absl::Mutex mu_;
   bool ended_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t next_wait_ ABSL_GUARDED_BY(mu_) = 1;
   std::map<uint64_t, Wait> waits_ ABSL_GUARDED_BY(mu_);
-  std::set<uint64_t> decided_early_ ABSL_GUARDED_BY(mu_);  // before we knew that they wait
-  bool looks_armed_ ABSL_GUARDED_BY(mu_) = false;
-  uint64_t releases_begun_ ABSL_GUARDED_BY(mu_) = 0;  // of open files
+  // The requests whose decision arrived before the reply that said they were queued.
+  std::set<uint64_t> decided_early_ ABSL_GUARDED_BY(mu_);
+  bool poll_timer_armed_ ABSL_GUARDED_BY(mu_) = false;
+  // These two count ReleaseFile() calls that had locks to release.
+  uint64_t releases_begun_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t releases_ended_ ABSL_GUARDED_BY(mu_) = 0;
-  // One thread, so that nobody asks about a wait whose cancel is on its way: it would seem granted.
+  // The pool has one thread, so that a wait is never polled while its cancel is in flight. Such a
+  // poll would report the lock as granted.
   ThreadPool pool_;
 };
 

@@ -12,10 +12,10 @@ namespace {
 
 constexpr int64_t kDaySeconds = 24 * 60 * 60;
 constexpr Duration kCommitDelay = std::chrono::seconds(1);
-// So many, then others have their turn: a program that reads a whole tree must not make the
-// metaservers write as much as one that makes it.
-constexpr int kAtOnce = 100;
-constexpr size_t kMaxPending = 1u << 16;  // what is read beyond that is not remembered
+// Commits pause after this many: reading a whole tree must not make the metaservers write as much
+// as creating it.
+constexpr int kAccessTimesPerBatch = 100;
+constexpr size_t kMaxPending = 1u << 16;  // Reads of further inodes are not recorded.
 
 }  // namespace
 
@@ -67,8 +67,8 @@ void AccessTimes::Committed(InodeId inode, const v1::Time& time) {
 void AccessTimes::Forget(InodeId inode, const Deadline& deadline) {
   absl::MutexLock lock(&mu_);
   pending_.erase(inode);
-  auto told = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_ != inode; };
-  (void)AwaitUntil(mu_, told, deadline);
+  auto settled = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_ != inode; };
+  (void)AwaitUntil(mu_, settled, deadline);
 }
 
 bool AccessTimes::CommitOne() {
@@ -77,7 +77,7 @@ bool AccessTimes::CommitOne() {
   {
     absl::MutexLock lock(&mu_);
     auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_ == InodeId{}; };
-    if (!AwaitUntil(mu_, alone, Deadline::After(kPatience)) || pending_.empty()) return false;
+    if (!AwaitUntil(mu_, alone, Deadline::After(kCommitTimeout)) || pending_.empty()) return false;
     inode = committing_ = pending_.begin()->first;
     request.set_inode(inode.value);
     *request.mutable_access_time() = ToTime(pending_.begin()->second);
@@ -92,7 +92,7 @@ bool AccessTimes::CommitOne() {
 }
 
 void AccessTimes::CommitSome() {
-  for (int i = 0; i < kAtOnce && CommitOne(); ++i) {
+  for (int i = 0; i < kAccessTimesPerBatch && CommitOne(); ++i) {
   }
   {
     absl::MutexLock lock(&mu_);

@@ -1,5 +1,5 @@
-// What a mount has read and the metaserver was not told yet. Reading costs no round trip: the time
-// goes with the next commit of written data or, a moment later, alone.
+// Access times that the mount has not committed yet. A read costs no round trip: its time goes with
+// the next commit of written data, or by itself a second later.
 #pragma once
 
 #include <functional>
@@ -24,7 +24,7 @@ struct InodeTimes {
 };
 InodeTimes TimesOf(const v1::Attributes& attributes);
 
-// Whether reading at `now` changes st_atime.
+// Returns whether a read at `now` changes st_atime.
 bool IsAccessTimeDue(AccessTimeRule rule, const InodeTimes& times, const WallTime& now);
 
 // Thread-safe; its lock is a leaf.
@@ -36,33 +36,34 @@ class AccessTimes {
   AccessTimes(AccessTimeRule rule, LeaderChannel* leader, Session* session, MetadataCache* leases,
               ThreadPool* pool, OnCommitted on_committed)
       : rule_(rule),
-        metadata_(leader, session, kPatience, leases),
+        metadata_(leader, session, kCommitTimeout, leases),
         on_committed_(std::move(on_committed)),
         pool_(pool) {}
 
   // No read is noted from now on. REQUIRES: nothing has been read yet.
   void Disable() { rule_ = AccessTimeRule::kNever; }
 
-  // Contents of the inode, whose times are as given, were read just now.
+  // Records that the inode was read just now. `times` are its current times.
   void NoteRead(InodeId inode, InodeTimes times);
-  // Lays what is not told yet over what the metaserver said.
+  // Applies the pending access time, if it is newer, to attributes from the metaserver.
   void Overlay(v1::Attributes& attributes) const;
 
-  // To be told with a commit; Committed() must follow once it was taken.
+  // Returns the time to send with a commit. Call Committed() once that commit has succeeded.
   std::optional<v1::Time> Pending(InodeId inode) const;
   void Committed(InodeId inode, const v1::Time& time);
-  // Another time is about to be set: no earlier read replaces it any more.
+  // Drops the pending time and waits for its commit, if one is in flight, so that an earlier read
+  // cannot replace a time that the caller is about to set.
   void Forget(InodeId inode, const Deadline& deadline);
 
-  // At the end of the mount: as many as can be within the deadline.
+  // Commits as many times as the deadline allows. The mount calls it when it stops.
   void CommitAll(const Deadline& deadline);
 
  private:
-  // Nobody waits for these times, and they must not keep anybody who unmounts.
-  static constexpr Duration kPatience = std::chrono::seconds(2);
+  // The timeout is short because no caller needs these commits and they must not delay an unmount.
+  static constexpr Duration kCommitTimeout = std::chrono::seconds(2);
 
   void CommitSome();
-  // False: there is nothing to tell.
+  // Returns false if nothing is pending or the commit must be retried later.
   bool CommitOne();
 
   AccessTimeRule rule_;
@@ -71,7 +72,7 @@ class AccessTimes {
   ThreadPool* const pool_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, WallTime> pending_ ABSL_GUARDED_BY(mu_);
-  InodeId committing_ ABSL_GUARDED_BY(mu_);  // 0: none
+  InodeId committing_ ABSL_GUARDED_BY(mu_);  // It is 0 if no commit is in flight.
   bool armed_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -5,7 +5,7 @@
 namespace cairn::client {
 
 namespace {
-// Without the address, which stands in front of it anyhow.
+// Returns the message without the address, which the callers print themselves.
 std::string CauseOf(const Status& failure, const std::string& server) {
   const std::string introduction = fmt::format("connect to {}: ", server);
   const std::string& text = failure.message();
@@ -22,35 +22,35 @@ void ConnectFailures::Note(const Address& address, const Status& outcome, BootTi
   if (changed && changed_) changed_();
 }
 
-// True: Lasting() answers something else from now on.
+// Returns true if the result of Lasting() has changed.
 bool ConnectFailures::NoteLocked(const std::string& server, const Status& outcome, BootTime began) {
   if (outcome.ok()) {
-    const auto ended = troubles_.find(server);
-    if (ended == troubles_.end()) return false;
+    const auto ended = failures_.find(server);
+    if (ended == failures_.end()) return false;
     LOG_INFO("server can be reached again address={}", server);
     const bool lasted = ended->second.lasts;
-    troubles_.erase(ended);
+    failures_.erase(ended);
     return lasted;
   }
   const BootTime now = clock_.Now();
-  const auto [entry, fresh] = troubles_.try_emplace(server);
-  Trouble& trouble = entry->second;
-  trouble.last = now;
-  trouble.cause = CauseOf(outcome, server);
+  const auto [entry, fresh] = failures_.try_emplace(server);
+  FailureRecord& record = entry->second;
+  record.last = now;
+  record.cause = CauseOf(outcome, server);
   if (fresh) {
-    LOG_WARN("server cannot be reached address={} cause=\"{}\"", server, trouble.cause);
-    trouble.since = began;
+    LOG_WARN("server cannot be reached address={} cause=\"{}\"", server, record.cause);
+    record.since = began;
   }
-  return !std::exchange(trouble.lasts, now - trouble.since >= kLasts) && trouble.lasts;
+  return !std::exchange(record.lasts, now - record.since >= kLasts) && record.lasts;
 }
 
 std::vector<std::string> ConnectFailures::Lasting() const {
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
   std::vector<std::string> sentences;
-  for (const auto& [server, trouble] : troubles_) {
-    if (!trouble.lasts || now - trouble.last > kForgotten) continue;
-    sentences.push_back(fmt::format("it cannot reach {}: {}", server, trouble.cause));
+  for (const auto& [server, record] : failures_) {
+    if (!record.lasts || now - record.last > kForgotten) continue;
+    sentences.push_back(fmt::format("it cannot reach {}: {}", server, record.cause));
   }
   return sentences;
 }

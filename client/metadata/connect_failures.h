@@ -1,6 +1,6 @@
-// Servers that this mount cannot connect to: a name that its host does not know, a route or a
-// firewall in between. The cluster does not see that, and calls only wait. Committed at once in the
-// mount's log, and to the metaserver when it lasts.
+// Tracks the servers that this mount cannot connect to, because of an unknown host name, a route or
+// a firewall. The cluster cannot see such a failure, and calls merely wait. The mount logs it at
+// once, and reports it to the metaserver if it lasts.
 #pragma once
 
 #include <functional>
@@ -20,25 +20,26 @@ namespace cairn::client {
 // Thread-safe.
 class ConnectFailures {
  public:
-  // A server that died is replaced before that, which is no trouble of this mount: an attempt to
-  // connect to its host may take 5 s, and a second one may have begun before the change was known.
+  // A failure is reported after this long. A dead server, which is not this mount's problem, is
+  // replaced sooner: an attempt to connect may take 5 s, and a second one may begin before the
+  // mount learns of the change.
   static constexpr Duration kLasts = std::chrono::seconds(12);
-  // Nobody tried to connect since: it may be gone for good.
+  // A failure is no longer reported after this long without an attempt: the server may be gone.
   static constexpr Duration kForgotten = std::chrono::minutes(1);
 
   explicit ConnectFailures(const Clock& clock) : clock_(clock) {}
 
-  // Called, on any thread, when Lasting() answers something else. Set before the first Note(); must
-  // not block.
+  // The observer runs on any thread when the result of Lasting() changes, and must not block. Set
+  // it before the first Note().
   void OnChange(std::function<void()> observer) { changed_ = std::move(observer); }
 
-  // How an attempt to connect, begun at `began`, has ended.
+  // Records the outcome of an attempt to connect that started at `began`.
   void Note(const Address& address, const Status& outcome, BootTime began);
-  // One sentence for each server, for people.
+  // Returns one sentence for operators about each server with a lasting failure.
   std::vector<std::string> Lasting() const;
 
  private:
-  struct Trouble {
+  struct FailureRecord {
     BootTime since;
     BootTime last;
     std::string cause;
@@ -51,7 +52,7 @@ class ConnectFailures {
   const Clock& clock_;
   std::function<void()> changed_;
   mutable absl::Mutex mu_;
-  std::map<std::string, Trouble> troubles_ ABSL_GUARDED_BY(mu_);  // by address
+  std::map<std::string, FailureRecord> failures_ ABSL_GUARDED_BY(mu_);  // The key is the address.
 };
 
 }  // namespace cairn::client

@@ -1,4 +1,4 @@
-// The metaserver's words for attributes, callers and times, and the system calls'.
+// Converts attributes, callers and times between protocol messages and system call types.
 #pragma once
 
 #include <sys/stat.h>

@@ -10,15 +10,16 @@
 namespace cairn::client {
 
 namespace {
-constexpr Duration kWait = std::chrono::seconds(1);        // at the metaserver
-constexpr Duration kAnswerTime = std::chrono::seconds(1);  // beyond that
-constexpr Duration kRest = std::chrono::milliseconds(50);
+// The metaserver holds a request this long.
+constexpr Duration kWait = std::chrono::seconds(1);
+constexpr Duration kAnswerTime = std::chrono::seconds(1);  // The reply may take this much longer.
+constexpr Duration kListenRetryDelay = std::chrono::milliseconds(50);
 }  // namespace
 
-EventListener::EventListener(ChannelPool* channels, LeaderChannel* link, Session* session,
+EventListener::EventListener(ChannelPool* channels, LeaderChannel* leader, Session* session,
                              MetadataCache* leases, NearFull* near_full, Handlers handlers)
     : channels_(channels),
-      leader_(link),
+      leader_(leader),
       session_(session),
       leases_(leases),
       near_full_(near_full),
@@ -34,9 +35,9 @@ void EventListener::Stop() {
     stopping_ = true;
   }
   if (thread_.joinable()) thread_.join();
-  // The last calls are answered when the session is closed, or with their connection.
+  // The last requests end when the session or their connection is closed.
   absl::MutexLock lock(&mu_);
-  auto ended = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return under_way_ == 0; };
+  auto ended = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return in_flight_ == 0; };
   AwaitUntil(mu_, ended, Deadline::After(kWait + kAnswerTime));
 }
 
@@ -45,7 +46,7 @@ void EventListener::Answer(v1::RecallAnswer answer) {
   answers_.push_back(std::move(answer));
 }
 
-bool EventListener::AwaitReason() {
+bool EventListener::AwaitNextRequest() {
   absl::MutexLock lock(&mu_);
   auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return stopping_ || !waiting_ || !answers_.empty();
@@ -53,27 +54,27 @@ bool EventListener::AwaitReason() {
   while (!AwaitUntil(mu_, due, Deadline::After(kWait))) {
   }
   auto ends = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return stopping_; };
-  const Duration rest = rest_until_ - SystemClock().Now();
-  if (rest > Duration::zero()) AwaitUntil(mu_, ends, Deadline::After(rest));
+  const Duration delay = retry_at_ - SystemClock().Now();
+  if (delay > Duration::zero()) AwaitUntil(mu_, ends, Deadline::After(delay));
   return !stopping_;
 }
 
 void EventListener::Run() {
   pthread_setname_np(pthread_self(), "client-listener");
-  while (AwaitReason()) {
+  while (AwaitNextRequest()) {
     Sent sent;
     sent.session = session_->Current();
     Duration wait = kWait;
     {
       absl::MutexLock lock(&mu_);
       sent.answers = std::exchange(answers_, {});
-      if (sent.session == SessionId{}) {  // what was recalled is gone with it
-        rest_until_ = SystemClock().Now() + kRest;
+      if (sent.session == SessionId{}) {  // The recalled leases ended with the session.
+        retry_at_ = SystemClock().Now() + kListenRetryDelay;
         continue;
       }
       sent.serial = ++serial_;
       waiting_ = true;
-      ++under_way_;
+      ++in_flight_;
       if (hurry_) wait = Duration::zero();
     }
     Send(std::move(sent), wait);
@@ -90,38 +91,39 @@ void EventListener::Send(Sent sent, Duration wait) {
   channels_->Get(leader_->LeaderAddress())
       ->CallAsync(v1::METADATA_LISTEN, request, {}, Deadline::After(wait + kAnswerTime),
                   [this, sent = std::move(sent)](const Result<RawReply>& reply) {
-                    Heard(sent, reply);
+                    OnReply(sent, reply);
                     absl::MutexLock lock(&mu_);
-                    --under_way_;
+                    --in_flight_;
                   });
 }
 
-void EventListener::Heard(const Sent& sent, const Result<RawReply>& reply) {
-  Result<v1::ListenResponse> news =
+void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
+  Result<v1::ListenResponse> response =
       reply.has_value() ? reply->Parse<v1::ListenResponse>() : Fail(reply.error());
-  if (!news.has_value()) return Failed(sent, news.error());
-  Take(*news);  // before leases that had run out are good again
+  if (!response.has_value()) return OnFailure(sent, response.error());
+  DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.
   bool missed = false;
   {
     absl::MutexLock lock(&mu_);
     missed = missed_;
   }
   if (missed && handlers_.missed_recalls) handlers_.missed_recalls();
-  // One that does not know what this mount holds open has to be told first.
-  const bool renewed = !news->reclaim() && leases_->Renew(sent.at, news->term());
-  if (news->reclaim()) session_->CheckSoon();
-  if (near_full_ != nullptr) near_full_->HeardOfCluster(news->near_full());
+  // A metaserver that asks for a reclaim must first learn which files this mount holds open.
+  const bool renewed = !response->reclaim() && leases_->Renew(sent.at, response->term());
+  if (response->reclaim()) session_->CheckSoon();
+  if (near_full_ != nullptr) near_full_->HeardOfCluster(response->near_full());
   {
     absl::MutexLock lock(&mu_);
     if (sent.serial == serial_) waiting_ = false;
     hurry_ = !renewed;
     missed_ = !renewed;
-    if (news->reclaim()) rest_until_ = SystemClock().Now() + kRest;
+    if (response->reclaim()) retry_at_ = SystemClock().Now() + kListenRetryDelay;
   }
 }
 
-// Nobody may know of the leases to read any more; recalls that were answered in vain come again.
-void EventListener::Failed(const Sent& sent, const Status& status) {
+// Drops the read leases, because the leader may no longer know of them, and queues the recall
+// answers of the failed request again.
+void EventListener::OnFailure(const Sent& sent, const Status& status) {
   if (status.code() == ErrorCode::kUnknownSession) {
     session_->Lost(sent.session);
   } else {
@@ -132,14 +134,14 @@ void EventListener::Failed(const Sent& sent, const Status& status) {
   answers_.insert(answers_.end(), sent.answers.begin(), sent.answers.end());
   hurry_ = true;
   missed_ = true;
-  rest_until_ = SystemClock().Now() + kRest;
+  retry_at_ = SystemClock().Now() + kListenRetryDelay;
   if (sent.serial == serial_) waiting_ = false;
 }
 
-void EventListener::Take(const v1::ListenResponse& news) {
-  for (const v1::Recall& recall : news.recalls()) handlers_.recalled(recall);
-  if (news.locks().empty() || !handlers_.locks_decided) return;
-  handlers_.locks_decided({news.locks().begin(), news.locks().end()});
+void EventListener::DispatchEvents(const v1::ListenResponse& response) {
+  for (const v1::Recall& recall : response.recalls()) handlers_.recalled(recall);
+  if (response.locks().empty() || !handlers_.locks_decided) return;
+  handlers_.locks_decided({response.locks().begin(), response.locks().end()});
 }
 
 }  // namespace cairn::client

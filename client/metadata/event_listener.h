@@ -1,5 +1,5 @@
-// Keeps one Listen call waiting at the metaserver that leads: it renews the leases, and brings what
-// others cause: recalls, locks that are decided.
+// Keeps one Listen request waiting at the leading metaserver. Its reply renews the leases and
+// delivers the events that other mounts cause: recalls and decided lock requests.
 #pragma once
 
 #include <cstdint>
@@ -20,22 +20,24 @@ namespace cairn::client {
 class EventListener {
  public:
   struct Handlers {
-    // Run on the thread that reads answers: must not block. A recall ends with Answer().
+    // Handlers run on the thread that reads replies and must not block. Each recall must be
+    // completed with Answer().
     std::function<void(const v1::Recall&)> recalled;
-    std::function<void(const std::vector<uint64_t>& sequences)> locks_decided;  // may be null
-    // Leases are about to be good again after a time in which nothing was recalled. May be null.
+    std::function<void(const std::vector<uint64_t>& sequences)> locks_decided;  // It may be null.
+    // Runs before leases become valid again after a period in which recalls may have been missed.
+    // It may be null.
     std::function<void()> missed_recalls;
   };
 
-  // `channels` are its own: on a connection where a call waits for long, others would not be alone
-  // (rpc/channel.h).
-  EventListener(ChannelPool* channels, LeaderChannel* link, Session* session, MetadataCache* leases,
-                NearFull* near_full, Handlers handlers);
+  // The listener needs its own `channels`: on a shared connection its waiting request would keep
+  // every other call from being the only one in flight (rpc/channel.h).
+  EventListener(ChannelPool* channels, LeaderChannel* leader, Session* session,
+                MetadataCache* leases, NearFull* near_full, Handlers handlers);
   ~EventListener() { Stop(); }
 
   void Start();
   void Stop();
-  // Committed at once.
+  // Queues the answer to a recall. The listener's thread sends it at once.
   void Answer(v1::RecallAnswer answer);
 
  private:
@@ -47,12 +49,12 @@ class EventListener {
   };
 
   void Run();
-  // Until there is a reason to call again. False: Stop() was called.
-  bool AwaitReason();
+  // Waits until the next request is due. Returns false if Stop() was called.
+  bool AwaitNextRequest();
   void Send(Sent sent, Duration wait);
-  void Heard(const Sent& sent, const Result<RawReply>& reply);
-  void Failed(const Sent& sent, const Status& status);
-  void Take(const v1::ListenResponse& news);
+  void OnReply(const Sent& sent, const Result<RawReply>& reply);
+  void OnFailure(const Sent& sent, const Status& status);
+  void DispatchEvents(const v1::ListenResponse& response);
 
   ChannelPool* const channels_;
   LeaderChannel* const leader_;
@@ -62,13 +64,13 @@ class EventListener {
   const Handlers handlers_;
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  uint64_t serial_ ABSL_GUARDED_BY(mu_) = 0;   // of the newest call
-  bool waiting_ ABSL_GUARDED_BY(mu_) = false;  // that one is not answered
-  bool hurry_ ABSL_GUARDED_BY(mu_) = true;     // the next answer should come at once
-  int under_way_ ABSL_GUARDED_BY(mu_) = 0;
-  bool missed_ ABSL_GUARDED_BY(mu_) = false;  // recalls, maybe
-  BootTime rest_until_ ABSL_GUARDED_BY(mu_){};
-  std::vector<v1::RecallAnswer> answers_ ABSL_GUARDED_BY(mu_);  // not told yet
+  uint64_t serial_ ABSL_GUARDED_BY(mu_) = 0;   // It identifies the newest request.
+  bool waiting_ ABSL_GUARDED_BY(mu_) = false;  // The newest request has no reply yet.
+  bool hurry_ ABSL_GUARDED_BY(mu_) = true;     // The next request asks for a reply at once.
+  int in_flight_ ABSL_GUARDED_BY(mu_) = 0;
+  bool missed_ ABSL_GUARDED_BY(mu_) = false;  // Recalls may have been missed.
+  BootTime retry_at_ ABSL_GUARDED_BY(mu_){};
+  std::vector<v1::RecallAnswer> answers_ ABSL_GUARDED_BY(mu_);  // They are not sent yet.
   std::thread thread_;
 };
 

@@ -8,28 +8,28 @@
 namespace cairn::client {
 
 namespace {
-// Silent for so long, it may be paused or cut off: time to hear what the others say.
-constexpr Duration kPatience = std::chrono::milliseconds(500);
-// The only one there is, or one that was heard meanwhile, gets more.
+// A server that is silent for this long may be paused or cut off, so the others are queried.
+constexpr Duration kLeaderSilenceTimeout = std::chrono::milliseconds(500);
+// A server gets this longer timeout if it is the only one, or has replied to a query meanwhile.
 constexpr Duration kLongestTry = std::chrono::seconds(5);
-// Who leads is answered at once, from memory.
-constexpr Duration kAskTime = std::chrono::milliseconds(200);
-// An election ends any moment.
-constexpr Duration kLongestRest = std::chrono::milliseconds(50);
-// What a round has found is good for others who ask so soon after.
+// A server answers FindLeader at once, from memory.
+constexpr Duration kFindLeaderTimeout = std::chrono::milliseconds(200);
+// The backoff stays short because an election may end at any moment.
+constexpr Duration kMaxLeaderBackoff = std::chrono::milliseconds(50);
+// Callers reuse the result of a round for this long.
 constexpr Duration kRoundGap = std::chrono::milliseconds(5);
 
-// The answer of an asynchronous call. Thread-safe.
+// Holds the reply to an asynchronous call. Thread-safe.
 class SlowAnswer {
  public:
   void Set(Result<RawReply> reply) {
     absl::MutexLock lock(&mu_);
     reply_ = std::move(reply);
   }
-  std::optional<Result<RawReply>> Await(Duration patience) {
+  std::optional<Result<RawReply>> Await(Duration timeout) {
     absl::MutexLock lock(&mu_);
     auto there = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return reply_.has_value(); };
-    AwaitUntil(mu_, there, Deadline::After(patience));
+    AwaitUntil(mu_, there, Deadline::After(timeout));
     return reply_;
   }
 
@@ -54,14 +54,14 @@ Address LeaderChannel::LeaderAddress() {
 LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
                                           Deadline deadline) {
-  Troubles troubles;
+  RetryState retry;
   bool repeated = false;
-  bool patient = false;
+  bool leader_is_slow = false;
   bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {
-    Result<RawReply> reply = patient ? TryPatiently(channel, method, request, deadline)
-                                     : Try(channel, method, request, deadline);
+    Result<RawReply> reply = leader_is_slow ? TrySlowLeader(channel, method, request, deadline)
+                                            : Try(channel, method, request, deadline);
     // A running mount waits for another leader or a renewed certificate, as it does in an outage.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && learned_) {
       reply = Fail(Status(ErrorCode::kUnavailable, reply.error().message()));
@@ -69,7 +69,7 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
     // The bad certificate or the wrong port may be that of this one metaserver only.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && !refused) {
       refused = true;
-      if (ChannelPointer other = Seek(channel->address(), /*answered=*/true, deadline)) {
+      if (ChannelPointer other = FindLeader(channel->address(), /*answered=*/true, deadline)) {
         channel = std::move(other);
         continue;
       }
@@ -81,13 +81,13 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
     const ErrorCode code = reply.error().code();
     repeated = repeated || code != ErrorCode::kNotLeader;
     if (on_trouble_) on_trouble_();
-    ChannelPointer next = Next(channel, code == ErrorCode::kNotLeader, troubles, deadline);
+    ChannelPointer next = Next(channel, code == ErrorCode::kNotLeader, retry, deadline);
     if (next == nullptr) {
       return {Fail(ErrorCode::kDeadlineExceeded, "no metaserver answered in time; {}: {}",
                    channel->address().ToString(), reply.error().message()),
               repeated};
     }
-    patient = next == channel && code == ErrorCode::kDeadlineExceeded;
+    leader_is_slow = next == channel && code == ErrorCode::kDeadlineExceeded;
     channel = std::move(next);
   }
 }
@@ -95,70 +95,71 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
 Result<RawReply> LeaderChannel::Try(const ChannelPointer& channel, v1::Method method,
                                     const google::protobuf::MessageLite& request,
                                     Deadline deadline) {
-  Duration patience = kLongestTry;
+  Duration timeout = kLongestTry;
   {
     absl::MutexLock lock(&mu_);
-    if (members_.servers() > 1) patience = kPatience;
+    if (members_.servers() > 1) timeout = kLeaderSilenceTimeout;
   }
-  return channel->CallRaw(method, request, {}, Earlier(deadline, patience));
+  return channel->CallRaw(method, request, {}, Earlier(deadline, timeout));
 }
 
-Result<RawReply> LeaderChannel::TryPatiently(const ChannelPointer& channel, v1::Method method,
-                                             const google::protobuf::MessageLite& request,
-                                             Deadline deadline) {
+Result<RawReply> LeaderChannel::TrySlowLeader(const ChannelPointer& channel, v1::Method method,
+                                              const google::protobuf::MessageLite& request,
+                                              Deadline deadline) {
   auto answer = std::make_shared<SlowAnswer>();
   channel->CallAsync(method, request, {}, Earlier(deadline, kLongestTry),
                      [answer](Result<RawReply> reply) { answer->Set(std::move(reply)); });
   for (;;) {
-    if (std::optional<Result<RawReply>> reply = answer->Await(kPatience)) return *std::move(reply);
-    if (Seek(channel->address(), /*answered=*/false, deadline) != channel) {
+    if (std::optional<Result<RawReply>> reply = answer->Await(kLeaderSilenceTimeout))
+      return *std::move(reply);
+    if (FindLeader(channel->address(), /*answered=*/false, deadline) != channel) {
       return Fail(ErrorCode::kUnavailable, "it is silent and does not lead");
     }
   }
 }
 
 LeaderChannel::ChannelPointer LeaderChannel::Next(const ChannelPointer& failed, bool answered,
-                                                  Troubles& troubles, Deadline deadline) {
-  troubles.tried.push_back(failed);
+                                                  RetryState& retry, Deadline deadline) {
+  retry.tried.push_back(failed);
   for (;;) {
-    ChannelPointer leader = Seek(failed->address(), answered, deadline);
-    const auto& tried = troubles.tried;
+    ChannelPointer leader = FindLeader(failed->address(), answered, deadline);
+    const auto& tried = retry.tried;
     if (leader != nullptr && std::find(tried.begin(), tried.end(), leader) == tried.end()) {
       return leader;
     }
-    if (!Rest(troubles.backoff, deadline)) return nullptr;
-    troubles.tried.clear();
+    if (!WaitBeforeRetry(retry.backoff, deadline)) return nullptr;
+    retry.tried.clear();
   }
 }
 
-// Ends early when somebody else finds a leader.
-bool LeaderChannel::Rest(Backoff& backoff, Deadline deadline) {
-  Duration rest = backoff.Next();
-  while (rest > kLongestRest) rest /= 2;
-  if (deadline.Left() <= rest) return false;
+// The wait ends early when another caller finds a leader.
+bool LeaderChannel::WaitBeforeRetry(Backoff& backoff, Deadline deadline) {
+  Duration delay = backoff.Next();
+  while (delay > kMaxLeaderBackoff) delay /= 2;
+  if (deadline.Left() <= delay) return false;
   absl::MutexLock lock(&mu_);
   const uint64_t before = leaders_found_;
   auto found = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return leaders_found_ != before; };
-  AwaitUntil(mu_, found, Deadline::After(rest));
+  AwaitUntil(mu_, found, Deadline::After(delay));
   return true;
 }
 
-LeaderChannel::ChannelPointer LeaderChannel::Seek(const Address& doubted, bool answered,
-                                                  Deadline deadline) {
-  if (deadline.Passed()) return nullptr;  // its round would find nobody, and tell others so
+LeaderChannel::ChannelPointer LeaderChannel::FindLeader(const Address& doubted, bool answered,
+                                                        Deadline deadline) {
+  if (deadline.Passed()) return nullptr;  // Other callers would share its empty result.
   {
     absl::MutexLock lock(&mu_);
-    if (seeking_) {
-      auto done = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !seeking_; };
+    if (finding_leader_) {
+      auto done = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !finding_leader_; };
       AwaitUntil(mu_, done, deadline);
       return leader_;
     }
     if (SystemClock().Now() - last_round_ < kRoundGap) return leader_;
-    seeking_ = true;
+    finding_leader_ = true;
   }
   ChannelPointer leader = AskRound({doubted, answered, {}, {}, {}}, deadline);
   absl::MutexLock lock(&mu_);
-  seeking_ = false;
+  finding_leader_ = false;
   last_round_ = SystemClock().Now();
   if (leader != nullptr && leader != leader_) ++leaders_found_;
   leader_ = leader;
@@ -179,12 +180,12 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
     if (!address.has_value()) break;
     round.asked.push_back(*address);
     ChannelPointer channel = channels_->Get(*address);
-    const Standing standing = Ask(*channel, round, deadline);
-    if (standing == Standing::kLeads && *address != round.previous) return channel;
-    // It has just not served: it may be slow, or not know yet that it was replaced.
-    if (standing == Standing::kLeads) doubted = channel;
-    if (standing == Standing::kRefuses) refusing = channel;
-    if (standing == Standing::kRefuses) ++refusals;
+    const ProbeResult probe = Ask(*channel, round, deadline);
+    if (probe == ProbeResult::kLeads && *address != round.previous) return channel;
+    // This server just failed the request. It may be slow, or not know yet that it was replaced.
+    if (probe == ProbeResult::kLeads) doubted = channel;
+    if (probe == ProbeResult::kRefuses) refusing = channel;
+    if (probe == ProbeResult::kRefuses) ++refusals;
   }
   // A mount that was never served does not wait for a silent minority.
   if (!learned_ && round.heard.empty() && 2 * refusals > round.asked.size()) return refusing;
@@ -192,26 +193,26 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
   return refusals > 0 && refusals == round.asked.size() ? refusing : doubted;
 }
 
-LeaderChannel::Standing LeaderChannel::Ask(Channel& channel, LeaderFinder::Round& round,
-                                           Deadline deadline) {
+LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Round& round,
+                                              Deadline deadline) {
   const auto answer = channel.Call<v1::FindLeaderResponse>(
-      v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(), Earlier(deadline, kAskTime));
+      v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(), Earlier(deadline, kFindLeaderTimeout));
   absl::MutexLock lock(&mu_);
   if (!answer.has_value()) {
     const ErrorCode code = answer.error().code();
-    // Given less than its time it may be as well as any.
+    // A server does not count as hanging if the caller's deadline cut the query short.
     if (code == ErrorCode::kDeadlineExceeded && !deadline.Passed()) {
       members_.Hangs(channel.address(), SystemClock().Now());
     }
-    // One of an older version does not know the question: it is alone in its group and leads.
-    if (code == ErrorCode::kUnimplemented) return Standing::kLeads;
-    return IsTransient(code) ? Standing::kSilent : Standing::kRefuses;
+    // A server of an older version lacks FindLeader. It is alone in its group, so it leads.
+    if (code == ErrorCode::kUnimplemented) return ProbeResult::kLeads;
+    return IsTransient(code) ? ProbeResult::kSilent : ProbeResult::kRefuses;
   }
   members_.Heard(channel.address(), *answer);
   round.heard.push_back(ServerId(answer->server()));
   if (answer->leader() != 0) round.named = ServerId(answer->leader());
   const bool leads = answer->leader() != 0 && answer->leader() == answer->server();
-  return leads ? Standing::kLeads : Standing::kFollows;
+  return leads ? ProbeResult::kLeads : ProbeResult::kFollows;
 }
 
 void LeaderChannel::LearnMembers(Deadline deadline) {

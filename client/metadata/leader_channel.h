@@ -1,4 +1,4 @@
-// One request to whichever metaserver leads.
+// Sends a request to the metaserver that currently leads.
 #pragma once
 
 #include <atomic>
@@ -15,24 +15,25 @@
 
 namespace cairn::client {
 
-// Follows the leader: when the one asked does not serve, or does not answer for half a second,
-// everybody known is asked who leads, and the request goes to the one that says so of itself.
-// Thread-safe.
+// If a metaserver does not serve a request, or is silent for half a second, the channel asks all
+// known members which one leads. It resends the request to the member that names itself. Thread-
+// safe.
 class LeaderChannel {
  public:
-  // REQUIRES: there is an address. They stay known for ever; others of the group are learned.
+  // The channel never forgets `addresses`, and learns the other members of the group.
+  // REQUIRES: `addresses` is not empty.
   LeaderChannel(ChannelPool* channels, const std::vector<Address>& addresses);
 
-  // Called, on any thread, whenever a metaserver did not answer or does not lead. Set before the
-  // first call; must not block.
+  // The observer runs on any thread when a metaserver does not reply or does not lead, and must not
+  // block. Set it before the first call.
   void OnTrouble(std::function<void()> observer) { on_trouble_ = std::move(observer); }
 
   struct Answer {
     Result<RawReply> reply;
-    bool repeated = false;  // an earlier try may have been run without our hearing of it
+    bool repeated = false;  // An earlier attempt may have run although no reply arrived.
   };
-  // Sends the same request to one leader after the other, resting while there is none, until one
-  // answers for good. kDeadlineExceeded names who failed last, and why.
+  // Retries the same request until a leader gives a final reply, and backs off while there is no
+  // leader. kDeadlineExceeded names the server that failed last and the cause.
   Answer Call(v1::Method method, const google::protobuf::MessageLite& request, Deadline deadline);
 
   template <typename Response>
@@ -43,47 +44,53 @@ class LeaderChannel {
     return answer.reply->Parse<Response>();
   }
 
-  // Of whom to ask next.
+  // Returns the address that the next request will go to.
   Address LeaderAddress();
 
-  // Asks who belongs to the group by now. Done once after the first answer; to be repeated now and
-  // then, for a mount may outlive every metaserver it was told of.
+  // Fetches the current members of the group. The channel does so after its first reply. Repeat it
+  // periodically, because a mount may outlive every metaserver it was started with.
   void LearnMembers(Deadline deadline);
 
  private:
   using ChannelPointer = std::shared_ptr<Channel>;
-  // What one call has been through.
-  struct Troubles {
-    std::vector<ChannelPointer> tried;  // since the last rest
+  // The retry state of one call.
+  struct RetryState {
+    std::vector<ChannelPointer> tried;  // These failed since the last backoff.
     Backoff backoff;
   };
 
   ChannelPointer Current();
   Result<RawReply> Try(const ChannelPointer& channel, v1::Method method,
                        const google::protobuf::MessageLite& request, Deadline deadline);
-  // For one that lives but is slow: waits for its answer or for the news that it no longer leads.
-  Result<RawReply> TryPatiently(const ChannelPointer& channel, v1::Method method,
-                                const google::protobuf::MessageLite& request, Deadline deadline);
-  // Where to try after `failed`; rests while nobody leads. Null: the deadline comes first.
-  ChannelPointer Next(const ChannelPointer& failed, bool answered, Troubles& troubles,
+  // Tries a server that is alive but slow. Waits until it replies or no longer leads.
+  Result<RawReply> TrySlowLeader(const ChannelPointer& channel, v1::Method method,
+                                 const google::protobuf::MessageLite& request, Deadline deadline);
+  // Returns the server to try after `failed`, and backs off while there is no leader. Returns null
+  // if the deadline comes first.
+  ChannelPointer Next(const ChannelPointer& failed, bool answered, RetryState& retry,
                       Deadline deadline);
-  bool Rest(Backoff& backoff, Deadline deadline);
-  // The member that says it leads, or null. Callers at the same time share one round of questions.
-  ChannelPointer Seek(const Address& doubted, bool answered, Deadline deadline);
+  bool WaitBeforeRetry(Backoff& backoff, Deadline deadline);
+  // Returns the member that says it leads, or null. Concurrent callers share one round of queries.
+  ChannelPointer FindLeader(const Address& doubted, bool answered, Deadline deadline);
   ChannelPointer AskRound(LeaderFinder::Round round, Deadline deadline);
-  enum class Standing { kLeads, kFollows, kSilent, kRefuses };  // kRefuses: does not say
-  Standing Ask(Channel& channel, LeaderFinder::Round& round, Deadline deadline);
+  enum class ProbeResult {
+    kLeads,
+    kFollows,
+    kSilent,
+    kRefuses
+  };  // kRefuses: it rejects the query.
+  ProbeResult Ask(Channel& channel, LeaderFinder::Round& round, Deadline deadline);
 
   ChannelPool* const channels_;
   std::function<void()> on_trouble_;
   std::atomic<bool> learned_{false};
   absl::Mutex mu_;
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);
-  ChannelPointer current_ ABSL_GUARDED_BY(mu_);  // to be asked next
-  ChannelPointer leader_ ABSL_GUARDED_BY(mu_);   // found by the last round; null: nobody
+  ChannelPointer current_ ABSL_GUARDED_BY(mu_);  // The next request goes here.
+  ChannelPointer leader_ ABSL_GUARDED_BY(mu_);   // The last round found it. It may be null.
   uint64_t leaders_found_ ABSL_GUARDED_BY(mu_) = 0;
-  BootTime last_round_ ABSL_GUARDED_BY(mu_){};  // when it ended
-  bool seeking_ ABSL_GUARDED_BY(mu_) = false;
+  BootTime last_round_ ABSL_GUARDED_BY(mu_){};  // The last round ended at this time.
+  bool finding_leader_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace cairn::client

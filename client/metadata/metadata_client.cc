@@ -40,7 +40,7 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
                                      v1::RequestId& id, SessionId bound) {
   const Deadline deadline = Deadline::After(timeout_);
   Backoff backoff;
-  // What brings bytes to the servers may be what others wait for.
+  // The requests of a flush are never held back, because other requests may be waiting for them.
   const bool flushes = method == v1::METADATA_COMMIT_WRITE || method == v1::METADATA_EXTEND;
   if (!flushes) (void)session_->numbers().AwaitRoom(deadline);
   HeldNumber number(session_->numbers(), id);
@@ -62,8 +62,8 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
       if (leases_ != nullptr && (repeated || IsTransient(status.code()))) leases_->DropEntries();
       return Fail(std::move(status));
     }
-    // kBusy is not kept with its number. While an earlier try may lie in the log unanswered the
-    // number stays: under another one the change could run a second time.
+    // The metaserver does not record a kBusy reply under its number. If an earlier attempt may be
+    // in the log, the retry keeps the number: under a new one the change could run twice.
     if (!repeated) number.Renew();
   }
 }

@@ -1,5 +1,5 @@
-// Calls of the Metadata service. Questions may be asked twice; a change carries (session,
-// sequence), so that it runs once however often it is sent (rule M3).
+// Calls the Metadata service. A query is safe to repeat. A change carries (session, sequence), so
+// that it runs once however often it is sent (rule M3).
 #pragma once
 
 #include <type_traits>
@@ -15,10 +15,10 @@ namespace cairn::client {
 // Every call ends within the timeout. Thread-safe.
 class MetadataClient {
  public:
-  // Leases that come with answers go into `leases`, if there is one.
-  MetadataClient(LeaderChannel* link, Session* session, Duration timeout,
+  // The client stores the leases that replies grant in `leases`, unless that is null.
+  MetadataClient(LeaderChannel* leader, Session* session, Duration timeout,
                  MetadataCache* leases = nullptr)
-      : leader_(link), session_(session), timeout_(timeout), leases_(leases) {}
+      : leader_(leader), session_(session), timeout_(timeout), leases_(leases) {}
 
   template <typename Response, typename Request>
   Result<Response> Query(v1::Method method, const Request& request) {
@@ -33,9 +33,9 @@ class MetadataClient {
     return response;
   }
 
-  // `bound`: the session the change belongs to; when it is gone the answer is kIoError. 0:
-  // whichever is current, and a new one when it turns out to be lost before the change can have
-  // run.
+  // Runs a change under the session `bound`, and returns kIoError if that session is lost. If
+  // `bound` is 0, it uses the current session, and retries under a new one if the session is lost
+  // before the change can have run.
   template <typename Response, typename Request>
   Result<Response> Change(v1::Method method, Request request, SessionId bound = SessionId{}) {
     const uint64_t asked = Asked();
@@ -44,13 +44,13 @@ class MetadataClient {
     LearnOwnChange(asked, method, response);
     return response;
   }
-  // As Change; `request` keeps the id under which it was sent last.
+  // Works like Change(), and leaves in `request` the id under which it was last sent.
   template <typename Response, typename Request>
   Result<Response> ChangeKeepingId(v1::Method method, Request& request, SessionId bound) {
     ASSIGN_OR_RETURN(RawReply reply, Run(method, request, *request.mutable_id(), bound));
     return reply.Parse<Response>();
   }
-  // As Change; says under which session it was run.
+  // Works like Change(), and also returns the session under which the change ran.
   template <typename Response, typename Request>
   Result<std::pair<Response, SessionId>> ChangeInAnySession(v1::Method method, Request request) {
     const uint64_t asked = Asked();
@@ -63,10 +63,10 @@ class MetadataClient {
   // Fetches the attributes and the map of a file that is open under `session`.
   Result<v1::EntryResponse> FetchOpenFile(InodeId inode, SessionId session, Deadline deadline);
 
-  // The same for somebody with more, or less, time.
+  // Returns a client with another timeout. That client stores no leases.
   MetadataClient WithTimeout(Duration timeout) const { return {leader_, session_, timeout}; }
   Session& session() { return *session_; }
-  MetadataCache* leases() { return leases_; }  // null: this mount takes none
+  MetadataCache* leases() { return leases_; }  // It is null if this mount takes no leases.
   Duration timeout() const { return timeout_; }
 
  private:
@@ -87,11 +87,11 @@ class MetadataClient {
       if (leases_ != nullptr) leases_->LearnOwnChange(asked, method, response);
     }
   }
-  // What is written from now on is younger than this change.
+  // Advances the file clock, so that later writes get a later time than this change.
   void SawTimeOf(const v1::EntryResponse& changed);
   Result<RawReply> Ask(v1::Method method, const google::protobuf::MessageLite& request,
                        Deadline deadline);
-  // `id` lies inside `request`.
+  // REQUIRES: `id` is a field of `request`.
   Result<RawReply> Run(v1::Method method, const google::protobuf::MessageLite& request,
                        v1::RequestId& id, SessionId bound);
   Result<SessionId> SessionFor(SessionId bound, Deadline deadline);

@@ -1,5 +1,5 @@
-// Whether a disk of the cluster was said to be nearly full a moment ago: then a write returns only
-// when chunkservers have it, so that it is told itself when there is no room.
+// Tracks whether a disk of the cluster was recently reported as nearly full. If so, a write returns
+// only when the chunkservers have its data, so that the write itself fails if space runs out.
 #pragma once
 
 #include <atomic>
@@ -9,16 +9,16 @@
 
 namespace cairn::client {
 
-// Thread-safe. To ask costs a load while there is room.
+// Thread-safe. While there is room, Now() costs one atomic load.
 class NearFull {
  public:
-  // So long it counts if nobody says it again: writes to other disks say nothing of it.
+  // A report holds for this long unless it is repeated. Writes to other disks do not update it.
   static constexpr Duration kCounts = std::chrono::seconds(10);
   static constexpr Duration kMetaserverLag = timing::kChunkLease;
 
   explicit NearFull(const Clock& clock) : clock_(clock) {}
 
-  // A group's primary said it of one of its disks.
+  // Records that a group's primary reported one of the group's disks as nearly full.
   void HeardOfDisk() {
     disk_until_ = After(kMetaserverLag);
     until_ = After(kCounts);

@@ -54,10 +54,10 @@ bool OpenRegistry::CloseAlone(InodeId inode) {
   return true;
 }
 
-void OpenRegistry::FinishAlone(InodeId inode, bool told) {
+void OpenRegistry::FinishAlone(InodeId inode, bool delivered) {
   absl::MutexLock lock(&mu_);
   closing_alone_.erase(inode);
-  if (!told) queue_.insert(inode);
+  if (!delivered) queue_.insert(inode);
 }
 
 bool OpenRegistry::IsExtended(InodeId inode) const {
@@ -88,10 +88,10 @@ std::vector<InodeId> OpenRegistry::ClosingExtended() const {
   return extended;
 }
 
-void OpenRegistry::FinishClose(bool told) {
+void OpenRegistry::FinishClose(bool delivered) {
   absl::MutexLock lock(&mu_);
   if (closing_.empty()) return;
-  if (!told) {
+  if (!delivered) {
     queue_.insert(closing_.begin(), closing_.end());
   } else {
     for (InodeId inode : closing_) extended_.erase(inode);

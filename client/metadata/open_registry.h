@@ -1,4 +1,4 @@
-// Which inodes this mount holds open, as the metaserver should know it.
+// Tracks which inodes this mount holds open, and which closes it still has to send.
 #pragma once
 
 #include <atomic>
@@ -23,44 +23,44 @@ enum class IntentState {
 };
 
 // The metaserver keeps a set, not a count, so an Open must never overtake, or be overtaken by, the
-// Close of the same inode: a hold begins before Open is sent, and Begin waits for a Close that is
-// on its way. Thread-safe.
+// Close of the same inode. A hold therefore begins before the Open is sent, and Begin() waits for a
+// Close that is in flight. Thread-safe.
 class OpenRegistry {
  public:
-  // All holds of an earlier session are void.
+  // Drops all holds of an earlier session.
   void Reset(SessionId session);
 
-  // kDeadlineExceeded: a Close of this inode is still on its way.
+  // Takes a hold. Returns kDeadlineExceeded if a Close of this inode is still in flight.
   Status Begin(InodeId inode, Deadline deadline);
   void Retain(InodeId inode);
-  // The last one queues the Close. Ignored for a session that is no more. What is said of the
-  // file's intent counts until a Close has told it, whether the file is opened again or not.
+  // Releases a hold; the last release queues the Close. Does nothing if `session` has ended. The
+  // registry keeps `intent` until a Close has reported it, even if the file is opened again.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
 
-  // Lets go of an inode with its only hold, for a request that says so along with something else:
-  // opens wait until FinishAlone. False: somebody else holds it, or it is being closed.
+  // Releases the only hold of an inode, for a request that closes it as a side effect. Opens wait
+  // until FinishAlone(). Returns false if the inode has another hold or is being closed.
   bool CloseAlone(InodeId inode);
-  void FinishAlone(InodeId inode, bool told);  // not told: a Close will say it
+  void FinishAlone(InodeId inode, bool delivered);  // If not delivered, it queues a Close.
 
-  // What may be closed now; taken out of the queue. Empty: nothing. FinishClose must follow.
+  // Dequeues and returns the inodes that may be closed now, if any. FinishClose() must follow.
   std::vector<InodeId> TakeClosable(size_t most);
-  // Those among what TakeClosable answered that were announced as extended, and are all committed.
+  // Returns the inodes from TakeClosable() that have a write intent and are fully committed.
   std::vector<InodeId> ClosingExtended() const;
-  // Not told: they are queued again.
-  void FinishClose(bool told);
+  // Queues the inodes again if the Close was not delivered.
+  void FinishClose(bool delivered);
 
-  // Odd while a Close is on its way, and never twice the same: tells whether one was during a
-  // request that opened an inode nobody could name beforehand.
+  // This counter only grows, and is odd while a Close is in flight. It shows whether a Close
+  // overlapped a request that opened an inode whose id was not known beforehand.
   uint64_t close_rounds() const;
   size_t queued() const;
-  bool any_extended() const;  // in the queue
-  // Some bytes past its size may be stored that no commit tells of, written under any handle of
-  // the session: what it announced of the file lasts as long as the session (rule L5).
+  bool any_extended() const;  // Returns whether a queued Close will end a write intent.
+  // Returns whether any handle of the session may have left uncommitted bytes past the file's size.
+  // The write intent then lasts as long as the session (rule L5).
   bool IsTainted(SessionId session, InodeId inode) const;
   std::vector<InodeId> Held() const;
-  // So many of the held files have no handle and are only kept for the next open.
+  // Sets how many held files are idle: they have no handle and are kept for the next open.
   void SetIdleCount(size_t count) { idle_.store(count, std::memory_order_relaxed); }
-  // The number of the others, for operators.
+  // Returns the number of held files that are not idle, for operators.
   size_t CountInUse() const;
 
  private:
@@ -73,8 +73,8 @@ class OpenRegistry {
   absl::flat_hash_set<InodeId> queue_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_alone_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_set<InodeId> extended_ ABSL_GUARDED_BY(mu_);  // to be named as no longer so
-  absl::flat_hash_set<InodeId> tainted_ ABSL_GUARDED_BY(mu_);   // never to be
+  absl::flat_hash_set<InodeId> extended_ ABSL_GUARDED_BY(mu_);  // A Close ends their intent.
+  absl::flat_hash_set<InodeId> tainted_ ABSL_GUARDED_BY(mu_);   // No Close ends their intent.
   uint64_t rounds_ ABSL_GUARDED_BY(mu_) = 0;
 };
 

@@ -5,7 +5,7 @@
 namespace cairn::client {
 
 namespace {
-constexpr uint64_t kMostSince = 1u << 15;  // half of what a metaserver bears
+constexpr uint64_t kMostSince = 1u << 15;  // This is half of the metaserver's limit.
 }
 
 RequestNumbers::RequestNumbers() {

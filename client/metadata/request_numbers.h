@@ -1,5 +1,5 @@
-// Numbers of requests and which of them are unanswered: what makes a change run once however often
-// it is sent (rule M3).
+// Numbers the requests and tracks which are unanswered, so that a change runs once however often it
+// is sent (rule M3).
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace cairn::client {
 // Thread-safe.
 class RequestNumbers {
  public:
-  // A mount that comes back with its old client id gets its old session, in which every earlier
-  // number is used up: numbers start at the wall clock's nanoseconds.
+  // Numbers start at the wall clock's nanoseconds, because a mount that restarts with its old
+  // client id gets its old session, in which all earlier numbers are used up.
   RequestNumbers();
 
   struct Number {
@@ -25,8 +25,9 @@ class RequestNumbers {
   };
   Number Begin();
   void End(uint64_t sequence);
-  // Waits while a request that began long before is not answered: metaservers remember only so many
-  // answers. False: not in time. For what somebody waits for; the rest is little, and has to go on.
+  // Waits while a much older request is unanswered, because metaservers remember a limited number
+  // of replies. Returns false on timeout. Only requests that an application waits for call it; the
+  // others are few and must make progress.
   bool AwaitRoom(const Deadline& deadline);
 
  private:
@@ -35,16 +36,17 @@ class RequestNumbers {
   std::set<uint64_t> unanswered_ ABSL_GUARDED_BY(mu_);
 };
 
-// The number of the request that `id` lies in, in use as long as this lives.
+// Writes a new number into `id` and keeps it unanswered for the lifetime of this object.
 class HeldNumber {
  public:
   HeldNumber(RequestNumbers& numbers, v1::RequestId& id) : numbers_(numbers), id_(id) { Begin(); }
-  // Also when nobody answered: below the lowest unanswered number it can never run any more.
+  // Releases the number even without a reply: a request below the lowest unanswered number can no
+  // longer run.
   ~HeldNumber() { numbers_.End(id_.sequence()); }
   HeldNumber(const HeldNumber&) = delete;
   HeldNumber& operator=(const HeldNumber&) = delete;
 
-  // The request is another one from now on.
+  // Takes a new number, so that the metaserver treats the request as a new one.
   void Renew();
 
  private:

@@ -14,14 +14,14 @@
 namespace cairn::client {
 
 namespace {
-constexpr size_t kMostCloses = 1000;  // in one frame
-// Closes wait a little for company: nobody waits for them.
+constexpr size_t kMostCloses = 1000;  // One request closes at most this many inodes.
+// Closes are delayed to form batches. No caller waits for them.
 constexpr Duration kCloseDelay = std::chrono::milliseconds(50);
-constexpr Duration kKeeperPatience = std::chrono::seconds(2);
+constexpr Duration kSessionRequestTimeout = std::chrono::seconds(2);
 }  // namespace
 
-Session::Session(LeaderChannel* link, SessionOptions options)
-    : leader_(link), options_(std::move(options)) {
+Session::Session(LeaderChannel* leader, SessionOptions options)
+    : leader_(leader), options_(std::move(options)) {
   leader_->OnTrouble([this] { CheckSoon(); });
 }
 
@@ -30,12 +30,12 @@ Session::~Session() {
     absl::MutexLock lock(&mu_);
     stopping_ = true;
   }
-  if (keeper_.joinable()) keeper_.join();
+  if (thread_.joinable()) thread_.join();
 }
 
 Status Session::Start(Deadline deadline) {
   RETURN_IF_ERROR(Ensure(deadline));
-  keeper_ = std::thread([this] { Keep(); });
+  thread_ = std::thread([this] { RunRenewalLoop(); });
   return OkStatus();
 }
 
@@ -46,17 +46,17 @@ void Session::Stop(Deadline deadline) {
     stopping_ = true;
     last = std::exchange(current_, SessionId{});
   }
-  if (keeper_.joinable()) keeper_.join();
+  if (thread_.joinable()) thread_.join();
   if (last == SessionId{}) return;
-  // What was written past a size and is committed is said to be: the end of the session would cut
-  // such files, to no purpose.
+  // End the write intents of fully committed files first. Otherwise the end of the session would
+  // truncate those files needlessly.
   while (opens_.any_extended() && SendCloses(last)) {
   }
   v1::CloseSessionRequest request;
   request.set_session(last.value);
   Status closed = internal::StatusOf(
       leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request, deadline));
-  // Left open it costs a while until it expires, nothing more.
+  // A session that stays open is harmless: it expires after a while.
   if (!closed.ok()) LOG_WARN("session not closed session={} cause=\"{}\"", last, closed);
 }
 
@@ -88,7 +88,7 @@ Result<SessionId> Session::Ensure(Deadline deadline) {
   return current;
 }
 
-// Also how open inodes are told again: the same client id finds the same session.
+// This also reports the open inodes again, because the same client id finds the same session.
 Status Session::OpenAgain(Deadline deadline, SessionId known) {
   {
     absl::MutexLock lock(&mu_);
@@ -96,7 +96,7 @@ Status Session::OpenAgain(Deadline deadline, SessionId known) {
     if (!AwaitUntil(mu_, alone, deadline)) {
       return Status::Error(ErrorCode::kDeadlineExceeded, "opening the session takes too long");
     }
-    if (current_ != known) return OkStatus();  // somebody else has done it meanwhile
+    if (current_ != known) return OkStatus();  // Another thread has opened it meanwhile.
     opening_ = true;
   }
   Status opened = SendOpen(deadline);
@@ -106,7 +106,8 @@ Status Session::OpenAgain(Deadline deadline, SessionId known) {
 }
 
 template <typename Response, typename Request>
-Result<Response> Session::AskTheTime(v1::Method method, const Request& request, Deadline deadline) {
+Result<Response> Session::FetchAndSyncClock(v1::Method method, const Request& request,
+                                            Deadline deadline) {
   const WallTime asked = clock_.WallNow();
   Result<Response> response = leader_->Fetch<Response>(method, request, deadline);
   if (response.has_value() && response->has_now()) {
@@ -121,14 +122,14 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_host(Printable(options_.host));
   request.set_mount_point(Printable(options_.mount_point));
   request.set_leases(options_.leases != nullptr);
-  // The metaserver takes this for a word that nothing is read without asking.
+  // The metaserver takes OpenSession to mean that this mount holds no read leases.
   if (options_.leases != nullptr) options_.leases->DropReadLeases();
   if (Current() != SessionId{}) {
     for (InodeId inode : opens_.Held()) request.add_open_inodes(inode.value);
   }
   ASSIGN_OR_RETURN(
       v1::OpenSessionResponse response,
-      AskTheTime<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, deadline));
+      FetchAndSyncClock<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, deadline));
   if (const std::string ours = cluster_id(); !ours.empty() && ours != response.cluster_id()) {
     return Status::Error(ErrorCode::kWrongCluster,
                          "the metaservers now hold cluster {}, not {}: mount again",
@@ -168,10 +169,10 @@ void Session::CheckSoon() {
 
 void Session::Release(SessionId session, InodeId inode, IntentState intent) {
   opens_.Release(session, inode, intent);
-  absl::MutexLock lock(&mu_);  // wakes the keeper, whose condition looks at the queue
+  absl::MutexLock lock(&mu_);  // This wakes the thread, whose condition reads the queue.
 }
 
-void Session::Keep() {
+void Session::RunRenewalLoop() {
   pthread_setname_np(pthread_self(), "client-session");
   Deadline renew = Deadline::After(options_.renew_interval);
   for (;;) {
@@ -200,8 +201,8 @@ void Session::Keep() {
 void Session::Renew() {
   SessionId session = Current();
   if (session == SessionId{}) {
-    // Opening is left to those who need a session: a mount that is not used opens none.
-    leader_->LearnMembers(Deadline::After(kKeeperPatience));
+    // Sessions are opened on demand, so an unused mount opens none.
+    leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
     return;
   }
   v1::RenewSessionRequest request;
@@ -213,18 +214,18 @@ void Session::Renew() {
       request.add_troubles(Printable(trouble));
     }
   }
-  auto response = AskTheTime<v1::RenewSessionResponse>(v1::METADATA_RENEW_SESSION, request,
-                                                       Deadline::After(kKeeperPatience));
+  auto response = FetchAndSyncClock<v1::RenewSessionResponse>(
+      v1::METADATA_RENEW_SESSION, request, Deadline::After(kSessionRequestTimeout));
   if (!response.has_value()) {
     if (response.error().code() == ErrorCode::kUnknownSession) Lost(session);
     return;
   }
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
   if (response->reclaim()) {
-    Status told = OpenAgain(Deadline::After(kKeeperPatience), session);
-    if (!told.ok()) CheckSoon();
+    Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);
+    if (!reclaimed.ok()) CheckSoon();
   }
-  leader_->LearnMembers(Deadline::After(kKeeperPatience));
+  leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
 }
 
 bool Session::SendCloses(SessionId session) {
@@ -242,7 +243,7 @@ bool Session::SendCloses(SessionId session) {
     number.emplace(numbers_, *request.mutable_end_id());
   }
   auto closed = leader_->Fetch<v1::CloseResponse>(v1::METADATA_CLOSE, request,
-                                                  Deadline::After(kKeeperPatience));
+                                                  Deadline::After(kSessionRequestTimeout));
   if (closed.has_value() && options_.leases != nullptr) {
     for (const uint64_t ended : request.extended()) {
       options_.leases->Downgrade(InodeId(ended), v1::LEASE_READ);

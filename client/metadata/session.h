@@ -1,5 +1,5 @@
-// The mount's standing with the metaserver: its id, kept alive by a thread of its own, and what it
-// holds open, told again after a metaserver was restarted.
+// The mount's session with the metaserver. A background thread renews it, sends closes in batches,
+// and reports the open inodes again after a metaserver has restarted.
 #pragma once
 
 #include <memory>
@@ -27,54 +27,54 @@ struct SessionOptions {
   std::string host;
   std::string mount_point;
   Duration renew_interval = timing::kSessionLife / 3;
-  NearFull* near_full = nullptr;              // hears what the metaserver says of the disks
-  MetadataCache* leases = nullptr;            // null: this mount takes none
-  const ConnectFailures* troubles = nullptr;  // told with every renewal
-  const TlsContext* tls = nullptr;            // its expiry is told with every renewal
+  NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
+  MetadataCache* leases = nullptr;            // It is null if this mount takes no leases.
+  const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
+  const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
 };
 
-// A session that the metaserver no longer knows is lost for good: what was open under it answers
-// kIoError, new work gets a new one (rule L1). Thread-safe.
+// A session that the metaserver no longer knows is lost permanently. Files opened under it return
+// kIoError, and new work gets a new session (rule L1). Thread-safe.
 class Session {
  public:
-  Session(LeaderChannel* link, SessionOptions options);
-  ~Session();  // Stop()s without telling the metaserver
+  Session(LeaderChannel* leader, SessionOptions options);
+  ~Session();  // Stops the thread but does not close the session at the metaserver.
 
-  // Opens the first session and starts the keeper.
+  // Opens the first session and starts the background thread.
   Status Start(Deadline deadline);
-  // Ends the keeper and closes the session.
+  // Stops the background thread and closes the session.
   void Stop(Deadline deadline);
 
-  SessionId Current() const;  // 0 while there is none
+  SessionId Current() const;  // Returns 0 while there is no session.
   // Returns kIoError if `session`, under which `inode` was opened, has been lost (rule L1).
   Status CheckAlive(SessionId session, InodeId inode) const;
   Result<SessionId> Ensure(Deadline deadline);
-  // Somebody answered kUnknownSession to `session`.
+  // Records that a server replied kUnknownSession to a request of `session`.
   void Lost(SessionId session);
-  // Asks the metaserver soon whether it still knows us.
+  // Schedules an early renewal, which checks that the metaserver still knows the session.
   void CheckSoon();
 
-  // Names an inode as no longer open; batched and sent later.
+  // Releases a hold on the inode. The Close is sent later, in a batch.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
   OpenRegistry& opens() { return opens_; }
   RequestNumbers& numbers() { return numbers_; }
-  // Stamps writes and reads. The metaserver stamps all else by its own clock, which this one
-  // follows: a file that is made after another was written is younger, as on a local disk.
+  // This clock stamps writes and reads. It follows the metaserver's clock, which stamps everything
+  // else, so a file created after another was written is newer, as on a local disk.
   RisingClock& file_clock() { return file_clock_; }
   std::string cluster_id() const;
-  // What the newest session was confined to when it was opened.
+  // Returns the export that the newest session was confined to when it was opened.
   std::optional<v1::Export> export_rule() const;
 
  private:
-  // Asks by leader_, which learns what time it is for the metaserver.
+  // Sends the request to the leader, and adjusts the file clock to the time in the reply.
   template <typename Response, typename Request>
-  Result<Response> AskTheTime(v1::Method method, const Request& request, Deadline deadline);
-  // Does nothing when the session is no longer `known`.
+  Result<Response> FetchAndSyncClock(v1::Method method, const Request& request, Deadline deadline);
+  // Does nothing if the current session differs from `known`.
   Status OpenAgain(Deadline deadline, SessionId known);
   Status SendOpen(Deadline deadline);
-  void Keep();
+  void RunRenewalLoop();
   void Renew();
-  // False: nobody took it, or there was nothing to send.
+  // Returns false if the request failed or there was nothing to send.
   bool SendCloses(SessionId session);
 
   LeaderChannel* const leader_;
@@ -87,10 +87,10 @@ class Session {
   SessionId current_ ABSL_GUARDED_BY(mu_);
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
   std::optional<v1::Export> export_rule_ ABSL_GUARDED_BY(mu_);
-  bool opening_ ABSL_GUARDED_BY(mu_) = false;  // an OpenSession is on its way; one at a time
+  bool opening_ ABSL_GUARDED_BY(mu_) = false;  // At most one OpenSession is in flight.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   bool check_soon_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread keeper_;
+  std::thread thread_;
 };
 
 }  // namespace cairn::client

@@ -40,7 +40,8 @@ void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Statu
   }
 }
 
-// False: so many frames are still under way after all of them should have ended.
+// Waits until at most `frames` are in flight. Returns false if more remain after all of them should
+// have timed out.
 bool AwaitAtMost(FramesInFlight& all, size_t frames, Duration timeout)
     ABSL_EXCLUSIVE_LOCKS_REQUIRED(all.mu) {
   const auto few = [&]() ABSL_SHARED_LOCKS_REQUIRED(all.mu) { return all.count <= frames; };

@@ -11,7 +11,7 @@ namespace {
 
 using Fill = v1::WriteChunkRequest;
 
-constexpr int kMostTries = 3;  // for a file that others cut all the time
+constexpr int kMostTries = 3;  // This limits retries when other mounts keep truncating the file.
 
 struct Bytes {
   uint64_t begin = 0;
@@ -19,7 +19,7 @@ struct Bytes {
   bool empty() const { return begin >= end; }
 };
 
-// The whole blocks of a filling, and the parts of blocks at its edges that hold bytes of the file.
+// Splits a range to fill into whole blocks and the partial edge blocks that hold file data.
 struct Parts {
   Bytes head;
   Bytes blocks;
@@ -30,7 +30,7 @@ Parts PartsOf(const RangeWriter::Filling& filling, uint64_t size) {
   const uint64_t end = filling.offset + filling.length;
   Parts parts;
   parts.blocks = {BlockStart(filling.offset), BlockEnd(end)};
-  // Room is given by whole blocks; and behind the end of the file lies nothing that has to stay.
+  // Allocation works on whole blocks. Other modes must preserve only the bytes inside the file.
   if (filling.fill == Fill::FILL_ALLOCATE) return parts;
   if (filling.offset % kBlockSize != 0 && parts.blocks.begin < size) {
     parts.blocks.begin += kBlockSize;
@@ -39,7 +39,7 @@ Parts PartsOf(const RangeWriter::Filling& filling, uint64_t size) {
   if (end % kBlockSize != 0 && end < size) {
     parts.blocks.end -= kBlockSize;
     parts.tail = {std::max(parts.blocks.end, filling.offset), end};
-    if (parts.tail.begin < parts.head.end) parts.tail = {};  // all of it lies in one block
+    if (parts.tail.begin < parts.head.end) parts.tail = {};  // The range lies within one block.
   }
   return parts;
 }
@@ -50,7 +50,7 @@ ChunkWrite ZerosOver(Bytes bytes) {
   return ChunkWrite::Of(bytes.begin, zeros);
 }
 
-// The frames of a filling, in order.
+// Produces the frames of a fill in order.
 class FillFrames {
  public:
   FillFrames(Parts parts, Fill::Fill fill, uint32_t chunk_size, RunSet written)
@@ -86,7 +86,7 @@ class FillFrames {
   const RunSet written_;
 };
 
-// The frames of a copy, in order.
+// Produces the frames of a copy in order.
 class CopyFrames {
  public:
   CopyFrames(const HoleFinder& holes, const RangeWriter::Copying& copying,
@@ -101,7 +101,7 @@ class CopyFrames {
     while (done_ < copying_.length) {
       if (done_ >= stretch_end_) RETURN_IF_ERROR(FindStretch());
       ChunkWrite frame = NextPiece();
-      // A hole over what was never written changes nothing.
+      // Copying a hole to a chunk that was never written changes nothing.
       const bool changes = is_data_ || written_.Contains(frame.offset / chunk_size_);
       if (changes) return std::optional<ChunkWrite>(std::move(frame));
     }
@@ -109,7 +109,7 @@ class CopyFrames {
   }
 
  private:
-  // Data, or a hole, begins at `done_`: up to where?
+  // Finds the end of the data or hole that begins at `done_`.
   Status FindStretch() {
     const uint64_t from = copying_.source_offset + done_;
     const uint64_t limit = copying_.source_offset + copying_.length;
@@ -146,7 +146,7 @@ class CopyFrames {
   const uint64_t source_chunk_size_;
   const uint64_t chunk_size_;
   const RunSet written_;
-  uint64_t done_ = 0;  // bytes from the start
+  uint64_t done_ = 0;  // This counts bytes from the start of the copy.
   uint64_t stretch_end_ = 0;
   bool is_data_ = false;
 };
@@ -171,7 +171,7 @@ Result<RangeOutcome> RangeWriter::SendFilling(FileWriter& file, const Filling& f
     const Result<uint64_t> data = holes_.NextData(file, edge->begin);
     const bool is_end = !data.has_value() && data.error().code() == ErrorCode::kBeyondEnd;
     if (!is_end) RETURN_IF_ERROR(data);
-    if (is_end || *data >= edge->end) *edge = {};  // a hole already
+    if (is_end || *data >= edge->end) *edge = {};  // The edge is already a hole.
   }
   FillFrames frames(parts, filling.fill, chunk_size, std::move(written));
   return SendFrames(
@@ -209,7 +209,7 @@ Result<uint64_t> RangeWriter::Copy(FileWriter& file, const Copying& copying) {
     RETURN_IF_ERROR(file.ReserveRange(copying.offset, end));
     const auto next = [&] { return frames.Next(); };
     RangeOutcome outcome = SendFrames(*chunks_, file, next, timeout_);
-    // Frames behind the failure may have been stored past the size.
+    // Frames after the failed one may have been stored beyond the file's size.
     if (!outcome.status.ok()) file.TaintIntent();
     copied = std::clamp(outcome.failed_at, copying.offset, end) - copying.offset;
     if (copied == 0) return outcome.status;

@@ -1,4 +1,4 @@
-// Bytes written to a small file that go into its inode with the next commit (rule L6).
+// Buffers writes to a small file, which the next commit stores as inline data (rule L6).
 #pragma once
 
 #include <cstddef>
@@ -13,26 +13,27 @@
 
 namespace cairn::client {
 
-// Kept apart from the contents they were written over, so that they can be laid over newer ones. A
-// value. Thread-compatible.
+// The writes are kept apart from the file's contents, so that they can be applied to a newer
+// version. It is a value type. Thread-compatible.
 class SmallWrites {
  public:
-  // On top of what is there. REQUIRES: they end at kMaxInlineBytes or before.
+  // Buffers the data over any older bytes.
+  // REQUIRES: the data ends at or before kMaxInlineBytes.
   void Write(uint64_t offset, std::span<const std::byte> data);
   void Add(const SmallWrites& newer);
 
   bool empty() const { return written_.empty(); }
-  uint64_t end() const { return bytes_.size(); }  // behind the last byte
-  // Makes `contents` longer where need be; gaps are zeros.
+  uint64_t end() const { return bytes_.size(); }  // Returns the offset just past the last byte.
+  // Applies the writes to `contents`. It extends the string if needed and fills gaps with zeros.
   void LayOver(std::string& contents) const;
 
-  const RunSet& written() const { return written_; }  // byte ranges
+  const RunSet& written() const { return written_; }  // Returns the written byte ranges.
   std::string_view Bytes(uint64_t first, uint64_t end) const {
     return std::string_view(bytes_).substr(first, end - first);
   }
 
  private:
-  std::string bytes_;  // zeros where nothing was written
+  std::string bytes_;  // Unwritten bytes are zero.
   RunSet written_;
 };
 

@@ -1,4 +1,4 @@
-// How much room a file takes, for st_blocks.
+// Computes how much space a file occupies, for st_blocks.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,13 @@
 
 namespace cairn::client {
 
-// Of chunks, by index: how many blocks they hold.
+// Maps a chunk's index to the number of blocks that it holds.
 using PresentBlocks = std::map<uint32_t, uint32_t>;
 
 PresentBlocks PresentIn(const v1::FileMap& file);
 
-// Of a file of `size` bytes with these chunks. One that `present` says nothing of is full up to the
-// file's end.
+// Returns the space occupied by a file of `size` bytes with the chunks in `runs`. A chunk that is
+// missing from `present` counts as full up to the end of the file.
 uint64_t StoredBytes(const RunSet& runs, const PresentBlocks& present, uint32_t chunk_size,
                      uint64_t size);
 

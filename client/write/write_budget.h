@@ -1,4 +1,4 @@
-// How much unwritten data a whole mount may hold.
+// Limits how much unwritten data a whole mount may buffer.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,14 @@ class WriteBudget {
  public:
   explicit WriteBudget(uint64_t limit_bytes) : limit_(limit_bytes) {}
 
-  // False: there is no room now. A budget that is not used at all takes anything.
+  // Returns false if there is no room now. An unused budget accepts a request of any size.
   bool TryAcquire(uint64_t bytes) {
     absl::MutexLock lock(&mu_);
     if (used_ != 0 && used_ + bytes > limit_) return false;
     used_ += bytes;
     return true;
   }
-  // As TryAcquire, waiting for room. False: none came before the deadline.
+  // Works like TryAcquire, but waits for room. Returns false if the deadline passes first.
   bool Acquire(uint64_t bytes, Deadline deadline) {
     absl::MutexLock lock(&mu_);
     auto room = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {

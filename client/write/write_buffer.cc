@@ -42,7 +42,7 @@ void WriteBuffer::InsertInWindow(uint64_t offset, std::span<const std::byte> dat
       std::prev(first)->first >= window) {
     --first;
   }
-  auto last = first;  // [first, last) touch the new bytes
+  auto last = first;  // The segments in [first, last) touch the new bytes.
   while (last != dirty_.end() && last->first <= end && last->first < window + kWindowBytes) ++last;
 
   if (first != last && std::next(first) == last && first->first <= offset) {
@@ -86,8 +86,8 @@ void WriteBuffer::Extend(Segment& segment, uint64_t offset, std::span<const std:
   size_t needed = static_cast<size_t>(offset - segment.offset) + data.size();
   bool overwrites = offset < segment.end();
   if (needed > segment.bytes.size() || (segment.shared && overwrites)) {
-    // A second write behind the first promises a third: room for the whole window. Memory that is
-    // never touched costs nothing.
+    // A second sequential write makes a third likely, so this allocates up to the window's end.
+    // Memory that is never touched costs nothing.
     size_t room = needed > segment.bytes.size()
                       ? static_cast<size_t>(WindowEnd(segment.offset) - segment.offset)
                       : segment.bytes.size();
@@ -148,7 +148,7 @@ void WriteBuffer::Finish(uint64_t offset) {
   Discount(it->second);
   in_flight_bytes_ -= it->second.length;
   in_flight_.erase(it);
-  // Those that it was in the way of; another may still be.
+  // Lists the segments that this frame blocked. Another frame may still block them.
   auto freed = dirty_.upper_bound(begin);
   if (freed != dirty_.begin()) --freed;
   for (; freed != dirty_.end() && freed->first < end; ++freed) List(freed->second);

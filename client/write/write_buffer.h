@@ -17,7 +17,7 @@
 
 namespace cairn::client {
 
-// What a segment costs besides its bytes, so that many small ones cannot exceed a bound on memory.
+// Each segment is charged this much extra, so that many small ones cannot exceed the memory limit.
 inline constexpr uint64_t kSegmentOverhead = kBlockSize;
 
 inline constexpr uint64_t kNoWrite = std::numeric_limits<uint64_t>::max();
@@ -25,30 +25,32 @@ inline constexpr uint64_t kNoWrite = std::numeric_limits<uint64_t>::max();
 // Contiguous bytes inside one window.
 struct Segment {
   uint64_t offset = 0;
-  Payload bytes;  // may have room behind `length`
+  Payload bytes;  // This may have spare capacity beyond `length`.
   size_t length = 0;
-  uint64_t first_write = 0;  // numbers of the oldest and newest write in it
+  uint64_t first_write = 0;  // These two number the segment's oldest and newest write.
   uint64_t last_write = 0;
-  bool shared = false;  // somebody else reads these bytes: copy before changing them
+  bool shared = false;  // A reader shares the bytes, so they must be copied before a change.
 
   uint64_t end() const { return offset + length; }
   Payload payload() const { return bytes.Slice(0, length); }
 };
 
-// Dirty segments become frames under way, which become acknowledged. Two frames under way never
-// touch the same block, so that no order between them is needed. No thread, no clock: a value.
-// Thread-compatible.
+// A segment is first dirty, then in flight as a frame, and then acknowledged. Two frames in flight
+// never touch the same block, so they need no ordering. The buffer is a value type without a thread
+// or a clock. Thread-compatible.
 class WriteBuffer {
  public:
-  // Adds bytes on top of what is there; they may cross windows.
+  // Buffers the data over any older bytes. It may span several windows.
   void Insert(uint64_t offset, std::span<const std::byte> data, uint64_t write);
 
-  // Moves a dirty segment to those under way: the oldest that holds a write of at most `up_to`, or
-  // else one whose window is filled to its end. Nothing: none may go now.
+  // Marks a dirty segment as in flight and returns it. It picks the oldest that holds a write
+  // numbered at most `up_to`, or else one that reaches the end of its window. Returns nullopt if
+  // none may be sent now.
   std::optional<Segment> Take(uint64_t up_to);
-  // REQUIRES: a segment under way begins at `offset`.
+  // Removes a segment whose request has ended.
+  // REQUIRES: a segment in flight begins at `offset`.
   void Finish(uint64_t offset);
-  // Forgets everything that is not under way.
+  // Drops every segment that is not in flight.
   void DropDirty();
 
   struct Slice {
@@ -56,20 +58,22 @@ class WriteBuffer {
     Payload bytes;
     uint64_t end() const { return offset + bytes.size(); }
   };
-  // The held bytes in [offset, offset + length), to be laid over what the servers have, in order.
+  // Returns the buffered bytes in [offset, offset + length). The caller lays the slices over the
+  // servers' data in order.
   std::vector<Slice> Overlap(uint64_t offset, uint64_t length);
 
   bool empty() const { return dirty_.empty() && in_flight_.empty(); }
   size_t in_flight() const { return in_flight_.size(); }
   uint64_t in_flight_bytes() const { return in_flight_bytes_; }
-  uint64_t charge() const { return charge_; }  // memory, in bytes
-  uint64_t end() const;                        // behind the last held byte; 0 when empty
+  uint64_t charge() const { return charge_; }  // Returns the memory charged, in bytes.
+  // Returns the offset just past the last buffered byte, or 0 if the buffer is empty.
+  uint64_t end() const;
   uint64_t oldest_write() const { return oldest_.empty() ? kNoWrite : *oldest_.begin(); }
-  // The lowest offset that holds a write older than `write`; kNoWrite when there is none.
+  // Returns the lowest offset that holds a write older than `write`, or kNoWrite if there is none.
   uint64_t LowestOlderThan(uint64_t write) const;
-  // The first held bytes, [begin, end), that end behind `offset`; nothing: there are none.
+  // Returns the first buffered range [begin, end) that ends after `offset`, if there is one.
   std::optional<std::pair<uint64_t, uint64_t>> NextHeld(uint64_t offset) const;
-  // Whether a held byte lies in [begin, end).
+  // Returns whether a buffered byte lies in [begin, end).
   bool Touches(uint64_t begin, uint64_t end) const;
 
  private:
@@ -85,12 +89,12 @@ class WriteBuffer {
   std::optional<uint64_t> Choose(uint64_t up_to);
 
   Segments dirty_;
-  // Where dirty segments begin, by their first write. One that was found blocked is not listed
-  // until the frame in its way is answered.
+  // Holds the offsets of dirty segments, ordered by their first write. A segment that was found
+  // blocked is left out until the frame that blocks it gets its reply.
   std::set<std::pair<uint64_t, uint64_t>> by_age_;
   std::set<uint64_t> filled_;
   Segments in_flight_;
-  std::multiset<uint64_t> oldest_;  // first_write of every segment
+  std::multiset<uint64_t> oldest_;  // Holds the first_write of every segment.
   uint64_t charge_ = 0;
   uint64_t in_flight_bytes_ = 0;
 };

@@ -201,8 +201,8 @@ void MetaserverGroup::CallNewcomer(const std::string& address, v1::Method method
                                    std::function<void(Result<Response>)> done) {
   const Result<v1::MetaserverAddress> parsed = ParseMetaserver(address);
   if (!parsed) return done(Fail(parsed.error()));
-  caller_.Submit([this, target = ChooseAddress(parsed->frames()), method, request = std::move(request),
-               done = std::move(done)] {
+  caller_.Submit([this, target = ChooseAddress(parsed->frames()), method,
+                  request = std::move(request), done = std::move(done)] {
     const Result<Response> answer =
         parts_.channels->Get(target)->Call<Response>(method, *request, Deadline::After(kMeetTime));
     if (answer) return done(answer);

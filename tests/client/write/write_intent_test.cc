@@ -4,11 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-
 namespace cairn::client {
 namespace {
-
-
 
 constexpr uint32_t kChunkSize = 1u << 20;
 
