@@ -45,6 +45,9 @@ set(CAIRN_WARNINGS -Wall -Wextra -Wshadow -Wconversion -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # g++ is the judge of warnings, but only clang checks which lock guards what.
   set(CAIRN_WARNINGS -Wall -Wthread-safety)
+  if(NOT CAIRN_SANITIZE)
+    list(APPEND CAIRN_WARNINGS -Werror=switch -Werror=thread-safety)
+  endif()
 elseif(CAIRN_SANITIZE)
   # Instrumented, g++ 12 warns of overflows that are not there; the other builds watch over warnings.
   list(APPEND CAIRN_WARNINGS -Wno-error)

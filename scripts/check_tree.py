@@ -17,20 +17,38 @@ from collections.abc import Iterator
 MAY_INCLUDE = {
     "common": [],
     "permissions": ["common", "proto"],
+    "namespace": ["permissions", "common", "proto"],
     "rpc": ["common", "proto"],
     "raft/core": ["common/ids.h", "common/status.h"],
     "raft/storage": ["raft/core", "common", "proto"],
     "raft": ["raft", "rpc", "common", "proto"],
-    "metaserver": ["raft", "permissions", "rpc", "common", "proto"],
+    "metaserver": ["raft", "namespace", "permissions", "rpc", "common", "proto"],
     "chunkserver": ["rpc", "common", "proto"],
-    "client": ["permissions", "rpc", "common", "proto"],
-    "fuse_client": ["client", "rpc", "common", "proto"],
-    "cli": ["client", "rpc", "common", "proto"],
+    "client": ["namespace", "permissions", "rpc", "common", "proto"],
+    "fuse_client": ["client/file_system.h", "client/file_locks.h", "rpc", "common", "proto"],
+    "cli": ["rpc", "common", "proto"],
 }
 OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "tests", "bench"}
 
+# The subsystems of client/: which others each may use, and the headers that others may include.
+# The files in client/ itself may use every subsystem.
+CLIENT_SUBSYSTEMS = {
+    "cache": ([], ["kernel_invalidator", "metadata_cache", "recall_handler"]),
+    "local_read": ([], ["local_reads"]),
+    "metadata": (["cache"], ["access_times", "conversions", "event_listener", "metadata_client",
+                             "near_full", "open_registry", "request_numbers", "session"]),
+    "locks": (["metadata"], ["lock_manager"]),
+    "chunks": (["local_read", "metadata"], ["chunk_client", "token_renewal"]),
+    "write": (["cache", "chunks", "metadata"], ["file_writer", "stored_bytes"]),
+    "read": (["chunks", "write"], ["file_reader", "hole_finder"]),
+    "ranges": (["chunks", "read", "write"], ["range_writer"]),
+}
+CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "window"]
+MAX_CLIENT_PUBLIC_FIELDS = 12
+
 # Sources without a test file of the same name: the test that covers them, or why there is none.
-MIRRORED = ["common", "permissions", "rpc", "raft", "metaserver", "chunkserver", "client"]
+MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
+            "client"]
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
     "chunkserver/replication/primary_groups.cc": "tests/chunkserver/replication/group_jobs_test.cc",
@@ -40,18 +58,14 @@ COVERED_BY = {
     "chunkserver/store/chunk_change.cc": "tests/chunkserver/store/chunk_writer_test.cc",
     "chunkserver/store/index_database.cc": "tests/chunkserver/store/chunk_index_test.cc",
     "chunkserver/store/store_parts.cc": "tests/chunkserver/store/chunk_store_test.cc",
-    "client/attribute_changes.cc": "tests/client/file_system_test.cc",
-    "client/metadata/conversions.cc": "tests/client/file_system_test.cc",
+    "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
     "client/chunks/chunk_client.cc": "tests/client/file_system_test.cc",
-    "client/chunks/chunk_write.cc": "tests/client/write/file_writer_test.cc",
-    "client/file_state.cc": "tests/client/write/file_writer_test.cc",
+    "client/file_state.cc": "tests/client/cache/leases_test.cc",
     "client/file_table.cc": "tests/client/file_system_test.cc",
-    "client/metadata/event_listener.cc": "tests/client/cache/leases_test.cc",
     "client/local_read/local_grant.cc": "tests/client/local_read/local_reads_test.cc",
     "client/local_read/local_page_view.cc": "tests/chunkserver/local/local_page_test.cc",
-    "client/open_file.cc": "tests/client/write/file_writer_test.cc",
-    "client/read/readahead.cc": "tests/client/read/file_reader_test.cc",
-    "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
+    "client/metadata/conversions.cc": "tests/client/file_system_test.cc",
+    "client/metadata/event_listener.cc": "tests/client/cache/leases_test.cc",
     "common/system_clock.cc": "tests/common/clock_test.cc",
     "common/wait_limit.cc": "tests/common/await_test.cc",
     "metaserver/backup/disk_inventory.cc": "tests/metaserver/backup/backup_service_test.cc",
@@ -128,6 +142,7 @@ RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z])
 GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
 FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| ABSL_\w+| -> .*)* \{( +//.*)?$")
 TABLE_ROW = re.compile(r"\s*case .*:( +return .*;)?( +//.*)?$")
+TYPE_OPENS = re.compile(r"( *)(class|struct|enum class|enum) ([\w:]+)( final)?( :.*)? \{")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]')
 
 
@@ -177,6 +192,71 @@ def check_includes(path, lines):
         target = re.sub(r"^cairn/v1/", "proto/", match.group(1))
         if target.split("/")[0] in OUR_FOLDERS and not may_include(owner, target):
             yield number, f"{owner} may not include {match.group(1)}"
+
+
+def check_client_includes(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    if not path.startswith("client/"):
+        return
+    own = os.path.dirname(path.removeprefix("client/"))
+    if own and own not in CLIENT_SUBSYSTEMS:
+        yield 1, f"{own} is not in CLIENT_SUBSYSTEMS"
+        return
+    for number, line in enumerate(lines, 1):
+        match = re.match(r'#include "client/(.*)\.h"', line)
+        other, header = os.path.split(match[1]) if match else (own, "")
+        if other == own:
+            continue
+        public = CLIENT_SUBSYSTEMS.get(other, ([], CLIENT_SHARED_HEADERS))[1]
+        if own and other and other not in CLIENT_SUBSYSTEMS[own][0]:
+            yield number, f"client/{own} may not use client/{other}"
+        elif header not in public:
+            yield number, f"{header}.h is private to client/{other}"
+
+
+def public_fields(lines: list[str], indent: str, is_public: bool) -> list[str]:
+    """Returns a declaration for each public field of the type whose body begins `lines`."""
+    fields = []
+    for line in lines:
+        if line.startswith(indent + "}"):
+            break
+        if access := re.fullmatch(indent + r" (public|protected|private):", line):
+            is_public = access[1] == "public"
+        code = re.sub(r" *//.*|<.*>|\{.*\}| ABSL_GUARDED_BY\(.*\)| = [^,;]*", "", line)
+        if is_public and re.fullmatch(indent + r"  (?!using|static|enum|friend)\w[^()]*;", code):
+            fields += code.split(",")
+    return fields
+
+
+def check_client_types(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """State stays private: without a public mutex, no other file can read it under its lock."""
+    if not path.startswith("client/"):
+        return
+    for number, line in enumerate(lines, 1):
+        match = TYPE_OPENS.match(line)
+        if not match or "};" in line:
+            continue
+        fields = public_fields(lines[number:], match[1], match[2] == "struct")
+        if len(fields) > MAX_CLIENT_PUBLIC_FIELDS:
+            yield number, f"{len(fields)} public fields, at most {MAX_CLIENT_PUBLIC_FIELDS}"
+        if path.endswith(".h") and any("Mutex" in field for field in fields):
+            yield number, f"{match[3]} has a public mutex"
+
+
+def check_type_names(lines_of: dict[str, list[str]]) -> Iterator[tuple[str, int, str]]:
+    """The linker mixes up two types of one name in one namespace without a word."""
+    defined_in: dict[str, str] = {}
+    for path, lines in lines_of.items():
+        scopes: list[str] = []
+        for number, line in enumerate(lines if path.endswith((".h", ".cc")) else [], 1):
+            if scope := re.fullmatch(r"namespace ?([\w:]*) \{", line):
+                scopes.append(scope[1])
+            elif line.startswith("}  // namespace"):
+                del scopes[-1:]
+            elif (match := TYPE_OPENS.match(line)) and not match[1] and "" not in scopes:
+                name = "::".join(scopes + [match[3]])
+                # Simulators replace the inner parts of some classes on purpose.
+                if defined_in.setdefault(name, path) != path and "::" not in match[3]:
+                    yield path, number, f"{name} is also defined in {defined_in[name]}"
 
 
 def check_lines(path, lines):
@@ -354,9 +434,11 @@ def check(root):
         found = [check_includes(path, lines), check_lines(path, lines),
                  check_mirror(path, lines_of), check_script(root, path, lines),
                  check_hiding(path, lines, lines_of), check_waits(path, lines),
-                 check_functions(path, lines), check_readme_columns(path, lines)]
+                 check_functions(path, lines), check_readme_columns(path, lines),
+                 check_client_includes(path, lines), check_client_types(path, lines)]
         problems += [(path, number, text) for group in found for number, text in group]
     problems += check_readmes(lines_of, lines_of)
+    problems += check_type_names(lines_of)
     problems += check_citations(lines_of)
     if "ARCHITECTURE.md" in lines_of:
         quote = check_quote(lines_of["ARCHITECTURE.md"])
@@ -385,6 +467,12 @@ def self_test():
         ("common/b.h", '#include "rpc/b.h"\n', "common/b.h:1: common may not include rpc/b.h"),
         ("client/b.h", '\n#include "metaserver/b.h"\n', "client/b.h:2: client may not"),
         ("raft/core/b.h", '#include "common/file.h"\n', "raft/core may not include common/file.h"),
+        ("client/cache/b.h", '#include "client/write/file_writer.h"\n', "may not use client/write"),
+        ("client/read/b.h", '#include "client/write/write_buffer.h"\n', "private to client/write"),
+        ("client/read/b.h", '#include "client/file_table.h"\n', "file_table.h is private"),
+        ("client/b.h", "struct B {\n" + "  int a = F(), b;\n" * 7 + "};\n", "14 public fields"),
+        ("client/b.h", "class B {\n public:\n  absl::Mutex mu;\n};\n", "B has a public mutex"),
+        ("tests/twice.h", "struct A {\n};\n", "A is also defined in common/class.h"),
         ("metaserver/b.h", '#include "tests/b.h"\n', "may not include tests/b.h"),
         ("common/long.h", "void F() {\n" + '  G("}");\n' * 59 + "}\n", "1: a function of 61 lines"),
         ("scripts/long.py", "def f():\n" + "    g()\n" * 60, "1: a function of 61 lines"),

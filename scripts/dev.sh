@@ -22,10 +22,7 @@ build_targets() {
 
 # Files of the first release keep their formatting.
 format() {
-  {
-    git diff --name-only --diff-filter=A --no-renames 544b9f6 -- '*.cc' '*.h'
-    git ls-files --others --exclude-standard -- '*.cc' '*.h'
-  } | xargs -r clang-format -i
+  scripts/new_files.sh '*.cc' '*.h' | xargs -r clang-format -i
 }
 
 # Prints the test programs that hold a test whose Suite.Name contains $1.

@@ -15,19 +15,11 @@ if ! why=$(git cat-file -e "$first_release^{commit}" 2>&1); then
   exit 0
 fi
 
-# new_files PATTERN...: what is new, not ignored, and still there.
-new_files() {
-  {
-    git diff --name-only --diff-filter=A --no-renames "$first_release" -- "$@"
-    git ls-files --others --exclude-standard -- "$@"
-  } | LC_ALL=C sort -u
-}
-
-mapfile -t sources < <(new_files '*.cc')
-mapfile -t headers < <(new_files '*.h')
-mapfile -t scripts < <(new_files '*.sh')
-mapfile -t python < <(new_files '*.py')
-mapfile -t typed < <(new_files '*.py' ':!tests')
+mapfile -t sources < <(scripts/new_files.sh '*.cc')
+mapfile -t headers < <(scripts/new_files.sh '*.h')
+mapfile -t scripts < <(scripts/new_files.sh '*.sh')
+mapfile -t python < <(scripts/new_files.sh '*.py')
+mapfile -t typed < <(scripts/new_files.sh '*.py' ':!tests')
 
 failed=0
 check() {
