@@ -11,6 +11,12 @@ bool Contains(const Container& container, const Value& value) {
   return std::find(container.begin(), container.end(), value) != container.end();
 }
 
+// A UNIX socket in a list is another host's. Ours are among the configured addresses.
+Address AddressOf(const v1::MetaserverAddress& listed, LeaderFinder::Port port) {
+  const bool frames = port == LeaderFinder::Port::kFrames;
+  return ChooseAddress(frames ? listed.frames() : listed.grpc(), /*allow_unix=*/false);
+}
+
 }  // namespace
 
 LeaderFinder::LeaderFinder(const std::vector<Address>& configured, Port port) : port_(port) {
@@ -91,9 +97,7 @@ bool LeaderFinder::Knows(const Address& address) const {
 }
 
 void LeaderFinder::Learn(ServerId server, const v1::MetaserverAddress& listed) {
-  // A UNIX socket in a list is another host's. Ours are among the configured addresses.
-  const Address address =
-      ChooseAddress(port_ == Port::kFrames ? listed.frames() : listed.grpc(), /*allow_unix=*/false);
+  const Address address = AddressOf(listed, port_);
   if (server == ServerId{} || address.host.empty() || address.port == 0) return;
   if (Member* known = Find(address)) {
     known->server = server;  // a new one may have come in under the address of an old one
@@ -101,7 +105,8 @@ void LeaderFinder::Learn(ServerId server, const v1::MetaserverAddress& listed) {
   }
   for (Member& member : members_) {
     if (member.configured || member.server != server) continue;
-    member.address = address;  // it has moved
+    member.address = address;  // It has moved.
+    member.skipped_until = {};
     return;
   }
   members_.push_back({address, /*configured=*/false, server, {}});
@@ -114,7 +119,8 @@ void LeaderFinder::ForgetAllBut(const MemberList& members) {
   const auto gone = [&](const Member& member) {
     return !member.configured &&
            std::none_of(members.begin(), members.end(), [&](const v1::MetaserverMember& listed) {
-             return ServerId(listed.server()) == member.server;
+             return ServerId(listed.server()) == member.server &&
+                    AddressOf(listed.address(), port_) == member.address;
            });
   };
   members_.erase(std::remove_if(members_.begin(), members_.end(), gone), members_.end());

@@ -152,5 +152,13 @@ TEST(LeaderFinderTest, AListWithoutAddressesTeachesNothing) {
   EXPECT_EQ(members.size(), 1u);
 }
 
+TEST(LeaderFinderTest, AMetaserverThatMovesLeavesItsOldAddressAndItsHangBehind) {
+  LeaderFinder finder({Tcp(1)});
+  finder.SetMembers(Says(1, 1, {{1, 71}, {2, 72}}).members());
+  finder.Hangs(Tcp(72), kNow);
+  finder.SetMembers(Says(1, 1, {{1, 1}, {2, 82}}).members());
+  EXPECT_THAT(Order(finder, {}), ElementsAre("host:1", "host:82"));
+}
+
 }  // namespace
 }  // namespace cairn
