@@ -58,7 +58,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
 void FileTable::Restore(FileState& file) {
   const auto closed = closed_.find(file.id());
   if (closed == closed_.end()) {
-    // An fsync must also cover what other mounts wrote, or this one long ago.
+    // This mount may have written any chunk long ago, so the next fsync covers them all.
     UnsyncedChunks all;
     all.AddUnknown(file.writer().CommittedChunks());
     return file.writer().InheritUnsynced(all);
@@ -120,7 +120,10 @@ void FileTable::OnMaybeIdle(FileState& file) {
   file.reader().Invalidate();
   if (!is_current) {  // The file was opened again under another session.
     file.closed_ = true;
+    if (state->unreported_error.ok()) return;
     PassErrorOn(inode, state->unreported_error);
+    lock.Release();
+    CloseIfIdle(inode);  // A file with an unreported error does not stay idle.
   } else if (MayStayOpen(inode, *state)) {
     MakeIdle(inode);
     if (idle_.size() <= kMaxIdleFiles) return;
@@ -211,10 +214,7 @@ void FileTable::ForgetClosed(InodeId inode) {
 }
 
 void FileTable::PassErrorOn(InodeId inode, const Status& error) {
-  if (error.ok()) return;
-  if (const auto active = active_.find(inode); active != active_.end()) {
-    return active->second->writer().RecordError(error);
-  }
+  if (const FileStatePtr file = FindLocked(inode)) return file->writer().RecordError(error);
   const auto closed = closed_.find(inode);
   if (closed == closed_.end() || !closed->second.state.unreported_error.ok()) return;
   closed->second.state.unreported_error = error;

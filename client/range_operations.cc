@@ -69,18 +69,22 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
   if (filling.fill != v1::WriteChunkRequest::FILL_HOLE) {
     RETURN_IF_ERROR(CheckRoom(handle.writer(), offset, offset + length));
   }
-  const auto fill = [&] { return ranges_.Fill(handle.writer(), filling); };
-  if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return handle.file().WithWriteLease(fill);
+  const auto fill = [&]() -> Status {
+    const auto change = [&] { return ranges_.Fill(handle.writer(), filling); };
+    RETURN_IF_ERROR(handle.file().WithWriteLease(change));
+    return handle.TakeError();  // The metaserver may have refused the commit.
+  };
+  if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return fill();
   // The range is filled in parts, so that other users of the file get a turn in between.
   const uint64_t end = offset + length;
   while (end - filling.offset > kMostFilledAtOnce) {
     const uint64_t next = BlockStart(filling.offset + kMostFilledAtOnce);
     filling.length = next - filling.offset;
-    RETURN_IF_ERROR(handle.file().WithWriteLease(fill));
+    RETURN_IF_ERROR(fill());
     filling.offset = next;
   }
   filling.length = end - filling.offset;
-  return handle.file().WithWriteLease(fill);
+  return fill();
 }
 
 bool RangeOperations::WriteBackPages(FileWriter& file, uint64_t known, uint64_t begin,
@@ -146,6 +150,7 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
   if (by_hand) return CopyThrough(uid, from, to, offset);
   RETURN_IF_ERROR(status);
   files_.NoteRead(from.handle);
+  if ((to.flags & (O_SYNC | O_DSYNC)) != 0) RETURN_IF_ERROR(files_.Fsync(to));
   return copied;
 }
 
@@ -165,6 +170,7 @@ Result<uint64_t> RangeOperations::CopyPart(uint32_t uid, Source from, FileHandle
 Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, FileHandle& to,
                                             uint64_t offset) {
   RETURN_IF_ERROR(mount_.CheckWritable());
+  WriteErrors::Cursor errors_before = to.writer().ErrorCursorForNewHandle();
   RETURN_IF_ERROR(to.TakeError());
   RETURN_IF_ERROR(files_.Refresh(from.handle.file()));
   const uint64_t size = from.handle.writer().Size();
@@ -177,6 +183,11 @@ Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, Fi
     if (!part.has_value() && copied == 0) return part;
     if (!part.has_value() || *part == 0) break;  // The next call reports the cause.
     copied += *part;
+  }
+  // The count must not include lost bytes, even if a later part has used up the handle's error.
+  if (Status lost = to.writer().TakeError(errors_before); !lost.ok()) {
+    (void)to.TakeError();
+    return Fail(std::move(lost));
   }
   return copied;
 }

@@ -60,7 +60,8 @@ RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
     absl::ReleasableMutexLock lock(&all->mu);
     if (!frame.has_value()) all->Fail(given_to, frame.error());
     const bool may_send = AwaitAtMost(*all, kFramesAtOnce - 1, timeout);
-    if (!may_send || !all->outcome.status.ok() || !frame->has_value()) break;
+    if (!may_send) all->Fail(given_to, Status(ErrorCode::kDeadlineExceeded, "frames are stalled"));
+    if (!all->outcome.status.ok() || !frame->has_value()) break;
     ++all->count;
     lock.Release();
     const uint64_t offset = (*frame)->offset;

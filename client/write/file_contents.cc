@@ -51,9 +51,10 @@ uint64_t FileContents::Size() const {
 uint64_t FileContents::AllocatedBytes() const {
   if (FitsInline()) return Size() == 0 ? 0 : kBlockSize;
   UncommittedWrites all = commits_.Merged();
-  all.runs.AddAll(committed_chunks_);
+  RunSet chunks = committed_chunks_;
+  chunks.AddAll(all.runs);
   all.present.merge(PresentIn(map_));  // The uncommitted counts are newer and stay.
-  uint64_t stored = StoredBytes(all.runs, all.present, chunk_size(), Size());
+  uint64_t stored = StoredBytes(chunks, all.present, chunk_size(), Size());
   if (HasInlineData()) stored += kBlockSize;
   // Buffered bytes will take room, unless they overwrite others.
   return std::max(stored, std::min(BlockEnd(Size()), stored + buffer_.charge()));

@@ -37,6 +37,14 @@ bool IsInlineConflict(const v1::CommitWriteRequest& request, ErrorCode code) {
          (code == ErrorCode::kStaleGeneration || code == ErrorCode::kWouldBlock);
 }
 
+bool IsRetryableCommit(ErrorCode code) {
+  return IsTransient(code) || code == ErrorCode::kBusy;
+}
+
+bool PromotesCommittedData(const v1::CommitWriteRequest& request) {
+  return request.inline_version() != 0 && !request.has_inline_data();
+}
+
 }  // namespace
 
 // ---- Buffered ----
@@ -396,6 +404,9 @@ void FileWriter::Commit(v1::CommitWriteRequest request) {
   if (!reply.has_value() && IsInlineConflict(request, reply.error().code())) {
     return RebaseInlineWrites(reply.error().code());
   }
+  if (!reply && PromotesCommittedData(request) && !IsRetryableCommit(reply.error().code())) {
+    return FailPromotion(reply.error());
+  }
   // A reply that came while the commit was in flight may have brought the write lease back.
   if (reply.has_value()) ReleaseLeaseIfLast(request);
   {
@@ -416,7 +427,7 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
     last_progress_ = SystemClock().Now();
   } else if (!deleted) {
     const UncommittedWrites& writes = contents_.commits().in_flight();
-    const bool again = IsTransient(code) || code == ErrorCode::kBusy;
+    const bool again = IsRetryableCommit(code);
     LOG_ERROR("written data not committed inode={} end={} again={} cause=\"{}\"", id(), writes.end,
               again, reply.error());
     if (again) {
@@ -429,12 +440,12 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
     errors_.Record(reply.error());
     if (!writes.runs.empty()) intent_.Taint();
   }
-  commit_error_ = OkStatus();
   FinishCommit();
   return true;
 }
 
 void FileWriter::FinishCommit() {
+  commit_error_ = OkStatus();
   context_.budget->Release(contents_.commits().in_flight().charge);
   in_flight_effects_ = {};
   contents_.commits().FinishCommit();
@@ -575,6 +586,7 @@ struct FileWriter::Promotion {
   // This is set if the inode has committed bytes. Another mount may promote them too, and they must
   // not overwrite what it writes afterwards.
   std::optional<uint64_t> generation;
+  uint64_t errors_before = 0;
 };
 
 bool FileWriter::PromotionIsDue() const {
@@ -610,6 +622,7 @@ void FileWriter::BeginPromotion(const v1::CommitWriteRequest& commit) {
     Update(*entry);
     last_progress_ = SystemClock().Now();
     intent_.BeginWithNewFile();
+    promotion->errors_before = errors_.count();
     promotion->commit.set_generation(contents_.map().generation());
     if (contents_.HasInlineData()) promotion->commit.add_runs()->set_count(1);
     const SmallWrites& small = contents_.commits().in_flight().small;
@@ -631,7 +644,12 @@ void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion) 
   if (promotion->unwritten.empty()) {
     // Committed inline data is durable, so its copy must be on disk before it is replaced.
     if (promotion->generation) {
-      if (const Status synced = Sync(); !synced.ok()) return FailPromotion(synced);
+      Status synced = Sync();
+      if (synced.ok()) {  // A sync also succeeds after it has recorded a loss of power.
+        absl::MutexLock lock(&mu_);
+        if (errors_.count() != promotion->errors_before) synced = errors_.last();
+      }
+      if (!synced.ok()) return FailPromotion(synced);
     }
     const uint32_t blocks = promotion->present_blocks;
     if (blocks > 0) promotion->commit.add_present()->set_blocks(blocks);

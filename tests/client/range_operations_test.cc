@@ -103,5 +103,43 @@ TEST_F(RangeOperationsTest, APageThatTheKernelWritesBackMeanwhileIsNoHole) {
   Close(file);
 }
 
+TEST_F(RangeOperationsTest, ACopyReportsTheLossOfBytesThatItHasBuffered) {
+  MountOptions options = cluster_.Options();
+  options.buffers.write_behind_file_bytes = 1;  // Each part waits for the one before it.
+  Mount(options);
+  OpenFilePtr source = Create("source");
+  ASSERT_TRUE(Write(source, 0, Pattern(4 << 20)).ok());
+  ASSERT_TRUE(mount_->Fsync(source).ok());
+  OpenFilePtr target = Create("target");
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "bad disk")});
+  EXPECT_FALSE(mount_->CopyRange(0, {source, 0, 4 << 20}, target, 1).has_value());
+  Close(source);
+  Close(target);
+}
+
+TEST_F(RangeOperationsTest, ARefusedCommitFailsTheCallThatMadeIt) {
+  OpenFilePtr source = Create("source");
+  ASSERT_TRUE(Write(source, 0, Pattern(8192)).ok());
+  ASSERT_TRUE(mount_->Fsync(source).ok());
+  OpenFilePtr target = Create("target");
+  const Fault refusal{v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kNoSpace, "full")};
+  cluster_.script().Add(refusal);
+  ExpectCode(Allocate(target, 0, 0, 8192), ErrorCode::kNoSpace);
+  cluster_.script().Add(refusal);
+  EXPECT_FALSE(mount_->CopyRange(0, {source, 0, 8192}, target, 0).has_value());
+  Close(source);
+  Close(target);
+}
+
+TEST_F(RangeOperationsTest, ACopyIntoAnOSyncFileIsOnDisk) {
+  OpenFilePtr source = Create("source");
+  ASSERT_TRUE(Write(source, 0, Pattern(8192)).ok());
+  OpenFilePtr target = Create("target", O_RDWR | O_SYNC);
+  EXPECT_EQ(mount_->CopyRange(0, {source, 0, 8192}, target, 0).value_or(0), 8192u);
+  EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+  Close(source);
+  Close(target);
+}
+
 }  // namespace
 }  // namespace cairn::testing

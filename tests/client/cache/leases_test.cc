@@ -394,6 +394,21 @@ TEST_F(LeasedTest, RuleL1ALostSessionHasNoLeases) {
   mount_->Release(std::move(file));
 }
 
+TEST_F(LeasedTest, WritesLostWithASessionAreReportedAlthoughTheFileIsIdleInTheNextOne) {
+  Close(Create("good"));
+  OpenFilePtr old = Create("damaged");
+  cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kIoError, "refused")});
+  ASSERT_TRUE(Write(old, 0, "lost").ok());
+  (void)mount_->FlushAll(Deadline::After(std::chrono::seconds(20)));
+  cluster_.metadata().DropSessions();
+  ASSERT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+  AwaitLeases();
+  Close(Open(inode_, O_RDONLY).file);
+  mount_->Release(old);
+  ExpectCode(mount_->Rename(who_, kRootInode, "damaged", kRootInode, "good", 0),
+             ErrorCode::kIoError);
+}
+
 }  // namespace
 
 }  // namespace cairn::testing

@@ -310,5 +310,25 @@ TEST_F(RuleL6, HoldsWhatWasWrittenWhateverTheOrder) {
   }
 }
 
+TEST_F(RuleL6, SyncedContentsSurviveALossOfPowerDuringTheirPromotion) {
+  OpenFilePtr file = Stored("durable");
+  cluster_.script().Add({v1::CHUNK_SYNC, Status(ErrorCode::kIoError, "all copies lost power")});
+  ASSERT_TRUE(Write(file, kMost, "more").ok());
+  ExpectCode(mount_->Fsync(file), ErrorCode::kIoError);
+  EXPECT_EQ(Map().inline_data(), "durable");
+  Close(file);
+}
+
+TEST_F(RuleL6, APromotionWhoseCommitIsRefusedIsNotRepeated) {
+  OpenFilePtr file = Stored("durable");
+  cluster_.script().Add(
+      {.method = v1::METADATA_COMMIT_WRITE, .status = {ErrorCode::kNoSpace, "full"}, .times = 20});
+  ASSERT_TRUE(Write(file, kMost, "more").ok());
+  ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
+  EXPECT_EQ(Count(v1::CHUNK_WRITE), 1u);
+  EXPECT_EQ(Map().inline_data(), "durable");
+  Close(file);
+}
+
 }  // namespace
 }  // namespace cairn::testing
