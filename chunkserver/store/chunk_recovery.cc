@@ -38,12 +38,12 @@ class ChunkProof {
   Status Run() {
     ASSIGN_OR_RETURN(const uint64_t size, chunk_.FileSize());
     uint32_t next = 0;
-    RETURN_IF_ERROR(parts_.index->View().VisitCrcs(
-        chunk_.id(), 0, [&](uint32_t row_number, const CrcRow& row) -> Status {
-          for (; next < row_number; ++next) RETURN_IF_ERROR(Look(next, CrcRow(), size));
-          next = row_number + 1;
-          return Look(row_number, row, size);
-        }));
+    const auto visit = [&](uint32_t row_number, const CrcRow& row) -> Status {
+      for (; next < row_number; ++next) RETURN_IF_ERROR(Look(next, CrcRow(), size));
+      next = row_number + 1;
+      return Look(row_number, row, size);
+    };
+    RETURN_IF_ERROR(parts_.index->View().VisitCrcs(chunk_.id(), 0, visit));
     for (; uint64_t{next} * kRowBytes < size; ++next) RETURN_IF_ERROR(Look(next, CrcRow(), size));
     return Erase();
   }
