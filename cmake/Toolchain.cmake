@@ -38,6 +38,9 @@ endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fpch-preprocess)  # lets ccache see through the precompiled header
+else()
+  # CMake would pass the header's path behind -Xclang, where ccache takes each checkout for another.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include <PCH_HEADER>)
 endif()
 
 # For our own code only; generated code is compiled without.
