@@ -2,7 +2,7 @@
 """Runs mount_bench and small_file_bench on two builds that take turns. For each figure it prints
 the medians, and the mean ratio of the pairs with two standard errors. Above 1, AFTER is better.
 
-  bench/compare_builds.py [--rounds 10] BEFORE_BIN_DIRECTORY AFTER_BIN_DIRECTORY
+  bench/compare_builds.py [--seconds 600] BEFORE_BIN_DIRECTORY AFTER_BIN_DIRECTORY
 """
 
 import argparse
@@ -10,6 +10,7 @@ import importlib
 import math
 import os
 import statistics
+import time
 
 Figures = dict[str, float]
 
@@ -17,8 +18,8 @@ Figures = dict[str, float]
 def measure(build: str) -> Figures:
     os.environ["CAIRN_BIN"] = os.path.abspath(build)
     os.sync()
-    figures: Figures = importlib.import_module("mount_bench").measure(3, 512, 500)
-    figures.update(importlib.import_module("small_file_bench").measure(250, 4))
+    figures: Figures = importlib.import_module("mount_bench").measure(3, 256, 300)
+    figures.update(importlib.import_module("small_file_bench").measure(150, 4))
     return figures
 
 
@@ -28,6 +29,7 @@ def summary(logarithms: list[float]) -> str:
 
 
 def report(before: list[Figures], after: list[Figures]) -> None:
+    print(f"{len(before)} rounds")
     rows = []
     for name in before[0]:
         old, new = [each[name] for each in before], [each[name] for each in after]
@@ -42,13 +44,12 @@ def report(before: list[Figures], after: list[Figures]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=10)
+    parser.add_argument("--seconds", type=int, default=600, help="no round starts after this time")
     parser.add_argument("builds", nargs=2)
     arguments = parser.parse_args()
-    if arguments.rounds < 2:
-        parser.error("an error can be estimated only from two rounds or more")
+    end = time.monotonic() + arguments.seconds
     results: list[list[Figures]] = [[], []]
-    for number in range(arguments.rounds):
+    while (number := len(results[0])) < 2 or time.monotonic() < end:
         for side in (number % 2, 1 - number % 2):
             results[side].append(measure(arguments.builds[side]))
     report(*results)
