@@ -96,7 +96,7 @@ bool RangeOperations::WriteBackPages(FileWriter& file, uint64_t known, uint64_t 
 
 Result<uint64_t> RangeOperations::SeekData(FileWriter& file, uint64_t offset) {
   const uint64_t known = file.WriteCount();
-  const Result<uint64_t> data = holes_.NextData(file, offset);
+  Result<uint64_t> data = holes_.NextData(file, offset);
   if (!data.has_value() && data.error().code() != ErrorCode::kBeyondEnd) return data;
   const uint64_t hole_end = data.value_or(INT64_MAX);
   const bool was_hole = hole_end > offset && WriteBackPages(file, known, offset, hole_end);
@@ -179,7 +179,7 @@ Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, Fi
   uint64_t copied = 0;
   while (copied < wanted) {
     const Source left{from.handle, from.offset + copied, wanted - copied};
-    const Result<uint64_t> part = CopyPart(uid, left, to, offset + copied);
+    Result<uint64_t> part = CopyPart(uid, left, to, offset + copied);
     if (!part.has_value() && copied == 0) return part;
     if (!part.has_value() || *part == 0) break;  // The next call reports the cause.
     copied += *part;

@@ -231,7 +231,7 @@ void RaftNode::TakeMessages(std::vector<raft::Message> messages, Work& work) {
 // Answers to pieces of a snapshot stay back, as do the requests they answer.
 std::vector<raft::Message> RaftNode::KeepSnapshotReplies(std::vector<raft::Message>& messages) {
   std::vector<raft::Message> replies;
-  std::erase_if(messages, [&](raft::Message& message) {
+  std::erase_if(messages, [&](raft::Message& message) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (!std::holds_alternative<raft::SnapshotReply>(message.body)) return false;
     const auto request = requests_.find(message.tag);
     if (request != requests_.end()) request->second.kept = true;
