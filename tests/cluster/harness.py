@@ -193,8 +193,12 @@ class Cluster:
 
     def wait_healthy(self, seconds=120, ignore=()):
         """Until `cairn health` is empty, but for codes in `ignore`."""
-        wait_until(lambda: not self.health_codes() - set(ignore), seconds,
-                   "cairn health to be empty")
+        try:
+            wait_until(lambda: not self.health_codes() - set(ignore), seconds,
+                       "cairn health to be empty")
+        except AssertionError:
+            print(self.cairn("health", check=False).stdout)
+            raise
 
     def pid(self, name):
         return int((self.directory / "run" / f"{name}.pid").read_text().split()[0])
