@@ -15,7 +15,12 @@ bool SurplusChunks::IsOut(const Standing& standing) const {
 }
 
 void SurplusChunks::GroupChanged(const Standing& standing) {
-  if (!IsOut(standing) || context_.store.Usage(standing.group->id).chunks == 0) return;
+  if (!IsOut(standing)) return;
+  // A missing chunk is not among those deleted below, and its removal no longer comes here.
+  for (const auto& [id, group] : context_.damage.List()) {
+    if (group == standing.group->id) context_.damage.Remove(id);
+  }
+  if (context_.store.Usage(standing.group->id).chunks == 0) return;
   {
     absl::MutexLock lock(&mu_);
     if (!under_way_.insert(standing.group->id).second) return;

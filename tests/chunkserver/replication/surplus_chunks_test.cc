@@ -49,6 +49,13 @@ TEST_F(SurplusChunksTest, AServerThatWasAwayWhenItLeftDeletesAfterItsStart) {
   EXPECT_TRUE(Eventually([&] { return ChunksAt(kC) == 0; }));
 }
 
+TEST_F(SurplusChunksTest, AServerThatLeftAGroupNoLongerReportsItsMissingChunks) {
+  ASSERT_EQ(cluster_.Read(kA, NthChunk(1), 0, kBlockSize, true)->code(), ErrorCode::kIoError);
+  ASSERT_EQ(cluster_.replica(kA).damage().List().size(), 1u);
+  cluster_.SetGroup({{kB}, {kC}});
+  EXPECT_TRUE(Eventually([&] { return cluster_.replica(kA).damage().List().empty(); }));
+}
+
 class RuleC3SurplusChunks : public SurplusChunksTest {};
 
 // Without an activated epoch this server may be a source still.
