@@ -72,7 +72,9 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   }
   absl::MutexLock lock(&mu_);
   // Those that were answered meanwhile are gone from the table.
-  std::erase_if(abandoned, [this](uint64_t id) { return calls_.erase(id) == 0; });
+  std::erase_if(abandoned, [this](uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return calls_.erase(id) == 0;
+  });
   return abandoned;
 }
 

@@ -23,6 +23,7 @@ struct LockOwner {
   InodeId inode;
   uint64_t owner = 0;
   bool flock = false;
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison.
   friend auto operator<=>(const LockOwner&, const LockOwner&) = default;
 };
 

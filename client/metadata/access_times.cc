@@ -10,7 +10,7 @@ namespace cairn::client {
 
 namespace {
 
-constexpr int64_t kDaySeconds = 24 * 60 * 60;
+constexpr int64_t kDaySeconds = int64_t{24} * 60 * 60;
 constexpr Duration kCommitDelay = std::chrono::seconds(1);
 // Commits pause after this many: reading a whole tree must not make the metaservers write as much
 // as creating it.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cairn/v1/records.pb.h"
 #include "tests/simulation/chunks/chunk_process.h"
 
 namespace cairn::simulation::chunks {
