@@ -74,7 +74,8 @@ std::vector<ReadPiece> FileContents::PlanRead(uint64_t begin, uint64_t end) {
     ReadPiece& piece = pieces.emplace_back();
     piece.begin = begin;
     piece.end = std::min(end, WindowEnd(begin));
-    piece.presence = PresenceOf(ChunkOf(begin));
+    // A truncate can set a size beyond the last chunk, where an index no longer fits 32 bits.
+    piece.presence = PresenceOf(begin / chunk_size());
     piece.overlay = InlineSlices(begin, piece.end);
     for (WriteBuffer::Slice& slice : buffer_.Overlap(begin, piece.end - begin)) {
       piece.overlay.push_back(std::move(slice));

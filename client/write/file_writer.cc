@@ -1060,7 +1060,7 @@ std::vector<ReadPiece> FileWriter::PlanRead(uint64_t offset, uint64_t length) {
 
 bool FileWriter::IsStored(uint64_t begin, uint64_t end) const {
   absl::MutexLock lock(&mu_);
-  return contents_.PresenceOf(contents_.ChunkOf(begin)) == ChunkPresence::kStored &&
+  return contents_.PresenceOf(begin / contents_.chunk_size()) == ChunkPresence::kStored &&
          !contents_.buffer().Touches(begin, end);
 }
 

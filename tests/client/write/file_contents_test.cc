@@ -39,6 +39,16 @@ TEST(FileContentsTest, TheBufferLiesOverTheQueueAndThatOverTheInode) {
   EXPECT_EQ(seen, "iqbi");
 }
 
+TEST(FileContentsTest, BytesBeyondTheLastChunkAreAHole) {
+  v1::EntryResponse entry = InlineFile(1, "");
+  entry.mutable_attributes()->set_size(INT64_MAX);
+  entry.mutable_file()->add_runs()->set_count(1);
+  FileContents contents;
+  contents.Update(entry);
+  const uint64_t offset = uint64_t{1} << 62;
+  EXPECT_EQ(contents.PlanRead(offset, offset + 1).at(0).presence, ChunkPresence::kHole);
+}
+
 TEST(FileContentsTest, OneByteBeyondTheInlineLimitNeedsAPromotion) {
   FileContents contents;
   contents.Update(InlineFile(1, "i"));
