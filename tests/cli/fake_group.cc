@@ -109,7 +109,6 @@ void FakeGroup::ServeFleet(FakeMember& member) {
 }
 
 void FakeGroup::Serve(FakeMember& member) {
-  const auto held = [this] { mu_.AssertHeld(); };
   Handle<v1::ListMetaserversRequest, v1::ListMetaserversResponse>(
       member, v1::ADMIN_LIST_METASERVERS, false, [&](const auto&) { return member.says; });
   Handle<v1::GetStatusRequest, v1::GetStatusResponse>(member, v1::ADMIN_GET_STATUS, false,
@@ -120,8 +119,8 @@ void FakeGroup::Serve(FakeMember& member) {
   Handle<v1::GetHealthRequest, v1::GetHealthResponse>(member, v1::ADMIN_GET_HEALTH, false,
                                                       [&](const auto&) { return member.health; });
   Handle<v1::AdoptMetaserverRequest, v1::AdoptMetaserverResponse>(
-      member, v1::ADMIN_ADOPT_METASERVER, false, [this, &member, held](const auto& request) {
-        held();
+      member, v1::ADMIN_ADOPT_METASERVER, false, [this, &member](const auto& request) {
+        mu_.AssertHeld();
         return Adopt(member, request);
       });
   Handle<v1::FoundClusterRequest, v1::FoundClusterResponse>(

@@ -46,6 +46,10 @@ def seconds(action):
 
 def what_was_closed_survives_a_down_with_a_dead_chunkserver():
     with cluster() as c:
+        # The first write makes the placement groups, which takes all three chunkservers.
+        with open(c.mount / "first", "wb", buffering=0) as file:
+            file.write(bytes(8192))
+            os.fsync(file.fileno())
         c.kill("chunk", 1)
         data = {f"f{i}": os.urandom(1 << 20) for i in range(30)}
         for name, bytes_ in data.items():

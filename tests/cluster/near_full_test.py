@@ -6,6 +6,7 @@ import errno
 import itertools
 import os
 import pathlib
+import signal
 import tempfile
 
 from harness import cluster, main, run, wait_until
@@ -58,12 +59,16 @@ def the_write_that_finds_no_room_says_so():
 
 
 @contextlib.contextmanager
-def filled_up(directory):
+def filled_up(directory, metaserver):
     """Somebody else takes all the room that is left there."""
     filler = pathlib.Path(directory) / "filler"
-    with open(filler, "wb", buffering=0) as file:
-        # The servers write meanwhile, so how much is left cannot be asked beforehand.
-        assert_no_room(file.writelines, itertools.repeat(PIECE))
+    # A running metaserver may give up its ballast meanwhile, and the filler would take that too.
+    os.kill(metaserver, signal.SIGSTOP)
+    try:
+        with open(filler, "wb", buffering=0) as file:
+            assert_no_room(file.writelines, itertools.repeat(PIECE))
+    finally:
+        os.kill(metaserver, signal.SIGCONT)
     try:
         yield
     finally:
@@ -85,7 +90,7 @@ def files_can_be_removed_while_the_metaservers_disk_is_full():
         for file in files:
             file.write_bytes(b"x")
             os.setxattr(file, "user.x", b"x")
-        with filled_up(os.environ["CAIRN_TEST_ROOT"]):
+        with filled_up(os.environ["CAIRN_TEST_ROOT"], c.pid("meta1")):
             wait_until(lambda: "META_FULL" in c.health_codes(), 10, "health to say so")
             assert_no_room((c.mount / "new").touch)
             assert_no_room(os.setxattr, files[0], "user.y", bytes(60_000))
