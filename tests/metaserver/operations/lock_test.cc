@@ -82,9 +82,25 @@ TEST_P(LockTest, NobodyLocksWhatIsGoneOrMakesNoSense) {
   EXPECT_EQ(LockRows(), 0u);
 }
 
+// Repeats the file's only lock on every second byte. Thousands of commands would take quadratic
+// time, because each one rewrites the whole row.
+void RepeatOnlyLock(Namespace& fs, const std::string& path, uint64_t count) {
+  const std::string key = schema::LockKey(fs.Resolve(path));
+  v1::LockRecord record = fs.Find<v1::LockRecord>(key).value_or(v1::LockRecord());
+  ASSERT_EQ(record.held_size(), 1);
+  for (uint64_t at = 1; at < count; ++at) {
+    v1::LockEntry& lock = *record.add_held();
+    lock = record.held(0);
+    lock.set_first(2 * at);
+    lock.set_last(2 * at);
+  }
+  ASSERT_TRUE(fs.store().Write({{key, record.SerializeAsString()}}, /*sync=*/false).ok());
+}
+
 TEST_P(LockTest, AFileHasOnlySoManyLocks) {
-  std::string answer = "granted";
-  uint64_t at = 0;
+  std::string answer = Write(a_, "/f", 0, 0);
+  uint64_t at = 4090;
+  RepeatOnlyLock(fs_, "/f", at);
   while (answer == "granted" && at < 20000) answer = Write(a_, "/f", 2 * at, 2 * at), ++at;
   EXPECT_EQ(answer, "too many locks");
   EXPECT_EQ(at, 4097u);
@@ -94,7 +110,8 @@ TEST_P(LockTest, AFileHasOnlySoManyLocks) {
 }
 
 TEST_P(LockTest, LettingGoOfTheMiddleMakesOneMoreAndMayBeRefused) {
-  for (uint64_t at = 0; at < 4095; ++at) ASSERT_EQ(Write(a_, "/f", 4 * at, 4 * at), "granted");
+  ASSERT_EQ(Write(a_, "/f", 0, 0), "granted");
+  RepeatOnlyLock(fs_, "/f", 4095);
   ASSERT_EQ(Write(a_, "/f", 100'000, 100'010), "granted");
   EXPECT_EQ(Ask(LockOf(a_, "/f", v1::LOCK_NONE, 100'005, 100'005, false)), "too many locks");
   EXPECT_EQ(Ask(LockOf(a_, "/f", v1::LOCK_NONE, 100'005, 100'010, false)), "granted");
