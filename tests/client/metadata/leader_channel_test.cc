@@ -11,10 +11,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class MetaserverLinkTest : public ::testing::Test {
+class LeaderChannelTest : public ::testing::Test {
  protected:
-  MetaserverLinkTest() : channels_(Options()) {}
-  ~MetaserverLinkTest() override {
+  LeaderChannelTest() : channels_(Options()) {}
+  ~LeaderChannelTest() override {
     cluster_.script().Clear();
     cluster_.script().LetGo();
   }
@@ -60,7 +60,7 @@ class MetaserverLinkTest : public ::testing::Test {
   std::unique_ptr<client::LeaderChannel> leader_;
 };
 
-TEST_F(MetaserverLinkTest, GoesWhereTheFollowerPoints) {
+TEST_F(LeaderChannelTest, GoesWhereTheFollowerPoints) {
   metas().Lead(3);
   Link({1, 2, 3});
   EXPECT_TRUE(Answered(5s));
@@ -69,7 +69,7 @@ TEST_F(MetaserverLinkTest, GoesWhereTheFollowerPoints) {
   EXPECT_GE(troubles_, 1);
 }
 
-TEST_F(MetaserverLinkTest, StaysWithTheLeaderWithoutAskingAgain) {
+TEST_F(LeaderChannelTest, StaysWithTheLeaderWithoutAskingAgain) {
   metas().Lead(2);
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
@@ -79,7 +79,7 @@ TEST_F(MetaserverLinkTest, StaysWithTheLeaderWithoutAskingAgain) {
   EXPECT_EQ(metas().requests(2), 21u);
 }
 
-TEST_F(MetaserverLinkTest, OneAddressIsEnoughToFindTheOthers) {
+TEST_F(LeaderChannelTest, OneAddressIsEnoughToFindTheOthers) {
   Link({1});
   ASSERT_TRUE(Answered(5s));
   metas().Stop(1);
@@ -88,7 +88,7 @@ TEST_F(MetaserverLinkTest, OneAddressIsEnoughToFindTheOthers) {
   EXPECT_EQ(metas().requests(2), 1u);
 }
 
-TEST_F(MetaserverLinkTest, ARefusedCertificateIsFinalOnlyBeforeTheFirstAnswer) {
+TEST_F(LeaderChannelTest, ARefusedCertificateIsFinalOnlyBeforeTheFirstAnswer) {
   const Status refusal(ErrorCode::kUnauthenticated, "expired");
   Link({1, 2, 3});
   cluster_.script().Add({v1::METADATA_STATFS, refusal, false, /*hold=*/false, 4});
@@ -99,7 +99,7 @@ TEST_F(MetaserverLinkTest, ARefusedCertificateIsFinalOnlyBeforeTheFirstAnswer) {
   EXPECT_TRUE(Answered(20s));
 }
 
-TEST_F(MetaserverLinkTest, FollowsATransferWithoutARest) {
+TEST_F(LeaderChannelTest, FollowsATransferWithoutARest) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   for (uint32_t leader : {2u, 3u, 1u, 3u, 2u}) {
@@ -110,7 +110,7 @@ TEST_F(MetaserverLinkTest, FollowsATransferWithoutARest) {
   }
 }
 
-TEST_F(MetaserverLinkTest, FindsANewLeaderSoonAfterTheOldOneDied) {
+TEST_F(LeaderChannelTest, FindsANewLeaderSoonAfterTheOldOneDied) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   metas().Stop(1);  // and for a while the others still name it
@@ -124,7 +124,7 @@ TEST_F(MetaserverLinkTest, FindsANewLeaderSoonAfterTheOldOneDied) {
   EXPECT_EQ(metas().requests(2), 1u);
 }
 
-TEST_F(MetaserverLinkTest, ManyCallersShareTheQuestions) {
+TEST_F(LeaderChannelTest, ManyCallersShareTheQuestions) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   metas().Lead(0);
@@ -139,7 +139,7 @@ TEST_F(MetaserverLinkTest, ManyCallersShareTheQuestions) {
   for (std::thread& caller : callers) caller.join();
 }
 
-TEST_F(MetaserverLinkTest, ALeaderThatHangsCostsASecondIfAnotherLeads) {
+TEST_F(LeaderChannelTest, ALeaderThatHangsCostsASecondIfAnotherLeads) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   metas().Pause(1);
@@ -151,7 +151,7 @@ TEST_F(MetaserverLinkTest, ALeaderThatHangsCostsASecondIfAnotherLeads) {
   metas().Resume(1);
 }
 
-TEST_F(MetaserverLinkTest, TheFirstOneToldMayHangAndAnotherBeDead) {
+TEST_F(LeaderChannelTest, TheFirstOneToldMayHangAndAnotherBeDead) {
   metas().Pause(1);
   metas().Stop(2);
   metas().Lead(3);
@@ -160,7 +160,7 @@ TEST_F(MetaserverLinkTest, TheFirstOneToldMayHangAndAnotherBeDead) {
   metas().Resume(1);
 }
 
-TEST_F(MetaserverLinkTest, ALeaderThatIsOnlySlowIsNotSentTheRequestOverAndOver) {
+TEST_F(LeaderChannelTest, ALeaderThatIsOnlySlowIsNotSentTheRequestOverAndOver) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   cluster_.script().Add({v1::METADATA_STATFS, OkStatus(), false, /*hold=*/true, 0});
@@ -174,7 +174,7 @@ TEST_F(MetaserverLinkTest, ALeaderThatIsOnlySlowIsNotSentTheRequestOverAndOver) 
   EXPECT_EQ(metas().requests(1), 3u);
 }
 
-TEST_F(MetaserverLinkTest, ASlowLeaderThatLosesItsOfficeIsLeft) {
+TEST_F(LeaderChannelTest, ASlowLeaderThatLosesItsOfficeIsLeft) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   cluster_.script().Add({v1::METADATA_STATFS, OkStatus(), false, /*hold=*/true, 2});
@@ -186,7 +186,7 @@ TEST_F(MetaserverLinkTest, ASlowLeaderThatLosesItsOfficeIsLeft) {
 }
 
 // RuleM3: what a paused leader may still run is not run a second time by its successor.
-TEST_F(MetaserverLinkTest, AChangeThatAPausedLeaderWasGivenRunsOnce) {
+TEST_F(LeaderChannelTest, AChangeThatAPausedLeaderWasGivenRunsOnce) {
   auto mounted = MountedFileSystem::Mount(cluster_.Options());
   ASSERT_TRUE(mounted.has_value());
   ASSERT_TRUE((*mounted)->MakeDirectory({}, kRootInode, "before", 0755).has_value());
@@ -202,7 +202,7 @@ TEST_F(MetaserverLinkTest, AChangeThatAPausedLeaderWasGivenRunsOnce) {
   metas().Resume(1);
 }
 
-TEST_F(MetaserverLinkTest, TheNewLeaderIsToldWhatIsOpen) {
+TEST_F(LeaderChannelTest, TheNewLeaderIsToldWhatIsOpen) {
   auto mounted = MountedFileSystem::Mount(cluster_.Options());
   ASSERT_TRUE(mounted.has_value());
   auto opened = (*mounted)->Create({}, kRootInode, "f", 0644, O_RDWR);
@@ -217,7 +217,7 @@ TEST_F(MetaserverLinkTest, TheNewLeaderIsToldWhatIsOpen) {
   (*mounted)->Release(opened->file);
 }
 
-TEST_F(MetaserverLinkTest, EndsByTheDeadlineAndNamesTheLastOneThatFailed) {
+TEST_F(LeaderChannelTest, EndsByTheDeadlineAndNamesTheLastOneThatFailed) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
   metas().Lead(0);
@@ -233,7 +233,7 @@ TEST_F(MetaserverLinkTest, EndsByTheDeadlineAndNamesTheLastOneThatFailed) {
   metas().Resume(1);
 }
 
-TEST_F(MetaserverLinkTest, TwoThatBothSayTheyLeadEndWithTheOneThatServes) {
+TEST_F(LeaderChannelTest, TwoThatBothSayTheyLeadEndWithTheOneThatServes) {
   metas().Lead(2);
   metas().Misname(1, 1);  // a leader of before that has not noticed yet
   Link({1, 2, 3});
@@ -241,7 +241,7 @@ TEST_F(MetaserverLinkTest, TwoThatBothSayTheyLeadEndWithTheOneThatServes) {
   EXPECT_EQ(metas().requests(2), 1u);
 }
 
-TEST_F(MetaserverLinkTest, OneThatNamesAnotherInVainIsNotBelievedForEver) {
+TEST_F(LeaderChannelTest, OneThatNamesAnotherInVainIsNotBelievedForEver) {
   metas().Lead(3);
   metas().Misname(1, 2);
   metas().Misname(2, 1);
