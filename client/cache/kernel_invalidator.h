@@ -52,9 +52,9 @@ class KernelPages {
 };
 using KernelPagesPtr = std::shared_ptr<KernelPages>;
 
-// The kernel discards attributes that it asked for before an invalidation, so a reply that is in
-// flight does no harm. It always accepts the reply to a change, though. Only lookups and getattr
-// are therefore answered with a timeout. Thread-safe.
+// An invalidation can overtake a reply. The kernel then discards the reply to a lookup or getattr,
+// but it would keep the outdated attributes in the reply to a change. The mount therefore lets it
+// cache only the former. Thread-safe.
 class KernelInvalidator {
  public:
   explicit KernelInvalidator(const Clock& clock);
@@ -67,9 +67,8 @@ class KernelInvalidator {
 
   // Returns whether the kernel may cache such attributes at all.
   static bool IsCacheable(const v1::Attributes& attributes);
-  // Records that the kernel is about to get the attributes with a timeout. Call it before the last
-  // check of the lease, so that a lease that ends later finds the inode. Returns false if too many
-  // are tracked.
+  // Records that the kernel is about to cache the attributes. Call it before the last check of the
+  // lease, so that a lease that ends later finds the inode. Returns false if too many are tracked.
   bool TrackAttributes(InodeId inode);
   void OnLeaseLost(InodeId inode) { DropAttributes(inode); }
   void OnAllLeasesLost();

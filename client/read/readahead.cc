@@ -11,7 +11,7 @@ namespace cairn::client {
 
 namespace {
 
-// The kernel sends so many neighbouring reads side by side, in any order.
+// The kernel sends up to this many neighbouring reads side by side, in any order.
 constexpr uint64_t kReadsOutOfOrder = 4;
 // The kernel has taken what lies this far behind a sequential read.
 constexpr uint64_t kKeepBehind = 2 * kWindowBytes;

@@ -14,7 +14,8 @@ namespace cairn::client {
 
 namespace {
 
-constexpr size_t kPieceBytes = 4u << 20;  // So much is buffered at once, with no write between.
+// A longer write is buffered in pieces, and other writes may come between them.
+constexpr size_t kPieceBytes = 4u << 20;
 constexpr size_t kMaxFramesInFlight = 8;
 constexpr size_t kMaxSmallFramesInFlight = 64;  // This applies while they add up to under a window.
 constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get the other half.

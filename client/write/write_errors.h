@@ -1,6 +1,7 @@
 // Remembers that buffered writes of one file were lost, and reports that as Linux does. Each handle
-// that was open gets the error once, from write, close or fsync. If none has got it, the next
-// handle that is opened does. The lost bytes are not retried, so a later fsync succeeds.
+// that was open gets the error once, from write, from fsync or, if it is writable, from close. If
+// none has got it, the next handle that is opened does. The lost bytes are not retried, so they do
+// not fail a later fsync.
 #pragma once
 
 #include <cstdint>
