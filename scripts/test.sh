@@ -18,6 +18,12 @@ passed=0
 failed=0
 failures=()
 
+# Prints the failed assertions and sanitizer reports of a log, which a long output would bury.
+causes_in() {
+  local cause=': Failure$|ended the program|ERROR: [A-Za-z]+Sanitizer|runtime error:|^FAIL '
+  grep -E -A 12 "$cause" "$1" | grep -vE '^\[ +(RUN|OK) +\]' | head -80 || true
+}
+
 # Runs ctest in one build and adds up its tests from its own report.
 run_tests() {
   local build=$1 label=$2 report
@@ -35,6 +41,7 @@ run_tests() {
   fi
   if [ "$count_failed" -gt 0 ]; then
     failures+=("$build: $(sed -n '/^The following tests FAILED/,$p' "$report")")
+    failures+=("$(causes_in "$report")")
   fi
   failed=$((failed + count_failed))
   passed=$((passed + count_all - count_failed))
