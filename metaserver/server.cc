@@ -288,7 +288,7 @@ void RunningMetaserver::MakeServices() {
   const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
   RegisterExportAdmin(services_, {state_.get(), evict});
-  RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get()});
+  RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get(), leases_.get()});
   RegisterUpgradeAdmin(services_, {state_.get(), maps_.get(), registry_.get(), group_.get()});
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});
   checks_->Register(services_);

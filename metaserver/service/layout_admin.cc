@@ -8,6 +8,7 @@
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
+#include "metaserver/operations/command_table.h"
 
 namespace cairn {
 namespace {
@@ -47,12 +48,12 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
   return command;
 }
 
-void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
-  Result<v1::Command> command = MakeCommand(parts, call.request());
-  if (!command.has_value()) return call.Fail(command.error());
-  const v1::SetLayoutCommand set = command->set_layout();
+// No mount gets a lease on the directory while `change` exists.
+void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
+                   const LeaseTable::Change& change, const SetLayoutCall& call) {
+  const v1::SetLayoutCommand& set = command.set_layout();
   parts.state->Propose(
-      *std::move(command), [maps = parts.maps, set, call](const Result<v1::Outcome>& outcome) {
+      command, [maps = parts.maps, set, change, call](const Result<v1::Outcome>& outcome) {
         maps->Invalidate();  // there may be a new pool
         const Status status = StatusOfOutcome(outcome);
         if (!status.ok()) return call.Fail(status);
@@ -60,6 +61,15 @@ void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
                  set.copies(), set.chunk_size(), set.inherit());
         call.Reply({});
       });
+}
+
+void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
+  const Result<v1::Command> command = MakeCommand(parts, call.request());
+  if (!command.has_value()) return call.Fail(command.error());
+  parts.leases->BeginChange(SessionId(0), InodesChangedBy(*command),
+                            [parts, command = *command, call](const LeaseTable::Change& change) {
+                              ProposeLayout(parts, command, change, call);
+                            });
 }
 
 }  // namespace

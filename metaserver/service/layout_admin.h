@@ -4,6 +4,7 @@
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/sessions/lease_table.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -13,6 +14,7 @@ struct LayoutAdminParts {
   ReplicatedState* state = nullptr;
   MapCache* maps = nullptr;
   ServerRegistry* registry = nullptr;
+  LeaseTable* leases = nullptr;
 };
 
 // ADMIN_SET_LAYOUT. Beyond what the operation checks, kInvalidArgument: more copies than there are

@@ -49,8 +49,8 @@ void MetadataService::SetAttributes(Call<v1::SetAttributesRequest, v1::EntryResp
   v1::Command command;
   *command.mutable_set_attributes() = call.request();
   if (!IsTrusted(call.peer())) command.mutable_set_attributes()->set_by_open_handle(false);
-  ChangeEntry(SessionId(call.request().id().session()), {InodeId(call.request().inode())},
-              std::move(command), {}, [this, call](Result<v1::EntryResponse> result) {
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {},
+              [this, call](Result<v1::EntryResponse> result) {
                 if (result) result = AsPeerMaySee(call.peer(), *std::move(result));
                 call.Finish(WithCutToken(call, std::move(result)));
               });

@@ -113,7 +113,7 @@ void MetadataService::ProposeCreate(const Call<v1::CreateRequest, v1::EntryRespo
     if (result) result = StillHeld(call.request(), *std::move(result));
     call.Finish(WithToken(call, std::move(result), call.request().flags()));
   };
-  ChangeEntry(SessionId(call.request().id().session()), {parent}, std::move(command), {parent},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {parent},
               std::move(answer));
 }
 
@@ -187,7 +187,7 @@ void MetadataService::OpenSettled(const v1::OpenRequest& request, const EntryDon
   if ((request.flags() & O_TRUNC) == 0) return done(StillThere(request));
   v1::Command command;
   *command.mutable_open_truncate()->mutable_request() = request;
-  ChangeEntry(session, {id}, std::move(command), {},
+  ChangeEntry(session, std::move(command), {},
               [this, session, id, request, done](auto result) {
                 if (!result && result.error().code() == ErrorCode::kStaleHandle) {
                   sessions_.RegisterClose(session, id);

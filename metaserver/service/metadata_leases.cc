@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "metaserver/operations/command_table.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/peer_rights.h"
 #include "namespace/rows/rows.h"
@@ -88,8 +89,10 @@ void MetadataService::ShowWritten(InodeId inode, const v1::RecallAnswer& written
   entry.set_lease(v1::LEASE_NONE);
 }
 
-void MetadataService::Change(SessionId session, std::vector<InodeId> inodes, v1::Command command,
-                             ProposalDone done) {
+void MetadataService::Change(SessionId session, v1::Command command,
+                             const std::vector<InodeId>& found_by_name, ProposalDone done) {
+  std::vector<InodeId> inodes = InodesChangedBy(command);
+  inodes.insert(inodes.end(), found_by_name.begin(), found_by_name.end());
   leases_.BeginChange(
       session, std::move(inodes),
       [this, command = std::move(command), done = std::move(done)](auto change) mutable {
@@ -99,10 +102,9 @@ void MetadataService::Change(SessionId session, std::vector<InodeId> inodes, v1:
       });
 }
 
-void MetadataService::ChangeEntry(SessionId session, std::vector<InodeId> inodes,
-                                  v1::Command command, const std::vector<InodeId>& also,
-                                  EntryDone done) {
-  Change(session, std::move(inodes), std::move(command),
+void MetadataService::ChangeEntry(SessionId session, v1::Command command,
+                                  const std::vector<InodeId>& also, EntryDone done) {
+  Change(session, std::move(command), {},
          [this, session, also, done = std::move(done)](const Result<v1::Outcome>& outcome) {
            if (!outcome) return done(Fail(outcome.error()));
            Result<v1::EntryResponse> entry = EntryAnswer(session, *outcome);

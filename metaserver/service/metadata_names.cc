@@ -65,7 +65,7 @@ void MetadataService::MakeNode(Call<v1::MakeNodeRequest, v1::EntryResponse> call
   v1::Command command;
   *command.mutable_make_node() = call.request();
   const InodeId parent(call.request().parent());
-  ChangeEntry(SessionId(call.request().id().session()), {parent}, std::move(command), {parent},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {parent},
               [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }
 
@@ -74,7 +74,7 @@ void MetadataService::MakeDirectory(Call<v1::MakeDirectoryRequest, v1::EntryResp
   v1::Command command;
   *command.mutable_make_directory() = call.request();
   const InodeId parent(call.request().parent());
-  ChangeEntry(SessionId(call.request().id().session()), {parent}, std::move(command), {parent},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {parent},
               [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }
 
@@ -83,7 +83,7 @@ void MetadataService::MakeSymlink(Call<v1::MakeSymlinkRequest, v1::EntryResponse
   v1::Command command;
   *command.mutable_make_symlink() = call.request();
   const InodeId parent(call.request().parent());
-  ChangeEntry(SessionId(call.request().id().session()), {parent}, std::move(command), {parent},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {parent},
               [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }
 
@@ -92,8 +92,7 @@ void MetadataService::Link(Call<v1::LinkRequest, v1::EntryResponse> call) {
   v1::Command command;
   *command.mutable_link() = call.request();
   const InodeId parent(call.request().new_parent());
-  ChangeEntry(SessionId(call.request().id().session()), {parent, InodeId(call.request().inode())},
-              std::move(command), {parent},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {parent},
               [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }
 

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "metaserver/operations/command_table.h"
 #include "metaserver/service/metadata_service.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
@@ -43,9 +44,9 @@ void MetadataService::Unlink(Call<v1::UnlinkRequest, v1::RemovedResponse> call) 
   sessions_.RegisterClose(session, InodeId(request.closed()));
   v1::Command command;
   *command.mutable_unlink() = request;
-  const InodeId parent(request.parent());
-  RemoveName(session, parent, request.name(), {parent}, std::move(command), kMostLooksAtVictim,
-             [call](const auto& result) { call.Finish(result); });
+  const std::vector<InodeId> others = InodesChangedBy(command);
+  RemoveName(session, InodeId(request.parent()), request.name(), others, std::move(command),
+             kMostLooksAtVictim, [call](const auto& result) { call.Finish(result); });
 }
 
 void MetadataService::Rename(Call<v1::RenameRequest, v1::RemovedResponse> call) {
@@ -59,11 +60,10 @@ void MetadataService::Rename(Call<v1::RenameRequest, v1::RemovedResponse> call) 
   sessions_.RegisterClose(session, InodeId(request.closed()));
   v1::Command command;
   *command.mutable_rename() = request;
-  const InodeId new_parent(request.new_parent());
-  const InodeId moved = VictimOf(*state_.View(), request.parent(), request.name());
-  RemoveName(session, new_parent, request.new_name(),
-             {InodeId(request.parent()), new_parent, moved}, std::move(command), kMostLooksAtVictim,
-             [call](const auto& result) { call.Finish(result); });
+  std::vector<InodeId> others = InodesChangedBy(command);
+  others.push_back(VictimOf(*state_.View(), request.parent(), request.name()));
+  RemoveName(session, InodeId(request.new_parent()), request.new_name(), others, std::move(command),
+             kMostLooksAtVictim, [call](const auto& result) { call.Finish(result); });
 }
 
 void MetadataService::RemoveName(SessionId session, InodeId parent, const std::string& name,
@@ -100,7 +100,7 @@ void MetadataService::RemoveDirectory(Call<v1::RemoveDirectoryRequest, v1::Remov
   const SessionId session(call.request().id().session());
   const InodeId parent(call.request().parent());
   const InodeId victim = VictimOf(*state_.View(), parent.value, call.request().name());
-  Change(session, {parent, victim}, std::move(command),
+  Change(session, std::move(command), {victim},
          [this, call, session, parent](auto outcome) {
            if (!outcome) return call.Fail(outcome.error());
            ForgetIfGone(InodeId(outcome->inode()));

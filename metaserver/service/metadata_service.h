@@ -83,12 +83,13 @@ class MetadataService {
   void AsWritten(SessionId session, v1::EntryResponse entry, const EntryDone& done);
   // `entry` as it is now, with what its writer reports laid over it.
   void ShowWritten(InodeId inode, const v1::RecallAnswer& written, v1::EntryResponse& entry) const;
-  // Proposes when nobody else has a lease on the inodes; until `done` has returned nobody gets one.
-  void Change(SessionId session, std::vector<InodeId> inodes, v1::Command command,
+  // Proposes when no other session has a lease on the inodes of the command's row
+  // (command_table.h), or on those `found_by_name`. None gets one until `done` has returned.
+  void Change(SessionId session, v1::Command command, const std::vector<InodeId>& found_by_name,
               ProposalDone done);
   // The same, and answers with the inode as it is afterwards and with those in `also`.
-  void ChangeEntry(SessionId session, std::vector<InodeId> inodes, v1::Command command,
-                   const std::vector<InodeId>& also, EntryDone done);
+  void ChangeEntry(SessionId session, v1::Command command, const std::vector<InodeId>& also,
+                   EntryDone done);
   // metadata_names.cc
   void Lookup(Call<v1::LookupRequest, v1::EntryResponse> call);
   void MakeNode(Call<v1::MakeNodeRequest, v1::EntryResponse> call);

@@ -76,8 +76,7 @@ void MetadataService::SetXattr(Call<v1::SetXattrRequest, v1::EntryResponse> call
   if (Status status = Admit(call.peer(), call.request()); !status.ok()) return call.Fail(status);
   v1::Command command;
   *command.mutable_set_xattr() = call.request();
-  ChangeEntry(SessionId(call.request().id().session()), {InodeId(call.request().inode())},
-              std::move(command), {},
+  ChangeEntry(SessionId(call.request().id().session()), std::move(command), {},
               [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }
 

@@ -68,7 +68,9 @@ def a_directory_decides_for_what_is_made_in_it():
         total, _ = room(c)
         made = make_directories(c)
         (made[1] / "sub").mkdir()
+        cached = (c.mount / "before").stat().st_ctime_ns
         layout(c, "set", c.mount / "before", "--copies", 2)
+        assert (c.mount / "before").stat().st_ctime_ns > cached, "the mount shows the old directory"
         for path, copies, chunk in ((made[1] / "file", 1, MIB), (made[1] / "sub/file", 1, MIB),
                                     (made[2] / "file", 2, 16 * MIB),
                                     (made[3] / "file", 3, 16 * MIB),

@@ -37,6 +37,36 @@ TEST(CommandTableTest, RuleM3EveryCommandWithARequestIdRunsOnce) {
   EXPECT_GT(with_id, 0);
 }
 
+// Sets the inodes that a mount's request names, and returns them.
+std::vector<InodeId> NameInodes(google::protobuf::Message& request) {
+  std::vector<InodeId> inodes;
+  for (const char* name : {"inode", "parent", "new_parent"}) {
+    const auto* field = request.GetDescriptor()->FindFieldByName(name);
+    if (field == nullptr) continue;
+    inodes.emplace_back(inodes.size() + 10);
+    request.GetReflection()->SetUInt64(&request, field, inodes.back().value);
+  }
+  return inodes;
+}
+
+TEST(CommandTableTest, EveryInodeThatAMountsChangeNamesIsRecalled) {
+  const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
+  size_t named = 0;
+  for (int i = 0; i < operations->field_count(); ++i) {
+    v1::Command command;
+    auto* operation = v1::Command::GetReflection()->MutableMessage(&command, operations->field(i));
+    if (command.has_open_truncate()) operation = command.mutable_open_truncate()->mutable_request();
+    // No mount caches locks.
+    if (command.has_lock() || command.has_cancel_lock()) continue;
+    if (TraitsOf(command).request_id == nullptr) continue;
+    const std::vector<InodeId> inodes = NameInodes(*operation);
+    EXPECT_THAT(InodesChangedBy(command), ::testing::UnorderedElementsAreArray(inodes))
+        << operations->field(i)->name();
+    named += inodes.size();
+  }
+  EXPECT_GT(named, 0u);
+}
+
 TEST_P(RequiredVersionTest, ANewFieldOfAnOldCommandWaitsForItsVersion) {
   v1::Command open;
   open.mutable_open_session()->set_client_id("mount");

@@ -16,7 +16,9 @@ constexpr InodeId kDirectory{7};
 
 class LayoutAdminTest : public ClusterFixture {
  protected:
-  LayoutAdminTest() { RegisterLayoutAdmin(dispatcher_, {&state_, maps_.get(), registry_.get()}); }
+  LayoutAdminTest() {
+    RegisterLayoutAdmin(dispatcher_, {&state_, maps_.get(), registry_.get(), &leases_});
+  }
   void SetUp() override {
     Build(3, 3);
     v1::InodeRecord directory;
@@ -43,6 +45,8 @@ class LayoutAdminTest : public ClusterFixture {
     return (*record)->layout_policy();
   }
 
+  Notices notices_{clock_};
+  LeaseTable leases_{clock_, notices_};
   Dispatcher dispatcher_;
 };
 
@@ -72,6 +76,30 @@ TEST_F(LayoutAdminTest, ANewPoolIsInTheMapAndGetsItsGroupsOnFirstUse) {
   EXPECT_THAT(ensured, IsOk());
   EXPECT_EQ(Map()->FindPool(PoolId(2))->group_count(), 3 * 64u);
   EXPECT_EQ(Map()->FindPool(PoolId(1))->group_count(), 64u);
+}
+
+TEST_F(LayoutAdminTest, TheLeasesOfTheDirectoryAreRecalledFirst) {
+  constexpr SessionId kMount{1};
+  v1::ListenResponse news;
+  leases_.Admit(kMount);
+  notices_.Listen(kMount, 1s,
+                  {[&](v1::ListenResponse told) { news = std::move(told); }, [] { return false; }});
+  ASSERT_EQ(leases_.Grant(kMount, kDirectory), v1::LEASE_READ);
+
+  v1::SetLayoutRequest request;
+  request.set_inode(kDirectory.value);
+  request.set_copies(2);
+  const auto call = std::make_shared<FakeCall>(request.SerializeAsString());
+  dispatcher_.Dispatch(v1::ADMIN_SET_LAYOUT, call);
+  EXPECT_EQ(Policy().pool(), 0u);
+  ASSERT_EQ(news.recalls_size(), 1);
+
+  v1::RecallAnswer answer;
+  answer.set_number(news.recalls(0).number());
+  leases_.TakeAnswer(kMount, answer);
+  EXPECT_THAT(call->status, IsOk());
+  EXPECT_EQ(Policy().pool(), 2u);
+  EXPECT_EQ(leases_.Grant(kMount, kDirectory), v1::LEASE_READ);
 }
 
 TEST_F(LayoutAdminTest, MoreCopiesThanServersInServiceAreRefused) {
