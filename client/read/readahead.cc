@@ -11,6 +11,9 @@ namespace cairn::client {
 
 namespace {
 
+// A sequence of reads starts with this much readahead. Each read doubles it, up to
+// BufferLimits::read_ahead_bytes (file_system.h). A read elsewhere ends the sequence.
+constexpr uint64_t kFirstReadaheadBytes = 256u << 10;
 // The kernel sends up to this many neighbouring reads side by side, in any order.
 constexpr uint64_t kReadsOutOfOrder = 4;
 // The kernel has taken what lies this far behind a sequential read.

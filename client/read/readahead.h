@@ -11,9 +11,6 @@
 
 namespace cairn::client {
 
-// A sequence of reads starts with this much readahead. Each read doubles it, up to
-// BufferLimits::read_ahead_bytes (32 MiB, file_system.h). A read elsewhere ends the sequence.
-inline constexpr uint64_t kFirstReadaheadBytes = 256u << 10;
 // One file and one mount hold at most this much.
 inline constexpr uint64_t kFileReadaheadBytes = 64u << 20;
 inline constexpr uint64_t kMountReadaheadBytes = 256u << 20;

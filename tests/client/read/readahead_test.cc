@@ -36,9 +36,10 @@ TEST_F(ReadaheadTest, AFileHoldsNoMoreThanItsLimit) {
 
 TEST_F(ReadaheadTest, DoublesForASequenceAndEndsWithAJump) {
   ReadaheadPolicy policy;
-  const uint64_t limit = 3 * kFirstReadaheadBytes;
-  EXPECT_EQ(policy.OnRead(0, 100, limit).bytes, kFirstReadaheadBytes);
-  EXPECT_EQ(policy.OnRead(100, 100, limit).bytes, 2 * kFirstReadaheadBytes);
+  constexpr uint64_t kFirstBytes = 256u << 10;
+  const uint64_t limit = 3 * kFirstBytes;
+  EXPECT_EQ(policy.OnRead(0, 100, limit).bytes, kFirstBytes);
+  EXPECT_EQ(policy.OnRead(100, 100, limit).bytes, 2 * kFirstBytes);
   EXPECT_EQ(policy.OnRead(200, 100, limit).bytes, limit);
   EXPECT_EQ(policy.OnRead(kWindowBytes, 100, limit).bytes, 0u);
 }
