@@ -18,6 +18,15 @@ InodeId VictimOf(const ReadView& view, uint64_t parent, std::string_view name) {
   return entry && *entry ? InodeId((*entry)->inode()) : InodeId(0);
 }
 
+// Returns the inodes that an unlink or a rename changes, besides the one that loses its name.
+std::vector<InodeId> OthersChangedBy(const ReadView& view, const v1::Command& command) {
+  std::vector<InodeId> others = InodesChangedBy(command);
+  if (command.has_rename()) {
+    others.push_back(VictimOf(view, command.rename().parent(), command.rename().name()));
+  }
+  return others;
+}
+
 // The answer to a retry tells of the names as they are now.
 Status CheckSearches(const ReadView& view, const v1::RenameRequest& request) {
   for (const uint64_t directory : {request.parent(), request.new_parent()}) {
@@ -44,8 +53,7 @@ void MetadataService::Unlink(Call<v1::UnlinkRequest, v1::RemovedResponse> call) 
   sessions_.RegisterClose(session, InodeId(request.closed()));
   v1::Command command;
   *command.mutable_unlink() = request;
-  const std::vector<InodeId> others = InodesChangedBy(command);
-  RemoveName(session, InodeId(request.parent()), request.name(), others, std::move(command),
+  RemoveName(session, InodeId(request.parent()), request.name(), std::move(command),
              kMostLooksAtVictim, [call](const auto& result) { call.Finish(result); });
 }
 
@@ -60,26 +68,24 @@ void MetadataService::Rename(Call<v1::RenameRequest, v1::RemovedResponse> call) 
   sessions_.RegisterClose(session, InodeId(request.closed()));
   v1::Command command;
   *command.mutable_rename() = request;
-  std::vector<InodeId> others = InodesChangedBy(command);
-  others.push_back(VictimOf(*state_.View(), request.parent(), request.name()));
-  RemoveName(session, InodeId(request.new_parent()), request.new_name(), others, std::move(command),
+  RemoveName(session, InodeId(request.new_parent()), request.new_name(), std::move(command),
              kMostLooksAtVictim, [call](const auto& result) { call.Finish(result); });
 }
 
 void MetadataService::RemoveName(SessionId session, InodeId parent, const std::string& name,
-                                 const std::vector<InodeId>& others, v1::Command command,
-                                 int tries_left, const RemovedDone& done) {
+                                 v1::Command command, int tries_left, const RemovedDone& done) {
+  const std::vector<InodeId> others = OthersChangedBy(*state_.View(), command);
   const InodeId victim = VictimOf(*state_.View(), parent.value, name);
   std::vector<InodeId> changed = others;
   changed.push_back(victim);
   leases_.BeginChange(
       session, changed, [=, this, command = std::move(command)](auto change) mutable {
-        // Another may have come under the name while leases were recalled.
+        // Another may have come under either name while leases were recalled.
         const InodeId now = VictimOf(*state_.View(), parent.value, name);
-        if (now != victim && tries_left > 0) {
+        const bool same = now == victim && OthersChangedBy(*state_.View(), command) == others;
+        if (!same && tries_left > 0) {
           change.reset();
-          return RemoveName(session, parent, name, others, std::move(command), tries_left - 1,
-                            done);
+          return RemoveName(session, parent, name, std::move(command), tries_left - 1, done);
         }
         Remove(now, std::move(command), [=, this](Result<v1::RemovedResponse> response) {
           if (response) {

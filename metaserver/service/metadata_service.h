@@ -102,10 +102,9 @@ class MetadataService {
   void Rename(Call<v1::RenameRequest, v1::RemovedResponse> call);
   using RemovedDone = std::function<void(Result<v1::RemovedResponse>)>;
   void Remove(InodeId victim, v1::Command command, RemovedDone done);
-  // Takes `name` from whatever it stands for when nobody else has a lease on that or on `others`.
-  void RemoveName(SessionId session, InodeId parent, const std::string& name,
-                  const std::vector<InodeId>& others, v1::Command command, int tries_left,
-                  const RemovedDone& done);
+  // Takes `name` from whatever it stands for when nobody else has a lease on what changes.
+  void RemoveName(SessionId session, InodeId parent, const std::string& name, v1::Command command,
+                  int tries_left, const RemovedDone& done);
   Result<v1::RemovedResponse> RemovedAnswer(const v1::Outcome& outcome);
   // Releases the orphan from those named as holders that turn out not to hold it.
   void ReleaseStrangers(InodeId orphan);

@@ -101,6 +101,32 @@ TEST_F(MetadataLeasesTest, AnExchangeTellsOfBothItMoved) {
   }));
 }
 
+TEST_F(MetadataLeasesTest, ARenameRecallsTheInodeThatHasTheNameWhenItsTurnComes) {
+  Create("x", b_);
+  const uint64_t newer = Create("y", b_).attributes().inode();
+  LookupFor(a_, "absent");
+  const auto listen = Listen(a_);
+  const auto rename = [&](const std::string& from, const std::string& to) {
+    v1::RenameRequest request;
+    *request.mutable_id() = NextId(b_);
+    request.set_parent(1);
+    request.set_name(from);
+    request.set_new_parent(1);
+    request.set_new_name(to);
+    return Send(v1::METADATA_RENAME, request);
+  };
+  // Both wait for the directory, and the first one puts another inode under "x".
+  const auto first = rename("y", "x");
+  const auto second = rename("x", "z");
+  ASSERT_EQ(Recalls(listen).size(), 1u);
+  Listen(a_, {AnswerTo(Recalls(listen)[0])});
+  const auto removed = second->Answer<v1::RemovedResponse>();
+  ASSERT_TRUE(removed.has_value());
+  EXPECT_TRUE(std::ranges::any_of(removed->also(), [&](const v1::Witness& witness) {
+    return witness.attributes().inode() == newer;
+  }));
+}
+
 TEST_F(MetadataLeasesTest, NamesAreRecalledWithTheirDirectory) {
   LookupFor(b_, "x");
   const auto listen = Listen(b_);
