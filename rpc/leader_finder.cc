@@ -75,7 +75,7 @@ void LeaderFinder::Hangs(const Address& from, BootTime now) {
   if (hanging == nullptr) return;
   const ServerId server = hanging->server;
   for (Member& member : members_) {
-    const bool same = server != ServerId{} && member.server == server;
+    const bool same = port_ == Port::kFrames && server != ServerId{} && member.server == server;
     if (same || member.address == from) member.skipped_until = now + kSkipHungFor;
   }
 }

@@ -41,7 +41,8 @@ class LeaderFinder {
 
   // Records the reply to a FindLeader request.
   void Heard(const Address& from, const v1::FindLeaderResponse& answer);
-  // Records that a call to `from` timed out. That counts for all its addresses.
+  // Records that a call to `from` timed out. For frames that counts for all its addresses, its
+  // socket and its port. A second gRPC address more likely means that one of the two is outdated.
   void Hangs(const Address& from, BootTime now);
   // Records that a call to `from` ended in time.
   void Responds(const Address& from);

@@ -104,6 +104,18 @@ TEST(LeaderFinderTest, OneThatHangsIsNotTriedByItsOtherAddressEither) {
   EXPECT_THAT(Order(members, {}), ElementsAre("unix:/b"));
 }
 
+TEST(LeaderFinderTest, AnOutdatedGrpcAddressThatHangsLeavesTheNewOneUsable) {
+  LeaderFinder finder({Tcp(1)}, LeaderFinder::Port::kGrpc);
+  v1::MetaserverAddress listed;
+  listed.mutable_grpc()->set_host("host");
+  for (const uint32_t port : {1u, 2u}) {
+    listed.mutable_grpc()->set_port(port);
+    finder.Learn(ServerId(1), listed);
+  }
+  finder.Hangs(Tcp(1), kNow);
+  EXPECT_THAT(Order(finder, {}), ElementsAre("host:2"));
+}
+
 TEST(LeaderFinderTest, ALeadersListTakesOutWhoLeftTheGroupButNotWhatWasTold) {
   LeaderFinder members({Tcp(1)});
   members.Heard(Tcp(1), Says(1, 1, {{1, 1}, {2, 2}}));
