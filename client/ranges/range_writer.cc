@@ -212,9 +212,12 @@ Result<uint64_t> RangeWriter::Copy(FileWriter& file, const Copying& copying) {
     // Frames after the failed one may have been stored beyond the file's size.
     if (!outcome.status.ok()) file.TaintIntent();
     copied = std::clamp(outcome.failed_at, copying.offset, end) - copying.offset;
-    if (copied == 0) return outcome.status;
-    outcome.written.end = copying.offset + copied;
-    return file.CommitDirectWrite(std::move(outcome.written), copying.clear_set_id);
+    if (copied == 0 && outcome.written.runs.empty()) return outcome.status;
+    // They may also have changed bytes inside it, which needs a commit even if none is counted.
+    outcome.written.end = copied == 0 ? 0 : copying.offset + copied;
+    const Status committed =
+        file.CommitDirectWrite(std::move(outcome.written), copying.clear_set_id);
+    return copied == 0 ? outcome.status : committed;
   };
   RETURN_IF_ERROR(file.WithDirectWrite(copy));
   return copied;

@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include <thread>
+
 #include "tests/client/fake_kernel.h"
 #include "tests/client/mount_fixture.h"
 
@@ -113,6 +115,29 @@ TEST_F(RangeOperationsTest, ACopyReportsTheLossOfBytesThatItHasBuffered) {
   OpenFilePtr target = Create("target");
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "bad disk")});
   EXPECT_FALSE(mount_->CopyRange(0, {source, 0, 4 << 20}, target, 1).has_value());
+  Close(source);
+  Close(target);
+}
+
+// Without a new version, other mounts would keep the old bytes in their caches.
+TEST_F(RangeOperationsTest, ACopyWhoseFirstFrameFailsCommitsWhatTheOthersChanged) {
+  OpenFilePtr source = Create("source");
+  ASSERT_TRUE(Write(source, 0, Pattern(kBlockSize)).ok());
+  ASSERT_TRUE(Write(source, 64 * kBlockSize, Pattern(kBlockSize)).ok());
+  ASSERT_TRUE(mount_->Fsync(source).ok());
+  OpenFilePtr target = Create("target");
+  ASSERT_TRUE(Write(target, 0, Pattern(size_t{65} * kBlockSize, 2)).ok());
+  ASSERT_TRUE(mount_->Fsync(target).ok());
+  const uint64_t before = cluster_.metadata().Inode(inode_.value).attributes().version();
+
+  cluster_.script().ForgetEvents();
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "bad disk"), false, true});
+  std::thread copier([&] { (void)mount_->CopyRange(0, {source, 0, 1 << 20}, target, 0); });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  EXPECT_TRUE(cluster_.script().AwaitCount(v1::CHUNK_WRITE, 2));
+  cluster_.script().LetGo();
+  copier.join();
+  EXPECT_GT(cluster_.metadata().Inode(inode_.value).attributes().version(), before);
   Close(source);
   Close(target);
 }
