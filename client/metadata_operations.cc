@@ -345,14 +345,16 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   request.set_new_parent(new_parent.value);
   request.set_new_name(std::string(new_name));
   request.set_flags(flags);
-  const std::optional<InodeId> moved = mount_.cache.FindName(parent, name);
-  const std::optional<InodeId> replaced = mount_.cache.FindName(new_parent, new_name);
+  const auto source = mount_.cache.BeforeChange(parent, name);
+  const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,
                    Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name));
   // A name whose new target is uncertain is dropped from the cache and looked up again later.
-  const bool exchanged = (flags & RENAME_EXCHANGE) != 0;
-  CacheName(removed.also(), parent, name, exchanged ? replaced : std::optional(InodeId(0)));
-  CacheName(removed.also(), new_parent, new_name, moved);
+  const bool certain =
+      mount_.cache.IsOnlyChange(source, removed) && mount_.cache.IsOnlyChange(target, removed);
+  const std::optional<InodeId> left = (flags & RENAME_EXCHANGE) != 0 ? target.child : InodeId(0);
+  CacheName(removed.also(), parent, name, certain ? left : std::nullopt);
+  CacheName(removed.also(), new_parent, new_name, certain ? source.child : std::nullopt);
   return OkStatus();
 }
 

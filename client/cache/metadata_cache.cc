@@ -103,9 +103,33 @@ void MetadataCache::LearnName(InodeId directory, uint64_t version, std::string_v
   if (found == nodes_.end()) return;
   Node& node = found->second;
   names_ -= node.names.erase(Key(name));
+  if (!node.entry.has_attributes()) return;  // DropEntries has left its version unknown.
   // The reply to a newer change by this mount arrived first, and it may have changed this name.
   if (version < node.entry.attributes().version()) return;
   AddName(node, name, child);
+}
+
+MetadataCache::NameBeforeChange MetadataCache::BeforeChange(InodeId directory,
+                                                            std::string_view name) const {
+  absl::MutexLock lock(&mu_);
+  NameBeforeChange before{directory, ticket_, std::nullopt, std::nullopt};
+  const Node* node = FindFresh(directory);
+  if (node == nullptr) return before;
+  before.version = node->entry.attributes().version();
+  const auto child = node->names.find(Key(name));
+  if (child != node->names.end()) before.child = child->second;
+  return before;
+}
+
+bool MetadataCache::IsOnlyChange(const NameBeforeChange& before,
+                                 const v1::RemovedResponse& reply) const {
+  const auto is_next_version = [&](const v1::Witness& witness) {
+    return InodeId(witness.attributes().inode()) == before.directory && before.version &&
+           witness.attributes().version() == *before.version + 1;
+  };
+  absl::MutexLock lock(&mu_);
+  return LeftOf(before.ticket, before.directory, v1::LEASE_READ) == v1::LEASE_READ &&
+         std::any_of(reply.also().begin(), reply.also().end(), is_next_version);
 }
 
 void MetadataCache::AddName(Node& node, std::string_view name, InodeId child) {

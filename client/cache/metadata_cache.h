@@ -47,6 +47,17 @@ class MetadataCache {
   // Caches all entries of one listing atomically.
   void Learn(uint64_t ticket, const v1::ReadDirectoryResponse& listing, InodeId directory);
 
+  // The reply to a rename does not say which inodes it moved. What was cached before the request
+  // tells that, but only if the rename changed the directory and nothing else did meanwhile.
+  struct NameBeforeChange {
+    InodeId directory;
+    uint64_t ticket = 0;
+    std::optional<uint64_t> version;
+    std::optional<InodeId> child;
+  };
+  NameBeforeChange BeforeChange(InodeId directory, std::string_view name) const;
+  bool IsOnlyChange(const NameBeforeChange& before, const v1::RemovedResponse& reply) const;
+
   // These return what the metaserver would reply now, or nullopt if the caller must ask it.
   std::optional<v1::EntryResponse> Find(InodeId inode) const;
   std::optional<v1::Attributes> FindAttributes(InodeId inode) const;

@@ -87,6 +87,7 @@ void FakeMetadata::Register(Dispatcher& dispatcher) {
   Serve(dispatcher, v1::METADATA_SET_ATTRIBUTES, &FakeMetadata::SetAttributes);
   Serve(dispatcher, v1::METADATA_CREATE, &FakeMetadata::Create);
   Serve(dispatcher, v1::METADATA_MAKE_DIRECTORY, &FakeMetadata::MakeDirectory);
+  Serve(dispatcher, v1::METADATA_LINK, &FakeMetadata::Link);
   Serve(dispatcher, v1::METADATA_UNLINK, &FakeMetadata::Unlink);
   Serve(dispatcher, v1::METADATA_RENAME, &FakeMetadata::Rename);
   Serve(dispatcher, v1::METADATA_OPEN, &FakeMetadata::Open);

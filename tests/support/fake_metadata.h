@@ -77,6 +77,7 @@ class FakeMetadata {
   Result<v1::EntryResponse> SetAttributes(const v1::SetAttributesRequest& request);
   Result<v1::EntryResponse> Create(const v1::CreateRequest& request);
   Result<v1::EntryResponse> MakeDirectory(const v1::MakeDirectoryRequest& request);
+  Result<v1::EntryResponse> Link(const v1::LinkRequest& request);
   Result<v1::RemovedResponse> Unlink(const v1::UnlinkRequest& request);
   Result<v1::RemovedResponse> Rename(const v1::RenameRequest& request);
   Result<v1::EntryResponse> Open(const v1::OpenRequest& request);

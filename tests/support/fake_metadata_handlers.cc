@@ -260,6 +260,17 @@ Result<v1::EntryResponse> FakeMetadata::MakeDirectory(const v1::MakeDirectoryReq
   return response;
 }
 
+Result<v1::EntryResponse> FakeMetadata::Link(const v1::LinkRequest& request) {
+  ASSIGN_OR_RETURN(v1::InodeRecord * inode, Find(request.inode()));
+  names_[{request.new_parent(), request.new_name()}] = request.inode();
+  inode->mutable_attributes()->set_links(inode->attributes().links() + 1);
+  Changed(request.inode());
+  Changed(request.new_parent());
+  v1::EntryResponse response = Answer(*inode);
+  *response.add_also() = WitnessOf(request.new_parent());
+  return response;
+}
+
 Result<v1::RemovedResponse> FakeMetadata::Unlink(const v1::UnlinkRequest& request) {
   auto it = names_.find({request.parent(), request.name()});
   if (it == names_.end()) return Fail(ErrorCode::kNotFound, "{}", request.name());
@@ -283,10 +294,12 @@ Result<v1::RemovedResponse> FakeMetadata::Rename(const v1::RenameRequest& reques
   auto it = names_.find({request.parent(), request.name()});
   if (it == names_.end()) return Fail(ErrorCode::kNotFound, "{}", request.name());
   uint64_t inode = it->second;
-  names_.erase(it);
-  names_[{request.new_parent(), request.new_name()}] = inode;
-  Changed(request.parent());
-  if (request.new_parent() != request.parent()) Changed(request.new_parent());
+  // Between two names of one file nothing happens.
+  if (std::exchange(names_[{request.new_parent(), request.new_name()}], inode) != inode) {
+    names_.erase({request.parent(), request.name()});
+    Changed(request.parent());
+    if (request.new_parent() != request.parent()) Changed(request.new_parent());
+  }
   v1::RemovedResponse response;
   *response.add_also() = WitnessOf(request.parent());
   *response.add_also() = WitnessOf(request.new_parent());

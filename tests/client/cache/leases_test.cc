@@ -89,6 +89,36 @@ TEST_F(LeasedTest, ARenameIsOneRoundTrip) {
   EXPECT_EQ(RoundTrips(), 1u);
 }
 
+TEST_F(LeasedTest, BothNamesAreKnownAfterARename) {
+  Close(Create("a"));
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
+  ForgetRoundTrips();
+  EXPECT_FALSE(IsThere("a"));
+  EXPECT_TRUE(IsThere("b"));
+  EXPECT_EQ(RoundTrips(), 0u);
+}
+
+// The fake sends no recall, so the mount begins the rename with what it knew before.
+TEST_F(LeasedTest, ARenameDoesNotCacheAnInodeThatHadLostTheName) {
+  const InodeId target(mount_->MakeDirectory(who_, kRootInode, "to", 0755)->attributes.st_ino);
+  Close(Create("newer"));
+  const InodeId newer = inode_;
+  Close(Create("a"));
+  const auto other = MountedFileSystem::Mount(cluster_.Options());
+  ASSERT_TRUE((*other)->Rename(who_, kRootInode, "a", kRootInode, "older", 0).ok());
+  ASSERT_TRUE((*other)->Rename(who_, kRootInode, "newer", kRootInode, "a", 0).ok());
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", target, "b", 0).ok());
+  EXPECT_EQ(mount_->Lookup(who_, target, "b")->attributes.st_ino, newer.value);
+}
+
+TEST_F(LeasedTest, ARenameBetweenTwoNamesOfOneFileLeavesBoth) {
+  Close(Create("a"));
+  ASSERT_TRUE(mount_->Link(who_, inode_, kRootInode, "b").has_value());
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
+  EXPECT_TRUE(IsThere("a"));
+  EXPECT_TRUE(IsThere("b"));
+}
+
 TEST_F(LeasedTest, AThousandNamesAndTheirAttributesAreOneRoundTrip) {
   constexpr uint32_t kFiles = 1000;
   for (uint32_t i = 0; i < kFiles; ++i) Close(Create(std::to_string(i)));

@@ -134,6 +134,14 @@ TEST_F(MetadataCacheTest, NamesAreKnownAbsentOnesToo) {
   EXPECT_FALSE(cache_.FindName(kDirectory, "a").has_value());
 }
 
+TEST_F(MetadataCacheTest, ADirectoryOfUnknownVersionLearnsNoName) {
+  Learn(kDirectory, 5);
+  cache_.DropEntries();
+  cache_.LearnName(kDirectory, 0, "a", InodeId(0));
+  Learn(kDirectory, 5);
+  EXPECT_EQ(cache_.FindName(kDirectory, "a"), std::nullopt);
+}
+
 TEST_F(MetadataCacheTest, ALargeDirectoryLeavesRoomForTheNamesOfOthers) {
   constexpr uint64_t kMost = 1u << 18;
   Learn(kDirectory, 5);
