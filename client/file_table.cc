@@ -40,6 +40,8 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   FileStatePtr file = FindLocked(inode);
   // The state from a lost session stays with its handles, where it returns EIO.
   const bool is_new = file == nullptr || file->session() != session;
+  // A late reply from a lost session must not displace the state of the current one.
+  if (is_new && file != nullptr) RETURN_IF_ERROR(session_->CheckAlive(session, inode));
   if (is_new) file = std::make_shared<FileState>(context_, inode, session);
   file->writer().Learn(entry);
   if (file->writer().chunk_size() == 0) {
@@ -121,9 +123,11 @@ void FileTable::OnMaybeIdle(FileState& file) {
   if (!is_current) {  // The file was opened again under another session.
     file.closed_ = true;
     if (state->unreported_error.ok()) return;
+    MakeActive(inode);  // IsSettled does not look for unreported errors in idle files.
     PassErrorOn(inode, state->unreported_error);
+    const FileStatePtr current = FindLocked(inode);
     lock.Release();
-    CloseIfIdle(inode);  // A file with an unreported error does not stay idle.
+    if (current != nullptr) OnMaybeIdle(*current);
   } else if (MayStayOpen(inode, *state)) {
     MakeIdle(inode);
     if (idle_.size() <= kMaxIdleFiles) return;

@@ -22,7 +22,8 @@ class FileTable {
             MetadataCache* leases);
 
   // Adds a handle to a file that was just opened under `session`. Returns kBusy if this mount has
-  // changed the file since the entry was made, and kCorruption if the entry has no usable map.
+  // changed the file since the entry was made, kIoError if a later session has opened it, and
+  // kCorruption if the entry has no usable map.
   Result<FileStatePtr> Acquire(const v1::EntryResponse& entry, SessionId session);
   // Adds a handle to a file that is open already and has the tokens for `flags`, or returns null.
   FileStatePtr Reopen(InodeId inode, SessionId session, int flags);

@@ -341,8 +341,8 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
     intent_.Taint();  // The frame may have been stored all the same.
   }
-  // A lost write must not clear the set-id bits along with some later write.
-  if (Clean()) next_effects_.clear_set_id = false;
+  // A lost write must not show in the modify time, nor clear the set-id bits with a later write.
+  if (Clean()) next_effects_ = {};
 }
 
 // ---- Committed ----

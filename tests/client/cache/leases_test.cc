@@ -424,19 +424,43 @@ TEST_F(LeasedTest, RuleL1ALostSessionHasNoLeases) {
   mount_->Release(std::move(file));
 }
 
-TEST_F(LeasedTest, WritesLostWithASessionAreReportedAlthoughTheFileIsIdleInTheNextOne) {
-  Close(Create("good"));
-  OpenFilePtr old = Create("damaged");
-  cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kIoError, "refused")});
-  ASSERT_TRUE(Write(old, 0, "lost").ok());
-  (void)mount_->FlushAll(Deadline::After(std::chrono::seconds(20)));
-  cluster_.metadata().DropSessions();
-  ASSERT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
-  AwaitLeases();
-  Close(Open(inode_, O_RDONLY).file);
-  mount_->Release(old);
-  ExpectCode(mount_->Rename(who_, kRootInode, "damaged", kRootInode, "good", 0),
-             ErrorCode::kIoError);
+// A handle of a lost session has an unreported loss, and its file is idle in the next session.
+class LossOfAnEarlierSessionTest : public LeasedTest {
+ protected:
+  void SetUp() override {
+    LeasedTest::SetUp();
+    Close(Create("good"));
+    old_ = Create("damaged");
+    cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kIoError, "refused")});
+    ASSERT_TRUE(Write(old_, 0, "lost").ok());
+    (void)mount_->FlushAll(Deadline::After(std::chrono::seconds(20)));
+    cluster_.metadata().DropSessions();
+    ASSERT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+    AwaitLeases();
+    Close(Open(inode_, O_RDONLY).file);
+  }
+  Status ReplaceTheGoodFile() {
+    return mount_->Rename(who_, kRootInode, "damaged", kRootInode, "good", 0);
+  }
+
+  OpenFilePtr old_;
+};
+
+TEST_F(LossOfAnEarlierSessionTest, FailsARename) {
+  mount_->Release(std::move(old_));
+  ExpectCode(ReplaceTheGoodFile(), ErrorCode::kIoError);
+}
+
+TEST_F(LossOfAnEarlierSessionTest, FailsARenameAlthoughTimesWereBeingSet) {
+  cluster_.script().Add({v1::METADATA_SET_ATTRIBUTES, OkStatus(), true, /*hold=*/true});
+  AttributeChanges change;
+  change.modify_time = WallTime{1, 0};
+  std::thread toucher([&] { EXPECT_TRUE(mount_->SetAttributesOf(who_, inode_, change)); });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  mount_->Release(std::move(old_));
+  cluster_.script().LetGo();
+  toucher.join();
+  ExpectCode(ReplaceTheGoodFile(), ErrorCode::kIoError);
 }
 
 }  // namespace

@@ -32,6 +32,38 @@ class CommitTest : public MountTest {
   }
 };
 
+TEST_F(CommitTest, RuleL1ALateOpenOfALostSessionHidesNoWriteOfTheNextOne) {
+  Close(Create("a"));
+  cluster_.script().Add({v1::METADATA_OPEN, OkStatus(), true, /*hold=*/true});
+  std::thread late([&] {
+    if (const auto opened = mount_->Open(who_, inode_, O_RDWR)) mount_->Release(opened->file);
+  });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  cluster_.metadata().DropSessions();
+  EXPECT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+  OpenFilePtr file = Open(inode_).file;
+  cluster_.script().LetGo();
+  late.join();
+  ASSERT_TRUE(Write(file, 0, "bytes").ok());
+  EXPECT_TRUE(mount_->FlushAll(Deadline::After(std::chrono::seconds(20))).ok());
+  EXPECT_EQ(SizeAtServer(), 5u);
+  Close(file);
+}
+
+TEST_F(CommitTest, ALostWriteLeavesNoModifyTimeBehind) {
+  OpenFilePtr file = Create("a");
+  ASSERT_TRUE(Write(file, 0, Pattern(8192)).ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  const timespec committed = mount_->GetAttributes(inode_)->attributes.st_mtim;
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "bad disk")});
+  ASSERT_TRUE(Write(file, 0, "lost").ok());
+  ExpectCode(mount_->Fsync(file), ErrorCode::kIoError);
+  const timespec shown = mount_->GetAttributes(inode_)->attributes.st_mtim;
+  EXPECT_EQ(shown.tv_sec, committed.tv_sec);
+  EXPECT_EQ(shown.tv_nsec, committed.tv_nsec);
+  Close(file);
+}
+
 // At every moment more than half of what a file may buffer has not been answered.
 TEST_F(CommitTest, AWriterFasterThanTheServersIsCommittedAndSyncedWhileItWrites) {
   MountOptions options = cluster_.Options();
