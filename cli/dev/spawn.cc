@@ -9,10 +9,13 @@
 
 #include "cli/dev/process.h"
 #include "common/descriptor.h"
+#include "common/proc_file.h"
 
 namespace cairn {
 
 namespace {
+constexpr Duration kExecTime = std::chrono::seconds(30);
+
 struct Pipe {
   Descriptor read;
   Descriptor write;
@@ -50,6 +53,17 @@ Status AwaitExec(pid_t child, Pipe& failure, const std::string& program) {
   ::waitpid(child, nullptr, 0);
   return Status::FromErrno(error, "start " + program);
 }
+
+// exec(2) closes the pipe before it sets up the arguments, by which FindPrograms knows a process.
+Status AwaitArguments(const ProcessIdentity& child, const std::string& program) {
+  const auto visible = [&] {
+    return !ReadProcFile("/proc/" + std::to_string(child.pid) + "/cmdline").empty() ||
+           StateOf(child) == ProcessState::kDown;
+  };
+  if (WaitUntil(Deadline::After(kExecTime), visible)) return OkStatus();
+  return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) is still being loaded", program,
+                       child.pid);
+}
 }  // namespace
 
 Result<ProcessIdentity> SpawnDetached(const SpawnRequest& request) {
@@ -81,6 +95,7 @@ Result<ProcessIdentity> SpawnDetached(const SpawnRequest& request) {
     return Fail(stored);
   }
   RETURN_IF_ERROR(AwaitExec(child, failure, request.arguments[0]));
+  RETURN_IF_ERROR(AwaitArguments(*identity, request.arguments[0]));
   return identity;
 }
 
