@@ -1,5 +1,7 @@
 #include "chunkserver/replication/member_faults.h"
 
+#include <algorithm>
+
 #include "common/logging.h"
 
 namespace cairn {
@@ -75,12 +77,19 @@ bool MemberFaults::IsNearFull(ServerId server) const {
   return found != members_.end() && found->second.near_full;
 }
 
+bool MemberFaults::IsSpaceRecent(ServerId server) const {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  const auto found = members_.find(server);
+  return found != members_.end() && now - found->second.space_heard < kAskSpaceEvery;
+}
+
 bool MemberFaults::ShouldAskSpace(ServerId server) {
   const BootTime now = clock_.Now();
   absl::MutexLock lock(&mu_);
   Member& member = members_[server];
-  if (now - member.space_heard < kAskSpaceEvery) return false;
-  member.space_heard = now;
+  if (now - std::max(member.space_heard, member.space_asked) < kAskSpaceEvery) return false;
+  member.space_asked = now;
   return true;
 }
 

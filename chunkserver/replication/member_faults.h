@@ -39,6 +39,8 @@ class MemberFaults {
   void HeardSpace(ServerId server, uint64_t available_bytes, bool near_full);
   bool IsFull(ServerId server) const;
   bool IsNearFull(ServerId server) const;  // it said so of its disk
+  // Returns whether the member told its room within kAskSpaceEvery.
+  bool IsSpaceRecent(ServerId server) const;
   // It was full when last heard of, and that is a while ago: ask again. True once a second.
   bool ShouldAskSpace(ServerId server);
 
@@ -48,6 +50,7 @@ class MemberFaults {
     std::optional<uint64_t> available_bytes;
     bool near_full = false;
     BootTime space_heard;
+    BootTime space_asked;
   };
   struct Failing {
     BootTime since;

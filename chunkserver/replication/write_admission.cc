@@ -50,6 +50,10 @@ Status WriteAdmission::CheckRoom(const Group& group) {
   for (const ServerId server : group.Active(context_.table.self())) {
     if (context_.faults.IsFull(server)) {
       if (context_.faults.ShouldAskSpace(server)) AskSpace(server);
+      // Files may have been removed since. A mount drops its bytes for kNoSpace, but retries this.
+      if (!context_.faults.IsSpaceRecent(server)) {
+        return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
+      }
       return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
     }
   }

@@ -13,9 +13,9 @@ class WriteAdmission {
  public:
   explicit WriteAdmission(ReplicaContext& context) : context_(context) {}
 
-  // kFenced, kNotPrimary, kBelowMinActive; kNoSpace: here or on a member, which is asked again now
-  // and then. A write that takes no room, for it makes a hole or all its blocks have theirs, passes
-  // full disks: that is what a file was given room for.
+  // kFenced, kNotPrimary, kBelowMinActive; kNoSpace: here or on a member; kUnavailable: a member
+  // was full a while ago, and is asked again. A write that takes no room, for it makes a hole or
+  // all its blocks have theirs, passes full disks: that is what a file was given room for.
   Status Admit(const Standing& standing, const v1::WriteChunkRequest& request, BlockRange range);
 
  private:

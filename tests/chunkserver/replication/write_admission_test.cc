@@ -8,6 +8,16 @@
 namespace cairn {
 namespace {
 
+// Writes the second block, and repeats that as a mount would while the primary asks for room.
+ErrorCode WriteSecondBlock(ReplicationCluster& cluster) {
+  ErrorCode code = ErrorCode::kUnavailable;
+  Eventually([&] {
+    code = cluster.Write(kA, kChunk, kBlockSize, Block('y'), 2)->code();
+    return code != ErrorCode::kUnavailable;
+  });
+  return code;
+}
+
 class WriteAdmissionTest : public testing::Test {
  protected:
   void ServeByAll() {
@@ -36,7 +46,7 @@ TEST(RuleC7Admission, AFullMemberRefusesBeforeTheWriteIsOrderedAnywhere) {
   cluster.store(kB).SetAvailable(1000);
   // The first write tells the primary how things are there.
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
-  EXPECT_EQ(cluster.Write(kA, kChunk, kBlockSize, Block('y'), 2)->code(), ErrorCode::kNoSpace);
+  EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
   EXPECT_EQ(cluster.store(kA).Bytes(kChunk), Block('x'));
   EXPECT_TRUE(cluster.reports().empty());
   cluster.store(kB).SetAvailable(uint64_t{1} << 40);
@@ -44,6 +54,20 @@ TEST(RuleC7Admission, AFullMemberRefusesBeforeTheWriteIsOrderedAnywhere) {
   EXPECT_TRUE(Eventually([&] {
     return cluster.Write(kA, kChunk, kBlockSize, Block('z'), sequence++)->code() == ErrorCode::kOk;
   }));
+}
+
+TEST(RuleC7Admission, AnOldReportOfAFullDiskIsCheckedBeforeItRefusesAWrite) {
+  for (const bool freed : {true, false}) {
+    ReplicationCluster cluster;
+    cluster.SetGroup({{kA}, {kB}});
+    cluster.WaitReady(kA);
+    cluster.store(kB).SetAvailable(1000);
+    ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+    if (freed) cluster.store(kB).SetAvailable(uint64_t{1} << 40);
+    const Deadline old = Deadline::After(MemberFaults::kAskSpaceEvery);
+    ASSERT_TRUE(Eventually([&] { return old.Passed(); }));
+    EXPECT_EQ(WriteSecondBlock(cluster), freed ? ErrorCode::kOk : ErrorCode::kNoSpace);
+  }
 }
 
 TEST_F(WriteAdmissionTest, WhatHasRoomIsWrittenAndHolesAreMadeThoughAllDisksAreFull) {
@@ -74,7 +98,7 @@ TEST(RuleC7Admission, WritesStopWhileAMemberHasMoreRoomThanItsStoreKeepsForOrder
   const uint64_t kept = AdmissionReserve(*cluster.store(kB).Space());
   cluster.store(kB).SetAvailable(kept + OwnSpace::kAdmittedUnseen);
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
-  EXPECT_EQ(cluster.Write(kA, kChunk, kBlockSize, Block('y'), 2)->code(), ErrorCode::kNoSpace);
+  EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
 }
 
 }  // namespace
