@@ -14,7 +14,7 @@ constexpr size_t kMostNamesOfOne = kMostNames / 2;  // Further names of a direct
 // A read recalls no leases, so cached access times go stale. Entries expire after this time,
 // because a program that deletes long-unread files must see the reads of other mounts.
 constexpr Duration kReadByOthers = std::chrono::hours(1);
-constexpr size_t kMostDowngrades = 1u << 13;
+constexpr size_t kMostEvents = 1u << 13;
 
 // Omits a map with inline data, as a listing does. Open files keep their own inline data, and the
 // other files are too many to cache it for.
@@ -35,17 +35,35 @@ uint64_t MetadataCache::Ticket() const {
 
 v1::LeaseMode MetadataCache::LeftOf(uint64_t ticket, InodeId inode, v1::LeaseMode mode) const {
   if (ticket < unknown_before_) return v1::LEASE_NONE;
-  const auto downgraded = downgraded_.find(inode);
-  if (downgraded == downgraded_.end()) return mode;
-  if (ticket < downgraded->second.to_none) return v1::LEASE_NONE;
-  return ticket < downgraded->second.to_read ? std::min(mode, v1::LEASE_READ) : mode;
+  const auto history = history_.find(inode);
+  if (history == history_.end()) return mode;
+  if (ticket < history->second.to_none) return v1::LEASE_NONE;
+  return ticket < history->second.to_read ? std::min(mode, v1::LEASE_READ) : mode;
+}
+
+// No recall tells a mount of its own changes. Only their version keeps a late reply from before
+// them out of the cache, so that version must outlast the node.
+void MetadataCache::PutWithoutLease(const v1::Attributes& attributes, ReplyTo source) {
+  const InodeId inode(attributes.inode());
+  const auto found = nodes_.find(inode);
+  if (found == nodes_.end() && source == ReplyTo::kQuery) return;
+  const uint64_t cached = found == nodes_.end() ? 0 : found->second.entry.attributes().version();
+  History& history = NoteEvent(inode);
+  history.version = std::max({history.version, cached, attributes.version()});
+  Erase(inode);
+}
+
+bool MetadataCache::IsOutdated(const v1::Attributes& attributes) const {
+  const auto history = history_.find(InodeId(attributes.inode()));
+  return history != history_.end() && attributes.version() < history->second.version;
 }
 
 void MetadataCache::Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
-                        v1::LeaseMode mode) {
+                        v1::LeaseMode mode, ReplyTo source) {
   const InodeId inode(attributes.inode());
   mode = LeftOf(ticket, inode, mode);
-  if (mode == v1::LEASE_NONE) return Erase(inode);
+  if (mode == v1::LEASE_NONE) return PutWithoutLease(attributes, source);
+  if (IsOutdated(attributes)) return;
   auto [place, fresh] = nodes_.try_emplace(inode);
   Node& node = place->second;
   if (fresh) {
@@ -69,20 +87,23 @@ void MetadataCache::Put(uint64_t ticket, const v1::Attributes& attributes, const
   }
 }
 
-void MetadataCache::Learn(uint64_t ticket, const v1::EntryResponse& entry) {
+void MetadataCache::Learn(uint64_t ticket, const v1::EntryResponse& entry, ReplyTo source) {
   absl::MutexLock lock(&mu_);
   if (entry.has_attributes()) {
-    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
+    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease(),
+        source);
   }
   for (const v1::Witness& witness : entry.also()) {
-    Put(ticket, witness.attributes(), nullptr, witness.lease());
+    Put(ticket, witness.attributes(), nullptr, witness.lease(), source);
   }
 }
 
-void MetadataCache::Learn(uint64_t ticket, const v1::RemovedResponse& removed) {
+void MetadataCache::Learn(uint64_t ticket, const v1::RemovedResponse& removed, ReplyTo source) {
   absl::MutexLock lock(&mu_);
   for (const v1::Witness& witness : removed.also()) {
-    if (witness.has_attributes()) Put(ticket, witness.attributes(), nullptr, witness.lease());
+    if (witness.has_attributes()) {
+      Put(ticket, witness.attributes(), nullptr, witness.lease(), source);
+    }
   }
   // The inode that lost a name has a new link count, which the reply does not contain.
   if (removed.inode() == 0) return;
@@ -141,7 +162,9 @@ void MetadataCache::Learn(uint64_t ticket, const v1::ReadDirectoryResponse& list
                           InodeId directory) {
   absl::MutexLock lock(&mu_);
   const v1::Witness& witness = listing.directory();
-  if (witness.has_attributes()) Put(ticket, witness.attributes(), nullptr, witness.lease());
+  if (witness.has_attributes()) {
+    Put(ticket, witness.attributes(), nullptr, witness.lease(), ReplyTo::kQuery);
+  }
   const auto found = nodes_.find(directory);
   const bool current = found != nodes_.end() &&
                        witness.attributes().version() == found->second.entry.attributes().version();
@@ -151,7 +174,8 @@ void MetadataCache::Learn(uint64_t ticket, const v1::ReadDirectoryResponse& list
   for (const v1::DirectoryEntry& item : listing.entries()) {
     const v1::EntryResponse& entry = item.entry();
     if (!entry.has_attributes()) continue;
-    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease());
+    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease(),
+        ReplyTo::kQuery);
   }
 }
 
@@ -230,16 +254,23 @@ void MetadataCache::Erase(InodeId inode) {
   nodes_.erase(found);
 }
 
+MetadataCache::History& MetadataCache::NoteEvent(InodeId inode) {
+  if (events_.size() == kMostEvents) {
+    const auto [ticket, oldest] = events_.front();
+    events_.pop_front();
+    const auto history = history_.find(oldest);
+    if (history->second.last_ticket == ticket) history_.erase(history);
+    unknown_before_ = std::max(unknown_before_, ticket);
+  }
+  events_.emplace_back(++ticket_, inode);
+  History& history = history_[inode];
+  history.last_ticket = ticket_;
+  return history;
+}
+
 void MetadataCache::NoteDowngrade(InodeId inode, v1::LeaseMode keep) {
-  DowngradeTickets& tickets = downgraded_[inode];
-  (keep == v1::LEASE_NONE ? tickets.to_none : tickets.to_read) = ++ticket_;
-  downgrade_history_.emplace_back(ticket_, inode);
-  if (downgrade_history_.size() <= kMostDowngrades) return;
-  const auto [at, oldest] = downgrade_history_.front();
-  downgrade_history_.pop_front();
-  const auto last = downgraded_.find(oldest);
-  if (std::max(last->second.to_none, last->second.to_read) == at) downgraded_.erase(last);
-  unknown_before_ = std::max(unknown_before_, at);
+  History& history = NoteEvent(inode);
+  (keep == v1::LEASE_NONE ? history.to_none : history.to_read) = history.last_ticket;
 }
 
 void MetadataCache::Downgrade(InodeId inode, v1::LeaseMode keep) {

@@ -30,15 +30,17 @@ class MetadataCache {
   explicit MetadataCache(const Clock& clock, KernelInvalidator* kernel = nullptr)
       : clock_(clock), kernel_(kernel) {}
 
+  enum class ReplyTo { kQuery, kOwnChange };
+
   // The caller takes a ticket before it sends a request, and passes it to Learn with the reply.
   // This lets the cache ignore a lease that was recalled while the request was in flight.
   uint64_t Ticket() const;
-  void Learn(uint64_t ticket, const v1::EntryResponse& entry);
-  void Learn(uint64_t ticket, const v1::RemovedResponse& removed);
+  void Learn(uint64_t ticket, const v1::EntryResponse& entry, ReplyTo source = ReplyTo::kQuery);
+  void Learn(uint64_t ticket, const v1::RemovedResponse& removed, ReplyTo source = ReplyTo::kQuery);
   // Learns the reply to a change by this mount, and reports that the kernel's attributes are stale.
   template <typename Response>
   void LearnOwnChange(uint64_t ticket, v1::Method method, const Response& response) {
-    Learn(ticket, response);
+    Learn(ticket, response, ReplyTo::kOwnChange);
     if (kernel_ != nullptr) kernel_->OnOwnChange(method, response);
   }
   // Records that `name` referred to `child` at `version` of the directory, or did not exist if
@@ -100,16 +102,23 @@ class MetadataCache {
     absl::flat_hash_map<std::string, InodeId> names;
     std::list<InodeId>::iterator age;
   };
-  struct DowngradeTickets {  // The tickets at which a lease was last downgraded to each mode.
+  // What has happened to an inode lately, as far as replies in flight must respect it.
+  struct History {
+    // The lease was last downgraded to each mode at these tickets.
     uint64_t to_none = 0;
     uint64_t to_read = 0;
+    uint64_t version = 0;  // This version was seen, although no node holds it.
+    uint64_t last_ticket = 0;
   };
 
   // Returns null if the inode is not cached or its lease has expired.
   const Node* FindFresh(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Duration TimeLeft(InodeId inode, uint64_t version) const;
   void Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
-           v1::LeaseMode mode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+           v1::LeaseMode mode, ReplyTo source) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PutWithoutLease(const v1::Attributes& attributes, ReplyTo source)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsOutdated(const v1::Attributes& attributes) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   v1::LeaseMode LeftOf(uint64_t ticket, InodeId inode, v1::LeaseMode mode) const
       ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void AddName(Node& node, std::string_view name, InodeId child) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -117,6 +126,8 @@ class MetadataCache {
   void Forget(v1::LeaseMode most);
   // Records a downgrade, so that replies to earlier requests grant at most `keep`.
   void NoteDowngrade(InodeId inode, v1::LeaseMode keep) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Takes the next ticket for an event of the inode.
+  History& NoteEvent(InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropNames(Node& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsFresh() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
@@ -128,11 +139,11 @@ class MetadataCache {
   size_t names_ ABSL_GUARDED_BY(mu_) = 0;         // This counts the names in all nodes.
   BootTime renewed_ ABSL_GUARDED_BY(mu_){};
   uint64_t term_ ABSL_GUARDED_BY(mu_) = 0;
-  // These track recent downgrades. A reply grants no lease if its ticket predates that history.
+  // These track recent events. A reply grants no lease if its ticket predates that history.
   uint64_t ticket_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t unknown_before_ ABSL_GUARDED_BY(mu_) = 0;
-  absl::flat_hash_map<InodeId, DowngradeTickets> downgraded_ ABSL_GUARDED_BY(mu_);
-  std::deque<std::pair<uint64_t, InodeId>> downgrade_history_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, History> history_ ABSL_GUARDED_BY(mu_);
+  std::deque<std::pair<uint64_t, InodeId>> events_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -134,6 +134,37 @@ TEST_F(MetadataCacheTest, NamesAreKnownAbsentOnesToo) {
   EXPECT_FALSE(cache_.FindName(kDirectory, "a").has_value());
 }
 
+// A recall during a change voids the lease in its reply, but not that of a query sent afterwards.
+// No recall would ever correct that query's reply, because the change is this mount's own.
+TEST_F(MetadataCacheTest, ALateReplyDoesNotBringBackWhatAnOwnChangeReplaced) {
+  const uint64_t change = cache_.Ticket();
+  cache_.Downgrade(kFile, v1::LEASE_NONE);
+  const uint64_t query = cache_.Ticket();
+  cache_.LearnOwnChange(change, v1::METADATA_SET_ATTRIBUTES, Entry(kFile, 6));
+  cache_.Learn(query, Entry(kFile, 5));
+  EXPECT_FALSE(cache_.Find(kFile).has_value());
+  cache_.Learn(query, Entry(kFile, 6));
+  EXPECT_TRUE(cache_.Find(kFile).has_value());
+}
+
+TEST_F(MetadataCacheTest, ALateReplyDoesNotBringBackADirectoryThatAnOwnChangeReplaced) {
+  const uint64_t query = cache_.Ticket();
+  v1::RemovedResponse removed;
+  *removed.add_also()->mutable_attributes() = Entry(kDirectory, 6).attributes();
+  cache_.LearnOwnChange(cache_.Ticket(), v1::METADATA_UNLINK, removed);
+  cache_.Learn(query, Entry(kDirectory, 5));
+  cache_.LearnName(kDirectory, 5, "removed", kFile);
+  EXPECT_EQ(cache_.FindName(kDirectory, "removed"), std::nullopt);
+}
+
+TEST_F(MetadataCacheTest, AReplyWithoutALeaseDoesNotClearTheWayForALateOne) {
+  const uint64_t query = cache_.Ticket();
+  cache_.LearnOwnChange(cache_.Ticket(), v1::METADATA_SET_ATTRIBUTES, Entry(kFile, 6));
+  cache_.Learn(query, Entry(kFile, 4, v1::LEASE_NONE));
+  cache_.Learn(query, Entry(kFile, 5));
+  EXPECT_FALSE(cache_.Find(kFile).has_value());
+}
+
 TEST_F(MetadataCacheTest, ADirectoryOfUnknownVersionLearnsNoName) {
   Learn(kDirectory, 5);
   cache_.DropEntries();
