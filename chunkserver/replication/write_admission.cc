@@ -48,10 +48,12 @@ Status WriteAdmission::CheckRoom(const Group& group) {
                          context_.table.self());
   }
   for (const ServerId server : group.Active(context_.table.self())) {
+    // The age comes first, or an answer that arrives in between would make an old report recent.
+    const bool recent = context_.faults.IsSpaceRecent(server);
     if (context_.faults.IsFull(server)) {
       if (context_.faults.ShouldAskSpace(server)) AskSpace(server);
       // Files may have been removed since. A mount drops its bytes for kNoSpace, but retries this.
-      if (!context_.faults.IsSpaceRecent(server)) {
+      if (!recent) {
         return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
       }
       return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
