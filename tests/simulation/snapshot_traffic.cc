@@ -8,10 +8,17 @@
 
 namespace cairn::simulation {
 
+namespace {
+// Each refusal stalls a transfer for a second, which the time to settle does not allow for.
+bool FaultsGoOn(const World& world) {
+  return world.scheduler.now() < world.plan.length;
+}
+}  // namespace
+
 void SnapshotTraffic::Supply(const raft::SnapshotWanted& wanted) {
   // Reading the state takes a while; now and then there is no room for another snapshot.
   const Time delay = machine_.random().Between(Time(0), 5ms);
-  const bool none = machine_.random().Chance(50);
+  const bool none = machine_.random().Chance(50) && FaultsGoOn(world_);
   machine_.After(delay, [this, wanted, none] {
     std::optional<raft::SnapshotPiece> piece;
     if (!none) {
@@ -57,7 +64,7 @@ void SnapshotTraffic::Take(raft::SnapshotPiece piece) {
 }
 
 void SnapshotTraffic::Install() {
-  if (machine_.random().Chance(50)) {  // it could not be stored
+  if (machine_.random().Chance(50) && FaultsGoOn(world_)) {  // it could not be stored
     process_.core().SnapshotRefused(machine_.local_now());
     return process_.Pump();
   }
