@@ -13,6 +13,10 @@ bool SameBlock(const Block& a, const Block& b) {
   return a == b || *a == *b;
 }
 
+bool IsSuspect(const Block& bytes) {
+  return bytes != nullptr && bytes->empty();
+}
+
 std::string Describe(const std::optional<RowTruth>& row) {
   if (!row) return "no chunk";
   return fmt::format("version {}.{} stamp {} request {}/{}", row->version.epoch.value,
@@ -53,7 +57,18 @@ void ChunkTruth::Settle() {
   }
 }
 
+void ChunkTruth::RememberExpected(const FoundChunk& found) {
+  const auto state = std::find_if(states_.rbegin(), states_.rend(), [&](const ChunkState& each) {
+    return each.row == RowOf(found.info) && Mismatch(each, found).empty();
+  });
+  if (state == states_.rend()) return;
+  for (uint32_t block = 0; block < kSpanBlocks; ++block) {
+    if (!IsSuspect(state->blocks[block])) expected_[block] = state->blocks[block];
+  }
+}
+
 void ChunkTruth::BeginAgain(const FoundChunk& found) {
+  RememberExpected(found);
   states_ = {ChunkState{.row = RowOf(found.info), .blocks = found.blocks}};
   touched_ = found.suspect;
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
@@ -96,7 +111,8 @@ std::string ChunkTruth::Mismatch(const ChunkState& state, const FoundChunk& foun
       }
       continue;
     }
-    if (SameBlock(state.blocks[block], found.blocks[block])) continue;
+    const Block& bytes = IsSuspect(state.blocks[block]) ? expected_[block] : state.blocks[block];
+    if (SameBlock(bytes, found.blocks[block])) continue;
     return fmt::format("C8: block {} does not hold what {} put there{}", block, Describe(state.row),
                        found.blocks[block] == nullptr ? ": absent" : "");
   }

@@ -66,6 +66,7 @@ class ChunkTruth {
                             const std::string& bytes) const;
 
  private:
+  void RememberExpected(const FoundChunk& found);
   std::string Mismatch(const ChunkState& state, const FoundChunk& found) const;
   size_t OldestSource(uint32_t block, const std::optional<ChunkInfo>& info) const;
   bool MayHold(uint32_t block, size_t oldest, size_t at, std::string_view sector) const;
@@ -73,6 +74,8 @@ class ChunkTruth {
   std::vector<ChunkState> states_{ChunkState()};
   std::array<bool, kSpanBlocks> touched_{};             // bytes have changed since the last sync
   std::array<std::vector<Block>, kSpanBlocks> passed_;  // since the last sync; see Pass
+  // What the CRC of a suspect block stands for. A later loss of power may leave just that there.
+  Blocks expected_;
 };
 
 std::optional<RowTruth> RowOf(const std::optional<ChunkInfo>& info);

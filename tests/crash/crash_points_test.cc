@@ -36,6 +36,14 @@ TEST_F(CrashPointsTest, EveryPromiseHoldsWhereverThePowerGoes) {
   EXPECT_GT(totals.suspects, 0u) << "nothing was lost: the disk forgets too little";
 }
 
+// A second loss of power brings back the row of a suspect block of zeros, over a new, empty file.
+TEST_F(CrashPointsTest, ASuspectBlockMayMatchItsCrcAgain) {
+  const std::vector<CrashPoint> points{{.seed = 1225308, .change = 202}};
+  RunPoints(points, 1, CrashBug::kNone, [](const CrashPoint& point, const CrashOutcome& outcome) {
+    ADD_FAILURE() << Describe(point, outcome);
+  });
+}
+
 TEST_F(CrashPointsTest, ARunIsTheSameEachTime) {
   const std::vector<CrashPoint> points = PointsOf(3, 4);
   for (const CrashPoint& point : points) {
