@@ -31,7 +31,7 @@ struct ProcessFacts {
 class ChunkProcess {
  public:
   using Written = std::function<void(ServerId, const ChunkWrite&)>;
-  using Answered = std::function<void(v1::Method, const ServerCall&)>;
+  using Answered = std::function<void(v1::Method, const ServerCall&, Time sent)>;
   ChunkProcess(ChunkWorld& world, Wires& wires, ChunkDisk& disk, ProcessFacts facts,
                Written written, Answered answered);
   ~ChunkProcess();

@@ -49,13 +49,16 @@ void ChunkRules::CheckPassed(ServerId server, const ChunkWrite& write) {
                   server, write.version.epoch, write.version.counter, write.id, write.session));
 }
 
-void ChunkRules::Acknowledged(const v1::WriteChunkRequest& request) {
+void ChunkRules::Acknowledged(const v1::WriteChunkRequest& request, Time sent) {
   const v1::ChunkAddress& chunk = request.chunk();
   const ChunkId id{InodeId(chunk.inode()), chunk.index()};
   const ChunkVersion version = versions_[{chunk.session(), request.sequence()}];
   if (version == ChunkVersion{}) {
     return world_.violations.Add("C7", fmt::format("a write to {} nobody carried out", id));
   }
+  // A primary that was paused answers late. All that counted meanwhile may have lost their power,
+  // which is the same as an answer that was long on its way: the next fsync tells.
+  if (truth_.WasLostSince(id, sent)) return;
   ChunkVersion& latest = acknowledged_[id];
   latest = std::max(latest, version);
   // A cut may have left nothing of it, not even the chunk. Who waits for a write holds the file: if

@@ -22,7 +22,7 @@ class ChunkRules {
   // The store of a server carried out a write.
   void Written(ServerId server, const ChunkWrite& write);
   // A primary is about to acknowledge a write: every active member has it (rules C4, C7).
-  void Acknowledged(const v1::WriteChunkRequest& request);
+  void Acknowledged(const v1::WriteChunkRequest& request, Time sent);
   // Power was lost: of those that count in a group, is there any that kept its page cache?
   void PowerLost();
   // From now on others count: those that had said so may have lost their power since (rule C3).

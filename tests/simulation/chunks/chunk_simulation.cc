@@ -29,11 +29,11 @@ void ChunkSimulation::Found() {
   const auto written = [this](ServerId server, const ChunkWrite& write) {
     rules_.Written(server, write);
   };
-  const auto answered = [this](v1::Method method, const ServerCall& call) {
+  const auto answered = [this](v1::Method method, const ServerCall& call, Time sent) {
     v1::WriteChunkRequest request;
     if (method != v1::CHUNK_WRITE) return;
     CAIRN_CHECK(request.ParseFromArray(call.body().data(), static_cast<int>(call.body().size())));
-    rules_.Acknowledged(request);
+    rules_.Acknowledged(request, sent);
   };
   for (int i = 1; i <= plan.servers; ++i) {
     const auto number = static_cast<uint32_t>(i);

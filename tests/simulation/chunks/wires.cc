@@ -13,6 +13,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   v1::Method method = v1::METHOD_NONE;
   std::string body;
   Payload payload;
+  Time sent{};
   Time left{};  // when it was sent
   Channel::Callback done;
   bool ended = false;
@@ -43,7 +44,7 @@ class WireCall final : public ServerCall {
   Deadline deadline() const override { return deadline_; }
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override {
     if (std::exchange(answered_, true) || server_->closed()) return;
-    if (server_->answered) server_->answered(exchange_->method, *this);
+    if (server_->answered) server_->answered(exchange_->method, *this, exchange_->sent);
     wires_.Answer(exchange_, RawReply{response.SerializeAsString(), std::move(payload)});
   }
   void Fail(const Status& status) override {
@@ -120,6 +121,7 @@ void Wires::Call(const PortPtr& from, Node to, v1::Method method,
   exchange->method = method;
   exchange->body = request.SerializeAsString();
   exchange->payload = std::move(payload);
+  exchange->sent = world_.now();
   exchange->left = deadline.Left();
   exchange->done = std::move(done);
   from->asked_.insert(exchange);

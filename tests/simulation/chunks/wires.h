@@ -34,7 +34,7 @@ class Port {
   const Dispatcher* dispatcher = nullptr;
   PeerIdentity identity;  // what it says of itself
   // Hears of every request that was answered with success, before the answer leaves.
-  std::function<void(v1::Method, const ServerCall&)> answered;
+  std::function<void(v1::Method, const ServerCall&, Time sent)> answered;
 
   // Ends every call that waits for an answer, and every later one, with kUnavailable; whoever asked
   // here hears nothing more.
