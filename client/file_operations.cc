@@ -1,6 +1,7 @@
 #include "client/file_operations.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <utility>
 
@@ -32,6 +33,13 @@ v1::CreateRequest MakeCreateRequest(const Identity& who, InodeId parent, std::st
   request.set_umask(who.umask);
   request.set_flags(static_cast<uint32_t>(flags));
   return request;
+}
+
+// If a write(2) begins inside a page that the kernel has not cached, the kernel sends the part in
+// that page by itself. Nothing tells it from a write that happens to end with the page.
+bool MayBeFirstPart(uint64_t offset, size_t length) {
+  static const auto kPageBytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return offset % kPageBytes != 0 && offset % kPageBytes + length == kPageBytes;
 }
 
 // A lost write is the more important error, so it goes before the status of a wait.
@@ -235,8 +243,11 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   // A page has its own offset, whatever the flags of the descriptor are.
   const bool writeback = flags == kOfPage;
   if (writeback) flags = 0;
-  const WriteKind kind{
-      .append = (flags & O_APPEND) != 0, .clear_set_id = uid != 0, .writeback = writeback};
+  const bool append = (flags & O_APPEND) != 0;
+  const WriteKind kind{.append = append,
+                       .clear_set_id = uid != 0,
+                       .writeback = writeback,
+                       .may_continue = append && MayBeFirstPart(offset, data.size())};
   const auto write = [&] { return writer.Write(offset, kind, data); };
   RETURN_IF_ERROR(handle.file().WithWriteLease(std::cref(write), writeback));
   // Nobody may run the changed program with its owner's rights, not even for a second.

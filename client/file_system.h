@@ -69,6 +69,9 @@ struct MountOptions {
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
   // and can be renewed for two more.
   Duration token_renewal = std::chrono::minutes(20);
+  // A recall waits this long for the rest of an append that the kernel may have split. The rest
+  // normally follows at once, but if there is none the whole time is lost.
+  Duration rest_of_append = std::chrono::milliseconds(200);
 };
 
 struct Entry {
@@ -122,6 +125,9 @@ class KernelCache {
   virtual void ForgetPages(InodeId inode) = 0;
   // Invalidates only [begin, end). The kernel first writes back changes made there through mmap(2).
   virtual void ForgetPages(InodeId inode, uint64_t begin, uint64_t end) = 0;
+  // Makes the file at least this long for the kernel, which never discards that. It may wait for
+  // calls in flight.
+  virtual void RaiseSize(InodeId inode, uint64_t size) = 0;
 };
 
 // Thread-safe.

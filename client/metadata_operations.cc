@@ -18,6 +18,8 @@ namespace cairn::client {
 namespace {
 
 constexpr uint32_t kMostEntries = 1000;
+// After this time, the attributes of an open file are shown without a lease.
+constexpr Duration kAttributeLeaseTimeout = std::chrono::seconds(1);
 
 template <typename Request>
 uint64_t ParentOf(const Request& request) {
@@ -91,9 +93,13 @@ Entry MetadataOperations::ToEntry(v1::EntryResponse response) const {
 Entry MetadataOperations::ToCacheableEntry(v1::EntryResponse response) const {
   const FileWriter::Reconciled shown = Reconcile(response);
   const v1::Attributes& attributes = response.attributes();
+  const InodeId inode(attributes.inode());
+  if (const FileStatePtr file = FindInUse(inode)) {
+    mount_.kernel.BeforeReportingSize(*file->pages(), [&] { return file->writer().Size(); });
+  }
   Entry entry = EntryOf(attributes, BlocksOf(shown));
   if (shown.stable && KernelInvalidator::IsCacheable(attributes)) {
-    entry.valid = mount_.cache.KernelTimeout(InodeId(attributes.inode()), attributes.version());
+    entry.valid = mount_.cache.KernelTimeout(inode, attributes.version());
   }
   return entry;
 }
@@ -118,7 +124,29 @@ Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode) {
 
 Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode) {
   if (std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode)) return *std::move(cached);
+  if (FindInUse(inode) == nullptr) return FetchAttributes(inode);
+  // The kernel may apply a reply long after it was sent. Only a recall makes it discard one that is
+  // outdated by then, and with an outdated size it reads and writes an open file wrongly.
+  v1::GetAttributesRequest request;
+  request.set_inode(inode.value);
+  request.set_session(mount_.session.Current().value);
+  request.set_to_read(true);
+  const Deadline deadline = Deadline::After(kAttributeLeaseTimeout);
+  Backoff backoff;
+  do {
+    auto entry =
+        mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
+    if (!entry.has_value()) break;
+    if (entry->lease() != v1::LEASE_NONE) return entry;
+  } while (backoff.Sleep(deadline));
   return FetchAttributes(inode);
+}
+
+FileStatePtr MetadataOperations::FindInUse(InodeId inode) const {
+  FileStatePtr file = mount_.files.Find(inode);
+  const bool in_use = file != nullptr && mount_.options.leases && mount_.cache.IsRenewed() &&
+                      file->writer().HasHandles();
+  return in_use ? file : nullptr;
 }
 
 Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, InodeId parent,
@@ -154,6 +182,11 @@ Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
                                          std::string_view name) {
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(v1::EntryResponse response, FindEntry(who, parent, name));
+  const InodeId inode(response.attributes().inode());
+  if (FindInUse(inode) != nullptr &&
+      !mount_.cache.MayRead(inode, response.attributes().version())) {
+    ASSIGN_OR_RETURN(response, FindAttributes(inode));
+  }
   return ToCacheableEntry(std::move(response));
 }
 

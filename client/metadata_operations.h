@@ -59,6 +59,8 @@ class MetadataOperations {
   // These two try the cache first.
   Result<v1::EntryResponse> FindEntry(const Identity& who, InodeId parent, std::string_view name);
   Result<v1::EntryResponse> FindAttributes(InodeId inode);
+  // Returns the file if programs have it open and recalls arrive, and null otherwise.
+  FileStatePtr FindInUse(InodeId inode) const;
   Result<v1::EntryResponse> FetchEntry(const Identity& who, InodeId parent, std::string_view name);
   FileWriter::Reconciled Reconcile(v1::EntryResponse& response) const;
   // Like ToEntry, and lets the kernel cache the attributes while the lease lasts.

@@ -3,13 +3,14 @@
 
 #include "client/file_system.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/kernel_link.h"
 
 namespace cairn::fuse {
 
 // Thread-safe. Must not outlive the session.
 class KernelCacheOf final : public KernelCache {
  public:
-  explicit KernelCacheOf(fuse_session* session) : session_(session) {}
+  KernelCacheOf(fuse_session* session, const KernelLink& link) : session_(session), link_(link) {}
 
   // An inode that the kernel does not know has neither attributes nor pages.
   void ForgetAttributes(InodeId inode) override {
@@ -25,9 +26,11 @@ class KernelCacheOf final : public KernelCache {
     (void)fuse_lowlevel_notify_inval_inode(session_, inode.value, static_cast<off_t>(begin),
                                            static_cast<off_t>(end - begin));
   }
+  void RaiseSize(InodeId inode, uint64_t size) override { link_.RaiseSize(inode, size); }
 
  private:
   fuse_session* const session_;
+  const KernelLink& link_;
 };
 
 }  // namespace cairn::fuse

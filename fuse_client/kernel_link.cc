@@ -3,7 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <tuple>
 
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_messages.h"
@@ -46,8 +48,22 @@ Status KernelLink::Install(fuse_session* session) {
   const int descriptor = fuse_session_fd(session);
   const int error = fuse_session_custom_io(session, &io, descriptor);
   if (error != 0) return Status::FromErrno(-error, "libfuse refuses our reading and writing");
+  descriptor_ = descriptor;
   calls_.Start(descriptor);
   return OkStatus();
+}
+
+// No notification sets a size, but one that stores bytes past the end moves the end before it reads
+// them. The last byte is announced at an address that cannot be read, so the call then fails with
+// EFAULT. A true byte could overwrite a newer one in the page, and a store of none moves nothing.
+void KernelLink::RaiseSize(InodeId inode, uint64_t size) const {
+  if (stopped_) return;
+  fuse_notify_store_out store{.nodeid = inode.value, .offset = size - 1, .size = 1, .padding = 0};
+  fuse_out_header header{
+      .len = sizeof(header) + sizeof(store) + 1, .error = FUSE_NOTIFY_STORE, .unique = 0};
+  const std::array<iovec, 3> pieces{
+      {{&header, sizeof(header)}, {&store, sizeof(store)}, {nullptr, 1}}};
+  std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
 }
 
 ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_data) {

@@ -45,6 +45,10 @@ class KernelLink {
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
   bool KernelKnows(InodeId inode) const { return known_.Contains(inode); }
 
+  // Makes the kernel's size of a file at least `size`, which is not 0. It changes no byte, but waits
+  // for the lock of the last page.
+  void RaiseSize(InodeId inode, uint64_t size) const;
+
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.
   void AdaptRequest(std::span<std::byte> message);
   // Changes what libfuse answers or announces. REQUIRES: `pieces` begins with a fuse_out_header.
@@ -61,6 +65,7 @@ class KernelLink {
   const InodeId root_;
   const Squash squash_;
   CallWatch calls_;
+  std::atomic<int> descriptor_{-1};
   // Of the first message, INIT, which is answered before any other is read.
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};

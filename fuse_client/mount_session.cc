@@ -220,7 +220,7 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   if (session == nullptr) {
     return Status::Error(ErrorCode::kInvalidArgument, "libfuse refuses the mount options");
   }
-  KernelCacheOf kernel(session);
+  KernelCacheOf kernel(session, link);
   files.SetKernelCache(&kernel);
   Status status = MountAndRun(session, files, link, options.mount_point);
   files.SetKernelCache(nullptr);  // unmounted: nothing is kept any more

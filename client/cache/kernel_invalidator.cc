@@ -28,6 +28,11 @@ void KernelPages::OnOwnChange(uint64_t version) {
   if (version == version_ + 1) version_ = version;
 }
 
+void KernelPages::OnForeignResize() {
+  absl::MutexLock lock(&mu_);
+  ++resizes_;
+}
+
 uint64_t KernelPages::version() const {
   absl::MutexLock lock(&mu_);
   return version_;
@@ -137,6 +142,23 @@ void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
       if (!pages->scheduled_) return;
     }
   });
+}
+
+void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
+                                            absl::FunctionRef<uint64_t()> size) {
+  uint64_t resizes = 0;
+  {
+    absl::MutexLock lock(&pages.mu_);
+    resizes = pages.resizes_;
+    if (pages.resizes_told_ == resizes) return;
+  }
+  DropStalePages(pages);  // The page at the old end would show zeros where the file has grown.
+  if (const uint64_t end = size(); end > 0) {
+    absl::ReaderMutexLock lock(&kernel_mu_);
+    if (kernel_ != nullptr) kernel_->RaiseSize(pages.inode_, end);
+  }
+  absl::MutexLock lock(&pages.mu_);
+  pages.resizes_told_ = std::max(pages.resizes_told_, resizes);
 }
 
 void KernelInvalidator::BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end) {

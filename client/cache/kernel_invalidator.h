@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
 #include "client/file_system.h"
@@ -22,6 +23,8 @@ class KernelPages {
   bool OnOpen(uint64_t version);
   // A change of this mount made `version`. The pages stay valid if no other change came between.
   void OnOwnChange(uint64_t version);
+  // Another mount has changed the size, which the kernel does not know yet.
+  void OnForeignResize();
   // Returns the version of the file for which the pages are valid, or 0.
   uint64_t version() const;
 
@@ -47,6 +50,8 @@ class KernelPages {
   // The pages are stale while fewer invalidations are done than were requested.
   uint64_t requested_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t done_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t resizes_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;  // The kernel's size covers so many.
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
   int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;
 };
@@ -87,6 +92,10 @@ class KernelInvalidator {
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
   // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.
   void BeforeGetAttributes(KernelPages& pages) { DropStalePages(pages); }
+  // The reply to a lookup or getattr is about to be sent. If another mount has resized the file,
+  // this raises the kernel's size first, because the kernel may discard the reply. Call it only
+  // while recalls arrive: a raised size does not make the kernel drop its pages, as a reply would.
+  void BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size);
   // Bytes [begin, end) look like a hole, but programs may have stored into them through mmap(2).
   void BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end);
 

@@ -63,6 +63,7 @@ bool RecallHandler::Enqueue(const v1::Recall& recall) {
 }
 
 void RecallHandler::GiveBack(InodeId inode, const FilePtr& file) {
+  file->AwaitRestOfAppend();
   FlushUntilClean(*file);
   const v1::LeaseMode kept = LowestRequested(inode);
   if (kept == v1::LEASE_NONE) file->DropContents();
@@ -81,13 +82,15 @@ v1::LeaseMode RecallHandler::LowestRequested(InodeId inode) {
 }
 
 // The leader repeats the recalls that get no answer here.
-void RecallHandler::AnswerPending(InodeId inode, const RecallableFile& file, v1::LeaseMode kept) {
-  const bool dirty = IsDirty(file);
+void RecallHandler::AnswerPending(InodeId inode, RecallableFile& file, v1::LeaseMode kept) {
   std::vector<v1::Recall> recalls;
   {
     absl::MutexLock lock(&mu_);
     recalls = std::move(pending_.extract(inode).mapped());
   }
+  // The last of these recalls may have come after the flush, so the file is checked only now.
+  file.AwaitRestOfAppend();
+  const bool dirty = IsDirty(file);
   for (const v1::Recall& recall : recalls) {
     if (!dirty && recall.keep() >= kept) Answer(recall);
   }

@@ -21,6 +21,8 @@ class RecallableFile {
 
   // Returns the attributes as this mount shows them, or nullopt if all writes are committed.
   virtual std::optional<v1::Attributes> DirtyAttributes() const = 0;
+  // Waits a short time for the rest of an append that has begun. It needs no lease until then.
+  virtual void AwaitRestOfAppend() = 0;
   // Commits all writes so far.
   virtual Status Flush() = 0;
   // Drops the readahead and the kernel's pages. Dirty pages become buffered writes.
@@ -51,7 +53,7 @@ class RecallHandler {
   bool Enqueue(const v1::Recall& recall);
   void GiveBack(InodeId inode, const FilePtr& file);
   v1::LeaseMode LowestRequested(InodeId inode);
-  void AnswerPending(InodeId inode, const RecallableFile& file, v1::LeaseMode kept);
+  void AnswerPending(InodeId inode, RecallableFile& file, v1::LeaseMode kept);
   void Answer(const v1::Recall& recall,
               const std::optional<v1::Attributes>& dirty = std::nullopt) const;
 

@@ -22,6 +22,11 @@ bool FileContents::Update(const v1::EntryResponse& entry) {
   return true;
 }
 
+bool FileContents::IsResizedBy(const v1::Attributes& attributes) const {
+  if (attributes_.version() == 0 || attributes.version() < attributes_.version()) return false;
+  return attributes.size() < attributes_.size() || attributes.size() > Size();
+}
+
 void FileContents::ClipToCutsSince(uint64_t generation, UncommittedWrites& writes) const {
   for (const v1::Cut& cut : map_.cuts()) {
     if (cut.generation() > generation) writes.CutAt(cut.length(), chunk_size());

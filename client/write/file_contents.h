@@ -53,6 +53,8 @@ class FileContents {
   // Replaces the committed inode. New cuts clip the commit queue as the metaserver would (rule C9).
   // Returns false and does nothing if the entry is older or has no usable map.
   bool Update(const v1::EntryResponse& entry);
+  // Returns whether the attributes bring a new size that no commit of these writes explains.
+  bool IsResizedBy(const v1::Attributes& attributes) const;
   // Applies the cuts after `generation` to writes that were sent under it.
   void ClipToCutsSince(uint64_t generation, UncommittedWrites& writes) const;
   v1::ChunkAddress AddressOf(uint32_t index) const;

@@ -67,6 +67,7 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
   const Deadline deadline = Deadline::After(context_.timeout);
   const uint64_t charge = MaxChargeOf(data.size());
   RETURN_IF_ERROR(AcquireBudget(charge, deadline));
+  const uint64_t assumed = offset;
   bool first = false;
   {
     absl::MutexLock lock(&mu_);
@@ -82,6 +83,8 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
     first = !next_effects_.set_modify_time;
     NoteModified(kind.clear_set_id);
     closing_ = false;
+    rest_of_append_.reset();
+    if (kind.may_continue) rest_of_append_ = Deadline::After(context_.rest_of_append);
     if (buffer.charge() > context_.file_buffer_bytes / 2 || context_.budget->Tight()) {
       RequestFlush();
     }
@@ -90,6 +93,7 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
     ArmTimer();
   }
   if (first && context_.metadata->leases() != nullptr) context_.kernel->OnFirstWrite(id());
+  if (offset != assumed) owner_.OnAppendMoved();
   return OkStatus();
 }
 
@@ -118,7 +122,8 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
     return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer writes of inode {}",
                          id());
   }
-  if (!(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
+  const bool continues = kind.append && rest_of_append_ && !rest_of_append_->Passed();
+  if (!continues && !(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
   if (kind.append) offset = contents_.Size();
   const uint64_t limit = MaxFileSize(contents_.chunk_size());
   if (offset <= limit && length <= limit - offset) return OkStatus();
@@ -165,6 +170,14 @@ Status FileWriter::AcquireLease(bool for_writeback) {
 void FileWriter::AcceptWriteback(bool accept) {
   absl::MutexLock lock(&mu_);
   accepts_writeback_ = accept;
+}
+
+void FileWriter::AwaitRestOfAppend() {
+  absl::MutexLock lock(&mu_);
+  if (!rest_of_append_) return;
+  const auto arrived = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !rest_of_append_; };
+  AwaitUntil(mu_, arrived, Deadline(*rest_of_append_));
+  rest_of_append_.reset();
 }
 
 void FileWriter::NoteModified(bool clear_set_id) {
@@ -393,6 +406,7 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
   const bool closed = handles_ == 0 || (closing_ && fits_inline);
   const bool complete = contents_.buffer().empty() && !commits.has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
+  if (request.last()) rest_of_append_.reset();
   ReleaseLeaseIfLast(request);
   return request;
 }
@@ -724,6 +738,7 @@ Status FileWriter::WithWritesPaused(const std::function<Status()>& change) {
       return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is being cut", id());
     }
     writes_paused_ = true;
+    rest_of_append_.reset();
   }
   Status status = Flush();
   if (status.ok()) status = change();
@@ -891,12 +906,13 @@ void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
 void FileWriter::OnClose() {
   absl::MutexLock lock(&mu_);
   closing_ = handles_ == 1;
+  if (closing_) rest_of_append_.reset();
 }
 
 void FileWriter::RemoveHandle() {
   {
     absl::MutexLock lock(&mu_);
-    --handles_;
+    if (--handles_ == 0) rest_of_append_.reset();
   }
   owner_.OnMaybeIdle();
 }
@@ -920,6 +936,8 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
       contents_.attributes().version() + (origin == Origin::kOwnChange ? 1 : 0);
   const bool was_cut = entry.file().generation() > contents_.map().generation();
   if (origin == Origin::kOwnChange) owner_.OnOwnChange(version);
+  const bool is_own = origin == Origin::kOwnChange && version == expected;
+  if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;
   if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {

@@ -27,6 +27,7 @@ namespace cairn::client {
 struct WriteContext {
   uint64_t file_buffer_bytes;
   Duration timeout;
+  Duration rest_of_append;
   WriteBudget* budget;
   ChunkClient* chunks;
   MetadataClient* metadata;
@@ -40,6 +41,7 @@ struct WriteKind {
   bool append = false;        // The bytes go to the end of the file, whatever the offset is.
   bool clear_set_id = false;  // The commit clears the set-id bits.
   bool writeback = false;     // The kernel writes back a page that was changed through mmap(2).
+  bool may_continue = false;  // The kernel may have split an append here, and sends the rest next.
 };
 
 // Thread-safe. It takes only leaf locks under its own, and never calls a server under it.
@@ -49,10 +51,13 @@ class FileWriter final : public ChunkFile {
   class Owner : public std::enable_shared_from_this<Owner> {
    public:
     virtual ~Owner() = default;
-    // These two run under the writer's lock.
+    // These three run under the writer's lock.
     virtual void OnContentsChanged(uint64_t begin, uint64_t end) = 0;
     virtual void OnOwnChange(uint64_t version) = 0;
-    // The file may have become idle. This runs without the lock.
+    virtual void OnForeignResize() = 0;
+    // These two run without the lock. An append went to another offset than the kernel named, and
+    // the file may have become idle.
+    virtual void OnAppendMoved() = 0;
     virtual void OnMaybeIdle() = 0;
   };
 
@@ -71,6 +76,9 @@ class FileWriter final : public ChunkFile {
   // While the lease is being given back, the kernel's dirty pages are accepted without it (rule
   // L4).
   void AcceptWriteback(bool accept);
+  // So is the rest of an append that the kernel has split. This waits a short time for it, and
+  // refuses it from then on.
+  void AwaitRestOfAppend();
 
   // Flushing. A wait ends when the writes are done or lost, or when the file has made no progress
   // for the timeout. A loss is not returned here: TakeError reports it.
@@ -274,6 +282,7 @@ class FileWriter final : public ChunkFile {
   uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;
+  std::optional<Deadline> rest_of_append_ ABSL_GUARDED_BY(mu_);  // It is expected until then.
   bool writes_paused_ ABSL_GUARDED_BY(mu_) = false;
   int commit_pauses_ ABSL_GUARDED_BY(mu_) = 0;
 };

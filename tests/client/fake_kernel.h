@@ -24,6 +24,15 @@ class FakeKernel final : public KernelCache {
     ++pages_;
   }
   void ForgetPages(InodeId inode, uint64_t, uint64_t) override { ForgetPages(inode); }
+  void RaiseSize(InodeId, uint64_t size) override {
+    absl::MutexLock lock(&mu_);
+    sizes_.push_back(size);
+  }
+  // The sizes that it was given since the last time.
+  std::vector<uint64_t> Sizes() {
+    absl::MutexLock lock(&mu_);
+    return std::exchange(sizes_, {});
+  }
   // What was stored in pages, before they are forgotten. To be set before it is told anything.
   std::function<void()> write_back;
   // Whose attributes it has forgotten since the last time.
@@ -40,6 +49,7 @@ class FakeKernel final : public KernelCache {
  private:
   absl::Mutex mu_;
   int pages_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<uint64_t> sizes_ ABSL_GUARDED_BY(mu_);
   std::vector<InodeId> forgotten_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -19,8 +19,9 @@ from clusters import Clock, options, places, small_chunks
 AIM = 0.005  # seconds, median of a handover on one machine
 
 # The case, and its share of all handovers.
-CASES = [(contents.closed_bytes_are_read, 15),
+CASES = [(contents.closed_bytes_are_read, 10),
          (contents.written_bytes_are_read_before_the_close, 10),
+         (contents.a_new_end_is_read_while_others_stat, 5),
          (contents.a_mapping_that_was_synced_is_read, 5),
          (contents.a_mapping_shows_what_was_written, 5),
          (contents.what_was_stored_in_a_mapping_stays_beside_what_others_write, 5),

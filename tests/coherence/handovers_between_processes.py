@@ -9,7 +9,8 @@ import time
 from isolated import side_by_side
 
 SECONDS = 200.0
-RECORD = struct.Struct("<II56s")  # writer, number, filling: 64 bytes
+FILLING = 2992  # Most records cross the edge of a page, where the kernel splits a write.
+RECORD = struct.Struct(f"<II{FILLING}s")  # writer, number, filling
 COUNTER = struct.Struct("<II")    # value, who wrote it
 
 
@@ -18,7 +19,7 @@ def appends_of_both_are_all_there(handovers):
     count = handovers.count // 2
 
     def append(writer, directory):
-        seconds, fill = [], bytes([writer]) * 56
+        seconds, fill = [], bytes([writer]) * FILLING
         file = os.open(directory / "log", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
         for number in range(count):
             began = time.perf_counter()
@@ -38,7 +39,7 @@ def _check_records(data, count):
         f"{len(data)} bytes, {2 * count * RECORD.size} were written"
     following = [0, 0]
     for place, (writer, number, fill) in enumerate(RECORD.iter_unpack(data)):
-        assert writer < 2 and fill == bytes([writer]) * 56, f"record {place} is torn"
+        assert writer < 2 and fill == bytes([writer]) * FILLING, f"record {place} is torn"
         assert number == following[writer], \
             f"record {place}: {number} of writer {writer}, expected {following[writer]}"
         following[writer] += 1

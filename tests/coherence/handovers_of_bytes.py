@@ -1,7 +1,9 @@
 """Bytes written through one mount are read through the other. One function per kind of handover."""
 
+import contextlib
 import mmap
 import os
+import signal
 import time
 
 from patterns import pattern
@@ -35,6 +37,49 @@ def written_bytes_are_read_before_the_close(handovers):
     finally:
         for descriptor in files.values():
             os.close(descriptor)
+
+
+def a_new_end_is_read_while_others_stat(handovers):
+    """The kernel applies replies late and discards others for them. With a wrong size it ends a
+    read early, or zeroes a page into which a write has just put its bytes."""
+    _make(handovers, 0)
+    paths = [place / "file" for place in handovers.directories]
+    with open(paths[0], "r+b", 0) as first, open(paths[1], "r+b", 0) as second, \
+            _stat_all_the_time(paths * 3):
+        files = dict(zip(handovers.directories, (first.fileno(), second.fileno())))
+        end = 0
+        for number, here, there in handovers.turns():
+            began = time.perf_counter()
+            if number % 3 == 2:
+                end -= 5000
+                os.ftruncate(files[here], end)
+                offset, data = end, b""
+            else:
+                offset, data = end, pattern(number, 3000)
+                end += os.pwrite(files[here], data, offset)
+            handovers.check(number, began, lambda: os.pread(files[there], 3000, offset), data)
+
+
+@contextlib.contextmanager
+def _stat_all_the_time(paths):
+    """Each path has a process of its own. It has a low priority, so that it is often late."""
+    parent, children = os.getpid(), []
+    for path in paths:
+        child = os.fork()
+        if child == 0:
+            try:
+                os.nice(10)
+                while os.getppid() == parent:
+                    os.stat(path)
+            finally:
+                os._exit(0)
+        children.append(child)
+    try:
+        yield
+    finally:
+        for child in children:
+            os.kill(child, signal.SIGKILL)
+            os.waitpid(child, 0)
 
 
 def a_mapping_that_was_synced_is_read(handovers):

@@ -206,6 +206,79 @@ TEST_F(LeasedTest, WhatOthersWroteIsReadAfterARecall) {
   Close(std::move(file));
 }
 
+TEST_F(LeasedTest, TheKernelIsGivenOnceTheSizeThatAnotherMountHasSet) {
+  OpenFilePtr file = Create("x");
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  ASSERT_TRUE(Write(file, 0, "mine").ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  EXPECT_EQ(Stat(inode_).st_size, 4);
+  EXPECT_TRUE(kernel.Sizes().empty()) << "it knows of its own writes";
+
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  const int recalled = kernel.pages();
+  cluster_.metadata().TruncateByOther(inode_.value, 9000);
+  EXPECT_TRUE(IsThere("x"));
+  EXPECT_EQ(kernel.Sizes(), std::vector<uint64_t>{9000});
+  EXPECT_EQ(Stat(inode_).st_size, 9000);
+  EXPECT_TRUE(kernel.Sizes().empty());
+  EXPECT_EQ(kernel.pages(), recalled) << "that would void a reply that shrinks the file";
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, RuleL2AStatInsistsOnALeaseOnlyIfTheFileIsOpen) {
+  OpenFilePtr file = Create("x");
+  cluster_.metadata().RefuseLeases();
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ForgetRoundTrips();
+  EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
+  EXPECT_GT(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
+  Close(std::move(file));
+  ForgetRoundTrips();
+  EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
+}
+
+TEST_F(LeasedTest, ARecallWaitsForTheRestOfAnAppendThatTheKernelHasSplit) {
+  MountOptions options = cluster_.Options();
+  options.leases = true;
+  options.rest_of_append = std::chrono::minutes(1);
+  Mount(std::move(options));
+  AwaitLeases();
+  const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  OpenFilePtr file = Create("x", O_WRONLY | O_APPEND);
+  ASSERT_TRUE(Write(file, 0, Pattern(page - 10)).ok());
+  ASSERT_TRUE(Write(file, page - 10, Pattern(10)).ok());
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  const uint64_t recall = cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+  EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return !kernel.Forgotten().empty(); }));
+  EXPECT_TRUE(Write(file, page, Pattern(20)).ok());
+  EXPECT_TRUE(cluster_.metadata().AwaitAnswer(recall));
+  EXPECT_EQ(SizeAtServer(), page + 20);
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, AnAppendAfterTheRecallNeedsTheLeaseAgain) {
+  const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  OpenFilePtr file = Create("x", O_WRONLY | O_APPEND);
+  ASSERT_TRUE(Write(file, 0, Pattern(page - 10)).ok());
+  ASSERT_TRUE(Write(file, page - 10, Pattern(10)).ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_.value, 3 * page);
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  EXPECT_TRUE(Write(file, page, Pattern(20)).ok());
+  EXPECT_TRUE(mount_->Fsync(file).ok());
+  EXPECT_EQ(SizeAtServer(), 3 * page + 20);
+  EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > 0; }))
+      << "the kernel has cached the bytes at its own end of the file";
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
 // The kernel writes whole pages: later it would bring back what others have changed by then.
 TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
   for (const size_t size : {size_t{10}, size_t{100000}}) {
