@@ -235,7 +235,7 @@ WriteContext Mount::MakeWriteContext() {
   };
   return {.file_buffer_bytes = options_.buffers.write_behind_file_bytes,
           .timeout = options_.timeout,
-          .rest_of_append = options_.rest_of_append,
+          .rest_of_append = options_.buffers.rest_of_append,
           .budget = &budget_,
           .chunks = &chunks_,
           .metadata = &metadata_,

@@ -50,6 +50,9 @@ struct BufferLimits {
   uint64_t write_behind_file_bytes = 64u << 20;
   uint64_t write_behind_bytes = 256u << 20;
   uint32_t read_ahead_bytes = 32u << 20;
+  // A recall waits this long for the rest of an append that the kernel may have split. The rest
+  // normally follows at once, but if there is none the whole time is lost.
+  Duration rest_of_append = std::chrono::milliseconds(200);
 };
 
 struct MountOptions {
@@ -69,9 +72,6 @@ struct MountOptions {
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
   // and can be renewed for two more.
   Duration token_renewal = std::chrono::minutes(20);
-  // A recall waits this long for the rest of an append that the kernel may have split. The rest
-  // normally follows at once, but if there is none the whole time is lost.
-  Duration rest_of_append = std::chrono::milliseconds(200);
 };
 
 struct Entry {

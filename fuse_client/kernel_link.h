@@ -45,8 +45,8 @@ class KernelLink {
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
   bool KernelKnows(InodeId inode) const { return known_.Contains(inode); }
 
-  // Makes the kernel's size of a file at least `size`, which is not 0. It changes no byte, but waits
-  // for the lock of the last page.
+  // Makes the kernel's size of a file at least `size`, which is not 0. It changes no byte, but
+  // waits for the lock of the last page.
   void RaiseSize(InodeId inode, uint64_t size) const;
 
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.

@@ -243,7 +243,7 @@ TEST_F(LeasedTest, RuleL2AStatInsistsOnALeaseOnlyIfTheFileIsOpen) {
 TEST_F(LeasedTest, ARecallWaitsForTheRestOfAnAppendThatTheKernelHasSplit) {
   MountOptions options = cluster_.Options();
   options.leases = true;
-  options.rest_of_append = std::chrono::minutes(1);
+  options.buffers.rest_of_append = std::chrono::minutes(1);
   Mount(std::move(options));
   AwaitLeases();
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
