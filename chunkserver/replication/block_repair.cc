@@ -224,12 +224,17 @@ Status BlockRepair::CopyMissing(const Group& group, ChunkId id, ServerId from) {
   return OkStatus();
 }
 
-Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id) {
+Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64_t generation) {
   HeldChunk held(context_.gates.Get(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
   ASSIGN_OR_RETURN(const Standing standing, context_.table.Stand(group_id, epoch));
   ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, context_.store.Info(id));
   if (info.has_value()) return OkStatus();
+  // The other members may not have heard of the removal yet (rule C9).
+  if (held.gate().WasRemovedFor(generation)) {
+    return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was removed after generation {}",
+                         id, generation);
+  }
   std::set<ServerId> hung;
   const Copies copies = FindCopies(*standing.group, id, true, hung);
   bool may_exist = copies.active_silent;
@@ -264,11 +269,13 @@ Status BlockRepair::HealSuspects(const Group& group, ChunkId id, bool patient,
     if (!own->suspect[block]) continue;
     const Status healed = CopyBlockFromAny(group, *own, block, copies, [&](const Copy& copy) {
       // A member that was left behind long ago also matches its own CRC: only the CRC this server
-      // wrote last, or a version not behind its own, shows that nothing acknowledged is undone.
+      // wrote last, or a version not behind its own, shows that nothing acknowledged is undone. A
+      // catch-up that broke off leaves the new version over old blocks, so the member must be
+      // active.
       const ChunkInfo theirs = InfoOf(copy.blocks.summary());
       const bool as_it_was = copy.blocks.crcs(static_cast<int>(block)) == own->crcs[block];
-      return as_it_was ||
-             (theirs.version >= own->info.version && theirs.generation >= own->info.generation);
+      return as_it_was || (group.IsActive(copy.server) && theirs.version >= own->info.version &&
+                           theirs.generation >= own->info.generation);
     });
     if (!healed.ok() && healed.code() != ErrorCode::kCorruption) return healed;
     left = left || !healed.ok();

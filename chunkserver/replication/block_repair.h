@@ -27,8 +27,9 @@ class BlockRepair {
 
   // The chunk is absent here and must exist (rule C10): copied whole from an active member that has
   // it. kIoError: no active member has it, or a good copy of it. kUnavailable: one did not answer,
-  // or it could not be put in place here.
-  Status RepairMissing(PgId group, Epoch epoch, ChunkId id);
+  // or it could not be put in place here. kStaleGeneration: it was removed since the reader knew
+  // the file in `generation`.
+  Status RepairMissing(PgId group, Epoch epoch, ChunkId id, uint64_t generation);
 
   // Copies a chunk that is absent here whole from `from`; nothing if it is absent there too.
   // kCorruption: it is damaged there. kNoSpace. kUnavailable: `from` did not answer.

@@ -79,6 +79,13 @@ class ChunkGate {
   }
   // Whoever knew the file in this generation does not know of that trim.
   bool WasTrimmedSince(uint64_t generation) const { return KnowsTrim(generation + 1); }
+  // The file's generation when it was removed as a whole, or 0; confined to turns and holders.
+  uint64_t removed_generation = 0;
+  // For whoever knew the file in this generation, a removal or a trim explains an absent chunk.
+  bool WasRemovedFor(uint64_t generation) const {
+    return (removed_generation != 0 && removed_generation >= generation) ||
+           WasTrimmedSince(generation);
+  }
 
  private:
   struct Waiter {

@@ -34,6 +34,7 @@ Status RemoveHere(ReplicaContext& context, ChunkGate& gate, ChunkId id, PgId gro
                   const FileState& file, bool whole) {
   RETURN_IF_ERROR(context.store.Remove(id, file, whole));
   if (!whole && !gate.KnowsTrim(file.generation)) gate.trim = file;
+  if (whole) gate.removed_generation = file.generation;
   gate.known_version.reset();
   gate.asked_store = false;
   context.damage.Remove(id);

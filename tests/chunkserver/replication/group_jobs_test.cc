@@ -353,10 +353,25 @@ TEST(HealTest, WhatIsHealedWithOtherBytesForgetsTheLastRequest) {
   cluster.store(kA).MakeSuspect(Chunk(1), 1, 'z');
   cluster.store(kB).Diverge(Chunk(1), 0, 'o');  // it had adopted what was there before
   cluster.Start(kA);
-  cluster.SetGroup({{kA}, {kB, false}});
+  cluster.SetGroup({{kA}, {kB}});
   EXPECT_EQ(cluster.Read(kA, Chunk(1), 0, kBlockSize)->Get()->payload.view(), Block('o'));
   EXPECT_EQ(cluster.Write(kA, Chunk(1), 0, bytes, 1)->code(), ErrorCode::kOk);
   EXPECT_EQ(cluster.store(kA).Bytes(Chunk(1)), bytes);
+}
+
+// The first piece of a copy already carries the chunk's version.
+TEST(HealTest, AMemberWhoseCatchUpBrokeOffIsNoSourceForASuspectBlock) {
+  ReplicationCluster cluster;
+  cluster.HoldSynced(true);
+  cluster.SetGroup({{kA}, {kB}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, Chunk(1), 0, Block('n'), 1)->code(), ErrorCode::kOk);
+  cluster.Kill(kA);
+  cluster.store(kA).MakeSuspect(Chunk(1), 0, 'm');
+  cluster.store(kB).Diverge(Chunk(1), 0, 'o');  // This block was still to be copied.
+  cluster.Start(kA);
+  cluster.SetGroup({{kA}, {kB, false}});
+  EXPECT_EQ(cluster.Read(kA, Chunk(1), 0, kBlockSize)->Get()->payload.view(), Block('m'));
 }
 
 TEST(HealTest, AMemberLeftBehindLongAgoIsNoSourceForASuspectBlock) {

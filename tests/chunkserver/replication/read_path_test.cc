@@ -98,6 +98,26 @@ TEST(RuleC10, AChunkMissingInsideTheRunsIsCopiedFromAMemberThatHasIt) {
   EXPECT_EQ(cluster.store(kA).Bytes(kChunk), Block('x'));
 }
 
+TEST(RuleC9, ALateReadDoesNotFetchARemovedChunkBack) {
+  for (const bool whole : {true, false}) {
+    ReplicationCluster cluster;
+    cluster.SetGroup({{kA}, {kB}});
+    cluster.WaitReady(kA);
+    ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+    v1::RemoveChunksRequest removal;
+    v1::ChunkAddress& chunk = *removal.add_chunks() = cluster.Address(kChunk);
+    removal.set_whole(whole);
+    if (!whole) {
+      chunk.set_generation(2);
+      chunk.add_cuts()->set_generation(2);
+    }
+    ASSERT_EQ(cluster.Call(kA, v1::CHUNK_REMOVE, removal)->code(), ErrorCode::kOk);
+    EXPECT_EQ(cluster.Read(kA, kChunk, 0, kBlockSize, true)->code(), ErrorCode::kStaleGeneration);
+    EXPECT_FALSE(cluster.store(kA).Has(kChunk));
+    EXPECT_TRUE(cluster.replica(kA).damage().List().empty());
+  }
+}
+
 TEST(RuleC10, AChunkThatAllAgreeIsMissingInsideTheRunsIsAnErrorNotZeros) {
   ReplicationCluster cluster;
   cluster.SetGroup({{kA}, {kB}});
