@@ -269,9 +269,8 @@ Status BlockRepair::HealSuspects(const Group& group, ChunkId id, bool patient,
     if (!own->suspect[block]) continue;
     const Status healed = CopyBlockFromAny(group, *own, block, copies, [&](const Copy& copy) {
       // A member that was left behind long ago also matches its own CRC: only the CRC this server
-      // wrote last, or a version not behind its own, shows that nothing acknowledged is undone. A
-      // catch-up that broke off leaves the new version over old blocks, so the member must be
-      // active.
+      // wrote last, or a version not behind its own, shows that nothing acknowledged is undone. The
+      // member must be active: a catch-up that broke off may have left a version over older blocks.
       const ChunkInfo theirs = InfoOf(copy.blocks.summary());
       const bool as_it_was = copy.blocks.crcs(static_cast<int>(block)) == own->crcs[block];
       return as_it_was || (group.IsActive(copy.server) && theirs.version >= own->info.version &&

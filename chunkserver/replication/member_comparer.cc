@@ -60,6 +60,17 @@ BlockDifference Difference(const ChunkBlocks& own, const v1::ListBlocksResponse&
   return difference;
 }
 
+// What the member's row says between two pieces of a copy. The copy may break off there, so the row
+// claims only what holds for the old and the new blocks alike.
+ChunkInfo HalfCopied(ChunkInfo own, const v1::ListBlocksResponse& theirs) {
+  const ChunkInfo other = InfoOf(theirs.summary());
+  own.version = theirs.absent() ? ChunkVersion{} : std::min(own.version, other.version);
+  if (!theirs.absent()) own.generation = std::min(own.generation, other.generation);
+  own.last_session = SessionId();
+  own.last_sequence = 0;
+  return own;
+}
+
 // Runs of marked blocks, none longer than `longest`.
 std::vector<BlockRange> PiecesOf(const std::vector<bool>& marked, uint32_t longest) {
   std::vector<BlockRange> pieces;
@@ -276,7 +287,8 @@ Result<uint64_t> MemberComparer::CopyAhead(const ChunkInfo& info) {
   for (const BlockRange piece : PiecesOf(copy, kBlocksPerPacedTransfer)) {
     const uint64_t bytes = uint64_t{piece.count()} * kBlockSize;
     RETURN_IF_ERROR(AwaitPace(bytes));
-    ASSIGN_OR_RETURN(const bool goes_on, CopyPieceAhead(*own, piece));
+    ASSIGN_OR_RETURN(const bool goes_on,
+                     CopyPieceAhead(own->info, HalfCopied(own->info, theirs), piece));
     if (!goes_on) break;
     copied += bytes;
     board_->Add({0, bytes});
@@ -285,16 +297,17 @@ Result<uint64_t> MemberComparer::CopyAhead(const ChunkInfo& info) {
 }
 
 // False: the chunk is not what it was when the piece was planned, or a block of it is bad.
-Result<bool> MemberComparer::CopyPieceAhead(const ChunkBlocks& planned, BlockRange piece) {
-  const ChunkId id = planned.info.id;
+Result<bool> MemberComparer::CopyPieceAhead(const ChunkInfo& planned, const ChunkInfo& row,
+                                            BlockRange piece) {
+  const ChunkId id = planned.id;
   const HeldChunk held(context_.gates.Get(id), Deadline::After(kCompareWait));
   if (!held.ok()) return false;
   RETURN_IF_ERROR(context_.table.Stand(group_->id, group_->epoch));
   ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, context_.store.Info(id));
-  const bool same = now.has_value() && now->version == planned.info.version &&
-                    now->generation == planned.info.generation;
+  const bool same =
+      now.has_value() && now->version == planned.version && now->generation == planned.generation;
   if (!same) return false;
-  const Status copied = CopyRun(planned, piece.first, piece.count(), {});
+  const Status copied = CopyRun(row, piece.first, piece.count(), {});
   if (copied.code() == ErrorCode::kCorruption) return false;
   RETURN_IF_ERROR(copied);
   return true;
@@ -357,23 +370,25 @@ Status MemberComparer::CopyDifferences(const ChunkBlocks& own,
   std::string absent_blocks = PackBits(difference.absent);
   const std::vector<BlockRange> pieces = PiecesOf(difference.copy, kBlocksPerTransfer);
   for (const BlockRange piece : pieces) {
-    RETURN_IF_ERROR(CopyRun(own, piece.first, piece.count(), absent_blocks));
+    const bool is_last = piece.first == pieces.back().first;
+    const ChunkInfo row = is_last ? own.info : HalfCopied(own.info, theirs);
+    RETURN_IF_ERROR(CopyRun(row, piece.first, piece.count(), absent_blocks));
     absent_blocks.clear();
   }
-  return pieces.empty() ? CopyRun(own, 0, 0, absent_blocks) : OkStatus();
+  return pieces.empty() ? CopyRun(own.info, 0, 0, absent_blocks) : OkStatus();
 }
 
-Status MemberComparer::CopyRun(const ChunkBlocks& own, uint32_t first, uint32_t count,
+Status MemberComparer::CopyRun(const ChunkInfo& row, uint32_t first, uint32_t count,
                                const std::string& absent_blocks) {
   auto request = ForGroup<v1::InstallBlocksRequest>();
-  *request.mutable_summary() = SummaryOf(own.info);
-  request.set_chunk_size(own.info.chunk_size);
+  *request.mutable_summary() = SummaryOf(row);
+  request.set_chunk_size(row.chunk_size);
   request.set_first_block(first);
   request.set_absent_blocks(absent_blocks);
   request.set_only_mend(only_mend_);
   Payload data;
   if (count > 0) {
-    Result<ChunkRead> read = context_.store.FetchBlocks(own.info.id, first, count);
+    Result<ChunkRead> read = context_.store.FetchBlocks(row.id, first, count);
     context_.HeardStore(internal::StatusOf(read));
     if (!read.has_value()) return std::move(read.error());
     request.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());

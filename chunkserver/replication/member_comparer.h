@@ -73,12 +73,13 @@ class MemberComparer {
   // Copies much of what differs, at the pace that clients leave: it need not be all, nor be right
   // for long. Returns how many bytes.
   Result<uint64_t> CopyAhead(const ChunkInfo& info);
-  Result<bool> CopyPieceAhead(const ChunkBlocks& planned, BlockRange piece);
+  Result<bool> CopyPieceAhead(const ChunkInfo& planned, const ChunkInfo& row, BlockRange piece);
   Status CompareHeld(ChunkId id);
   Result<v1::ListBlocksResponse> ListBlocksThere(ChunkId id);
   Result<bool> MendDigest(ChunkId id);
   Status CopyDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
-  Status CopyRun(const ChunkBlocks& own, uint32_t first, uint32_t count,
+  // The member records `row` together with the blocks.
+  Status CopyRun(const ChunkInfo& row, uint32_t first, uint32_t count,
                  const std::string& absent_blocks);
   void MarkCompared(ChunkId id);
   template <typename Request>

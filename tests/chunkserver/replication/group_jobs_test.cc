@@ -359,7 +359,7 @@ TEST(HealTest, WhatIsHealedWithOtherBytesForgetsTheLastRequest) {
   EXPECT_EQ(cluster.store(kA).Bytes(Chunk(1)), bytes);
 }
 
-// The first piece of a copy already carries the chunk's version.
+// Release 0.1 sends the chunk's version with the first piece of a copy.
 TEST(HealTest, AMemberWhoseCatchUpBrokeOffIsNoSourceForASuspectBlock) {
   ReplicationCluster cluster;
   cluster.HoldSynced(true);

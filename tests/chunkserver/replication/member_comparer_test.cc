@@ -25,5 +25,30 @@ TEST(RuleC6, AWriteBetweenTheListAndTheComparisonIsNotMissed) {
   EXPECT_EQ(cluster.store(kC).Bytes(kChunk), Block('n'));
 }
 
+// A copy may break off there, and the member may be the only one left afterwards.
+TEST(RuleC6, HalfACopyClaimsNeitherTheVersionNorTheLastRequest) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kC}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('o'), 1)->code(), ErrorCode::kOk);
+  const ChunkVersion old_version = (*cluster.store(kC).Info(kChunk))->version;
+  cluster.Kill(kC);
+  cluster.SetGroup({{kA}, {kC, false}});
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('n'), 2)->code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('n'), 3)->code(), ErrorCode::kOk);
+  std::vector<ChunkInfo> before_piece;
+  cluster.store(kC).OnInstall([&] { before_piece.push_back(**cluster.store(kC).Info(kChunk)); });
+  cluster.Start(kC);
+  cluster.Publish();
+  ASSERT_TRUE(Eventually([&] { return cluster.IsActive(kC); }));
+
+  ASSERT_GE(before_piece.size(), 2u);
+  EXPECT_EQ(before_piece[1].version, old_version);
+  EXPECT_EQ(before_piece[1].last_sequence, 0u);
+  const ChunkInfo copied = **cluster.store(kC).Info(kChunk);
+  EXPECT_EQ(copied.version, (*cluster.store(kA).Info(kChunk))->version);
+  EXPECT_EQ(copied.last_sequence, 3u);
+}
+
 }  // namespace
 }  // namespace cairn
