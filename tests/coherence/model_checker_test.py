@@ -9,6 +9,7 @@ import tempfile
 from clusters import main
 from hunt import script, smallest
 from model_files import Files
+from model_mappings import UnsyncedStores
 from model_play import ModelGame
 from model_steps import FAMILIES
 from shrink import shrink
@@ -98,6 +99,13 @@ def what_does_not_matter_is_left_out():
     assert found == [17, 60, 61], found
 
 
+def only_unsynced_stores_within_a_read_are_hidden():
+    stores = UnsyncedStores()
+    for begin, end in ((0, 7), (12, 14), (30, 40)):
+        stores.add(1, "writer", begin, end)
+    assert stores.hide(1, "reader", 10, b"abcdef") == b"ab\0\0ef"
+
+
 if __name__ == "__main__":
     sys.exit(main(a_local_directory_agrees_with_itself, every_fault_is_found_and_made_small,
-                  what_does_not_matter_is_left_out))
+                  what_does_not_matter_is_left_out, only_unsynced_stores_within_a_read_are_hidden))

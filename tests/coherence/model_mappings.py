@@ -33,7 +33,8 @@ class UnsyncedStores:
         shown = bytearray(data)
         for begin, end in ranges:
             first, last = max(0, begin - offset), min(end - offset, len(shown))
-            shown[first:last] = bytes(max(0, last - first))
+            if first < last:
+                shown[first:last] = bytes(last - first)
         return bytes(shown)
 
 
