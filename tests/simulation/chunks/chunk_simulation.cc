@@ -114,7 +114,9 @@ void ChunkSimulation::Settle() {
   clients_.front()->ReadEverything([] {});
   if (!RunUntilTrue(all_done, kCalmDown, "the last reads are not answered")) return;
   // Writes that were given up may still be on their way to members.
-  if (RunUntil(world_.now() + 5s)) rules_.CheckAtTheEnd();
+  if (!RunUntil(world_.now() + 5s)) return;
+  // A session may have ended meanwhile, and with it the files that only it held.
+  if (RunUntilTrue(cleared, kCalmDown, "chunks are not removed")) rules_.CheckAtTheEnd();
 }
 
 // Only while nobody can leave: where seeds are even, copies move (MapKeeper::Move), and a server
