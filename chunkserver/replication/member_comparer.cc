@@ -71,6 +71,13 @@ ChunkInfo HalfCopied(ChunkInfo own, const v1::ListBlocksResponse& theirs) {
   return own;
 }
 
+// A takeover skips sealed chunks if the sums of all versions agree. So half a copy on an active
+// member gets a version that no write has, and that is still older than those of the new epoch.
+ChunkInfo WithUnusedVersion(ChunkInfo row) {
+  row.version.counter = UINT64_MAX;
+  return row;
+}
+
 // Runs of marked blocks, none longer than `longest`.
 std::vector<BlockRange> PiecesOf(const std::vector<bool>& marked, uint32_t longest) {
   std::vector<BlockRange> pieces;
@@ -369,9 +376,12 @@ Status MemberComparer::CopyDifferences(const ChunkBlocks& own,
   // Blocks to be emptied travel with the first install; there is always one, for version and stamp.
   std::string absent_blocks = PackBits(difference.absent);
   const std::vector<BlockRange> pieces = PiecesOf(difference.copy, kBlocksPerTransfer);
+  ChunkInfo half = HalfCopied(own.info, theirs);
+  if (group_->IsActive(member_) && half.version.epoch < group_->epoch && !only_mend_) {
+    half = WithUnusedVersion(half);
+  }
   for (const BlockRange piece : pieces) {
-    const bool is_last = piece.first == pieces.back().first;
-    const ChunkInfo row = is_last ? own.info : HalfCopied(own.info, theirs);
+    const ChunkInfo& row = piece.first == pieces.back().first ? own.info : half;
     RETURN_IF_ERROR(CopyRun(row, piece.first, piece.count(), absent_blocks));
     absent_blocks.clear();
   }

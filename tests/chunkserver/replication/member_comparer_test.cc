@@ -50,5 +50,26 @@ TEST(RuleC6, HalfACopyClaimsNeitherTheVersionNorTheLastRequest) {
   EXPECT_EQ(copied.last_sequence, 3u);
 }
 
+TEST(RuleC6, HalfACopyOnAnActiveMemberHasAVersionOfItsOwn) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}, {kC}});
+  cluster.WaitReady(kA);
+  const std::string bytes = Block('a') + Block('b') + Block('c');
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, bytes, 1)->code(), ErrorCode::kOk);
+  const ChunkVersion version = (*cluster.store(kB).Info(kChunk))->version;
+  cluster.store(kC).Diverge(kChunk, 0, 'x');
+  cluster.store(kC).Diverge(kChunk, 2, 'x');
+  std::vector<ChunkInfo> before_piece;
+  cluster.store(kC).OnInstall([&] { before_piece.push_back(**cluster.store(kC).Info(kChunk)); });
+  cluster.Kill(kA);
+  cluster.SetGroup({{kB}, {kC}});
+  cluster.WaitReady(kB);
+
+  ASSERT_EQ(before_piece.size(), 2u);
+  EXPECT_GT(before_piece[1].version, version);
+  EXPECT_EQ(before_piece[1].version.epoch, version.epoch);
+  EXPECT_EQ((*cluster.store(kC).Info(kChunk))->version, version);
+}
+
 }  // namespace
 }  // namespace cairn
