@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
 #include "permissions/access.h"
@@ -121,7 +122,9 @@ Result<FileOperations::Opened> FileOperations::SendOpen(const Identity& who, Ino
   const auto send = [&]() -> Status {
     ASSIGN_OR_RETURN(
         reply, mount_.metadata.ChangeInAnySession<v1::EntryResponse>(v1::METADATA_OPEN, request));
-    if (truncated != nullptr) truncated->writer().LearnOwnChange(reply.first);
+    if (truncated == nullptr) return OkStatus();
+    truncated->writer().LearnOwnChange(reply.first);
+    truncated->pages()->AwaitRaisedSize();
     return OkStatus();
   };
   RETURN_IF_ERROR(truncated != nullptr ? truncated->writer().WithWritesPaused(send) : send());
@@ -248,6 +251,10 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
                        .clear_set_id = uid != 0,
                        .writeback = writeback,
                        .may_continue = append && MayBeFirstPart(offset, data.size())};
+  if (append) writer.BeginAppend();
+  const absl::Cleanup end_append = [&] {
+    if (append) writer.EndAppend();
+  };
   const auto write = [&] { return writer.Write(offset, kind, data); };
   RETURN_IF_ERROR(handle.file().WithWriteLease(std::cref(write), writeback));
   // Nobody may run the changed program with its owner's rights, not even for a second.

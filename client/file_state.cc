@@ -21,6 +21,7 @@ Status FileState::WithWriteLease(const std::function<Status()>& change, bool for
 
 void FileState::DropContents() {
   writer_.AcceptWriteback(true);
+  pages_->AwaitRaisedSize();
   reader_.Invalidate();
   context_.write.kernel->OnRecall(pages_, [this] { return writer_.WriteCount(); });
   writer_.AcceptWriteback(false);

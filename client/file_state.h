@@ -52,8 +52,11 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void OnContentsChanged(uint64_t begin, uint64_t end) override { reader_.Invalidate(begin, end); }
   void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
   void OnForeignResize() override { pages_->OnForeignResize(); }
-  // The kernel has cached the bytes at the end that it knew.
-  void OnAppendMoved() override { context_.write.kernel->OnPagesWithoutLease(pages_); }
+  // The kernel has cached the bytes at the end that it knew, and its size is too small.
+  void OnAppendMoved() override {
+    pages_->OnForeignResize();
+    context_.write.kernel->OnPagesWithoutLease(pages_);
+  }
   void OnMaybeIdle() override { context_.on_maybe_idle(*this); }
 
   const FileContext& context_;

@@ -162,8 +162,10 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
     if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
   }
   ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
-  CacheName(found.also(), parent, name, InodeId(found.attributes().inode()));
+  const InodeId inode(found.attributes().inode());
+  CacheName(found.also(), parent, name, inode);
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such name");
+  if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
   return found;
 }
 
@@ -182,11 +184,6 @@ Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
                                          std::string_view name) {
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(v1::EntryResponse response, FindEntry(who, parent, name));
-  const InodeId inode(response.attributes().inode());
-  if (FindInUse(inode) != nullptr &&
-      !mount_.cache.MayRead(inode, response.attributes().version())) {
-    ASSIGN_OR_RETURN(response, FindAttributes(inode));
-  }
   return ToCacheableEntry(std::move(response));
 }
 
@@ -232,6 +229,7 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
     if (const FileStatePtr open = mount_.files.Find(inode)) {
       open->writer().tokens().LearnAfterTruncate(response.token());
       open->writer().LearnOwnChange(response);
+      if (change.size) open->pages()->AwaitRaisedSize();
     }
     return OkStatus();
   };

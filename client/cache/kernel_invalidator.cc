@@ -33,6 +33,12 @@ void KernelPages::OnForeignResize() {
   ++resizes_;
 }
 
+void KernelPages::AwaitRaisedSize() {
+  absl::MutexLock lock(&mu_);
+  const auto raised = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return raising_ == 0; };
+  AwaitUntil(mu_, raised, Deadline::After(kProgressInterval));
+}
+
 uint64_t KernelPages::version() const {
   absl::MutexLock lock(&mu_);
   return version_;
@@ -151,6 +157,7 @@ void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
     absl::MutexLock lock(&pages.mu_);
     resizes = pages.resizes_;
     if (pages.resizes_told_ == resizes) return;
+    ++pages.raising_;
   }
   DropStalePages(pages);  // The page at the old end would show zeros where the file has grown.
   if (const uint64_t end = size(); end > 0) {
@@ -158,6 +165,7 @@ void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
     if (kernel_ != nullptr) kernel_->RaiseSize(pages.inode_, end);
   }
   absl::MutexLock lock(&pages.mu_);
+  --pages.raising_;
   pages.resizes_told_ = std::max(pages.resizes_told_, resizes);
 }
 

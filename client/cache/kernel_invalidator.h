@@ -25,6 +25,9 @@ class KernelPages {
   void OnOwnChange(uint64_t version);
   // Another mount has changed the size, which the kernel does not know yet.
   void OnForeignResize();
+  // The file is about to shrink, and an older size must not reach the kernel afterwards. The wait
+  // is short, because the kernel takes the size before it waits for a page.
+  void AwaitRaisedSize();
   // Returns the version of the file for which the pages are valid, or 0.
   uint64_t version() const;
 
@@ -52,6 +55,7 @@ class KernelPages {
   uint64_t done_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t resizes_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;  // The kernel's size covers so many.
+  int raising_ ABSL_GUARDED_BY(mu_) = 0;
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
   int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;
 };

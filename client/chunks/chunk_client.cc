@@ -175,8 +175,8 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
                                       bool must_exist, Deadline deadline) {
   const uint32_t chunk_size = file.chunk_size();
   const auto index = static_cast<uint32_t>(offset / chunk_size);
-  must_exist = must_exist && file.HasChunk(index);  // The file may have been truncated meanwhile.
   ASSIGN_OR_RETURN(Target target, FindTarget(file, index, TokenUse::kRead, deadline));
+  must_exist = must_exist && file.HasChunk(index);  // The file may have been truncated meanwhile.
   const auto in_chunk = static_cast<uint32_t>(offset % chunk_size);
   std::optional<Payload> here =
       local_->Read(target.route, target.address, in_chunk, static_cast<uint32_t>(length));

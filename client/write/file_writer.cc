@@ -83,8 +83,8 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
     first = !next_effects_.set_modify_time;
     NoteModified(kind.clear_set_id);
     closing_ = false;
-    rest_of_append_.reset();
-    if (kind.may_continue) rest_of_append_ = Deadline::After(context_.rest_of_append);
+    if (!kind.writeback) rest_of_append_.reset();
+    if (kind.may_continue) rest_of_append_ = deadline;
     if (buffer.charge() > context_.file_buffer_bytes / 2 || context_.budget->Tight()) {
       RequestFlush();
     }
@@ -122,7 +122,7 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
     return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer writes of inode {}",
                          id());
   }
-  const bool continues = kind.append && rest_of_append_ && !rest_of_append_->Passed();
+  const bool continues = kind.append && rest_of_append_.has_value();
   if (!continues && !(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
   if (kind.append) offset = contents_.Size();
   const uint64_t limit = MaxFileSize(contents_.chunk_size());
@@ -172,11 +172,25 @@ void FileWriter::AcceptWriteback(bool accept) {
   accepts_writeback_ = accept;
 }
 
-void FileWriter::AwaitRestOfAppend() {
+// Only the time between the two parts is short. Either part may wait long inside the mount.
+void FileWriter::BeginAppend() {
   absl::MutexLock lock(&mu_);
-  if (!rest_of_append_) return;
+  if (rest_of_append_ && rest_of_append_->Passed()) rest_of_append_.reset();
+  if (rest_of_append_) rest_of_append_ = Deadline::After(context_.timeout);
+}
+
+void FileWriter::EndAppend() {
+  absl::MutexLock lock(&mu_);
+  if (rest_of_append_) rest_of_append_ = Deadline::After(context_.rest_of_append);
+}
+
+void FileWriter::AwaitRestOfAppend() {
+  const Deadline limit = Deadline::After(timing::kRecall);
   const auto arrived = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !rest_of_append_; };
-  AwaitUntil(mu_, arrived, Deadline(*rest_of_append_));
+  absl::MutexLock lock(&mu_);
+  while (rest_of_append_ && !rest_of_append_->Passed() && !limit.Passed()) {
+    AwaitUntil(mu_, arrived, Earlier(*rest_of_append_, context_.rest_of_append));
+  }
   rest_of_append_.reset();
 }
 
@@ -403,10 +417,9 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
 
   // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
   // commit begins before the kernel has released the handle.
-  const bool closed = handles_ == 0 || (closing_ && fits_inline);
+  const bool closed = handles_ == 0 || (closing_ && fits_inline && !rest_of_append_);
   const bool complete = contents_.buffer().empty() && !commits.has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
-  if (request.last()) rest_of_append_.reset();
   ReleaseLeaseIfLast(request);
   return request;
 }
@@ -906,7 +919,6 @@ void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
 void FileWriter::OnClose() {
   absl::MutexLock lock(&mu_);
   closing_ = handles_ == 1;
-  if (closing_) rest_of_append_.reset();
 }
 
 void FileWriter::RemoveHandle() {

@@ -79,6 +79,9 @@ class FileWriter final : public ChunkFile {
   // So is the rest of an append that the kernel has split. This waits a short time for it, and
   // refuses it from then on.
   void AwaitRestOfAppend();
+  // These two enclose the handling of each append that the kernel sends.
+  void BeginAppend();
+  void EndAppend();
 
   // Flushing. A wait ends when the writes are done or lost, or when the file has made no progress
   // for the timeout. A loss is not returned here: TakeError reports it.

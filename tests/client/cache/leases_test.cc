@@ -254,6 +254,8 @@ TEST_F(LeasedTest, ARecallWaitsForTheRestOfAnAppendThatTheKernelHasSplit) {
   mount_->SetKernelCache(&kernel);
   const uint64_t recall = cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
   EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return !kernel.Forgotten().empty(); }));
+  EXPECT_TRUE(mount_->Flush(file).ok());  // A child closes the descriptor that it has inherited.
+  EXPECT_FALSE(Within(std::chrono::milliseconds(100), [&] { return kernel.pages() > 0; }));
   EXPECT_TRUE(Write(file, page, Pattern(20)).ok());
   EXPECT_TRUE(cluster_.metadata().AwaitAnswer(recall));
   EXPECT_EQ(SizeAtServer(), page + 20);
@@ -275,6 +277,8 @@ TEST_F(LeasedTest, AnAppendAfterTheRecallNeedsTheLeaseAgain) {
   EXPECT_EQ(SizeAtServer(), 3 * page + 20);
   EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > 0; }))
       << "the kernel has cached the bytes at its own end of the file";
+  EXPECT_EQ(Stat(inode_).st_size, static_cast<off_t>(3 * page + 20));
+  EXPECT_EQ(kernel.Sizes(), std::vector<uint64_t>{3 * page + 20});
   mount_->SetKernelCache(nullptr);
   Close(std::move(file));
 }
