@@ -52,6 +52,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void OnContentsChanged(uint64_t begin, uint64_t end) override { reader_.Invalidate(begin, end); }
   void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
   void OnForeignResize() override { pages_->OnForeignResize(); }
+  void OnForeignRights() override { pages_->OnForeignRights(); }
   // The kernel has cached the bytes at the end that it knew, and its size is too small.
   void OnAppendMoved() override {
     pages_->OnForeignResize();

@@ -33,6 +33,11 @@ void KernelPages::OnForeignResize() {
   ++resizes_;
 }
 
+void KernelPages::OnForeignRights() {
+  absl::MutexLock lock(&mu_);
+  has_new_rights_ = true;
+}
+
 void KernelPages::AwaitRaisedSize() {
   absl::MutexLock lock(&mu_);
   const auto raised = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return raising_ == 0; };
@@ -156,7 +161,7 @@ void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
   {
     absl::MutexLock lock(&pages.mu_);
     resizes = pages.resizes_;
-    if (pages.resizes_told_ == resizes) return;
+    if (std::exchange(pages.has_new_rights_, false) || pages.resizes_told_ == resizes) return;
     ++pages.raising_;
   }
   DropStalePages(pages);  // The page at the old end would show zeros where the file has grown.

@@ -25,6 +25,9 @@ class KernelPages {
   void OnOwnChange(uint64_t version);
   // Another mount has changed the size, which the kernel does not know yet.
   void OnForeignResize();
+  // Another mount has changed the mode, owner or link count, by which the kernel judges calls. Only
+  // a reply tells it these, so the next one must not be voided by raising the size.
+  void OnForeignRights();
   // The file is about to shrink, and an older size must not reach the kernel afterwards. The wait
   // is short, because the kernel takes the size before it waits for a page.
   void AwaitRaisedSize();
@@ -55,6 +58,7 @@ class KernelPages {
   uint64_t done_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t resizes_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;  // The kernel's size covers so many.
+  bool has_new_rights_ ABSL_GUARDED_BY(mu_) = false;
   int raising_ ABSL_GUARDED_BY(mu_) = 0;
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
   int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;

@@ -27,6 +27,12 @@ bool FileContents::IsResizedBy(const v1::Attributes& attributes) const {
   return attributes.size() < attributes_.size() || attributes.size() > Size();
 }
 
+bool FileContents::HasOtherRights(const v1::Attributes& attributes) const {
+  if (attributes_.version() == 0 || attributes.version() < attributes_.version()) return false;
+  return attributes.mode() != attributes_.mode() || attributes.uid() != attributes_.uid() ||
+         attributes.gid() != attributes_.gid() || attributes.links() != attributes_.links();
+}
+
 void FileContents::ClipToCutsSince(uint64_t generation, UncommittedWrites& writes) const {
   for (const v1::Cut& cut : map_.cuts()) {
     if (cut.generation() > generation) writes.CutAt(cut.length(), chunk_size());

@@ -950,6 +950,7 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   if (origin == Origin::kOwnChange) owner_.OnOwnChange(version);
   const bool is_own = origin == Origin::kOwnChange && version == expected;
   if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
+  if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;
   if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {

@@ -51,10 +51,11 @@ class FileWriter final : public ChunkFile {
   class Owner : public std::enable_shared_from_this<Owner> {
    public:
     virtual ~Owner() = default;
-    // These three run under the writer's lock.
+    // These four run under the writer's lock.
     virtual void OnContentsChanged(uint64_t begin, uint64_t end) = 0;
     virtual void OnOwnChange(uint64_t version) = 0;
     virtual void OnForeignResize() = 0;
+    virtual void OnForeignRights() = 0;
     // These two run without the lock. An append went to another offset than the kernel named, and
     // the file may have become idle.
     virtual void OnAppendMoved() = 0;

@@ -29,7 +29,7 @@ CASES = [(contents.closed_bytes_are_read, 10),
          (names.a_created_name_is_found_and_an_unlinked_one_is_not, 10),
          (names.a_renamed_file_has_its_new_name_only, 7), (names.a_list_has_what_was_made, 5),
          (names.a_mode_is_seen, 4), (names.a_right_taken_away_is_refused, 2),
-         (names.an_attribute_is_seen, 4),
+         (names.a_new_owner_of_a_grown_file_may_set_its_times, 2), (names.an_attribute_is_seen, 2),
          (processes.appends_of_both_are_all_there, 6), (processes.a_ball_goes_to_and_fro, 6),
          (processes.a_counter_under_flock, 3), (processes.a_counter_under_fcntl_locks, 3)]
 

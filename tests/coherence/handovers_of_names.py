@@ -4,7 +4,7 @@ import os
 import stat
 import time
 
-from model_files import acting_as
+from model_files import PEOPLE, acting_as
 
 
 def a_created_name_is_found_and_an_unlinked_one_is_not(handovers):
@@ -59,6 +59,23 @@ def a_mode_is_seen(handovers):
         os.chmod(here / "file", mode)
         handovers.check(number, began,
                         lambda: stat.S_IMODE(os.stat(there / "file").st_mode), mode)
+
+
+def a_new_owner_of_a_grown_file_may_set_its_times(handovers):
+    """The kernel decides that by the owner it knows. The file is open there all the while."""
+    (handovers.directories[0] / "file").touch()
+    for number, here, there in handovers.turns():
+        os.chown(here / "file", 0, 0)
+        with open(there / "file", "rb"):
+            os.truncate(here / "file", number + 1)
+            began = time.perf_counter()
+            os.chown(here / "file", PEOPLE["ann"][0], 0)
+            handovers.check(number, began, lambda: _set_times_as_ann(there / "file"), None)
+
+
+def _set_times_as_ann(path):
+    with acting_as("ann"):
+        os.utime(path, (1, 1))
 
 
 def a_right_taken_away_is_refused(handovers):
