@@ -71,5 +71,28 @@ TEST(RuleC6, HalfACopyOnAnActiveMemberHasAVersionOfItsOwn) {
   EXPECT_EQ((*cluster.store(kC).Info(kChunk))->version, version);
 }
 
+// Should the copy break off, this member may lead next. It would empty the blocks that it lacks on
+// the others.
+TEST(RuleC10, AnActiveMemberGetsAChunkThatItLacksWhole) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}, {kC}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('c'), 2)->code(), ErrorCode::kOk);
+  ASSERT_TRUE(cluster.store(kC).Drop(kChunk).ok());
+  std::vector<uint32_t> blocks_before_install;
+  cluster.store(kC).OnInstall([&] {
+    const std::optional<ChunkInfo> info = *cluster.store(kC).Info(kChunk);
+    if (info.has_value()) blocks_before_install.push_back(info->present_blocks);
+  });
+  cluster.Kill(kA);
+  cluster.SetGroup({{kB}, {kC}});
+  cluster.WaitReady(kB);
+
+  for (const uint32_t blocks : blocks_before_install) EXPECT_EQ(blocks, 2u);
+  EXPECT_EQ(cluster.store(kC).Bytes(kChunk), cluster.store(kB).Bytes(kChunk));
+  EXPECT_EQ((*cluster.store(kC).Info(kChunk))->version, (*cluster.store(kB).Info(kChunk))->version);
+}
+
 }  // namespace
 }  // namespace cairn
