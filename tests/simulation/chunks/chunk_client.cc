@@ -184,7 +184,7 @@ Result<RawReply> ChunkClient::Ask(v1::Method method, Request& request, const Pay
     Result<RawReply> reply = Fail(ErrorCode::kUnavailable, "nobody is active");
     asked_ = world_.now();
     if (primary.has_value()) {
-      reply = wires_.CallAndWait(port_, keeper_.NodeOf(*primary), method, request, payload,
+      reply = wires_.CallAndWait(port_, keeper_.Locate(*primary), method, request, payload,
                                  Deadline::After(kCallWait));
     }
     if (reply.has_value() || state_ == State::kGone || world_.now() > end) return reply;

@@ -27,8 +27,8 @@ class ChunkProcess::MetaserverTie final : public MetaserverCaller {
   MetaserverTie(Wires& wires, PortPtr port) : wires_(wires), port_(std::move(port)) {}
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response, Deadline deadline) override {
-    ASSIGN_OR_RETURN(const RawReply reply, wires_.CallAndWait(port_, kMetaserver, MethodOf(method),
-                                                              request, {}, deadline));
+    ASSIGN_OR_RETURN(const RawReply reply,
+                     wires_.CallAndWait(port_, Callee{}, MethodOf(method), request, {}, deadline));
     CAIRN_CHECK(response.ParseFromString(reply.body));
     return OkStatus();
   }
@@ -46,7 +46,7 @@ class ChunkProcess::PeerTie final : public Peers {
                  Payload payload, Deadline deadline, Channel::Callback done) override {
     const std::optional<ServerLocation> location = table_.Locate(to);
     if (!location.has_value()) return done(Fail(ErrorCode::kUnavailable, "address not known"));
-    wires_.Call(port_, location->frames.port(), method, request, std::move(payload), deadline,
+    wires_.Call(port_, {location->frames.port(), to}, method, request, std::move(payload), deadline,
                 std::move(done));
   }
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
@@ -54,8 +54,8 @@ class ChunkProcess::PeerTie final : public Peers {
                            Deadline deadline) override {
     const std::optional<ServerLocation> location = table_.Locate(to);
     if (!location.has_value()) return Fail(ErrorCode::kUnavailable, "address not known");
-    return wires_.CallAndWait(port_, location->frames.port(), method, request, std::move(payload),
-                              deadline);
+    return wires_.CallAndWait(port_, {location->frames.port(), to}, method, request,
+                              std::move(payload), deadline);
   }
 
  private:

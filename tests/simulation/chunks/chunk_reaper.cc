@@ -75,7 +75,7 @@ bool ChunkReaper::ClearChunk(v1::ChunkAddress chunk, bool whole) {
     if (member.state() != v1::MEMBER_ACTIVE) continue;
     if (!std::exchange(forgotten, true)) continue;
     const auto reply =
-        wires_.CallAndWait(port_, keeper_.NodeOf(ServerId(member.server())), v1::CHUNK_REMOVE,
+        wires_.CallAndWait(port_, keeper_.Locate(ServerId(member.server())), v1::CHUNK_REMOVE,
                            request, {}, Deadline::After(kFrameWait));
     if (!reply.has_value()) return false;
   }

@@ -36,8 +36,7 @@ class MapKeeper {
   const std::map<PgId, v1::PlacementGroup>& groups() const { return groups_; }
   const v1::PlacementGroup& group(PgId id) const { return groups_.at(id); }
   const std::map<ServerId, v1::ServerRecord>& servers() const { return servers_; }
-  // The machine of a server.
-  Node NodeOf(ServerId server) const { return servers_.at(server).frames().port(); }
+  Callee Locate(ServerId server) const { return {servers_.at(server).frames().port(), server}; }
   ServerView View(ServerId server) const { return registry_.View(servers_.at(server)); }
   // Every active member is up as it became active (as Reaper::GroupIsQuiet).
   bool IsQuiet(PgId id) const;

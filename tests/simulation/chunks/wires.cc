@@ -10,6 +10,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
  public:
   PortPtr caller;
   Node to = 0;
+  ServerId wanted;
   v1::Method method = v1::METHOD_NONE;
   std::string body;
   Payload payload;
@@ -112,12 +113,13 @@ Time Wires::ArrivalOn(Node from, Node to) {
   return last;
 }
 
-void Wires::Call(const PortPtr& from, Node to, v1::Method method,
+void Wires::Call(const PortPtr& from, Callee to, v1::Method method,
                  const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
                  Channel::Callback done) {
   auto exchange = std::make_shared<Exchange>();
   exchange->caller = from;
-  exchange->to = to;
+  exchange->to = to.node;
+  exchange->wanted = to.server;
   exchange->method = method;
   exchange->body = request.SerializeAsString();
   exchange->payload = std::move(payload);
@@ -131,8 +133,8 @@ void Wires::Call(const PortPtr& from, Node to, v1::Method method,
   world_.scheduler.At(from->domain_.When(deadline.at().since_boot), [exchange] {
     exchange->End(Fail(ErrorCode::kDeadlineExceeded, "no answer in time"));
   });
-  if (Loses(from->node(), to)) return;
-  world_.scheduler.At(ArrivalOn(from->node(), to), [this, exchange] { Deliver(exchange); });
+  if (Loses(from->node(), to.node)) return;
+  world_.scheduler.At(ArrivalOn(from->node(), to.node), [this, exchange] { Deliver(exchange); });
 }
 
 void Wires::Deliver(const std::shared_ptr<Exchange>& exchange) {
@@ -143,6 +145,9 @@ void Wires::Deliver(const std::shared_ptr<Exchange>& exchange) {
     return Answer(exchange, Fail(ErrorCode::kUnavailable, "nobody listens"));
   }
   const PortPtr port = found->second;
+  if (exchange->wanted.value != port->identity.hello.server()) {
+    return Answer(exchange, Fail(ErrorCode::kUnavailable, "another server listens there"));
+  }
   world_.trace.Add(1, from, exchange->to, exchange->method, exchange->body.size());
   port->serving_.push_back(exchange);
   if (port->serving_.size() > 1000) {
@@ -165,7 +170,7 @@ void Wires::Answer(const std::shared_ptr<Exchange>& exchange, Result<RawReply> r
   });
 }
 
-Result<RawReply> Wires::CallAndWait(const PortPtr& from, Node to, v1::Method method,
+Result<RawReply> Wires::CallAndWait(const PortPtr& from, Callee to, v1::Method method,
                                     const google::protobuf::MessageLite& request, Payload payload,
                                     Deadline deadline) {
   const auto reply = std::make_shared<std::optional<Result<RawReply>>>();

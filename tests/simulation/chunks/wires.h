@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/ids.h"
 #include "rpc/channel.h"
 #include "rpc/dispatcher.h"
 #include "tests/simulation/chunks/chunk_world.h"
@@ -21,6 +22,13 @@ namespace cairn::simulation::chunks {
 // Who can be at an end of a wire: 0 is the metaserver, then machines, from 1001 on clients.
 using Node = uint32_t;
 inline constexpr Node kMetaserver = 0;
+
+// Where a call goes, and which server must answer there, as `Hello.wanted_server` says on a real
+// connection. A machine whose disk was replaced keeps its node and is another server.
+struct Callee {
+  Node node = kMetaserver;
+  ServerId server;
+};
 
 class Exchange;
 
@@ -65,11 +73,11 @@ class Wires {
   // Nobody is there any more. `breaks`: those that wait for an answer notice.
   void Unplug(Node node, bool breaks);
 
-  void Call(const PortPtr& from, Node to, v1::Method method,
+  void Call(const PortPtr& from, Callee to, v1::Method method,
             const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
             Channel::Callback done);
   // For fibers: waits for the answer.
-  Result<RawReply> CallAndWait(const PortPtr& from, Node to, v1::Method method,
+  Result<RawReply> CallAndWait(const PortPtr& from, Callee to, v1::Method method,
                                const google::protobuf::MessageLite& request, Payload payload,
                                Deadline deadline);
 
