@@ -9,21 +9,25 @@ import time
 from isolated import side_by_side
 
 SECONDS = 200.0
-FILLING = 2992  # Most records cross the edge of a page, where the kernel splits a write.
-RECORD = struct.Struct(f"<II{FILLING}s")  # writer, number, filling
+# Writer, number and filling. Most long records cross the edge of a page, where the kernel splits a
+# write. A file of short ones begins in its inode and moves to a chunk.
+RECORDS = {"short": struct.Struct("<II56s"), "long": struct.Struct("<II2992s")}
 COUNTER = struct.Struct("<II")    # value, who wrote it
 
 
 def appends_of_both_are_all_there(handovers):
     """No record is lost or torn, and those of one writer are in order."""
-    count = handovers.count // 2
+    for name, record in RECORDS.items():
+        _append_on_both(handovers, name, record, (handovers.count + 3) // 4)
 
+
+def _append_on_both(handovers, name, record, count):
     def append(writer, directory):
-        seconds, fill = [], bytes([writer]) * FILLING
-        file = os.open(directory / "log", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+        seconds, fill = [], _filling(record, writer)
+        file = os.open(directory / name, os.O_WRONLY | os.O_APPEND | os.O_CREAT)
         for number in range(count):
             began = time.perf_counter()
-            assert os.write(file, RECORD.pack(writer, number, fill)) == RECORD.size
+            assert os.write(file, record.pack(writer, number, fill)) == record.size
             seconds.append(time.perf_counter() - began)
         os.close(file)
         return seconds
@@ -31,15 +35,19 @@ def appends_of_both_are_all_there(handovers):
     for seconds in _on_both(append, handovers.directories):
         handovers.seconds += seconds
     for directory in handovers.directories:
-        _check_records((directory / "log").read_bytes(), count)
+        _check_records((directory / name).read_bytes(), record, count)
 
 
-def _check_records(data, count):
-    assert len(data) == 2 * count * RECORD.size, \
-        f"{len(data)} bytes, {2 * count * RECORD.size} were written"
+def _filling(record, writer):
+    return bytes([writer]) * (record.size - 8)
+
+
+def _check_records(data, record, count):
+    assert len(data) == 2 * count * record.size, \
+        f"{len(data)} bytes, {2 * count * record.size} were written"
     following = [0, 0]
-    for place, (writer, number, fill) in enumerate(RECORD.iter_unpack(data)):
-        assert writer < 2 and fill == bytes([writer]) * FILLING, f"record {place} is torn"
+    for place, (writer, number, fill) in enumerate(record.iter_unpack(data)):
+        assert writer < 2 and fill == _filling(record, writer), f"record {place} is torn"
         assert number == following[writer], \
             f"record {place}: {number} of writer {writer}, expected {following[writer]}"
         following[writer] += 1

@@ -123,6 +123,11 @@ void FakeMetadata::DropSessions() {
   EndSession();
 }
 
+uint64_t FakeMetadata::TakeRequestsToRead() {
+  absl::MutexLock lock(&mu_);
+  return std::exchange(requests_to_read_, 0);
+}
+
 void FakeMetadata::RefuseLeases() {
   absl::MutexLock lock(&mu_);
   leases_ = false;

@@ -43,6 +43,8 @@ class FakeMetadata {
   void KeepNothingInInodes();
   // Others are always at it: nobody gets a lease from now on.
   void RefuseLeases();
+  // Returns how often attributes were asked for with `to_read` since the last call.
+  uint64_t TakeRequestsToRead();
   // Another mount wants what this one has a lease on. True: it has answered, with `answer`.
   bool Recall(uint64_t inode, v1::LeaseMode keep, v1::RecallAnswer* answer = nullptr);
   // The same, but nobody waits for the answer: its number.
@@ -126,6 +128,7 @@ class FakeMetadata {
   std::optional<int64_t> time_;  // seconds
   bool near_full_ = false;
   bool hides_contents_ = false;
+  uint64_t requests_to_read_ = 0;
   bool inline_files_ = true;
   uint64_t next_inode_ = 2;
   uint64_t changes_run_ = 0;

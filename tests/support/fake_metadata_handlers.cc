@@ -204,6 +204,7 @@ Result<v1::EntryResponse> FakeMetadata::Lookup(const v1::LookupRequest& request)
 
 Result<v1::EntryResponse> FakeMetadata::GetAttributes(const v1::GetAttributesRequest& request) {
   ASSIGN_OR_RETURN(v1::InodeRecord * inode, Find(request.inode()));
+  if (request.to_read()) ++requests_to_read_;
   v1::EntryResponse entry = Answer(*inode);
   if (hides_contents_ && entry.has_file()) entry.mutable_file()->Clear();
   return entry;

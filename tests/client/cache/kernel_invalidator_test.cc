@@ -126,6 +126,19 @@ TEST_F(KernelAttributesTest, AreToldOfSoManyInodesOnlyAtATime) {
       << "the other has forgotten by itself";
 }
 
+// The wait ends by itself after 50 ms, so only its least length can be asserted.
+TEST_F(KernelAttributesTest, ATruncationWaitsForASizeThatIsBeingRaised) {
+  KernelPages pages(kToldFile);
+  pages.OnForeignResize();
+  invalidator_.BeforeReportingSize(pages, [&] {
+    const BootTime began = SystemClock().Now();
+    pages.AwaitRaisedSize();
+    EXPECT_GE(SystemClock().Now() - began, std::chrono::milliseconds(40));
+    return uint64_t{100};
+  });
+  EXPECT_THAT(kernel_.Sizes(), ElementsAre(100));
+}
+
 }  // namespace
 
 }  // namespace cairn::client

@@ -234,9 +234,11 @@ TEST_F(LeasedTest, RuleL2AStatInsistsOnALeaseOnlyIfTheFileIsOpen) {
   ForgetRoundTrips();
   EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
   EXPECT_GT(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
+  EXPECT_GT(cluster_.metadata().TakeRequestsToRead(), 0u);
   Close(std::move(file));
   ForgetRoundTrips();
   EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
+  EXPECT_EQ(cluster_.metadata().TakeRequestsToRead(), 0u);
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
 }
 
