@@ -13,6 +13,11 @@
 
 namespace cairn {
 
+// Only the pieces of a chunk that is new to its member have no epoch, and the last piece has one.
+inline bool IsHalfCopy(const ChunkInfo& info) {
+  return info.version.epoch == Epoch();
+}
+
 // Thread-safe.
 class BlockRepair {
  public:

@@ -331,6 +331,7 @@ Status MemberComparer::CompareNow(ChunkId id) {
     // A block that is damaged here must not be passed on as a hole, nor the member's older one be
     // taken for it: without a good copy the catch-up fails, and is tried again later.
     if (status.code() != ErrorCode::kCorruption || mended) return status;
+    member_answer_ = OkStatus();  // A member that fetches the chunk also meets the damage here.
     RETURN_IF_ERROR(
         repair_.RepairRange(group_->id, group_->epoch, id, {0, kMaxChunkSize / kBlockSize}));
   }
@@ -355,6 +356,10 @@ Status MemberComparer::CompareHeld(ChunkId id) {
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, context_.store.Blocks(id));
   if (!own.has_value()) {
     RETURN_IF_ERROR(RemoveThere(id));
+  } else if (IsHalfCopy(own->info) && group_->IsActive(member_)) {
+    // The blocks that are missing here must not be emptied there (rule C10).
+    RETURN_IF_ERROR(context_.store.Drop(id));
+    RETURN_IF_ERROR(repair_.CopyMissing(*group_, id, member_));
   } else {
     ASSIGN_OR_RETURN(const auto theirs, ListBlocksThere(id));
     RETURN_IF_ERROR(CopyDifferences(*own, theirs));

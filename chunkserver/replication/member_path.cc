@@ -281,8 +281,8 @@ Status MemberPath::Install(const InstallBlocksCall& call) {
   if (request.remove()) return context_.store.Drop(install.info.id);
   install.chunk_size = request.chunk_size();
   install.ordered = standing.role != OwnRole::kSyncing;
-  if (install.ordered && install.info.version.epoch == Epoch()) {
-    RETURN_IF_ERROR(FetchIfMissing(*standing.group, install.info.id));
+  if (install.ordered && IsHalfCopy(install.info)) {
+    return FetchIfMissing(*standing.group, install.info.id);
   }
   install.first_block = request.first_block();
   install.data = call.payload().bytes();
@@ -295,12 +295,13 @@ Status MemberPath::Install(const InstallBlocksCall& call) {
   return context_.store.InstallBlocks(install);
 }
 
-// A piece without an epoch is one of several for a chunk that this member lacks. Should the copy
-// break off, an active member may lead next, and its missing blocks would pass for holes (rule
-// C10).
+// Should a copy break off, an active member may lead next, and the blocks that it has not got yet
+// would pass for holes (rule C10). So it fetches the chunk whole and ignores the pieces.
 Status MemberPath::FetchIfMissing(const Group& group, ChunkId id) {
   ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, context_.store.Info(id));
-  return here.has_value() ? OkStatus() : repair_.CopyMissing(group, id, *group.primary());
+  if (here.has_value() && !IsHalfCopy(*here)) return OkStatus();
+  if (here.has_value()) RETURN_IF_ERROR(context_.store.Drop(id));
+  return repair_.CopyMissing(group, id, *group.primary());
 }
 
 // A removal or a trim that came here first must not be undone (rule C9).

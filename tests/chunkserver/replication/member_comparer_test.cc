@@ -80,18 +80,58 @@ TEST(RuleC10, AnActiveMemberGetsAChunkThatItLacksWhole) {
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
   ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('c'), 2)->code(), ErrorCode::kOk);
   ASSERT_TRUE(cluster.store(kC).Drop(kChunk).ok());
-  std::vector<uint32_t> blocks_before_install;
+  const ChunkVersion version = (*cluster.store(kB).Info(kChunk))->version;
+  std::vector<ChunkInfo> before_install;
   cluster.store(kC).OnInstall([&] {
     const std::optional<ChunkInfo> info = *cluster.store(kC).Info(kChunk);
-    if (info.has_value()) blocks_before_install.push_back(info->present_blocks);
+    if (info.has_value()) before_install.push_back(*info);
   });
   cluster.Kill(kA);
   cluster.SetGroup({{kB}, {kC}});
   cluster.WaitReady(kB);
 
-  for (const uint32_t blocks : blocks_before_install) EXPECT_EQ(blocks, 2u);
+  ASSERT_EQ(before_install.size(), 1u);
+  EXPECT_EQ(before_install[0].present_blocks, 2u);
+  EXPECT_EQ(before_install[0].version, version);
   EXPECT_EQ(cluster.store(kC).Bytes(kChunk), cluster.store(kB).Bytes(kChunk));
-  EXPECT_EQ((*cluster.store(kC).Info(kChunk))->version, (*cluster.store(kB).Info(kChunk))->version);
+}
+
+// A server of release 0.1 installs the first piece as it comes.
+TEST(RuleC10, ANewPrimaryReplacesTheHalfCopyThatItHas) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}, {kC}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a') + Block('b'), 1)->code(), ErrorCode::kOk);
+  BlockInstall half;
+  half.info = **cluster.store(kB).Info(kChunk);
+  half.info.version = {Epoch(), UINT64_MAX};
+  half.group = kGroup;
+  half.chunk_size = kTestChunkSize;
+  half.absent_blocks = {1};
+  ASSERT_TRUE(cluster.store(kB).InstallBlocks(half).ok());
+  cluster.Kill(kA);
+  cluster.SetGroup({{kB}, {kC}});
+  cluster.WaitReady(kB);
+
+  EXPECT_EQ(cluster.store(kB).Bytes(kChunk), Block('a') + Block('b'));
+  EXPECT_EQ(cluster.store(kC).Bytes(kChunk), Block('a') + Block('b'));
+}
+
+TEST(RuleC10, AMemberIsNotReportedForABadBlockOfItsPrimary) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}, {kC}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('c'), 2)->code(), ErrorCode::kOk);
+  ASSERT_TRUE(cluster.store(kC).Drop(kChunk).ok());
+  cluster.store(kB).Corrupt(kChunk, 2);
+  cluster.store(kB).SealAll();  // Each try of the takeover then lists all chunks once.
+  cluster.Kill(kA);
+  const int lists = cluster.store(kC).list_count();
+  cluster.SetGroup({{kB}, {kC}});
+
+  ASSERT_TRUE(Eventually([&] { return cluster.store(kC).list_count() >= lists + 4; }));
+  EXPECT_TRUE(cluster.reports().empty());
 }
 
 }  // namespace
