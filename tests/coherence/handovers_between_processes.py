@@ -12,13 +12,14 @@ SECONDS = 200.0
 # Writer, number and filling. Most long records cross the edge of a page, where the kernel splits a
 # write. A file of short ones begins in its inode and moves to a chunk.
 RECORDS = {"short": struct.Struct("<II56s"), "long": struct.Struct("<II2992s")}
+LEAST_RECORDS = 40  # So many short ones of each writer outgrow the inode.
 COUNTER = struct.Struct("<II")    # value, who wrote it
 
 
 def appends_of_both_are_all_there(handovers):
     """No record is lost or torn, and those of one writer are in order."""
     for name, record in RECORDS.items():
-        _append_on_both(handovers, name, record, (handovers.count + 3) // 4)
+        _append_on_both(handovers, name, record, max(handovers.count // 4, LEAST_RECORDS))
 
 
 def _append_on_both(handovers, name, record, count):

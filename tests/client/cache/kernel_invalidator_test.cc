@@ -127,7 +127,7 @@ TEST_F(KernelAttributesTest, AreToldOfSoManyInodesOnlyAtATime) {
 }
 
 // The wait ends by itself after 50 ms, so only its least length can be asserted.
-TEST_F(KernelAttributesTest, ATruncationWaitsForASizeThatIsBeingRaised) {
+TEST_F(KernelAttributesTest, AwaitRaisedSizeWaitsWhileASizeIsBeingRaised) {
   KernelPages pages(kToldFile);
   pages.OnForeignResize();
   invalidator_.BeforeReportingSize(pages, [&] {
