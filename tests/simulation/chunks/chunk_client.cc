@@ -332,7 +332,10 @@ void ChunkClient::ReadEverything(std::function<void()> then) {
   done_ = false;
   if (!has_session()) BeginAnew();
   world_.fibers.Start(domain_, [this, then = std::move(then)] {
-    for (const InodeId inode : truth_.Live()) {
+    // It holds the files, so that none goes with a session whose fence passes meanwhile.
+    const std::vector<InodeId> files = truth_.Live();
+    for (const InodeId inode : files) truth_.file(inode).holders.insert(session_);
+    for (const InodeId inode : files) {
       for (uint32_t index = 0; index < static_cast<uint32_t>(world_.plan.chunks); ++index) {
         Read({inode, index}, 0, 6);
         Read({inode, index}, 62, 5);
