@@ -53,6 +53,7 @@ struct ChunkPlan {
 
   Time scrub{};       // within so long everything is read once
   int passing = 0;    // of 1000 looks at blocks, so many meet a mismatch that passes
+  int stalls = 0;     // of 1000 writes, so many wait for the disk for seconds
   Time cold_after{};  // nobody writes to every second file any more, so that it is sealed; 0: never
 
   // Around this much time between two faults of a kind; 0: none.

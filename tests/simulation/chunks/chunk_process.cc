@@ -113,7 +113,7 @@ void ChunkProcess::Open() {
 
 void ChunkProcess::StartReplication() {
   slow_ = std::make_unique<SlowStore>(
-      *store_, disk_, random_, world_.plan.disk_latency, world_.plan.passing,
+      *store_, disk_, random_, world_.plan.disk_latency, world_.plan.passing, world_.plan.stalls,
       [this](const ChunkWrite& write) { written_(facts_.server, write); });
   table_ = std::make_unique<GroupTable>(clock_);
   metaserver_ = std::make_unique<MetaserverTie>(wires_, port_);

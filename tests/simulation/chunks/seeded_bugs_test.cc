@@ -23,6 +23,7 @@ constexpr uint64_t kRareBudget =
 enum class Runs {
   kUsual,
   kOneChunk,   // all clients use one chunk, and primaries die
+  kStalls,     // the same, and now and then a write waits for its disk beyond the next epoch
   kSessions,   // sessions end all the time, few notice, and servers are out of reach for a while
   kCutServers  // servers are cut off for longer than their leases, and nothing else happens
 };
@@ -46,7 +47,8 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   plan.chunks = 1;
   plan.groups = 1;
   plan.think_time = 2ms;
-  if (bug.runs == Runs::kOneChunk) {
+  if (bug.runs == Runs::kOneChunk || bug.runs == Runs::kStalls) {
+    if (bug.runs == Runs::kStalls) plan.stalls = 30;
     plan.disk_latency = 3ms;
     plan.max_delay = 10ms;
     every(ChunkFault::kKill, 4s);
@@ -113,7 +115,7 @@ const Bug kBugs[] = {
     {"C5HoleInIndex", ReplicationBug::kNone, ChunkBug::kHoleInIndex, kRareBudget},
     {"C6TakeOverWithoutLook", ReplicationBug::kTakeOverWithoutLook},
     {"C6BarrierIgnored", ReplicationBug::kBarrierIgnored, ChunkBug::kNone, kRareBudget,
-     Runs::kOneChunk},
+     Runs::kStalls},
     {"C7FailedMemberIgnored", ReplicationBug::kFailedMemberIgnored},
     {"C7GapApplied", ReplicationBug::kGapApplied, ChunkBug::kNone, kRareBudget, Runs::kOneChunk},
     {"C8RetryRunAgain", ReplicationBug::kRetryRunAgain, ChunkBug::kNone, kBudget, Runs::kOneChunk},
@@ -144,6 +146,10 @@ TEST(NoSeededChunkBugTest, NothingIsFound) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereAllUseOneChunk) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kOneChunk}, kBudget / 2));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereWritesStall) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kStalls}, kBudget));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereSessionsEndAllTheTime) {

@@ -28,6 +28,9 @@ auto SlowStore::Looking(Call call) {
 }
 
 Status SlowStore::Write(const ChunkWrite& write) {
+  if (stalls_ > 0 && random_.Chance(stalls_)) {
+    Fibers::Current()->Sleep(random_.Between(Time(1s), Time(6s)));
+  }
   return Slowly(1, [&] {
     Status status = below_.Write(write);
     if (status.ok()) written_(write);

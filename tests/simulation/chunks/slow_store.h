@@ -17,12 +17,13 @@ class SlowStore final : public ChunkStore {
   // Of 1000 times that blocks are looked at for repair or scrub, `passing` meet a mismatch that is
   // gone when they look again.
   SlowStore(ChunkStore& below, ChunkDisk& disk, Random& random, Time latency, int passing,
-            std::function<void(const ChunkWrite&)> written)
+            int stalls, std::function<void(const ChunkWrite&)> written)
       : below_(below),
         disk_(disk),
         random_(random),
         latency_(latency),
         passing_(passing),
+        stalls_(stalls),
         written_(std::move(written)) {}
 
   Status Write(const ChunkWrite& write) override;
@@ -68,6 +69,7 @@ class SlowStore final : public ChunkStore {
   Random& random_;
   const Time latency_;
   const int passing_;
+  const int stalls_;
   const std::function<void(const ChunkWrite&)> written_;
 };
 
