@@ -71,15 +71,19 @@ TEST(RuleC6, HalfACopyOnAnActiveMemberHasAVersionOfItsOwn) {
   EXPECT_EQ((*cluster.store(kC).Info(kChunk))->version, version);
 }
 
-// Should the copy break off, this member may lead next. It would empty the blocks that it lacks on
-// the others.
-TEST(RuleC10, AnActiveMemberGetsAChunkThatItLacksWhole) {
-  ReplicationCluster cluster;
+void WriteTwoPiecesAndDropThemAtC(ReplicationCluster& cluster) {
   cluster.SetGroup({{kA}, {kB}, {kC}});
   cluster.WaitReady(kA);
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
   ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('c'), 2)->code(), ErrorCode::kOk);
   ASSERT_TRUE(cluster.store(kC).Drop(kChunk).ok());
+}
+
+// Should the copy break off, this member may lead next. It would empty the blocks that it lacks on
+// the others.
+TEST(RuleC10, AnActiveMemberGetsAChunkThatItLacksWhole) {
+  ReplicationCluster cluster;
+  ASSERT_NO_FATAL_FAILURE(WriteTwoPiecesAndDropThemAtC(cluster));
   const ChunkVersion version = (*cluster.store(kB).Info(kChunk))->version;
   std::vector<ChunkInfo> before_install;
   cluster.store(kC).OnInstall([&] {
@@ -119,11 +123,7 @@ TEST(RuleC10, ANewPrimaryReplacesTheHalfCopyThatItHas) {
 
 TEST(RuleC10, AMemberIsNotReportedForABadBlockOfItsPrimary) {
   ReplicationCluster cluster;
-  cluster.SetGroup({{kA}, {kB}, {kC}});
-  cluster.WaitReady(kA);
-  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
-  ASSERT_EQ(cluster.Write(kA, kChunk, 2 * kBlockSize, Block('c'), 2)->code(), ErrorCode::kOk);
-  ASSERT_TRUE(cluster.store(kC).Drop(kChunk).ok());
+  ASSERT_NO_FATAL_FAILURE(WriteTwoPiecesAndDropThemAtC(cluster));
   cluster.store(kB).Corrupt(kChunk, 2);
   cluster.store(kB).SealAll();  // Each try of the takeover then lists all chunks once.
   cluster.Kill(kA);
