@@ -40,7 +40,10 @@ class LeasedTest : public MountTest {
     if (!entry.has_value()) ExpectCode(entry.error(), ErrorCode::kNotFound);
     return entry.has_value();
   }
-  void AwaitCommitted() { ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 1)); }
+  // The metaserver's count of requests would not tell whether the mount has taken the reply.
+  void AwaitCommitted() {
+    ASSERT_TRUE(mount_->FlushAll(Deadline::After(std::chrono::seconds(10))).ok());
+  }
 };
 
 TEST_F(LeasedTest, AMountAloneAsksOnce) {
