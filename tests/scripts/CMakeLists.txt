@@ -5,7 +5,8 @@ add_test(NAME check_tree_self_test COMMAND ${Python3_EXECUTABLE} ${check_tree} -
 set_tests_properties(check_tree check_tree_self_test PROPERTIES LABELS ci TIMEOUT 60)
 add_test(NAME health_codes
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/health_codes_test.py)
-set_tests_properties(health_codes PROPERTIES LABELS ci TIMEOUT 60)
+add_test(NAME bench_compare COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/bench_compare_test.py)
+set_tests_properties(health_codes bench_compare PROPERTIES LABELS ci TIMEOUT 60)
 
 # Transcripts of the Raft core.
 cairn_test(cairn_raft_script_test
