@@ -17,9 +17,13 @@ cairn_library(cairn_metadata
           store/memory_store.cc store/state_home.cc store/view_rows.cc operations/command_table.cc
           operations/raise_cluster_version.cc operations/remove_export.cc operations/required_version.cc
           operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
-          operations/restore.cc
+          operations/restore.cc operations/commit_changes.cc service/delegation_grants.cc
+          service/metadata_delegations.cc sessions/lease_delegations.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
+# tests/simulation/delegation replaces these with copies that have seeded bugs, so each is an object of its own.
+set_source_files_properties(operations/commit_changes.cc service/delegation_grants.cc service/metadata_service.cc
+                            sessions/lease_delegations.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Cluster: membership, placement, administration.
 cairn_library(cairn_metacluster
   SOURCES cluster/chunk_check.cc cluster/chunk_inspector.cc cluster/chunk_remover.cc

@@ -89,6 +89,9 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
     leadership_ = std::move(observer);
   }
   std::optional<uint64_t> HashAt(LogIndex mark) const override { return marks_.At(mark); }
+  bool HasRoomFor(uint64_t bytes) override {
+    return reserve_ == nullptr || reserve_->Writable().available_bytes >= bytes;
+  }
   bool IsBorn() override { return born_; }
   Status Stop() override;
 

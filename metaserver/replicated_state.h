@@ -69,6 +69,12 @@ class ReplicatedState {
     return std::nullopt;
   }
 
+  // Returns whether the state may grow by so much before the disk's reserve is reached.
+  virtual bool HasRoomFor(uint64_t bytes) {
+    (void)bytes;
+    return true;
+  }
+
   // False until FoundCluster has been applied.
   virtual bool IsBorn() = 0;
   // Everything applied is durable on return, unless an error says why not; nothing is proposed

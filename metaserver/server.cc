@@ -297,7 +297,7 @@ void RunningMetaserver::MakeServices() {
       [this] { return BackupService::Group{group_->List().cluster_id(), group_->membership()}; });
   backups_->Register(services_);
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });
-  gate_ = MakeServiceGate(services_, *state_);
+  gate_ = MakeServiceGate(services_, *state_, leases_.get());
 }
 
 void RunningMetaserver::Observe() {

@@ -9,5 +9,6 @@ cairn_library(cairn_namespace_operations
           operations/parents.cc operations/release_orphan.cc operations/remove_directory.cc
           operations/remove_orphan.cc operations/rename.cc operations/set_attributes.cc operations/set_xattr.cc
           operations/sparse_chunks.cc operations/unlink.cc operations/unnamed.cc operations/xattrs.cc rows/overlay.cc
-          rows/rows.cc rows/schema.cc rows/state_hash.cc rows/transaction.cc
+          rows/rows.cc rows/schema.cc rows/state_hash.cc rows/transaction.cc operations/delegable.cc
+          operations/queries.cc
   DEPS cairn_namespace)

@@ -23,4 +23,8 @@ inline constexpr uint64_t kMaxInlineBytes = kBlockSize;
 inline constexpr uint32_t kChunksOfNewFile = 16;
 inline constexpr uint32_t kMaxExtendChunks = 65536;
 
+// A mount queues at most so many bytes of changes under a delegation, and the leader keeps room
+// for them.
+inline constexpr uint64_t kMaxQueuedBytes = 8u << 20;
+
 }  // namespace cairn

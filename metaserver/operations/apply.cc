@@ -49,6 +49,8 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return EndExtend(command, txn);
     case v1::Command::kOpenTruncate:
       return OpenTruncate(command, txn);
+    case v1::Command::kCommitChanges:
+      return CommitChanges(command, txn);
     case v1::Command::kLock:
       return Lock(command, txn);
     case v1::Command::kCancelLock:

@@ -64,6 +64,9 @@ CommandTraits TraitsOf(const v1::Command& command) {
                                           {c.open_truncate().request().inode()}};
     case C::kSetLayout:           return {1, kChangesRows, nullptr, {c.set_layout().inode()}};
 
+    // The room for these changes was checked when the session got its delegation.
+    case C::kCommitChanges:       return {kDelegationsVersion, kNone, &c.commit_changes().id(), {}};
+
     // These free room.
     case C::kUnlink:              return {1, kNone, &c.unlink().id(), {c.unlink().parent()}};
     case C::kRemoveDirectory:     return {1, kNone, &c.remove_directory().id(),

@@ -13,6 +13,8 @@ namespace cairn {
 
 // Exports, and the certificate and export of a session.
 inline constexpr uint32_t kExportsVersion = 2;
+// Changes that a mount has made under a delegation.
+inline constexpr uint32_t kDelegationsVersion = 2;
 
 // The lowest cluster version in which all metaservers apply `command` alike.
 uint32_t RequiredVersion(const v1::Command& command);

@@ -218,7 +218,7 @@ Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
 }  // namespace
 
 bool BelongsInSnapshot(std::string_view key) {
-  constexpr std::string_view kLettersLeftOut = "sSRclLfkP";  // See store/schema.h.
+  constexpr std::string_view kLettersLeftOut = "sSRclLfkPw";  // See rows/schema.h.
   return !key.empty() && kLettersLeftOut.find(key.front()) == std::string_view::npos;
 }
 

@@ -184,6 +184,8 @@ void MetadataService::OpenSettled(const v1::OpenRequest& request, const EntryDon
       sessions_.RegisterOpen(session, id, [this, request, done] { OpenInode(request, done); });
   if (registered == OpenResult::kDeferred) return;
   if (registered != OpenResult::kRegistered) return done(Refusal(registered));
+  // A session that got the file just now would remove it without naming this holder (rule C11).
+  if (leases_.DeferIfDelegated(session, {id}, [=, this] { OpenInode(request, done); })) return;
   if ((request.flags() & O_TRUNC) == 0) return done(StillThere(request));
   v1::Command command;
   *command.mutable_open_truncate()->mutable_request() = request;

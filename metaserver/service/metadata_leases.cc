@@ -130,6 +130,7 @@ void MetadataService::Listen(Call<v1::ListenRequest, v1::ListenResponse> call) {
     news.set_term(term.value);
     news.set_reclaim(!sessions_.IsReclaimed(session));
     news.set_near_full(space_.NearFull());
+    news.set_may_delegate(IsTrusted(call.peer()) && grants_.MayDelegate(session));
     call.Reply(news);
   };
   notices_.Listen(session, patience, {std::move(answer), [call] { return call.IsAbandoned(); }});
@@ -172,8 +173,10 @@ void MetadataService::RestoreLeases(Term term) {
                                    return true;
                                  });
   }
+  auto delegated = LoadDelegated(*view);
+  if (status.ok() && !delegated) status = delegated.error();
   if (!status.ok()) LOG_ERROR("leases not known error={}", status);
-  leases_.Restore(term, readers, writers);
+  leases_.Restore(term, readers, writers, std::move(delegated).value_or(decltype(writers)()));
 }
 
 // Its fence is no later than the newest there is.

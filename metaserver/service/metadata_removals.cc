@@ -10,7 +10,7 @@ namespace cairn {
 
 namespace {
 
-constexpr int kMostLooksAtVictim = 3;
+constexpr int kMostLooksAtVictim = 64;
 
 // What a name stands for now; 0 if for nothing, or if that cannot be told: apply looks again.
 InodeId VictimOf(const ReadView& view, uint64_t parent, std::string_view name) {
@@ -78,13 +78,14 @@ void MetadataService::RemoveName(SessionId session, InodeId parent, const std::s
   const InodeId victim = VictimOf(*state_.View(), parent.value, name);
   std::vector<InodeId> changed = others;
   changed.push_back(victim);
-  leases_.BeginChange(
+  leases_.BeginRemoval(
       session, changed, [=, this, command = std::move(command)](auto change) mutable {
         // Another may have come under either name while leases were recalled.
         const InodeId now = VictimOf(*state_.View(), parent.value, name);
         const bool same = now == victim && OthersChangedBy(*state_.View(), command) == others;
-        if (!same && tries_left > 0) {
+        if (!same) {
           change.reset();
+          if (tries_left == 0) return done(Fail(ErrorCode::kBusy, "the name keeps changing"));
           return RemoveName(session, parent, name, std::move(command), tries_left - 1, done);
         }
         Remove(now, std::move(command), [=, this](Result<v1::RemovedResponse> response) {
@@ -105,15 +106,8 @@ void MetadataService::RemoveDirectory(Call<v1::RemoveDirectoryRequest, v1::Remov
   *command.mutable_remove_directory() = call.request();
   const SessionId session(call.request().id().session());
   const InodeId parent(call.request().parent());
-  const InodeId victim = VictimOf(*state_.View(), parent.value, call.request().name());
-  Change(session, std::move(command), {victim},
-         [this, call, session, parent](auto outcome) {
-           if (!outcome) return call.Fail(outcome.error());
-           ForgetIfGone(InodeId(outcome->inode()));
-           Result<v1::RemovedResponse> response = RemovedAnswer(*outcome);
-           if (response) *response->add_also() = WitnessOf(session, parent);
-           call.Finish(response);
-         });
+  RemoveName(session, parent, call.request().name(), std::move(command), kMostLooksAtVictim,
+             [call](const auto& result) { call.Finish(result); });
 }
 
 // From the moment its holders are looked up until the name is gone, nobody new opens the victim.

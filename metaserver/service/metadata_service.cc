@@ -3,7 +3,8 @@
 #include <utility>
 
 #include "metaserver/service/reach.h"
-#include "namespace/operations/file_cuts.h"
+#include "namespace/delegation_bug.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
@@ -18,6 +19,43 @@ std::vector<InodeId> InodesIn(const Request& request) {
   if constexpr (requires { request.parent(); }) inodes.emplace_back(request.parent());
   if constexpr (requires { request.new_parent(); }) inodes.emplace_back(request.new_parent());
   return inodes;
+}
+
+// Returns the inodes that the reply depends on: those that the request names by number or by name.
+template <typename Request>
+std::vector<InodeId> InodesReadBy(ReplicatedState& state, const Request& request) {
+  std::vector<InodeId> inodes = InodesIn(request);
+  [[maybe_unused]] const auto add_named = [&](uint64_t parent, std::string_view name) {
+    if (DelegationBugIs(DelegationBug::kNameNotResolved)) return;
+    const auto entry = FindEntry(*state.View(), InodeId(parent), name);
+    if (entry && *entry) inodes.emplace_back((*entry)->inode());
+  };
+  if constexpr (requires { request.parent(); }) add_named(request.parent(), request.name());
+  if constexpr (requires { request.new_parent(); }) {
+    add_named(request.new_parent(), request.new_name());
+  }
+  return inodes;
+}
+
+std::vector<InodeId> InodesReadBy(ReplicatedState& state, const v1::ReadDirectoryRequest& request) {
+  std::vector<InodeId> inodes = InodesIn(request);
+  if (!request.attributes()) return inodes;
+  v1::ReadDirectoryRequest names = request;
+  names.set_attributes(false);
+  const auto listing = ListDirectory(*state.View(), names, /*may_read=*/true);
+  if (!listing) return inodes;
+  for (const v1::DirectoryEntry& entry : listing->entries()) inodes.emplace_back(entry.inode());
+  return inodes;
+}
+
+// The target of a symbolic link never changes.
+std::vector<InodeId> InodesReadBy(ReplicatedState&, const v1::ReadSymlinkRequest&) {
+  return {};
+}
+
+// A late access time recalls no lease, and so no delegation either. Its reply brings no lease then.
+std::vector<InodeId> InodesReadBy(ReplicatedState&, const v1::CommitWriteRequest& request) {
+  return TellsOnlyOfReading(request) ? std::vector<InodeId>() : InodesIn(request);
 }
 
 template <typename Request>
@@ -50,16 +88,35 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
 
 template <typename Request, typename Response, typename Run>
 void MetadataService::Serve(Dispatcher& dispatcher, v1::Method method, Run run) {
-  dispatcher.HandleRaw(method, [this, method](const std::shared_ptr<ServerCall>& call) {
-    Result<std::shared_ptr<ServerCall>> admitted = exports_.Admit(method, call);
-    admitted ? admitted_.Dispatch(method, *std::move(admitted)) : call->Fail(admitted.error());
+  dispatcher.HandleRaw(method, [this, method, run](const std::shared_ptr<ServerCall>& call) {
+    CheckAndRun<Request, Response>(method, call, run);
   });
-  admitted_.Handle<Request, Response>(method, [this, run](Call<Request, Response> call) {
-    if (IsTrusted(call.peer())) return run(std::move(call));
-    const Request& request = call.request();
-    const Status status = CheckReach(call.peer(), SessionIn(request), InodesIn(request));
-    status.ok() ? run(std::move(call)) : call.Fail(status);
-  });
+}
+
+template <typename Request, typename Response, typename Run>
+void MetadataService::CheckAndRun(v1::Method method, const std::shared_ptr<ServerCall>& call,
+                                  const Run& run) {
+  Result<std::shared_ptr<ServerCall>> admitted = exports_.Admit(method, call);
+  if (!admitted) return call->Fail(admitted.error());
+  const auto request = std::make_shared<Request>();
+  const std::string_view body = (*admitted)->body();
+  if (!request->ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return call->Fail(Status::Error(ErrorCode::kInvalidArgument, "the request does not parse as {}",
+                                    request->GetTypeName()));
+  }
+  const bool trusted = IsTrusted(call->peer());
+  if (!trusted) {
+    const Status reached = CheckReach(call->peer(), SessionIn(*request), InodesIn(*request));
+    if (!reached.ok()) return call->Fail(reached);
+  }
+  // An ordinary user has no delegation, whichever session the request names.
+  const SessionId session = trusted ? SessionIn(*request) : SessionId();
+  if (leases_.CountDelegations(/*except=*/session) > 0) {
+    // The delegate's changes may take the caller's rights away, so all is checked again.
+    const auto again = [=, this] { CheckAndRun<Request, Response>(method, call, run); };
+    if (leases_.DeferIfDelegated(session, InodesReadBy(state_, *request), again)) return;
+  }
+  run(Call<Request, Response>(*std::move(admitted), request));
 }
 
 template <typename Request, typename Response>
@@ -96,6 +153,7 @@ void MetadataService::Register(Dispatcher& dispatcher) {
   Serve(dispatcher, v1::METADATA_CLOSE, &S::Close);
   Serve(dispatcher, v1::METADATA_COMMIT_WRITE, &S::CommitWrite);
   Serve(dispatcher, v1::METADATA_EXTEND, &S::Extend);
+  Serve(dispatcher, v1::METADATA_COMMIT_CHANGES, &S::CommitChanges);
   Serve(dispatcher, v1::METADATA_READ_DIRECTORY, &S::ReadDirectory);
   Serve(dispatcher, v1::METADATA_READ_SYMLINK, &S::ReadSymlink);
   Serve(dispatcher, v1::METADATA_STATFS, &S::StatFs);
@@ -155,23 +213,6 @@ Result<v1::EntryResponse> MetadataService::EntryAnswer(SessionId session,
   ASSIGN_OR_RETURN(v1::EntryResponse response, LeasedEntry(session, InodeId(outcome.inode())));
   response.set_created(outcome.created());
   return response;
-}
-
-v1::EntryResponse EntryOf(v1::InodeRecord inode) {
-  v1::EntryResponse response;
-  response.mutable_attributes()->Swap(inode.mutable_attributes());
-  if (!inode.has_file()) return response;
-  auto cuts = KnownCuts(inode);
-  response.mutable_file()->Swap(inode.mutable_file());
-  response.mutable_file()->mutable_cuts()->Swap(&cuts);
-  return response;
-}
-
-v1::EntryResponse WithoutContents(v1::EntryResponse entry) {
-  if (entry.file().inline_data().empty()) return entry;
-  entry.mutable_file()->clear_inline_data();
-  entry.mutable_file()->clear_layout();
-  return entry;
 }
 
 v1::EntryResponse AsPeerMaySee(const PeerIdentity& peer, v1::EntryResponse entry) {

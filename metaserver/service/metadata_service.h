@@ -16,6 +16,7 @@
 #include "common/clock.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/service/cluster_view.h"
+#include "metaserver/service/delegation_grants.h"
 #include "metaserver/service/export_gate.h"
 #include "metaserver/service/peer_rights.h"
 #include "metaserver/service/removed_inodes.h"
@@ -23,6 +24,7 @@
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/notices.h"
 #include "metaserver/sessions/session_table.h"
+#include "namespace/operations/queries.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -90,6 +92,13 @@ class MetadataService {
   // The same, and answers with the inode as it is afterwards and with those in `also`.
   void ChangeEntry(SessionId session, v1::Command command, const std::vector<InodeId>& also,
                    EntryDone done);
+  // metadata_delegations.cc
+  using CommitChangesCall = Call<v1::CommitChangesRequest, v1::CommitChangesResponse>;
+  void CommitChanges(CommitChangesCall call);
+  void NoteCommittedChanges(const v1::CommitChangesRequest& request, const v1::Outcome& outcome);
+  void ReplyToCommitChanges(const CommitChangesCall& call, v1::CommitChangesResponse response);
+  void FailCommitChanges(const CommitChangesCall& call, const Status& cause);
+
   // metadata_names.cc
   void Lookup(Call<v1::LookupRequest, v1::EntryResponse> call);
   void MakeNode(Call<v1::MakeNodeRequest, v1::EntryResponse> call);
@@ -181,6 +190,9 @@ class MetadataService {
   template <typename Request, typename Response>
   void Serve(Dispatcher& dispatcher, v1::Method method,
              void (MetadataService::*handler)(Call<Request, Response>));
+  // Runs the handler once no other session has a delegation of what the request reads (rule L12).
+  template <typename Request, typename Response, typename Run>
+  void CheckAndRun(v1::Method method, const std::shared_ptr<ServerCall>& call, const Run& run);
   Status CheckReach(const PeerIdentity& peer, SessionId session,
                     const std::vector<InodeId>& inodes);
   // The session was heard, from a peer that may use it. kUnknownSession.
@@ -199,7 +211,7 @@ class MetadataService {
   PlacementGroups& groups_;
   TokenIssuer& tokens_;
   ExportGate exports_{state_, sessions_, tokens_};
-  Dispatcher admitted_;  // the handlers behind exports_
+  DelegationGrants grants_{state_, sessions_, leases_};
   RemovedInodes removed_;
   std::atomic<bool> leads_{false};
   mutable absl::Mutex mu_;
@@ -207,12 +219,7 @@ class MetadataService {
   std::map<SessionId, uint64_t> fenced_ ABSL_GUARDED_BY(mu_);
 };
 
-// An inode as clients see it.
-v1::EntryResponse EntryOf(v1::InodeRecord inode);
-// A small file's contents are left out, and the layout with them to tell so: whoever opens the file
-// gets it whole.
-v1::EntryResponse WithoutContents(v1::EntryResponse entry);
-// The same, unless `peer` may read the file.
+// Leaves out the contents of a small file, unless `peer` may read it.
 v1::EntryResponse AsPeerMaySee(const PeerIdentity& peer, v1::EntryResponse entry);
 template <typename Request>
 void FinishAsSeen(const Call<Request, v1::EntryResponse>& call, Result<v1::EntryResponse> entry) {

@@ -47,6 +47,10 @@ void MetadataService::Observe(const v1::Command& command, const v1::Outcome& out
       return sessions_.Add(SessionId(outcome.session()), UserOf(command.open_session()));
     case v1::Command::kCloseSession:
       return sessions_.Remove(SessionId(outcome.session()));
+    case v1::Command::kSetPool:
+    case v1::Command::kRemoveServer:
+      // New files may belong into another generation of a pool, which a mount learns with a grant.
+      return leases_.RecallAllDelegations([] {});
     case v1::Command::kCreate:
       if (!outcome.created()) return;  // the outcome of another request under the same number
       // Of one that was sent twice others may have the file by now.

@@ -11,7 +11,14 @@
 namespace cairn {
 namespace {
 
-void Serve(const Dispatcher& all, ReplicatedState& state, int method,
+// These name files by path or read them all, so they must see what mounts have queued (rule L12).
+bool ReadsFiles(int method) {
+  return method == v1::ADMIN_WHERE || method == v1::ADMIN_SET_LAYOUT ||
+         method == v1::ADMIN_SET_EXPORT || method == v1::ADMIN_CHECK_CHUNKS ||
+         method == v1::ADMIN_LIST_EXPORTS || method == v1::ADMIN_SAVE_SNAPSHOT;
+}
+
+void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, int method,
            std::shared_ptr<ServerCall> call) {
   const MethodTraits traits = TraitsOf(static_cast<v1::Method>(method));
   if (!traits.Allows(MethodTraits::kLocalUsers) && !IsTrusted(call->peer())) {
@@ -26,19 +33,23 @@ void Serve(const Dispatcher& all, ReplicatedState& state, int method,
           Status(ErrorCode::kUnavailable, "not founded: this metaserver has no cluster yet"));
     }
   }
+  if (leases != nullptr && ReadsFiles(method)) {
+    return leases->RecallAllDelegations(
+        [&all, method, call] { all.Dispatch(static_cast<v1::Method>(method), call); });
+  }
   all.Dispatch(static_cast<v1::Method>(method), std::move(call));
 }
 
 }  // namespace
 
-Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state) {
+Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases) {
   Dispatcher gate;
   const google::protobuf::EnumDescriptor* methods = v1::Method_descriptor();
   for (int i = 0; i < methods->value_count(); ++i) {
     const int number = methods->value(i)->number();
     gate.HandleRaw(static_cast<v1::Method>(number),
-                   [&all, &state, number](std::shared_ptr<ServerCall> call) {
-                     Serve(all, state, number, std::move(call));
+                   [&all, &state, leases, number](std::shared_ptr<ServerCall> call) {
+                     Serve(all, state, leases, number, std::move(call));
                    });
   }
   return gate;

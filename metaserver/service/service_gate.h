@@ -3,6 +3,7 @@
 #pragma once
 
 #include "metaserver/replicated_state.h"
+#include "metaserver/sessions/lease_table.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -10,7 +11,9 @@ namespace cairn {
 // Every method passes to `all`, but those of Metadata and Cluster are answered as MakeLeaderCall()
 // says, and with kUnavailable before a cluster is founded; METADATA_FIND_LEADER is anybody's. What
 // is not Metadata answers kPermission to an untrusted peer. `all` and `state` must outlive the
-// result.
-Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state);
+// result. An operator's request that reads files waits until the delegations in `leases` have
+// ended.
+Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state,
+                           LeaseTable* leases = nullptr);
 
 }  // namespace cairn

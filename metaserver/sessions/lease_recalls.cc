@@ -22,7 +22,11 @@ void LeaseTable::AskWriter(SessionId session, InodeId inode, bool settle, Told t
   bool asked = false;
   {
     absl::MutexLock lock(&mu_);
-    if (const auto found = objects_.find(inode); found != objects_.end()) {
+    if (const Holder* delegate = FindDelegate(inode, session)) {
+      const auto again = [=, this] { AskWriter(session, inode, settle, told); };
+      RecallDelegation(delegate->session, inode, again, ready);
+      asked = true;
+    } else if (const auto found = objects_.find(inode); found != objects_.end()) {
       for (Holder& holder : found->second.holders) {
         if (holder.session == session || holder.mode != v1::LEASE_WRITE) continue;
         Recall(inode, holder, settle ? v1::LEASE_READ : v1::LEASE_WRITE, told, ready);
@@ -58,6 +62,7 @@ void LeaseTable::RecallOldest(SessionId session, Ready& ready) {
     leases.splice(leases.end(), leases, leases.begin());
     Holder& holder = *Find(objects_.at(oldest), session);
     if (holder.mode == v1::LEASE_WRITE || holder.keeps == v1::LEASE_NONE) continue;
+    if (IsDelegated(holder)) continue;
     return Recall(oldest, holder, v1::LEASE_NONE, nullptr, ready);
   }
 }
@@ -112,6 +117,7 @@ std::vector<SessionId> LeaseTable::Tick() {
     ready.swap(left_over_);
     const BootTime now = clock_.Now();
     if (!held_back_.empty()) WakeHeldBack(ready);
+    FindSilentDelegates(to_shut_out);
     std::vector<uint64_t> void_ones;
     for (auto& [number, question] : questions_) {
       if (shut_out_.contains(question.holder)) continue;

@@ -35,6 +35,9 @@ bool LeaseTable::MayBegin(const Operation& operation, const Object& object) {
                (operation.flushes && holder.keeps == v1::LEASE_NONE &&
                 WaitsToFlush(object, holder.session));
       });
+  const bool shares = std::ranges::any_of(
+      object.changers, [&](SessionId changer) { return changer != operation.session; });
+  if (shares && (operation.removes || (object.removals > 0 && !operation.flushes))) return false;
   return clear && !object.alone && (!operation.alone || object.changers.empty());
 }
 
@@ -60,13 +63,17 @@ void LeaseTable::Abandon() {
   for (const auto& [number, question] : std::exchange(questions_, {})) {
     if (question.told) left_over_.push_back([told = question.told] { told(v1::RecallAnswer()); });
   }
+  for (auto& [session, delegation] : std::exchange(delegations_, {})) {
+    left_over_.insert(left_over_.end(), delegation.waiters.begin(), delegation.waiters.end());
+  }
   sessions_.clear();
   shut_out_.clear();
   strangers_.clear();
 }
 
 void LeaseTable::Restore(Term term, const std::vector<SessionId>& readers,
-                         const std::vector<std::pair<SessionId, InodeId>>& writers) {
+                         const std::vector<std::pair<SessionId, InodeId>>& writers,
+                         const std::vector<std::pair<SessionId, InodeId>>& delegated) {
   Abandon();
   absl::MutexLock lock(&mu_);
   // An answer to a recall of an earlier term must not be taken for one of this.
@@ -74,6 +81,7 @@ void LeaseTable::Restore(Term term, const std::vector<SessionId>& readers,
   strangers_ = {readers.begin(), readers.end()};
   strangers_until_ = clock_.Now() + timing::kMountLeaseEnded;
   for (const auto& [session, inode] : writers) Put(session, inode, v1::LEASE_WRITE);
+  for (const auto& [session, inode] : delegated) RestoreDelegation(session, inode);
 }
 
 v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode) {
@@ -103,7 +111,7 @@ v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode, Ready& ready) 
         !std::all_of(object.changers.begin(), object.changers.end(), is_own) ||
         std::any_of(object.holders.begin(), object.holders.end(),
                     [](const Holder& holder) { return holder.mode == v1::LEASE_WRITE; });
-    if (taken) return v1::LEASE_NONE;
+    if (taken || FindDelegate(inode, session) != nullptr) return v1::LEASE_NONE;
   }
   const bool many = leases->second.size() >= 2 * most_leases_;  // it does not answer, or writes all
   if (!many) Put(session, inode, v1::LEASE_READ);
@@ -123,9 +131,13 @@ v1::LeaseMode LeaseTable::ModeOf(SessionId session, InodeId inode) const {
 
 void LeaseTable::BeginChange(SessionId session, std::vector<InodeId> inodes,
                              std::function<void(Change)> go) {
-  std::sort(inodes.begin(), inodes.end());
-  inodes.erase(std::unique(inodes.begin(), inodes.end()), inodes.end());
   Begin({.session = session, .inodes = std::move(inodes), .go = std::move(go)});
+}
+
+void LeaseTable::BeginRemoval(SessionId session, std::vector<InodeId> inodes,
+                              std::function<void(Change)> go) {
+  std::erase(inodes, InodeId(0));  // It stands for an absent name, which all removals would share.
+  Begin({.session = session, .inodes = std::move(inodes), .removes = true, .go = std::move(go)});
 }
 
 void LeaseTable::BeginCommit(SessionId session, InodeId inode, std::function<void(Change)> go) {
@@ -142,6 +154,9 @@ void LeaseTable::BeginWriting(SessionId session, InodeId inode, bool flushes,
 }
 
 void LeaseTable::Begin(Operation begun) {
+  std::vector<InodeId>& inodes = begun.inodes;
+  std::sort(inodes.begin(), inodes.end());
+  inodes.erase(std::unique(inodes.begin(), inodes.end()), inodes.end());
   auto operation = std::make_shared<Operation>(std::move(begun));
   Ready ready;
   {
@@ -169,6 +184,7 @@ void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {
       return;
     }
     object.changers.push_back(operation->session);
+    object.removals += operation->removes ? 1 : 0;
     object.alone = object.alone || operation->alone;
   }
   Through(operation, ready);
@@ -190,6 +206,10 @@ void LeaseTable::Wake(InodeId inode, Ready& ready) {
       return;
     }
     const OperationPointer operation = object.queue.front();
+    if (const Holder* delegate = FindDelegate(inode, operation->session)) {
+      delegations_.at(delegate->session).blocked.insert(inode);
+      return RecallDelegation(delegate->session, inode, nullptr, ready);
+    }
     if (!MayBegin(*operation, object)) {
       for (Holder& holder : object.holders) {
         if (holder.session == operation->session || holder.keeps == v1::LEASE_NONE) continue;
@@ -199,6 +219,7 @@ void LeaseTable::Wake(InodeId inode, Ready& ready) {
     }
     object.queue.pop_front();
     object.changers.push_back(operation->session);
+    object.removals += operation->removes ? 1 : 0;
     object.alone = operation->alone;
     ++operation->begun;
     Advance(operation, ready);
@@ -214,6 +235,7 @@ void LeaseTable::End(const Operation& operation, uint64_t reign) {
       Object& object = objects_.at(inode);
       object.changers.erase(
           std::find(object.changers.begin(), object.changers.end(), operation.session));
+      object.removals -= operation.removes ? 1 : 0;
       if (object.changers.empty()) object.alone = false;
       Wake(inode, ready);
     }
@@ -317,6 +339,7 @@ void LeaseTable::Drop(SessionId session) {
       sessions_.erase(leases);
       for (const InodeId inode : inodes) Lower(session, inode, v1::LEASE_NONE, ready);
     }
+    EndDelegation(session, ready);
   }
   Run(ready);
 }

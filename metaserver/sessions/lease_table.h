@@ -45,7 +45,8 @@ class LeaseTable {
   // holds nothing (Admit) or cannot use it any more, changes wait (rule M8). Writers are known from
   // rows; one that was shut out is to be dropped like any other.
   void Restore(Term term, const std::vector<SessionId>& readers,
-               const std::vector<std::pair<SessionId, InodeId>>& writers);
+               const std::vector<std::pair<SessionId, InodeId>>& writers,
+               const std::vector<std::pair<SessionId, InodeId>>& delegated = {});
 
   // A lease to read, for an answer whose view is taken after this call. LEASE_NONE: somebody else
   // writes or changes it, or the session does not answer its recalls. A writer keeps what it has.
@@ -56,9 +57,12 @@ class LeaseTable {
   using Change = std::shared_ptr<void>;
   // `go` runs once nobody else has a lease on any of them; at once if nobody has.
   void BeginChange(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go);
-  // The same to bring out what `session` wrote. It goes ahead of whoever waits for the session's
-  // lease, which is let go only when this is done (rule L4); of two that wait for each other, the
-  // newer.
+  // The same for a change that finds some of `inodes` by name. No other session's change of them
+  // is under way meanwhile, so the names stand for what `go` sees.
+  void BeginRemoval(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go);
+  // As BeginChange, to bring out what `session` wrote. It goes ahead of whoever waits for the
+  // session's lease, which is let go only when this is done (rule L4); of two that wait for each
+  // other, the newer.
   void BeginCommit(SessionId session, InodeId inode, std::function<void(Change)> go);
   // As BeginChange, and nobody else's change is under way: after it `session` may be made the
   // writer. `flushes`: as BeginCommit.
@@ -91,6 +95,25 @@ class LeaseTable {
 
   size_t LeasesOf(SessionId session) const;
 
+  // Delegations (decision 0019). A session changes its delegated inodes by itself, so nobody else
+  // may read or change one before the session has committed its changes and returned them all. It
+  // keeps its ordinary leases on them, and those are recalled only afterwards.
+
+  // Adds the inode to the session's delegation, and returns its lease. Returns LEASE_NONE, and
+  // recalls nothing, if another session uses the inode.
+  v1::LeaseMode TryDelegate(SessionId session, InodeId inode);
+  // Records the lease that the session has given itself on an inode that it made or was delegated.
+  void NoteDelegatedUse(SessionId session, InodeId inode, v1::LeaseMode mode);
+  size_t CountDelegations(SessionId except) const;
+  // Returns true if another session has a delegation of one of the inodes. That is recalled, and
+  // `again` runs when it has ended.
+  bool DeferIfDelegated(SessionId session, const std::vector<InodeId>& inodes,
+                        const std::function<void()>& again);
+  // `ended` runs when every delegation that exists now has ended.
+  void RecallAllDelegations(std::function<void()> ended);
+  // REQUIRES: views show all changes of the session.
+  void EndDelegation(SessionId session);
+
  private:
   using Leases = std::list<InodeId>;  // of one session, those it asked for longest ago first
   struct Holder {
@@ -98,12 +121,14 @@ class LeaseTable {
     v1::LeaseMode mode = v1::LEASE_NONE;
     v1::LeaseMode keeps = v1::LEASE_WRITE;  // once it has answered the recalls under way
     Leases::iterator age;
+    uint64_t delegation = 0;  // The inode is delegated while the delegation of this number lasts.
   };
   struct Operation {
     SessionId session;
     std::vector<InodeId> inodes;  // ascending, so that no two operations wait for each other
     bool alone = false;           // it begins when no other is under way, and lets none begin
     bool flushes = false;         // it brings out what the session has written
+    bool removes = false;         // It was begun by BeginRemoval.
     size_t begun = 0;             // of the inodes
     std::function<void(Change)> go;
   };
@@ -112,6 +137,7 @@ class LeaseTable {
     std::vector<Holder> holders;
     std::vector<SessionId> changers;  // one for each change under way
     bool alone = false;               // it is one that lets no other begin
+    int removals = 0;                 // So many of the changes were begun by BeginRemoval.
     std::list<OperationPointer> queue;  // empty nearly always, and then it takes no memory
   };
   // A recall under way.
@@ -121,6 +147,13 @@ class LeaseTable {
     v1::LeaseMode keep = v1::LEASE_NONE;
     BootTime asked{};
     Told told;  // may be null
+  };
+  struct Delegation {
+    uint64_t number = 0;
+    uint64_t recall = 0;  // It is 0 until the delegation is recalled.
+    BootTime recalled{};
+    std::vector<std::function<void()>> waiters;
+    std::set<InodeId> blocked;  // Changes wait in the queues of these inodes.
   };
   // What is to be done without the lock.
   using Ready = std::vector<std::function<void()>>;
@@ -146,6 +179,15 @@ class LeaseTable {
   void Settle(uint64_t recall, const v1::RecallAnswer& answer, Ready& ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  bool IsDelegated(const Holder& holder) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  const Holder* FindDelegate(InodeId inode, SessionId except) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool IsUsedByOthers(SessionId session, InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  Holder& PutDelegated(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RestoreDelegation(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecallDelegation(SessionId holder, InodeId wanted, std::function<void()> ended, Ready& ready)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void EndDelegation(SessionId session, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void FindSilentDelegates(std::vector<SessionId>& to_shut_out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static Holder* Find(Object& object, SessionId session);
   static bool IsWriter(const Object& object, SessionId session);
   static bool WaitsToFlush(const Object& object, SessionId session);
@@ -158,6 +200,8 @@ class LeaseTable {
   absl::flat_hash_map<InodeId, Object> objects_ ABSL_GUARDED_BY(mu_);
   // Who may have leases, and on what.
   absl::flat_hash_map<SessionId, Leases> sessions_ ABSL_GUARDED_BY(mu_);
+  std::map<SessionId, Delegation> delegations_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_delegation_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reign_ ABSL_GUARDED_BY(mu_) = 0;  // grows when everything begins anew
   uint64_t last_recall_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Question> questions_ ABSL_GUARDED_BY(mu_);    // recalls under way, by number

@@ -133,6 +133,14 @@ bool SessionTable::MayHold(SessionId session, InodeId inode) const {
   return !entry->second.reclaimed || entry->second.open.contains(inode);
 }
 
+bool SessionTable::OthersMayHold(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  if (unreclaimed_.size() > unreclaimed_.count(session)) return true;
+  const auto openers = openers_.find(inode);
+  return openers != openers_.end() &&
+         std::ranges::any_of(openers->second, [&](SessionId opener) { return opener != session; });
+}
+
 std::vector<SessionId> SessionTable::BeginRemoval(InodeId inode) {
   if (inode.value == 0) return {};
   absl::MutexLock lock(&mu_);

@@ -60,6 +60,7 @@ class SessionTable {
   uint64_t Opens() const;  // so far, by anybody
   // May the session hold it open?
   bool MayHold(SessionId session, InodeId inode) const;
+  bool OthersMayHold(SessionId session, InodeId inode) const;
 
   // Who may hold the inode open. Until EndRemoval() nobody new can open it. Inode 0: nobody.
   std::vector<SessionId> BeginRemoval(InodeId inode);

@@ -74,7 +74,8 @@ Status AddFileMap(const v1::Command& command, const MetadataTransaction& txn,
   if (!pool) return Status::Error(ErrorCode::kInternal, "there is no pool {}", pool_id);
   v1::Layout& layout = *inode.mutable_file()->mutable_layout();
   layout.set_pool(pool->id());
-  layout.set_generation(pool->generation());
+  layout.set_generation(command.has_layout_generation() ? command.layout_generation()
+                                                        : pool->generation());
   layout.set_seed(command.layout_seed());
   layout.set_chunk_size(ChunkSizeOf(policy, *pool));
   return OkStatus();

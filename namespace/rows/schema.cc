@@ -144,6 +144,21 @@ std::string SettingsKey() {
 std::string FenceKey(uint64_t sequence) {
   return NumberKey('f', sequence);
 }
+std::string DelegationPrefix(SessionId session) {
+  return NumberKey('w', session.value);
+}
+
+std::string DelegationKey(SessionId session, InodeId directory) {
+  std::string key = DelegationPrefix(session);
+  AppendBigEndian(key, directory.value);
+  return key;
+}
+
+std::pair<SessionId, InodeId> ParseDelegationKey(std::string_view key) {
+  return {SessionId(KeyNumber(key.substr(1))),
+          InodeId(KeyNumber(key.substr(1 + sizeof(uint64_t))))};
+}
+
 std::string TokenKeysKey() {
   return "k";
 }

@@ -22,12 +22,14 @@
 //   l <inode:8>                        LockRecord
 //   L <session:8> <owner:8> <inode:8>  1: the owner waits for a lock there; 0: it only holds some
 //   f <sequence:8>                     Fence: a session that is shut out
+//   w <session:8> <directory:8>        empty: the directory is delegated to the session
 //   k                                  TokenKeysRecord
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/ids.h"
 #include "common/status.h"
@@ -67,6 +69,9 @@ std::string SettingsKey();
 std::string ExportKey(std::string_view name);
 std::string FenceKey(uint64_t sequence);
 std::string TokenKeysKey();
+std::string DelegationKey(SessionId session, InodeId directory);
+std::string DelegationPrefix(SessionId session);
+std::pair<SessionId, InodeId> ParseDelegationKey(std::string_view key);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
@@ -85,5 +90,6 @@ inline constexpr std::string_view kServerPrefix = "v";
 inline constexpr std::string_view kEventPrefix = "E";
 inline constexpr std::string_view kExportPrefix = "X";
 inline constexpr std::string_view kFencePrefix = "f";
+inline constexpr std::string_view kDelegationPrefix = "w";
 
 }  // namespace cairn::schema

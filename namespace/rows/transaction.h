@@ -59,6 +59,8 @@ class MetadataTransaction final : public ReadView {
 
   // Rows to be written, the state row with the new state hash among them. The transaction is spent.
   Result<RowChanges> Finish();
+  // Returns the changed rows without the state row, for a mount. The transaction is spent.
+  RowChanges TakeChanges() { return rows_.TakeChanges(); }
   const Status& store_status() const { return store_status_; }
 
  private:

@@ -14,6 +14,10 @@ TEST(ExportRequestTest, EveryMetadataCallIsKnownAndEveryChangeNeedsASession) {
     const v1::Method method = call->options().GetExtension(v1::frame_method);
     if (method == v1::METADATA_OPEN_SESSION || method == v1::METADATA_FIND_LEADER) continue;
     const auto parsed = ParseExportRequest(method, "", v1::Export(), false);
+    if (method == v1::METADATA_COMMIT_CHANGES) {  // Nobody would check the commands inside it.
+      EXPECT_FALSE(parsed.has_value());
+      continue;
+    }
     ASSERT_TRUE(parsed.has_value()) << call->name();
     const auto has = [&](const char* name) {
       return call->input_type()->FindFieldByName(name) != nullptr;

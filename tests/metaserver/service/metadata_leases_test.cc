@@ -127,6 +127,21 @@ TEST_F(MetadataLeasesTest, ARenameRecallsTheInodeThatHasTheNameWhenItsTurnComes)
   }));
 }
 
+TEST_F(MetadataLeasesTest, AnUnlinkRecallsAFileThatIsCreatedJustAheadOfIt) {
+  Create("first", 0);  // The leader has inode ids from then on.
+  log_->Hold();
+  const auto create = Send(v1::METADATA_CREATE, CreateOf("x", a_));
+  const auto unlink = Send(v1::METADATA_UNLINK, UnlinkOf("x", b_));
+  log_->Release();
+  ASSERT_EQ(create->Answer<v1::EntryResponse>()->lease(), v1::LEASE_WRITE);
+  EXPECT_FALSE(unlink->answered());
+  const std::vector<v1::Recall> recalls = Recalls(Listen(a_));
+  ASSERT_EQ(recalls.size(), 1u);
+  EXPECT_EQ(recalls[0].inode(), create->Answer<v1::EntryResponse>()->attributes().inode());
+  Listen(a_, {AnswerTo(recalls[0])});
+  EXPECT_EQ(CodeOf(unlink->Answer<v1::RemovedResponse>()), Code::kOk);
+}
+
 TEST_F(MetadataLeasesTest, NamesAreRecalledWithTheirDirectory) {
   LookupFor(b_, "x");
   const auto listen = Listen(b_);
