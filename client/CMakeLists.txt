@@ -1,3 +1,10 @@
+cairn_library(cairn_delegation
+  SOURCES delegation/change_queue.cc delegation/commands.cc delegation/delegated_rows.cc
+          delegation/delegation_policy.cc delegation/delegation_state.cc delegation/local_namespace.cc
+          delegation/lost_changes.cc
+  DEPS cairn_namespace_operations absl::flat_hash_map absl::flat_hash_set)
+# tests/simulation/delegation replaces it with a copy that has seeded bugs, so it is an object of its own.
+set_source_files_properties(delegation/delegation_state.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cairn_library(cairn_client
   SOURCES file_operations.cc file_state.cc file_system.cc file_table.cc metadata_operations.cc range_operations.cc
           cache/kernel_invalidator.cc cache/metadata_cache.cc cache/recall_handler.cc chunks/chunk_client.cc
@@ -8,5 +15,5 @@ cairn_library(cairn_client
           metadata/metadata_client.cc metadata/open_registry.cc metadata/request_numbers.cc metadata/session.cc
           ranges/range_frames.cc ranges/range_writer.cc read/file_reader.cc read/hole_finder.cc read/readahead.cc
           write/commit_queue.cc write/file_contents.cc write/file_writer.cc write/small_writes.cc
-          write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc
-  DEPS cairn_namespace cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)
+          write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
+  DEPS cairn_delegation cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

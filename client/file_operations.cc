@@ -144,7 +144,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
   RETURN_IF_ERROR(file);
   FileWriter& writer = (*file)->writer();
   // The intent is set before the token, which lets other threads open the file from the cache.
-  if (response.created() && Writes(flags)) writer.OnCreated();
+  if (response.created() && Writes(flags)) writer.OnCreated(token != kDeferredToken);
   if (mount_.session.opens().IsTainted(session, inode)) writer.InheritTaintedIntent();
   writer.tokens().Learn(token, flags, ToCaller(who));
   return MakeHandle(*file, std::move(response), flags);
@@ -269,7 +269,12 @@ Status FileOperations::Flush(FileHandle& handle) {
   FileWriter& writer = handle.writer();
   writer.OnClose();
   const uint64_t newest = writer.StartFlush();
-  const Status committed = mount_.options.sync_close ? writer.AwaitCommitted(newest) : OkStatus();
+  Status committed = mount_.options.sync_close ? writer.AwaitCommitted(newest) : OkStatus();
+  Delegation* delegation = mount_.metadata.delegation();
+  if (committed.ok() && delegation != nullptr && Writes(handle.flags)) {
+    committed = mount_.options.sync_close ? names_.SyncChanges(handle.inode, handle.session)
+                                          : delegation->CheckLoss(handle.inode, handle.session);
+  }
   // Readers do not check close(2), so they must not use up an error that a writer has to see.
   return Writes(handle.flags) ? LossOr(handle, committed) : committed;
 }
@@ -279,7 +284,8 @@ Status FileOperations::Fsync(FileHandle& handle) {
   const uint64_t newest = writer.StartFlush();
   if (const Status stored = writer.AwaitStored(newest); !stored.ok()) return LossOr(handle, stored);
   const Status synced = writer.Sync();  // The commit is in flight meanwhile.
-  const Status committed = writer.AwaitCommitted(newest);
+  Status committed = writer.AwaitCommitted(newest);
+  if (committed.ok()) committed = names_.SyncChanges(handle.inode, handle.session);
   return LossOr(handle, committed.ok() ? synced : committed);
 }
 

@@ -45,11 +45,13 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 }
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
-                                 MetadataCache* leases, const ConnectFailures* troubles) {
+                                 MetadataCache* leases, Delegation* delegation,
+                                 const ConnectFailures* troubles) {
   SessionOptions session;
   session.troubles = troubles;
   session.tls = options.transport.tls.get();
   session.leases = leases;
+  session.delegation = leases != nullptr ? delegation : nullptr;
   session.near_full = near_full;
   session.client_id = options.client_id;
   session.host = HostName();
@@ -165,10 +167,12 @@ class Mount final : public MountedFileSystem {
                                        FileHandle::Of(to), offset);
   }
 
-  // A change of names is on disk on a majority of the metaservers before its call returns.
-  Status FsyncDirectory(InodeId) override { return OkStatus(); }
-  Status FlushAll(Deadline deadline) override {
-    return FileWriter::FlushAll(files_.Dirty(), deadline);
+  Status FsyncDirectory(InodeId inode) override {
+    return metadata_operations_.SyncChanges(inode, SessionId());
+  }
+  Status FlushAll(Deadline deadline) override;
+  Status StopQueueingChanges() override {
+    return delegation_.Disable(Deadline::After(options_.timeout));
   }
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
   FileLocks& locks() override { return locks_; }
@@ -198,7 +202,12 @@ class Mount final : public MountedFileSystem {
   std::unique_ptr<ChannelPool> event_channels_ =
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
-  Session session_{&leader_, SessionOptionsFor(options_, &near_full_, leases_, &connect_failures_)};
+  Session session_{&leader_, SessionOptionsFor(options_, &near_full_, leases_, &delegation_,
+                                               &connect_failures_)};
+  Delegation delegation_{&leader_,
+                         &session_,
+                         &cache_,
+                         {options_.buffers.batch_delay, options_.buffers.idle_delegation}};
   MetadataClient metadata_{&leader_, &session_, options_.timeout, leases_};
   AccessTimes access_times_;
   LockManager locks_{&metadata_};
@@ -280,8 +289,21 @@ Status Mount::Start() {
     channels_->SetHello(hello);
     event_channels_->SetHello(hello);
   }
-  if (options_.leases) events_.Start();
+  if (!options_.leases) return OkStatus();
+  // Even a mount that queues nothing must return what an earlier one with its client id has left.
+  if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
+  delegation_.Start();
+  events_.Start();
   return OkStatus();
+}
+
+Status Mount::FlushAll(Deadline deadline) {
+  const uint64_t losses = delegation_.losses();
+  const Status written = FileWriter::FlushAll(files_.Dirty(), deadline);
+  const Status committed = delegation_.Flush(deadline);
+  RETURN_IF_ERROR(written);
+  if (delegation_.losses() == losses) return committed;
+  return Status(ErrorCode::kIoError, "queued changes were lost with the session");
 }
 
 void Mount::RenewTokensOfOpenFiles() {
@@ -303,6 +325,7 @@ Mount::~Mount() {
   if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
   access_times_.CommitAll(Deadline::After(std::min(options_.timeout, kAccessTimesTimeout)));
   locks_.EndWaits();
+  delegation_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));
   session_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));
   events_.Stop();
   recalls_.Stop();

@@ -53,6 +53,12 @@ struct BufferLimits {
   // A recall waits this long for the rest of an append that the kernel may have split. The rest
   // normally follows at once, but if there is none the whole time is lost.
   Duration rest_of_append = std::chrono::milliseconds(200);
+  // If set, a mount that takes leases also takes directories that no other mount uses. It answers
+  // changes there by itself and commits them in batches, each of which waits this long to fill.
+  bool queue_changes = true;
+  Duration batch_delay = std::chrono::milliseconds(100);
+  // It returns them after this time without a change, so that nobody waits for it if it dies later.
+  Duration idle_delegation = std::chrono::seconds(2);
 };
 
 struct MountOptions {
@@ -217,6 +223,7 @@ class MountedFileSystem {
   virtual Status Flush(const OpenFilePtr& file) = 0;
   // Waits until every active copy has the data on disk, and the size and name are committed.
   virtual Status Fsync(const OpenFilePtr& file) = 0;
+  // Waits until all changes of names and attributes so far are committed.
   virtual Status FsyncDirectory(InodeId inode) = 0;
   virtual void Release(OpenFilePtr file) = 0;
 
@@ -228,8 +235,10 @@ class MountedFileSystem {
   virtual std::optional<v1::Export> GetExport() const { return std::nullopt; }
 
   virtual Result<FileSystemSpace> Space() = 0;
-  // Flushes the buffers of every open file before an unmount.
+  // Flushes the buffers of every open file, and the queued changes, before an unmount.
   virtual Status FlushAll(Deadline deadline) = 0;
+  // From now on, every change of names and attributes is committed before its call returns.
+  virtual Status StopQueueingChanges() { return OkStatus(); }
 };
 
 }  // namespace cairn

@@ -33,7 +33,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   const InodeId inode(entry.attributes().inode());
   absl::MutexLock lock(&mu_);
   const auto closed = closed_.find(inode);
-  if (closed != closed_.end() &&
+  if (closed != closed_.end() && closed->second.session == session &&
       closed->second.state.attributes.version() > entry.attributes().version()) {
     return Fail(ErrorCode::kBusy, "inode {} has changed since that answer", inode);
   }
@@ -66,7 +66,7 @@ void FileTable::Restore(FileState& file) {
     return file.writer().InheritUnsynced(all);
   }
   const FileWriter::IdleState& state = closed->second.state;
-  file.pages()->OnOpen(closed->second.pages_version);
+  if (closed->second.session == file.session()) file.pages()->OnOpen(closed->second.pages_version);
   file.writer().InheritUnsynced(state.unsynced);
   if (!state.unreported_error.ok()) file.writer().RecordError(state.unreported_error);
   ForgetClosed(file.id());
@@ -195,7 +195,7 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
   if (state.attributes.links() > 0) {
     ForgetClosed(inode);
     if (!state.unreported_error.ok()) ++closed_with_error_;
-    closed_[inode] = {std::move(state), file.pages()->version(),
+    closed_[inode] = {std::move(state), file.pages()->version(), file.session(),
                       closed_order_.insert(closed_order_.end(), inode)};
     if (closed_.size() > kMaxClosedFiles) ForgetClosed(closed_order_.front());
   } else if (leases_ != nullptr) {
@@ -249,8 +249,11 @@ bool FileTable::IsSettled() const {
 FileWriter::Reconciled FileTable::Reconcile(v1::EntryResponse& entry) const {
   const InodeId inode(entry.attributes().inode());
   absl::MutexLock lock(&mu_);
-  if (const FileStatePtr file = FindLocked(inode)) return file->writer().Reconcile(entry);
-  if (const auto closed = closed_.find(inode); closed != closed_.end()) {
+  const SessionId session = session_->Current();  // What a lost session knew may never have been.
+  const FileStatePtr file = FindLocked(inode);
+  if (file != nullptr && file->session() == session) return file->writer().Reconcile(entry);
+  const auto closed = closed_.find(inode);
+  if (closed != closed_.end() && closed->second.session == session) {
     const v1::Attributes& known = closed->second.state.attributes;
     if (known.version() > entry.attributes().version()) *entry.mutable_attributes() = known;
   }

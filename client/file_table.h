@@ -55,6 +55,7 @@ class FileTable {
   struct ClosedFile {
     FileWriter::IdleState state;
     uint64_t pages_version = 0;
+    SessionId session;  // The attributes and both versions may have been lost with it.
     std::list<InodeId>::iterator position;
   };
 

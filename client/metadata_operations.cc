@@ -149,15 +149,29 @@ FileStatePtr MetadataOperations::FindInUse(InodeId inode) const {
   return in_use ? file : nullptr;
 }
 
+std::optional<DelegatedName> MetadataOperations::FindKnownName(InodeId parent,
+                                                               std::string_view name) const {
+  if (const std::optional<InodeId> child = mount_.cache.FindName(parent, name)) {
+    std::optional<v1::Attributes> directory = mount_.cache.FindAttributes(parent);
+    if (directory) return DelegatedName{*std::move(directory), *child};
+  }
+  Delegation* delegation = mount_.metadata.delegation();
+  return delegation == nullptr ? std::nullopt : delegation->FindName(parent, name);
+}
+
+void MetadataOperations::NoteIfDirectory(const v1::EntryResponse& entry, InodeId parent,
+                                         std::string_view name) const {
+  Delegation* delegation = mount_.metadata.delegation();
+  if (delegation == nullptr || !S_ISDIR(entry.attributes().mode())) return;
+  delegation->NoteDirectory(InodeId(entry.attributes().inode()), parent, name);
+}
+
 Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, InodeId parent,
                                                         std::string_view name) {
-  const std::optional<InodeId> child = mount_.cache.FindName(parent, name);
-  const std::optional<v1::Attributes> directory =
-      child ? mount_.cache.FindAttributes(parent) : std::nullopt;
-  if (directory) {
-    RETURN_IF_ERROR(cairn::CheckAccess(*directory, ToCaller(who), kMayExecute));
-    if (*child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
-    Result<v1::EntryResponse> entry = FindAttributes(*child);
+  if (const std::optional<DelegatedName> known = FindKnownName(parent, name)) {
+    RETURN_IF_ERROR(cairn::CheckAccess(known->directory, ToCaller(who), kMayExecute));
+    if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
+    Result<v1::EntryResponse> entry = FindAttributes(known->child);
     // If the inode is gone, the name was removed too or now refers to another inode.
     if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
   }
@@ -184,6 +198,7 @@ Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
                                          std::string_view name) {
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(v1::EntryResponse response, FindEntry(who, parent, name));
+  NoteIfDirectory(response, parent, name);
   return ToCacheableEntry(std::move(response));
 }
 
@@ -253,6 +268,7 @@ Result<Entry> MetadataOperations::MakeEntry(v1::Method method, Request request) 
   ASSIGN_OR_RETURN(v1::EntryResponse response,
                    mount_.metadata.Change<v1::EntryResponse>(method, std::move(request)));
   CacheName(response.also(), parent, name, InodeId(response.attributes().inode()));
+  NoteIfDirectory(response, parent, name);
   return ToEntry(std::move(response));
 }
 
@@ -305,11 +321,12 @@ Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, Inode
 
 template <typename Request>
 Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Request request,
-                                                       InodeId parent, std::string_view name) {
+                                                       InodeId parent, std::string_view name,
+                                                       SessionId bound) {
   const InodeId victim = mount_.cache.FindName(parent, name).value_or(InodeId(0));
   const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
   if (closed) request.set_closed(victim.value);
-  auto removed = mount_.metadata.Change<v1::RemovedResponse>(method, std::move(request));
+  auto removed = mount_.metadata.Change<v1::RemovedResponse>(method, std::move(request), bound);
   if (closed) {
     const bool told = removed.has_value() || !IsTransient(removed.error().code());
     mount_.session.opens().FinishAlone(victim, told);
@@ -362,12 +379,26 @@ Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId par
                          : file->writer().FlushAndTakeError();
 }
 
+Result<SessionId> MetadataOperations::GuardAgainstLostChanges(const Identity& who, InodeId parent,
+                                                              std::string_view name) {
+  Delegation* delegation = mount_.metadata.delegation();
+  if (delegation == nullptr) return SessionId();
+  const SessionId at_risk = delegation->SessionAtRisk();  // A later loss fails the rename itself.
+  if (delegation->losses() == 0) return at_risk;
+  const Result<v1::EntryResponse> source = FindEntry(who, parent, name);
+  if (!source && IsTransient(source.error().code())) return Fail(source.error());
+  if (source) RETURN_IF_ERROR(delegation->CheckLoss(InodeId(source->attributes().inode()), {}));
+  return at_risk;
+}
+
 Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::string_view name,
                                   InodeId new_parent, std::string_view new_name, uint32_t flags) {
   RETURN_IF_ERROR(CheckName(name));
   RETURN_IF_ERROR(CheckChange(new_name));
+  SessionId bound;
   if ((flags & (RENAME_NOREPLACE | RENAME_EXCHANGE)) == 0) {
     RETURN_IF_ERROR(FlushBeforeReplacing(who, parent, name, new_parent, new_name));
+    ASSIGN_OR_RETURN(bound, GuardAgainstLostChanges(who, parent, name));
   }
   v1::RenameRequest request;
   *request.mutable_caller() = ToCaller(who);
@@ -379,7 +410,7 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   const auto source = mount_.cache.BeforeChange(parent, name);
   const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,
-                   Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name));
+                   Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name, bound));
   // A name whose new target is uncertain is dropped from the cache and looked up again later.
   const bool certain =
       mount_.cache.IsOnlyChange(source, removed) && mount_.cache.IsOnlyChange(target, removed);
@@ -437,7 +468,16 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   return items;
 }
 
+Status MetadataOperations::SyncChanges(InodeId inode, SessionId opened_under) {
+  Delegation* delegation = mount_.metadata.delegation();
+  if (delegation == nullptr) return OkStatus();
+  return delegation->Sync(inode, opened_under, Deadline::After(mount_.options.timeout));
+}
+
 Result<FileSystemSpace> MetadataOperations::Space() {
+  if (Delegation* delegation = mount_.metadata.delegation()) {  // The count of inodes needs them.
+    RETURN_IF_ERROR(delegation->Flush(Deadline::After(mount_.options.timeout)));
+  }
   ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS,
                                                                             v1::StatFsRequest()));
   return FileSystemSpace{response.total_bytes(), response.available_bytes(), response.inodes()};

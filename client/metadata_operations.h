@@ -42,6 +42,9 @@ class MetadataOperations {
                   int flags);
   Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name);
   Result<FileSystemSpace> Space();
+  // Waits until the queued changes are committed, and reports if some of the inode were lost.
+  // `opened_under` is 0 for a directory.
+  Status SyncChanges(InodeId inode, SessionId opened_under);
 
   // The calls on open files use these too.
 
@@ -56,6 +59,9 @@ class MetadataOperations {
                  std::string_view name, std::optional<InodeId> child);
 
  private:
+  // Returns what the cache or the delegation knows of a name.
+  std::optional<DelegatedName> FindKnownName(InodeId parent, std::string_view name) const;
+  void NoteIfDirectory(const v1::EntryResponse& entry, InodeId parent, std::string_view name) const;
   // These two try the cache first.
   Result<v1::EntryResponse> FindEntry(const Identity& who, InodeId parent, std::string_view name);
   Result<v1::EntryResponse> FindAttributes(InodeId inode);
@@ -71,12 +77,15 @@ class MetadataOperations {
   // Sends a request that removes `name`. If its file is idle here, the same request closes it.
   template <typename Request>
   Result<v1::RemovedResponse> Remove(v1::Method method, Request request, InodeId parent,
-                                     std::string_view name);
+                                     std::string_view name, SessionId bound = SessionId());
   // Commits the source of a rename that replaces a file. It fails if writes were lost, because the
   // file that would be replaced is then the only good one.
   Status FlushBeforeReplacing(const Identity& who, InodeId parent, std::string_view name,
                               InodeId new_parent, std::string_view new_name);
 
+  // Does the same for queued changes. Returns the session that the rename must run under, or 0.
+  Result<SessionId> GuardAgainstLostChanges(const Identity& who, InodeId parent,
+                                            std::string_view name);
   Status ChangeXattr(v1::SetXattrRequest request);
   // Returns attributes from which a question about `name` can be answered without a round trip.
   std::optional<v1::Attributes> AttributesForXattr(InodeId inode, std::string_view name) const;

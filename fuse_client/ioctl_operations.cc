@@ -1,6 +1,10 @@
 // What `cairn` asks a mount itself.
+#include <unistd.h>
+
 #include "common/mount_request.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/kernel_link.h"
+#include "fuse_client/mount_requests.h"
 
 namespace cairn::fuse {
 
@@ -8,12 +12,22 @@ namespace {
 
 void Ioctl(fuse_req_t request, fuse_ino_t, unsigned command, void*, fuse_file_info*, unsigned,
            const void*, size_t, size_t) {
-  if (command != kWriteBackRequest) {
+  if (command != kWriteBackRequest && command != kDurableNamesRequest) {
     fuse_reply_err(request, ENOTTY);
     return;
   }
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const Status status = context.files.FlushAll(Deadline::After(context.timeout));
+  const uint32_t caller = fuse_req_ctx(request)->uid;
+  const Squash& squash = context.link->squash();
+  const bool may_remount =
+      caller == 0 || caller == geteuid() || (squash.IsOn() && caller == squash.uid);
+  if (command == kDurableNamesRequest && !may_remount) {
+    fuse_reply_err(request, EPERM);
+    return;
+  }
+  const Status status = command == kWriteBackRequest
+                            ? context.files.FlushAll(Deadline::After(context.timeout))
+                            : context.files.StopQueueingChanges();
   if (!status.ok()) return ReplyStatus(request, status);
   fuse_reply_ioctl(request, 0, nullptr, 0);
 }

@@ -192,13 +192,19 @@ Status Mount(const CommandLine& line, MountArguments arguments, fuse::Background
   return Run(std::move(arguments), line, background);
 }
 
+Status Remount(const CommandLine& line, const MountArguments& arguments) {
+  RETURN_IF_ERROR(fuse::Remount(line.mount_point, arguments.kernel));
+  if (arguments.mount.buffers.queue_changes) return OkStatus();
+  return fuse::MakeNamesDurable(line.mount_point);
+}
+
 int Main(const CommandLine& line) {
   fuse::BackgroundStart background(
       [&line](const Status& reason) { return FailureCode(line, reason); });
   Result<MountArguments> arguments = Prepare(line);
   if (!arguments.has_value()) return background.TellFailure(arguments.error());
   if (line.fake) return 0;
-  const Status status = arguments->remount ? fuse::Remount(line.mount_point, arguments->kernel)
+  const Status status = arguments->remount ? Remount(line, *arguments)
                                            : Mount(line, std::move(*arguments), background);
   return status.ok() ? 0 : background.TellFailure(status);
 }

@@ -91,10 +91,12 @@ Status SetTimeout(MountArguments& arguments, std::string_view value) {
 }
 
 Status SetClose(MountArguments& arguments, std::string_view value) {
-  if (value != "close") {
-    return Status::Error(ErrorCode::kInvalidArgument, "sync={} is unknown; sync=close is", value);
+  if (value != "close" && value != "all") {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "sync={} is unknown; sync=close and sync=all are", value);
   }
   arguments.mount.sync_close = true;
+  arguments.mount.buffers.queue_changes = value != "all";
   return OkStatus();
 }
 
@@ -224,6 +226,9 @@ Result<MountArguments> ParseMountArguments(std::string_view source, std::string_
     if (!sloppy) RETURN_IF_ERROR(applied);
   }
   if (HasWord(arguments.kernel, "ro")) arguments.mount.access_times = AccessTimeRule::kNever;
+  if (HasWord(arguments.kernel, "sync") || HasWord(arguments.kernel, "dirsync")) {
+    arguments.mount.buffers.queue_changes = false;
+  }
   return arguments;
 }
 

@@ -11,6 +11,7 @@
 #include <filesystem>
 
 #include "common/mount_table.h"
+#include "fuse_client/mount_requests.h"
 
 namespace cairn::fuse {
 
@@ -117,6 +118,13 @@ Status Remount(const std::string& path, const std::vector<std::string>& words) {
                          place);
   }
   return Status::FromErrno(errno, "remount " + place);
+}
+
+Status MakeNamesDurable(const std::string& path) {
+  const Descriptor root(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (root.get() >= 0 && ::ioctl(root.get(), kDurableNamesRequest) == 0) return OkStatus();
+  if (errno == ENOTTY) return OkStatus();  // An older mount queues no changes.
+  return Status::FromErrno(errno, "making changes of names in " + path + " synchronous");
 }
 
 }  // namespace cairn::fuse

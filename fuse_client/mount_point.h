@@ -24,5 +24,7 @@ Result<Descriptor> ClearMountPoint(const std::string& place, std::string_view so
 Result<std::string> OptionsAt(const std::string& path);
 // Changes these, for the kernel alone: `words` are those of MountArguments::kernel. Root only.
 Status Remount(const std::string& path, const std::vector<std::string>& words);
+// Has the mount at `path` commit every change of names before its call returns.
+Status MakeNamesDurable(const std::string& path);
 
 }  // namespace cairn::fuse

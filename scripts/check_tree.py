@@ -35,8 +35,10 @@ OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "test
 CLIENT_SUBSYSTEMS = {
     "cache": ([], ["kernel_invalidator", "metadata_cache", "recall_handler"]),
     "local_read": ([], ["local_reads"]),
-    "metadata": (["cache"], ["access_times", "conversions", "event_listener", "metadata_client",
-                             "near_full", "open_registry", "request_numbers", "session"]),
+    "delegation": ([], ["commands", "delegation_state"]),
+    "metadata": (["cache", "delegation"],
+                 ["access_times", "conversions", "delegation", "event_listener", "metadata_client",
+                  "near_full", "open_registry", "request_numbers", "session"]),
     "locks": (["metadata"], ["lock_manager"]),
     "chunks": (["local_read", "metadata"], ["chunk_client", "token_renewal"]),
     "write": (["cache", "chunks", "metadata"], ["file_writer", "stored_bytes"]),
@@ -60,6 +62,11 @@ COVERED_BY = {
     "chunkserver/store/store_parts.cc": "tests/chunkserver/store/chunk_store_test.cc",
     "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
     "client/chunks/chunk_client.cc": "tests/client/file_system_test.cc",
+    "client/delegation/change_queue.cc": "tests/client/delegation/delegation_state_test.cc",
+    "client/delegation/commands.cc": "tests/client/delegation/delegation_state_test.cc",
+    "client/delegation/delegated_rows.cc": "tests/client/delegation/delegation_state_test.cc",
+    "client/delegation/local_namespace.cc": "tests/client/metadata/delegation_test.cc",
+    "client/delegation/lost_changes.cc": "tests/client/delegation/delegation_state_test.cc",
     "client/file_state.cc": "tests/client/cache/leases_test.cc",
     "client/file_table.cc": "tests/client/file_system_test.cc",
     "client/local_read/local_grant.cc": "tests/client/local_read/local_reads_test.cc",
@@ -73,6 +80,14 @@ COVERED_BY = {
     "metaserver/backup/snapshot_source.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/operations/command_table.cc":
         "tests/metaserver/operations/required_version_test.cc",
+    "metaserver/operations/commit_changes.cc":
+        "tests/metaserver/service/metadata_delegations_test.cc",
+    "metaserver/service/delegation_grants.cc":
+        "tests/metaserver/service/metadata_delegations_test.cc",
+    "metaserver/sessions/lease_delegations.cc":
+        "tests/metaserver/service/metadata_delegations_test.cc",
+    "namespace/operations/delegable.cc": "tests/client/metadata/delegation_test.cc",
+    "namespace/operations/queries.cc": "tests/metaserver/service/metadata_directories_test.cc",
     "metaserver/operations/restore.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/cluster/chunk_inspector.cc": "tests/cluster/fsck_test.py",
     "metaserver/cluster/chunk_remover.cc": "tests/metaserver/cluster/reaper_test.cc",

@@ -60,6 +60,7 @@ bool MetadataCache::IsOutdated(const v1::Attributes& attributes) const {
 
 void MetadataCache::Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
                         v1::LeaseMode mode, ReplyTo source) {
+  if (ticket < lost_before_) return;
   const InodeId inode(attributes.inode());
   mode = LeftOf(ticket, inode, mode);
   if (mode == v1::LEASE_NONE) return PutWithoutLease(attributes, source);
@@ -304,6 +305,10 @@ void MetadataCache::Forget(v1::LeaseMode most) {
   {
     absl::MutexLock lock(&mu_);
     unknown_before_ = ++ticket_;
+    if (most == v1::LEASE_WRITE) {  // Queued changes are lost, so versions may go back.
+      lost_before_ = ticket_;
+      for (auto& [inode, history] : history_) history.version = 0;
+    }
     renewed_ = {};
     std::vector<InodeId> forgotten;
     for (const auto& [inode, node] : nodes_) {

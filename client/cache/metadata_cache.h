@@ -142,6 +142,7 @@ class MetadataCache {
   // These track recent events. A reply grants no lease if its ticket predates that history.
   uint64_t ticket_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t unknown_before_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t lost_before_ ABSL_GUARDED_BY(mu_) = 0;  // Older tickets are of a lost session.
   absl::flat_hash_map<InodeId, History> history_ ABSL_GUARDED_BY(mu_);
   std::deque<std::pair<uint64_t, InodeId>> events_ ABSL_GUARDED_BY(mu_);
 };

@@ -141,6 +141,9 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
     local_->EndSession(file.session());
     return Fail(std::move(alive));
   }
+  if (file.tokens().For(use) == kDeferredToken) {
+    RenewTokens(*metadata_, file, SystemClock().Now(), deadline);
+  }
   Target target;
   target.address = file.AddressOf(index);
   target.address.set_inode(file.id().value);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "client/metadata/delegation.h"
 #include "common/await.h"
 
 namespace cairn::client {
@@ -11,8 +12,24 @@ namespace cairn::client {
 void FileTokens::Learn(const std::string& token, int open_flags, const v1::Caller& opener) {
   const int mode = open_flags & O_ACCMODE;
   absl::MutexLock lock(&mu_);
-  if (mode != O_WRONLY) rights_.read = {true, token, opener};
-  if (mode != O_RDONLY) rights_.write = {true, token, opener};
+  const auto learn = [&](Right& right) {
+    if (token != kDeferredToken) {
+      right = {true, token, opener};
+    } else if (right.token.empty()) {
+      // The mount has checked the open, and the mode may forbid it by the time the token is needed.
+      // So it asks as root then.
+      right = {true, token, v1::Caller()};
+    }
+  };
+  if (mode != O_WRONLY) learn(rights_.read);
+  if (mode != O_RDONLY) learn(rights_.write);
+}
+
+void FileTokens::LearnDeferred(const std::string& token) {
+  absl::MutexLock lock(&mu_);
+  for (Right* right : {&rights_.read, &rights_.write}) {
+    if (!token.empty() && right->token == kDeferredToken) right->token = token;
+  }
 }
 
 void FileTokens::LearnAfterTruncate(const std::string& token) {

@@ -28,8 +28,10 @@ class FileTokens {
     Right write;
   };
 
-  // Takes the token from the reply to an open(2) with these flags.
+  // Takes the token from the reply to an open(2) with these flags. It may be kDeferredToken.
   void Learn(const std::string& token, int open_flags, const v1::Caller& opener);
+  // Takes a token with both rights in place of deferred ones.
+  void LearnDeferred(const std::string& token);
   // Takes the token from the reply to a truncate, if the file is open for writing.
   void LearnAfterTruncate(const std::string& token);
   // Returns an empty string if there is no such token.

@@ -46,7 +46,7 @@ std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags
   request.set_flags(static_cast<uint32_t>(flags));
   // The session already holds the inode, so this Open cannot race with a Close (see OpenRegistry).
   auto entry =
-      metadata.Change<v1::EntryResponse>(v1::METADATA_OPEN, std::move(request), file.session());
+      metadata.ChangeKeepingId<v1::EntryResponse>(v1::METADATA_OPEN, request, file.session());
   if (entry.has_value()) return entry->token();
   LOG_DEBUG("file not opened again inode={} cause=\"{}\"", file.id(), entry.error());
   return {};
@@ -77,7 +77,7 @@ void RenewAllTokens(MetadataClient& metadata, const std::vector<ChunkFilePtr>& f
     if (file->session() != session) continue;
     for (const TokenUse use : {TokenUse::kRead, TokenUse::kWrite}) {
       const std::string token = file->tokens().For(use);
-      if (token.empty()) continue;
+      if (token.empty() || token == kDeferredToken) continue;
       batch.old.push_back(token);
       batch.owners.emplace_back(file, use);
     }
@@ -91,8 +91,11 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
   std::optional<FileTokens::Rights> old = file.tokens().BeginRenewal(began, deadline);
   if (!old) return;
   FileTokens::Rights tokens = *std::move(old);
+  const bool deferred = tokens.read.token == kDeferredToken || tokens.write.token == kDeferredToken;
   const std::vector<std::string> renewed =
-      AskForNew(metadata, file.session(), {tokens.read.token, tokens.write.token}, deadline);
+      deferred
+          ? std::vector<std::string>(2)
+          : AskForNew(metadata, file.session(), {tokens.read.token, tokens.write.token}, deadline);
   const bool lost = metadata.session().Current() != file.session();
   auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
     if (!right.wanted || lost) return;

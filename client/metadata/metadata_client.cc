@@ -25,6 +25,34 @@ Result<v1::EntryResponse> MetadataClient::FetchOpenFile(InodeId inode, SessionId
   return Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
 }
 
+Result<uint64_t> MetadataClient::AwaitChangesOf(InodeId inode, Deadline deadline) {
+  if (delegation() == nullptr || inode == InodeId()) return 0;
+  return delegation()->AwaitChangesOf(inode, deadline);
+}
+
+bool MetadataClient::IsOutdated(uint64_t mark, const v1::EntryResponse& entry) {
+  return delegation() != nullptr &&
+         delegation()->IsOutdated(mark, {InodeId(entry.attributes().inode())});
+}
+
+bool MetadataClient::IsOutdated(uint64_t mark, const v1::ReadDirectoryResponse& listing) {
+  if (delegation() == nullptr) return false;
+  std::vector<InodeId> inodes;
+  for (const v1::DirectoryEntry& item : listing.entries()) {
+    if (item.has_entry()) inodes.emplace_back(item.inode());
+  }
+  return delegation()->IsOutdated(mark, inodes);
+}
+
+Result<Delegation::Route> MetadataClient::FindRoute(v1::Command command, SessionId bound,
+                                                    Deadline deadline) {
+  if (delegation() == nullptr) return Delegation::Route();
+  Result<Delegation::Route> route = delegation()->Change(std::move(command), bound, deadline);
+  // The change may be in the queue although the wait for it has failed.
+  if (!route && leases_ != nullptr) leases_->DropEntries();
+  return route;
+}
+
 void MetadataClient::SawTimeOf(const v1::EntryResponse& changed) {
   session_->file_clock().Saw(FromTime(changed.attributes().change_time()));
 }
@@ -37,8 +65,7 @@ Result<SessionId> MetadataClient::SessionFor(SessionId bound, Deadline deadline)
 
 Result<RawReply> MetadataClient::Run(v1::Method method,
                                      const google::protobuf::MessageLite& request,
-                                     v1::RequestId& id, SessionId bound) {
-  const Deadline deadline = Deadline::After(timeout_);
+                                     v1::RequestId& id, SessionId bound, Deadline deadline) {
   Backoff backoff;
   // The requests of a flush are never held back, because other requests may be waiting for them.
   const bool flushes = method == v1::METADATA_COMMIT_WRITE || method == v1::METADATA_EXTEND;

@@ -1,5 +1,5 @@
 // Calls the Metadata service. A query is safe to repeat. A change carries (session, sequence), so
-// that it runs once however often it is sent (rule M3).
+// that it runs once however often it is sent (rule M3). A delegation answers what it can first.
 #pragma once
 
 #include <type_traits>
@@ -7,6 +7,8 @@
 
 #include "cairn/v1/metadata.pb.h"
 #include "client/cache/metadata_cache.h"
+#include "client/delegation/commands.h"
+#include "client/metadata/delegation.h"
 #include "client/metadata/leader_channel.h"
 #include "client/metadata/session.h"
 
@@ -27,9 +29,8 @@ class MetadataClient {
   template <typename Response, typename Request>
   Result<Response> Query(v1::Method method, const Request& request, Deadline deadline) {
     const uint64_t asked = Asked();
-    ASSIGN_OR_RETURN(RawReply reply, Ask(method, request, deadline));
-    ASSIGN_OR_RETURN(Response response, reply.Parse<Response>());
-    Learn(asked, response);
+    Result<Response> response = Answer<Response>(method, request, deadline);
+    if (response.has_value()) Learn(asked, *response);
     return response;
   }
 
@@ -38,25 +39,23 @@ class MetadataClient {
   // before the change can have run.
   template <typename Response, typename Request>
   Result<Response> Change(v1::Method method, Request request, SessionId bound = SessionId{}) {
-    const uint64_t asked = Asked();
-    ASSIGN_OR_RETURN(RawReply reply, Run(method, request, *request.mutable_id(), bound));
-    ASSIGN_OR_RETURN(Response response, reply.Parse<Response>());
-    LearnOwnChange(asked, method, response);
-    return response;
+    return ChangeAndLearn<Response>(method, request, bound);
   }
-  // Works like Change(), and leaves in `request` the id under which it was last sent.
+
+  // Works like Change(), but only the leader answers. It leaves in `request` the id under which it
+  // was last sent. REQUIRES: the request changes no inode.
   template <typename Response, typename Request>
   Result<Response> ChangeKeepingId(v1::Method method, Request& request, SessionId bound) {
-    ASSIGN_OR_RETURN(RawReply reply, Run(method, request, *request.mutable_id(), bound));
+    const Deadline deadline = Deadline::After(timeout_);
+    RETURN_IF_ERROR(AwaitChangesOf(InodeNamedBy(request), deadline));
+    ASSIGN_OR_RETURN(RawReply reply, Run(method, request, *request.mutable_id(), bound, deadline));
     return reply.Parse<Response>();
   }
+
   // Works like Change(), and also returns the session under which the change ran.
   template <typename Response, typename Request>
   Result<std::pair<Response, SessionId>> ChangeInAnySession(v1::Method method, Request request) {
-    const uint64_t asked = Asked();
-    ASSIGN_OR_RETURN(RawReply reply, Run(method, request, *request.mutable_id(), SessionId{}));
-    ASSIGN_OR_RETURN(Response response, reply.Parse<Response>());
-    LearnOwnChange(asked, method, response);
+    ASSIGN_OR_RETURN(Response response, ChangeAndLearn<Response>(method, request, SessionId{}));
     return std::pair(std::move(response), SessionId(request.id().session()));
   }
 
@@ -67,10 +66,69 @@ class MetadataClient {
   MetadataClient WithTimeout(Duration timeout) const { return {leader_, session_, timeout}; }
   Session& session() { return *session_; }
   MetadataCache* leases() { return leases_; }  // It is null if this mount takes no leases.
+  Delegation* delegation() { return session_->delegation(); }  // So is this.
   Duration timeout() const { return timeout_; }
 
  private:
   uint64_t Asked() const { return leases_ == nullptr ? 0 : leases_->Ticket(); }
+  template <typename Request>
+  static InodeId InodeNamedBy(const Request& request) {
+    if constexpr (requires { request.inode(); }) return InodeId(request.inode());
+    if constexpr (requires { request.parent(); }) return InodeId(request.parent());
+    return InodeId();
+  }
+  // Returns a mark for Delegation::IsOutdated.
+  Result<uint64_t> AwaitChangesOf(InodeId inode, Deadline deadline);
+  bool IsOutdated(uint64_t mark, const v1::EntryResponse& entry);
+  bool IsOutdated(uint64_t mark, const v1::ReadDirectoryResponse& listing);
+  static bool IsOutdated(uint64_t, const google::protobuf::MessageLite&) { return false; }
+
+  // Answers from the delegation, or from a leader that has the queued changes that matter.
+  template <typename Response, typename Request>
+  Result<Response> Answer(v1::Method method, const Request& request, Deadline deadline) {
+    if constexpr (requires { delegation()->Answer(request); }) {
+      if (delegation() != nullptr) {
+        if (auto answer = delegation()->Answer(request)) return *std::move(answer);
+      }
+    }
+    ASSIGN_OR_RETURN(const uint64_t mark, AwaitChangesOf(InodeNamedBy(request), deadline));
+    ASSIGN_OR_RETURN(RawReply reply, Ask(method, request, deadline));
+    ASSIGN_OR_RETURN(Response response, reply.Parse<Response>());
+    if (!IsOutdated(mark, response)) return response;
+    // Only the reply has shown which inodes the names stand for.
+    RETURN_IF_ERROR(delegation()->Flush(deadline));
+    ASSIGN_OR_RETURN(RawReply again, Ask(method, request, deadline));
+    return again.Parse<Response>();
+  }
+
+  template <typename Response, typename Request>
+  Result<Response> ChangeAndLearn(v1::Method method, Request& request, SessionId bound) {
+    if constexpr (!kBringsLeases<Response>) {
+      return ChangeKeepingId<Response>(method, request, bound);
+    } else {
+      const uint64_t asked = Asked();
+      const Deadline deadline = Deadline::After(timeout_);
+      v1::Command command;
+      if (delegation() != nullptr) PutInto(command, request);
+      ASSIGN_OR_RETURN(Delegation::Route route, FindRoute(std::move(command), bound, deadline));
+      Response response;
+      if (route.reply) {
+        RETURN_IF_ERROR(route.reply->status);
+        request.mutable_id()->set_session(route.session.value);
+        TakeResponse(*route.reply, response);
+      } else {
+        v1::RequestId& id = *request.mutable_id();
+        ASSIGN_OR_RETURN(RawReply reply, Run(method, request, id, bound, deadline));
+        ASSIGN_OR_RETURN(response, reply.Parse<Response>());
+      }
+      LearnOwnChange(asked, method, response);
+      return response;
+    }
+  }
+  Result<Delegation::Route> FindRoute(v1::Command command, SessionId bound, Deadline deadline);
+  static void TakeResponse(LocalReply& from, v1::EntryResponse& to) { to.Swap(&from.entry); }
+  static void TakeResponse(LocalReply& from, v1::RemovedResponse& to) { to.Swap(&from.removed); }
+
   template <typename Response>
   static constexpr bool kBringsLeases =
       std::is_same_v<Response, v1::EntryResponse> || std::is_same_v<Response, v1::RemovedResponse>;
@@ -93,7 +151,7 @@ class MetadataClient {
                        Deadline deadline);
   // REQUIRES: `id` is a field of `request`.
   Result<RawReply> Run(v1::Method method, const google::protobuf::MessageLite& request,
-                       v1::RequestId& id, SessionId bound);
+                       v1::RequestId& id, SessionId bound, Deadline deadline);
   Result<SessionId> SessionFor(SessionId bound, Deadline deadline);
 
   LeaderChannel* const leader_;

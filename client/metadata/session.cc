@@ -7,6 +7,7 @@
 
 #include "cairn/v1/metadata.pb.h"
 #include "client/metadata/conversions.h"
+#include "client/metadata/delegation.h"
 #include "common/backoff.h"
 #include "common/logging.h"
 #include "common/printable.h"
@@ -125,6 +126,8 @@ Status Session::SendOpen(Deadline deadline) {
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
   if (options_.leases != nullptr) options_.leases->DropReadLeases();
   if (Current() != SessionId{}) {
+    // The leader releases unlinked files that are not in this list, so their changes go first.
+    if (options_.delegation != nullptr) RETURN_IF_ERROR(options_.delegation->Return(deadline));
     for (InodeId inode : opens_.Held()) request.add_open_inodes(inode.value);
   }
   ASSIGN_OR_RETURN(
@@ -159,6 +162,7 @@ void Session::Lost(SessionId session) {
     check_soon_ = true;
   }
   if (options_.leases != nullptr) options_.leases->DropAllLeases();
+  if (options_.delegation != nullptr) options_.delegation->OnSessionLost();
   LOG_WARN("session lost, files open under it answer EIO until closed session={}", session);
 }
 
@@ -236,23 +240,32 @@ bool Session::SendCloses(SessionId session) {
     opens_.FinishClose(true);
     return false;
   }
+  const std::vector<InodeId> extended = opens_.ClosingExtended();
+  for (const InodeId inode : extended) request.add_extended(inode.value);
+  const Status closed = DeliverCloses(std::move(request));
+  // Even a failed request may have ended some intents.
+  if (options_.leases != nullptr) {
+    for (const InodeId ended : extended) options_.leases->Downgrade(ended, v1::LEASE_READ);
+  }
+  opens_.FinishClose(closed.ok());
+  if (closed.code() == ErrorCode::kUnknownSession) Lost(session);
+  return closed.ok();
+}
+
+Status Session::DeliverCloses(v1::CloseRequest request) {
+  const Deadline deadline = Deadline::After(kSessionRequestTimeout);
+  Delegation::DirectRequest direct;
+  if (options_.delegation != nullptr) {
+    ASSIGN_OR_RETURN(direct, options_.delegation->Close(request, deadline));
+    if (request.inodes().empty()) return OkStatus();
+  }
   std::optional<HeldNumber> number;
-  for (InodeId inode : opens_.ClosingExtended()) request.add_extended(inode.value);
   if (request.extended_size() > 0) {
-    request.mutable_end_id()->set_session(session.value);
+    request.mutable_end_id()->set_session(request.session());
     number.emplace(numbers_, *request.mutable_end_id());
   }
-  auto closed = leader_->Fetch<v1::CloseResponse>(v1::METADATA_CLOSE, request,
-                                                  Deadline::After(kSessionRequestTimeout));
-  if (closed.has_value() && options_.leases != nullptr) {
-    for (const uint64_t ended : request.extended()) {
-      options_.leases->Downgrade(InodeId(ended), v1::LEASE_READ);
-    }
-  }
-  opens_.FinishClose(closed.has_value());
-  if (closed.has_value()) return true;
-  if (closed.error().code() == ErrorCode::kUnknownSession) Lost(session);
-  return false;
+  return internal::StatusOf(
+      leader_->Fetch<v1::CloseResponse>(v1::METADATA_CLOSE, request, deadline));
 }
 
 }  // namespace cairn::client

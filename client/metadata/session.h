@@ -22,6 +22,8 @@
 
 namespace cairn::client {
 
+class Delegation;
+
 struct SessionOptions {
   std::string client_id;
   std::string host;
@@ -29,6 +31,7 @@ struct SessionOptions {
   Duration renew_interval = timing::kSessionLife / 3;
   NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
   MetadataCache* leases = nullptr;            // It is null if this mount takes no leases.
+  Delegation* delegation = nullptr;           // It is null if this mount takes none.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
 };
@@ -56,6 +59,7 @@ class Session {
 
   // Releases a hold on the inode. The Close is sent later, in a batch.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
+  Delegation* delegation() const { return options_.delegation; }
   OpenRegistry& opens() { return opens_; }
   RequestNumbers& numbers() { return numbers_; }
   // This clock stamps writes and reads. It follows the metaserver's clock, which stamps everything
@@ -76,6 +80,7 @@ class Session {
   void Renew();
   // Returns false if the request failed or there was nothing to send.
   bool SendCloses(SessionId session);
+  Status DeliverCloses(v1::CloseRequest request);
 
   LeaderChannel* const leader_;
   const SessionOptions options_;

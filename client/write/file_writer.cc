@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
 #include "common/logging.h"
@@ -279,23 +280,50 @@ void FileWriter::AdvanceWaitingFrames() {
     chunks = intent_.BeginReserve(contents_.chunk_size());
   }
   for (const Segment& frame : ready) Send(frame);
-  if (chunks) context_.pool->Submit([self = Shared(), chunks] { self->Reserve(*chunks); });
+  if (chunks) BeginReserve(*chunks);
+}
+
+// Under a delegation the reservation travels with the next batch, and no thread waits for it.
+void FileWriter::BeginReserve(const v1::ChunkRun& chunks) {
+  const auto done = [self = Shared()](const Result<std::string>& token) {
+    if (token.has_value()) self->tokens().LearnDeferred(*token);
+    self->context_.pool->Submit(
+        [self, status = internal::StatusOf(token)] { self->OnReserved(status); });
+  };
+  v1::ExtendRequest request;
+  request.set_inode(id().value);
+  *request.mutable_chunks() = chunks;
+  Delegation* delegation = context_.metadata->delegation();
+  if (delegation == nullptr || !delegation->QueueExtend(request, session(), done)) {
+    return context_.pool->Submit([self = Shared(), chunks] { self->Reserve(chunks); });
+  }
+  absl::MutexLock lock(&mu_);
+  if (waiters_ > 0 || contents_.buffer().charge() >= kWindowBytes) HurryReservation();
+}
+
+void FileWriter::HurryReservation() const {
+  Delegation* delegation = context_.metadata->delegation();
+  if (delegation != nullptr && intent_.has_waiting()) delegation->Hurry();
 }
 
 void FileWriter::Reserve(const v1::ChunkRun& chunks) {
   const Result<v1::EntryResponse> entry = SendExtend(chunks);
+  if (entry.has_value()) Learn(*entry);
+  OnReserved(internal::StatusOf(entry));
+}
+
+void FileWriter::OnReserved(const Status& status) {
   std::vector<Segment> refused;
   {
     absl::MutexLock lock(&mu_);
-    if (entry.has_value()) {
-      Update(*entry);
+    if (status.ok()) {
       last_progress_ = SystemClock().Now();
       intent_.Reserved();
     } else {
       refused = intent_.Refused();
     }
   }
-  for (const Segment& frame : refused) OnFrameDone(frame, entry.error(), {});
+  for (const Segment& frame : refused) OnFrameDone(frame, status, {});
   Advance();
 }
 
@@ -381,10 +409,17 @@ bool FileWriter::CommitIsDue() const {
 }
 
 void FileWriter::MaybeCommit() {
-  absl::MutexLock lock(&mu_);
+  absl::ReleasableMutexLock lock(&mu_);
   if (!CommitIsDue() && !PromotionIsDue()) return;
   const bool promotes = contents_.MustPromote();
-  context_.pool->Submit([self = Shared(), promotes, request = BeginCommit()]() mutable {
+  v1::CommitWriteRequest begun = BeginCommit();
+  lock.Release();
+  // The contents of a small file thus enter the queue before its close(2) returns (rule L11).
+  const Delegation* delegation = context_.metadata->delegation();
+  if (!promotes && delegation != nullptr && delegation->AnswersAtOnce(id())) {
+    return Commit(std::move(begun));
+  }
+  context_.pool->Submit([self = Shared(), promotes, request = std::move(begun)]() mutable {
     promotes ? self->BeginPromotion(request) : self->Commit(std::move(request));
   });
 }
@@ -507,6 +542,10 @@ bool FileWriter::Committed(uint64_t write) const {
 
 template <typename Predicate>
 Status FileWriter::AwaitProgress(const Predicate& done) {
+  if (done()) return OkStatus();
+  HurryReservation();
+  ++waiters_;
+  const absl::Cleanup end_wait = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { --waiters_; };
   BootTime since = SystemClock().Now();
   while (!AwaitUntil(mu_, done, Deadline::After(context_.timeout + kWaitSlack))) {
     if (last_progress_ <= since) {
@@ -586,6 +625,7 @@ Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& file
     const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(file.mu_) {
       return file.Clean() || file.failed_commits_ != started.failed_commits;
     };
+    file.HurryReservation();
     if (!AwaitUntil(file.mu_, ended, deadline)) {
       return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", file.id());
     }
@@ -900,9 +940,9 @@ void FileWriter::AddHandle() {
   ++handles_;
 }
 
-void FileWriter::OnCreated() {
+void FileWriter::OnCreated(bool committed) {
   absl::MutexLock lock(&mu_);
-  intent_.BeginWithNewFile();
+  committed ? intent_.BeginWithNewFile() : intent_.Begin();
 }
 
 void FileWriter::InheritTaintedIntent() {

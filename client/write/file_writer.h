@@ -128,8 +128,8 @@ class FileWriter final : public ChunkFile {
   // Handles.
 
   void AddHandle();
-  // The file was created for writing, which reserved its first chunks.
-  void OnCreated();
+  // The file was created for writing. That reserved its first chunks if it is `committed`.
+  void OnCreated(bool committed);
   // An earlier handle of this session left the intent tainted.
   void InheritTaintedIntent();
   void InheritUnsynced(const UnsyncedChunks& chunks);
@@ -215,7 +215,11 @@ class FileWriter final : public ChunkFile {
   // Reserved.
   bool IsUnreserved(uint64_t offset, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void AdvanceWaitingFrames();
+  void BeginReserve(const v1::ChunkRun& chunks);
   void Reserve(const v1::ChunkRun& chunks);
+  void OnReserved(const Status& status);
+  // Somebody waits for frames that wait for a queued reservation.
+  void HurryReservation() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Result<v1::EntryResponse> SendExtend(const std::optional<v1::ChunkRun>& chunks);
 
   // Sent and acknowledged.
@@ -283,6 +287,7 @@ class FileWriter final : public ChunkFile {
   UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken its chunks out.
   bool syncing_ ABSL_GUARDED_BY(mu_) = false;
 
+  int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // So many callers wait in AwaitProgress.
   uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;

@@ -21,3 +21,6 @@ cairn_test(cairn_client_data_test
           write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
           write/write_buffer_test.cc write/write_intent_test.cc
   DEPS cairn_fake_cluster)
+cairn_test(cairn_delegation_test
+  SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc
+  DEPS cairn_client cairn_metadata)

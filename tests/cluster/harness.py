@@ -5,6 +5,7 @@ no process and no mount. Nothing here waits without a deadline.
 """
 
 import contextlib
+import fcntl
 import hashlib
 import json
 import os
@@ -62,6 +63,17 @@ def run(*command, timeout=300, check=True, **options):
     return result
 
 
+def apply_delegation_choice(mount):
+    """With CAIRN_DELEGATION=off the mount takes no delegation, as after a remount with `sync`."""
+    if os.environ.get("CAIRN_DELEGATION") != "off":
+        return
+    descriptor = os.open(mount, os.O_RDONLY)
+    try:
+        fcntl.ioctl(descriptor, 0xCA42)  # kDurableNamesRequest in fuse_client/mount_requests.h
+    finally:
+        os.close(descriptor)
+
+
 class Cluster:
     """`meta` metaservers (1, 3 or 5), `chunkservers` chunkservers of `disks` disks each, and as
     many mounts as said."""
@@ -110,6 +122,8 @@ class Cluster:
 
     def up(self):
         self.cairn("dev", "up", *self.shape)
+        for mount in self.mounts:
+            apply_delegation_choice(mount)
         return self
 
     def down(self):

@@ -48,6 +48,7 @@ def cairn_mount():
         point = cluster.root / "mnt"
         point.mkdir()
         cluster.cairn("mount", point)
+        harness.apply_delegation_choice(point)
         yield point
 
 

@@ -1,0 +1,41 @@
+#include "client/delegation/change_queue.h"
+
+#include <utility>
+
+namespace cairn::client {
+
+uint64_t ChangeQueue::Add(v1::QueuedChange change, BootTime now) {
+  const size_t bytes = change.ByteSizeLong();
+  bytes_ += bytes;
+  entries_.push_back({std::move(change), bytes, now});
+  return newest();
+}
+
+uint64_t ChangeQueue::BeginBatch(uint64_t last, v1::CommitChangesRequest& request) {
+  size_t bytes = 0;
+  while (in_flight_ < entries_.size() && committed_ + in_flight_ < last && bytes < kBatchBytes) {
+    const Entry& entry = entries_[in_flight_++];
+    *request.add_changes() = entry.change;
+    bytes += entry.bytes;
+  }
+  return committed_ + in_flight_;
+}
+
+void ChangeQueue::FinishBatch() {
+  for (; in_flight_ > 0; --in_flight_) {
+    bytes_ -= entries_.front().bytes;
+    entries_.pop_front();
+    ++committed_;
+  }
+}
+
+std::vector<v1::QueuedChange> ChangeQueue::Abandon() {
+  std::vector<v1::QueuedChange> changes;
+  changes.reserve(entries_.size());
+  for (Entry& entry : entries_) changes.push_back(std::move(entry.change));
+  in_flight_ = entries_.size();
+  FinishBatch();
+  return changes;
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,122 @@
+#include "client/delegation/delegated_rows.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cairn/v1/records.pb.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
+
+namespace cairn::client {
+
+InodeId DelegatedRows::InodeOfKey(std::string_view key) {
+  constexpr std::string_view kKindsOfInodes = "idotex";  // See namespace/rows/schema.h.
+  const bool of_inode =
+      key.size() > sizeof(uint64_t) && kKindsOfInodes.find(key.front()) != std::string_view::npos;
+  return of_inode ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
+}
+
+Status DelegatedRows::CheckDelegated(std::string_view key) const {
+  const InodeId inode = InodeOfKey(key);
+  if (inode == InodeId() || inodes_.contains(inode)) return OkStatus();
+  if (missing_ == InodeId()) missing_ = inode;
+  return Status(ErrorCode::kUnavailable, "not delegated");
+}
+
+Result<std::optional<std::string>> DelegatedRows::Get(std::string_view key) const {
+  RETURN_IF_ERROR(CheckDelegated(key));
+  const auto row = rows_.find(key);
+  return row == rows_.end() ? std::nullopt : std::optional(row->second);
+}
+
+Status DelegatedRows::Scan(
+    std::string_view prefix, std::string_view from,
+    const std::function<bool(std::string_view, std::string_view)>& visit) const {
+  RETURN_IF_ERROR(CheckDelegated(prefix));
+  for (auto row = rows_.lower_bound(std::max(prefix, from)); row != rows_.end(); ++row) {
+    if (!row->first.starts_with(prefix) || !visit(row->first, row->second)) break;
+  }
+  return OkStatus();
+}
+
+DelegatedInode* DelegatedRows::Find(InodeId inode) {
+  const auto found = inodes_.find(inode);
+  return found == inodes_.end() ? nullptr : &found->second;
+}
+
+const DelegatedInode* DelegatedRows::Find(InodeId inode) const {
+  const auto found = inodes_.find(inode);
+  return found == inodes_.end() ? nullptr : &found->second;
+}
+
+void DelegatedRows::Add(InodeId inode, const DelegatedInode& state) {
+  inodes_[inode] = state;
+  if (state.is_directory) directories_.insert(inode);
+}
+
+void DelegatedRows::Write(const std::string& key, std::optional<std::string> value) {
+  const auto [row, fresh] = rows_.try_emplace(key);
+  if (!fresh) bytes_ -= key.size() + row->second.size();
+  if (!value) {
+    rows_.erase(row);
+    return;
+  }
+  bytes_ += key.size() + value->size();
+  row->second = *std::move(value);
+}
+
+void DelegatedRows::EraseRows(InodeId inode) {
+  for (const std::string& prefix :
+       {schema::InodeKey(inode), schema::DentryPrefix(inode), schema::OrphanKey(inode),
+        schema::ExtendKey(inode), schema::XattrPrefix(inode)}) {
+    auto row = rows_.lower_bound(prefix);
+    while (row != rows_.end() && row->first.starts_with(prefix)) {
+      bytes_ -= row->first.size() + row->second.size();
+      row = rows_.erase(row);
+    }
+  }
+  directories_.erase(inode);
+}
+
+void DelegatedRows::MarkGone(InodeId inode) {
+  EraseRows(inode);
+  inodes_.at(inode).gone = true;
+}
+
+void DelegatedRows::Drop(InodeId inode) {
+  if (directories_.contains(inode)) {
+    std::vector<InodeId> files;
+    const std::string prefix = schema::DentryPrefix(inode);
+    const auto add = [&](std::string_view, const v1::DentryRecord& entry) {
+      if (!S_ISDIR(entry.mode())) files.emplace_back(entry.inode());
+      return true;
+    };
+    // A row that does not parse ends the scan, and no operation can get past it either.
+    (void)ScanRows<v1::DentryRecord>(*this, prefix, prefix, add).ok();
+    for (const InodeId file : files) {
+      if (inodes_.erase(file) > 0) EraseRows(file);
+    }
+  }
+  if (inodes_.erase(inode) > 0) EraseRows(inode);
+}
+
+void DelegatedRows::DropSubdirectoriesOf(InodeId parent) {
+  std::vector<InodeId> subdirectories;
+  for (const InodeId directory : directories_) {
+    if (inodes_.at(directory).parent == parent) subdirectories.push_back(directory);
+  }
+  for (const InodeId directory : subdirectories) Drop(directory);
+}
+
+void DelegatedRows::DropCommittedFiles(uint64_t committed) {
+  std::vector<InodeId> files;
+  for (const auto& [inode, state] : inodes_) {
+    const bool in_use = !state.gone && (state.is_directory || state.open);
+    if (!in_use && state.last_change <= committed) files.push_back(inode);
+  }
+  for (const InodeId file : files) Drop(file);
+}
+
+}  // namespace cairn::client

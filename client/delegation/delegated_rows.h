@@ -1,0 +1,72 @@
+// The mount's copy of the metadata rows that are delegated to it. The operations read it as they
+// read the metaserver's store.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "common/ids.h"
+#include "namespace/rows/read_view.h"
+
+namespace cairn::client {
+
+// What the mount knows of a delegated inode, besides its rows.
+struct DelegatedInode {
+  bool is_directory = false;
+  bool open = false;         // The session holds it open.
+  bool writes = false;       // The session has its write lease.
+  bool gone = false;         // It was removed, and has no rows any more.
+  InodeId parent;            // It has a name in this directory.
+  uint64_t last_change = 0;  // This is the number of its newest change in the queue.
+};
+
+// Reading a row of an inode that is not delegated fails, and TakeMissing() then names that inode.
+// Thread-compatible.
+class DelegatedRows final : public ReadView {
+ public:
+  Result<std::optional<std::string>> Get(std::string_view key) const override;
+  Status Scan(std::string_view prefix, std::string_view from,
+              const std::function<bool(std::string_view, std::string_view)>& visit) const override;
+  // Returns the first inode that was missed since the last call, or 0.
+  InodeId TakeMissing() const { return std::exchange(missing_, InodeId()); }
+
+  // The pointer is valid until an inode is added or dropped.
+  DelegatedInode* Find(InodeId inode);
+  const DelegatedInode* Find(InodeId inode) const;
+  void Add(InodeId inode, const DelegatedInode& state);
+  // A value of nullopt erases the row.
+  void Write(const std::string& key, std::optional<std::string> value);
+  // Erases the rows and keeps the inode known as gone.
+  void MarkGone(InodeId inode);
+
+  // Forgets the inode. A directory takes its files along, because their names are unknown then.
+  void Drop(InodeId inode);
+  void DropSubdirectoriesOf(InodeId parent);
+  // Forgets the closed files that have not changed after `committed`. A grant brings them back.
+  void DropCommittedFiles(uint64_t committed);
+
+  size_t bytes() const { return bytes_; }
+  const std::map<std::string, std::string, std::less<>>& all() const { return rows_; }
+
+  // Returns the inode that a row belongs to, or 0 for other rows.
+  static InodeId InodeOfKey(std::string_view key);
+
+ private:
+  Status CheckDelegated(std::string_view key) const;
+  void EraseRows(InodeId inode);
+
+  std::map<std::string, std::string, std::less<>> rows_;
+  absl::flat_hash_map<InodeId, DelegatedInode> inodes_;
+  absl::flat_hash_set<InodeId> directories_;
+  size_t bytes_ = 0;
+  mutable InodeId missing_;
+};
+
+}  // namespace cairn::client

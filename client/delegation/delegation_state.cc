@@ -1,0 +1,342 @@
+#include "client/delegation/delegation_state.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "common/hash.h"
+#include "namespace/delegation_bug.h"
+#include "namespace/limits.h"
+#include "namespace/operations/new_entry.h"
+#include "namespace/operations/unnamed.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr uint32_t kInodeIdsPerRequest = 16384;
+constexpr uint32_t kFileBytesPerGrant = 1u << 20;
+constexpr size_t kTokensPerBatch = 1024;
+// The leader keeps a lease for each delegated inode, so a larger delegation is returned.
+constexpr uint64_t kMaxDelegatedInodes = 200'000;
+// Closed files are dropped whenever the rows have grown by so much.
+constexpr size_t kTrimStepBytes = 64u << 20;
+// A direct request may wait for another mount, and the changes of this one are not to wait with it.
+constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);
+
+bool ChangesNameOrAttributes(const v1::Command& command) {
+  return !command.has_commit_write() && !command.has_extend() && !command.has_open_truncate();
+}
+
+// A grant may repeat inodes that the mount has. Only the rows of the others are taken.
+void AddGrantedRows(const v1::CommitChangesResponse& reply,
+                    const absl::flat_hash_set<InodeId>& added, DelegatedRows& rows) {
+  for (const v1::DelegatedRow& row : reply.rows()) {
+    if (added.contains(DelegatedRows::InodeOfKey(row.key()))) rows.Write(row.key(), row.value());
+  }
+}
+
+}  // namespace
+
+// ---- Sessions ----
+
+LostChanges DelegationState::Reset(SessionId session, Callbacks& callbacks) {
+  const Status error = Status::Error(ErrorCode::kIoError, "session {} was lost", session_);
+  for (TokenRequest& request : std::exchange(token_requests_, {})) {
+    callbacks.push_back([done = std::move(request.done), error] { done(Fail(error)); });
+  }
+  LostChanges lost;
+  if (!queue_.empty()) lost = DescribeLoss(queue_.Abandon(), rows_, paths_);
+  rows_ = DelegatedRows();
+  local_.ForgetInodeIds();
+  session_ = session;
+  allowed_ = active_ = releasing_ = false;
+  wanted_.reset();
+  batch_.reset();
+  return lost;
+}
+
+void DelegationState::Allow(bool allowed) {
+  allowed_ = allowed && !disabled_;
+  if (!allowed_ && active_) Release();
+  if (!allowed_) wanted_.reset();
+}
+
+void DelegationState::Disable() {
+  disabled_ = true;
+  Allow(false);
+}
+
+void DelegationState::OnRecall(InodeId wanted) {
+  if (releasing_) return;  // The leader repeats a recall until the delegation has ended.
+  const DelegatedInode* state = rows_.Find(wanted);
+  const InodeId directory = state == nullptr || state->is_directory ? wanted : state->parent;
+  if (wanted != InodeId()) policy_.OnRecalled(directory, changes_made_, clock_.Now());
+  Release();
+}
+
+void DelegationState::Release() {
+  if (!DelegationBugIs(DelegationBug::kRowsKeptAfterRecall)) rows_ = DelegatedRows();
+  dropped_through_ = queue_.newest();
+  active_ = false;
+  releasing_ = true;
+  wanted_.reset();
+  changes_made_ = inodes_taken_ = trim_at_bytes_ = 0;
+}
+
+// ---- Changes ----
+
+bool DelegationState::MayChange() const {
+  if (wanted_ || (batch_ && batch_->acquire)) return false;
+  const bool awaits_ids = active_ && local_.CountInodeIds() == 0 && !queue_.empty();
+  return queue_.bytes() < kMaxQueuedBytes && !awaits_ids;
+}
+
+std::optional<LocalReply> DelegationState::Run(v1::Command& command,
+                                               std::optional<v1::DelegationRequest>& wanted) {
+  wanted.reset();
+  InodeId missing;
+  const uint64_t before = queue_.newest();
+  std::optional<LocalReply> reply = local_.Run(command, missing);
+  if (!reply) {
+    if (allowed_ && !releasing_ && missing != InodeId()) wanted = RequestFor(command, missing);
+    return std::nullopt;
+  }
+  if (queue_.newest() == before || OnlyReads(command)) return reply;
+  newest_change_ = queue_.newest();
+  last_use_ = clock_.Now();
+  policy_.OnChange(last_use_);
+  ++changes_made_;
+  if (MakesInode(command)) ++inodes_taken_;
+  KeepWithinBounds();
+  return reply;
+}
+
+std::optional<v1::DelegationRequest> DelegationState::RequestFor(const v1::Command& command,
+                                                                 InodeId missing) {
+  if (!ChangesNameOrAttributes(command)) return std::nullopt;
+  const CommandTargets targets = TargetsOf(command);
+  v1::DelegationRequest request;
+  bool needs_names = true;
+  for (const NamedEntry& entry : targets.entries) {
+    if (!MakesInode(command)) request.set_cookie(NameHash(entry.name));
+    if (entry.directory == missing) {
+      request.set_directory(missing.value);
+      break;
+    }
+    if (!IsDelegated(entry.directory)) continue;
+    const auto child = FindEntry(rows_, entry.directory, entry.name).value_or(std::nullopt);
+    if (!child || child->inode() != missing.value) continue;
+    needs_names = S_ISDIR(child->mode());
+    request.set_directory(needs_names ? missing.value : entry.directory.value);
+    break;
+  }
+  // A directory whose attributes change is known as one from its lookup.
+  if (targets.entries.empty() && paths_.Knows(missing)) request.set_directory(missing.value);
+  if (request.directory() == 0) return std::nullopt;
+  const uint32_t max_names = policy_.NamesToAskFor(InodeId(request.directory()), clock_.Now());
+  if (max_names == 0) return std::nullopt;
+  if (needs_names) request.set_max_names(max_names);
+  if (!MakesInode(command)) request.set_max_file_bytes(kFileBytesPerGrant);
+  return request;
+}
+
+void DelegationState::Acquire(const v1::DelegationRequest& wanted) {
+  wanted_ = wanted;
+  wanted_since_ = clock_.Now();
+}
+
+void DelegationState::Drop(InodeId inode) {
+  if (!IsDelegated(inode) || DelegationBugIs(DelegationBug::kRowsKeptAfterDirectChange)) return;
+  rows_.Drop(inode);
+  dropped_through_ = queue_.newest();
+}
+
+uint64_t DelegationState::BeginDirect(const v1::Command& command) {
+  ++direct_requests_;
+  const CommandTargets targets = TargetsOf(command);
+  const bool moves_directories = command.has_rename() || command.has_remove_directory();
+  const bool unnamed = command.has_create() && MakesUnnamed(command.create());
+  for (const NamedEntry& entry : unnamed ? std::vector<NamedEntry>() : targets.entries) {
+    if (const auto name = local_.FindName(entry.directory, entry.name)) {
+      Drop(name->child);
+    } else if (moves_directories && active_) {  // The name may stand for any of them.
+      rows_.DropSubdirectoriesOf(entry.directory);
+      dropped_through_ = queue_.newest();
+    }
+  }
+  for (const NamedEntry& entry : targets.entries) {
+    if (!unnamed) Drop(entry.directory);
+  }
+  Drop(targets.inode);
+  Drop(targets.closed);
+  if (OnlyReads(command)) return dropped_through_;
+  if (ChangesNameOrAttributes(command)) policy_.OnChange(clock_.Now());
+  return DelegationBugIs(DelegationBug::kDirectChangeOvertakesQueue) ? 0 : queue_.newest();
+}
+
+uint64_t DelegationState::BeginClose(v1::CloseRequest& request) {
+  const absl::flat_hash_set<uint64_t> extended(request.extended().begin(),
+                                               request.extended().end());
+  v1::CloseRequest rest;
+  rest.set_session(request.session());
+  for (const uint64_t inode : request.inodes()) {
+    if (local_.Close(InodeId(inode), extended.contains(inode))) continue;
+    Drop(InodeId(inode));
+    rest.add_inodes(inode);
+    if (extended.contains(inode)) rest.add_extended(inode);
+  }
+  request = std::move(rest);
+  if (request.inodes().empty()) return 0;
+  ++direct_requests_;
+  return dropped_through_;
+}
+
+void DelegationState::RequestToken(InodeId inode, TokenDone done) {
+  token_requests_.push_back({inode, queue_.newest(), std::move(done)});
+}
+
+void DelegationState::KeepWithinBounds() {
+  if (inodes_taken_ >= kMaxDelegatedInodes) return Release();
+  if (rows_.bytes() < trim_at_bytes_ + kTrimStepBytes) return;
+  rows_.DropCommittedFiles(queue_.committed());
+  dropped_through_ = queue_.newest();  // The close of such a file may still be queued.
+  trim_at_bytes_ = rows_.bytes();
+  if (trim_at_bytes_ >= 2 * kTrimStepBytes) Release();
+}
+
+// ---- Queries ----
+
+uint64_t DelegationState::LastChangeOf(InodeId inode) const {
+  if (DelegationBugIs(DelegationBug::kQueryOvertakesQueue)) return 0;
+  const DelegatedInode* state = rows_.Find(inode);
+  return std::max(dropped_through_, state == nullptr ? 0 : state->last_change);
+}
+
+void DelegationState::NoteDirectory(InodeId inode, InodeId parent, std::string_view name) {
+  paths_.Note(inode, parent, name);
+  paths_.Trim();
+}
+
+// ---- Batches ----
+
+std::optional<BootTime> DelegationState::NextBatchTime() const {
+  if (batch_) return std::nullopt;
+  const bool is_full = queue_.bytes() >= ChangeQueue::kBatchBytes ||
+                       (active_ && local_.CountInodeIds() == 0 && !queue_.empty());
+  const bool is_awaited = hurried_ > queue_.committed() && !queue_.empty();
+  const bool tokens_are_due =
+      !token_requests_.empty() && token_requests_.front().after_change <= queue_.committed();
+  const bool may_acquire = wanted_ && direct_requests_ == 0;
+  if (releasing_ || is_full || is_awaited || tokens_are_due || may_acquire) return BootTime();
+  std::optional<BootTime> next;
+  if (!queue_.empty()) {
+    next = queue_.oldest_time() + timing_.batch_delay;
+  } else if (active_ && !wanted_) {
+    next = last_use_ + timing_.idle;
+  }
+  if (!wanted_) return next;
+  const BootTime give_up = wanted_since_ + kDirectRequestPatience;
+  return std::min(next.value_or(give_up), give_up);
+}
+
+std::optional<v1::CommitChangesRequest> DelegationState::TakeBatch() {
+  const BootTime now = clock_.Now();
+  if (wanted_ && direct_requests_ > 0 && now - wanted_since_ >= kDirectRequestPatience) {
+    policy_.OnRefused(InodeId(wanted_->directory()), now);
+    wanted_.reset();
+  }
+  if (active_ && !wanted_ && now - last_use_ >= timing_.idle) Release();
+
+  v1::CommitChangesRequest request;
+  Batch batch;
+  const uint64_t most = token_requests_.size() > kTokensPerBatch
+                            ? token_requests_[kTokensPerBatch - 1].after_change
+                            : queue_.newest();
+  const bool overtakes = releasing_ && DelegationBugIs(DelegationBug::kReleaseOvertakesQueue);
+  const uint64_t last = queue_.BeginBatch(overtakes ? 0 : most, request);
+  for (const TokenRequest& token : token_requests_) {
+    if (token.after_change > last || batch.tokens == kTokensPerBatch) break;
+    request.add_tokens_for(token.inode.value);
+    ++batch.tokens;
+  }
+  batch.has_changes = !request.changes().empty();
+  const bool takes_all = last == queue_.newest();
+  batch.release = releasing_ && (takes_all || overtakes);
+  if (takes_all && direct_requests_ == 0) batch.acquire = std::exchange(wanted_, std::nullopt);
+  if (!batch.has_changes && batch.tokens == 0 && !batch.release && !batch.acquire) {
+    return std::nullopt;
+  }
+  if ((active_ || batch.acquire) && local_.CountInodeIds() < kInodeIdsPerRequest / 2) {
+    batch.inode_ids = kInodeIdsPerRequest;
+  }
+  request.mutable_id()->set_session(session_.value);
+  request.set_release(batch.release);
+  request.set_reserve_inodes(batch.inode_ids);
+  if (batch.acquire) {
+    *request.mutable_acquire() = *batch.acquire;
+    active_ = true;
+    last_use_ = now;
+  }
+  batch_ = std::move(batch);
+  return request;
+}
+
+void DelegationState::OnBatchReply(const v1::CommitChangesResponse& reply, Callbacks& callbacks) {
+  const Batch batch = *std::exchange(batch_, std::nullopt);
+  queue_.FinishBatch();
+  for (size_t i = 0; i < batch.tokens; ++i) {
+    const int index = static_cast<int>(i);
+    std::string token = index < reply.tokens_size() ? reply.tokens(index) : std::string();
+    callbacks.push_back([done = std::move(token_requests_.front().done), token = std::move(token)] {
+      done(token);
+    });
+    token_requests_.pop_front();
+  }
+  if (batch.inode_ids > 0 && reply.first_inode() != 0) {
+    local_.AddInodeIds(reply.first_inode(), batch.inode_ids);
+  }
+  if (batch.release) releasing_ = false;
+  // The recall of a grant may overtake it, because the two come over different connections.
+  const bool is_recalled = releasing_ && !DelegationBugIs(DelegationBug::kGrantTakenAfterRecall);
+  if (batch.acquire && !is_recalled) TakeGrant(*batch.acquire, reply);
+  if (reply.differing_inode() != 0 && active_) Release();
+  Allow(reply.may_delegate());
+}
+
+bool DelegationState::OnBatchRefused() {
+  if (batch_->has_changes || batch_->tokens > 0 || batch_->release) return false;
+  batch_.reset();
+  active_ = inodes_taken_ > 0;
+  Allow(false);
+  return true;
+}
+
+void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
+                                const v1::CommitChangesResponse& reply) {
+  const InodeId directory(asked.directory());
+  absl::flat_hash_set<InodeId> added;
+  for (const v1::InodeUse& use : reply.granted()) {
+    const InodeId inode(use.inode());
+    if (IsDelegated(inode)) continue;
+    DelegatedInode state;
+    state.is_directory = inode == directory;
+    state.open = use.open();
+    state.writes = use.lease() == v1::LEASE_WRITE;
+    state.parent = directory;
+    rows_.Add(inode, state);
+    added.insert(inode);
+  }
+  if (added.empty()) return policy_.OnRefused(directory, clock_.Now());
+  AddGrantedRows(reply, added, rows_);
+  if (added.contains(directory)) {
+    const Result<v1::InodeRecord> record = LoadDirectory(rows_, directory);
+    rows_.Find(directory)->parent = record ? InodeId(record->parent()) : InodeId();
+  }
+  local_.Begin(session_, reply.pools());
+  inodes_taken_ += added.size();
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,147 @@
+// The state machine of a mount's delegation. README.md draws it.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cairn/v1/command.pb.h"
+#include "client/delegation/change_queue.h"
+#include "client/delegation/delegated_rows.h"
+#include "client/delegation/delegation_policy.h"
+#include "client/delegation/local_namespace.h"
+#include "client/delegation/lost_changes.h"
+#include "client/file_system.h"
+#include "common/clock.h"
+
+namespace cairn::client {
+
+struct DelegationTiming {
+  Duration batch_delay = BufferLimits().batch_delay;
+  Duration idle = BufferLimits().idle_delegation;
+};
+
+// It has no threads and does no I/O, so the simulator runs it as it is. Thread-compatible.
+class DelegationState {
+ public:
+  // Receives a token for the bytes of a file, or the reason why there will be none.
+  using TokenDone = std::function<void(const Result<std::string>&)>;
+  // The caller runs these once it holds no lock.
+  using Callbacks = std::vector<std::function<void()>>;
+
+  DelegationState(const Clock& clock, DelegationTiming timing) : clock_(clock), timing_(timing) {}
+
+  // Sessions.
+
+  SessionId session() const { return session_; }
+  // Goes on under another session, which may be 0. What the old one had queued is lost for good.
+  LostChanges Reset(SessionId session, Callbacks& callbacks);
+  // The leader says whether the session may have a delegation.
+  void Allow(bool allowed);
+  void OnRecall(InodeId wanted);
+  // Returns the delegation after the queued changes, and asks for no other.
+  void Disable();
+
+  // Changes. The caller first waits for MayChange(), and then tries these three in order.
+
+  bool MayChange() const;
+  // Returns nullopt if the delegation does not cover the command. `wanted` is then set if asking
+  // for more is worth it. REQUIRES: the leases are renewed, for the session may be fenced
+  // otherwise.
+  std::optional<LocalReply> Run(v1::Command& command, std::optional<v1::DelegationRequest>& wanted);
+  // Asks for more with the next batch. MayChange() is false until that is answered, and the request
+  // is not sent while a direct request is in flight, for the grant would miss its effect.
+  void Acquire(const v1::DelegationRequest& wanted);
+  // The command goes to the leader directly. This forgets the rows that it may change, and returns
+  // the number of the change that must be committed first. EndDirect() must follow.
+  uint64_t BeginDirect(const v1::Command& command);
+  void EndDirect() { --direct_requests_; }
+
+  // Closes what is delegated, and takes that out of the request. If something is left, this counts
+  // as BeginDirect(). REQUIRES: MayChange().
+  uint64_t BeginClose(v1::CloseRequest& request);
+  // `done` gets the token when the changes so far are committed.
+  void RequestToken(InodeId inode, TokenDone done);
+  bool IsDelegated(InodeId inode) const { return rows_.Find(inode) != nullptr; }
+
+  // Queries.
+
+  const LocalNamespace& local() const { return local_; }
+  // Returns the change that must be committed before the leader's answer about the inode is right.
+  uint64_t LastChangeOf(InodeId inode) const;
+  void NoteDirectory(InodeId inode, InodeId parent, std::string_view name);
+
+  // Batches. One is in flight at a time, and it is sent until it is answered or the session is
+  // lost.
+
+  // Somebody waits for the change with this number.
+  void Hurry(uint64_t change) { hurried_ = std::max(hurried_, change); }
+  // Returns when the next batch is due, or nullopt if there is nothing to send.
+  std::optional<BootTime> NextBatchTime() const;
+  // Returns nullopt if nothing is left to send.
+  std::optional<v1::CommitChangesRequest> TakeBatch();
+  void OnBatchReply(const v1::CommitChangesResponse& reply, Callbacks& callbacks);
+  // Drops the batch in flight if it only asked for a directory. Returns whether it did.
+  bool OnBatchRefused();
+
+  uint64_t newest() const { return queue_.newest(); }
+  uint64_t newest_change() const { return newest_change_; }  // This leaves out opens and closes.
+  uint64_t committed() const { return queue_.committed(); }
+  bool IsSettled() const { return queue_.empty() && !batch_ && !releasing_; }
+
+ private:
+  struct TokenRequest {
+    InodeId inode;
+    uint64_t after_change = 0;
+    TokenDone done;
+  };
+  // What the request in flight asks for, besides committing changes.
+  struct Batch {
+    bool has_changes = false;
+    bool release = false;
+    std::optional<v1::DelegationRequest> acquire;
+    uint32_t inode_ids = 0;
+    size_t tokens = 0;
+  };
+
+  std::optional<v1::DelegationRequest> RequestFor(const v1::Command& command, InodeId missing);
+  void Drop(InodeId inode);
+  void Release();
+  void TakeGrant(const v1::DelegationRequest& asked, const v1::CommitChangesResponse& reply);
+  void KeepWithinBounds();
+
+  const Clock& clock_;
+  const DelegationTiming timing_;
+  DelegatedRows rows_;
+  ChangeQueue queue_;
+  LocalNamespace local_{clock_, rows_, queue_};
+  DelegationPolicy policy_;
+  KnownPaths paths_;
+
+  SessionId session_;
+  bool allowed_ = false;
+  bool disabled_ = false;
+  bool active_ = false;     // The mount has asked for something, and is not returning it.
+  bool releasing_ = false;  // A batch is yet to return the delegation.
+  BootTime last_use_;
+  // These two count since the delegation began.
+  uint64_t changes_made_ = 0;
+  uint64_t inodes_taken_ = 0;
+  size_t trim_at_bytes_ = 0;
+
+  std::optional<v1::DelegationRequest> wanted_;
+  BootTime wanted_since_;
+  int direct_requests_ = 0;
+  std::deque<TokenRequest> token_requests_;
+  std::optional<Batch> batch_;
+
+  uint64_t newest_change_ = 0;
+  uint64_t hurried_ = 0;
+  uint64_t dropped_through_ = 0;  // Inodes that were dropped have changes up to this one.
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,409 @@
+#include "client/delegation/local_namespace.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/hash.h"
+#include "namespace/operations/delegable.h"
+#include "namespace/operations/new_entry.h"
+#include "namespace/operations/queries.h"
+#include "namespace/operations/unnamed.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
+#include "namespace/runs.h"
+#include "permissions/access.h"
+
+namespace cairn::client {
+
+namespace {
+
+bool RemovesName(const v1::Command& command) {
+  return command.has_unlink() || command.has_remove_directory() || command.has_rename();
+}
+
+// The leader changes a file again when it has trimmed its chunks, so a cut is left to it.
+bool CutsChunks(const RowChanges& changes) {
+  return std::ranges::any_of(changes, [](const auto& row) {
+    return row.first.starts_with(schema::kTrimPrefix) && row.second.has_value();
+  });
+}
+
+// These errors ask for work that only the leader does, such as opening a file that a create finds.
+bool NeedsLeader(const Result<v1::Outcome>& outcome) {
+  const ErrorCode code = outcome ? ErrorCode::kOk : outcome.error().code();
+  return code == ErrorCode::kBusy || code == ErrorCode::kInternal || code == ErrorCode::kCorruption;
+}
+
+LocalReply Refusal(Status status) {
+  LocalReply reply;
+  reply.status = std::move(status);
+  return reply;
+}
+
+}  // namespace
+
+void LocalNamespace::Begin(SessionId session,
+                           const google::protobuf::RepeatedPtrField<v1::Pool>& pools) {
+  session_ = session;
+  v1::StateRecord state;
+  state.set_next_inode(UINT64_MAX);  // The metaservers check that an id was reserved.
+  rows_.Write(schema::StateKey(), state.SerializeAsString());
+  rows_.Write(schema::SessionKey(session), "");
+  for (const v1::Pool& pool : pools) {
+    rows_.Write(schema::PoolKey(PoolId(pool.id())), pool.SerializeAsString());
+  }
+}
+
+void LocalNamespace::AddInodeIds(uint64_t first, uint64_t count) {
+  ids_.push_back({first, first + count});
+}
+
+uint64_t LocalNamespace::CountInodeIds() const {
+  uint64_t count = 0;
+  for (const IdRange& range : ids_) count += range.end - range.next;
+  return count;
+}
+
+// ---- Changes ----
+
+std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& missing) {
+  missing = InodeId();
+  if (IsPlainOpen(command)) return Open(command.open_truncate().request());
+  // A file without a name is in no directory, so a new leader would not know that it is delegated.
+  if (command.has_create() && MakesUnnamed(command.create())) return std::nullopt;
+  const CommandTargets targets = TargetsOf(command);
+  const InodeId first = targets.entries.empty() ? targets.inode : targets.entries[0].directory;
+  if (rows_.Find(first) == nullptr) {
+    missing = first;
+    return std::nullopt;
+  }
+  if (targets.closed != InodeId() && rows_.Find(targets.closed) == nullptr) {
+    missing = targets.closed;
+    return std::nullopt;
+  }
+  if (MakesInode(command) && ids_.empty()) return std::nullopt;
+  if (command.has_commit_write() && GrowsPastReservation(command.commit_write())) {
+    return std::nullopt;
+  }
+
+  const Before before = Prepare(command, targets);
+  const bool precedes_data = PrecedesData(command, targets.inode);
+  v1::QueuedChange change;
+  const std::optional<Result<v1::Outcome>> outcome = Apply(command, change);
+  missing = rows_.TakeMissing();
+  if (!outcome) return std::nullopt;
+  if (!*outcome) {
+    if (targets.closed != InodeId()) SetOpen(targets.closed, false);
+    return Refusal(outcome->error());
+  }
+  NoteUses(command, **outcome, before, change);
+  queue_.Add(std::move(change), clock_.Now());
+  LocalReply reply = ReplyTo(command, **outcome, targets, before);
+  reply.precedes_data = precedes_data;
+  return reply;
+}
+
+// A frame within the size needs no reservation, so a size that is only queued must not include a
+// chunk without one (rule L5).
+bool LocalNamespace::GrowsPastReservation(const v1::CommitWriteRequest& request) const {
+  if (request.has_inline_data()) return false;
+  const InodeId inode(request.inode());
+  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  if (!record || !record->has_file() || request.end() <= record->attributes().size()) return false;
+  const auto intent = LoadRow<v1::ExtendRecord>(rows_, schema::ExtendKey(inode));
+  if (!intent || !*intent) return true;
+  const uint64_t chunk_size = record->file().layout().chunk_size();
+  return std::ranges::none_of((*intent)->runs(), [&](const v1::ChunkRun& run) {
+    return run.first() * chunk_size <= record->attributes().size() &&
+           request.end() <= EndOfRun(run) * chunk_size;
+  });
+}
+
+// Without the row of an Extend, a fence would not name the file that is written (rule L1).
+bool LocalNamespace::PrecedesData(const v1::Command& command, InodeId inode) const {
+  if (!command.has_extend() && !command.set_attributes().has_size()) return false;
+  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  if (!record) return false;
+  const uint64_t size = record->attributes().size();
+  if (!command.has_extend()) return command.set_attributes().size() > size;
+  return command.extend().chunks().count() > 0 || size > record->file().inline_data().size();
+}
+
+// Adds what the leader would add to the request.
+LocalNamespace::Before LocalNamespace::Prepare(v1::Command& command,
+                                               const CommandTargets& targets) const {
+  SetSession(command, session_);
+  Before before;
+  if (!RemovesName(command)) return before;
+  if (command.has_rename()) before.source = ChildOf(targets.entries.front());
+  before.victim = ChildOf(targets.entries.back());
+  command.set_expected_victim(before.victim.value);
+  command.clear_holders();
+  // No other session holds a delegated file open (rule C11).
+  const DelegatedInode* victim = rows_.Find(before.victim);
+  if (victim != nullptr && victim->open && before.victim != targets.closed) {
+    command.add_holders(session_.value);
+  }
+  if (std::optional<v1::InodeRecord> record = FindRecord(before.victim)) {
+    before.victim_attributes = std::move(*record->mutable_attributes());
+  }
+  return before;
+}
+
+std::optional<Result<v1::Outcome>> LocalNamespace::Apply(v1::Command& command,
+                                                         v1::QueuedChange& change) {
+  (void)rows_.TakeMissing();
+  Result<MetadataTransaction> txn = MetadataTransaction::Begin(rows_);
+  if (!txn) return std::nullopt;
+  const InodeId made = MakesInode(command) ? InodeId(ids_.front().next) : InodeId();
+  if (made != InodeId()) {
+    command.set_new_inode(made.value);
+    command.set_layout_seed(MixBits(made.value));
+    DelegatedInode state;
+    state.is_directory = command.has_make_directory();
+    state.parent = TargetsOf(command).entries[0].directory;
+    rows_.Add(made, state);
+  }
+  const Result<v1::Outcome> outcome = RunDelegable(command, *txn);
+  RowChanges changes = txn->TakeChanges();
+  const bool declined = !txn->store_status().ok() || NeedsLeader(outcome) || CutsChunks(changes);
+  if (declined || !outcome) {
+    rows_.Drop(made);
+    return declined ? std::nullopt : std::optional(outcome);
+  }
+
+  if (made != InodeId() && ++ids_.front().next == ids_.front().end) ids_.erase(ids_.begin());
+  for (auto& [key, value] : changes) {
+    DelegatedInode* changed = rows_.Find(DelegatedRows::InodeOfKey(key));
+    if (changed != nullptr) changed->last_change = queue_.newest() + 1;
+    rows_.Write(key, std::move(value));
+  }
+  const InodeId checked = outcome->inode() != 0 || !command.has_rename()
+                              ? InodeId(outcome->inode())
+                              : InodeId(command.rename().new_parent());
+  const std::optional<v1::InodeRecord> record = FindRecord(checked);
+  if (made != InodeId() && record && record->has_file()) {
+    command.set_layout_generation(record->file().layout().generation());
+  }
+  change.set_command(command.SerializeAsString());
+  change.set_inode(checked.value);
+  change.set_version(record ? record->attributes().version() : 0);
+  return outcome;
+}
+
+// Does for opens and leases what the leader does after such a command.
+void LocalNamespace::NoteUses(const v1::Command& command, const v1::Outcome& outcome,
+                              const Before& before, v1::QueuedChange& change) {
+  const CommandTargets targets = TargetsOf(command);
+  if (targets.closed != InodeId()) {
+    rows_.Find(targets.closed)->open = false;
+    NoteUse(targets.closed, change);
+  }
+  if (command.has_rename() && before.source != before.victim) {
+    NoteUse(before.source, change);  // If the change is lost, this tells which inode had moved.
+    rows_.Find(before.source)->parent = targets.entries.back().directory;
+    if (before.victim != InodeId())
+      rows_.Find(before.victim)->parent = targets.entries[0].directory;
+  }
+  const InodeId inode(outcome.inode());
+  DelegatedInode* state = rows_.Find(inode);
+  if (state == nullptr) return;
+  state->last_change = queue_.newest() + 1;
+  const DelegatedInode old = *state;
+  if (command.has_create() || command.has_open_truncate()) state->open = true;
+  if (command.has_create()) state->writes = (command.create().flags() & O_ACCMODE) != O_RDONLY;
+  if (command.has_extend()) state->writes = true;
+  if (command.commit_write().last()) state->writes = false;
+  const bool same_use = state->open == old.open && state->writes == old.writes;
+  if (same_use && !MakesInode(command) && !RemovesName(command)) return;
+  NoteUse(inode, change);
+  // A program may have such an inode open, and the leader shows it the attributes from then on.
+  const uint32_t mode = before.victim_attributes.mode();
+  if (state->gone && !S_ISREG(mode) && !S_ISLNK(mode)) {
+    *change.mutable_uses()->rbegin()->mutable_removed() = before.victim_attributes;
+  }
+}
+
+void LocalNamespace::NoteUse(InodeId inode, v1::QueuedChange& change) {
+  DelegatedInode& state = *rows_.Find(inode);
+  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  if (!record || (record->attributes().links() == 0 && !state.open)) {
+    state.last_change = queue_.newest() + 1;
+    rows_.MarkGone(inode);
+  }
+  v1::InodeUse& use = *change.add_uses();
+  use.set_inode(inode.value);
+  use.set_lease(LeaseOf(inode));
+  use.set_open(state.open);
+}
+
+void LocalNamespace::SetOpen(InodeId inode, bool open) {
+  if (std::exchange(rows_.Find(inode)->open, open) == open) return;
+  v1::QueuedChange change;
+  NoteUse(inode, change);
+  queue_.Add(std::move(change), clock_.Now());
+}
+
+std::optional<LocalReply> LocalNamespace::Open(const v1::OpenRequest& request) {
+  const InodeId inode(request.inode());
+  std::optional<v1::InodeRecord> record = FindRecord(inode);
+  if (!record) return std::nullopt;
+  LocalReply reply = Refusal(CheckOpen(*record, request.caller(), request.flags()));
+  if (!reply.status.ok()) return reply;
+  if (IsRegularFile(*record)) SetOpen(inode, true);
+  reply.entry = LeasedEntry(*std::move(record));
+  return reply;
+}
+
+bool LocalNamespace::Close(InodeId inode, bool ends_intent) {
+  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  if (!record) return false;
+  const auto run = [&](v1::Command command, bool open) {
+    v1::QueuedChange change;
+    const std::optional<Result<v1::Outcome>> outcome = Apply(command, change);
+    if (!outcome || !*outcome) return false;
+    DelegatedInode& state = *rows_.Find(inode);
+    state.open = state.open && open;
+    state.writes = false;
+    state.last_change = queue_.newest() + 1;
+    NoteUse(inode, change);
+    queue_.Add(std::move(change), clock_.Now());
+    return true;
+  };
+  if (ends_intent) {
+    v1::Command end;
+    end.mutable_end_extend()->set_session(session_.value);
+    end.mutable_end_extend()->add_inodes(inode.value);
+    if (!run(std::move(end), /*open=*/true)) return false;
+  }
+  if (record->attributes().links() > 0) {
+    SetOpen(inode, false);
+    return true;
+  }
+  v1::Command release;
+  release.mutable_release_orphan()->set_inode(inode.value);
+  release.mutable_release_orphan()->set_session(session_.value);
+  return run(std::move(release), /*open=*/false);
+}
+
+LocalReply LocalNamespace::ReplyTo(const v1::Command& command, const v1::Outcome& outcome,
+                                   const CommandTargets& targets, const Before& before) const {
+  LocalReply reply;
+  std::optional<v1::InodeRecord> record = FindRecord(InodeId(outcome.inode()));
+  if (!RemovesName(command)) {
+    if (record) reply.entry = LeasedEntry(*std::move(record));
+    reply.entry.set_created(outcome.created());
+    for (const NamedEntry& entry : targets.entries) {
+      *reply.entry.add_also() = WitnessOf(entry.directory);
+    }
+    return reply;
+  }
+  v1::RemovedResponse& removed = reply.removed;
+  removed.set_inode(outcome.inode());
+  removed.set_still_open(outcome.still_open());
+  if (record) removed.set_links(record->attributes().links());
+  for (const NamedEntry& entry : targets.entries) *removed.add_also() = WitnessOf(entry.directory);
+  if (before.source != InodeId()) *removed.add_also() = WitnessOf(before.source);
+  const bool exchanged = outcome.inode() == 0 && before.victim != InodeId();
+  if (exchanged) *removed.add_also() = WitnessOf(before.victim);
+  return reply;
+}
+
+// ---- Queries ----
+
+std::optional<v1::InodeRecord> LocalNamespace::FindRecord(InodeId inode) const {
+  if (rows_.Find(inode) == nullptr) return std::nullopt;
+  return LoadRow<v1::InodeRecord>(rows_, schema::InodeKey(inode)).value_or(std::nullopt);
+}
+
+InodeId LocalNamespace::ChildOf(const NamedEntry& entry) const {
+  if (rows_.Find(entry.directory) == nullptr) return InodeId();
+  const auto found = FindEntry(rows_, entry.directory, entry.name);
+  return found && *found ? InodeId((*found)->inode()) : InodeId();
+}
+
+v1::LeaseMode LocalNamespace::LeaseOf(InodeId inode) const {
+  const DelegatedInode* state = rows_.Find(inode);
+  if (state == nullptr || state->gone) return v1::LEASE_NONE;
+  return state->writes ? v1::LEASE_WRITE : v1::LEASE_READ;
+}
+
+v1::EntryResponse LocalNamespace::LeasedEntry(v1::InodeRecord record) const {
+  v1::EntryResponse entry = EntryOf(std::move(record));
+  entry.set_lease(LeaseOf(InodeId(entry.attributes().inode())));
+  return entry;
+}
+
+v1::Witness LocalNamespace::WitnessOf(InodeId inode) const {
+  v1::Witness witness;
+  if (std::optional<v1::InodeRecord> record = FindRecord(inode)) {
+    witness.mutable_attributes()->Swap(record->mutable_attributes());
+    witness.set_lease(LeaseOf(inode));
+  }
+  return witness;
+}
+
+std::optional<DelegatedName> LocalNamespace::FindName(InodeId directory,
+                                                      std::string_view name) const {
+  std::optional<v1::InodeRecord> record = FindRecord(directory);
+  if (!record || !IsDirectory(*record)) return std::nullopt;
+  return DelegatedName{std::move(*record->mutable_attributes()), ChildOf({directory, name})};
+}
+
+std::optional<Result<v1::EntryResponse>> LocalNamespace::Answer(
+    const v1::GetAttributesRequest& request) const {
+  std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  if (!record) return std::nullopt;
+  return LeasedEntry(*std::move(record));
+}
+
+std::optional<Result<v1::CheckAccessResponse>> LocalNamespace::Answer(
+    const v1::CheckAccessRequest& request) const {
+  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  if (!record) return std::nullopt;
+  const Status status = CheckAccess(record->attributes(), request.caller(), request.mask() & 7);
+  return status.ok() ? Result<v1::CheckAccessResponse>() : Fail(status);
+}
+
+std::optional<Result<v1::ReadSymlinkResponse>> LocalNamespace::Answer(
+    const v1::ReadSymlinkRequest& request) const {
+  std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  if (!record || !IsSymlink(*record)) return std::nullopt;
+  v1::ReadSymlinkResponse response;
+  response.set_target(std::move(*record->mutable_symlink_target()));
+  return response;
+}
+
+std::optional<Result<v1::ReadDirectoryResponse>> LocalNamespace::Answer(
+    const v1::ReadDirectoryRequest& request) const {
+  const InodeId directory(request.inode());
+  if (rows_.Find(directory) == nullptr) return std::nullopt;
+  (void)rows_.TakeMissing();
+  auto listing = ListDirectory(rows_, request, request.by_open_handle());
+  if (rows_.TakeMissing() != InodeId()) return std::nullopt;
+  if (!listing) return listing;
+  listing->mutable_directory()->set_lease(LeaseOf(directory));
+  for (v1::DirectoryEntry& item : *listing->mutable_entries()) {
+    if (item.has_entry()) item.mutable_entry()->set_lease(LeaseOf(InodeId(item.inode())));
+  }
+  return listing;
+}
+
+std::optional<Result<v1::GetXattrResponse>> LocalNamespace::Answer(
+    const v1::GetXattrRequest& request) const {
+  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  if (!record) return std::nullopt;
+  return ReadXattr(rows_, record->attributes(), request);
+}
+
+std::optional<Result<v1::ListXattrsResponse>> LocalNamespace::Answer(
+    const v1::ListXattrsRequest& request) const {
+  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  if (!record) return std::nullopt;
+  return ListXattrNames(rows_, record->attributes(), request);
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,100 @@
+// Answers requests from delegated rows as the leader would, and queues what they change.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "cairn/v1/command.pb.h"
+#include "client/delegation/change_queue.h"
+#include "client/delegation/commands.h"
+#include "client/delegation/delegated_rows.h"
+#include "common/clock.h"
+#include "common/status.h"
+
+namespace cairn::client {
+
+struct LocalReply {
+  Status status;
+  v1::EntryResponse entry;
+  v1::RemovedResponse removed;  // Unlink, rmdir and rename fill this one instead.
+  // Bytes may go to chunkservers because of this change, so it must be committed before the caller
+  // goes on (rule L5).
+  bool precedes_data = false;
+};
+
+struct DelegatedName {
+  v1::Attributes directory;
+  InodeId child;  // It is 0 if the name is absent.
+};
+
+// Every method returns nullopt, and changes nothing, if only the leader can answer. It does no
+// I/O. Thread-compatible.
+class LocalNamespace {
+ public:
+  LocalNamespace(const Clock& clock, DelegatedRows& rows, ChangeQueue& queue)
+      : clock_(clock), rows_(rows), queue_(queue) {}
+
+  // Adds the rows that operations read besides those of inodes.
+  void Begin(SessionId session, const google::protobuf::RepeatedPtrField<v1::Pool>& pools);
+  void AddInodeIds(uint64_t first, uint64_t count);
+  void ForgetInodeIds() { ids_.clear(); }
+  uint64_t CountInodeIds() const;
+
+  // `missing` gets the inode whose rows were needed, or 0 if rows would not have helped.
+  // REQUIRES: the command has its time.
+  std::optional<LocalReply> Run(v1::Command& command, InodeId& missing);
+  // Closes a file, and with `ends_intent` its write intent. Returns whether it did.
+  bool Close(InodeId inode, bool ends_intent);
+
+  std::optional<DelegatedName> FindName(InodeId directory, std::string_view name) const;
+  std::optional<Result<v1::EntryResponse>> Answer(const v1::GetAttributesRequest& request) const;
+  std::optional<Result<v1::CheckAccessResponse>> Answer(
+      const v1::CheckAccessRequest& request) const;
+  std::optional<Result<v1::ReadSymlinkResponse>> Answer(
+      const v1::ReadSymlinkRequest& request) const;
+  std::optional<Result<v1::ReadDirectoryResponse>> Answer(
+      const v1::ReadDirectoryRequest& request) const;
+  std::optional<Result<v1::GetXattrResponse>> Answer(const v1::GetXattrRequest& request) const;
+  std::optional<Result<v1::ListXattrsResponse>> Answer(const v1::ListXattrsRequest& request) const;
+
+ private:
+  struct IdRange {
+    uint64_t next = 0;
+    uint64_t end = 0;
+  };
+  // The inodes that the names of a command stood for before it ran.
+  struct Before {
+    InodeId source;  // Only a rename has one.
+    InodeId victim;
+    v1::Attributes victim_attributes;
+  };
+
+  std::optional<LocalReply> Open(const v1::OpenRequest& request);
+  bool GrowsPastReservation(const v1::CommitWriteRequest& request) const;
+  bool PrecedesData(const v1::Command& command, InodeId inode) const;
+  Before Prepare(v1::Command& command, const CommandTargets& targets) const;
+  // Runs the operation, and writes its rows if it succeeds.
+  std::optional<Result<v1::Outcome>> Apply(v1::Command& command, v1::QueuedChange& change);
+  void NoteUses(const v1::Command& command, const v1::Outcome& outcome, const Before& before,
+                v1::QueuedChange& change);
+  void NoteUse(InodeId inode, v1::QueuedChange& change);
+  void SetOpen(InodeId inode, bool open);
+  LocalReply ReplyTo(const v1::Command& command, const v1::Outcome& outcome,
+                     const CommandTargets& targets, const Before& before) const;
+
+  std::optional<v1::InodeRecord> FindRecord(InodeId inode) const;
+  InodeId ChildOf(const NamedEntry& entry) const;
+  v1::LeaseMode LeaseOf(InodeId inode) const;
+  v1::EntryResponse LeasedEntry(v1::InodeRecord record) const;
+  v1::Witness WitnessOf(InodeId inode) const;
+
+  const Clock& clock_;
+  DelegatedRows& rows_;
+  ChangeQueue& queue_;
+  SessionId session_;
+  std::vector<IdRange> ids_;  // None is empty, and the oldest comes first.
+};
+
+}  // namespace cairn::client

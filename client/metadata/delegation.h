@@ -1,0 +1,135 @@
+// Lets a mount answer calls from the directories that are delegated to it, and sends its queued
+// changes to the leader. DelegationState decides; this adds the lock, the waits and the thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/synchronization/mutex.h"
+#include "client/cache/metadata_cache.h"
+#include "client/delegation/delegation_state.h"
+#include "client/metadata/leader_channel.h"
+#include "common/thread.h"
+
+namespace cairn::client {
+
+class Session;
+
+// A file that the mount opens by itself has this token until its bytes must reach a chunkserver.
+inline constexpr std::string_view kDeferredToken = "deferred";
+
+// Thread-safe. Under its lock it takes only those of Session and MetadataCache.
+class Delegation {
+ public:
+  // While one exists, the mount asks for no directory. It may be null.
+  using DirectRequest = std::shared_ptr<void>;
+  struct Route {
+    std::optional<LocalReply> reply;  // Without one, the request is to go to the leader now.
+    SessionId session;
+    DirectRequest direct;
+  };
+
+  Delegation(LeaderChannel* leader, Session* session, MetadataCache* cache, DelegationTiming timing)
+      : leader_(leader), session_(session), cache_(cache), state_(clock_, timing) {}
+  ~Delegation() { Stop(Deadline::After(Duration::zero())); }
+
+  void Start();
+  // Commits the queue and returns the delegation. What is left at the deadline is logged as lost.
+  void Stop(Deadline deadline);
+  // Does the same without ending the thread. Every later change goes to the leader directly.
+  Status Disable(Deadline deadline);
+
+  // Returns the delegation to a new leader, which knows less about it than the old one did.
+  Status Return(Deadline deadline);
+
+  // These three do not block.
+  void OnListenReply(SessionId session, bool may_delegate);
+  void OnRecall(InodeId wanted);
+  void OnSessionLost();
+
+  // Changes.
+
+  // Runs the command here if it can, and asks for the directory if that is worth it. Otherwise it
+  // waits until all earlier changes are committed. `bound` is as in MetadataClient::Change.
+  Result<Route> Change(v1::Command command, SessionId bound, Deadline deadline);
+  // Queues an Extend without waiting, or returns false. `done` runs on the sending thread.
+  bool QueueExtend(const v1::ExtendRequest& request, SessionId bound,
+                   DelegationState::TokenDone done);
+  // Closes delegated files, and leaves the others in the request.
+  Result<DirectRequest> Close(v1::CloseRequest& request, Deadline deadline);
+  // Returns whether a change of the inode would probably be answered here and now.
+  bool AnswersAtOnce(InodeId inode) const;
+
+  // Queries. They return nullopt if the leader must be asked.
+
+  template <typename Request>
+  auto Answer(const Request& request) -> decltype(std::declval<LocalNamespace>().Answer(request)) {
+    absl::MutexLock lock(&mu_);
+    if (!IsUsable()) return std::nullopt;
+    return state_.local().Answer(request);
+  }
+  std::optional<DelegatedName> FindName(InodeId directory, std::string_view name);
+  void NoteDirectory(InodeId inode, InodeId parent, std::string_view name);
+
+  // Waits until the leader knows the inode as this mount does. Returns a mark for IsOutdated().
+  Result<uint64_t> AwaitChangesOf(InodeId inode, Deadline deadline);
+  // Returns whether a reply that was asked for after `mark` may lack changes of these inodes.
+  bool IsOutdated(uint64_t mark, const std::vector<InodeId>& inodes) const;
+
+  // Durability.
+
+  void Hurry();
+  // Waits until all that is queued now is committed or lost.
+  Status Flush(Deadline deadline);
+  // Does the same for the changes alone, and then reports a loss as CheckLoss() does.
+  Status Sync(InodeId inode, SessionId opened_under, Deadline deadline);
+  // Returns kIoError if changes of the inode were lost with a session. A file that was opened under
+  // a lost session gets it every time, and any other only once.
+  Status CheckLoss(InodeId inode, SessionId opened_under);
+  // Returns the session if changes are queued, and 0 otherwise.
+  SessionId SessionAtRisk();
+  // Returns how often changes were lost.
+  uint64_t losses() const;
+
+ private:
+  void RunSender();
+  // Returns nullopt when the thread is to end, or has callbacks to run.
+  std::optional<v1::CommitChangesRequest> AwaitBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SendUntilAnswered(v1::CommitChangesRequest request, uint64_t epoch);
+  // Returns whether the batch is done with.
+  bool OnBatchAnswer(const Result<v1::CommitChangesResponse>& reply, uint64_t epoch);
+
+  void FollowSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Reset(SessionId session) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsUsable() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Status AwaitMayChange(Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Status AwaitCommitted(uint64_t change, Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Does the same, and returns kIoError if changes are lost meanwhile.
+  Status AwaitKept(uint64_t change, Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Status AwaitSettled(Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Status TimedOut() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  Result<Route> FinishLocal(LocalReply reply, Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Waits for `change`, and ends the direct request if that fails.
+  Result<DirectRequest> HoldDirect(uint64_t change, Deadline deadline)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  LeaderChannel* const leader_;
+  Session* const session_;
+  MetadataCache* const cache_;
+  const SystemClock clock_;
+
+  mutable absl::Mutex mu_;
+  DelegationState state_ ABSL_GUARDED_BY(mu_);
+  DelegationState::Callbacks callbacks_ ABSL_GUARDED_BY(mu_);
+  uint64_t epoch_ ABSL_GUARDED_BY(mu_) = 0;  // It grows with every change of the session.
+  uint64_t losses_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::flat_hash_set<InodeId> lost_inodes_ ABSL_GUARDED_BY(mu_);
+  Status batch_error_ ABSL_GUARDED_BY(mu_);  // The batch in flight last failed so.
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  Thread sender_;
+};
+
+}  // namespace cairn::client

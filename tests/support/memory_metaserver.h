@@ -1,0 +1,80 @@
+// The real Metadata service on a store and a log in memory.
+#pragma once
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "metaserver/service/metadata_service.h"
+#include "tests/support/memory_log.h"
+
+namespace cairn::testing {
+
+// One life of a leader. It founds the cluster if `entries` is empty, and replays them otherwise.
+class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
+ public:
+  MemoryMetaserver(std::vector<LogEntry>& entries, const Clock& clock, Term term,
+                   std::unique_ptr<DiskReserve> reserve = nullptr)
+      : state_(Open(entries, clock, std::move(reserve))),
+        sessions_(clock),
+        admission_(*state_),
+        tokens_(*state_, admission_, clock),
+        notices_(clock),
+        leases_(clock, notices_),
+        service_(*state_, sessions_, notices_, leases_, *this, *this, tokens_) {
+    state_->OnAdmissionChange(
+        [this](bool shown) { shown ? admission_.EndChange() : admission_.BeginChange(); });
+    service_.OnLeadership(term);
+    service_.Register(dispatcher_);
+    if (state_->IsBorn()) return;
+    v1::Command command;
+    command.mutable_found_cluster()->set_cluster_id("test");
+    command.mutable_found_cluster()->set_copies(1);
+    command.mutable_found_cluster()->set_cluster_version(2);
+    CAIRN_CHECK(state_->ProposeAndWait(command).value().code() == 0);
+  }
+  // Changes that are held back end first, because they refer to the other parts.
+  ~MemoryMetaserver() override {
+    (void)state_->Stop().ok();
+    log_->Release();
+  }
+
+  // There are no chunkservers, so every fence has passed at once.
+  void Tick() {
+    service_.TendLeases(UINT64_MAX);
+    service_.ExpireSilentSessions();
+  }
+
+  const Dispatcher& dispatcher() const { return dispatcher_; }
+  MemoryLog& log() { return *log_; }
+  MetadataService& service() { return service_; }
+  ReplicatedState& state() { return *state_; }
+  const LeaseTable& leases() const { return leases_; }
+
+ private:
+  std::unique_ptr<ReplicatedState> Open(std::vector<LogEntry>& entries, const Clock& clock,
+                                        std::unique_ptr<DiskReserve> reserve) {
+    const OpenLog open_log = [&](StateMachine& machine,
+                                 LeadershipObserver&) -> Result<std::unique_ptr<ReplicatedLog>> {
+      auto log = std::make_unique<MemoryLog>(entries, machine);
+      log_ = log.get();
+      return log;
+    };
+    return OpenReplicatedState(MakeMemoryHome(), open_log, clock, std::move(reserve)).value();
+  }
+  Result<Space> CurrentSpace() const override { return Space{1u << 30, 1u << 30}; }
+  bool NearFull() const override { return false; }
+  void Ensure(PoolId, std::function<void(Status)> done) override { done(OkStatus()); }
+
+  MemoryLog* log_ = nullptr;
+  const std::unique_ptr<ReplicatedState> state_;
+  SessionTable sessions_;
+  AdmissionCache admission_;
+  TokenIssuer tokens_;
+  Notices notices_;
+  LeaseTable leases_;
+  MetadataService service_;
+  Dispatcher dispatcher_;
+};
+
+}  // namespace cairn::testing
