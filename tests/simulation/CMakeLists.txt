@@ -15,3 +15,4 @@ cairn_executable(cairn_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts}
 cairn_full_test(cairn_simulation_bugs_test 600)
 target_compile_definitions(cairn_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
 add_subdirectory(chunks)
+add_subdirectory(delegation)

@@ -1,0 +1,89 @@
+// A mount with one program, which makes random calls. It drives the real DelegationState and
+// MetadataCache as client/metadata/ does, with callbacks in place of threads.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cache/metadata_cache.h"
+#include "client/delegation/delegation_state.h"
+#include "tests/simulation/delegation/network.h"
+#include "tests/simulation/delegation/oracle.h"
+
+namespace cairn::delegation_simulation {
+
+struct World {
+  explicit World(uint64_t seed) : random(seed, 0) {}
+
+  ManualClock clock;
+  simulation::Random random;
+  Network network{clock, random};
+  Oracle oracle;
+};
+
+// After it has lost its session it does nothing more, and is to be replaced.
+class Mount {
+ public:
+  Mount(World& world, int id);
+  ~Mount() { world_.network.Kill(id_); }
+
+  // Does what threads would do now. With `may_call` an idle program makes its next call.
+  void Step(bool may_call);
+
+  int id() const { return id_; }
+  bool is_lost() const { return lost_; }
+  bool is_stuck() const {
+    return in_call_ && world_.clock.Now() - call_began_ > std::chrono::milliseconds(200);
+  }
+  bool is_idle() const { return !in_call_ && state_.IsSettled(); }
+
+ private:
+  using Action = std::function<void()>;
+
+  // Sends the request until it is answered.
+  template <typename Response, typename Request>
+  void Ask(v1::Method method, const Request& request,
+           const std::function<void(const Result<Response>&)>& done);
+  void When(std::function<bool()> condition, Action action);
+  void WhenCommitted(uint64_t change, Action action);
+  v1::RequestId NextId();
+
+  void OpenSession();
+  void Listen();
+  void OnNews(const v1::ListenResponse& news, BootTime sent);
+  void SendBatch();
+
+  void BeginCall();
+  void BeginChange();
+  template <typename Response, typename Request>
+  void Change(v1::Method method, Request request, int grants = 0);
+  template <typename Response>
+  void Learn(uint64_t ticket, v1::Method method, const Response& response);
+  void GetAttributes(InodeId inode);
+  void Lookup(InodeId parent, const std::string& name);
+  void AskForName(InodeId parent, const std::string& name, size_t began, bool again);
+  void List(InodeId directory);
+
+  InodeId Pick(const std::vector<InodeId>& inodes);
+  std::string PickName();
+  void Remember(const v1::Attributes& attributes);
+
+  World& world_;
+  const int id_;
+  client::DelegationState state_{world_.clock, {}};
+  client::MetadataCache cache_{world_.clock};
+  std::vector<std::pair<std::function<bool()>, Action>> waits_;
+  std::set<uint64_t> unanswered_;
+  uint64_t last_sequence_ = 0;
+  std::vector<v1::RecallAnswer> answers_;
+  std::vector<InodeId> directories_{kRootInode};
+  std::vector<InodeId> inodes_{kRootInode};
+  BootTime call_began_;
+  bool in_call_ = false;
+  bool opening_ = false;
+  bool lost_ = false;
+};
+
+}  // namespace cairn::delegation_simulation

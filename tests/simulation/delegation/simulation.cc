@@ -1,0 +1,126 @@
+#include "tests/simulation/delegation/simulation.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+
+#include "common/logging.h"
+#include "tests/simulation/delegation/mount.h"
+#include "tests/support/memory_metaserver.h"
+
+namespace cairn::delegation_simulation {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kSteps = 3000;
+constexpr int kStepsToSettle = 30000;
+constexpr size_t kMounts = 3;
+
+class Simulation {
+ public:
+  explicit Simulation(uint64_t seed)
+      : world_(seed),
+        fault_rate_(world_.random.Between(0, 3)),
+        visit_rate_(world_.random.Between(2, 40)) {
+    ReplaceLeader();
+    for (auto& mount : mounts_) mount = std::make_unique<Mount>(world_, ++last_mount_);
+  }
+
+  RunResult Run() {
+    for (int step = 0; step < kSteps && IsSound(); ++step) {
+      InjectFault();
+      Step(/*may_call=*/true);
+    }
+    EndCut();
+    // Killed mounts keep their sessions until others need their directories or they expire.
+    const BootTime expired = world_.clock.Now() + timing::kSessionLife + 2s;
+    for (int step = 0; IsSound() && (!AreIdle() || world_.clock.Now() < expired); ++step) {
+      if (step == kStepsToSettle) world_.oracle.Violate("a call or a batch waits for ever");
+      if (AreIdle()) world_.clock.Advance(100ms);
+      Step(/*may_call=*/false);
+    }
+    world_.oracle.CheckEnd();
+    return {world_.oracle.violation(), world_.oracle.local_changes(), world_.oracle.lost_changes(),
+            term_};
+  }
+
+ private:
+  bool IsSound() const { return world_.oracle.violation().empty(); }
+  bool AreIdle() const { return std::ranges::all_of(mounts_, &Mount::is_idle); }
+
+  // Time passes faster while a cut lasts or the busy mount's call has not moved for long.
+  bool IsWaiting() const { return cut_until_ || mounts_[busy_]->is_stuck(); }
+
+  void Step(bool may_call) {
+    world_.clock.Advance(world_.random.Between(0ms, IsWaiting() ? 40ms : 6ms));
+    if (cut_until_ && world_.clock.Now() >= *cut_until_) EndCut();
+    // One mount works for a while, and the others look in now and then.
+    if (world_.random.Chance(4)) busy_ = world_.random.Below(kMounts);
+    for (size_t i = 0; i < kMounts; ++i) {
+      if (mounts_[i]->is_lost()) mounts_[i] = std::make_unique<Mount>(world_, ++last_mount_);
+      mounts_[i]->Step(may_call && world_.random.Chance(i == busy_ ? 700 : visit_rate_));
+    }
+    world_.network.Step(leader_->dispatcher());
+    leader_->Tick();
+    if (world_.random.Chance(600)) {
+      leader_->log().Release();
+      leader_->log().Hold();
+    }
+    world_.oracle.FollowLog(entries_);
+  }
+
+  void InjectFault() {
+    simulation::Random& random = world_.random;
+    if (random.Chance(4 * fault_rate_)) world_.network.LoseOne();
+    const bool leader_fails = random.Chance(fault_rate_);
+    if (leader_fails) ReplaceLeader();
+    // A mount often shares the leader's machine, and so its fate.
+    if (!random.Chance(leader_fails ? 1000 : fault_rate_) || !random.Chance(300)) return;
+    std::unique_ptr<Mount>& victim = mounts_[random.Chance(700) ? busy_ : random.Below(kMounts)];
+    if (random.Chance(500)) {
+      victim = std::make_unique<Mount>(world_, ++last_mount_);
+    } else if (!cut_until_) {
+      cut_off_ = victim->id();
+      cut_until_ = world_.clock.Now() + random.Between(500ms, 14s);
+      world_.network.SetCutOff(cut_off_, true);
+    }
+  }
+
+  void EndCut() {
+    world_.network.SetCutOff(cut_off_, false);
+    cut_until_.reset();
+  }
+
+  // What the old leader has proposed and not committed is lost, and so are its replies.
+  void ReplaceLeader() {
+    leader_.reset();
+    world_.network.OnLeaderLost();
+    leader_ = std::make_unique<testing::MemoryMetaserver>(entries_, world_.clock, Term(++term_));
+    leader_->log().Hold();
+    world_.oracle.FollowLog(entries_);
+  }
+
+  World world_;
+  const int fault_rate_;  // These two are in thousandths per step.
+  const int visit_rate_;
+  std::vector<LogEntry> entries_;
+  uint64_t term_ = 0;
+  std::unique_ptr<testing::MemoryMetaserver> leader_;
+  std::array<std::unique_ptr<Mount>, kMounts> mounts_;
+  int last_mount_ = 0;
+  size_t busy_ = 0;
+  int cut_off_ = 0;
+  std::optional<BootTime> cut_until_;
+};
+
+}  // namespace
+
+RunResult Run(uint64_t seed) {
+  spdlog::set_level(spdlog::level::off);
+  return Simulation(seed).Run();
+}
+
+}  // namespace cairn::delegation_simulation

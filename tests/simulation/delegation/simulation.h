@@ -1,0 +1,18 @@
+// One run of the simulation of delegations. README.md says what it does and checks.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace cairn::delegation_simulation {
+
+struct RunResult {
+  std::string violation;  // It is empty if nothing was wrong.
+  uint64_t local_changes = 0;
+  uint64_t lost_changes = 0;
+  uint64_t leaders = 0;
+};
+
+RunResult Run(uint64_t seed);
+
+}  // namespace cairn::delegation_simulation
