@@ -316,24 +316,24 @@ bool DelegationState::OnBatchRefused() {
 
 void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
                                 const v1::CommitChangesResponse& reply) {
-  const InodeId directory(asked.directory());
   absl::flat_hash_set<InodeId> added;
   for (const v1::InodeUse& use : reply.granted()) {
     const InodeId inode(use.inode());
     if (IsDelegated(inode)) continue;
     DelegatedInode state;
-    state.is_directory = inode == directory;
     state.open = use.open();
     state.writes = use.lease() == v1::LEASE_WRITE;
-    state.parent = directory;
     rows_.Add(inode, state);
     added.insert(inode);
   }
-  if (added.empty()) return policy_.OnRefused(directory, clock_.Now());
+  if (added.empty()) return policy_.OnRefused(InodeId(asked.directory()), clock_.Now());
   AddGrantedRows(reply, added, rows_);
-  if (added.contains(directory)) {
-    const Result<v1::InodeRecord> record = LoadDirectory(rows_, directory);
-    rows_.Find(directory)->parent = record ? InodeId(record->parent()) : InodeId();
+  for (const InodeId inode : added) {
+    const v1::InodeRecord record = LoadInode(rows_, inode).value_or(v1::InodeRecord());
+    DelegatedInode state = *rows_.Find(inode);
+    state.is_directory = IsDirectory(record);
+    state.parent = InodeId(record.parent());
+    rows_.Add(inode, state);
   }
   local_.Begin(session_, reply.pools());
   inodes_taken_ += added.size();

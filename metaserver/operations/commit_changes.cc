@@ -55,6 +55,9 @@ Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransactio
     RETURN_IF_ERROR(EraseDelegation(session, txn));
   } else if (request.has_acquire()) {
     txn.PutBytes(schema::DelegationKey(session, InodeId(request.acquire().directory())), "");
+    for (const uint64_t directory : command.also_delegated()) {
+      txn.PutBytes(schema::DelegationKey(session, InodeId(directory)), "");
+    }
   }
   if (request.reserve_inodes() > 0) {
     v1::Command reserve;

@@ -22,6 +22,8 @@ constexpr size_t kMaxGrantedNameBytes = 2u << 20;
 constexpr size_t kMaxGrantedFileBytes = 1u << 20;
 constexpr size_t kMaxGrantedInodeBytes = 256u << 10;
 constexpr size_t kMaxFilesPerGrant = 4096;
+constexpr size_t kMaxNeighbours = 128;
+constexpr size_t kMaxNeighbourNames = 1024;
 // A full queue is written to the log and to the store, and compaction copies it.
 constexpr uint64_t kRoomPerDelegation = 4 * kMaxQueuedBytes;
 
@@ -101,6 +103,20 @@ Result<std::vector<InodeId>> FilesFromCookie(const ReadView& view,
   return files;
 }
 
+// Returns how many names it has looked at. The first subdirectory ends up on top of `stack`.
+size_t PushSubdirectories(const ReadView& view, InodeId directory, std::vector<InodeId>& stack) {
+  const std::string prefix = schema::DentryPrefix(directory);
+  std::vector<InodeId> found;
+  size_t names = 0;
+  const auto add = [&](std::string_view, const v1::DentryRecord& entry) {
+    if (S_ISDIR(entry.mode())) found.emplace_back(entry.inode());
+    return ++names < kMaxNeighbourNames;
+  };
+  if (!ScanRows<v1::DentryRecord>(view, prefix, prefix, add).ok()) return kMaxNeighbourNames;
+  stack.insert(stack.end(), found.rbegin(), found.rend());
+  return names;
+}
+
 void AddGranted(InodeId inode, v1::LeaseMode lease, bool open, v1::CommitChangesResponse& reply) {
   v1::InodeUse& use = *reply.add_granted();
   use.set_inode(inode.value);
@@ -134,8 +150,53 @@ DelegationGrants::Verdict DelegationGrants::Reserve(SessionId session,
   return reserved ? Verdict::kReserved : Verdict::kRefused;
 }
 
+std::vector<InodeId> DelegationGrants::ReserveNeighbours(SessionId session, InodeId directory) {
+  const std::unique_ptr<ReadView> view = state_.View();
+  const auto has_row = [&](InodeId inode) {
+    return view->Get(schema::DelegationKey(session, inode)).value_or(std::nullopt).has_value();
+  };
+  const Result<v1::InodeRecord> record = LoadDirectory(*view, directory);
+  if (!record) return {};
+  std::vector<InodeId> candidates;  // The search is depth first, as a removal is.
+  const InodeId parent(record->parent());
+  if (has_row(parent)) (void)PushSubdirectories(*view, parent, candidates);
+  (void)PushSubdirectories(*view, directory, candidates);
+
+  std::vector<InodeId> neighbours;
+  size_t names = 0;
+  for (size_t looks = 0; looks < kMaxNeighbours && !candidates.empty();) {
+    const InodeId next = candidates.back();
+    candidates.pop_back();
+    if (next == directory || has_row(next)) continue;
+    ++looks;
+    names += PushSubdirectories(*view, next, candidates);
+    if (names >= kMaxNeighbourNames) break;
+    if (leases_.TryDelegate(session, next) != v1::LEASE_NONE) neighbours.push_back(next);
+  }
+  return neighbours;
+}
+
 Status DelegationGrants::Grant(SessionId session, const v1::DelegationRequest& request,
+                               const std::vector<InodeId>& neighbours,
                                v1::CommitChangesResponse& response) {
+  RETURN_IF_ERROR(GrantDirectory(session, request, response));
+  v1::DelegationRequest neighbour;
+  neighbour.set_max_names(kMaxNeighbourNames);
+  neighbour.set_max_file_bytes(kMaxGrantedInodeBytes);
+  for (const InodeId directory : neighbours) {
+    if (response.ByteSizeLong() >= kMaxGrantedNameBytes) break;
+    neighbour.set_directory(directory.value);
+    RETURN_IF_ERROR(GrantDirectory(session, neighbour, response));
+  }
+  const auto add = [&](std::string_view, v1::Pool pool) {
+    *response.add_pools() = std::move(pool);
+    return true;
+  };
+  return ScanRows<v1::Pool>(*state_.View(), schema::kPoolPrefix, schema::kPoolPrefix, add);
+}
+
+Status DelegationGrants::GrantDirectory(SessionId session, const v1::DelegationRequest& request,
+                                        v1::CommitChangesResponse& response) {
   const InodeId directory(request.directory());
   if (leases_.TryDelegate(session, directory) == v1::LEASE_NONE) return OkStatus();
   const std::unique_ptr<ReadView> view = state_.View();
@@ -151,11 +212,6 @@ Status DelegationGrants::Grant(SessionId session, const v1::DelegationRequest& r
     RETURN_IF_ERROR(CopyRows(*view, schema::DentryPrefix(directory), rows));
     AddGranted(directory, v1::LEASE_READ, /*open=*/false, response);
   }
-  RETURN_IF_ERROR(ScanRows<v1::Pool>(*view, schema::kPoolPrefix, schema::kPoolPrefix,
-                                     [&](std::string_view, v1::Pool pool) {
-                                       *response.add_pools() = std::move(pool);
-                                       return true;
-                                     }));
   return request.max_file_bytes() == 0 ? OkStatus() : GrantFiles(session, request, response);
 }
 

@@ -25,11 +25,16 @@ class DelegationGrants {
   enum class Verdict { kReserved, kRefused, kTooManyNames };
   // Keeps other sessions away from the directory. Its row must be committed before Grant().
   Verdict Reserve(SessionId session, const v1::DelegationRequest& request);
-  // Adds the directory, and the files in it that no other session uses, to `response`.
+  // Does the same for some small directories below and beside one that is reserved, and returns
+  // them. A mount that removes a tree needs those next.
+  std::vector<InodeId> ReserveNeighbours(SessionId session, InodeId directory);
+  // Adds the directories, and the files in them that no other session uses, to `response`.
   Status Grant(SessionId session, const v1::DelegationRequest& request,
-               v1::CommitChangesResponse& response);
+               const std::vector<InodeId>& neighbours, v1::CommitChangesResponse& response);
 
  private:
+  Status GrantDirectory(SessionId session, const v1::DelegationRequest& request,
+                        v1::CommitChangesResponse& response);
   Status GrantFiles(SessionId session, const v1::DelegationRequest& request,
                     v1::CommitChangesResponse& response);
 

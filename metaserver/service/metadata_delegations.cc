@@ -1,6 +1,8 @@
 // Commits the changes that a mount has made under a delegation (decision 0019).
 #include <fcntl.h>
+#include <sys/stat.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/logging.h"
@@ -27,6 +29,13 @@ Status CheckCommitChanges(const PeerIdentity& peer, const v1::CommitChangesReque
   return OkStatus();
 }
 
+bool RemovesDirectory(const v1::CommitChangesRequest& request) {
+  return std::ranges::any_of(request.changes(), [](const v1::QueuedChange& change) {
+    return std::ranges::any_of(
+        change.uses(), [](const v1::InodeUse& use) { return S_ISDIR(use.removed().mode()); });
+  });
+}
+
 }  // namespace
 
 void MetadataService::CommitChanges(CommitChangesCall call) {
@@ -50,13 +59,18 @@ void MetadataService::CommitChanges(CommitChangesCall call) {
   v1::Command command;
   *command.mutable_commit_changes() = request;
   if (verdict != Verdict::kReserved) command.mutable_commit_changes()->clear_acquire();
+  std::vector<InodeId> neighbours;
+  if (verdict == Verdict::kReserved && RemovesDirectory(request)) {
+    neighbours = grants_.ReserveNeighbours(session, InodeId(request.acquire().directory()));
+  }
+  for (const InodeId directory : neighbours) command.add_also_delegated(directory.value);
   Propose(std::move(command), [=, this](const Result<v1::Outcome>& outcome) mutable {
     if (!outcome) return FailCommitChanges(call, outcome.error());
     if (!outcome->replayed()) NoteCommittedChanges(call.request(), *outcome);
     response.set_first_inode(outcome->inode());
     response.set_differing_inode(outcome->differing_inode());
     if (verdict == Verdict::kReserved) {
-      const Status granted = grants_.Grant(session, call.request().acquire(), response);
+      const Status granted = grants_.Grant(session, call.request().acquire(), neighbours, response);
       if (!granted.ok()) return call.Fail(granted);
     }
     ReplyToCommitChanges(call, std::move(response));

@@ -223,17 +223,19 @@ TEST_F(DelegationTest, ChangesAreCommittedWithoutAnFsyncAndAnIdleDelegationEnds)
   EXPECT_TRUE(IsCommitted(top_, "d"));
 }
 
-TEST_F(DelegationTest, RemovingATreeOfAnotherMountTakesARoundTripForEachDirectory) {
-  for (const char* name : {"a", "b"}) {
+TEST_F(DelegationTest, RemovingFortyDirectoriesOfAnotherMountTakesAFewRoundTrips) {
+  for (int number = 0; number < 40; ++number) {
+    const std::string name = std::to_string(number);
     const InodeId directory = MakeDirectory(*mount_, top_, name);
-    for (int i = 0; i < 100; ++i) WriteFile(*mount_, directory, std::to_string(i), "x");
+    for (int i = 0; i < 10; ++i) WriteFile(*mount_, directory, std::to_string(i), "x");
   }
   mount_.reset();
   mount_ = Mount();
   AwaitDelegation();
-  for (const char* name : {"a", "b"}) {
+  for (int number = 0; number < 40; ++number) {
+    const std::string name = std::to_string(number);
     const InodeId directory(mount_->Lookup(root_, top_, name).value().attributes.st_ino);
-    for (int i = 0; i < 100; ++i) {
+    for (int i = 0; i < 10; ++i) {
       ASSERT_THAT(mount_->Unlink(root_, directory, std::to_string(i)), IsOk());
     }
     ASSERT_THAT(mount_->RemoveDirectory(root_, top_, name), IsOk());
