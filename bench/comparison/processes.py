@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import select
 import subprocess
 import tempfile
 import time
@@ -13,14 +14,27 @@ class Failure(Exception):
     """Something did not work, and the message tells the user what."""
 
 
+def await_exit(process: "subprocess.Popen[bytes]", seconds: float) -> int:
+    """Popen.wait(timeout) polls, and would add up to 50 ms to every measured command."""
+    descriptor = os.pidfd_open(process.pid)
+    try:
+        if not select.select([descriptor], [], [], seconds)[0]:
+            raise subprocess.TimeoutExpired(process.args, seconds)
+        return process.wait()
+    finally:
+        os.close(descriptor)
+        process.kill()  # It does nothing to a process that has ended.
+
+
 def run(*command: object, seconds: float = 120, accepted: int = 0) -> str:
     """Returns what the command printed. Fails unless it exits with `accepted` in time."""
     words = [str(word) for word in command]
     # A daemon may keep its output open, so a pipe would never end.
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         try:
-            code = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                                  timeout=seconds, check=False).returncode
+            with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output,
+                                  stderr=output) as process:
+                code = await_exit(process, seconds)
         except (OSError, subprocess.TimeoutExpired) as error:
             raise Failure(str(error)) from error
         output.seek(0)
