@@ -130,7 +130,7 @@ class DelegationTest : public ::testing::Test {
 
   const Identity root_{};
   TemporaryDirectory place_;
-  const SystemClock clock_;
+  const SystemClock clock_{};
   std::atomic<uint64_t> free_bytes_{kDiskBytes};
   std::vector<LogEntry> entries_;
   MemoryMetaserver leader_{entries_, clock_, Term(1), std::make_unique<DiskReserve>([this] {
