@@ -168,7 +168,8 @@ void FileTable::CloseIdleWithoutLease() {
   {
     absl::MutexLock lock(&mu_);
     for (const InodeId inode : idle_order_) {
-      if (!leases_->MayRead(inode)) inodes.push_back(inode);
+      const bool has_name = idle_.at(inode).file->writer().CommittedAttributes().links() > 0;
+      if (!has_name || !leases_->MayRead(inode)) inodes.push_back(inode);
     }
   }
   for (const InodeId inode : inodes) CloseIfIdle(inode);

@@ -323,7 +323,7 @@ template <typename Request>
 Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Request request,
                                                        InodeId parent, std::string_view name,
                                                        SessionId bound) {
-  const InodeId victim = mount_.cache.FindName(parent, name).value_or(InodeId(0));
+  const InodeId victim = FindKnownName(parent, name).value_or(DelegatedName()).child;
   const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
   if (closed) request.set_closed(victim.value);
   auto removed = mount_.metadata.Change<v1::RemovedResponse>(method, std::move(request), bound);
@@ -333,6 +333,10 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Reques
   }
   const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
   if (gone) mount_.files.OnRemoved(InodeId(removed->inode()));
+  // The file may have become idle while the request was under way.
+  if (removed.has_value() && removed->still_open()) {
+    mount_.files.CloseIfIdle(InodeId(removed->inode()));
+  }
   return removed;
 }
 

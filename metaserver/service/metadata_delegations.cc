@@ -64,7 +64,8 @@ void MetadataService::CommitChanges(CommitChangesCall call) {
     neighbours = grants_.ReserveNeighbours(session, InodeId(request.acquire().directory()));
   }
   for (const InodeId directory : neighbours) command.add_also_delegated(directory.value);
-  Propose(std::move(command), [=, this](const Result<v1::Outcome>& outcome) mutable {
+  Propose(std::move(command), [=, this,
+                               call = std::move(call)](const Result<v1::Outcome>& outcome) mutable {
     if (!outcome) return FailCommitChanges(call, outcome.error());
     if (!outcome->replayed()) NoteCommittedChanges(call.request(), *outcome);
     response.set_first_inode(outcome->inode());

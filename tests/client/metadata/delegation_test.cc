@@ -298,6 +298,17 @@ TEST_F(DelegationTest, AnUnlinkedFileGoesWhenItIsClosed) {
   }
 }
 
+TEST_F(DelegationTest, AnIdleFileWhoseNameOnlyTheDelegationKnowsGoesWithItsName) {
+  const InodeId file = WriteFile(*mount_, top_, "f", "contents");
+  mount_.reset();
+  mount_ = Mount();
+  AwaitDelegation();
+  EXPECT_EQ(ReadFile(*mount_, top_, "f"), "contents");
+  ASSERT_THAT(mount_->Unlink(root_, top_, "f"), IsOk());
+  ASSERT_THAT(mount_->FsyncDirectory(top_), IsOk());
+  EXPECT_THAT(LoadInode(*leader_.state().View(), file), StatusIs(ErrorCode::kStaleHandle));
+}
+
 TEST_F(DelegationTest, MountsThatTakeTurnsStopAskingAndOneThatIsAloneAsksAgain) {
   const MountPtr other = Mount();
   for (int i = 0; i < 200; ++i) {
