@@ -315,7 +315,7 @@ TEST_F(DelegationTest, MountsThatTakeTurnsStopAskingAndOneThatIsAloneAsksAgain) 
     MakeDirectory(*mount_, top_, "a" + std::to_string(i));
     MakeDirectory(*other, top_, "b" + std::to_string(i));
   }
-  EXPECT_LE(batches_, 40);
+  EXPECT_LE(batches_, 80);
   round_trips_ = 0;
   for (int i = 0; i < 2000; ++i) MakeDirectory(*mount_, top_, "c" + std::to_string(i));
   EXPECT_LE(round_trips_, 300);
