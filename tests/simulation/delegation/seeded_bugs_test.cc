@@ -3,6 +3,9 @@
 #include <cstdio>
 #include <string>
 
+#ifndef CAIRN_SEEDED_BUGS  // The linter reads this file without the build's flags.
+#define CAIRN_SEEDED_BUGS
+#endif
 #include "namespace/delegation_bug.h"
 #include "tests/simulation/delegation/simulation.h"
 
