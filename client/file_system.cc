@@ -300,7 +300,7 @@ Status Mount::Start() {
 Status Mount::FlushAll(Deadline deadline) {
   const uint64_t losses = delegation_.losses();
   const Status written = FileWriter::FlushAll(files_.Dirty(), deadline);
-  const Status committed = delegation_.Flush(deadline);
+  Status committed = delegation_.Flush(deadline);
   RETURN_IF_ERROR(written);
   if (delegation_.losses() == losses) return committed;
   return Status(ErrorCode::kIoError, "queued changes were lost with the session");
