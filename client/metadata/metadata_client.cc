@@ -76,8 +76,13 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
     ASSIGN_OR_RETURN(SessionId session, SessionFor(bound, deadline));
     id.set_session(session.value);
     LeaderChannel::Answer answer = leader_->Call(method, request, deadline);
-    if (answer.reply.has_value()) return std::move(answer.reply);
     repeated = repeated || answer.repeated;
+    if (answer.reply.has_value()) {
+      // The reply to a rename that had run before cannot tell which inode has moved.
+      const bool may_lack_inode = repeated && method == v1::METADATA_RENAME;
+      if (may_lack_inode && leases_ != nullptr) leases_->DropEntries();
+      return std::move(answer.reply);
+    }
     Status status = std::move(answer.reply.error());
     if (status.code() == ErrorCode::kUnknownSession) {
       session_->Lost(session);

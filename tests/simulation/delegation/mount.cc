@@ -66,7 +66,10 @@ void Mount::Ask(v1::Method method, const Request& request,
     const ErrorCode code = reply ? ErrorCode::kOk : reply.error().code();
     lost_ = lost_ || code == ErrorCode::kUnknownSession;
     if (lost_) return;
-    if (code == ErrorCode::kUnavailable) return Ask(method, request, done);
+    if (code == ErrorCode::kUnavailable) {
+      if (method == v1::METADATA_RENAME) cache_.DropEntries();  // The reply may lack the inode.
+      return Ask(method, request, done);
+    }
     if constexpr (requires { request.id(); }) unanswered_.erase(request.id().sequence());
     if (!reply) return done(Fail(reply.error()));
     Response response;
