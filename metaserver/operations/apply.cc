@@ -4,6 +4,7 @@
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
 #include "metaserver/operations/restore.h"
+#include "namespace/operations/delegable.h"
 
 namespace cairn {
 
@@ -21,34 +22,22 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return RotateTokenKey(command, txn);
     case v1::Command::kReserveInodes:
       return ReserveInodes(command, txn);
-    case v1::Command::kSetAttributes:
-      return SetAttributes(command, txn);
-    case v1::Command::kSetXattr:
-      return SetXattr(command, txn);
     case v1::Command::kCreate:
-      return Create(command, txn);
     case v1::Command::kMakeNode:
-      return MakeNode(command, txn);
     case v1::Command::kMakeDirectory:
-      return MakeDirectory(command, txn);
     case v1::Command::kMakeSymlink:
-      return MakeSymlink(command, txn);
     case v1::Command::kLink:
-      return Link(command, txn);
     case v1::Command::kUnlink:
-      return Unlink(command, txn);
     case v1::Command::kRemoveDirectory:
-      return RemoveDirectory(command, txn);
     case v1::Command::kRename:
-      return Rename(command, txn);
-    case v1::Command::kCommitWrite:
-      return CommitWrite(command, txn);
-    case v1::Command::kExtend:
-      return Extend(command, txn);
-    case v1::Command::kEndExtend:
-      return EndExtend(command, txn);
+    case v1::Command::kSetAttributes:
+    case v1::Command::kSetXattr:
     case v1::Command::kOpenTruncate:
-      return OpenTruncate(command, txn);
+    case v1::Command::kCommitWrite:
+    case v1::Command::kExtend:
+    case v1::Command::kEndExtend:
+    case v1::Command::kReleaseOrphan:
+      return RunDelegable(command, txn);
     case v1::Command::kCommitChanges:
       return CommitChanges(command, txn);
     case v1::Command::kLock:
@@ -57,8 +46,6 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return CancelLock(command, txn);
     case v1::Command::kBreakLock:
       return BreakLock(command, txn);
-    case v1::Command::kReleaseOrphan:
-      return ReleaseOrphan(command, txn);
     case v1::Command::kRemoveOrphan:
       return RemoveOrphan(command, txn);
     case v1::Command::kFinishTrim:
