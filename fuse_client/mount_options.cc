@@ -90,7 +90,7 @@ Status SetTimeout(MountArguments& arguments, std::string_view value) {
   return OkStatus();
 }
 
-Status SetClose(MountArguments& arguments, std::string_view value) {
+Status SetSync(MountArguments& arguments, std::string_view value) {
   if (value != "close" && value != "all") {
     return Status::Error(ErrorCode::kInvalidArgument,
                          "sync={} is unknown; sync=close and sync=all are", value);
@@ -123,7 +123,7 @@ Status SetIdentifier(std::string& id, std::string_view name, std::string_view va
 
 Status ApplySetting(MountArguments& arguments, std::string_view name, std::string_view value) {
   if (name == "timeout") return SetTimeout(arguments, value);
-  if (name == "sync") return SetClose(arguments, value);
+  if (name == "sync") return SetSync(arguments, value);
   if (name == "anonuid") return SetAnonymous(arguments.squash.uid, name, value);
   if (name == "anongid") return SetAnonymous(arguments.squash.gid, name, value);
   if (name == "client_id") return SetIdentifier(arguments.mount.client_id, name, value);

@@ -37,9 +37,10 @@ class Delegation {
   ~Delegation() { Stop(Deadline::After(Duration::zero())); }
 
   void Start();
-  // Commits the queue and returns the delegation. What is left at the deadline is logged as lost.
+  // Commits the queue and ends the thread. What is left at the deadline is logged as lost. The
+  // delegation ends with the session.
   void Stop(Deadline deadline);
-  // Does the same without ending the thread. Every later change goes to the leader directly.
+  // Commits the queue and returns the delegation. Every later change goes to the leader directly.
   Status Disable(Deadline deadline);
 
   // Returns the delegation to a new leader, which knows less about it than the old one did.
@@ -84,7 +85,7 @@ class Delegation {
   void Hurry();
   // Waits until all that is queued now is committed or lost.
   Status Flush(Deadline deadline);
-  // Does the same for the changes alone, and then reports a loss as CheckLoss() does.
+  // Waits for the queued changes, but not for opens and closes. Reports a loss as CheckLoss() does.
   Status Sync(InodeId inode, SessionId opened_under, Deadline deadline);
   // Returns kIoError if changes of the inode were lost with a session. A file that was opened under
   // a lost session gets it every time, and any other only once.
