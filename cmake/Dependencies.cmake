@@ -41,6 +41,15 @@ cairn_require(FUSE3_FOUND libfuse3-dev)
 pkg_check_modules(SYSTEMD QUIET IMPORTED_TARGET libsystemd)
 cairn_require(SYSTEMD_FOUND libsystemd-dev)
 
+# The servers and the mount allocate many small messages, which costs a fifth of their time with glibc's malloc.
+# The sanitizers bring an allocator of their own.
+add_library(cairn_allocator INTERFACE)
+if(NOT CAIRN_SANITIZE)
+  pkg_check_modules(JEMALLOC QUIET IMPORTED_TARGET jemalloc)
+  cairn_require(JEMALLOC_FOUND libjemalloc-dev)
+  target_link_libraries(cairn_allocator INTERFACE PkgConfig::JEMALLOC)
+endif()
+
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 cairn_require(ASIO_INCLUDE_DIR libasio-dev)
 add_library(cairn_asio INTERFACE)

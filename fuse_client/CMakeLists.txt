@@ -5,5 +5,5 @@ cairn_library(cairn_fuse_client
           range_operations.cc statx.cc subdirectory.cc xattr_operations.cc
           export_options.cc mount_defaults.cc
   DEPS cairn_client cairn_rpc cairn_common cairn_proto PkgConfig::FUSE3)
-cairn_executable(cairn-fuse SOURCES main.cc DEPS cairn_fuse_client CLI11::CLI11)
+cairn_executable(cairn-fuse SOURCES main.cc DEPS cairn_allocator cairn_fuse_client CLI11::CLI11)
 target_compile_definitions(cairn-fuse PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")

@@ -54,7 +54,7 @@ cairn_library(cairn_metaserver_wiring
   DEPS cairn_metabackup cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc
-  DEPS cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)
+  DEPS cairn_allocator cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)
 target_compile_definitions(cairn-metaserver PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # g++ 12 sees an overflow in the move of an empty std::string inside tl::unexpected that is not there.
 set_source_files_properties(service/metadata_files.cc PROPERTIES COMPILE_OPTIONS
