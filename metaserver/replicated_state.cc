@@ -15,6 +15,7 @@
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
 #include "metaserver/state_marks.h"
+#include "metaserver/store/cached_view.h"
 #include "metaserver/store/kv_store.h"
 #include "metaserver/store/told_view.h"
 #include "metaserver/store/view_rows.h"
@@ -238,7 +239,8 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
                                 std::vector<std::string>& outcomes) {
   const std::shared_ptr<KvStore> store = Store();
   const std::unique_ptr<ReadView> view = store->View();
-  Result<MetadataTransaction> txn = MetadataTransaction::Begin(*view);
+  const CachedView cached(*view);
+  Result<MetadataTransaction> txn = MetadataTransaction::Begin(cached);
   StopIfBroken(txn ? OkStatus() : txn.error());
   const uint64_t map_version = txn->state().map_version();
   size_t count = 0;

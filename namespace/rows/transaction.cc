@@ -9,6 +9,24 @@
 
 namespace cairn {
 
+namespace {
+
+// LevelDB keeps a tombstone for every erase, and a scan steps over all of them until it meets a
+// row, even far beyond its prefix.
+Status DropErasesOfAbsentRows(const ReadView& before, RowChanges& changes) {
+  for (auto change = changes.begin(); change != changes.end();) {
+    bool needed = change->second.has_value();
+    if (!needed) {
+      ASSIGN_OR_RETURN(const std::optional<std::string> row, before.Get(change->first));
+      needed = row.has_value();
+    }
+    change = needed ? std::next(change) : changes.erase(change);
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
 Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {
   ASSIGN_OR_RETURN(v1::StateRecord state, LoadState(base));
   return MetadataTransaction(base, std::move(state));
@@ -104,7 +122,9 @@ Result<RowChanges> MetadataTransaction::Finish() {
   ASSIGN_OR_RETURN(const uint64_t hash, HashAfter(state_.state_hash(), *base_, rows_.changes()));
   state_.set_state_hash(hash);
   Put(schema::StateKey(), state_);
-  return rows_.TakeChanges();
+  RowChanges changes = rows_.TakeChanges();
+  RETURN_IF_ERROR(DropErasesOfAbsentRows(*base_, changes));
+  return changes;
 }
 
 }  // namespace cairn

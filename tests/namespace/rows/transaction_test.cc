@@ -63,6 +63,18 @@ TEST(TransactionTest, TheStateRowIsWrittenWithTheBatch) {
   EXPECT_EQ(LoadEntry(*store->View(), InodeId(1), "x")->mode(), uint32_t{S_IFREG});
 }
 
+TEST(TransactionTest, ARowThatTheStoreNeverHadLeavesNoTombstone) {
+  auto store = MakeMemoryStore();
+  ASSERT_TRUE(store->Write({{"stored", "value"}}, false).ok());
+  const auto view = store->View();
+  auto txn = MetadataTransaction::Begin(*view);
+  txn->PutBytes("passing", "value");
+  for (const char* key : {"stored", "passing", "absent"}) txn->Erase(key);
+  RowChanges changes = txn->Finish().value();
+  changes.erase(schema::StateKey());
+  EXPECT_EQ(changes, (RowChanges{{"stored", std::nullopt}}));
+}
+
 TEST(TransactionTest, AFailingStoreIsRemembered) {
   BrokenView broken;
   auto txn = MetadataTransaction::Begin(broken);
