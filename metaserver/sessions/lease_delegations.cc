@@ -76,6 +76,12 @@ void LeaseTable::RestoreDelegation(SessionId session, InodeId inode) {
   if (std::ranges::none_of(objects_[inode].holders, is_other)) PutDelegated(session, inode);
 }
 
+bool LeaseTable::IsDelegatedTo(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const Holder* holder = FindDelegate(inode, SessionId());
+  return holder != nullptr && holder->session == session;
+}
+
 size_t LeaseTable::CountDelegations(SessionId except) const {
   absl::MutexLock lock(&mu_);
   return delegations_.size() - delegations_.count(except);

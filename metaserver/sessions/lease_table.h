@@ -104,6 +104,7 @@ class LeaseTable {
   v1::LeaseMode TryDelegate(SessionId session, InodeId inode);
   // Records the lease that the session has given itself on an inode that it made or was delegated.
   void NoteDelegatedUse(SessionId session, InodeId inode, v1::LeaseMode mode);
+  bool IsDelegatedTo(SessionId session, InodeId inode) const;
   size_t CountDelegations(SessionId except) const;
   // Returns true if another session has a delegation of one of the inodes. That is recalled, and
   // `again` runs when it has ended.

@@ -244,6 +244,18 @@ TEST_F(DelegationTest, RemovingFortyDirectoriesOfAnotherMountTakesAFewRoundTrips
   EXPECT_LE(round_trips_, 8);
 }
 
+TEST_F(DelegationTest, AGrantDoesNotRepeatTheFilesOfEarlierOnes) {
+  for (int i = 0; i < 2000; ++i)
+    WriteFile(*mount_, top_, std::to_string(i), std::string(4096, 'x'));
+  mount_.reset();
+  mount_ = Mount();
+  ASSERT_THAT(mount_->Lookup(root_, kRootInode, "top"), IsOk());
+  batches_ = 0;
+  for (int i = 0; i < 2000; ++i)
+    ASSERT_THAT(mount_->Unlink(root_, top_, std::to_string(i)), IsOk());
+  EXPECT_LE(batches_, 14) << "nine grants of 1 MiB hold all files";
+}
+
 TEST_F(DelegationTest, AnotherMountSeesQueuedChangesAndBytesThatAreStillBuffered) {
   const MountPtr other = Mount();
   WriteFile(*mount_, top_, "closed", "one");
