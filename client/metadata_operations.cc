@@ -332,7 +332,10 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Reques
     mount_.session.opens().FinishAlone(victim, told);
   }
   const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
-  if (gone) mount_.files.OnRemoved(InodeId(removed->inode()));
+  if (gone) {
+    mount_.files.OnRemoved(InodeId(removed->inode()));
+    mount_.access_times.OnRemoved(InodeId(removed->inode()));
+  }
   // The file may have become idle while the request was under way.
   if (removed.has_value() && removed->still_open()) {
     mount_.files.CloseIfIdle(InodeId(removed->inode()));
@@ -361,6 +364,7 @@ Status MetadataOperations::RemoveDirectory(const Identity& who, InodeId parent,
   request.set_name(std::string(name));
   ASSIGN_OR_RETURN(const auto removed, mount_.metadata.Change<v1::RemovedResponse>(
                                            v1::METADATA_REMOVE_DIRECTORY, std::move(request)));
+  mount_.access_times.OnRemoved(InodeId(removed.inode()));
   CacheName(removed.also(), parent, name, InodeId(0));
   return OkStatus();
 }

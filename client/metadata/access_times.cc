@@ -15,6 +15,8 @@ constexpr Duration kCommitDelay = std::chrono::seconds(1);
 // Commits pause after this many: reading a whole tree must not make the metaservers write as much
 // as creating it.
 constexpr int kAccessTimesPerBatch = 100;
+// Each costs as much as several queued changes, so fewer are sent while the mount has such changes.
+constexpr int kAccessTimesPerBusyBatch = 10;
 constexpr size_t kMaxPending = 1u << 16;  // Reads of further inodes are not recorded.
 
 }  // namespace
@@ -71,6 +73,11 @@ void AccessTimes::Forget(InodeId inode, const Deadline& deadline) {
   (void)AwaitUntil(mu_, settled, deadline);
 }
 
+void AccessTimes::OnRemoved(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  pending_.erase(inode);
+}
+
 bool AccessTimes::CommitOne() {
   v1::CommitWriteRequest request;
   InodeId inode;
@@ -92,7 +99,10 @@ bool AccessTimes::CommitOne() {
 }
 
 void AccessTimes::CommitSome() {
-  for (int i = 0; i < kAccessTimesPerBatch && CommitOne(); ++i) {
+  Delegation* delegation = metadata_.delegation();
+  for (int sent = 1; CommitOne() && sent < kAccessTimesPerBatch; ++sent) {
+    if (sent < kAccessTimesPerBusyBatch || delegation == nullptr) continue;
+    if (delegation->SessionAtRisk() != SessionId()) break;
   }
   {
     absl::MutexLock lock(&mu_);

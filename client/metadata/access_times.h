@@ -54,6 +54,7 @@ class AccessTimes {
   // Drops the pending time and waits for its commit, if one is in flight, so that an earlier read
   // cannot replace a time that the caller is about to set.
   void Forget(InodeId inode, const Deadline& deadline);
+  void OnRemoved(InodeId inode);
 
   // Commits as many times as the deadline allows. The mount calls it when it stops.
   void CommitAll(const Deadline& deadline);
