@@ -4,12 +4,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "common/ids.h"
@@ -31,6 +31,8 @@ struct DelegatedInode {
 // Thread-compatible.
 class DelegatedRows final : public ReadView {
  public:
+  using Rows = absl::btree_map<std::string, std::string, std::less<>>;
+
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   Status Scan(std::string_view prefix, std::string_view from,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override;
@@ -53,7 +55,7 @@ class DelegatedRows final : public ReadView {
   void DropCommittedFiles(uint64_t committed);
 
   size_t bytes() const { return bytes_; }
-  const std::map<std::string, std::string, std::less<>>& all() const { return rows_; }
+  const Rows& all() const { return rows_; }
 
   // Returns the inode that a row belongs to, or 0 for other rows.
   static InodeId InodeOfKey(std::string_view key);
@@ -62,7 +64,7 @@ class DelegatedRows final : public ReadView {
   Status CheckDelegated(std::string_view key) const;
   void EraseRows(InodeId inode);
 
-  std::map<std::string, std::string, std::less<>> rows_;
+  Rows rows_;
   absl::flat_hash_map<InodeId, DelegatedInode> inodes_;
   absl::flat_hash_set<InodeId> directories_;
   size_t bytes_ = 0;

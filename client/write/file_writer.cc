@@ -20,6 +20,8 @@ constexpr size_t kPieceBytes = 4u << 20;
 constexpr size_t kMaxFramesInFlight = 8;
 constexpr size_t kMaxSmallFramesInFlight = 64;  // This applies while they add up to under a window.
 constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get the other half.
+// Timers end at multiples of this, so that those of many files share one wake-up.
+constexpr Duration kTimerGrid = std::chrono::milliseconds(25);
 // A wait outlasts the calls that it waits for, because their errors name the cause.
 constexpr Duration kWaitSlack = std::chrono::seconds(5);
 
@@ -222,7 +224,8 @@ uint64_t FileWriter::StartFlush() {
 
 void FileWriter::ArmTimer() {
   if (std::exchange(timer_armed_, true)) return;
-  context_.pool->RunAfter(kFlushInterval, [self = Shared()] { self->OnTimer(); });
+  const Duration early = SystemClock().Now().since_boot % kTimerGrid;
+  context_.pool->RunAfter(kFlushInterval - early, [self = Shared()] { self->OnTimer(); });
 }
 
 void FileWriter::OnTimer() {
