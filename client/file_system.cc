@@ -68,6 +68,9 @@ class Mount final : public MountedFileSystem {
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override {
     return metadata_operations_.Lookup(who, parent, name);
   }
+  bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
+    return cache_.FindName(parent, name) == child;
+  }
   Result<Entry> GetAttributes(InodeId inode) override {
     return metadata_operations_.GetAttributes(inode);
   }

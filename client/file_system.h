@@ -134,6 +134,9 @@ class KernelCache {
   // Makes the file at least this long for the kernel, which never discards that. It may wait for
   // calls in flight.
   virtual void RaiseSize(InodeId inode, uint64_t size) = 0;
+  // Returns whether the kernel has no name of the directory left, or of any directory for 0. Names
+  // expire by themselves, so the caller asks again until they have. It does not block.
+  virtual bool RecallNames(InodeId directory) = 0;
 };
 
 // Thread-safe.
@@ -145,6 +148,11 @@ class MountedFileSystem {
   virtual ~MountedFileSystem() = default;
 
   virtual Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) = 0;
+  // Returns whether `name` stands for `child` under a lease. No other mount can change that name
+  // before KernelCache::RecallNames has returned true.
+  virtual bool IsNameLeased(InodeId /*parent*/, std::string_view /*name*/, InodeId /*child*/) {
+    return false;
+  }
   virtual Result<Entry> GetAttributes(InodeId inode) = 0;
   virtual Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                         const AttributeChanges& change) = 0;

@@ -14,6 +14,10 @@ HandleOwner& HandlesOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->handles;
 }
 
+KernelNames& NamesOf(fuse_req_t request) {
+  return static_cast<MountContext*>(fuse_req_userdata(request))->link->names();
+}
+
 Identity CallerOf(fuse_req_t request) {
   const fuse_ctx* context = fuse_req_ctx(request);
   Identity caller{context->uid, context->gid, {}, context->umask};
@@ -45,9 +49,10 @@ void ReplyStatus(fuse_req_t request, const Status& status) {
   fuse_reply_err(request, ErrnoFromCode(status.code()));
 }
 
-void ReplyEntry(fuse_req_t request, const Result<Entry>& entry) {
+void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout) {
   if (!entry.has_value()) return ReplyStatus(request, entry.error());
   fuse_entry_param parameters = EntryParameters(entry->attributes);
+  parameters.entry_timeout = Seconds(name_timeout);
   const KernelLink& link = *static_cast<MountContext*>(fuse_req_userdata(request))->link;
   if (link.KernelKnows(InodeId(parameters.ino))) parameters.attr_timeout = Seconds(entry->valid);
   fuse_reply_entry(request, &parameters);

@@ -13,6 +13,7 @@
 namespace cairn::fuse {
 
 class KernelLink;
+class KernelNames;
 
 // What libfuse hands to every callback.
 struct MountContext {
@@ -25,6 +26,7 @@ struct MountContext {
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
 HandleOwner& HandlesOf(fuse_req_t request);
+KernelNames& NamesOf(fuse_req_t request);
 
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);
@@ -37,13 +39,12 @@ inline double Seconds(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
 
-// For a name that the kernel asks for again each time: to take one back it would have to wait for
-// whoever works in the directory, and that may be somebody who waits for us (rule L4). Nor may it
-// keep the attributes.
+// The kernel may keep neither the name nor the attributes.
 fuse_entry_param EntryParameters(const struct stat& attributes);
 
 void ReplyStatus(fuse_req_t request, const Status& status);
-void ReplyEntry(fuse_req_t request, const Result<Entry>& entry);
+// Only a name that KernelNames tracks may have a timeout.
+void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout = {});
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
 
 // One function per callback family fills its part of the table.

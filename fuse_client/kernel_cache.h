@@ -10,7 +10,7 @@ namespace cairn::fuse {
 // Thread-safe. Must not outlive the session.
 class KernelCacheOf final : public KernelCache {
  public:
-  KernelCacheOf(fuse_session* session, const KernelLink& link) : session_(session), link_(link) {}
+  KernelCacheOf(fuse_session* session, KernelLink& link) : session_(session), link_(link) {}
 
   // An inode that the kernel does not know has neither attributes nor pages.
   void ForgetAttributes(InodeId inode) override {
@@ -27,10 +27,11 @@ class KernelCacheOf final : public KernelCache {
                                            static_cast<off_t>(end - begin));
   }
   void RaiseSize(InodeId inode, uint64_t size) override { link_.RaiseSize(inode, size); }
+  bool RecallNames(InodeId directory) override { return link_.names().Recall(directory); }
 
  private:
   fuse_session* const session_;
-  const KernelLink& link_;
+  KernelLink& link_;
 };
 
 }  // namespace cairn::fuse

@@ -73,6 +73,7 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
   if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode);
+  link.names_.OnRequest(header.pid);
   link.AdaptRequest(message);
   return count;
 }

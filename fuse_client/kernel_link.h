@@ -11,6 +11,7 @@
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
+#include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/squash.h"
 
@@ -40,6 +41,7 @@ class KernelLink {
   }
 
   const Squash& squash() const { return squash_; }
+  KernelNames& names() { return names_; }
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
@@ -70,6 +72,8 @@ class KernelLink {
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};
   KnownInodes known_;
+  const TickClock ticks_;
+  KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
   std::atomic<bool> stopped_{false};
 };
 

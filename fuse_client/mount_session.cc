@@ -58,6 +58,9 @@ void Init(void* userdata, fuse_conn_info* connection) {
   if (!context.link->squash().IsOn()) {
     connection->want |= connection->capable & FUSE_CAP_POSIX_ACL;
   }
+  // A name that the kernel keeps is used without a lookup, so only the kernel checks the right to
+  // search its directory. It does with this capability.
+  if ((connection->want & FUSE_CAP_POSIX_ACL) != 0) context.link->names().Enable();
   context.on_answering();
 }
 

@@ -1,12 +1,26 @@
 // Callbacks that make, find and remove names.
+#include <cstdio>
+
+#include "common/backoff.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/kernel_names.h"
 
 namespace cairn::fuse {
 
 namespace {
 
+// The kernel keeps only the names of directories, because those come again in the next path.
 void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  ReplyEntry(request, FileSystemOf(request).Lookup(CallerOf(request), InodeOf(parent), name));
+  MountedFileSystem& files = FileSystemOf(request);
+  const Result<Entry> entry = files.Lookup(CallerOf(request), InodeOf(parent), name);
+  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, entry);
+  KernelNames& names = NamesOf(request);
+  const auto thread = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
+  const InodeId child(entry->attributes.st_ino);
+  const std::optional<uint64_t> grant = names.BeginGrant(thread, {InodeOf(parent), name}, child);
+  const bool granted = grant && files.IsNameLeased(InodeOf(parent), name, child);
+  ReplyEntry(request, entry, granted ? KernelNames::kTimeout : Duration::zero());
+  if (grant) names.EndGrant(thread, *grant, granted);
 }
 
 // Inode ids are the cluster's and never reused: there is no table to shrink.
@@ -42,10 +56,27 @@ void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
               FileSystemOf(request).RemoveDirectory(CallerOf(request), InodeOf(parent), name));
 }
 
+// A kept name that moves to where no lease covers it must expire before the kernel moves it.
+void FollowRename(fuse_req_t request, const KernelNames::Name& from, const KernelNames::Name& to) {
+  KernelNames& names = NamesOf(request);
+  const std::optional<InodeId> child = names.OnRename(from, to);
+  if (!child || FileSystemOf(request).IsNameLeased(to.directory, to.text, *child)) return;
+  const Deadline deadline = Deadline::After(timing::kRecall);
+  for (Backoff backoff; !names.Recall(to.directory) && backoff.Sleep(deadline);) {
+  }
+}
+
 void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
             const char* new_name, unsigned flags) {
-  ReplyStatus(request, FileSystemOf(request).Rename(CallerOf(request), InodeOf(parent), name,
-                                                    InodeOf(new_parent), new_name, flags));
+  const Status status = FileSystemOf(request).Rename(CallerOf(request), InodeOf(parent), name,
+                                                     InodeOf(new_parent), new_name, flags);
+  if (status.ok()) {
+    const KernelNames::Name source{InodeOf(parent), name};
+    const KernelNames::Name target{InodeOf(new_parent), new_name};
+    FollowRename(request, source, target);
+    if ((flags & RENAME_EXCHANGE) != 0) FollowRename(request, target, source);
+  }
+  ReplyStatus(request, status);
 }
 
 void ReadSymlink(fuse_req_t request, fuse_ino_t inode) {

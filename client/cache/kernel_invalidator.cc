@@ -15,6 +15,7 @@ constexpr int kInvalidationThreads = 8;
 constexpr Duration kProgressInterval = std::chrono::milliseconds(50);
 constexpr Duration kMaxPageStall = std::chrono::seconds(1);
 constexpr Duration kMaxWritebackTime = std::chrono::seconds(20);
+constexpr Duration kNamePollInterval = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -109,6 +110,18 @@ void KernelInvalidator::OnOwnChange(v1::Method method, const v1::EntryResponse& 
 void KernelInvalidator::OnOwnChange(v1::Method, const v1::RemovedResponse& reply) {
   for (const v1::Witness& other : reply.also()) DropAttributes(InodeId(other.attributes().inode()));
   DropAttributes(InodeId(reply.inode()));
+}
+
+bool KernelInvalidator::RecallNames(InodeId directory) {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  return kernel_ == nullptr || kernel_->RecallNames(directory);
+}
+
+bool KernelInvalidator::AwaitNamesExpired(InodeId directory, Deadline deadline) {
+  while (!RecallNames(directory)) {
+    if (deadline.Passed() || !pool_.Pause(kNamePollInterval)) return false;
+  }
+  return true;
 }
 
 void KernelInvalidator::OnRecall(const KernelPagesPtr& pages,

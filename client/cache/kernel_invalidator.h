@@ -91,6 +91,13 @@ class KernelInvalidator {
   // sends a write, but not when an asynchronous one completes.
   void OnFirstWrite(InodeId inode) { DropAttributes(inode); }
 
+  // Names (decision 0020). The lease of `directory` has ended, or that of all for 0.
+
+  // Returns whether the kernel has no such name left. It does not block.
+  bool RecallNames(InodeId directory);
+  // Returns false if some are left at the deadline.
+  bool AwaitNamesExpired(InodeId directory, Deadline deadline);
+
   // Pages. The kernel writes dirty pages back before it drops them, and waits for locked ones.
 
   // Another mount is about to write. Waits for the pages to go as long as the kernel makes

@@ -93,6 +93,9 @@ class MetadataCache {
   // mount receives no recall for its own changes.
   void DropEntries();
 
+  // Returns null if no kernel caches anything for this mount.
+  KernelInvalidator* kernel() const { return kernel_; }
+
  private:
   struct Node {
     v1::EntryResponse entry;

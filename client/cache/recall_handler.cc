@@ -45,6 +45,12 @@ void RecallHandler::Handle(const v1::Recall& recall) {
   // The downgrade comes first. A write checks the lease under its file's lock, so it is either
   // refused or seen by the checks below.
   cache_->Downgrade(inode, recall.keep());
+  KernelInvalidator* kernel = cache_->kernel();
+  if (recall.keep() == v1::LEASE_NONE && kernel != nullptr && !kernel->RecallNames(inode)) {
+    return clean_pool_.Submit([this, kernel, inode, recall] {
+      if (kernel->AwaitNamesExpired(inode, Deadline::After(timing::kRecall))) Answer(recall);
+    });
+  }
   const FilePtr file = hooks_.find_file(inode);
   const bool closed = recall.keep() == v1::LEASE_NONE && hooks_.close_if_idle(inode);
   if (file == nullptr || closed) return Answer(recall);

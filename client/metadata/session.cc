@@ -124,7 +124,13 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_mount_point(Printable(options_.mount_point));
   request.set_leases(options_.leases != nullptr);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
-  if (options_.leases != nullptr) options_.leases->DropReadLeases();
+  if (options_.leases != nullptr) {
+    options_.leases->DropReadLeases();
+    KernelInvalidator* kernel = options_.leases->kernel();
+    if (kernel != nullptr && !kernel->AwaitNamesExpired(InodeId(), deadline)) {
+      return Status(ErrorCode::kDeadlineExceeded, "the kernel still caches names");
+    }
+  }
   if (Current() != SessionId{}) {
     // The leader releases unlinked files that are not in this list, so their changes go first.
     if (options_.delegation != nullptr) RETURN_IF_ERROR(options_.delegation->Return(deadline));

@@ -1,6 +1,7 @@
 // A kernel that notes what it is told to forget.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <thread>
 #include <utility>
@@ -28,6 +29,12 @@ class FakeKernel final : public KernelCache {
     absl::MutexLock lock(&mu_);
     sizes_.push_back(size);
   }
+  bool RecallNames(InodeId) override {
+    ++name_recalls;
+    return !keeps_names;
+  }
+  std::atomic<bool> keeps_names{false};
+  std::atomic<int> name_recalls{0};
   // The sizes that it was given since the last time.
   std::vector<uint64_t> Sizes() {
     absl::MutexLock lock(&mu_);

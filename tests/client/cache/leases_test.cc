@@ -143,6 +143,24 @@ TEST_F(LeasedTest, ARecalledDirectoryIsAskedForAgain) {
   EXPECT_EQ(RoundTrips(), 1u);
 }
 
+TEST_F(LeasedTest, RuleL3ARecallIsAnsweredWhenTheKernelsNamesHaveExpired) {
+  const InodeId child(mount_->MakeDirectory(who_, kRootInode, "d", 0755)->attributes.st_ino);
+  EXPECT_TRUE(mount_->IsNameLeased(kRootInode, "d", child));
+  EXPECT_FALSE(mount_->IsNameLeased(kRootInode, "d", kRootInode));
+  FakeKernel kernel;
+  kernel.keeps_names = true;
+  mount_->SetKernelCache(&kernel);
+  std::thread recaller([&] {
+    EXPECT_TRUE(cluster_.metadata().Recall(kRootInode.value, v1::LEASE_NONE));
+    EXPECT_FALSE(kernel.keeps_names);
+  });
+  EXPECT_TRUE(Within(std::chrono::seconds(5), [&] { return kernel.name_recalls >= 10; }));
+  EXPECT_FALSE(mount_->IsNameLeased(kRootInode, "d", child));
+  kernel.keeps_names = false;
+  recaller.join();
+  mount_->SetKernelCache(nullptr);
+}
+
 TEST_F(LeasedTest, OnlyAWriterBuffers) {
   OpenFilePtr made = Create("x");
   EXPECT_TRUE(Write(made, 0, "x").ok());

@@ -1,0 +1,36 @@
+#include "fuse_client/thread_activity.h"
+
+#include <cerrno>
+#include <charconv>
+#include <csignal>
+#include <string>
+
+#include "common/proc_file.h"
+
+namespace cairn::fuse {
+
+ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat) {
+  constexpr std::string_view kStateLine = "\nState:\t";
+  constexpr std::string_view kRestingStates = "STtZX";  // See proc(5).
+  ThreadActivity activity;
+  const size_t line = status.find(kStateLine);
+  if (line != std::string_view::npos && line + kStateLine.size() < status.size()) {
+    activity.rests = kRestingStates.find(status[line + kStateLine.size()]) != std::string::npos;
+  }
+  int64_t nanoseconds = 0;
+  const char* end = schedstat.data() + schedstat.size();
+  if (std::from_chars(schedstat.data(), end, nanoseconds).ec == std::errc()) {
+    activity.run_time = Duration(nanoseconds);
+  }
+  return activity;
+}
+
+// The file "stat" would tell both, but reading it waits for an execve(2), which may wait for us.
+ThreadActivity ObserveThread(uint32_t thread) {
+  if (kill(static_cast<pid_t>(thread), 0) != 0 && errno == ESRCH) return {true, std::nullopt};
+  const std::string directory = "/proc/" + std::to_string(thread);
+  return ParseThreadActivity(ReadProcFile(directory + "/status"),
+                             ReadProcFile(directory + "/schedstat"));
+}
+
+}  // namespace cairn::fuse

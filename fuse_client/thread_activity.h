@@ -1,0 +1,23 @@
+// Tells whether a thread of another process is at rest, and how long it has run.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/clock.h"
+
+namespace cairn::fuse {
+
+struct ThreadActivity {
+  bool rests = false;  // It sleeps interruptibly, is stopped, or has ended.
+  std::optional<Duration> run_time;
+};
+
+// Never waits for the thread. Of one that /proc hides, it tells only whether it has ended.
+ThreadActivity ObserveThread(uint32_t thread);
+
+// Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.
+ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat);
+
+}  // namespace cairn::fuse
