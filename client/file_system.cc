@@ -69,7 +69,9 @@ class Mount final : public MountedFileSystem {
     return metadata_operations_.Lookup(who, parent, name);
   }
   bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
-    return cache_.FindName(parent, name) == child;
+    // The leader waits as long again for a silent mount. Together that gives the caller a second.
+    constexpr Duration kMinLeaseLeft = timing::kMountLeaseEnded - timing::kMountLease;
+    return cache_.FindName(parent, name) == child && cache_.IsRenewedFor(kMinLeaseLeft);
   }
   Result<Entry> GetAttributes(InodeId inode) override {
     return metadata_operations_.GetAttributes(inode);

@@ -134,9 +134,11 @@ class KernelCache {
   // Makes the file at least this long for the kernel, which never discards that. It may wait for
   // calls in flight.
   virtual void RaiseSize(InodeId inode, uint64_t size) = 0;
-  // Returns whether the kernel has no name of the directory left, or of any directory for 0. Names
-  // expire by themselves, so the caller asks again until they have. It does not block.
+  // Returns whether the kernel has no name of the directory left, or of any directory for 0. It
+  // does not block.
   virtual bool RecallNames(InodeId directory) = 0;
+  // Asks the same again while the names expire. It may wait for calls in flight.
+  virtual bool PollNames(InodeId directory) = 0;
 };
 
 // Thread-safe.
@@ -149,7 +151,7 @@ class MountedFileSystem {
 
   virtual Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) = 0;
   // Returns whether `name` stands for `child` under a lease. No other mount can change that name
-  // before KernelCache::RecallNames has returned true.
+  // before KernelCache has said that the kernel has no name of `parent` left.
   virtual bool IsNameLeased(InodeId /*parent*/, std::string_view /*name*/, InodeId /*child*/) {
     return false;
   }

@@ -28,6 +28,7 @@ class KernelCacheOf final : public KernelCache {
   }
   void RaiseSize(InodeId inode, uint64_t size) override { link_.RaiseSize(inode, size); }
   bool RecallNames(InodeId directory) override { return link_.names().Recall(directory); }
+  bool PollNames(InodeId directory) override { return link_.names().Poll(directory); }
 
  private:
   fuse_session* const session_;

@@ -35,6 +35,14 @@ bool IsAnswered(const fuse_in_header& header) {
          header.opcode != FUSE_INIT;
 }
 
+// A thread waits for each of these, so none can be older than its last reply. Reads, writes and
+// releases may be sent in the background.
+bool IsAwaited(const fuse_in_header& header) {
+  return header.opcode == FUSE_LOOKUP || header.opcode == FUSE_GETATTR ||
+         header.opcode == FUSE_SETATTR || header.opcode == FUSE_OPENDIR ||
+         header.opcode == FUSE_RMDIR;
+}
+
 KernelLink& LinkOf(void* user_data) {
   return *static_cast<MountContext*>(user_data)->link;
 }
@@ -73,7 +81,7 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
   if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode);
-  link.names_.OnRequest(header.pid);
+  if (IsAwaited(header)) link.names_.OnRequest(header.pid);
   link.AdaptRequest(message);
   return count;
 }

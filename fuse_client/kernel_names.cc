@@ -48,7 +48,7 @@ bool KernelNames::IsPaused(InodeId directory, BootTime now) const {
 
 std::optional<uint64_t> KernelNames::BeginGrant(uint32_t thread, Name name, InodeId child) {
   absl::MutexLock lock(&mu_);
-  if (!enabled_ || thread == 0) return std::nullopt;  // 0 is a thread of another PID namespace.
+  if (!enabled_ || thread == 0) return std::nullopt;  // 0 is outside our PID namespace.
   const BootTime now = clock_.Now();
   Expire(now);
   if (IsPaused(InodeId(), now) || IsPaused(name.directory, now)) return std::nullopt;
@@ -107,7 +107,7 @@ std::optional<InodeId> KernelNames::OnRename(const Name& from, const Name& to) {
   return child;
 }
 
-// A written reply makes its thread runnable, and the thread cannot sleep before it has taken it.
+// A written reply makes its thread runnable, and the thread takes it before it rests again.
 void KernelNames::ObserveThreads(InodeId directory) {
   std::vector<std::pair<uint32_t, uint64_t>> waiting;
   {
@@ -129,8 +129,12 @@ void KernelNames::ObserveThreads(InodeId directory) {
   }
 }
 
-bool KernelNames::Recall(InodeId directory) {
+bool KernelNames::Poll(InodeId directory) {
   ObserveThreads(directory);
+  return Recall(directory);
+}
+
+bool KernelNames::Recall(InodeId directory) {
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
   Expire(now);

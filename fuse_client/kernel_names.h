@@ -55,7 +55,7 @@ class KernelNames {
   std::optional<uint64_t> BeginGrant(uint32_t thread, Name name, InodeId child);
   // The reply is written. `granted` tells whether it had a timeout.
   void EndGrant(uint32_t thread, uint64_t number, bool granted);
-  // A thread that sends a request has taken its previous reply.
+  // A thread that sends a request and waits for it has taken its previous reply.
   void OnRequest(uint32_t thread);
 
   // A rename is about to be answered, and the kernel keeps the timeout of a name that it moves.
@@ -63,8 +63,10 @@ class KernelNames {
   std::optional<InodeId> OnRename(const Name& from, const Name& to);
 
   // Returns whether the kernel has no name of the directory left, or of any directory for 0.
-  // Otherwise it pauses further grants there, and the caller asks again soon. It does not block.
+  // Otherwise it pauses further grants there. It does not block.
   bool Recall(InodeId directory);
+  // Does the same after a look at the threads that may not have taken their replies. It may block.
+  bool Poll(InodeId directory);
 
  private:
   struct Grant {

@@ -61,8 +61,9 @@ void FollowRename(fuse_req_t request, const KernelNames::Name& from, const Kerne
   KernelNames& names = NamesOf(request);
   const std::optional<InodeId> child = names.OnRename(from, to);
   if (!child || FileSystemOf(request).IsNameLeased(to.directory, to.text, *child)) return;
+  (void)names.Recall(InodeId());  // This pauses all grants, so that further renames do not wait.
   const Deadline deadline = Deadline::After(timing::kRecall);
-  for (Backoff backoff; !names.Recall(to.directory) && backoff.Sleep(deadline);) {
+  for (Backoff backoff; !names.Poll(to.directory) && backoff.Sleep(deadline);) {
   }
 }
 

@@ -14,7 +14,8 @@ struct ThreadActivity {
   std::optional<Duration> run_time;
 };
 
-// Never waits for the thread. Of one that /proc hides, it tells only whether it has ended.
+// Of a thread that /proc hides, it tells only whether it has ended. If the thread exits meanwhile,
+// this call may be the one that writes its mapped files back.
 ThreadActivity ObserveThread(uint32_t thread);
 
 // Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.

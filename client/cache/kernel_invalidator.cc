@@ -117,9 +117,22 @@ bool KernelInvalidator::RecallNames(InodeId directory) {
   return kernel_ == nullptr || kernel_->RecallNames(directory);
 }
 
+bool KernelInvalidator::PollNames(InodeId directory) {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  return kernel_ == nullptr || kernel_->PollNames(directory);
+}
+
+void KernelInvalidator::WhenNamesExpire(InodeId directory, Deadline deadline,
+                                        const std::function<void()>& done) {
+  names_pool_.RunAfter(kNamePollInterval, [=, this] {
+    if (PollNames(directory)) return done();
+    if (!deadline.Passed()) WhenNamesExpire(directory, deadline, done);
+  });
+}
+
 bool KernelInvalidator::AwaitNamesExpired(InodeId directory, Deadline deadline) {
-  while (!RecallNames(directory)) {
-    if (deadline.Passed() || !pool_.Pause(kNamePollInterval)) return false;
+  while (!PollNames(directory)) {
+    if (deadline.Passed() || !names_pool_.Pause(kNamePollInterval)) return false;
   }
   return true;
 }

@@ -74,7 +74,10 @@ class KernelInvalidator {
 
   // With null nothing is invalidated, and the previous kernel is not called after this returns.
   void SetKernel(KernelCache* kernel);
-  void Stop() { pool_.Stop(); }
+  void Stop() {
+    names_pool_.Stop();
+    pool_.Stop();
+  }
 
   // Attributes. None of these calls blocks.
 
@@ -95,6 +98,8 @@ class KernelInvalidator {
 
   // Returns whether the kernel has no such name left. It does not block.
   bool RecallNames(InodeId directory);
+  // Runs `done` on another thread once they have expired, and never if the deadline comes first.
+  void WhenNamesExpire(InodeId directory, Deadline deadline, const std::function<void()>& done);
   // Returns false if some are left at the deadline.
   bool AwaitNamesExpired(InodeId directory, Deadline deadline);
 
@@ -117,6 +122,7 @@ class KernelInvalidator {
  private:
   void DropAttributes(InodeId inode);
   void DropStalePages(KernelPages& pages);
+  bool PollNames(InodeId directory);
 
   const Clock& clock_;
   absl::Mutex mu_;
@@ -127,6 +133,7 @@ class KernelInvalidator {
   absl::Mutex kernel_mu_;  // Calls to the kernel share it, so that SetKernel waits for them.
   KernelCache* kernel_ ABSL_GUARDED_BY(kernel_mu_) = nullptr;
   ThreadPool pool_;
+  ThreadPool names_pool_{"client-names", 1};  // Dropping pages may keep all of the others busy.
 };
 
 }  // namespace cairn::client

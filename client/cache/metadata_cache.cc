@@ -235,6 +235,11 @@ bool MetadataCache::IsRenewed() const {
   return IsFresh();
 }
 
+bool MetadataCache::IsRenewedFor(Duration time) const {
+  absl::MutexLock lock(&mu_);
+  return clock_.Now() + time - renewed_ < timing::kMountLease;
+}
+
 bool MetadataCache::MayWrite(InodeId inode, uint64_t version) const {
   absl::MutexLock lock(&mu_);
   const auto found = nodes_.find(inode);

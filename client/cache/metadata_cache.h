@@ -72,6 +72,7 @@ class MetadataCache {
   Duration KernelTimeout(InodeId inode, uint64_t version) const;
   // Returns whether a metaserver has renewed the leases within timing::kMountLease.
   bool IsRenewed() const;
+  bool IsRenewedFor(Duration time) const;  // The leases last at least so much longer.
   // Returns whether this mount holds the write lease. The lease stays valid while no metaserver
   // replies, because no other mount reads the file until this one is fenced. `version` is the
   // version that the caller knows. The caller must have applied the reply that granted the lease,

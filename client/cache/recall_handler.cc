@@ -47,9 +47,8 @@ void RecallHandler::Handle(const v1::Recall& recall) {
   cache_->Downgrade(inode, recall.keep());
   KernelInvalidator* kernel = cache_->kernel();
   if (recall.keep() == v1::LEASE_NONE && kernel != nullptr && !kernel->RecallNames(inode)) {
-    return clean_pool_.Submit([this, kernel, inode, recall] {
-      if (kernel->AwaitNamesExpired(inode, Deadline::After(timing::kRecall))) Answer(recall);
-    });
+    return kernel->WhenNamesExpire(inode, Deadline::After(timing::kRecall),
+                                   [this, recall] { Answer(recall); });
   }
   const FilePtr file = hooks_.find_file(inode);
   const bool closed = recall.keep() == v1::LEASE_NONE && hooks_.close_if_idle(inode);

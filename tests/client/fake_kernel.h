@@ -33,6 +33,7 @@ class FakeKernel final : public KernelCache {
     ++name_recalls;
     return !keeps_names;
   }
+  bool PollNames(InodeId directory) override { return RecallNames(directory); }
   std::atomic<bool> keeps_names{false};
   std::atomic<int> name_recalls{0};
   // The sizes that it was given since the last time.

@@ -29,11 +29,11 @@ class KernelNamesTest : public ::testing::Test {
   }
   void Grant(InodeId directory) { names_.EndGrant(kThread, Begin(directory).value(), true); }
   void ExpectNamesLast(InodeId directory, Duration time) {
-    EXPECT_FALSE(names_.Recall(directory));
+    EXPECT_FALSE(names_.Poll(directory));
     clock_.Advance(time - Duration(1));
-    EXPECT_FALSE(names_.Recall(directory));
+    EXPECT_FALSE(names_.Poll(directory));
     clock_.Advance(Duration(1));
-    EXPECT_TRUE(names_.Recall(directory));
+    EXPECT_TRUE(names_.Poll(directory));
   }
 
   ManualClock clock_;
@@ -43,11 +43,11 @@ class KernelNamesTest : public ::testing::Test {
 
 TEST_F(KernelNamesTest, RuleL3ANameLastsFromTheNextRequestOfItsThread) {
   Grant(kHome);
-  EXPECT_TRUE(names_.Recall(kElsewhere));
+  EXPECT_TRUE(names_.Poll(kElsewhere));
   clock_.Advance(10 * kNameLife);
   names_.OnRequest(kThread + 1);
   clock_.Advance(kNameLife);
-  EXPECT_FALSE(names_.Recall(kHome)) << "the thread may have been preempted all the time";
+  EXPECT_FALSE(names_.Poll(kHome)) << "the thread may have been preempted all the time";
   names_.OnRequest(kThread);
   ExpectNamesLast(kHome, kNameLife);
 }
@@ -55,19 +55,28 @@ TEST_F(KernelNamesTest, RuleL3ANameLastsFromTheNextRequestOfItsThread) {
 TEST_F(KernelNamesTest, AThreadThatRestsHasTakenItsReplyOnlyIfThatIsWritten) {
   activity_.rests = true;
   const uint64_t grant = Begin(kHome).value();
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   clock_.Advance(2 * KernelNames::kMaxTakeTime);
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   names_.EndGrant(kThread, grant, true);
+  ExpectNamesLast(kHome, kNameLife);
+}
+
+TEST_F(KernelNamesTest, ARecallItselfLooksAtNoThread) {
+  Grant(kHome);
+  activity_.rests = true;
+  EXPECT_FALSE(names_.Recall(kHome));
+  clock_.Advance(2 * kNameLife);
+  EXPECT_FALSE(names_.Recall(kHome));
   ExpectNamesLast(kHome, kNameLife);
 }
 
 TEST_F(KernelNamesTest, AThreadThatComputesHasTakenItsReply) {
   Grant(kHome);
   activity_.run_time = std::chrono::seconds(7);
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   clock_.Advance(10 * kNameLife);
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   activity_.run_time = std::chrono::seconds(8);
   ExpectNamesLast(kHome, kNameLife);
 }
@@ -75,9 +84,9 @@ TEST_F(KernelNamesTest, AThreadThatComputesHasTakenItsReply) {
 TEST_F(KernelNamesTest, AThreadThatCannotBeSeenDelaysARecallOnlyForAWhile) {
   Grant(kHome);
   clock_.Advance(KernelNames::kMaxTakeTime / 2);
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   clock_.Advance(KernelNames::kMaxTakeTime / 2);
-  EXPECT_TRUE(names_.Recall(kHome));
+  EXPECT_TRUE(names_.Poll(kHome));
 }
 
 TEST_F(KernelNamesTest, TheLateEndOfOneGrantLeavesTheThreadsNextOneAlone) {
@@ -85,19 +94,19 @@ TEST_F(KernelNamesTest, TheLateEndOfOneGrantLeavesTheThreadsNextOneAlone) {
   names_.OnRequest(kThread);
   ASSERT_TRUE(Begin(kElsewhere));
   names_.EndGrant(kThread, first, false);
-  EXPECT_FALSE(names_.Recall(kElsewhere));
+  EXPECT_FALSE(names_.Poll(kElsewhere));
 }
 
 TEST_F(KernelNamesTest, AReplyWithoutATimeoutDelaysNobody) {
   names_.EndGrant(kThread, Begin(kHome).value(), false);
-  EXPECT_TRUE(names_.Recall(kHome));
+  EXPECT_TRUE(names_.Poll(kHome));
   EXPECT_TRUE(Begin(kHome)) << "a recall that did not wait pauses nothing";
 }
 
 TEST_F(KernelNamesTest, ARecallThatHasToWaitPausesItsDirectory) {
   Grant(kHome);
   names_.OnRequest(kThread);
-  EXPECT_FALSE(names_.Recall(kHome));
+  EXPECT_FALSE(names_.Poll(kHome));
   EXPECT_FALSE(Begin(kHome));
   EXPECT_TRUE(Begin(kElsewhere, kThread + 1));
   clock_.Advance(KernelNames::kPause);
@@ -115,7 +124,7 @@ TEST_F(KernelNamesTest, AGrantFollowsItsNameThroughRenames) {
   Grant(kHome);
   names_.OnRequest(kThread);
   EXPECT_EQ(names_.OnRename({kHome, "other"}, {kElsewhere, "other"}), std::nullopt);
-  EXPECT_TRUE(names_.Recall(kElsewhere));
+  EXPECT_TRUE(names_.Poll(kElsewhere));
   EXPECT_EQ(names_.OnRename({kHome, "name"}, {kHome, "second"}), kChild);
   EXPECT_EQ(names_.OnRename({kHome, "second"}, {kElsewhere, "third"}), kChild);
   ExpectNamesLast(kElsewhere, kNameLife);
@@ -157,8 +166,23 @@ class CountedLookups final : public FakeFileSystem {
   }
   bool IsNameLeased(InodeId, std::string_view name, InodeId) override { return name != "unleased"; }
 
+  Status Rename(const Identity&, InodeId, std::string_view, InodeId, std::string_view,
+                uint32_t) override {
+    return OkStatus();
+  }
+
   std::atomic<int> lookups{0};
 };
+
+TEST_F(PlayedMountTest, ANameThatMovesOutOfItsLeaseIsLookedUpAgain) {
+  CountedLookups files;
+  Play(files, [&] {
+    EXPECT_EQ(rename(PathOf("leased").c_str(), PathOf("unleased").c_str()), 0);
+    files.lookups = 0;
+    close(open(PathOf("unleased").c_str(), O_PATH));
+    EXPECT_GT(files.lookups, 0);
+  });
+}
 
 TEST_F(PlayedMountTest, TheKernelKeepsOnlyTheLeasedNamesOfDirectories) {
   CountedLookups files;

@@ -161,6 +161,19 @@ TEST_F(LeasedTest, RuleL3ARecallIsAnsweredWhenTheKernelsNamesHaveExpired) {
   mount_->SetKernelCache(nullptr);
 }
 
+TEST_F(LeasedTest, RuleL3ANewLeaderHearsFromTheMountWhenTheKernelsNamesHaveExpired) {
+  FakeKernel kernel;
+  kernel.keeps_names = true;
+  mount_->SetKernelCache(&kernel);
+  cluster_.script().ForgetEvents();
+  cluster_.metadata().ForgetOpens();
+  EXPECT_TRUE(Within(std::chrono::seconds(30), [&] { return kernel.name_recalls >= 10; }));
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_OPEN_SESSION), 0u);
+  kernel.keeps_names = false;
+  EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_OPEN_SESSION, 1));
+  mount_->SetKernelCache(nullptr);
+}
+
 TEST_F(LeasedTest, OnlyAWriterBuffers) {
   OpenFilePtr made = Create("x");
   EXPECT_TRUE(Write(made, 0, "x").ok());

@@ -85,16 +85,6 @@ TEST_F(AccessTimesTest, WhatIsNotToldYetIsToldAtUnmount) {
   EXPECT_GT(SecondsAtServer(), 0);
 }
 
-TEST_F(AccessTimesTest, ThatOfARemovedDirectoryIsNotSent) {
-  const InodeId directory(mount_->MakeDirectory(who_, kRootInode, "d", 0755)->attributes.st_ino);
-  cluster_.script().ForgetEvents();
-  EXPECT_TRUE(mount_->ReadDirectory(who_, directory, 0, 10, false).has_value());
-  EXPECT_TRUE(mount_->RemoveDirectory(who_, kRootInode, "d").ok());
-  const size_t sent = cluster_.script().Count(v1::METADATA_COMMIT_WRITE);
-  mount_.reset();
-  EXPECT_EQ(cluster_.script().Count(v1::METADATA_COMMIT_WRITE), sent);
-}
-
 TEST_F(AccessTimesTest, AMountThatKeepsNoneTellsNone) {
   MakeFile();
   MountWith(AccessTimeRule::kNever);

@@ -58,6 +58,7 @@ class DelegationTest : public ::testing::Test {
     const bool is_periodic = method == v1::METADATA_LISTEN || method == v1::METADATA_FIND_LEADER ||
                              method == v1::METADATA_RENEW_SESSION;
     if (!is_periodic) ++round_trips_;
+    if (method == v1::METADATA_COMMIT_WRITE) ++write_commits_;
     if (method == v1::METADATA_COMMIT_CHANGES) {
       ++batches_;
       if (refuses_batches_) return call->Fail(Status(ErrorCode::kBusy, "refused by the test"));
@@ -138,6 +139,7 @@ class DelegationTest : public ::testing::Test {
                            })};
   std::atomic<int> round_trips_{0};
   std::atomic<int> batches_{0};
+  std::atomic<int> write_commits_{0};
   std::atomic<bool> refuses_batches_{false};
   Dispatcher counting_;
   std::unique_ptr<FrameServer> server_;
@@ -254,6 +256,19 @@ TEST_F(DelegationTest, AGrantDoesNotRepeatTheFilesOfEarlierOnes) {
   for (int i = 0; i < 2000; ++i)
     ASSERT_THAT(mount_->Unlink(root_, top_, std::to_string(i)), IsOk());
   EXPECT_LE(batches_, 14) << "nine grants of 1 MiB hold all files";
+}
+
+TEST_F(DelegationTest, TheAccessTimesOfRemovedInodesAreNotSent) {
+  mount_ = Mount([](MountOptions& options) { options.access_times = AccessTimeRule::kAlways; });
+  AwaitDelegation();
+  const InodeId directory = MakeDirectory(*mount_, top_, "d");
+  WriteFile(*mount_, directory, "f", "contents");
+  EXPECT_EQ(ReadFile(*mount_, directory, "f"), "contents");
+  EXPECT_THAT(mount_->ReadDirectory(root_, directory, 0, 10, false), IsOk());
+  EXPECT_THAT(mount_->Unlink(root_, directory, "f"), IsOk());
+  EXPECT_THAT(mount_->RemoveDirectory(root_, top_, "d"), IsOk());
+  mount_.reset();
+  EXPECT_EQ(write_commits_, 0);
 }
 
 TEST_F(DelegationTest, AnotherMountSeesQueuedChangesAndBytesThatAreStillBuffered) {
