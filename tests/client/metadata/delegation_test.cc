@@ -251,11 +251,10 @@ TEST_F(DelegationTest, AGrantDoesNotRepeatTheFilesOfEarlierOnes) {
     WriteFile(*mount_, top_, std::to_string(i), std::string(4096, 'x'));
   mount_.reset();
   mount_ = Mount();
-  ASSERT_THAT(mount_->Lookup(root_, kRootInode, "top"), IsOk());
-  batches_ = 0;
+  AwaitDelegation();
   for (int i = 0; i < 2000; ++i)
     ASSERT_THAT(mount_->Unlink(root_, top_, std::to_string(i)), IsOk());
-  EXPECT_LE(batches_, 14) << "nine grants of 1 MiB hold all files";
+  EXPECT_LE(round_trips_, 14) << "nine grants of 1 MiB hold all files";
 }
 
 TEST_F(DelegationTest, TheAccessTimesOfRemovedInodesAreNotSent) {
