@@ -69,7 +69,7 @@ class Mount final : public MountedFileSystem {
     return metadata_operations_.Lookup(who, parent, name);
   }
   bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
-    // The leader waits as long again for a silent mount. Together that gives the caller a second.
+    // With the leader's own margin, this leaves a thread a second to take its reply.
     constexpr Duration kMinLeaseLeft = timing::kMountLeaseEnded - timing::kMountLease;
     return cache_.FindName(parent, name) == child && cache_.IsRenewedFor(kMinLeaseLeft);
   }

@@ -219,13 +219,14 @@ Status DelegationGrants::GrantFiles(SessionId session, const v1::DelegationReque
                                     v1::CommitChangesResponse& response) {
   ASSIGN_OR_RETURN(const std::vector<InodeId> files, FilesFromCookie(*state_.View(), request));
   const size_t max_bytes = std::min<size_t>(request.max_file_bytes(), kMaxGrantedFileBytes);
-  // The first file is the wanted one. If the mount got that before, it has forgotten some files.
-  const bool has_earlier_grants =
+  // Files of earlier grants are left out, unless the mount has forgotten some. It has if it asks
+  // for the names, or for a file that it got before. The wanted file comes first.
+  const bool remembers_grants =
       request.max_names() == 0 && !files.empty() && !leases_.IsDelegatedTo(session, files.front());
   size_t total_bytes = 0;
   for (const InodeId file : files) {
     if (total_bytes >= max_bytes) break;
-    if (has_earlier_grants && leases_.IsDelegatedTo(session, file)) continue;
+    if (remembers_grants && leases_.IsDelegatedTo(session, file)) continue;
     if (sessions_.OthersMayHold(session, file)) continue;
     const v1::LeaseMode lease = leases_.TryDelegate(session, file);
     // An open registers first and then looks for a delegation, so one of the two sees the other.
