@@ -60,10 +60,11 @@ class MooseFs(Target):
     """One master and three chunkservers run at nice 0 and without a trash, else with defaults."""
 
     packages = ("moosefs-master", "moosefs-chunkserver", "moosefs-client")
+    SETTINGS: dict[str, int] = {}
 
     def start_daemon(self, program: str, name: str, **settings: object) -> None:
         settings.update(WORKING_USER="root", WORKING_GROUP="root", NICE_LEVEL=0,
-                        DATA_PATH=self.directory(name))
+                        DATA_PATH=self.directory(name), **self.SETTINGS)
         text = "".join(f"{key} = {value}\n" for key, value in settings.items())
         run(program, "-c", self.file(f"{name}.cfg", text), "start")
 
@@ -93,6 +94,12 @@ class MooseFs(Target):
         description = run("mfsfileinfo", probe)
         probe.unlink()
         return "copy 3:" in description
+
+
+class SyncedMooseFs(MooseFs):
+    """The master syncs its change log, and the chunkservers their chunks."""
+
+    SETTINGS = {"CHANGELOG_SAVE_MODE": 2, "HDD_FSYNC_BEFORE_CLOSE": 1}
 
 
 class GlusterFs(Target):
@@ -206,7 +213,8 @@ class CephFs(Target):
 
 CAIRN_OPTIONS = {"cairn": "", "cairn-tls": "no_unix,no_local_reads", "cairn-dirsync": "dirsync",
                  "cairn-before": ""}
-PEERS: dict[str, type[Target]] = {"fuse": PassThrough, "moosefs": MooseFs, "cephfs": CephFs,
+PEERS: dict[str, type[Target]] = {"fuse": PassThrough, "moosefs": MooseFs,
+                                  "moosefs-sync": SyncedMooseFs, "cephfs": CephFs,
                                   "glusterfs": GlusterFs}
 NAMES = [*CAIRN_OPTIONS, *PEERS]
 

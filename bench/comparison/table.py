@@ -23,9 +23,16 @@ ROWS = {
     "stat_warm": ("stat, warm", "op/s"),
     "stat_cold": ("stat, cold", "op/s"),
     "list_cold": ("ls -l, cold", "entries/s"),
+    "append_p50": ("append 4 KiB and fsync, median", "ms"),
+    "append_p99": ("append 4 KiB and fsync, 99th percentile", "ms"),
+    "sqlite": ("sqlite transactions", "op/s"),
+    "random_write_synced": ("random 4 KiB write, fsync each", "op/s"),
+    "random_write": ("random 4 KiB write, fsync at the end", "op/s"),
     "write": ("sequential write and fsync", "MiB/s"),
+    "write_cpu": ("CPU of all processes per written GiB", "s"),
     "read_cold": ("sequential read, cold", "MiB/s"),
     "random_read": ("random 4 KiB read, cold", "op/s"),
+    "random_read_8": ("random 4 KiB read, cold, 8 jobs", "op/s"),
 }
 
 

@@ -1,10 +1,12 @@
 """The workloads, in groups. A group yields the key of a row in table.py and its value."""
 
+import contextlib
 import dataclasses
 import json
 import os
 import pathlib
 import random
+import sqlite3
 import time
 from collections.abc import Callable, Iterator
 
@@ -17,6 +19,9 @@ MIB = 1 << 20
 FILE_BYTES = 4096
 SMALL_FILES = 2000
 TREE_FILES = 3000
+RANDOM_WRITES = 4000
+TRANSACTIONS = 500
+TIMED_SECONDS = 4
 COMMAND_SECONDS = 900
 # Cairn commits in the background, so the cost of a create is not all paid when it returns.
 BACKGROUND_SECONDS = 1.5
@@ -183,22 +188,76 @@ def read_large_file(path: pathlib.Path, size_mib: int) -> None:
         raise Failure(f"read {total_bytes} of {size_mib * MIB} bytes")
 
 
-def data_group(job: Job) -> Figures:
-    """sequential write, cold read and cold random reads of a file of 1 GiB"""
-    path, size_mib, blocks = job.directory / "large", scaled(1024, job.scale), random_blocks(MIB)
-    yield "write", size_mib / settled(lambda: write_large_file(path, blocks, size_mib))
-    yield "read_cold", size_mib / cold(job, lambda: read_large_file(path, size_mib))
-    job.target.empty_caches()
+def fio_rate(job: Job, path: pathlib.Path, size_mib: int, *options: str) -> float:
+    """Returns the operations per second of random 4 KiB requests to an existing file."""
     report = job.target.root / "fio.json"
-    run("fio", "--name=read", f"--filename={path}", f"--size={size_mib}m", "--bs=4k",
-        "--ioengine=psync", "--rw=randread", "--randrepeat=1", "--time_based",
-        f"--runtime={max(1, round(4 * job.scale))}", "--output-format=json", f"--output={report}",
-        seconds=COMMAND_SECONDS)
-    yield "random_read", json.loads(report.read_text())["jobs"][0]["read"]["iops"]
+    run("fio", "--name=random", f"--filename={path}", f"--size={size_mib}m", "--bs=4k",
+        "--ioengine=psync", "--randrepeat=1", "--time_based", "--group_reporting", *options,
+        f"--runtime={max(1, round(TIMED_SECONDS * job.scale))}", "--output-format=json",
+        f"--output={report}", seconds=COMMAND_SECONDS)
+    result = json.loads(report.read_text())["jobs"][0]
+    return float(result["read"]["iops"] + result["write"]["iops"])
+
+
+def write_at_random(path: pathlib.Path, size_mib: int, count: int) -> None:
+    chance, blocks = random.Random(5), random_blocks(FILE_BYTES)
+    with open(path, "r+b", buffering=0) as file:
+        for number in range(count):
+            file.seek(chance.randrange(size_mib * MIB // FILE_BYTES) * FILE_BYTES)
+            write_all(file.fileno(), blocks[number % len(blocks)])
+        os.fsync(file.fileno())
+
+
+def data_group(job: Job) -> Figures:
+    """sequential and random writes and cold reads of a file of 1 GiB"""
+    path, size_mib, blocks = job.directory / "large", scaled(1024, job.scale), random_blocks(MIB)
+    settle(3)
+    before = cpu_times()
+    yield "write", size_mib / seconds_of(lambda: write_large_file(path, blocks, size_mib))
+    yield "write_cpu", cpu_seconds_since(before) / size_mib * 1024
+    yield "read_cold", size_mib / cold(job, lambda: read_large_file(path, size_mib))
+    for row, jobs in (("random_read", 1), ("random_read_8", 8)):
+        job.target.empty_caches()
+        yield row, fio_rate(job, path, size_mib, "--rw=randread", f"--numjobs={jobs}")
+    count = scaled(RANDOM_WRITES, job.scale)
+    yield "random_write", count / settled(lambda: write_at_random(path, size_mib, count))
+    settle(3)
+    yield "random_write_synced", fio_rate(job, path, size_mib, "--rw=randwrite", "--fsync=1")
+
+
+def append_latencies(path: pathlib.Path, seconds: float) -> list[float]:
+    """Appends and syncs for so long. Returns the sorted seconds that each pair of calls took."""
+    blocks = random_blocks(FILE_BYTES)
+    latencies: list[float] = []
+    end = time.perf_counter() + seconds
+    with open(path, "ab", buffering=0) as file:
+        while (started := time.perf_counter()) < end:
+            write_all(file.fileno(), blocks[len(latencies) % len(blocks)])
+            os.fsync(file.fileno())
+            latencies.append(time.perf_counter() - started)
+    return sorted(latencies)
+
+
+def insert_rows(path: pathlib.Path, count: int) -> None:
+    """Each row is a transaction, with sqlite's default journal and syncs."""
+    with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as database:
+        database.execute("create table t(id integer primary key, v text)")
+        for _ in range(count):
+            database.execute("insert into t(v) values(?)", ("x" * 100,))
+
+
+def sync_group(job: Job) -> Figures:
+    """appends of 4 KiB with an fsync each, and 500 transactions of sqlite"""
+    settle(3)
+    latencies = append_latencies(job.directory / "log", TIMED_SECONDS * job.scale)
+    yield "append_p50", latencies[len(latencies) // 2] * 1e3
+    yield "append_p99", latencies[len(latencies) * 99 // 100] * 1e3
+    count = scaled(TRANSACTIONS, job.scale)
+    yield "sqlite", count / settled(lambda: insert_rows(job.directory / "database", count))
 
 
 GROUPS: dict[str, Callable[[Job], Figures]] = {
     "small": small_group, "tree": tree_group, "shared": shared_group, "cold": cold_group,
-    "data": data_group}
-DEFAULT_GROUPS = ["small", "tree", "shared"]
+    "sync": sync_group, "data": data_group}
+DEFAULT_GROUPS = ["small", "tree", "shared", "sync", "data"]
 PACKAGES = {"tree": ("git",), "data": ("fio",)}
