@@ -46,6 +46,7 @@ void RaftNode::Tick() {
     if (core_ == nullptr || stopping_ || !failure_.ok()) return;
     core_->Tick(Now());
     work = Collect();
+    StartApplying();
     if (Now() - idle_dropped_ > kSnapshotLife) {
       idle_dropped_ = Now();
       house_.Submit([this] { sender_.DropIdle(); });
@@ -207,13 +208,17 @@ RaftNode::Work RaftNode::Collect() {
     TakeMessages(std::move(ready.messages), work);
     TakeReads(ready.reads, work);
   }
-  if (!to_apply_.empty() && !applying_) {
-    applying_ = true;
-    apply_.Submit([this] { ApplyCommitted(); });
-  }
+  // No reply waits for a follower's state, so it applies at each tick what has come since.
+  if (core_->LeadingTerm() != Term()) StartApplying();
   NoteLeadership(work);
   work.failure = core_->failure();
   return work;
+}
+
+void RaftNode::StartApplying() {
+  if (to_apply_.empty() || applying_) return;
+  applying_ = true;
+  apply_.Submit([this] { ApplyCommitted(); });
 }
 
 void RaftNode::TakeMessages(std::vector<raft::Message> messages, Work& work) {

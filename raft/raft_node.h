@@ -145,6 +145,7 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   void Tick();
   // Takes everything out of the core: what other threads do is queued for them, the rest returned.
   Work Collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StartApplying() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void TakeMessages(std::vector<raft::Message> messages, Work& work)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void TakeReads(const std::vector<raft::ReadGrant>& grants, Work& work)
@@ -193,6 +194,8 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   bool disk_full_ = false;                      // likewise
   bool compacting_ = false;                     // likewise
   size_t segments_left_ = 0;                    // likewise; when it was last compacted
+  size_t segments_looked_at_ = 0;               // likewise; by CompactWhenDue
+  raft::Time next_look_{};                      // likewise
   // Confined to the apply thread: OnLeading was called for it, OnFollowing not yet.
   Term told_term_;
 

@@ -11,6 +11,7 @@ namespace cairn {
 namespace {
 // So many times the usual log may be kept for a member that is being brought up.
 constexpr size_t kGrowth = 8;
+constexpr Duration kLookAtRoomEvery = std::chrono::milliseconds(20);
 }  // namespace
 
 void RaftNode::Write(const raft::WriteBatch& batch) {
@@ -70,6 +71,11 @@ size_t RaftNode::KeptSegments() const {
 }
 
 void RaftNode::CompactWhenDue() {
+  // KeptSegments() asks the disk, which is too dear to do after every write.
+  const size_t segments = storage_->segment_count();
+  const bool same_segments = std::exchange(segments_looked_at_, segments) == segments;
+  if (!disk_full_ && same_segments && Now() < next_look_) return;
+  next_look_ = Now() + kLookAtRoomEvery;
   const size_t usual = disk_full_ ? 1 : std::max(KeptSegments() + 1, segments_left_);
   if (compacting_ || storage_->segment_count() <= usual) return;
   compacting_ = true;
@@ -136,6 +142,8 @@ void RaftNode::TakePiece(const raft::SnapshotPiece& piece,
   }
   incoming_.reset();
   if (status.ok()) {
+    absl::MutexLock lock(&mu_);
+    StartApplying();  // Older entries must not be applied to the snapshot's state.
     return apply_.Submit([this, point = piece.point] { InstallSnapshot(point); });
   }
   if (status.code() == ErrorCode::kDiskFailed) return StopBecause(status);

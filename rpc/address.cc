@@ -110,7 +110,8 @@ Result<std::vector<Address>> ParseAddresses(std::string_view text, uint16_t defa
 
 Address ChooseAddress(const v1::Endpoint& endpoint, bool allow_unix) {
   Address address;
-  if (allow_unix && !endpoint.unix_path().empty() && endpoint.boot_id() == BootId() &&
+  static const std::string boot_id = BootId();
+  if (allow_unix && !endpoint.unix_path().empty() && endpoint.boot_id() == boot_id &&
       IsSocket(endpoint.unix_path())) {
     address.unix_path = endpoint.unix_path();
     return address;
