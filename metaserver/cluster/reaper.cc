@@ -21,6 +21,8 @@ constexpr Duration kFrameDeadline = 5s;
 constexpr Duration kRetryAfter = 2s;
 constexpr Duration kIdle = 200ms;
 constexpr Duration kPace = 5ms;  // between rounds: clients come first
+// A round costs a flush on every server, so after a smaller one more work is left to gather.
+constexpr size_t kChunksOfBusyRound = kMaxChunksPerRound / 4;
 
 v1::Command FinishCommand(const ReapItem& item) {
   v1::Command command;
@@ -60,7 +62,8 @@ void Reaper::Start() {
     if (!state_.Serves()) return;  // the leader clears away
     const Result<size_t> moved = RunOnce();
     if (!moved.has_value()) LOG_WARN("chunks could not be removed reason=\"{}\"", moved.error());
-    thread_.SetPeriod(moved.has_value() && *moved > 0 ? kPace : kIdle);
+    const bool busy = moved.value_or(0) > 0 && last_round_size_ >= kChunksOfBusyRound;
+    thread_.SetPeriod(busy ? kPace : kIdle);
   });
 }
 
@@ -171,6 +174,8 @@ Result<size_t> Reaper::RunOnce() {
                      return deferred_.contains({inode, whole});
                    }));
   if (items.empty()) return 0;
+  last_round_size_ = 0;
+  for (const ReapItem& item : items) last_round_size_ += std::max<size_t>(1, item.chunks.size());
   Round round;
   round.groups.resize(items.size());
   for (size_t i = 0; i < items.size(); ++i) {

@@ -57,6 +57,7 @@ class Reaper {
   const Clock& clock_;
   ReapScan scan_;
   std::map<std::pair<InodeId, bool>, BootTime> deferred_;
+  size_t last_round_size_ = 0;  // It counts chunks, and one for a file without any.
   PeriodicThread thread_;
 };
 
