@@ -52,6 +52,7 @@ class LocalDisk final : public DiskServer {
 
  private:
   Status OpenStore();
+  Status FollowDirectoryFormat();
   void OpenPage();
   void RememberFailure(const Status& cause);
   void RecordFailure();
@@ -116,7 +117,13 @@ Status LocalDisk::OpenStore() {
   options.changes = page_.get();
   options.disk_failed = [this](const Status& cause) { RememberFailure(cause); };
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
+  RETURN_IF_ERROR(FollowDirectoryFormat());
   return directory_->MarkRecovered();
+}
+
+// The store changes its format only when programs that do not know the new one are locked out.
+Status LocalDisk::FollowDirectoryFormat() {
+  return directory_->format() >= kJournalClusterVersion ? store_->EnableJournal() : OkStatus();
 }
 
 void LocalDisk::RememberFailure(const Status& cause) {
@@ -245,8 +252,9 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
 
 bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   // A full disk goes on serving in its old format, and the next heartbeat tries again.
-  const Status raised =
+  Status raised =
       answer.provisional() ? OkStatus() : directory_->RaiseFormat(answer.cluster_version());
+  if (raised.ok()) raised = FollowDirectoryFormat();
   if (!raised.ok() && !format_warned_.exchange(true)) {
     LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
   }

@@ -12,6 +12,8 @@ inline constexpr uint32_t kFirstClusterVersion = 1;
 inline constexpr uint32_t kMaxClusterVersion = 2;
 // A restored cluster has at least this version, because its log begins with the restore.
 inline constexpr uint32_t kRestoreClusterVersion = 2;
+// From this version on a chunk store may keep a journal (decision 0021).
+inline constexpr uint32_t kJournalClusterVersion = 2;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -121,6 +121,22 @@ Status CutLogs(FileSystem& files, const std::string& directory) {
   return cut ? files.SyncDirectory(directory) : OkStatus();
 }
 
+// CutLogs would take padding for lost records and drop the next log, and LevelDB would take a torn
+// record before it for damage. A log without a whole record was never padded.
+Status RemovePadding(FileSystem& files, const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::vector<NamedLog> logs, ListLogs(files, directory, 0));
+  for (const NamedLog& log : logs) {
+    ASSIGN_OR_RETURN(const std::string bytes, LoadFile(files, log.path));
+    LevelDbLogReader reader(bytes);
+    while (reader.Next()) {
+    }
+    if (reader.good_bytes() == 0) continue;
+    const size_t keep = std::max(reader.good_bytes(), bytes.find_last_not_of('\0') + 1);
+    if (keep < bytes.size()) RETURN_IF_ERROR(CutFile(files, log.path, keep));
+  }
+  return OkStatus();
+}
+
 // Each table in use keeps a descriptor. All databases of a process together must leave most of them
 // to others: without one nothing can be read, and that would look like a broken disk.
 int OpenTablesBudget() {
@@ -142,6 +158,7 @@ Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
     const std::string& directory, const DurableLevelDbOptions& options) {
   std::unique_ptr<DurableLevelDb> result(new DurableLevelDb(directory, options));
   RETURN_IF_ERROR(result->files_.MakeDirectory(directory));
+  if (options.logs_may_be_padded) RETURN_IF_ERROR(RemovePadding(result->files_, directory));
   if (options.unclean_boot) RETURN_IF_ERROR(CutLogs(result->files_, directory));
 
   leveldb::Options settings;
@@ -160,10 +177,10 @@ Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
 
 DurableLevelDb::DurableLevelDb(std::string directory, const DurableLevelDbOptions& options)
     : own_files_(options.env != nullptr ? nullptr : std::make_unique<FileEnv>(PosixFiles())),
-      files_(options.env != nullptr ? options.env->files() : own_files_->files()),
+      file_env_(options.env != nullptr ? *options.env : *own_files_),
+      files_(file_env_.files()),
       directory_(std::move(directory)),
-      env_(std::make_unique<DurableEnv>(options.env != nullptr ? options.env : own_files_.get(),
-                                        files_)),
+      env_(std::make_unique<DurableEnv>(&file_env_, files_)),
       cache_(leveldb::NewLRUCache(options.block_cache_bytes)),
       filter_(leveldb::NewBloomFilterPolicy(10)) {}
 

@@ -23,6 +23,7 @@ struct DurableLevelDbOptions {
   size_t block_cache_bytes = 64u << 20;
   // True when the machine has booted since the directory was last closed cleanly.
   bool unclean_boot = false;
+  bool logs_may_be_padded = false;  // PadLogs() may have been called for this directory.
   // Where its files lie, to outlive the database. Null: among those of the operating system.
   FileEnv* env = nullptr;
 };
@@ -38,12 +39,14 @@ class DurableLevelDb {
   // Applied together. On return in the page cache; durable as well when `sync`, with everything
   // written before.
   Status Write(leveldb::WriteBatch* batch, bool sync);
+  void PadLogs() { file_env_.PadLogs(); }
   // The destructor removes its files.
   void RemoveWhenClosed() { remove_when_closed_ = true; }
 
  private:
   DurableLevelDb(std::string directory, const DurableLevelDbOptions& options);
   const std::unique_ptr<FileEnv> own_files_;  // null: they are somebody else's
+  FileEnv& file_env_;
   FileSystem& files_;
   const std::string directory_;
   std::atomic<bool> remove_when_closed_{false};

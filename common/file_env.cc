@@ -13,6 +13,8 @@ namespace {
 constexpr size_t kBufferBytes = 64u << 10;  // of a file being written, as LevelDB's own has
 constexpr uint64_t kPageBytes = 4096;
 constexpr uint64_t kWriteOutBytes = 1u << 20;  // at a time, so that a sync finds little left to do
+constexpr uint64_t kMinPaddingBytes = 32u << 10;
+constexpr uint64_t kMaxPaddingBytes = 512u << 10;
 
 leveldb::Status ToLevelDb(const std::string& path, const Status& status) {
   if (status.ok()) return leveldb::Status::OK();
@@ -80,8 +82,14 @@ class RandomReader final : public leveldb::RandomAccessFile {
 // Appends through a buffer; what it holds reaches the file with Flush, Sync or Close.
 class Writer final : public leveldb::WritableFile {
  public:
-  Writer(FileSystem& files, std::unique_ptr<File> file, std::string path, uint64_t at)
-      : files_(files), file_(std::move(file)), path_(std::move(path)), at_(at), written_out_(at) {}
+  Writer(FileSystem& files, std::unique_ptr<File> file, std::string path, uint64_t at,
+         const std::atomic<bool>& pad_logs)
+      : files_(files),
+        file_(std::move(file)),
+        path_(std::move(path)),
+        pad_logs_(pad_logs),
+        at_(at),
+        written_out_(at) {}
   ~Writer() override { (void)Close(); }
 
   leveldb::Status Append(const leveldb::Slice& data) override {
@@ -103,11 +111,24 @@ class Writer final : public leveldb::WritableFile {
       if (!status.ok()) return ToLevelDb(path_, status);
     }
     if (leveldb::Status status = Flush(); !status.ok()) return status;
+    if (pad_logs_ && path_.ends_with(".log")) {
+      if (const Status padded = Pad(); !padded.ok()) return ToLevelDb(path_, padded);
+    }
     return ToLevelDb(path_, file_->Sync());
   }
   leveldb::Status Close() override { return Flush(); }
 
  private:
+  // The padding grows with the log. It would not pay if it lasted for only a few syncs.
+  Status Pad() {
+    const uint64_t step = at_ - std::exchange(synced_, at_);
+    const uint64_t padding = std::clamp(at_, kMinPaddingBytes, kMaxPaddingBytes);
+    if (at_ < padded_ || step == 0 || step > padding / 4) return OkStatus();
+    padded_ = at_ + padding;
+    const Status written = file_->Write(at_, std::vector<std::byte>(padding));
+    return written.code() == ErrorCode::kNoSpace ? OkStatus() : written;
+  }
+
   // Whole pages only: the next write goes to the last one.
   void StartWriteOut() {
     const uint64_t end = at_ / kPageBytes * kPageBytes;
@@ -118,8 +139,11 @@ class Writer final : public leveldb::WritableFile {
   FileSystem& files_;
   const std::unique_ptr<File> file_;
   const std::string path_;
+  const std::atomic<bool>& pad_logs_;
   std::string buffer_;
   uint64_t at_ = 0;
+  uint64_t synced_ = 0;
+  uint64_t padded_ = 0;
   uint64_t written_out_ = 0;
 };
 
@@ -160,7 +184,7 @@ leveldb::Status FileEnv::OpenForWriting(const std::string& path, bool append,
   if (!file.has_value()) return ToLevelDb(path, file.error());
   Result<uint64_t> at = BeginWriting(**file, append);
   if (!at.has_value()) return ToLevelDb(path, at.error());
-  *out = new Writer(files_, std::move(*file), path, *at);
+  *out = new Writer(files_, std::move(*file), path, *at, pad_logs_);
   return leveldb::Status::OK();
 }
 

@@ -9,6 +9,7 @@
 
 #include <leveldb/env.h>
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,6 +27,10 @@ class FileEnv : public leveldb::EnvWrapper {
   // `files` must outlive the object.
   explicit FileEnv(FileSystem& files) : EnvWrapper(Default()), files_(files) {}
   FileSystem& files() { return files_; }
+  // From now on a write-ahead log that is synced in small steps is padded with zeros. A sync then
+  // overwrites blocks and changes no metadata of the file, which takes a third of the time.
+  // REQUIRES: the database is always opened with `logs_may_be_padded`.
+  void PadLogs() { pad_logs_ = true; }
 
   leveldb::Status NewSequentialFile(const std::string& path,
                                     leveldb::SequentialFile** out) override;
@@ -50,6 +55,7 @@ class FileEnv : public leveldb::EnvWrapper {
   leveldb::Status OpenForWriting(const std::string& path, bool append,
                                  leveldb::WritableFile** out);
   FileSystem& files_;
+  std::atomic<bool> pad_logs_{false};
   absl::Mutex mu_;
   // Made when there is something to do. A database that is closed has nothing left there.
   std::unique_ptr<ThreadPool> background_ ABSL_GUARDED_BY(mu_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "chunkserver/store/chunk_journal.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -82,6 +83,16 @@ Status WriteInOrder(Chunk& chunk, File& file, const std::vector<Extent>& extents
   return OkStatus();
 }
 
+void NoteUnsynced(StoreParts& parts, ChunkId id, PgId group, std::span<const uint32_t> blocks,
+                  bool only_writes) {
+  const BootTime now = parts.clock.Now();
+  if (only_writes && parts.index->has_journal() && parts.journal.CanAddPending(id, blocks.size())) {
+    parts.journal.NoteWrite(id, blocks, parts.unsealed.NoteWrite(id, group, now));
+  } else {
+    parts.journal.NoteOtherChange(id, blocks, parts.unsealed.NoteChange(id, group, now));
+  }
+}
+
 }  // namespace
 
 Result<CrcRow*> BlockEdits::Load(uint32_t block) {
@@ -157,7 +168,8 @@ Status BeginChange(StoreParts& parts, Chunk& chunk) {
   // damage, and must not be a write that was under way.
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, /*sync=*/true)));
   chunk.SetRow(*row);
-  parts.unsealed.NoteChange(chunk.id(), row->group, parts.clock.Now());
+  // No byte has changed yet, so the journal may still serve the next sync.
+  parts.unsealed.NoteWrite(chunk.id(), row->group, parts.clock.Now());
   return OkStatus();
 }
 
@@ -203,13 +215,17 @@ Status EraseBlocks(StoreParts& parts, Chunk& chunk, std::vector<uint32_t> blocks
   return OkStatus();
 }
 
-Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits) {
+Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits,
+                    bool only_writes) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> before, chunk.Row());
   row.present_blocks = before ? before->present_blocks : 0;
   row.present_blocks += static_cast<uint32_t>(edits.added_blocks());
   IndexBatch batch;
   batch.PutChunk(chunk.id(), row);
   edits.AddTo(batch);
+  // The file has changed already, so a failure here leaves it different from its rows.
+  const auto removed_rows = UpdateJournalRows(parts, chunk, edits, batch);
+  if (!removed_rows.has_value()) return parts.health.Fatal(removed_rows.error());
   if (!before) batch.MarkUnsealed(chunk.id());
   if (before && before->group != row.group) batch.RemoveFromGroup(before->group, chunk.id());
   if (!before || before->group != row.group) batch.AddToGroup(row.group, chunk.id());
@@ -218,7 +234,8 @@ Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& e
   edits.Publish();
   parts.usage.Replace(chunk.id(), before, row);
   for (uint32_t block : edits.changed()) parts.doubts.Settle(chunk.id(), block);
-  parts.unsealed.NoteChange(chunk.id(), row.group, parts.clock.Now());
+  parts.journal.NoteRowsRemoved(chunk.id(), *removed_rows);
+  NoteUnsynced(parts, chunk.id(), row.group, edits.changed(), only_writes);
   return OkStatus();
 }
 
@@ -232,6 +249,9 @@ Status RemoveRows(StoreParts& parts, Chunk& chunk, const ChunkRow& row, bool syn
         batch.RemoveCrcs(chunk.id(), row_number);
         return OkStatus();
       }));
+  for (const uint32_t block : parts.journal.TakeUpTo(chunk.id(), UINT64_MAX)) {
+    batch.RemoveJournalRow(chunk.id(), block);
+  }
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, sync)));
   chunk.Reset();
   parts.doubts.Forget(chunk.id());

@@ -18,7 +18,7 @@ class BlockEdits {
  public:
   explicit BlockEdits(Chunk& chunk) : chunk_(chunk) {}
 
-  // Before the edits; nothing when the block was never written.
+  // With the edits so far; nothing when the block is not present.
   Result<std::optional<uint32_t>> OldCrc(uint32_t block);
   Status Set(uint32_t block, uint32_t crc);
   Status Clear(uint32_t block);
@@ -71,8 +71,10 @@ Status EraseBlocks(StoreParts& parts, Chunk& chunk, std::vector<uint32_t> blocks
 // to the chunk has to wait for; syncs of clients do not hold the lock (chunk_sealer).
 Status SyncBytes(StoreParts& parts, Chunk& chunk);
 // Row and CRCs in one batch; the edited blocks are above doubt afterwards.
-// `row`'s count of present blocks is filled in.
-Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits);
+// `row`'s count of present blocks is filled in. `only_writes`: the file changed in nothing but the
+// bytes of the edited blocks, so the journal can make the change durable.
+Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits,
+                    bool only_writes = false);
 
 // Removes the chunk with all its rows. Absent is ok.
 Status DropChunk(StoreParts& parts, Chunk& chunk);

@@ -132,6 +132,16 @@ std::string CrcKey(ChunkId id, uint32_t row) {
   return key;
 }
 
+std::string JournalPrefix() {
+  return "j";
+}
+
+std::string JournalKey(ChunkId id, uint32_t block) {
+  std::string key = IdKey('j', id);
+  PutBig(key, block);
+  return key;
+}
+
 Result<ChunkId> ChunkIdOfKey(std::string_view key) {
   if (key.size() < 1 + kIdBytes) return Fail(ErrorCode::kCorruption, "index key is too short");
   key.remove_prefix(key.size() - kIdBytes);
@@ -212,6 +222,24 @@ Result<CrcRow> DecodeCrcRow(std::string_view key, std::string_view value) {
     if ((present >> i & 1) != 0) row.Set(i, in.Take<uint32_t>());
   }
   return row;
+}
+
+std::string EncodeJournalRow(std::string_view key, std::span<const std::byte> bytes) {
+  std::string out;
+  out.reserve(1 + bytes.size() + sizeof(uint32_t));
+  out.push_back(kChunkStoreFormat);
+  out.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+  Close(key, out);
+  return out;
+}
+
+Result<JournalRow> DecodeJournalRow(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const std::string_view body, OpenRow(key, value, kBlockSize));
+  if (key.size() != 1 + kIdBytes + sizeof(uint32_t) || body.size() != kBlockSize) {
+    return Fail(ErrorCode::kCorruption, "journal row of wrong length");
+  }
+  ASSIGN_OR_RETURN(const ChunkId id, ChunkIdOfKey(key.substr(0, 1 + kIdBytes)));
+  return JournalRow{id, GetBig<uint32_t>(key.substr(1 + kIdBytes)), std::as_bytes(std::span(body))};
 }
 
 std::string EncodeScrubMark(std::string_view key, const ScrubMark& mark) {

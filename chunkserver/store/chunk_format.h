@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,8 @@
 namespace cairn {
 
 inline constexpr char kChunkStoreFormat = 2;
+// A store of this format may also have journal rows. Every row still begins with format 2.
+inline constexpr char kJournalStoreFormat = 3;
 inline constexpr uint32_t kBlocksPerRow = 64;
 inline constexpr uint32_t kMaxBlocksPerChunk = kMaxChunkSize / kBlockSize;
 inline constexpr uint32_t kMaxRowsPerChunk = kMaxBlocksPerChunk / kBlocksPerRow;
@@ -66,6 +69,8 @@ std::string UnsealedKey(ChunkId id);
 std::string UnsealedPrefix();
 std::string CrcKey(ChunkId id, uint32_t row);
 std::string CrcPrefix(ChunkId id);
+std::string JournalPrefix();
+std::string JournalKey(ChunkId id, uint32_t block);
 // The id at the end of a group or unsealed key.
 Result<ChunkId> ChunkIdOfKey(std::string_view key);
 Result<uint32_t> RowOfCrcKey(std::string_view key);
@@ -75,6 +80,14 @@ std::string EncodeChunkRow(std::string_view key, const ChunkRow& row);
 Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value);
 std::string EncodeCrcRow(std::string_view key, const CrcRow& row);
 Result<CrcRow> DecodeCrcRow(std::string_view key, std::string_view value);
+
+struct JournalRow {
+  ChunkId id;
+  uint32_t block = 0;
+  std::span<const std::byte> bytes;  // They point into the decoded value.
+};
+std::string EncodeJournalRow(std::string_view key, std::span<const std::byte> bytes);
+Result<JournalRow> DecodeJournalRow(std::string_view key, std::string_view value);
 
 std::string EncodeScrubMark(std::string_view key, const ScrubMark& mark);
 Result<ScrubMark> DecodeScrubMark(std::string_view key, std::string_view value);

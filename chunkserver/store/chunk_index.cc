@@ -87,6 +87,15 @@ void IndexBatch::RemoveCrcs(ChunkId id, uint32_t row) {
   batch_.Delete(CrcKey(id, row));
 }
 
+void IndexBatch::PutJournalRow(ChunkId id, uint32_t block, std::span<const std::byte> bytes) {
+  const std::string key = JournalKey(id, block);
+  batch_.Put(key, EncodeJournalRow(key, bytes));
+}
+
+void IndexBatch::RemoveJournalRow(ChunkId id, uint32_t block) {
+  batch_.Delete(JournalKey(id, block));
+}
+
 void IndexBatch::PutScrubMark(const ScrubMark& mark) {
   const std::string key = ScrubMarkKey();
   batch_.Put(key, EncodeScrubMark(key, mark));
@@ -169,6 +178,22 @@ Status IndexView::VisitChunks(std::optional<ChunkId> after, size_t limit,
   return OkStatus();
 }
 
+Status IndexView::VisitJournal(const JournalVisitor& visit) const {
+  leveldb::ReadOptions options;
+  options.snapshot = snapshot_;
+  options.verify_checksums = true;
+  options.fill_cache = false;
+  std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(options));
+  const std::string prefix = JournalPrefix();
+  for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
+    ASSIGN_OR_RETURN(const JournalRow row,
+                     Trusted(DecodeJournalRow(View(it->key()), View(it->value()))));
+    RETURN_IF_ERROR(visit(row.id, row.block, row.bytes));
+  }
+  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the journal"));
+  return OkStatus();
+}
+
 Result<std::vector<ChunkId>> IndexView::Unsealed() const {
   return Ids(UnsealedPrefix(), UnsealedPrefix(), SIZE_MAX);
 }
@@ -188,16 +213,29 @@ Result<std::unique_ptr<ChunkIndex>> ChunkIndex::Open(std::unique_ptr<IndexDataba
 }
 
 Status ChunkIndex::CheckFormat() {
-  const std::string wanted(1, kChunkStoreFormat);
   ASSIGN_OR_RETURN(std::optional<std::string> found, Get(database_->db(), nullptr, FormatKey()));
-  if (!found) {
-    leveldb::WriteBatch batch;
-    batch.Put(FormatKey(), wanted);
-    return database_->Write(&batch, /*sync=*/true);
-  }
-  if (*found == wanted) return OkStatus();
+  if (!found) return StoreFormat(kChunkStoreFormat);
+  if (*found == std::string(1, kJournalStoreFormat)) NoteJournal();
+  if (has_journal_ || *found == std::string(1, kChunkStoreFormat)) return OkStatus();
   return Status::Error(ErrorCode::kNotSupported, "chunk index of unknown format {}",
                        found->empty() ? -1 : int{(*found)[0]});
+}
+
+Status ChunkIndex::StoreFormat(char format) {
+  leveldb::WriteBatch batch;
+  batch.Put(FormatKey(), std::string(1, format));
+  return database_->Write(&batch, /*sync=*/true);
+}
+
+Status ChunkIndex::EnableJournal() {
+  RETURN_IF_ERROR(StoreFormat(kJournalStoreFormat));
+  NoteJournal();
+  return OkStatus();
+}
+
+void ChunkIndex::NoteJournal() {
+  database_->PadLogs();
+  has_journal_ = true;
 }
 
 Result<std::optional<ChunkRow>> ChunkIndex::Chunk(ChunkId id) {

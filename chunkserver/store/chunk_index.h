@@ -27,6 +27,8 @@ class IndexBatch {
   void MarkSealed(ChunkId id);
   void RemoveChunk(ChunkId id);
   void RemoveCrcs(ChunkId id, uint32_t row_number);
+  void PutJournalRow(ChunkId id, uint32_t block, std::span<const std::byte> bytes);
+  void RemoveJournalRow(ChunkId id, uint32_t block);
   void PutScrubMark(const ScrubMark& mark);
 
  private:
@@ -55,6 +57,9 @@ class IndexView {
   using ChunkVisitor = std::function<void(ChunkId id, const ChunkRow& row)>;
   // Chunks after `after` in order of id, at most `limit`.
   Status VisitChunks(std::optional<ChunkId> after, size_t limit, const ChunkVisitor& visit) const;
+  using JournalVisitor =
+      std::function<Status(ChunkId id, uint32_t block, std::span<const std::byte> bytes)>;
+  Status VisitJournal(const JournalVisitor& visit) const;
 
  private:
   Result<std::vector<ChunkId>> Ids(const std::string& prefix, std::string from, size_t limit) const;
@@ -79,13 +84,20 @@ class ChunkIndex {
   // Everything written before the call is on disk on return.
   Status Sync();
 
+  // Raises the format to kJournalStoreFormat. That is on disk on return.
+  Status EnableJournal();
+  bool has_journal() const { return has_journal_; }
+
  private:
   explicit ChunkIndex(std::unique_ptr<IndexDatabase> database) : database_(std::move(database)) {}
   Status CheckFormat();
+  Status StoreFormat(char format);
+  void NoteJournal();
 
   std::unique_ptr<IndexDatabase> database_;
   std::atomic<uint64_t> written_{1};  // batches; the first is what an earlier process left
   std::atomic<uint64_t> synced_{0};   // of those, known to be on disk
+  std::atomic<bool> has_journal_{false};
 };
 
 }  // namespace cairn

@@ -1,10 +1,12 @@
 #include "chunkserver/store/chunk_recovery.h"
 
-#include <algorithm>
+#include <array>
 #include <cstdint>
+#include <cstring>
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
+#include "chunkserver/store/chunk_journal.h"
 #include "chunkserver/store/set_aside.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -26,6 +28,11 @@ Status RemoveFilesWithoutRow(StoreParts& parts) {
   }
   if (removed > 0) LOG_INFO("files without an index row removed count={}", removed);
   return OkStatus();
+}
+
+bool IsZero(std::span<const std::byte> block) {
+  static constexpr std::array<std::byte, kBlockSize> kZeroBlock{};
+  return std::memcmp(block.data(), kZeroBlock.data(), kBlockSize) == 0;
 }
 
 // One unsealed chunk: what lies under its blocks is proven, or erased.
@@ -64,10 +71,7 @@ class ChunkProof {
         parts_.doubts.AddSuspect(chunk_.id(), group_, block);
         ++suspects_;
       }
-      if (!row.Has(bit) &&
-          std::ranges::any_of(bytes, [](std::byte b) { return b != std::byte{0}; })) {
-        stray_.push_back(block);
-      }
+      if (!row.Has(bit) && !IsZero(bytes)) stray_.push_back(block);
     }
     return OkStatus();
   }
@@ -109,6 +113,7 @@ Status RecoverChunks(StoreParts& parts, bool clean_stop) {
       std::nullopt, SIZE_MAX, [&](ChunkId id, const ChunkRow& row) { parts.usage.Add(id, row); }));
   RETURN_IF_ERROR(TakeBackHalfSetAside(parts));
   if (!clean_stop) RETURN_IF_ERROR(RemoveFilesWithoutRow(parts));
+  RETURN_IF_ERROR(ReplayJournal(parts));
   // After a clean stop only chunks whose suspects were never resolved are left.
   ASSIGN_OR_RETURN(std::vector<ChunkId> unsealed, parts.index->View().Unsealed());
   std::vector<std::byte> buffer(ChunkProof::kRowBytes);

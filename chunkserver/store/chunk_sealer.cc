@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "chunkserver/store/chunk_journal.h"
 #include "common/thread.h"
 
 namespace cairn {
@@ -53,8 +54,30 @@ Status SyncData(StoreParts& parts, const std::vector<Dirty>& dirty) {
     all = AnyWasClosedUnsynced(parts, dirty);  // meanwhile
   }
   if (all) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncAll()));
-  for (const Dirty& chunk : dirty) parts.unsealed.NoteSynced(chunk);
+  for (const Dirty& synced : dirty) {
+    parts.unsealed.NoteSynced(synced);
+    if (!parts.journal.Knows(synced.id)) continue;
+    const std::shared_ptr<Chunk> chunk = parts.chunks.Get(synced.id);
+    absl::WriterMutexLock lock(&chunk->mu);
+    RETURN_IF_ERROR(TrimJournal(parts, *chunk, synced.change));
+  }
   return OkStatus();
+}
+
+// Returns whether a sync of the index alone now makes all these chunks durable.
+Result<bool> JournalAll(StoreParts& parts, const std::vector<Dirty>& dirty) {
+  const auto journal_suffices = [](const Dirty& chunk) { return chunk.journal_suffices; };
+  if (!parts.index->has_journal() || dirty.size() > kFewChunks ||
+      !std::all_of(dirty.begin(), dirty.end(), journal_suffices)) {
+    return false;
+  }
+  for (const Dirty& written : dirty) {
+    const std::shared_ptr<Chunk> chunk = parts.chunks.Get(written.id);
+    absl::WriterMutexLock lock(&chunk->mu);
+    ASSIGN_OR_RETURN(const bool journaled, JournalChunk(parts, *chunk));
+    if (!journaled) return false;
+  }
+  return true;
 }
 
 bool NeedsSync(const Dirty& chunk) {
@@ -81,6 +104,7 @@ Result<bool> SealOne(StoreParts& parts, const Dirty& synced) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk->Row());
   if (!row) return false;
   ASSIGN_OR_RETURN(row->digest, parts.index->View().Digest(synced.id));
+  RETURN_IF_ERROR(TrimJournal(parts, *chunk, synced.change));  // A sealed chunk has no rows there.
   row->sealed = true;
   IndexBatch batch;
   batch.PutChunk(synced.id, *row);
@@ -99,7 +123,16 @@ Status SyncChunks(StoreParts& parts, std::span<const ChunkId> ids) {
     std::optional<Dirty> chunk = parts.unsealed.Find(id);
     if (chunk && NeedsSync(*chunk)) dirty.push_back(*chunk);
   }
-  return SyncDataAndIndex(parts, dirty);
+  ASSIGN_OR_RETURN(const bool journaled, JournalAll(parts, dirty));
+  return journaled ? parts.health.Fatal(parts.index->Sync()) : SyncDataAndIndex(parts, dirty);
+}
+
+Status CheckpointJournal(StoreParts& parts) {
+  std::vector<Dirty> dirty;
+  for (const ChunkId id : parts.journal.ChunksWithRows()) {
+    if (const std::optional<Dirty> chunk = parts.unsealed.Find(id)) dirty.push_back(*chunk);
+  }
+  return SyncData(parts, dirty);
 }
 
 Status SyncAllChunks(StoreParts& parts) {

@@ -8,9 +8,11 @@
 
 namespace cairn {
 
-// Data, directory entries and index rows of these chunks are on disk on return.
+// These chunks are durable on return: in the journal, or with their files and directory entries.
 Status SyncChunks(StoreParts& parts, std::span<const ChunkId> ids);
 Status SyncAllChunks(StoreParts& parts);
+// Syncs the files of the chunks that have journal rows, and removes those rows.
+Status CheckpointJournal(StoreParts& parts);
 
 // Syncs the unsealed chunks that have not changed after `moment` and seals those that did not
 // change meanwhile and have no suspect blocks. The seals are on disk on return. Returns how many.

@@ -50,6 +50,11 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(parts_.health.Check());
     return parts_.health.Note(SyncAllChunks(parts_));
   }
+  Status EnableJournal() override {
+    if (parts_.index->has_journal()) return OkStatus();
+    RETURN_IF_ERROR(parts_.health.Check());
+    return parts_.health.Fatal(parts_.index->EnableJournal());
+  }
 
   Status Remove(ChunkId id, const FileState& file, bool whole) override {
     RETURN_IF_ERROR(CheckChunkId(id));
@@ -113,6 +118,7 @@ class LocalChunkStore final : public ChunkStore {
 
   Result<size_t> SealIdle() override {
     RETURN_IF_ERROR(parts_.health.Check());
+    RETURN_IF_ERROR(parts_.health.Note(CheckpointJournal(parts_)));
     const Duration now = parts_.clock.Now().since_boot;
     Result<size_t> sealed = Noted(SealChunks(parts_, BootTime{now - timing::kSealIdle}));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));

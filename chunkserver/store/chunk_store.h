@@ -168,11 +168,14 @@ class ChunkStore {
   virtual Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
                                  uint32_t length) = 0;
 
-  // Data and index of these chunks are on disk on return; absent ones are skipped.
+  // Data and index of these chunks are on disk on return; absent ones are skipped. The whole
+  // index is synced, even for no chunks.
   // kDiskFailed: an fsync failed; the store refuses every later call.
   virtual Status Sync(std::span<const ChunkId> ids) = 0;
   // All chunks.
   virtual Status SyncAll() = 0;
+  // Raises the store to format 3, for good: a sync of few blocks then takes one flush.
+  virtual Status EnableJournal() { return OkStatus(); }
 
   // Removes the chunk, or with `whole` false applies the cuts, unless it carries a later stamp
   // (equal too when removing by cut). Absent is ok.
@@ -228,8 +231,8 @@ class ChunkStore {
   virtual Status Adopt(ChunkId id) = 0;
 
   // Syncs chunks that have not been written for timing::kSealIdle and marks them sealed (rule C5).
-  // Returns how many. What was set aside more than a day ago goes. Called from time to time by the
-  // owner.
+  // Returns how many. The journal is emptied, and what was set aside more than a day ago goes.
+  // Called from time to time by the owner.
   virtual Result<size_t> SealIdle() = 0;
 
   // Not synced: after a power cut it may be an older one.

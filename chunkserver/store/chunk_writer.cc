@@ -109,8 +109,11 @@ Status WriteChunk(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
   RETURN_IF_ERROR(plan.Build(write.offset, write.data, write.crcs));
   RETURN_IF_ERROR(WriteExtents(parts, chunk, plan.extents()));
 
-  RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), plan.edits()));
+  RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), plan.edits(), /*only_writes=*/true));
   parts.adopted_blocks += plan.adopted();
+  ASSIGN_OR_RETURN(const std::shared_ptr<File> file, chunk.OpenFile(/*create=*/false));
+  const bool is_primary = !write.ordered;
+  parts.write_behind.NoteWritten(file, write.offset, write.data.size(), is_primary);
   return OkStatus();
 }
 

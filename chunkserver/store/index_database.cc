@@ -12,6 +12,7 @@ class LevelDbRows final : public IndexDatabase {
   Status Write(leveldb::WriteBatch* batch, bool sync) override {
     return database_->Write(batch, sync);
   }
+  void PadLogs() override { database_->PadLogs(); }
 
  private:
   const std::unique_ptr<DurableLevelDb> database_;
@@ -21,8 +22,10 @@ class LevelDbRows final : public IndexDatabase {
 
 Result<std::unique_ptr<IndexDatabase>> OpenIndexDatabase(const std::string& directory,
                                                          const DurableLevelDbOptions& options) {
+  DurableLevelDbOptions padded = options;
+  padded.logs_may_be_padded = true;
   ASSIGN_OR_RETURN(std::unique_ptr<DurableLevelDb> database,
-                   DurableLevelDb::Open(directory, options));
+                   DurableLevelDb::Open(directory, padded));
   return std::make_unique<LevelDbRows>(std::move(database));
 }
 

@@ -21,6 +21,8 @@ class IndexDatabase {
   // Applied together. On return in the page cache; durable as well when `sync`, with everything
   // written before.
   virtual Status Write(leveldb::WriteBatch* batch, bool sync) = 0;
+  // See FileEnv::PadLogs.
+  virtual void PadLogs() {}
 };
 
 // LevelDB in a directory of its own.

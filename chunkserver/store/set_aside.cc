@@ -27,6 +27,7 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   // in aside/. What is sealed is on disk already.
   const AsideFile aside{chunk.id(), std::max<int64_t>(0, parts.clock.WallNow().seconds)};
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Sync()));  // that it is sealed, too
+  if (!row->sealed) RETURN_IF_ERROR(SyncBytes(parts, chunk));  // Its journal rows will go.
   ASSIGN_OR_RETURN(const bool moved, parts.files.MoveAside(aside));
   if (moved) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveAside(chunk.id())));
   RETURN_IF_ERROR(RemoveRows(parts, chunk, *row, /*sync=*/true));

@@ -12,7 +12,9 @@
 #include "chunkserver/store/chunk_table.h"
 #include "chunkserver/store/disk_health.h"
 #include "chunkserver/store/group_usage.h"
+#include "chunkserver/store/journaled_blocks.h"
 #include "chunkserver/store/unsealed_chunks.h"
+#include "chunkserver/store/write_behind.h"
 
 namespace cairn {
 
@@ -42,6 +44,8 @@ struct StoreParts {
   ChunkTable chunks;
   BlockDoubts doubts;
   UnsealedChunks unsealed;
+  JournaledBlocks journal;
+  WriteBehind write_behind;
   GroupUsages usage;
   std::atomic<uint64_t> checksum_errors{0};
   std::atomic<uint64_t> adopted_blocks{0};

@@ -4,8 +4,18 @@
 
 namespace cairn {
 
-void UnsealedChunks::NoteChange(ChunkId id, PgId group, BootTime now) {
+uint64_t UnsealedChunks::NoteChange(ChunkId id, PgId group, BootTime now) {
   absl::MutexLock lock(&mu_);
+  State& state = Advance(id, group, now);
+  return state.last_other_change = state.change;
+}
+
+uint64_t UnsealedChunks::NoteWrite(ChunkId id, PgId group, BootTime now) {
+  absl::MutexLock lock(&mu_);
+  return Advance(id, group, now).change;
+}
+
+UnsealedChunks::State& UnsealedChunks::Advance(ChunkId id, PgId group, BootTime now) {
   const auto [found, is_new] = chunks_.try_emplace(id);
   State& state = found->second;
   if (!is_new && state.group != group) groups_[state.group].erase(id);
@@ -14,6 +24,7 @@ void UnsealedChunks::NoteChange(ChunkId id, PgId group, BootTime now) {
   state.changed = now;
   state.change = ++last_change_;
   if (state.first_change == 0) state.first_change = state.change;
+  return state;
 }
 
 void UnsealedChunks::NoteNewFile(ChunkId id) {
@@ -48,7 +59,8 @@ bool ById(const UnsealedChunks::Dirty& a, const UnsealedChunks::Dirty& b) {
 }  // namespace
 
 UnsealedChunks::Dirty UnsealedChunks::Describe(ChunkId id, const State& state) {
-  return {id, state.change, state.change == state.synced, state.entry_synced};
+  return {id, state.change, state.change == state.synced, state.entry_synced,
+          state.last_other_change <= state.synced};
 }
 
 std::optional<UnsealedChunks::Dirty> UnsealedChunks::Find(ChunkId id) const {

@@ -24,10 +24,14 @@ class UnsealedChunks {
     uint64_t change = 0;        // unique over all chunks and times
     bool data_synced = false;   // that change is on disk
     bool entry_synced = false;  // the file's directory entry is
+    bool journal_suffices = false;  // All unsynced changes came by NoteWrite.
   };
 
   // The chunk's data or rows changed. A new entry starts with its directory entry not on disk.
-  void NoteChange(ChunkId id, PgId group, BootTime now);
+  // Returns the number of the change.
+  uint64_t NoteChange(ChunkId id, PgId group, BootTime now);
+  // The same for a change that the journal can make durable.
+  uint64_t NoteWrite(ChunkId id, PgId group, BootTime now);
   // The chunk has a new file, though it may have been known before: after an unclean stop a row may
   // be left without its file. The directory entry is not on disk.
   void NoteNewFile(ChunkId id);
@@ -51,8 +55,10 @@ class UnsealedChunks {
     uint64_t change = 0;
     uint64_t synced = 0;
     uint64_t file_made = 0;  // the change that made the file
+    uint64_t last_other_change = 0;  // the last one that came by NoteChange
     bool entry_synced = false;
   };
+  State& Advance(ChunkId id, PgId group, BootTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   static Dirty Describe(ChunkId id, const State& state);
 
   mutable absl::Mutex mu_;

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <map>
 #include <random>
+#include <set>
 
 #include "common/file.h"
 #include "common/leveldb_log.h"
@@ -219,6 +220,56 @@ TEST_F(DurableLevelDbTest, ErrorsKeepTheirKind) {
               StatusIs(ErrorCode::kNoSpace));
   EXPECT_THAT(FromLevelDb(leveldb::Status::IOError("x"), "put"), StatusIs(ErrorCode::kIoError));
   EXPECT_THAT(FromLevelDb(leveldb::Status::OK(), "put"), IsOk());
+}
+
+class PaddedLogTest : public DurableLevelDbTest {
+ protected:
+  // Returns a copy of the open database, in which every row was synced by itself.
+  std::string CopyWithPaddedLog() {
+    auto db = DurableLevelDb::Open(directory_ / "db", {.logs_may_be_padded = true}).value();
+    db->PadLogs();
+    for (int row = 0; row < kRows; ++row) {
+      Put(*db, row);
+      leveldb::WriteBatch nothing;
+      EXPECT_THAT(db->Write(&nothing, true), IsOk());
+      sizes_.insert(std::filesystem::file_size(Logs(directory_ / "db").at(0)));
+    }
+    std::filesystem::copy(directory_ / "db", directory_ / "copy");
+    return directory_ / "copy";
+  }
+  static int RowsAfterOpen(const std::string& directory, bool unclean_boot) {
+    auto db = DurableLevelDb::Open(directory,
+                                   {.unclean_boot = unclean_boot, .logs_may_be_padded = true});
+    return db.has_value() ? PrefixLength(**db) : -2;
+  }
+
+  std::set<uintmax_t> sizes_;
+};
+
+TEST_F(PaddedLogTest, FewSyncsChangeTheSizeOfTheFile) {
+  EXPECT_EQ(RowsAfterOpen(CopyWithPaddedLog(), false), kRows);
+  EXPECT_LE(sizes_.size(), 2u);
+}
+
+// A record that crosses a block of 32 KiB is written in two calls, and a kill may come between.
+TEST_F(PaddedLogTest, AKillInsideARecordLosesOnlyThatRecord) {
+  const std::string copy = CopyWithPaddedLog();
+  const std::string log = Logs(copy).at(0);
+  constexpr size_t kLogBlock = 32768;
+  Overwrite(log, kLogBlock, std::string(std::filesystem::file_size(log) - kLogBlock, '\0'));
+  EXPECT_EQ(RowsAfterOpen(copy, false), 16);
+}
+
+TEST_F(PaddedLogTest, RuleM2PaddingIsNoReasonToDropTheNextLog) {
+  const std::string copy = CopyWithPaddedLog();
+  std::filesystem::copy(copy, directory_ / "later");
+  {
+    const std::unique_ptr<DurableLevelDb> later = Open(directory_ / "later");
+    Put(*later, kRows);
+  }
+  std::filesystem::copy(Logs(directory_ / "later").at(0), copy);
+  ASSERT_EQ(Logs(copy).size(), 2u);
+  EXPECT_EQ(RowsAfterOpen(copy, true), kRows + 1);
 }
 
 }  // namespace

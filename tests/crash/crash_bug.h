@@ -12,6 +12,7 @@ enum class CrashBug {
   kIndexNotSynced,      // fsync: data is synced, rows are not
   kLogRotatedUnsynced,  // M2: a write-ahead log has a successor before it is on disk
   kRowsOutOfOrder,      // M2: an unsynced batch is left out, later ones are there
+  kStaleJournalRow,     // a block is written again, and its journal row keeps the old bytes
 };
 
 }  // namespace cairn::crash

@@ -78,7 +78,8 @@ INSTANTIATE_TEST_SUITE_P(
                       Bug{"UnsealNotDurable", CrashBug::kUnsealNotDurable},
                       Bug{"IndexNotSynced", CrashBug::kIndexNotSynced},
                       Bug{"LogRotatedUnsynced", CrashBug::kLogRotatedUnsynced},
-                      Bug{"RowsOutOfOrder", CrashBug::kRowsOutOfOrder}),
+                      Bug{"RowsOutOfOrder", CrashBug::kRowsOutOfOrder},
+                      Bug{"StaleJournalRow", CrashBug::kStaleJournalRow}),
     [](const ::testing::TestParamInfo<Bug>& bug) { return std::string(bug.param.name); });
 
 }  // namespace

@@ -15,6 +15,17 @@ uint64_t NumberIn(const IndexHistory::Rows& rows) {
   return found == rows.end() ? 0 : std::stoull(found->second);
 }
 
+// A batch that has a chunk row changes blocks. The journal rows in it bring older ones up to date.
+void LeaveOutJournalUpdates(leveldb::WriteBatch& batch) {
+  const BatchChanges changes = ChangesOf(batch);
+  if (changes.empty() || !changes.begin()->first.starts_with('c')) return;
+  batch.Clear();
+  for (const auto& [key, value] : changes) {
+    if (!value) batch.Delete(key);
+    if (value && !key.starts_with('j')) batch.Put(key, *value);
+  }
+}
+
 }  // namespace
 
 void QueuedEnv::RunQueued() {
@@ -31,7 +42,9 @@ class IndexHistory::Recorder final : public IndexDatabase {
       : history_(history), below_(std::move(below)), env_(env) {}
   ~Recorder() override { env_.RunQueued(); }
   leveldb::DB& db() override { return below_->db(); }
+  void PadLogs() override { below_->PadLogs(); }
   Status Write(leveldb::WriteBatch* batch, bool sync) override {
+    if (history_.bug_ == CrashBug::kStaleJournalRow) LeaveOutJournalUpdates(*batch);
     const bool is_unseal = sync && batch->ApproximateSize() > kEmptyBatchBytes;
     history_.Begin(*batch);
     if (history_.bug_ == CrashBug::kUnsealNotDurable && is_unseal) sync = false;
@@ -42,13 +55,19 @@ class IndexHistory::Recorder final : public IndexDatabase {
     history_.disk_.SetIndexSync(false);
     // LevelDB's own thread would do it about now: rather late, so that logs which have a successor
     // are not in a table yet; before the next one is full, for LevelDB would wait.
-    if (history_.written() % kBatchesPerTurn == 0) env_.RunQueued();
+    bytes_since_turn_ += batch->ApproximateSize();
+    if (history_.written() % kBatchesPerTurn == 0 || bytes_since_turn_ > kBytesPerTurn) {
+      bytes_since_turn_ = 0;
+      env_.RunQueued();
+    }
     return status;
   }
 
  private:
   static constexpr size_t kEmptyBatchBytes = 12;
   static constexpr uint64_t kBatchesPerTurn = 4;
+  static constexpr size_t kBytesPerTurn = kWriteBufferBytes * 5 / 8;
+  size_t bytes_since_turn_ = 0;
   IndexHistory& history_;
   const std::unique_ptr<IndexDatabase> below_;
   QueuedEnv& env_;

@@ -69,6 +69,7 @@ Plan DrawPlan(uint64_t seed) {
   constexpr size_t kBallast[] = {0, 500, 3000, 9000};
   plan.ballast_bytes = kBallast[random() % std::size(kBallast)];
   plan.steps = 80 + static_cast<int>(random() % 80);
+  plan.journal_from_step = random() % 4 == 0 ? static_cast<int>(random() % 200) : 0;
   return plan;
 }
 

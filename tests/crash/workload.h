@@ -18,6 +18,7 @@ struct Plan {
   uint32_t chunks_per_file = 3;
   size_t ballast_bytes = 0;
   int steps = 0;
+  int journal_from_step = 0;  // The store is of format 2 until then.
   bool trace = false;
 };
 Plan DrawPlan(uint64_t seed);
@@ -61,7 +62,9 @@ class Workload {
   Status CutFile();
   Status Remove();
   Status Drop();
+  Status WriteAndSync();
   Status SyncSome();
+  Status Sync(const std::vector<ChunkId>& ids);
   Status SyncAll();
   Status Seal();
   Status KillAndStart();
@@ -91,6 +94,7 @@ class Workload {
   std::map<InodeId, FileState> files_;
   std::map<ChunkId, Entry> chunks_;
   uint64_t counter_ = 0;
+  int steps_done_ = 0;
   uint64_t suspects_met_ = 0;
 };
 

@@ -23,9 +23,24 @@ void Workload::Trace(std::string_view what, ChunkId id) const {
   std::printf("%s\n", line.c_str());
 }
 
+// As a database does: the same few blocks, again and again.
+Status Workload::WriteAndSync() {
+  const ChunkId id = AnyChunk();
+  for (uint64_t i = 1 + Below(3); i > 0 && !was_cut(); --i) {
+    const auto offset = static_cast<uint32_t>(Below(uint64_t{4} * kBlockSize));
+    RETURN_IF_ERROR(WriteAt(id, offset, RandomText(1 + Below(kBlockSize))));
+    if (!was_cut() && Below(4) != 0) RETURN_IF_ERROR(Sync({id}));
+  }
+  return OkStatus();
+}
+
 Status Workload::SyncSome() {
   std::vector<ChunkId> ids;
   for (uint64_t i = 1 + Below(3); i > 0; --i) ids.push_back(AnyChunk());
+  return Sync(ids);
+}
+
+Status Workload::Sync(const std::vector<ChunkId>& ids) {
   for (const ChunkId id : ids) Trace("sync", id);
   const uint64_t written = machine_.history().written();
   const Status status = machine_.store().Sync(ids);
@@ -177,7 +192,12 @@ Status Workload::Adopt(ChunkId id) {
 }
 
 Status Workload::Step() {
+  if (steps_done_++ >= plan_.journal_from_step) {
+    RETURN_IF_ERROR(Expect(machine_.store().EnableJournal(), "enable the journal"));
+    if (was_cut()) return OkStatus();
+  }
   const uint64_t choice = Below(100);
+  if (choice < 12) return WriteAndSync();
   if (choice < 34) return Write();
   if (choice < 42) return FillBlocks();
   if (choice < 50) return Read();

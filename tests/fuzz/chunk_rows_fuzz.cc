@@ -27,6 +27,18 @@ void TryRow(std::string_view key, std::string_view bytes,
   if (sealed_row.has_value()) CAIRN_CHECK(encode(key, *sealed_row) == sealed.view());
 }
 
+// Inputs are mostly shorter than a block, so one try makes them as long as a row.
+void TryJournalRow(std::string_view bytes) {
+  const std::string key = JournalKey(kChunk, 1);
+  (void)DecodeJournalRow(bytes, bytes);
+  std::string padded(bytes);
+  padded.resize(1 + kBlockSize + sizeof(uint32_t));
+  EditedInput sealed(padded);
+  Seal(key, sealed);
+  const Result<JournalRow> row = DecodeJournalRow(key, sealed.view());
+  if (row.has_value()) CAIRN_CHECK(EncodeJournalRow(key, row->bytes) == sealed.view());
+}
+
 void TryName(std::string_view name) {
   if (const auto id = ParseChunkFileName(name)) CAIRN_CHECK(ChunkFileName(*id) == name);
   if (const auto file = ParseAsideFileName(name)) CAIRN_CHECK(AsideFileName(*file) == name);
@@ -42,6 +54,8 @@ void TryInput(std::string_view bytes) {
       return TryRow(ChunkKey(kChunk), bytes, DecodeChunkRow, EncodeChunkRow);
     case 'r':
       return TryRow(CrcKey(kChunk, 1), bytes, DecodeCrcRow, EncodeCrcRow);
+    case 'j':
+      return TryJournalRow(bytes);
     case 's':
       return TryRow(ScrubMarkKey(), bytes, DecodeScrubMark, EncodeScrubMark);
     default:

@@ -102,6 +102,7 @@ std::vector<std::string> ChunkRows() {
   return {"c" + EncodeChunkRow(ChunkKey(id), chunk),
           "r" + EncodeCrcRow(CrcKey(id, 1), crcs),
           "s" + EncodeScrubMark(ScrubMarkKey(), {4, true, true, 1790000000, 0, PgId(3), id}),
+          "j" + std::string(1, kChunkStoreFormat),
           "n" + ChunkFileName(id),
           "n" + AsideFileName({id, 1790000000}),
           "n" + CrcKey(id, 5)};
