@@ -259,7 +259,8 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   RETURN_IF_ERROR(handle.file().WithWriteLease(std::cref(write), writeback));
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
-  if ((flags & (O_SYNC | O_DSYNC)) != 0) return Fsync(handle);
+  if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);
+  if ((flags & O_DSYNC) != 0) return Fsync(handle, SyncScope::kData);
   // Near a full disk, each write waits for the chunkservers, so that it gets its own ENOSPC.
   if (mount_.near_full.Now()) return LossOr(handle, writer.AwaitStored(writer.StartFlush()));
   return OkStatus();
@@ -279,12 +280,13 @@ Status FileOperations::Flush(FileHandle& handle) {
   return Writes(handle.flags) ? LossOr(handle, committed) : committed;
 }
 
-Status FileOperations::Fsync(FileHandle& handle) {
+Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
   FileWriter& writer = handle.writer();
-  const uint64_t newest = writer.StartFlush();
-  if (const Status stored = writer.AwaitStored(newest); !stored.ok()) return LossOr(handle, stored);
+  const Result<uint64_t> to_commit = writer.StoreForSync(scope);
+  if (!to_commit.has_value()) return LossOr(handle, to_commit.error());
+  if (Delegation* delegation = mount_.metadata.delegation()) delegation->StartSync();
   const Status synced = writer.Sync();  // The commit is in flight meanwhile.
-  Status committed = writer.AwaitCommitted(newest);
+  Status committed = writer.AwaitCommitted(*to_commit);
   if (committed.ok()) committed = names_.SyncChanges(handle.inode, handle.session);
   return LossOr(handle, committed.ok() ? synced : committed);
 }

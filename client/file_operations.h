@@ -26,7 +26,7 @@ class FileOperations {
   Status Write(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
                int flags);
   Status Flush(FileHandle& handle);
-  Status Fsync(FileHandle& handle);
+  Status Fsync(FileHandle& handle, SyncScope scope);
   void Release(FileHandle& handle);
 
   // Makes sure that what other mounts wrote is committed and known here.

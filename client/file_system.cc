@@ -155,7 +155,10 @@ class Mount final : public MountedFileSystem {
     return file_operations_.Flush(FileHandle::Of(file));
   }
   Status Fsync(const OpenFilePtr& file) override {
-    return file_operations_.Fsync(FileHandle::Of(file));
+    return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kDataAndTimes);
+  }
+  Status Fdatasync(const OpenFilePtr& file) override {
+    return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kData);
   }
   void Release(OpenFilePtr file) override { file_operations_.Release(FileHandle::Of(file)); }
 

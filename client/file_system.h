@@ -233,6 +233,8 @@ class MountedFileSystem {
   virtual Status Flush(const OpenFilePtr& file) = 0;
   // Waits until every active copy has the data on disk, and the size and name are committed.
   virtual Status Fsync(const OpenFilePtr& file) = 0;
+  // Does the same, but does not wait for a commit that would change only times.
+  virtual Status Fdatasync(const OpenFilePtr& file) { return Fsync(file); }
   // Waits until all changes of names and attributes so far are committed.
   virtual Status FsyncDirectory(InodeId inode) = 0;
   virtual void Release(OpenFilePtr file) = 0;

@@ -150,7 +150,7 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
   if (by_hand) return CopyThrough(uid, from, to, offset);
   RETURN_IF_ERROR(status);
   files_.NoteRead(from.handle);
-  if ((to.flags & (O_SYNC | O_DSYNC)) != 0) RETURN_IF_ERROR(files_.Fsync(to));
+  if ((to.flags & O_DSYNC) != 0) RETURN_IF_ERROR(files_.Fsync(to, SyncScope::kDataAndTimes));
   return copied;
 }
 

@@ -91,8 +91,9 @@ void Flush(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
   ReplyStatus(request, flushed);
 }
 
-void Sync(fuse_req_t request, fuse_ino_t, int, fuse_file_info* file) {
-  ReplyStatus(request, FileSystemOf(request).Fsync(FileOf(file)));
+void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
+  MountedFileSystem& files = FileSystemOf(request);
+  ReplyStatus(request, only_data != 0 ? files.Fdatasync(FileOf(file)) : files.Fsync(FileOf(file)));
 }
 
 void Release(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {

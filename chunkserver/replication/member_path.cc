@@ -128,7 +128,12 @@ void MemberPath::ReplicateTurn(const ReplicateCall& call, const ChunkGatePtr& ga
   response.set_available_bytes(context_.space.available_bytes());
   response.set_near_full(context_.space.near_full());
   if (trimmed) *response.mutable_trim() = AddressOf(*gate->trim);
-  call.Reply(response);
+  if (call.request().sync() == v1::ReplicateRequest::SYNC_NONE) return call.Reply(response);
+  context_.disk.Submit([this, call, id = write.id, response]() mutable {
+    const Status synced = context_.SyncAfterWrite(id, call.request().sync());
+    response.set_synced(call.request().sync() == v1::ReplicateRequest::SYNC_CHUNK);
+    synced.ok() ? call.Reply(response) : call.Fail(synced);
+  });
 }
 
 Status MemberPath::WriteTrimmed(ChunkWrite write, const FileState& trim) {

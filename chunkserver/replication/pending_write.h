@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -37,6 +38,7 @@ struct PendingWrite {
     Sent state = Sent::kWaiting;
     int attempts = 0;
     std::shared_ptr<Attachment> counted;  // the catch-up that counts this send, until it ends
+    bool synced = false;                  // Its last reply said that the write is on its disk.
   };
 
   // Constant once ordered.
@@ -48,12 +50,18 @@ struct PendingWrite {
   uint64_t sequence = 0;
   v1::WriteChunkRequest request;
   Payload data;
+  bool creates_chunk = false;
+  v1::ReplicateRequest::Sync sync = v1::ReplicateRequest::SYNC_NONE;
 
   absl::Mutex mu;
   std::vector<Target> targets ABSL_GUARDED_BY(mu);
   std::vector<WriteCall> calls ABSL_GUARDED_BY(mu);  // the client's, and its retries
   uint64_t trim ABSL_GUARDED_BY(mu) = 0;  // of which generation every member has to make, if any
   bool finished ABSL_GUARDED_BY(mu) = false;
+  // The answer of a finished write waits while the primary's own disk is still syncing.
+  bool syncing_here ABSL_GUARDED_BY(mu) = false;
+  bool synced_here ABSL_GUARDED_BY(mu) = false;
+  std::optional<v1::WriteChunkResponse> answer ABSL_GUARDED_BY(mu);
 };
 using PendingWritePtr = std::shared_ptr<PendingWrite>;
 

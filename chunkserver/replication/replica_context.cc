@@ -53,6 +53,14 @@ void ReplicaContext::StopWorkers() {
   }
 }
 
+Status ReplicaContext::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
+  // A sync of no chunks syncs the index.
+  const Status status =
+      sync == v1::ReplicateRequest::SYNC_CHUNK ? store.Sync({&id, 1}) : store.Sync({});
+  HeardStore(status);
+  return status;
+}
+
 v1::WriteChunkResponse ReplicaContext::WriteAnswer(PgId group) {
   bool near_full = space.near_full();
   const Standing standing = table.Current(group);

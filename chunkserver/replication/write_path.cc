@@ -17,7 +17,18 @@ BlockRange RangeOf(const WriteCall& call) {
   return BlocksOf(call.request().offset(), LengthOf(call.request(), call.payload()));
 }
 
-PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version) {
+// The reply lets the mount list the chunk in its inode. If all copies then lost the chunk with the
+// power, reads would fail (rule C10), and a database could not recover from its journal.
+v1::ReplicateRequest::Sync SyncFor(const WriteCall& call, bool creates_chunk, ChunkGate& gate) {
+  if (call.request().sync()) return v1::ReplicateRequest::SYNC_CHUNK;
+  const std::vector<PendingWritePtr> earlier = gate.Writes();
+  const bool is_new = creates_chunk || std::any_of(earlier.begin(), earlier.end(),
+                                                   [](const auto& w) { return w->creates_chunk; });
+  return is_new ? v1::ReplicateRequest::SYNC_INDEX : v1::ReplicateRequest::SYNC_NONE;
+}
+
+PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version, bool creates_chunk,
+                            ChunkGate& gate) {
   auto write = std::make_shared<PendingWrite>();
   write->request = call.request();
   write->request.mutable_chunk()->clear_token();  // members believe their primary
@@ -28,9 +39,22 @@ PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version) {
   write->session = SessionId(write->request.chunk().session());
   write->sequence = write->request.sequence();
   write->data = call.payload();
+  write->creates_chunk = creates_chunk;
+  write->sync = SyncFor(call, creates_chunk, gate);
   absl::MutexLock lock(&write->mu);
   write->calls.push_back(call);
+  write->syncing_here = write->sync != v1::ReplicateRequest::SYNC_NONE;
   return write;
+}
+
+void AnswerIfDue(PendingWrite& write) {
+  absl::ReleasableMutexLock lock(&write.mu);
+  if (!write.answer.has_value() || write.syncing_here) return;
+  v1::WriteChunkResponse answer = *write.answer;
+  answer.set_synced(answer.synced() && write.synced_here);
+  const std::vector<WriteCall> calls = std::exchange(write.calls, {});
+  lock.Release();
+  for (const WriteCall& call : calls) call.Reply(answer);
 }
 
 }  // namespace
@@ -61,6 +85,7 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   const Result<Standing> standing = context_.table.Stand(group, epoch);
   if (!standing.has_value()) return call.Fail(standing.error());
   if (AnswerRetry(call, *gate)) return;
+  const bool creates_chunk = context_.store.PresentBlocks(IdOf(chunk)).value_or(0) == 0;
   if (call.deadline().Passed()) {
     return call.Fail(Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up"));
   }
@@ -75,7 +100,7 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   if (!version.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", group));
   }
-  const PendingWritePtr write = MakePending(call, *version);
+  const PendingWritePtr write = MakePending(call, *version, creates_chunk, *gate);
   {
     absl::MutexLock lock(&write->mu);
     for (WriteTarget& target : context_.primaries.Targets(*standing->group, write->id)) {
@@ -101,7 +126,21 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
     pending_[group][write] = gate;
   }
   SendFirst(write, gate);
+  if (write->sync != v1::ReplicateRequest::SYNC_NONE) {
+    context_.disk.Submit([this, write] { SyncHere(write); });
+  }
   Evaluate(write, gate);
+}
+
+// If this fails, the reply says that the write is not synced, and the client's Sync gets the error.
+void WritePath::SyncHere(const PendingWritePtr& write) {
+  const Status status = context_.SyncAfterWrite(write->id, write->sync);
+  {
+    absl::MutexLock lock(&write->mu);
+    write->syncing_here = false;
+    write->synced_here = status.ok() && write->sync == v1::ReplicateRequest::SYNC_CHUNK;
+  }
+  AnswerIfDue(*write);
 }
 
 bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
@@ -168,6 +207,7 @@ void WritePath::Evaluate(const PendingWritePtr& write, const ChunkGatePtr& gate)
   }
   std::vector<ServerId> joined;
   bool complete = true;
+  bool others_synced = required.standing.group->epoch == write->version.epoch;
   {
     absl::MutexLock lock(&write->mu);
     if (write->finished) return;
@@ -184,22 +224,24 @@ void WritePath::Evaluate(const PendingWritePtr& write, const ChunkGatePtr& gate)
         continue;
       } else if (target->state != PendingWrite::Sent::kDone) {
         complete = false;
+      } else if (!target->synced) {
+        others_synced = false;
       }
     }
   }
   for (const ServerId server : joined) ResendLater(write, gate, server, 0);
   // Once the epoch is activated the table changes, and this is asked again.
-  if (complete && required.activated()) End(write, gate, OkStatus());
+  if (complete && required.activated()) End(write, gate, OkStatus(), others_synced);
 }
 
-void WritePath::End(const PendingWritePtr& write, const ChunkGatePtr& gate, const Status& status) {
-  std::vector<WriteCall> calls;
+void WritePath::End(const PendingWritePtr& write, const ChunkGatePtr& gate, const Status& status,
+                    bool others_synced) {
+  std::vector<WriteCall> failed;
   {
     absl::MutexLock lock(&write->mu);
     if (write->finished) return;
     write->finished = true;
-    calls = std::move(write->calls);
-    write->calls.clear();
+    if (!status.ok()) failed.swap(write->calls);
   }
   {
     absl::MutexLock lock(&mu_);
@@ -210,9 +252,16 @@ void WritePath::End(const PendingWritePtr& write, const ChunkGatePtr& gate, cons
     }
   }
   gate->EndWrite(*write, status.ok());
+  for (const WriteCall& call : failed) call.Fail(status);
+  if (!status.ok()) return;
   v1::WriteChunkResponse answer = context_.WriteAnswer(write->group);
   answer.set_present_blocks(gate->present_blocks);
-  for (const WriteCall& call : calls) status.ok() ? call.Reply(answer) : call.Fail(status);
+  answer.set_synced(others_synced);
+  {
+    absl::MutexLock lock(&write->mu);
+    write->answer = std::move(answer);
+  }
+  AnswerIfDue(*write);
 }
 
 void WritePath::GroupChanged(PgId group) {

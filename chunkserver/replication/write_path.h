@@ -41,7 +41,9 @@ class WritePath {
   void SendFirst(const PendingWritePtr& write, const ChunkGatePtr& gate);
   // Not sent now, but as a resend.
   void PutOff(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server);
-  void Send(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server);
+  // Only the first send may ask for a sync, so a slow disk cannot keep a write from finishing.
+  void Send(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server,
+            v1::ReplicateRequest::Sync sync);
   // `trim`: the generation of the one that it was sent with.
   void Sent(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server, uint64_t trim,
             const Result<RawReply>& reply);
@@ -55,7 +57,10 @@ class WritePath {
   void Resend(const ChunkGatePtr& gate, ServerId server);
   // Ends the write if it can end; finds members that have become required meanwhile.
   void Evaluate(const PendingWritePtr& write, const ChunkGatePtr& gate);
-  void End(const PendingWritePtr& write, const ChunkGatePtr& gate, const Status& status);
+  // `others_synced`: every other required member has the write on disk.
+  void End(const PendingWritePtr& write, const ChunkGatePtr& gate, const Status& status,
+           bool others_synced = false);
+  void SyncHere(const PendingWritePtr& write);
 
   ReplicaContext& context_;
   BlockRepair& repair_;

@@ -46,7 +46,7 @@ void WritePath::SendFirst(const PendingWritePtr& write, const ChunkGatePtr& gate
     if (behind || context_.faults.IsUnreachable(server)) {
       PutOff(write, gate, server);
     } else {
-      Send(write, gate, server);
+      Send(write, gate, server, write->sync);
     }
   }
 }
@@ -67,9 +67,11 @@ void WritePath::PutOff(const PendingWritePtr& write, const ChunkGatePtr& gate, S
   ResendLater(write, gate, server, attempts);
 }
 
-void WritePath::Send(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server) {
+void WritePath::Send(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server,
+                     v1::ReplicateRequest::Sync sync) {
   v1::ReplicateRequest request;
   *request.mutable_write() = write->request;
+  request.set_sync(sync);
   const Standing standing = context_.table.Current(write->group);
   request.mutable_write()->mutable_chunk()->set_epoch(standing.group->epoch.value);
   request.set_version_epoch(write->version.epoch.value);
@@ -88,8 +90,13 @@ void WritePath::Send(const PendingWritePtr& write, const ChunkGatePtr& gate, Ser
   }
   context_.peers.CallAsync(
       server, v1::CHUNK_REPLICATE, request, write->data, Deadline::After(kReplicateDeadline),
-      [this, write, gate, server, trim = request.trim().generation()](
-          const Result<RawReply>& reply) { Sent(write, gate, server, trim, reply); });
+      [this, write, gate, server, sync,
+       trim = request.trim().generation()](const Result<RawReply>& reply) {
+        // A sync may take longer than a write, so the member is not to blame yet.
+        const bool slow = sync != v1::ReplicateRequest::SYNC_NONE && !reply &&
+                          reply.error().code() == ErrorCode::kDeadlineExceeded;
+        slow ? PutOff(write, gate, server) : Sent(write, gate, server, trim, reply);
+      });
 }
 
 void WritePath::Sent(const PendingWritePtr& write, const ChunkGatePtr& gate, ServerId server,
@@ -144,6 +151,7 @@ void WritePath::Answered(const PendingWritePtr& write, const ChunkGatePtr& gate,
     for (PendingWrite::Target& target : write->targets) {
       if (target.server != server) continue;
       target.state = ok ? PendingWrite::Sent::kDone : PendingWrite::Sent::kFailed;
+      target.synced = ok && response->synced();
       attempts = ++target.attempts;
       counted = std::move(target.counted);
     }
@@ -195,7 +203,7 @@ void WritePath::Resend(const ChunkGatePtr& gate, ServerId server) {
         if (target->state != PendingWrite::Sent::kFailed) continue;
         target->state = PendingWrite::Sent::kWaiting;
       }
-      Send(write, gate, server);
+      Send(write, gate, server, v1::ReplicateRequest::SYNC_NONE);
     }
   });
 }

@@ -285,6 +285,7 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     }
     request_.set_sequence(client->next_sequence_++);
     request_.set_fill(write_.fill);
+    request_.set_sync(write_.sync);
     if (write_.data.empty()) request_.set_length(static_cast<uint32_t>(write_.length));
   }
 
@@ -331,7 +332,8 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
     const v1::ChunkAddress& chunk = request_.chunk();
-    done_(OkStatus(), {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks()});
+    done_(OkStatus(),
+          {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
   }
 
   void OnFailure(const Status& status) {

@@ -31,6 +31,7 @@ struct ChunkWrite {
   uint64_t source_offset = 0;
   // If the file was cut after this generation, the write fails with kStaleGeneration.
   std::optional<uint64_t> only_generation{};
+  bool sync = false;  // The servers are asked to sync it before they reply.
 
   static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }
 };
@@ -39,6 +40,7 @@ struct WriteAck {
   uint64_t generation = 0;  // The file had this generation, and the group had this epoch.
   Epoch epoch{};
   uint32_t present_blocks = 0;  // The chunk held so many blocks afterwards.
+  bool synced = false;          // The write is on disk on every active member.
   // Nothing was written: the file was cut, and the bytes now lie past its size (rule L5).
   bool needs_reservation = false;
 };

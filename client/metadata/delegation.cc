@@ -70,7 +70,7 @@ void Delegation::FollowSession() {
   if (current != state_.session()) Reset(current);
 }
 
-// The leader fences a mount only after its leases have run out (rule L3).
+// A mount whose leases have run out may be fenced (rule L3).
 bool Delegation::IsUsable() {
   FollowSession();
   return cache_->IsRenewed();
@@ -232,6 +232,11 @@ void Delegation::Hurry() {
 Status Delegation::Flush(Deadline deadline) {
   absl::MutexLock lock(&mu_);
   return AwaitCommitted(state_.newest(), deadline);
+}
+
+void Delegation::StartSync() {
+  absl::MutexLock lock(&mu_);
+  state_.Hurry(state_.newest_change());
 }
 
 Status Delegation::Sync(InodeId inode, SessionId opened_under, Deadline deadline) {

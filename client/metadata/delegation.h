@@ -85,6 +85,8 @@ class Delegation {
   void Hurry();
   // Waits until all that is queued now is committed or lost.
   Status Flush(Deadline deadline);
+  // Starts to commit what Sync() waits for.
+  void StartSync();
   // Waits for the queued changes, but not for opens and closes. Reports a loss as CheckLoss() does.
   Status Sync(InodeId inode, SessionId opened_under, Deadline deadline);
   // Returns kIoError if changes of the inode were lost with a session. A file that was opened under

@@ -59,6 +59,14 @@ uint64_t FileContents::Size() const {
   return std::max(attributes_.size(), UncommittedEnd());
 }
 
+bool FileContents::OnlyOverwrites() const {
+  if (UncommittedEnd() > attributes_.size() || HasInlineData()) return false;
+  const UncommittedWrites writes = commits_.Merged();
+  RunSet chunks = committed_chunks_;
+  chunks.AddAll(writes.runs);
+  return chunks.runs() == committed_chunks_.runs();
+}
+
 uint64_t FileContents::AllocatedBytes() const {
   if (FitsInline()) return Size() == 0 ? 0 : kBlockSize;
   UncommittedWrites all = commits_.Merged();

@@ -63,6 +63,9 @@ class FileContents {
 
   uint64_t UncommittedEnd() const;
   uint64_t Size() const;
+  // Returns whether the committed size and chunks already show the writes in the commit queue, and
+  // the size also the buffered ones. Their commit then changes only times and st_blocks.
+  bool OnlyOverwrites() const;
   // Returns the room that the file takes or will take, for st_blocks.
   uint64_t AllocatedBytes() const;
   ChunkPresence PresenceOf(uint64_t index) const;

@@ -24,6 +24,16 @@ constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get
 constexpr Duration kTimerGrid = std::chrono::milliseconds(25);
 // A wait outlasts the calls that it waits for, because their errors name the cause.
 constexpr Duration kWaitSlack = std::chrono::seconds(5);
+// An fsync leaves a modify time uncommitted if the committed one is less than this much older.
+// Linux stamps files with a clock that is up to as coarse.
+constexpr Duration kTimeGranularity = std::chrono::milliseconds(10);
+
+bool IsOnlySlightlyOlder(const WallTime& earlier, const WallTime& later) {
+  if (later.seconds < earlier.seconds || later.seconds - 1 > earlier.seconds) return false;
+  const Duration gap = std::chrono::seconds(later.seconds - earlier.seconds) +
+                       Duration(later.nanoseconds) - Duration(earlier.nanoseconds);
+  return gap >= Duration::zero() && gap < kTimeGranularity;
+}
 
 // Returns the most that buffering so many bytes can cost.
 uint64_t MaxChargeOf(size_t bytes) {
@@ -344,12 +354,14 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 // The timeout counts from the file's last progress. Its frames thus share one timeout when the
 // servers are gone, and none runs out while they are only slow.
 void FileWriter::Send(const Segment& frame) {
+  ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
   Duration left{};
   {
     absl::MutexLock lock(&mu_);
+    write.sync = frame.last_write == write_to_sync_;
     left = last_progress_ + context_.timeout - SystemClock().Now();
   }
-  context_.chunks->Write(Shared(), ChunkWrite::Of(frame.offset, frame.payload()),
+  context_.chunks->Write(Shared(), std::move(write),
                          Deadline::After(std::max(left, Duration::zero())),
                          [this, frame](const Status& status, const WriteAck& ack) {
                            OnFrameDone(frame, status, ack);
@@ -370,7 +382,7 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
       if (!IsTransient(status.code())) last_progress_ = SystemClock().Now();
       status.ok() ? QueueForCommit(frame, ack) : DropFrame(frame, status);
     }
-    if (buffer.empty() && !CommitIsDue() && !Clean()) return;
+    if (buffer.empty() && (advancing_waiters_ > 0 || (!CommitIsDue() && !Clean()))) return;
   }
   context_.pool->Submit([self = Shared()] {
     self->Advance();
@@ -388,7 +400,7 @@ void FileWriter::QueueForCommit(const Segment& frame, const WriteAck& ack) {
   writes.last_write = frame.last_write;
   contents_.ClipToCutsSince(ack.generation, writes);
   contents_.commits().Add(writes);
-  unsynced_.Add(index, ack.epoch);
+  if (!ack.synced) unsynced_.Add(index, ack.epoch);
 }
 
 void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
@@ -582,6 +594,49 @@ Status FileWriter::AwaitCommitted(uint64_t write) {
   };
   RETURN_IF_ERROR(AwaitProgress(ended));
   return Committed(write) ? OkStatus() : commit_error_;
+}
+
+// Without the write lease no recall would bring the commit about before another mount looks.
+bool FileWriter::SyncNeedsCommit(SyncScope scope) const {
+  if (context_.metadata->leases() == nullptr || !CheckLease().ok()) return true;
+  if (!contents_.OnlyOverwrites() || direct_write_ != kNoWrite || !commit_error_.ok()) return true;
+  if (scope == SyncScope::kData) return false;
+  return !IsOnlySlightlyOlder(FromTime(contents_.attributes().modify_time()), modify_time_);
+}
+
+// A lone frame asks for its own sync, unless a commit follows: the chunkservers and the metaservers
+// then flush side by side. The first frame of a chunk waits for a flush anyway.
+Result<uint64_t> FileWriter::StoreForSync(SyncScope scope) {
+  uint64_t newest = 0;
+  bool commits = false;
+  {
+    absl::MutexLock lock(&mu_);
+    newest = flush_up_to_ = last_write_;
+    commits = SyncNeedsCommit(scope);
+    if (commits) RequestFlush();
+    const bool alone = contents_.buffer().segments() == 1 && unsynced_.empty();
+    const auto in_new_chunk = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+      const uint32_t index = contents_.ChunkOf(contents_.buffer().end() - 1);
+      return contents_.PresenceOf(index) != ChunkPresence::kStored;
+    };
+    if (alone && (!commits || in_new_chunk())) write_to_sync_ = newest;
+  }
+  Advance();
+  Status stored;
+  {
+    absl::MutexLock lock(&mu_);
+    ++advancing_waiters_;
+    stored = AwaitProgress([&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Acknowledged(newest); });
+    --advancing_waiters_;
+    if (!commits && SyncNeedsCommit(scope)) {  // A write has made a chunk in a hole.
+      commits = true;
+      RequestFlush();
+    }
+  }
+  Advance();
+  RETURN_IF_ERROR(stored);
+  RETURN_IF_ERROR(AwaitStored(newest));
+  return commits ? newest : 0;
 }
 
 // One sync runs at a time. A second caller waits and then repeats what the first one left, so each

@@ -44,6 +44,9 @@ struct WriteKind {
   bool may_continue = false;  // The kernel may have split an append here, and sends the rest next.
 };
 
+// What fdatasync(2) and fsync(2) make durable.
+enum class SyncScope { kData, kDataAndTimes };
+
 // Thread-safe. It takes only leaf locks under its own, and never calls a server under it.
 class FileWriter final : public ChunkFile {
  public:
@@ -94,6 +97,9 @@ class FileWriter final : public ChunkFile {
   // If a commit fails and will be retried, this returns its error.
   Status AwaitCommitted(uint64_t write);
   Status Flush() { return AwaitCommitted(StartFlush()); }
+  // Flushes until all writes so far are stored, and begins their commit if the sync needs one.
+  // Returns the write for AwaitCommitted(), or 0 if the commit is left to the timer.
+  Result<uint64_t> StoreForSync(SyncScope scope);
   // Brings the acknowledged chunks to disk. Those that fail stay unsynced for the next call.
   Status Sync();
   // Flushes many files side by side, and returns the first failure or loss.
@@ -230,6 +236,7 @@ class FileWriter final : public ChunkFile {
 
   // Committed.
   bool CommitIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool SyncNeedsCommit(SyncScope scope) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void MaybeCommit();
   v1::CommitWriteRequest BeginCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Commit(v1::CommitWriteRequest request);
@@ -275,6 +282,7 @@ class FileWriter final : public ChunkFile {
   uint64_t flush_up_to_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t round_end_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t direct_write_ ABSL_GUARDED_BY(mu_) = kNoWrite;
+  uint64_t write_to_sync_ ABSL_GUARDED_BY(mu_) = kNoWrite;  // Its frame asks for the sync itself.
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   BootTime last_progress_ ABSL_GUARDED_BY(mu_);
 
@@ -288,6 +296,8 @@ class FileWriter final : public ChunkFile {
   bool syncing_ ABSL_GUARDED_BY(mu_) = false;
 
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // So many callers wait in AwaitProgress.
+  // These wait in StoreForSync and call Advance() next, so the last reply need not wake the pool.
+  int advancing_waiters_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
   bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;

@@ -63,6 +63,7 @@ class WriteBuffer {
   std::vector<Slice> Overlap(uint64_t offset, uint64_t length);
 
   bool empty() const { return dirty_.empty() && in_flight_.empty(); }
+  size_t segments() const { return dirty_.size() + in_flight_.size(); }
   size_t in_flight() const { return in_flight_.size(); }
   uint64_t in_flight_bytes() const { return in_flight_bytes_; }
   uint64_t charge() const { return charge_; }  // Returns the memory charged, in bytes.

@@ -19,7 +19,7 @@ cairn_test(cairn_client_data_test
           read/readahead_test.cc write/commit_queue_test.cc write/commit_test.cc write/extend_test.cc
           write/file_contents_test.cc write/file_writer_test.cc write/flush_test.cc write/small_files_test.cc
           write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
-          write/write_buffer_test.cc write/write_intent_test.cc
+          write/write_buffer_test.cc write/write_intent_test.cc write/sync_test.cc
   DEPS cairn_fake_cluster)
 cairn_test(cairn_delegation_test
   SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc

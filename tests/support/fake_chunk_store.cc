@@ -73,6 +73,11 @@ void FakeChunkStore::SealAll() {
   for (auto& [id, chunk] : chunks_) chunk.info.sealed = true;
 }
 
+int FakeChunkStore::sync_count() const {
+  absl::MutexLock lock(&mu_);
+  return syncs_;
+}
+
 int FakeChunkStore::list_count() const {
   absl::MutexLock lock(&mu_);
   return lists_;
@@ -219,6 +224,7 @@ Result<ScrubMark> FakeChunkStore::LoadScrubMark() {
 
 Status FakeChunkStore::Sync(std::span<const ChunkId> ids) {
   absl::MutexLock lock(&mu_);
+  ++syncs_;
   for (const ChunkId id : ids) {
     if (const auto found = chunks_.find(id); found != chunks_.end()) found->second.durable = true;
   }

@@ -44,6 +44,7 @@ class FakeChunkStore final : public ChunkStore {
       ChunkId id) const;             // up to the last written block; never-written ones are zeros
   bool IsDurable(ChunkId id) const;  // synced since its last change
   int write_count() const;
+  int sync_count() const;
   int list_count() const;  // of List()
 
   Status Write(const ChunkWrite& write) override;
@@ -116,6 +117,7 @@ class FakeChunkStore final : public ChunkStore {
   uint64_t available_ ABSL_GUARDED_BY(mu_) = uint64_t{1} << 40;
   ChunkStoreCounters counters_ ABSL_GUARDED_BY(mu_);
   int writes_ ABSL_GUARDED_BY(mu_) = 0;
+  int syncs_ ABSL_GUARDED_BY(mu_) = 0;
   int lists_ ABSL_GUARDED_BY(mu_) = 0;
   ScrubMark scrub_mark_ ABSL_GUARDED_BY(mu_);
 };

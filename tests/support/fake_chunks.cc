@@ -133,6 +133,11 @@ bool FakeChunks::AllSynced(uint64_t inode) const {
   });
 }
 
+void FakeChunks::IgnoreSyncsOfWrites() {
+  absl::MutexLock lock(&mu_);
+  syncs_writes_ = false;
+}
+
 void FakeChunks::SetNearFull(bool near_full) {
   absl::MutexLock lock(&mu_);
   near_full_ = near_full;
@@ -220,7 +225,8 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   }
   chunk.present.insert(static_cast<uint32_t>((request.offset() + data.size() - 1) / kBlockSize));
   response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
-  chunk.synced = false;
+  chunk.synced = request.sync() && syncs_writes_;
+  response.set_synced(chunk.synced);
   chunk.group = address.group();
   bytes_written_ += data.size();
   ++writes_run_;

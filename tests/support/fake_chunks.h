@@ -33,6 +33,8 @@ class FakeChunks {
   void Fence(uint64_t session);
   // From now on every answer to a write says so.
   void SetNearFull(bool near_full);
+  // As servers of release 0.1 do.
+  void IgnoreSyncsOfWrites();
   uint32_t GroupOf(uint64_t inode, uint32_t index) const;  // of a chunk that was written; else 0
 
   void FlipByte(uint64_t inode, uint32_t index, uint32_t offset);  // without its checksum
@@ -74,6 +76,7 @@ class FakeChunks {
   uint32_t oldest_key_ = 1;
   std::set<uint64_t> fenced_;
   bool near_full_ = false;
+  bool syncs_writes_ = true;
   uint64_t bytes_written_ = 0;
   uint64_t writes_run_ = 0;
 };

@@ -22,6 +22,18 @@ class SyncPathTest : public testing::Test {
     }));
     return code;
   }
+  AnswerPtr WriteAndSync() {
+    const std::string bytes = Block('x');
+    v1::WriteChunkRequest request;
+    *request.mutable_chunk() = cluster_.Address(kChunk);
+    request.set_sequence(1);
+    request.add_crcs(Crc32c(bytes.data(), bytes.size()));
+    request.set_sync(true);
+    return cluster_.Call(kA, v1::CHUNK_WRITE, request, Payload::CopyOf(bytes));
+  }
+  static bool IsSynced(const AnswerPtr& write) {
+    return write->Get().value().Parse<v1::WriteChunkResponse>().value().synced();
+  }
   ReplicationCluster cluster_;
 };
 
@@ -100,6 +112,37 @@ TEST_F(SyncPathTest, IsRefusedIfItDoesNotSayHowOldItsWritesAre) {
 
 TEST_F(SyncPathTest, IsRefusedByOneThatIsNotThePrimary) {
   EXPECT_EQ(cluster_.Sync(kB, kChunk)->code(), ErrorCode::kNotPrimary);
+}
+
+TEST_F(SyncPathTest, AWriteThatAsksForItIsDurableEverywhereWithoutAnotherFrame) {
+  cluster_.network().Hold(kA, kB, v1::CHUNK_SYNC_REPLICA);
+  EXPECT_TRUE(IsSynced(WriteAndSync()));
+  for (const ServerId server : {kA, kB, kC}) EXPECT_TRUE(cluster_.store(server).IsDurable(kChunk));
+}
+
+TEST_F(SyncPathTest, RuleC10OnlyTheFirstWriteOfAChunkWaitsForEveryIndex) {
+  for (const uint64_t sequence : {1u, 2u}) {
+    EXPECT_FALSE(IsSynced(cluster_.Write(kA, kChunk, 0, Block('x'), sequence)));
+    for (const ServerId server : {kA, kB, kC}) {
+      EXPECT_EQ(cluster_.store(server).sync_count(), 1);
+      EXPECT_FALSE(cluster_.store(server).IsDurable(kChunk));
+    }
+  }
+}
+
+TEST_F(SyncPathTest, AWriteThatWasSentAgainDoesNotCountAsSynced) {
+  cluster_.network().LoseAnswers(kA, kB, v1::CHUNK_REPLICATE, 1);
+  EXPECT_FALSE(IsSynced(WriteAndSync()));
+  EXPECT_FALSE(IsSynced(WriteAndSync())) << "nor does the client's retry";
+}
+
+TEST_F(SyncPathTest, AWriteThatEndsInAnotherEpochDoesNotCountAsSynced) {
+  cluster_.Kill(kC);
+  const AnswerPtr write = WriteAndSync();
+  ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).IsDurable(kChunk); }));
+  EXPECT_FALSE(write->done());
+  cluster_.SetGroup({{kA}, {kB}, {kC, false}});
+  EXPECT_FALSE(IsSynced(write));
 }
 
 }  // namespace

@@ -228,6 +228,7 @@ bool ChunkClient::Write(ChunkId id) {
   request.set_offset(offset);
   request.set_sequence(++sequence_);
   request.set_fill(fill);
+  request.set_sync((world_.plan.seed + sequence_) % 5 == 0 && world_.plan.seed % 2 == 1);
   if (fills) request.set_length(length);
   // What is there stays, and what is not there reads as before.
   const bool shows = fill != v1::WriteChunkRequest::FILL_ALLOCATE;
@@ -258,7 +259,11 @@ bool ChunkClient::Write(ChunkId id) {
     const AcknowledgedWrite write{offset, shows ? length : 0, tag, begun, world_.now()};
     truth_.EndWrite(id, write, asked_);
     const Epoch epoch(request.chunk().epoch());
-    unsynced_.try_emplace(id, Unsynced{epoch, {}}).first->second.writes.push_back(write);
+    if (reply->Parse<v1::WriteChunkResponse>().value().synced()) {
+      truth_.SyncedWrite(id, write);
+    } else {
+      unsynced_.try_emplace(id, Unsynced{epoch, {}}).first->second.writes.push_back(write);
+    }
     if (file.generation == generation) file.runs.insert(id.index);
     return true;
   }

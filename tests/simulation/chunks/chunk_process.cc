@@ -108,6 +108,8 @@ void ChunkProcess::Open() {
     return;
   }
   store_ = std::move(*store);
+  // One disk in four stays at format 2, as in a cluster that is being upgraded.
+  if ((world_.plan.seed + facts_.server.value) % 4 != 0) CAIRN_CHECK(store_->EnableJournal().ok());
   StartReplication();
 }
 

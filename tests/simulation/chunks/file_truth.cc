@@ -73,9 +73,9 @@ void FileTruth::EndWrite(ChunkId id, const AcknowledgedWrite& write, Time asked)
   if (!WasLostSince(id, asked)) Settle(id, write);
 }
 
-void FileTruth::Settle(ChunkId id, const AcknowledgedWrite& write) {
+void FileTruth::Settle(ChunkId id, const AcknowledgedWrite& write, bool durable) {
   for (uint32_t at = write.offset; at < write.offset + write.length; at += kSectorBytes) {
-    At(id, at / kSectorBytes).Settle(write.tag, write.from, write.to, false);
+    At(id, at / kSectorBytes).Settle(write.tag, write.from, write.to, durable);
   }
 }
 

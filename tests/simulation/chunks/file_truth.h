@@ -68,6 +68,8 @@ class FileTruth {
   // An fsync that began at `from` was answered ok, and so promises `written`: what its client wrote
   // and has not synced before. Should power have been lost since then, it is there all the same.
   void Synced(ChunkId id, Time from, const std::vector<AcknowledgedWrite>& written);
+  // The reply said that the write is on every disk: what it replaced never comes back.
+  void SyncedWrite(ChunkId id, const AcknowledgedWrite& write) { Settle(id, write, true); }
   // Truncates to `length` bytes of the file; committed at once.
   void Truncate(InodeId inode, uint64_t length);
   // Takes the file's name away; another file takes its place. `last_holder` had it open until now.
@@ -90,7 +92,7 @@ class FileTruth {
   uint64_t writes() const { return writes_; }
 
  private:
-  void Settle(ChunkId id, const AcknowledgedWrite& write);
+  void Settle(ChunkId id, const AcknowledgedWrite& write, bool durable = false);
   BlockTruth& At(ChunkId id, uint32_t sector) { return sectors_[id][sector]; }
 
   ChunkWorld& world_;

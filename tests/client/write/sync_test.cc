@@ -1,0 +1,123 @@
+// What an fsync and an fdatasync send, and what they may leave to the timer.
+#include "client/metadata/conversions.h"
+#include "tests/client/mount_fixture.h"
+
+namespace cairn::testing {
+namespace {
+
+class SyncTest : public MountTest {
+ protected:
+  void SetUp() override {
+    MountOptions options = cluster_.Options();
+    options.leases = true;
+    Mount(std::move(options));
+    // Leases count once the metaserver has renewed them, and a second stat then asks nobody.
+    ASSERT_TRUE(Within(std::chrono::seconds(30), [&] {
+      cluster_.script().ForgetEvents();
+      return mount_->GetAttributes(kRootInode).has_value() && cluster_.script().events().empty();
+    }));
+    file_ = Create("a");
+    ASSERT_TRUE(Write(file_, 0, Pattern(size_t{8} * kBlockSize)).ok());
+    ASSERT_TRUE(mount_->Fsync(file_).ok());
+    syncs_before_ = cluster_.script().Count(v1::CHUNK_SYNC);
+  }
+  void TearDown() override {
+    file_.reset();
+    MountTest::TearDown();
+  }
+  // An fsync that waited for a commit would now run into the mount's timeout.
+  void HoldCommits() {
+    cluster_.script().Add({v1::METADATA_COMMIT_WRITE, OkStatus(), true, true, 1000});
+  }
+  uint64_t Syncs() { return cluster_.script().Count(v1::CHUNK_SYNC) - syncs_before_; }
+  WallTime TimeAtServer() {
+    return client::FromTime(cluster_.metadata().Inode(inode_.value).attributes().modify_time());
+  }
+
+  OpenFilePtr file_;
+  uint64_t syncs_before_ = 0;
+};
+
+TEST_F(SyncTest, AnFdatasyncOfOneOverwriteIsOneFrameAndNoCommit) {
+  HoldCommits();
+  const uint64_t writes = cluster_.chunks().writes_run();
+  constexpr uint64_t kRounds = 20;
+  for (uint64_t round = 0; round < kRounds; ++round) {
+    ASSERT_TRUE(Write(file_, 100, "new").ok());
+    ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+    ASSERT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+  }
+  EXPECT_EQ(cluster_.chunks().writes_run() - writes, kRounds);
+  EXPECT_LT(Syncs(), kRounds / 2);  // The timer may send a write before its fdatasync does.
+}
+
+TEST_F(SyncTest, TheTimeOfAnOverwriteIsCommittedLater) {
+  const WallTime before = TimeAtServer();
+  ASSERT_TRUE(Write(file_, 100, "new").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_TRUE(Within(std::chrono::seconds(30), [&] { return TimeAtServer() > before; }));
+}
+
+TEST_F(SyncTest, AnFsyncCommitsATimeThatIsATickNewer) {
+  AttributeChanges old;
+  old.modify_time = WallTime{5, 0};
+  ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, old).has_value());
+  ASSERT_TRUE(Write(file_, 100, "new").ok());
+  ASSERT_TRUE(mount_->Fsync(file_).ok());
+  EXPECT_GT(TimeAtServer().seconds, 5);
+}
+
+TEST_F(SyncTest, AServerThatDoesNotSyncAWriteGetsASync) {
+  cluster_.chunks().IgnoreSyncsOfWrites();
+  ASSERT_TRUE(Write(file_, 100, "new").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_EQ(Syncs(), 1u);
+  EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+}
+
+TEST_F(SyncTest, SeveralOverwritesShareOneSync) {
+  HoldCommits();
+  ASSERT_TRUE(Write(file_, 0, "one").ok());
+  ASSERT_TRUE(Write(file_, uint64_t{5} * kBlockSize, "two").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_EQ(Syncs(), 1u);
+  EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+}
+
+TEST_F(SyncTest, AMountWithoutLeasesCommitsEveryOverwrite) {
+  Close(std::move(file_));
+  Mount(cluster_.Options());
+  file_ = Open(inode_).file;
+  const uint64_t version = cluster_.metadata().Inode(inode_.value).attributes().version();
+  ASSERT_TRUE(Write(file_, 100, "new").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_GT(cluster_.metadata().Inode(inode_.value).attributes().version(), version);
+}
+
+TEST_F(SyncTest, AnFdatasyncCommitsANewSize) {
+  ASSERT_TRUE(Write(file_, uint64_t{8} * kBlockSize, "more").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_EQ(SizeAtServer(), 8 * kBlockSize + 4);
+}
+
+TEST_F(SyncTest, RuleC10AnFdatasyncCommitsANewChunkInAHole) {
+  const uint64_t chunk_size = cluster_.metadata().Inode(inode_.value).file().layout().chunk_size();
+  AttributeChanges longer;
+  longer.size = 4 * chunk_size;
+  ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, longer).has_value());
+  ASSERT_TRUE(Write(file_, 2 * chunk_size, "new").ok());
+  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
+  EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().runs_size(), 2);
+}
+
+TEST_F(SyncTest, AnFdatasyncCommitsAnOverwriteOfASmallFile) {
+  const OpenFilePtr small = Create("small");
+  for (const char* contents : {"old", "new"}) {
+    ASSERT_TRUE(Write(small, 0, contents).ok());
+    ASSERT_TRUE(mount_->Fdatasync(small).ok());
+    EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().inline_data(), contents);
+  }
+}
+
+}  // namespace
+}  // namespace cairn::testing
