@@ -2,7 +2,7 @@
 cairn_library(cairn_metadata
   SOURCES ballast.cc disk_reserve.cc inode_allocator.cc operations/activate_groups.cc operations/apply.cc
           operations/break_lock.cc operations/cancel_lock.cc operations/lock.cc operations/lock_cycle.cc
-          operations/lock_queue.cc operations/lock_ranges.cc operations/locked_file.cc operations/close_session.cc
+          operations/lock_queue.cc operations/locked_file.cc operations/close_session.cc
           replicated_state.cc operations/create_groups.cc operations/found_cluster.cc operations/group_checks.cc
           operations/join_server.cc operations/name_metaserver.cc operations/note_repair.cc operations/open_session.cc
           operations/remove_server.cc operations/replies.cc operations/reserve_inodes.cc

@@ -10,5 +10,5 @@ cairn_library(cairn_namespace_operations
           operations/remove_orphan.cc operations/rename.cc operations/set_attributes.cc operations/set_xattr.cc
           operations/sparse_chunks.cc operations/unlink.cc operations/unnamed.cc operations/xattrs.cc rows/overlay.cc
           rows/rows.cc rows/schema.cc rows/state_hash.cc rows/transaction.cc operations/delegable.cc
-          operations/queries.cc
+          operations/queries.cc operations/lock_ranges.cc
   DEPS cairn_namespace)

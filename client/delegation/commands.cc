@@ -28,8 +28,8 @@ bool IsPlainOpen(const v1::Command& command) {
   return command.has_open_truncate() && (command.open_truncate().request().flags() & O_TRUNC) == 0;
 }
 
-bool OnlyReads(const v1::Command& command) {
-  return IsPlainOpen(command) ||
+bool ChangesNoInode(const v1::Command& command) {
+  return IsPlainOpen(command) || command.has_lock() ||
          (command.has_commit_write() && TellsOnlyOfReading(command.commit_write()));
 }
 
@@ -59,6 +59,8 @@ CommandTargets TargetsOf(const v1::Command& command) {
       return TargetsIn(command.commit_write());
     case v1::Command::kExtend:
       return TargetsIn(command.extend());
+    case v1::Command::kLock:
+      return TargetsIn(command.lock());
     case v1::Command::kOpenTruncate:
       return TargetsIn(command.open_truncate().request());
     case v1::Command::kReleaseOrphan:
@@ -77,6 +79,8 @@ void SetSession(v1::Command& command, SessionId session) {
     command.mutable_commit_write()->mutable_id()->set_session(session.value);
   } else if (command.has_extend()) {
     command.mutable_extend()->mutable_id()->set_session(session.value);
+  } else if (command.has_lock()) {
+    command.mutable_lock()->mutable_id()->set_session(session.value);
   } else if (command.has_open_truncate()) {
     command.mutable_open_truncate()->mutable_request()->mutable_id()->set_session(session.value);
   }

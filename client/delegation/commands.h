@@ -47,15 +47,18 @@ inline void PutInto(v1::Command& command, const v1::ExtendRequest& request) {
   *command.mutable_extend() = request;
   command.mutable_extend()->clear_token();
 }
+inline void PutInto(v1::Command& command, const v1::LockRequest& request) {
+  *command.mutable_lock() = request;
+}
 // Every open takes this form. One without O_TRUNC changes no row and is never sent as a command.
 inline void PutInto(v1::Command& command, const v1::OpenRequest& request) {
   *command.mutable_open_truncate()->mutable_request() = request;
 }
 
 bool IsPlainOpen(const v1::Command& command);
-// Returns whether the command only opens a file or reports a read. Such a command needs no place
-// in the order of the mount's changes.
-bool OnlyReads(const v1::Command& command);
+// Returns whether the command only opens or locks a file, or reports a read. Such a command needs
+// no place in the order of the mount's changes, and an fsync does not wait for it.
+bool ChangesNoInode(const v1::Command& command);
 
 struct NamedEntry {
   InodeId directory;

@@ -6,13 +6,14 @@
 #include <utility>
 
 #include "cairn/v1/records.pb.h"
+#include "common/hash.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {
 
 InodeId DelegatedRows::InodeOfKey(std::string_view key) {
-  constexpr std::string_view kKindsOfInodes = "idotex";  // See namespace/rows/schema.h.
+  constexpr std::string_view kKindsOfInodes = "idotexl";  // See namespace/rows/schema.h.
   const bool of_inode =
       key.size() > sizeof(uint64_t) && kKindsOfInodes.find(key.front()) != std::string_view::npos;
   return of_inode ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
@@ -70,7 +71,7 @@ void DelegatedRows::Write(const std::string& key, std::optional<std::string> val
 void DelegatedRows::EraseRows(InodeId inode) {
   for (const std::string& prefix :
        {schema::InodeKey(inode), schema::DentryPrefix(inode), schema::OrphanKey(inode),
-        schema::ExtendKey(inode), schema::XattrPrefix(inode)}) {
+        schema::ExtendKey(inode), schema::XattrPrefix(inode), schema::LockKey(inode)}) {
     auto row = rows_.lower_bound(prefix);
     while (row != rows_.end() && row->first.starts_with(prefix)) {
       bytes_ -= row->first.size() + row->second.size();
@@ -117,6 +118,25 @@ void DelegatedRows::DropCommittedFiles(uint64_t committed) {
     if (!in_use && state.last_change <= committed) files.push_back(inode);
   }
   for (const InodeId file : files) Drop(file);
+}
+
+std::optional<v1::DelegationRequest> DelegatedRows::RequestForFile(InodeId file) const {
+  std::optional<v1::DelegationRequest> request;
+  int names_left = 4096;
+  for (const InodeId directory : directories_) {
+    const auto look = [&](std::string_view, const v1::DentryRecord& entry) {
+      if (entry.inode() != file.value) return --names_left > 0;
+      request.emplace();
+      request->set_directory(directory.value);
+      request->set_cookie(NameHash(entry.name()));
+      request->set_max_file_bytes(1);  // A grant ends with the file that reaches this size.
+      return false;
+    };
+    const std::string prefix = schema::DentryPrefix(directory);
+    if (!ScanRows<v1::DentryRecord>(*this, prefix, prefix, look).ok() || request) break;
+    if (--names_left <= 0) break;
+  }
+  return request;
 }
 
 }  // namespace cairn::client

@@ -12,6 +12,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "cairn/v1/metadata.pb.h"
 #include "common/ids.h"
 #include "namespace/rows/read_view.h"
 
@@ -53,6 +54,10 @@ class DelegatedRows final : public ReadView {
   void DropSubdirectoriesOf(InodeId parent);
   // Forgets the closed files that have not changed after `committed`. A grant brings them back.
   void DropCommittedFiles(uint64_t committed);
+
+  // Returns a request that brings this file, if a delegated directory names it.
+  // It looks at no more than 4,096 names, because every call of the mount waits meanwhile.
+  std::optional<v1::DelegationRequest> RequestForFile(InodeId file) const;
 
   size_t bytes() const { return bytes_; }
   const Rows& all() const { return rows_; }

@@ -27,7 +27,8 @@ constexpr size_t kTrimStepBytes = 64u << 20;
 constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);
 
 bool ChangesNameOrAttributes(const v1::Command& command) {
-  return !command.has_commit_write() && !command.has_extend() && !command.has_open_truncate();
+  return !command.has_commit_write() && !command.has_extend() && !command.has_open_truncate() &&
+         !command.has_lock();
 }
 
 // A grant may repeat inodes that the mount has. Only the rows of the others are taken.
@@ -104,7 +105,8 @@ std::optional<LocalReply> DelegationState::Run(v1::Command& command,
     if (allowed_ && !releasing_ && missing != InodeId()) wanted = RequestFor(command, missing);
     return std::nullopt;
   }
-  if (queue_.newest() == before || OnlyReads(command)) return reply;
+  if (command.has_lock()) last_use_ = clock_.Now();
+  if (queue_.newest() == before || ChangesNoInode(command)) return reply;
   newest_change_ = queue_.newest();
   last_use_ = clock_.Now();
   policy_.OnChange(last_use_);
@@ -116,6 +118,7 @@ std::optional<LocalReply> DelegationState::Run(v1::Command& command,
 
 std::optional<v1::DelegationRequest> DelegationState::RequestFor(const v1::Command& command,
                                                                  InodeId missing) {
+  if (command.lock().type() != v1::LOCK_NONE) return RequestForLocks(missing);
   if (!ChangesNameOrAttributes(command)) return std::nullopt;
   const CommandTargets targets = TargetsOf(command);
   v1::DelegationRequest request;
@@ -141,6 +144,14 @@ std::optional<v1::DelegationRequest> DelegationState::RequestFor(const v1::Comma
   if (needs_names) request.set_max_names(max_names);
   if (!MakesInode(command)) request.set_max_file_bytes(kFileBytesPerGrant);
   return request;
+}
+
+// A database locks its file and makes journals beside it. Others may use the file too, so each
+// request for it is followed by a longer pause.
+std::optional<v1::DelegationRequest> DelegationState::RequestForLocks(InodeId file) {
+  if (!active_ || policy_.NamesToAskFor(file, clock_.Now()) == 0) return std::nullopt;
+  policy_.OnRefused(file, clock_.Now());  // It counts as refused in advance.
+  return rows_.RequestForFile(file);
 }
 
 void DelegationState::Acquire(const v1::DelegationRequest& wanted) {
@@ -172,7 +183,7 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
   }
   Drop(targets.inode);
   Drop(targets.closed);
-  if (OnlyReads(command)) return dropped_through_;
+  if (ChangesNoInode(command)) return dropped_through_;
   if (ChangesNameOrAttributes(command)) policy_.OnChange(clock_.Now());
   return DelegationBugIs(DelegationBug::kDirectChangeOvertakesQueue) ? 0 : queue_.newest();
 }

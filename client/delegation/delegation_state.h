@@ -109,6 +109,7 @@ class DelegationState {
   };
 
   std::optional<v1::DelegationRequest> RequestFor(const v1::Command& command, InodeId missing);
+  std::optional<v1::DelegationRequest> RequestForLocks(InodeId file);
   void Drop(InodeId inode);
   void Release();
   void TakeGrant(const v1::DelegationRequest& asked, const v1::CommitChangesResponse& reply);

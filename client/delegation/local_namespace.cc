@@ -8,6 +8,7 @@
 
 #include "common/hash.h"
 #include "namespace/operations/delegable.h"
+#include "namespace/operations/lock_ranges.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/queries.h"
 #include "namespace/operations/unnamed.h"
@@ -72,6 +73,7 @@ uint64_t LocalNamespace::CountInodeIds() const {
 std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& missing) {
   missing = InodeId();
   if (IsPlainOpen(command)) return Open(command.open_truncate().request());
+  if (command.has_lock()) return Lock(command, missing);
   // A file without a name is in no directory, so a new leader would not know that it is delegated.
   if (command.has_create() && MakesUnnamed(command.create())) return std::nullopt;
   const CommandTargets targets = TargetsOf(command);
@@ -256,6 +258,36 @@ std::optional<LocalReply> LocalNamespace::Open(const v1::OpenRequest& request) {
   if (IsRegularFile(*record)) SetOpen(inode, true);
   reply.entry = LeasedEntry(*std::move(record));
   return reply;
+}
+
+// No other session has the file open. A conflict is thus between programs of this mount, and is
+// left to the leader, which has the queue of waits and finds deadlocks.
+std::optional<LocalReply> LocalNamespace::Lock(v1::Command command, InodeId& missing) {
+  SetSession(command, session_);
+  command.mutable_lock()->set_wait(false);
+  const v1::LockRequest& request = command.lock();
+  const InodeId inode(request.inode());
+  DelegatedInode* state = rows_.Find(inode);
+  if (state == nullptr) missing = inode;
+  if (state == nullptr || state->gone || request.first() > request.last()) return std::nullopt;
+  const auto row = LoadRow<v1::LockRecord>(rows_, schema::LockKey(inode));
+  if (!row) return std::nullopt;
+  v1::LockRecord locks = row->value_or(v1::LockRecord());
+  const v1::LockEntry wanted = LockEntryOf(request, command.time());
+  if (request.type() == v1::LOCK_NONE) {
+    RemoveRange(*locks.mutable_held(), wanted);
+  } else if (FindConflict(locks.held(), wanted) == nullptr) {
+    AddRange(*locks.mutable_held(), wanted);
+  } else {
+    return std::nullopt;
+  }
+  if (locks.held_size() > kMaxDelegatedLocks) return std::nullopt;
+  rows_.Write(schema::LockKey(inode), locks.SerializeAsString());
+  v1::QueuedChange change;
+  change.set_command(command.SerializeAsString());
+  change.set_inode(inode.value);
+  state->last_change = queue_.Add(std::move(change), clock_.Now());
+  return LocalReply();
 }
 
 bool LocalNamespace::Close(InodeId inode, bool ends_intent) {

@@ -71,6 +71,7 @@ class LocalNamespace {
     v1::Attributes victim_attributes;
   };
 
+  std::optional<LocalReply> Lock(v1::Command command, InodeId& missing);
   std::optional<LocalReply> Open(const v1::OpenRequest& request);
   bool GrowsPastReservation(const v1::CommitWriteRequest& request) const;
   bool PrecedesData(const v1::Command& command, InodeId inode) const;

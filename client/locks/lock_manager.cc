@@ -98,8 +98,8 @@ LockManager::Attempt LockManager::Begin(const OpenFile& file, const FileLock& lo
 }
 
 Status LockManager::SendLock(const Attempt& attempt, const FileLock& lock) {
-  Status status = internal::StatusOf(metadata_->Change<v1::LockResponse>(
-      v1::METADATA_LOCK, RequestOf(attempt.owner, lock), attempt.owner.session));
+  v1::LockRequest request = RequestOf(attempt.owner, lock);
+  Status status = internal::StatusOf(metadata_->Lock(request, attempt.owner.session));
   const bool may_be_granted = status.ok() || IsTransient(status.code());
   may_be_granted ? held_.EndGranted(attempt.owner, lock.first, lock.last)
                  : held_.EndRefused(attempt.owner);
@@ -158,8 +158,7 @@ void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, co
   const Attempt attempt = Begin(*file, lock);
   v1::LockRequest request = RequestOf(attempt.owner, lock);
   request.set_wait(true);
-  const Result<v1::LockResponse> reply = metadata_->ChangeKeepingId<v1::LockResponse>(
-      v1::METADATA_LOCK, request, attempt.owner.session);
+  const Result<v1::LockResponse> reply = metadata_->Lock(request, attempt.owner.session);
   const bool lost = !reply.has_value() && IsTransient(reply.error().code());
   {
     absl::MutexLock guard(&mu_);
@@ -343,8 +342,8 @@ Status LockManager::Release(MetadataClient& metadata, const LockOwner& owner, ui
   FileLock unlock;
   unlock.first = first;
   unlock.last = last;
-  RETURN_IF_ERROR(metadata.Change<v1::LockResponse>(v1::METADATA_LOCK, RequestOf(owner, unlock),
-                                                    owner.session));
+  v1::LockRequest request = RequestOf(owner, unlock);
+  RETURN_IF_ERROR(metadata.Lock(request, owner.session));
   held_.LetGo(owner, first, last, mark);
   return OkStatus();
 }

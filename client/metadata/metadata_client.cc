@@ -25,6 +25,21 @@ Result<v1::EntryResponse> MetadataClient::FetchOpenFile(InodeId inode, SessionId
   return Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
 }
 
+Result<v1::LockResponse> MetadataClient::Lock(v1::LockRequest& request, SessionId bound) {
+  const Deadline deadline = Deadline::After(timeout_);
+  v1::Command command;
+  PutInto(command, request);
+  ASSIGN_OR_RETURN(const Delegation::Route route, FindRoute(std::move(command), bound, deadline));
+  if (route.reply) {
+    v1::LockResponse granted;
+    granted.set_granted(true);
+    return granted;
+  }
+  v1::RequestId& id = *request.mutable_id();
+  ASSIGN_OR_RETURN(const RawReply reply, Run(v1::METADATA_LOCK, request, id, bound, deadline));
+  return reply.Parse<v1::LockResponse>();
+}
+
 Result<uint64_t> MetadataClient::AwaitChangesOf(InodeId inode, Deadline deadline) {
   if (delegation() == nullptr || inode == InodeId()) return 0;
   return delegation()->AwaitChangesOf(inode, deadline);

@@ -18,6 +18,10 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
   if (!command.ParseFromString(change.command())) {
     return Status(ErrorCode::kInvalidArgument, "it does not parse");
   }
+  if (command.has_lock()) {
+    ASSIGN_OR_RETURN(const v1::Outcome locked, Lock(command, txn));
+    return locked.code() == 0 ? OkStatus() : Status(ErrorCode::kWouldBlock, locked.message());
+  }
   RETURN_IF_ERROR(RunDelegable(command, txn));
   if (command.has_make_directory() && !DelegationBugIs(DelegationBug::kNewDirectoryHasNoRow)) {
     txn.PutBytes(schema::DelegationKey(session, InodeId(command.new_inode())), "");

@@ -23,20 +23,6 @@ Status CheckLock(const v1::LockRequest& request) {
   return Status(ErrorCode::kInvalidArgument, "a lock belongs to a session");
 }
 
-v1::LockEntry EntryOf(const v1::LockRequest& request, const v1::Time& now) {
-  v1::LockEntry entry;
-  entry.set_session(request.id().session());
-  entry.set_sequence(request.id().sequence());
-  entry.set_owner(request.owner());
-  entry.set_pid(request.pid());
-  entry.set_flock(request.flock());
-  entry.set_exclusive(request.type() == v1::LOCK_EXCLUSIVE);
-  entry.set_first(request.flock() ? 0 : request.first());
-  entry.set_last(request.flock() ? kLastByte : request.last());
-  *entry.mutable_since() = now;
-  return entry;
-}
-
 v1::Outcome Granted(uint64_t term, uint64_t index) {
   v1::Outcome outcome;
   outcome.set_fencing_term(term);
@@ -99,7 +85,7 @@ Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn) {
   RETURN_IF_ERROR(CheckLock(request));
   const InodeId inode(request.inode());
   ASSIGN_OR_RETURN(LockedFile locks, LockedFile::Load(inode, txn));
-  v1::LockEntry entry = EntryOf(request, command.time());
+  v1::LockEntry entry = LockEntryOf(request, command.time());
   v1::Outcome outcome;
   if (request.type() == v1::LOCK_NONE) {
     const int before = locks.record().held_size();

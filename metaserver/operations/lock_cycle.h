@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/status.h"
-#include "metaserver/operations/lock_ranges.h"
+#include "namespace/operations/lock_ranges.h"
 #include "namespace/rows/transaction.h"
 
 namespace cairn {

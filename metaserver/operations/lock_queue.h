@@ -11,7 +11,7 @@
 #include <chrono>
 #include <vector>
 
-#include "metaserver/operations/lock_ranges.h"
+#include "namespace/operations/lock_ranges.h"
 
 namespace cairn {
 

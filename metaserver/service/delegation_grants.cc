@@ -9,6 +9,7 @@
 #include "metaserver/operations/required_version.h"
 #include "namespace/delegation_bug.h"
 #include "namespace/limits.h"
+#include "namespace/operations/lock_ranges.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -48,6 +49,12 @@ void AddRow(std::string key, const google::protobuf::MessageLite& value, Delegat
   row.set_value(value.SerializeAsString());
 }
 
+bool AreDelegable(const v1::LockRecord& locks, SessionId session) {
+  const auto is_own = [&](const v1::LockEntry& lock) { return lock.session() == session.value; };
+  return locks.waiting().empty() && locks.held_size() <= kMaxDelegatedLocks &&
+         std::all_of(locks.held().begin(), locks.held().end(), is_own);
+}
+
 // Copies the rows of one inode and returns their size. Returns 0 and copies nothing if the inode
 // cannot be delegated: it is large, it may have a name elsewhere, or the leader will change it.
 Result<size_t> CopyInode(const ReadView& view, SessionId session, InodeId inode,
@@ -57,10 +64,13 @@ Result<size_t> CopyInode(const ReadView& view, SessionId session, InodeId inode,
   if (!record->file().cuts().empty()) return 0;
   ASSIGN_OR_RETURN(const auto extend, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(inode)));
   if (extend && (extend->sessions_size() != 1 || extend->sessions(0) != session.value)) return 0;
+  ASSIGN_OR_RETURN(const auto locks, LoadRow<v1::LockRecord>(view, schema::LockKey(inode)));
+  if (locks && !AreDelegable(*locks, session)) return 0;
 
   DelegatedRows own;
   AddRow(schema::InodeKey(inode), *record, own);
   if (extend) AddRow(schema::ExtendKey(inode), *extend, own);
+  if (locks) AddRow(schema::LockKey(inode), *locks, own);
   size_t bytes = own[0].value().size();
   if (record->attributes().xattrs() > 0) {
     ASSIGN_OR_RETURN(const size_t xattr_bytes, CopyRows(view, schema::XattrPrefix(inode), own));

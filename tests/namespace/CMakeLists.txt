@@ -9,6 +9,7 @@ cairn_test(cairn_namespace_test
           operations/release_orphan_test.cc operations/remove_directory_test.cc operations/remove_orphan_test.cc
           operations/rename_test.cc operations/set_attributes_test.cc operations/set_xattr_test.cc
           operations/sparse_chunks_test.cc operations/unlink_test.cc operations/unnamed_test.cc
+          operations/lock_ranges_test.cc
           operations/xattrs_test.cc rows/overlay_test.cc rows/rows_test.cc rows/schema_test.cc rows/state_hash_test.cc
           rows/transaction_test.cc run_set_test.cc runs_test.cc times_test.cc ../metaserver/operations/namespace.cc
   DEPS cairn_metadata)

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <future>
 
+#include "client/file_locks.h"
 #include "client/file_system.h"
 #include "client/open_file.h"
 #include "common/disk_room.h"
@@ -121,6 +122,18 @@ class DelegationTest : public ::testing::Test {
   }
   bool IsCommitted(InodeId parent, const std::string& name) {
     return FindEntry(*leader_.state().View(), parent, name).value().has_value();
+  }
+  static Status Lock(MountedFileSystem& mount, const OpenFilePtr& file, uint64_t owner,
+                     FileLock::Type type) {
+    FileLock lock;
+    lock.owner = owner;
+    lock.type = type;
+    Status outcome;
+    mount.locks().Set(file, lock, [&](const Status& status) {
+      outcome = status;
+      return true;
+    });
+    return outcome;
   }
   uint64_t LogEntries() { return LoadState(*leader_.state().View()).value().applied_index(); }
   Status Evict(SessionId session) {
@@ -453,6 +466,72 @@ TEST_F(DelegationTest, ThreadsThatWorkInTheirOwnDirectoriesAllGetThem) {
   const MountPtr other = Mount();
   ASSERT_THAT(other->Lookup(root_, kRootInode, "a"), IsOk());
   for (auto& thread : threads) EXPECT_EQ(ReadFile(*other, thread.get(), "file"), "199");
+}
+
+constexpr FileLock::Type kExclusive = FileLock::Type::kExclusive;
+constexpr FileLock::Type kShared = FileLock::Type::kShared;
+constexpr FileLock::Type kUnlock = FileLock::Type::kNone;
+
+TEST_F(DelegationTest, LocksOfADelegatedFileNeedNoRoundTripAndNoFsyncWaitsForThem) {
+  const OpenFilePtr file = Create(*mount_, top_, "f", "x");
+  ASSERT_THAT(mount_->Fsync(file), IsOk());
+  round_trips_ = 0;
+  for (int i = 0; i < 100; ++i) {
+    for (const FileLock::Type type : {kShared, kExclusive, kUnlock}) {
+      ASSERT_THAT(Lock(*mount_, file, 1, type), IsOk());
+    }
+  }
+  EXPECT_THAT(Lock(*mount_, file, 1, kShared), IsOk());
+  EXPECT_THAT(Lock(*mount_, file, 2, kShared), IsOk());
+  EXPECT_THAT(mount_->Fsync(file), IsOk());
+  EXPECT_EQ(round_trips_, 0);
+}
+
+TEST_F(DelegationTest, AQueuedLockKeepsOutProgramsOfThisMountAndOfOthers) {
+  for (const bool same_mount : {true, false}) {
+    const std::string name = same_mount ? "f" : "g";
+    const OpenFilePtr file = Create(*mount_, top_, name, "x");
+    ASSERT_THAT(Lock(*mount_, file, 1, kExclusive), IsOk());
+    const MountPtr second = Mount();
+    MountedFileSystem& other = same_mount ? *mount_ : *second;
+    ASSERT_THAT(other.Lookup(root_, top_, name), IsOk());
+    const OpenFilePtr theirs = other.Open(root_, file->inode, O_RDWR).value().file;
+    EXPECT_THAT(Lock(other, theirs, 2, kShared), StatusIs(ErrorCode::kWouldBlock));
+    ASSERT_THAT(Lock(*mount_, file, 1, kUnlock), IsOk());
+    EXPECT_THAT(Lock(other, theirs, 2, kShared), IsOk());
+    EXPECT_THAT(Lock(*mount_, file, 1, kExclusive), StatusIs(ErrorCode::kWouldBlock));
+    ASSERT_THAT(mount_->FsyncDirectory(top_), IsOk());
+  }
+}
+
+TEST_F(DelegationTest, AFileIsAskedForWhenItIsLockedAndComesWithItsLocks) {
+  const OpenFilePtr file = Create(*mount_, top_, "database", "x");
+  ASSERT_THAT(Lock(*mount_, file, 1, kShared), IsOk());
+  // The conflict goes to the leader, and the mount forgets the file.
+  ASSERT_THAT(Lock(*mount_, file, 2, kExclusive), StatusIs(ErrorCode::kWouldBlock));
+  const Deadline deadline = Deadline::After(30s);
+  for (int before = -1; before != round_trips_;) {
+    ASSERT_FALSE(deadline.Passed());
+    WriteFile(*mount_, top_, "journal", "x");
+    ASSERT_THAT(mount_->Unlink(root_, top_, "journal"), IsOk());
+    before = round_trips_;
+    ASSERT_THAT(Lock(*mount_, file, 3, kShared), IsOk());
+  }
+  ASSERT_THAT(Lock(*mount_, file, 3, kUnlock), IsOk());
+  EXPECT_THAT(Lock(*mount_, file, 2, kExclusive), StatusIs(ErrorCode::kWouldBlock));
+}
+
+TEST_F(DelegationTest, AFileThatAnotherMountHasLockedIsNotDelegated) {
+  const OpenFilePtr file = Create(*mount_, top_, "database", "x");
+  ASSERT_THAT(mount_->Fsync(file), IsOk());
+  const MountPtr other = Mount();
+  const OpenFilePtr theirs = other->Open(root_, file->inode, O_RDWR).value().file;
+  ASSERT_THAT(Lock(*other, theirs, 1, kExclusive), IsOk());
+  AwaitDelegation();
+  for (int i = 0; i < 20; ++i) {
+    WriteFile(*mount_, top_, std::to_string(i), "x");
+    ASSERT_THAT(Lock(*mount_, file, 1, kShared), StatusIs(ErrorCode::kWouldBlock));
+  }
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "metaserver/operations/lock_ranges.h"
+#include "namespace/operations/lock_ranges.h"
 #include "tests/metaserver/operations/namespace.h"
 
 namespace cairn::testing {

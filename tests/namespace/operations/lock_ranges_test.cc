@@ -1,4 +1,4 @@
-#include "metaserver/operations/lock_ranges.h"
+#include "namespace/operations/lock_ranges.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "metaserver/operations/lock_ranges.h"
+#include "namespace/operations/lock_ranges.h"
 
 #include <algorithm>
 #include <utility>
@@ -50,6 +50,20 @@ void Replace(LockEntries& held, const v1::LockEntry& range, const v1::LockEntry*
 }
 
 }  // namespace
+
+v1::LockEntry LockEntryOf(const v1::LockRequest& request, const v1::Time& now) {
+  v1::LockEntry entry;
+  entry.set_session(request.id().session());
+  entry.set_sequence(request.id().sequence());
+  entry.set_owner(request.owner());
+  entry.set_pid(request.pid());
+  entry.set_flock(request.flock());
+  entry.set_exclusive(request.type() == v1::LOCK_EXCLUSIVE);
+  entry.set_first(request.flock() ? 0 : request.first());
+  entry.set_last(request.flock() ? kLastByte : request.last());
+  *entry.mutable_since() = now;
+  return entry;
+}
 
 bool SameOwner(const v1::LockEntry& a, const v1::LockEntry& b) {
   return a.flock() == b.flock() && a.session() == b.session() && a.owner() == b.owner();

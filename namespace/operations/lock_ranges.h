@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <limits>
 
+#include "cairn/v1/metadata.pb.h"
 #include "cairn/v1/records.pb.h"
 
 namespace cairn {
@@ -17,6 +18,10 @@ using LockEntries = google::protobuf::RepeatedPtrField<v1::LockEntry>;
 
 inline constexpr uint64_t kLastByte = std::numeric_limits<uint64_t>::max();
 
+// A delegated file has at most so many locks. Each change of a lock rewrites the row of all.
+inline constexpr int kMaxDelegatedLocks = 64;
+
+v1::LockEntry LockEntryOf(const v1::LockRequest& request, const v1::Time& now);
 bool SameOwner(const v1::LockEntry& a, const v1::LockEntry& b);
 // Nobody may have both at once.
 bool Conflict(const v1::LockEntry& a, const v1::LockEntry& b);
