@@ -14,7 +14,8 @@ runtime="fuse3 ca-certificates"
 tests="acl attr dbench e2fsprogs fio git iproute2 libcap2-bin make nftables openssl postgresql
   ansible-core ansible-lint apt-utils debootstrap openssh-client systemd-container
   fish lintian man-db mandoc zsh
-  procps rsync sqlite3 clang clang-format clang-tidy flake8 libclang-rt-14-dev mypy shellcheck"
+  procps rsync sqlite3 strace clang clang-format clang-tidy flake8 libclang-rt-14-dev mypy
+  shellcheck"
 
 case ${1:-} in
   "") wanted="$build $runtime $tests" ;;
