@@ -149,7 +149,14 @@ std::string ChunkTruth::WhyNotSectors(const FoundChunk& found, uint32_t block,
                                       const std::string& bytes) const {
   const size_t oldest = OldestSource(block, found.info);
   for (size_t at = 0; at < bytes.size(); at += kSectorBytes) {
-    if (MayHold(block, oldest, at, std::string_view(bytes).substr(at, kSectorBytes))) continue;
+    const std::string_view sector = std::string_view(bytes).substr(at, kSectorBytes);
+    if (MayHold(block, oldest, at, sector)) continue;
+    // The file may have ended inside the sector, before the journal's blocks made it longer.
+    const size_t end = sector.find_last_not_of('\0') + 1;
+    if (end > 0 && end < sector.size() && MayHold(block, oldest, at, sector.substr(0, end)) &&
+        MayHold(block, oldest, at + end, std::string(kBlockSize - at - end, '\0'))) {
+      continue;
+    }
     return fmt::format("C12: block {} holds at {} what was never written there", block, at);
   }
   // Where the file ends, whatever its size was then, the rest is zeros.

@@ -9,8 +9,11 @@ namespace {
 
 class FlushTest : public MountTest {
  protected:
-  // What these tests are about happens to bytes in chunks.
-  FlushTest() { cluster_.metadata().KeepNothingInInodes(); }
+  // What these tests are about happens to bytes in chunks, and in syncs of their own.
+  FlushTest() {
+    cluster_.metadata().KeepNothingInInodes();
+    cluster_.chunks().IgnoreSyncsOfWrites();
+  }
   void HoldSyncs(Status status, uint32_t times) {
     cluster_.script().Add({v1::CHUNK_SYNC, std::move(status), true, true, times});
   }

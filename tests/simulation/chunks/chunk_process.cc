@@ -100,7 +100,11 @@ void ChunkProcess::Open() {
   };
   disk_.clean = false;
   disk_.booted = false;
+  // A full disk keeps its reserve, which a start uses for the index and the journal's blocks.
+  const bool full = disk_.full();
+  disk_.SetFull(false);
   Result<std::unique_ptr<ChunkStore>> store = ChunkStore::Open(options);
+  disk_.SetFull(full);
   if (!store.has_value()) {
     world_.violations.Add(
         "store", fmt::format("server {} cannot open its store: {}", facts_.server, store.error()));
