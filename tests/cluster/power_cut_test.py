@@ -133,18 +133,18 @@ def a_new_chunk_that_was_never_synced_is_no_error():
 
 def sqlite_alone_comes_back_whole():
     """No other writer flushes the index for it."""
+    chance = random.Random(SEED)
     with booted_machine() as machine:
         writer = Sqlite(machine.cluster.mount / "Sqlite", machine.cluster.root)
         try:
             for _ in range(ROUNDS):
-                play_round(machine, [writer], True, 0)
+                play_round(machine, [writer], True, chance.uniform(0, 0.2))
         finally:
             kill([writer])
         assert_undamaged(machine.cluster)
 
 
 def nothing_that_was_synced_is_missing_after_kills_and_power_cuts():
-    print(f"     CAIRN_SEED={SEED}")
     chance = random.Random(SEED)
     with booted_machine() as machine, contextlib.ExitStack() as stack:
         c, writers = machine.cluster, []
@@ -164,5 +164,6 @@ if __name__ == "__main__":
     if "CAIRN_OWN_MOUNTS" not in os.environ:
         os.execvpe("unshare", ["unshare", "-m", sys.executable, *sys.argv],
                    dict(os.environ, CAIRN_OWN_MOUNTS="1"))
+    print(f"CAIRN_SEED={SEED}")
     main(a_new_chunk_that_was_never_synced_is_no_error, sqlite_alone_comes_back_whole,
          nothing_that_was_synced_is_missing_after_kills_and_power_cuts)
