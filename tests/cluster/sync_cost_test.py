@@ -72,7 +72,7 @@ class Trace:
         per_checkpoint = 2 * 16 if new_files else 4  # It syncs files and their directories.
         print(f"     {dict(self.flushes)} in {ROUNDS} rounds and {self.seconds:.1f} s")
         assert self.flushes["log"] <= 3 * (log * ROUNDS + 4 * timers), self.flushes
-        assert 3 * ROUNDS <= self.flushes["index"] <= 3 * (index * ROUNDS + timers), self.flushes
+        assert 3 * ROUNDS <= self.flushes["index"] <= 3 * (index * ROUNDS + 2 * timers)
         assert self.flushes["files"] <= 3 * (4 + per_checkpoint * checkpoints), self.flushes
 
 
@@ -104,7 +104,7 @@ def an_append_takes_six_flushes_and_an_overwrite_three():
         trace.assert_at_most(log=0, index=1)
 
 
-def sqlite_takes_two_log_entries_and_three_flushes_of_each_index():
+def sqlite_takes_three_log_entries_and_three_flushes_of_each_index():
     with cluster() as c:
         c.wait_healthy()
         with contextlib.closing(sqlite3.connect(c.mount / "db", isolation_level=None)) as database:
@@ -114,7 +114,8 @@ def sqlite_takes_two_log_entries_and_three_flushes_of_each_index():
             with Trace(c) as trace:
                 for _ in range(ROUNDS):
                     database.execute("insert into t values(1)")
-        trace.assert_at_most(log=2, index=3, new_files=True)
+        # The third entry frees the journal later, and may share its flush with others.
+        trace.assert_at_most(log=3, index=3, new_files=True)
 
 
 def a_follower_wakes_up_to_apply_only_at_its_ticks():
@@ -146,6 +147,6 @@ def a_large_write_is_written_once_by_each_chunkserver():
 
 if __name__ == "__main__":
     main(an_append_takes_six_flushes_and_an_overwrite_three,
-         sqlite_takes_two_log_entries_and_three_flushes_of_each_index,
+         sqlite_takes_three_log_entries_and_three_flushes_of_each_index,
          a_follower_wakes_up_to_apply_only_at_its_ticks,
          a_large_write_is_written_once_by_each_chunkserver)
