@@ -72,7 +72,8 @@ class Trace:
         per_checkpoint = 2 * 16 if new_files else 4  # It syncs files and their directories.
         print(f"     {dict(self.flushes)} in {ROUNDS} rounds and {self.seconds:.1f} s")
         assert self.flushes["log"] <= 3 * (log * ROUNDS + 4 * timers), self.flushes
-        assert 3 * ROUNDS <= self.flushes["index"] <= 3 * (index * ROUNDS + 2 * timers)
+        most_index_flushes = 3 * (index * ROUNDS + 2 * timers)
+        assert 3 * ROUNDS <= self.flushes["index"] <= most_index_flushes, self.flushes
         assert self.flushes["files"] <= 3 * (4 + per_checkpoint * checkpoints), self.flushes
 
 

@@ -150,6 +150,21 @@ TEST_F(JournalTest, AFullDiskIsSyncedAndOverwrittenWithoutNewRows) {
   EXPECT_EQ(ReadText(kBlockSize - 1, 2), "ba");
 }
 
+TEST_F(JournalTest, AFullJournalTakesNoMoreRowsUntilACheckpoint) {
+  constexpr size_t kRowsPerChunk = JournaledBlocks::kMaxPendingPerChunk;
+  for (uint32_t index = 0; index < kMaxJournalRows / kRowsPerChunk; ++index) {
+    const ChunkId other{InodeId(2), index};
+    ASSERT_OK(Fill(0, kRowsPerChunk * kBlockSize, 'x', other));
+    ASSERT_OK(store_->Sync({&other, 1}));
+  }
+  ASSERT_OK(Fill(0, 10, 'a'));
+  EXPECT_THAT(Sync(), testing::Contains("sync"));
+  EXPECT_EQ(CountRows(), kMaxJournalRows);
+  ASSERT_OK(store_->SealIdle());
+  ASSERT_OK(Fill(0, 10, 'b'));
+  EXPECT_THAT(Sync(), ElementsAre("index"));
+}
+
 TEST_F(JournalTest, BytesThatDoNotMatchTheirCrcGetNoRow) {
   ASSERT_OK(Fill(0, 10, 'a'));
   ASSERT_OK(disk_.Open(PathOf(kChunk), OpenMode::kReadWrite).value()->Write(0, Filled(1, 'x')));

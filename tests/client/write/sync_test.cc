@@ -58,13 +58,27 @@ TEST_F(SyncTest, TheTimeOfAnOverwriteIsCommittedLater) {
   EXPECT_TRUE(Within(std::chrono::seconds(30), [&] { return TimeAtServer() > before; }));
 }
 
-TEST_F(SyncTest, AnFsyncCommitsATimeThatIsATickNewer) {
+TEST_F(SyncTest, AnFsyncCommitsAMuchNewerTime) {
   AttributeChanges old;
   old.modify_time = WallTime{5, 0};
   ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, old).has_value());
   ASSERT_TRUE(Write(file_, 100, "new").ok());
   ASSERT_TRUE(mount_->Fsync(file_).ok());
   EXPECT_GT(TimeAtServer().seconds, 5);
+}
+
+TEST_F(SyncTest, AfterAnFsyncTheCommittedTimeIsLessThanTenMillisecondsBehind) {
+  const auto since_epoch = [](const WallTime& time) {
+    return std::chrono::seconds(time.seconds) + std::chrono::nanoseconds(time.nanoseconds);
+  };
+  const auto end = since_epoch(TimeAtServer()) + std::chrono::milliseconds(100);
+  for (std::chrono::nanoseconds written{}; written < end;) {
+    ASSERT_TRUE(Write(file_, 100, "new").ok());
+    const timespec shown = mount_->GetAttributes(inode_).value().attributes.st_mtim;
+    written = since_epoch({shown.tv_sec, static_cast<uint32_t>(shown.tv_nsec)});
+    ASSERT_TRUE(mount_->Fsync(file_).ok());
+    ASSERT_LT(written - since_epoch(TimeAtServer()), std::chrono::milliseconds(10));
+  }
 }
 
 TEST_F(SyncTest, AServerThatDoesNotSyncAWriteGetsASync) {
