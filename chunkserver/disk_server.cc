@@ -251,7 +251,8 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
 }
 
 bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
-  // A full disk goes on serving in its old format, and the next heartbeat tries again.
+  // A full disk goes on serving in its old format, and the next heartbeat tries again. A failed
+  // write of the store's format is a failed index write, and takes the disk out of use.
   Status raised =
       answer.provisional() ? OkStatus() : directory_->RaiseFormat(answer.cluster_version());
   if (raised.ok()) raised = FollowDirectoryFormat();

@@ -50,7 +50,7 @@ struct PendingWrite {
   uint64_t sequence = 0;
   v1::WriteChunkRequest request;
   Payload data;
-  bool creates_chunk = false;
+  bool creates_chunk = false;  // The chunk had no block before: it was missing or all holes.
   v1::ReplicateRequest::Sync sync = v1::ReplicateRequest::SYNC_NONE;
 
   absl::Mutex mu;

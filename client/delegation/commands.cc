@@ -28,7 +28,7 @@ bool IsPlainOpen(const v1::Command& command) {
   return command.has_open_truncate() && (command.open_truncate().request().flags() & O_TRUNC) == 0;
 }
 
-bool ChangesNoInode(const v1::Command& command) {
+bool OnlyUsesFile(const v1::Command& command) {
   return IsPlainOpen(command) || command.has_lock() ||
          (command.has_commit_write() && TellsOnlyOfReading(command.commit_write()));
 }

@@ -58,7 +58,7 @@ inline void PutInto(v1::Command& command, const v1::OpenRequest& request) {
 bool IsPlainOpen(const v1::Command& command);
 // Returns whether the command only opens or locks a file, or reports a read. Such a command needs
 // no place in the order of the mount's changes, and an fsync does not wait for it.
-bool ChangesNoInode(const v1::Command& command);
+bool OnlyUsesFile(const v1::Command& command);
 
 struct NamedEntry {
   InodeId directory;

@@ -106,7 +106,7 @@ std::optional<LocalReply> DelegationState::Run(v1::Command& command,
     return std::nullopt;
   }
   if (command.has_lock()) last_use_ = clock_.Now();
-  if (queue_.newest() == before || ChangesNoInode(command)) return reply;
+  if (queue_.newest() == before || OnlyUsesFile(command)) return reply;
   newest_change_ = queue_.newest();
   last_use_ = clock_.Now();
   policy_.OnChange(last_use_);
@@ -183,7 +183,7 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
   }
   Drop(targets.inode);
   Drop(targets.closed);
-  if (ChangesNoInode(command)) return dropped_through_;
+  if (OnlyUsesFile(command)) return dropped_through_;
   if (ChangesNameOrAttributes(command)) policy_.OnChange(clock_.Now());
   return DelegationBugIs(DelegationBug::kDirectChangeOvertakesQueue) ? 0 : queue_.newest();
 }

@@ -57,8 +57,9 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
     v1::Command command;
     if (change.command().empty() || !command.ParseFromString(change.command())) continue;
     // The end of the session does what these would have done, and an access time may be lost.
-    if (command.has_end_extend() || command.has_release_orphan() || ChangesNoInode(command))
+    if (command.has_end_extend() || command.has_release_orphan() || OnlyUsesFile(command)) {
       continue;
+    }
     const CommandTargets targets = TargetsOf(command);
     inodes.insert({InodeId(change.inode()), targets.inode});
     for (const v1::InodeUse& use : change.uses()) inodes.emplace(use.inode());
