@@ -26,7 +26,7 @@ Status SessionTable::Restore(const ReadView& view) {
   openers_.clear();
   unreclaimed_.clear();
   const BootTime now = clock_.Now();
-  last_look_.reset();
+  last_look_ = now;  // The process may be paused before its first look.
   restored_ = now;
   Status parsed;
   RETURN_IF_ERROR(view.Scan(schema::kSessionPrefix, schema::kSessionPrefix,

@@ -30,6 +30,18 @@ class SessionTableTest : public ::testing::Test {
     ASSERT_TRUE(store->Write({{schema::SessionKey(kFirst), ""}}, false).ok());
     ASSERT_TRUE(table_.Restore(*store->View()).ok());
   }
+  // Looks every second, as a running leader does.
+  void ExpectAFullLife() {
+    const Duration step = std::chrono::seconds(1);
+    for (Duration past = step; past < timing::kSessionLife; past += step) {
+      clock_.Advance(step);
+      ASSERT_THAT(table_.TakeSilent(), IsEmpty());
+    }
+    clock_.Advance(step - Duration(1));
+    ASSERT_THAT(table_.TakeSilent(), IsEmpty());
+    clock_.Advance(Duration(1));
+    EXPECT_THAT(table_.TakeSilent(), ElementsAre(kFirst));
+  }
 
   ManualClock clock_;
   SessionTable table_{clock_};
@@ -109,10 +121,14 @@ TEST_F(SessionTableTest, RuleM8WhatIsOpenedBeforeTheReclaimIsKept) {
 TEST_F(SessionTableTest, RuleM8ARestartGivesAFullLife) {
   clock_.Advance(std::chrono::seconds(500));
   RestoreFirst();
-  clock_.Advance(timing::kSessionLife - Duration(1));
-  EXPECT_THAT(table_.TakeSilent(), IsEmpty());
-  clock_.Advance(Duration(1));
-  EXPECT_THAT(table_.TakeSilent(), ElementsAre(kFirst));
+  ExpectAFullLife();
+}
+
+TEST_F(SessionTableTest, RuleM8APauseBeforeTheFirstLookCountsAsAPause) {
+  RestoreFirst();
+  clock_.Advance(timing::kSessionLife * 2);
+  ASSERT_THAT(table_.TakeSilent(), IsEmpty());
+  ExpectAFullLife();
 }
 
 TEST_F(SessionTableTest, ASilentSessionIsToldOnceAndHeardNoMore) {
