@@ -86,6 +86,33 @@ TEST_F(DelegationServiceTest, AGrantLeavesOutWhatOthersHoldOpenAndRefusesTooMany
   EXPECT_EQ(grant.granted(1).inode(), closed);
 }
 
+TEST_F(DelegationServiceTest, AGrantLeavesOutAFileThatAnotherSessionLocksOrWaitsFor) {
+  Finalize();
+  const uint64_t other = OpenSession("other");
+  const auto lock = [&](uint64_t inode, uint64_t session) {
+    v1::LockRequest request;
+    *request.mutable_id() = NextId(session);
+    request.set_inode(inode);
+    request.set_type(v1::LOCK_EXCLUSIVE);
+    request.set_wait(true);
+    return Ask<v1::LockResponse>(v1::METADATA_LOCK, request)->granted();
+  };
+  const auto make_closed = [&](const std::string& name) {
+    const uint64_t inode = Create(name, other).attributes().inode();
+    EXPECT_EQ(Close(inode, other), Code::kOk);
+    return inode;
+  };
+  const uint64_t own = make_closed("own");
+  const uint64_t awaited = make_closed("awaited");
+  ASSERT_TRUE(lock(make_closed("foreign"), other));
+  ASSERT_TRUE(lock(own, mount_));
+  ASSERT_TRUE(lock(awaited, mount_));
+  ASSERT_FALSE(lock(awaited, other));
+  const v1::CommitChangesResponse grant = *AcquireRoot();
+  ASSERT_EQ(grant.granted_size(), 2);
+  EXPECT_EQ(grant.granted(1).inode(), own);
+}
+
 TEST_F(DelegationServiceTest, RuleL12ANewLeaderKeepsOthersWaitingAndRunsARetryOnce) {
   Finalize();
   const uint64_t first = AcquireRoot()->first_inode();
