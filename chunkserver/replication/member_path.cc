@@ -117,6 +117,11 @@ void MemberPath::ReplicateTurn(const ReplicateCall& call, const ChunkGatePtr& ga
   }
   const bool trimmed = gate->WasTrimmedSince(write.file.generation);
   if (write.version > *here) {
+    // The error makes this member leave the group, and its catch-up brings the chunk (rule C10).
+    if (call.request().write().must_exist() && standing->role != OwnRole::kSyncing &&
+        !gate->WasRemovedFor(write.file.generation) && context_.LacksChunk(write.id)) {
+      return call.Fail(Status::Error(ErrorCode::kChunkMissing, "chunk {} is missing", write.id));
+    }
     const Status status = trimmed ? WriteTrimmed(write, *gate->trim) : context_.store.Write(write);
     context_.HeardStore(status);
     if (!status.ok()) return MendAndRetry(call, gate, tries, status);
@@ -131,7 +136,7 @@ void MemberPath::ReplicateTurn(const ReplicateCall& call, const ChunkGatePtr& ga
   if (call.request().sync() == v1::ReplicateRequest::SYNC_NONE) return call.Reply(response);
   context_.disk.Submit([this, call, id = write.id, response]() mutable {
     const Status synced = context_.SyncAfterWrite(id, call.request().sync());
-    response.set_synced(call.request().sync() == v1::ReplicateRequest::SYNC_CHUNK);
+    response.set_synced(true);
     synced.ok() ? call.Reply(response) : call.Fail(synced);
   });
 }

@@ -38,7 +38,7 @@ struct PendingWrite {
     Sent state = Sent::kWaiting;
     int attempts = 0;
     std::shared_ptr<Attachment> counted;  // the catch-up that counts this send, until it ends
-    bool synced = false;                  // Its last reply said that the write is on its disk.
+    bool synced = false;                  // Its last reply said that it has done `sync`.
   };
 
   // Constant once ordered.
@@ -50,7 +50,6 @@ struct PendingWrite {
   uint64_t sequence = 0;
   v1::WriteChunkRequest request;
   Payload data;
-  bool creates_chunk = false;  // The chunk had no block before: it was missing or all holes.
   v1::ReplicateRequest::Sync sync = v1::ReplicateRequest::SYNC_NONE;
 
   absl::Mutex mu;
@@ -61,6 +60,7 @@ struct PendingWrite {
   // The answer of a finished write waits while the primary's own disk is still syncing.
   bool syncing_here ABSL_GUARDED_BY(mu) = false;
   bool synced_here ABSL_GUARDED_BY(mu) = false;
+  bool synced_elsewhere ABSL_GUARDED_BY(mu) = false;
   std::optional<v1::WriteChunkResponse> answer ABSL_GUARDED_BY(mu);
 };
 using PendingWritePtr = std::shared_ptr<PendingWrite>;

@@ -53,6 +53,12 @@ void ReplicaContext::StopWorkers() {
   }
 }
 
+bool ReplicaContext::LacksChunk(ChunkId id) {
+  if (store.PresentBlocks(id).value_or(1) > 0) return false;  // This needs no look at the index.
+  const Result<std::optional<ChunkInfo>> info = store.Info(id);
+  return info.has_value() && !info->has_value();
+}
+
 Status ReplicaContext::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
   // A sync of no chunks syncs the index.
   const Status status =

@@ -57,6 +57,8 @@ struct ReplicaContext {
   // Looks at what the store answered: a disk that failed is not trusted again, this server stops
   // serving and lets the cluster remove it.
   void HeardStore(const Status& status);
+  // Returns false also if the store fails, because the next use of the chunk reports that.
+  bool LacksChunk(ChunkId id);
   Status SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync);
   // What a write is answered with. Writers are told before a disk of the group is full, so that the
   // write that meets it waits for its own answer.

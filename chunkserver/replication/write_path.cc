@@ -17,18 +17,12 @@ BlockRange RangeOf(const WriteCall& call) {
   return BlocksOf(call.request().offset(), LengthOf(call.request(), call.payload()));
 }
 
-// The reply lets the mount list the chunk in its inode. If all copies then lost the chunk with the
-// power, reads would fail (rule C10), and a database could not recover from its journal.
-v1::ReplicateRequest::Sync SyncFor(const WriteCall& call, bool creates_chunk, ChunkGate& gate) {
-  if (call.request().sync()) return v1::ReplicateRequest::SYNC_CHUNK;
-  const std::vector<PendingWritePtr> earlier = gate.Writes();
-  const bool is_new = creates_chunk || std::any_of(earlier.begin(), earlier.end(),
-                                                   [](const auto& w) { return w->creates_chunk; });
-  return is_new ? v1::ReplicateRequest::SYNC_INDEX : v1::ReplicateRequest::SYNC_NONE;
+v1::ReplicateRequest::Sync SyncFor(const v1::WriteChunkRequest& request) {
+  if (request.sync()) return v1::ReplicateRequest::SYNC_CHUNK;
+  return request.may_create() ? v1::ReplicateRequest::SYNC_INDEX : v1::ReplicateRequest::SYNC_NONE;
 }
 
-PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version, bool creates_chunk,
-                            ChunkGate& gate) {
+PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version) {
   auto write = std::make_shared<PendingWrite>();
   write->request = call.request();
   write->request.mutable_chunk()->clear_token();  // members believe their primary
@@ -39,8 +33,7 @@ PendingWritePtr MakePending(const WriteCall& call, ChunkVersion version, bool cr
   write->session = SessionId(write->request.chunk().session());
   write->sequence = write->request.sequence();
   write->data = call.payload();
-  write->creates_chunk = creates_chunk;
-  write->sync = SyncFor(call, creates_chunk, gate);
+  write->sync = SyncFor(call.request());
   absl::MutexLock lock(&write->mu);
   write->calls.push_back(call);
   write->syncing_here = write->sync != v1::ReplicateRequest::SYNC_NONE;
@@ -51,7 +44,8 @@ void AnswerIfDue(PendingWrite& write) {
   absl::ReleasableMutexLock lock(&write.mu);
   if (!write.answer.has_value() || write.syncing_here) return;
   v1::WriteChunkResponse answer = *write.answer;
-  answer.set_synced(answer.synced() && write.synced_here);
+  answer.set_index_synced(write.synced_here && write.synced_elsewhere);
+  answer.set_synced(answer.index_synced() && write.sync == v1::ReplicateRequest::SYNC_CHUNK);
   const std::vector<WriteCall> calls = std::exchange(write.calls, {});
   lock.Release();
   for (const WriteCall& call : calls) call.Reply(answer);
@@ -85,7 +79,6 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   const Result<Standing> standing = context_.table.Stand(group, epoch);
   if (!standing.has_value()) return call.Fail(standing.error());
   if (AnswerRetry(call, *gate)) return;
-  const bool creates_chunk = context_.store.PresentBlocks(IdOf(chunk)).value_or(0) == 0;
   if (call.deadline().Passed()) {
     return call.Fail(Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up"));
   }
@@ -96,11 +89,14 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   }
   const Status admitted = admission_.Admit(*standing, call.request(), RangeOf(call));
   if (!admitted.ok()) return call.Fail(admitted);
+  if (call.request().must_exist() && context_.LacksChunk(IdOf(chunk))) {
+    return FetchMissing(call, gate, tries);
+  }
   const std::optional<ChunkVersion> version = context_.primaries.NextVersion(group, epoch);
   if (!version.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", group));
   }
-  const PendingWritePtr write = MakePending(call, *version, creates_chunk, *gate);
+  const PendingWritePtr write = MakePending(call, *version);
   {
     absl::MutexLock lock(&write->mu);
     for (WriteTarget& target : context_.primaries.Targets(*standing->group, write->id)) {
@@ -132,13 +128,30 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   Evaluate(write, gate);
 }
 
+// A write that started the chunk afresh would turn its other blocks into zeros (rule C10).
+void WritePath::FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, int tries) {
+  context_.urgent.Submit([this, call, gate, tries] {
+    const v1::ChunkAddress& chunk = call.request().chunk();
+    const Status fetched = tries < kRepairTries
+                               ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()),
+                                                       IdOf(chunk), chunk.generation())
+                               : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
+    // The mount may have missed a truncation, and this code makes it ask before it gives up.
+    if (fetched.code() == ErrorCode::kIoError) {
+      return call.Fail(Status(ErrorCode::kChunkMissing, fetched.message()));
+    }
+    if (!fetched.ok()) return call.Fail(fetched);
+    gate->Order([this, call, gate, tries] { Turn(call, gate, tries + 1); });
+  });
+}
+
 // If this fails, the reply says that the write is not synced, and the client's Sync gets the error.
 void WritePath::SyncHere(const PendingWritePtr& write) {
   const Status status = context_.SyncAfterWrite(write->id, write->sync);
   {
     absl::MutexLock lock(&write->mu);
     write->syncing_here = false;
-    write->synced_here = status.ok() && write->sync == v1::ReplicateRequest::SYNC_CHUNK;
+    write->synced_here = status.ok();
   }
   AnswerIfDue(*write);
 }
@@ -256,10 +269,10 @@ void WritePath::End(const PendingWritePtr& write, const ChunkGatePtr& gate, cons
   if (!status.ok()) return;
   v1::WriteChunkResponse answer = context_.WriteAnswer(write->group);
   answer.set_present_blocks(gate->present_blocks);
-  answer.set_synced(others_synced);
   {
     absl::MutexLock lock(&write->mu);
     write->answer = std::move(answer);
+    write->synced_elsewhere = others_synced;
   }
   AnswerIfDue(*write);
 }

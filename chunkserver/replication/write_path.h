@@ -34,6 +34,7 @@ class WritePath {
 
  private:
   void Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries);
+  void FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, int tries);
   bool AnswerRetry(const WriteCall& call, ChunkGate& gate);
   Status WriteHere(const PendingWrite& write);
   void LocalFailed(const WriteCall& call, const ChunkGatePtr& gate, int tries,
@@ -57,7 +58,7 @@ class WritePath {
   void Resend(const ChunkGatePtr& gate, ServerId server);
   // Ends the write if it can end; finds members that have become required meanwhile.
   void Evaluate(const PendingWritePtr& write, const ChunkGatePtr& gate);
-  // `others_synced`: every other required member has the write on disk.
+  // `others_synced`: every other required member has done the sync that the write asks for.
   void End(const PendingWritePtr& write, const ChunkGatePtr& gate, const Status& status,
            bool others_synced = false);
   void SyncHere(const PendingWritePtr& write);

@@ -307,6 +307,8 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     }
     *request_.mutable_chunk() = std::move(target->address);
     request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
+    request_.set_must_exist(file_->HasChunk(index));
+    request_.set_may_create(!request_.must_exist());
     target->channel->CallAsync(
         v1::CHUNK_WRITE, request_, write_.data, Earlier(deadline_, kLongestWrite),
         [self = shared_from_this()](const Result<RawReply>& reply) {
@@ -331,12 +333,43 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   void OnSuccess(const RawReply& reply) {
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
+    if (request_.may_create() && !response.index_synced()) {
+      // Finding the primary may block, which the thread that brings replies must not.
+      return client_->pool_->Submit(
+          [self = shared_from_this(), response] { self->SyncNewChunk(response); });
+    }
+    Finish(response);
+  }
+
+  // A commit may list the chunk once this write is done, so a power cut must not take the chunk
+  // away (rule C10). A write that was sent again, or to a server of release 0.1, has not made sure.
+  void SyncNewChunk(v1::WriteChunkResponse response) {
+    const v1::ChunkAddress& chunk = request_.chunk();
+    Result<Target> target = client_->FindTarget(*file_, chunk.index(), TokenUse::kSync, deadline_);
+    if (!target.has_value()) return OnFailure(target.error());
+    v1::SyncChunksRequest sync;
+    *sync.add_chunks() = std::move(target->address);
+    sync.add_oldest_write_epochs(chunk.epoch());
+    response.set_synced(true);
+    target->channel->CallAsync(
+        v1::CHUNK_SYNC, sync, {}, Earlier(deadline_, kLongestSync),
+        [self = shared_from_this(), response](const Result<RawReply>& reply) {
+          reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
+        });
+  }
+
+  void Finish(const v1::WriteChunkResponse& response) {
     const v1::ChunkAddress& chunk = request_.chunk();
     done_(OkStatus(),
           {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
   }
 
-  void OnFailure(const Status& status) {
+  void OnFailure(Status status) {
+    if (status.code() == ErrorCode::kChunkMissing) {
+      // Either the file was truncated meanwhile, or every copy is gone.
+      const bool again = std::exchange(missed_chunk_, true);
+      status = Status(again ? ErrorCode::kIoError : ErrorCode::kStaleGeneration, status.message());
+    }
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
     const Duration pause = backoff_.Next();
     if (!IsRetryable(status) || deadline_.Left() <= pause) return done_(status, {});
@@ -356,6 +389,7 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   v1::WriteChunkRequest request_;
   BootTime began_;
   Backoff backoff_;
+  bool missed_chunk_ = false;
 };
 
 void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done) {

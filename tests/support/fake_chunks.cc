@@ -133,6 +133,16 @@ bool FakeChunks::AllSynced(uint64_t inode) const {
   });
 }
 
+void FakeChunks::IgnoreSyncsOfNewChunks() {
+  absl::MutexLock lock(&mu_);
+  syncs_index_ = false;
+}
+
+void FakeChunks::LoseChunk(uint64_t inode, uint32_t index) {
+  absl::MutexLock lock(&mu_);
+  chunks_.erase({inode, index});
+}
+
 void FakeChunks::IgnoreSyncsOfWrites() {
   absl::MutexLock lock(&mu_);
   syncs_writes_ = false;
@@ -207,6 +217,9 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   const v1::ChunkAddress& address = request.chunk();
   RETURN_IF_ERROR(CheckToken(address, address.token(), kTokenWrite));
   RETURN_IF_ERROR(Check(address, server));
+  if (request.must_exist() && !chunks_.contains({address.inode(), address.index()})) {
+    return Fail(ErrorCode::kChunkMissing, "absent");
+  }
   if (request.length() > 0) return Reshape(request);
   std::vector<uint32_t> crcs(request.crcs().begin(), request.crcs().end());
   if (Crcs(data.bytes(), request.offset()) != crcs ||
@@ -227,6 +240,7 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
   chunk.synced = request.sync() && syncs_writes_;
   response.set_synced(chunk.synced);
+  response.set_index_synced(request.may_create() && syncs_index_);
   chunk.group = address.group();
   bytes_written_ += data.size();
   ++writes_run_;
@@ -264,6 +278,7 @@ Result<v1::WriteChunkResponse> FakeChunks::Reshape(const v1::WriteChunkRequest& 
   }
   v1::WriteChunkResponse response;
   response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
+  response.set_index_synced(request.may_create() && syncs_index_);
   return response;
 }
 

@@ -35,8 +35,10 @@ class FakeChunks {
   void SetNearFull(bool near_full);
   // As servers of release 0.1 do.
   void IgnoreSyncsOfWrites();
+  void IgnoreSyncsOfNewChunks();
   uint32_t GroupOf(uint64_t inode, uint32_t index) const;  // of a chunk that was written; else 0
 
+  void LoseChunk(uint64_t inode, uint32_t index);
   void FlipByte(uint64_t inode, uint32_t index, uint32_t offset);  // without its checksum
   std::string Bytes(uint64_t inode, uint32_t index) const;         // empty: no such chunk
   uint64_t bytes_written() const;
@@ -77,6 +79,7 @@ class FakeChunks {
   std::set<uint64_t> fenced_;
   bool near_full_ = false;
   bool syncs_writes_ = true;
+  bool syncs_index_ = true;
   uint64_t bytes_written_ = 0;
   uint64_t writes_run_ = 0;
 };

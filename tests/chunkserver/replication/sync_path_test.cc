@@ -120,16 +120,6 @@ TEST_F(SyncPathTest, AWriteThatAsksForItIsDurableEverywhereWithoutAnotherFrame) 
   for (const ServerId server : {kA, kB, kC}) EXPECT_TRUE(cluster_.store(server).IsDurable(kChunk));
 }
 
-TEST_F(SyncPathTest, RuleC10OnlyTheFirstWriteOfAChunkWaitsForEveryIndex) {
-  for (const uint64_t sequence : {1u, 2u}) {
-    EXPECT_FALSE(IsSynced(cluster_.Write(kA, kChunk, 0, Block('x'), sequence)));
-    for (const ServerId server : {kA, kB, kC}) {
-      EXPECT_EQ(cluster_.store(server).sync_count(), 1);
-      EXPECT_FALSE(cluster_.store(server).IsDurable(kChunk));
-    }
-  }
-}
-
 TEST_F(SyncPathTest, AWriteThatWasSentAgainDoesNotCountAsSynced) {
   cluster_.network().LoseAnswers(kA, kB, v1::CHUNK_REPLICATE, 1);
   EXPECT_FALSE(IsSynced(WriteAndSync()));

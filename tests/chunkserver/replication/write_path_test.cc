@@ -18,8 +18,74 @@ class WritePathTest : public testing::Test {
     cluster_.SetGroup({{kA}, {kB}, {kC}}, 2);
     cluster_.WaitReady(kA);
   }
+  // Writes the second block of the chunk, as a mount does that knows whether the chunk exists.
+  AnswerPtr WriteSecondBlock(bool must_exist) {
+    const std::string bytes = Block('y');
+    v1::WriteChunkRequest request;
+    *request.mutable_chunk() = cluster_.Address(kChunk);
+    request.set_offset(kBlockSize);
+    request.set_sequence(2);
+    request.add_crcs(Crc32c(bytes.data(), bytes.size()));
+    request.set_must_exist(must_exist);
+    request.set_may_create(!must_exist);
+    return cluster_.Call(kA, v1::CHUNK_WRITE, request, Payload::CopyOf(bytes));
+  }
+  static bool SaysIndexSynced(const AnswerPtr& answer) {
+    return answer->Get().value().Parse<v1::WriteChunkResponse>().value().index_synced();
+  }
+  void WriteFirstBlockAndLoseItAt(std::initializer_list<ServerId> servers) {
+    ServeByAll();
+    ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+    for (const ServerId server : servers) ASSERT_TRUE(cluster_.store(server).Drop(kChunk).ok());
+  }
+
   ReplicationCluster cluster_;
 };
+
+TEST_F(WritePathTest, RuleC10APrimaryFetchesAChunkThatItLacksBeforeItWrites) {
+  WriteFirstBlockAndLoseItAt({kA});
+  EXPECT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kOk);
+  for (const ServerId server : {kA, kB, kC}) {
+    EXPECT_EQ(cluster_.store(server).Bytes(kChunk), Block('x') + Block('y'));
+  }
+}
+
+TEST_F(WritePathTest, RuleC10AMemberThatLacksTheChunkLeavesAndComesBackWithAllOfIt) {
+  WriteFirstBlockAndLoseItAt({kB});
+  const AnswerPtr write = WriteSecondBlock(true);
+  ASSERT_TRUE(Eventually([&] { return !cluster_.reports().empty(); }));
+  EXPECT_EQ(cluster_.reports()[0].accused(), kB.value);
+  EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
+  cluster_.SetGroup({{kA}, {kB, false}, {kC}}, 2);
+  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kB); }));
+  EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), Block('x') + Block('y'));
+}
+
+TEST_F(WritePathTest, RuleC10AChunkThatAllHaveLostIsNotStartedAfresh) {
+  WriteFirstBlockAndLoseItAt({kA, kB, kC});
+  EXPECT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kChunkMissing);
+  EXPECT_EQ(cluster_.Read(kA, kChunk, 0, kBlockSize, true)->code(), ErrorCode::kIoError);
+}
+
+TEST_F(WritePathTest, RuleC10TheFirstRunOfANewChunksWriteSyncsEveryIndex) {
+  ServeByAll();
+  EXPECT_TRUE(SaysIndexSynced(WriteSecondBlock(false)));
+  for (const ServerId server : {kA, kB, kC}) EXPECT_EQ(cluster_.store(server).sync_count(), 1);
+  EXPECT_FALSE(SaysIndexSynced(WriteSecondBlock(false)));
+}
+
+TEST_F(WritePathTest, AWriteToAChunkThatExistsSyncsNothing) {
+  WriteFirstBlockAndLoseItAt({});
+  EXPECT_FALSE(SaysIndexSynced(WriteSecondBlock(true)));
+  for (const ServerId server : {kA, kB, kC}) EXPECT_EQ(cluster_.store(server).sync_count(), 0);
+}
+
+TEST_F(WritePathTest, RuleC10AResentWriteDoesNotClaimThatEveryIndexIsSynced) {
+  ServeByAll();
+  cluster_.network().LoseAnswers(kA, kB, v1::CHUNK_REPLICATE, 1);
+  EXPECT_FALSE(SaysIndexSynced(WriteSecondBlock(false)));
+}
 
 TEST_F(WritePathTest, ReachesEveryActiveMemberBeforeItIsAnswered) {
   ServeByAll();

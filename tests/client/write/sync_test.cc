@@ -89,6 +89,28 @@ TEST_F(SyncTest, AServerThatDoesNotSyncAWriteGetsASync) {
   EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
 }
 
+TEST_F(SyncTest, RuleC10ANewChunkIsSyncedBeforeItsCommitUnlessItsWriteWas) {
+  const OpenFilePtr usual = Create("b");
+  ASSERT_TRUE(Write(usual, 0, Pattern(size_t{8} * kBlockSize)).ok());
+  ASSERT_TRUE(mount_->FlushAll(Deadline::After(std::chrono::seconds(30))).ok());
+  EXPECT_EQ(Syncs(), 0u);
+
+  cluster_.chunks().IgnoreSyncsOfNewChunks();
+  cluster_.script().Add({v1::CHUNK_SYNC, Status(ErrorCode::kUnavailable, "scripted")});
+  const OpenFilePtr file = Create("c");
+  ASSERT_TRUE(Write(file, 0, Pattern(size_t{8} * kBlockSize)).ok());
+  ASSERT_TRUE(mount_->FlushAll(Deadline::After(std::chrono::seconds(30))).ok());
+  EXPECT_EQ(Syncs(), 2u);
+  EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+}
+
+TEST_F(SyncTest, RuleC10AWriteToALostChunkFailsAndLeavesNoZerosInItsPlace) {
+  cluster_.chunks().LoseChunk(inode_.value, 0);
+  ASSERT_TRUE(Write(file_, 100, "new").ok());
+  EXPECT_EQ(mount_->Fsync(file_).code(), ErrorCode::kIoError);
+  EXPECT_EQ(cluster_.chunks().Bytes(inode_.value, 0), "");
+}
+
 TEST_F(SyncTest, SeveralOverwritesShareOneSync) {
   HoldCommits();
   ASSERT_TRUE(Write(file_, 0, "one").ok());

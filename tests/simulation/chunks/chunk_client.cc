@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/replication/wire.h"
 #include "common/crc32c.h"
 
 namespace cairn::simulation::chunks {
@@ -230,15 +231,16 @@ bool ChunkClient::Write(ChunkId id) {
   request.set_fill(fill);
   request.set_sync((world_.plan.seed + sequence_) % 5 == 0 && world_.plan.seed % 2 == 1);
   if (fills) request.set_length(length);
+  request.set_must_exist(truth_.file(id.inode).runs.contains(id.index));
+  request.set_may_create(!request.must_exist());
   // What is there stays, and what is not there reads as before.
   const bool shows = fill != v1::WriteChunkRequest::FILL_ALLOCATE;
   for (const uint32_t crc : CrcsOf(offset, data)) request.add_crcs(crc);
-  const uint64_t generation = request.chunk().generation();
   const Time begun = world_.now();
   if (shows && !HasPassed()) truth_.BeginWrite(id, offset, length, tag, session_);
   world_.trace.Line([&] {
     return fmt::format("client {} writes {:x} to chunk {} at {} + {}, generation {}", session_, tag,
-                       id, offset, length, generation);
+                       id, offset, length, request.chunk().generation());
   });
   const Result<RawReply> reply =
       Ask(v1::CHUNK_WRITE, request, Payload::CopyOf(data), [&]() -> v1::ChunkAddress& {
@@ -254,26 +256,44 @@ bool ChunkClient::Write(ChunkId id) {
                        reply.has_value() ? std::string("ok") : reply.error().ToString());
   });
   if (IsServedInVain(reply, id)) return true;
-  SimulatedFile& file = truth_.file(id.inode);
-  if (reply.has_value()) {
-    const AcknowledgedWrite write{offset, shows ? length : 0, tag, begun, world_.now()};
-    truth_.EndWrite(id, write, asked_);
-    const Epoch epoch(request.chunk().epoch());
-    if (reply->Parse<v1::WriteChunkResponse>().value().synced()) {
-      truth_.SyncedWrite(id, write);
-    } else {
-      unsynced_.try_emplace(id, Unsynced{epoch, {}}).first->second.writes.push_back(write);
-    }
-    if (file.generation == generation) file.runs.insert(id.index);
-    return true;
+  if (!reply.has_value()) {
+    CheckFailedWrite(request, reply.error());
+    return false;
   }
-  const ErrorCode code = reply.error().code();
-  const bool may_be = state_ != State::kServed || MayRetry(code) || code == ErrorCode::kNoSpace ||
-                      code == ErrorCode::kStaleGeneration ||
-                      (code == ErrorCode::kIoError && (truth_.was_lost(truth_.GroupOf(id)) ||
-                                                       damage_.MayBeUnreadable(id, asked_)));
-  if (!may_be) world_.violations.Add("write", fmt::format("chunk {}: {}", id, reply.error()));
-  return false;
+  NoteWritten(request, {offset, shows ? length : 0, tag, begun, world_.now()},
+              reply->Parse<v1::WriteChunkResponse>().value());
+  return true;
+}
+
+void ChunkClient::NoteWritten(const v1::WriteChunkRequest& request, const AcknowledgedWrite& write,
+                              const v1::WriteChunkResponse& response) {
+  const ChunkId id = IdOf(request.chunk());
+  truth_.EndWrite(id, write, asked_);
+  const Epoch epoch(request.chunk().epoch());
+  if (response.synced()) {
+    truth_.SyncedWrite(id, write);
+  } else {
+    unsynced_.try_emplace(id, Unsynced{epoch, {}}).first->second.writes.push_back(write);
+  }
+  // Like a mount, it lists only a chunk that a power cut cannot take away (rule C10).
+  if (request.may_create() && !response.index_synced() && !Sync(id)) return;
+  SimulatedFile& file = truth_.file(id.inode);
+  if (file.generation == request.chunk().generation()) file.runs.insert(id.index);
+}
+
+void ChunkClient::CheckFailedWrite(const v1::WriteChunkRequest& request, const Status& status) {
+  const ChunkId id = IdOf(request.chunk());
+  const ErrorCode code = status.code();
+  if (state_ != State::kServed || MayRetry(code) || code == ErrorCode::kNoSpace ||
+      code == ErrorCode::kStaleGeneration) {
+    return;
+  }
+  const bool is_damaged = damage_.MayBeUnreadable(id, asked_);
+  if (code == ErrorCode::kIoError && (is_damaged || truth_.was_lost(truth_.GroupOf(id)))) return;
+  // A loss of power is no excuse for a listed chunk that is missing.
+  const bool was_cut = truth_.file(id.inode).generation != request.chunk().generation();
+  if (code == ErrorCode::kChunkMissing && (is_damaged || was_cut)) return;
+  world_.violations.Add("write", fmt::format("chunk {}: {}", id, status));
 }
 
 void ChunkClient::Read(ChunkId id, uint32_t block, uint32_t blocks) {
@@ -307,7 +327,7 @@ void ChunkClient::Read(ChunkId id, uint32_t block, uint32_t blocks) {
   world_.violations.Add("C10", fmt::format("chunk {} cannot be read: {}", id, reply.error()));
 }
 
-void ChunkClient::Sync(ChunkId id) {
+bool ChunkClient::Sync(ChunkId id) {
   v1::SyncChunksRequest request;
   const Time begun = world_.now();
   request.add_chunks();
@@ -319,8 +339,9 @@ void ChunkClient::Sync(ChunkId id) {
     return *request.mutable_chunks(0) = truth_.AddressOf(id);
   };
   const Result<RawReply> reply = Ask(v1::CHUNK_SYNC, request, {}, prepare);
-  if (IsServedInVain(reply, id)) return;
+  if (IsServedInVain(reply, id)) return false;
   NoteSynced(id, begun, reply.has_value() ? OkStatus() : reply.error());
+  return reply.has_value();
 }
 
 void ChunkClient::NoteSynced(ChunkId id, Time begun, const Status& status) {

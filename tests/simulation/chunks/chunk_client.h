@@ -47,7 +47,10 @@ class ChunkClient {
   bool Write(ChunkId id);
   v1::WriteChunkRequest::Fill ChooseFill();
   void Read(ChunkId id, uint32_t block, uint32_t blocks);
-  void Sync(ChunkId id);
+  void NoteWritten(const v1::WriteChunkRequest& request, const AcknowledgedWrite& write,
+                   const v1::WriteChunkResponse& response);
+  void CheckFailedWrite(const v1::WriteChunkRequest& request, const Status& status);
+  bool Sync(ChunkId id);  // Returns whether it succeeded.
   void NoteSynced(ChunkId id, Time begun, const Status& status);
   // Repeats the call to the primary until it ends for good, or this client has no more patience.
   // `prepare` fills the request and answers its address.
