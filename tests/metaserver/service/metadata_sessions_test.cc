@@ -19,10 +19,9 @@ TEST_F(MetadataSessionsTest, ARenewedSessionLivesAndASilentOneEnds) {
   const uint64_t silent = OpenSession("silent");
   const uint64_t inode = Create("x", silent).attributes().inode();
   Unlink("x", session_);
-  clock_.Advance(timing::kSessionLife / 2);
+  RunFor(timing::kSessionLife / 2);
   EXPECT_FALSE(Renew(session_)->reclaim());
-  clock_.Advance(timing::kSessionLife / 2);
-  service_->ExpireSilentSessions();
+  RunFor(timing::kSessionLife / 2);
   EXPECT_TRUE(Renew(session_).has_value());
   EXPECT_EQ(CodeOf(Renew(silent)), Code::kUnknownSession);
   // Nobody knows what it wrote: the chunks are looked for.
@@ -52,8 +51,7 @@ TEST_F(MetadataSessionsTest, RuleL5ASilentSessionsFilesAreCutAtTheirSize) {
   const uint64_t silent = OpenSession("silent");
   const uint64_t inode = Create("x", silent).attributes().inode();
   Commit(inode, silent, 100);
-  clock_.Advance(timing::kSessionLife);
-  service_->ExpireSilentSessions();
+  RunFor(timing::kSessionLife);
   const auto entry = Lookup("x");
   EXPECT_EQ(entry->attributes().size(), 100u);
   ASSERT_EQ(entry->file().cuts_size(), 1);
@@ -99,8 +97,7 @@ TEST_F(MetadataSessionsTest, RuleL1OneThatFellSilentIsShutOutAndOneThatClosedIts
   close.set_session(closed);
   ASSERT_TRUE(Ask<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, close).has_value());
   EXPECT_EQ((*admission_->Get())->last_fence, 0u);
-  clock_.Advance(timing::kSessionLife);
-  service_->ExpireSilentSessions();
+  RunFor(timing::kSessionLife);
   const auto admission = *admission_->Get();
   ASSERT_EQ(admission->fences.size(), 1u);
   EXPECT_EQ(admission->fences[0].session(), session_);

@@ -129,8 +129,7 @@ TEST_F(MetadataTokensTest, ATokenWhoseKeyIsGoneIsNotRenewed) {
 
 TEST_F(MetadataTokensTest, RuleL1ASessionThatIsNoMoreGetsNoTokens) {
   const std::string old = Create("x", session_).token();
-  clock_.Advance(timing::kSessionLife);
-  service_->ExpireSilentSessions();
+  RunFor(timing::kSessionLife);
   EXPECT_EQ(CodeOf(Renew(session_, {old})), Code::kUnknownSession);
 }
 

@@ -100,6 +100,14 @@ class ServiceTest : public ::testing::Test {
   std::optional<v1::OrphanRecord> Orphan(uint64_t inode);
   bool Exists(uint64_t inode) { return LoadInode(*state_->View(), InodeId(inode)).has_value(); }
 
+  // Looks at the sessions every second, or the time would count as a pause of the leader.
+  void RunFor(Duration time) {
+    for (; time > Duration::zero(); time -= std::chrono::seconds(1)) {
+      clock_.Advance(std::chrono::seconds(1));
+      service_->ExpireSilentSessions();
+    }
+  }
+
   ManualClock clock_;
   std::vector<LogEntry> entries_;
   FakeClusterView cluster_;
