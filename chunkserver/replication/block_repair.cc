@@ -244,6 +244,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
     if (copied.ok()) {
       LOG_WARN("missing chunk replaced by a copy chunk={} pg={}", id, group_id);
       context_.damage.Remove(id);
+      context_.primaries.Touch(group_id, id);  // A catch-up may have found no chunk here.
       return copied;
     }
     may_exist = may_exist || copied.code() != ErrorCode::kCorruption;

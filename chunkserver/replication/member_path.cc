@@ -32,6 +32,12 @@ uint64_t EndAfter(const FileState& trim, const ChunkWrite& write) {
   return end;
 }
 
+// Returns whether a removal or a trim that the writer did not know has taken the whole chunk.
+bool IsRemoved(const ChunkGate& gate, const ChunkWrite& write) {
+  if (gate.removed_generation != 0 && gate.removed_generation >= write.file.generation) return true;
+  return gate.WasTrimmedSince(write.file.generation) && EndAfter(*gate.trim, write) == 0;
+}
+
 // The CRCs of the first `length` bytes of a write whose CRCs were checked.
 std::vector<uint32_t> CrcsOfStart(const ChunkWrite& write, size_t length) {
   const BlockRange blocks = BlocksOf(write.offset, length);
@@ -117,10 +123,8 @@ void MemberPath::ReplicateTurn(const ReplicateCall& call, const ChunkGatePtr& ga
   }
   const bool trimmed = gate->WasTrimmedSince(write.file.generation);
   if (write.version > *here) {
-    // The error makes this member leave the group, and its catch-up brings the chunk (rule C10).
-    if (call.request().write().must_exist() && standing->role != OwnRole::kSyncing &&
-        !gate->WasRemovedFor(write.file.generation) && context_.LacksChunk(write.id)) {
-      return call.Fail(Status::Error(ErrorCode::kChunkMissing, "chunk {} is missing", write.id));
+    if (call.request().must_exist() && !IsRemoved(*gate, write) && context_.LacksChunk(write.id)) {
+      return FetchAndRetry(call, gate, tries);
     }
     const Status status = trimmed ? WriteTrimmed(write, *gate->trim) : context_.store.Write(write);
     context_.HeardStore(status);
@@ -175,6 +179,39 @@ Status MemberPath::TakeVersion(const ChunkWrite& write) {
   install.group = write.group;
   install.chunk_size = here->chunk_size;
   return context_.store.InstallBlocks(install);
+}
+
+// A write that started the chunk afresh would turn its other blocks into zeros (rule C10). The
+// primary's copy has this write already, and perhaps later ones.
+void MemberPath::FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int tries) {
+  const ChunkId id = IdOf(call.request().write().chunk());
+  if (tries >= kMendTries) {
+    return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing here", id));
+  }
+  context_.urgent.Submit([this, call, gate, id, tries] {
+    // A copy fails if a later write changes the chunk meanwhile. The primary then sends this write
+    // again, and reports this member only if that goes on.
+    if (const Status fetched = FetchFromPrimary(call, gate); !fetched.ok()) {
+      return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing: {}", id, fetched));
+    }
+    gate->Order([this, call, gate, tries] { ReplicateTurn(call, gate, tries + 1); });
+  });
+}
+
+Status MemberPath::FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate) {
+  const v1::ChunkAddress& chunk = call.request().write().chunk();
+  const ChunkId id = IdOf(chunk);
+  const PgId group(chunk.group());
+  const HeldChunk held(gate, Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
+  const EpochBarrier::Pass pass(context_.barrier, group, Epoch(chunk.epoch()));
+  ASSIGN_OR_RETURN(const Standing standing, CheckPrimary(group, Epoch(chunk.epoch()), call.peer()));
+  if (IsRemoved(*gate, WriteOf(call, {})) || !context_.LacksChunk(id)) return OkStatus();
+  gate->known_version.reset();
+  gate->asked_store = false;
+  RETURN_IF_ERROR(repair_.CopyMissing(*standing.group, id, *standing.group->primary()));
+  // The primary may not have heard of a trim that has come here (rule C9).
+  return gate->trim ? context_.store.Remove(id, *gate->trim, /*whole=*/false) : OkStatus();
 }
 
 void MemberPath::MendAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int tries,

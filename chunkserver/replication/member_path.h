@@ -45,6 +45,8 @@ class MemberPath {
   // The chunk has this write, of which nothing is left.
   Status TakeVersion(const ChunkWrite& write);
   void ReplicateTurn(const ReplicateCall& call, const ChunkGatePtr& gate, int tries);
+  void FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int tries);
+  Status FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate);
   void MendAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int tries,
                     const Status& status);
   Status Install(const InstallBlocksCall& call);

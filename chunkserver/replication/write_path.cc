@@ -116,6 +116,8 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
     gate->EndWrite(*write, false);
     return LocalFailed(call, gate, tries, written);
   }
+  // A mount that had missed a truncation may have made the chunk look lost.
+  if (write->request.may_create()) context_.damage.RemoveBlocks(write->id, 0, 0);
   gate->present_blocks = context_.store.PresentBlocks(write->id).value_or(0);
   {
     absl::MutexLock lock(&mu_);

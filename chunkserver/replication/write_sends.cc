@@ -72,6 +72,7 @@ void WritePath::Send(const PendingWritePtr& write, const ChunkGatePtr& gate, Ser
   v1::ReplicateRequest request;
   *request.mutable_write() = write->request;
   request.set_sync(sync);
+  request.set_must_exist(write->request.must_exist());
   const Standing standing = context_.table.Current(write->group);
   request.mutable_write()->mutable_chunk()->set_epoch(standing.group->epoch.value);
   request.set_version_epoch(write->version.epoch.value);

@@ -156,6 +156,12 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
   return target;
 }
 
+bool ChunkClient::RefetchFile(ChunkFile& file, Deadline deadline) {
+  const auto entry = metadata_->FetchOpenFile(file.id(), file.session(), deadline);
+  if (entry.has_value()) file.Learn(*entry);
+  return entry.has_value();
+}
+
 void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline) {
   deadline = Earlier(deadline, kLongestRefresh);
   const ErrorCode code = failure.status.code();
@@ -166,8 +172,7 @@ void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
     return RenewTokens(*metadata_, file, failure.began, deadline);
   }
   if (code == ErrorCode::kStaleGeneration) {
-    const auto entry = metadata_->FetchOpenFile(file.id(), file.session(), deadline);
-    if (entry.has_value()) file.Learn(*entry);
+    RefetchFile(file, deadline);
     return;
   }
   const Status fetched = map_->Refresh(failure.failed, file.layout(), deadline);
@@ -307,7 +312,8 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     }
     *request_.mutable_chunk() = std::move(target->address);
     request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
-    request_.set_must_exist(file_->HasChunk(index));
+    request_.set_must_exist(file_->HasChunk(index) ||
+                            write_.chunk_made_in == request_.chunk().generation());
     request_.set_may_create(!request_.must_exist());
     target->channel->CallAsync(
         v1::CHUNK_WRITE, request_, write_.data, Earlier(deadline_, kLongestWrite),
@@ -345,14 +351,17 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   // away (rule C10). A write that was sent again, or to a server of release 0.1, has not made sure.
   void SyncNewChunk(v1::WriteChunkResponse response) {
     const v1::ChunkAddress& chunk = request_.chunk();
-    Result<Target> target = client_->FindTarget(*file_, chunk.index(), TokenUse::kSync, deadline_);
+    if (file_->HasChunk(chunk.index())) return Finish(response);  // Another write has done it.
+    // The write has succeeded, so the time that it took does not count against the sync.
+    const Deadline deadline = Deadline::After(kLongestSync);
+    Result<Target> target = client_->FindTarget(*file_, chunk.index(), TokenUse::kSync, deadline);
     if (!target.has_value()) return OnFailure(target.error());
     v1::SyncChunksRequest sync;
     *sync.add_chunks() = std::move(target->address);
     sync.add_oldest_write_epochs(chunk.epoch());
     response.set_synced(true);
     target->channel->CallAsync(
-        v1::CHUNK_SYNC, sync, {}, Earlier(deadline_, kLongestSync),
+        v1::CHUNK_SYNC, sync, {}, deadline,
         [self = shared_from_this(), response](const Result<RawReply>& reply) {
           reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
         });
@@ -364,12 +373,23 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
           {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
   }
 
-  void OnFailure(Status status) {
-    if (status.code() == ErrorCode::kChunkMissing) {
-      // Either the file was truncated meanwhile, or every copy is gone.
-      const bool again = std::exchange(missed_chunk_, true);
-      status = Status(again ? ErrorCode::kIoError : ErrorCode::kStaleGeneration, status.message());
+  // Either the file was truncated meanwhile, or every copy is gone. Only the leader can tell.
+  void OnChunkMissing(const Status& status) {
+    const uint64_t generation = request_.chunk().generation();
+    const Duration pause = backoff_.Next();
+    if (confirmed_generation_ == generation || deadline_.Left() <= pause) {
+      return done_(Status(ErrorCode::kIoError, status.message()), {});
     }
+    client_->pool_->RunAfter(pause, [self = shared_from_this(), generation] {
+      if (self->client_->RefetchFile(*self->file_, Earlier(self->deadline_, kLongestRefresh))) {
+        self->confirmed_generation_ = generation;
+      }
+      self->Send();
+    });
+  }
+
+  void OnFailure(const Status& status) {
+    if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
     const Duration pause = backoff_.Next();
     if (!IsRetryable(status) || deadline_.Left() <= pause) return done_(status, {});
@@ -389,7 +409,7 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   v1::WriteChunkRequest request_;
   BootTime began_;
   Backoff backoff_;
-  bool missed_chunk_ = false;
+  std::optional<uint64_t> confirmed_generation_;  // The leader was asked after a miss in it.
 };
 
 void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done) {

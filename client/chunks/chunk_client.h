@@ -32,6 +32,8 @@ struct ChunkWrite {
   // If the file was cut after this generation, the write fails with kStaleGeneration.
   std::optional<uint64_t> only_generation{};
   bool sync = false;  // The servers are asked to sync it before they reply.
+  // An earlier write of this generation has made the chunk, which the file may not know yet.
+  std::optional<uint64_t> chunk_made_in{};
 
   static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }
 };
@@ -100,6 +102,8 @@ class ChunkClient {
   };
 
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  // Returns whether the leader has answered. It blocks.
+  bool RefetchFile(ChunkFile& file, Deadline deadline);
   // Fetches what the failure shows to be outdated: the map, the cuts or the tokens. It may block.
   void PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline);
   Result<Payload> ReadOnce(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,

@@ -11,12 +11,15 @@ namespace cairn::client {
 namespace {
 
 constexpr size_t kFramesAtOnce = 8;
-constexpr Duration kSlack = std::chrono::seconds(5);
+// The sync of a new chunk may follow a write for up to 15 s.
+constexpr Duration kSlack = std::chrono::seconds(20);
 
 struct FramesInFlight {
   absl::Mutex mu;
   size_t count ABSL_GUARDED_BY(mu) = 0;
   RangeOutcome outcome ABSL_GUARDED_BY(mu);
+  // The chunk of the latest answered frame, and the file's generation in that answer.
+  std::optional<std::pair<uint64_t, uint64_t>> made ABSL_GUARDED_BY(mu);
 
   void Fail(uint64_t offset, const Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     if (offset >= outcome.failed_at) return;
@@ -28,8 +31,11 @@ struct FramesInFlight {
 void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Status& status,
              const WriteAck& ack) {
   UncommittedWrites written;
-  if (status.ok() && !ack.needs_reservation) written = file.OnDirectWriteAck(offset, ack);
+  const bool is_stored = status.ok() && !ack.needs_reservation;
+  if (is_stored) written = file.OnDirectWriteAck(offset, ack);
+  const uint64_t chunk = offset / file.chunk_size();
   absl::MutexLock lock(&all.mu);
+  if (is_stored) all.made = {chunk, ack.generation};
   --all.count;
   all.outcome.written.Add(written);
   all.outcome.needs_reservation |= ack.needs_reservation;
@@ -54,6 +60,7 @@ RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
                         const std::function<Result<std::optional<ChunkWrite>>()>& next,
                         Duration timeout) {
   const auto all = std::make_shared<FramesInFlight>();
+  const uint32_t chunk_size = file.chunk_size();
   uint64_t given_to = 0;
   for (;;) {
     Result<std::optional<ChunkWrite>> frame = next();
@@ -63,8 +70,11 @@ RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
     if (!may_send) all->Fail(given_to, Status(ErrorCode::kDeadlineExceeded, "frames are stalled"));
     if (!all->outcome.status.ok() || !frame->has_value()) break;
     ++all->count;
-    lock.Release();
     const uint64_t offset = (*frame)->offset;
+    if (all->made && all->made->first == offset / chunk_size) {
+      (*frame)->chunk_made_in = all->made->second;
+    }
+    lock.Release();
     given_to = offset + (*frame)->length;
     chunks.Write(file.Shared(), **std::move(frame), Deadline::After(timeout),
                  [all, &file, offset](const Status& status, const WriteAck& ack) {

@@ -50,16 +50,31 @@ TEST_F(WritePathTest, RuleC10APrimaryFetchesAChunkThatItLacksBeforeItWrites) {
   }
 }
 
-TEST_F(WritePathTest, RuleC10AMemberThatLacksTheChunkLeavesAndComesBackWithAllOfIt) {
+TEST_F(WritePathTest, RuleC10AMemberFetchesAChunkThatItLacksAndStays) {
   WriteFirstBlockAndLoseItAt({kB});
-  const AnswerPtr write = WriteSecondBlock(true);
-  ASSERT_TRUE(Eventually([&] { return !cluster_.reports().empty(); }));
-  EXPECT_EQ(cluster_.reports()[0].accused(), kB.value);
-  EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
+  EXPECT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), Block('x') + Block('y'));
+  EXPECT_TRUE(cluster_.reports().empty());
+}
+
+TEST_F(WritePathTest, RuleC10AMemberInCatchUpGetsAllOfAChunkThatThePrimaryHadLost) {
+  WriteFirstBlockAndLoseItAt({});
+  cluster_.HoldSynced(true);
   cluster_.SetGroup({{kA}, {kB, false}, {kC}}, 2);
-  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).IsDurable(kChunk); }));
+  for (const ServerId server : {kA, kB}) ASSERT_TRUE(cluster_.store(server).Drop(kChunk).ok());
+  EXPECT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kOk);
+  cluster_.HoldSynced(false);
   ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kB); }));
   EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), Block('x') + Block('y'));
+}
+
+TEST_F(WritePathTest, AChunkThatIsMadeAfterAMissIsNotListedAsLost) {
+  ServeByAll();
+  ASSERT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kChunkMissing);
+  EXPECT_EQ(cluster_.replica(kA).damage().List().size(), 1u);
+  ASSERT_EQ(WriteSecondBlock(false)->code(), ErrorCode::kOk);
+  EXPECT_TRUE(cluster_.replica(kA).damage().List().empty());
 }
 
 TEST_F(WritePathTest, RuleC10AChunkThatAllHaveLostIsNotStartedAfresh) {
