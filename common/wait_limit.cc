@@ -22,8 +22,13 @@ using absl::synchronization_internal::KernelTimeout;
 using absl::synchronization_internal::Waiter;
 
 // CLOCK_MONOTONIC stands still while the machine sleeps, deadlines do not: they are looked at again
-// after this.
+// after this. So that idle threads do not wake every second, a long wait may instead end late by a
+// sixtieth of its length, and at most by a minute.
 constexpr Duration kLongestSleep = std::chrono::seconds(1);
+
+Duration SleepLimitFor(Duration wait) {
+  return std::clamp<Duration>(wait / 60, kLongestSleep, std::chrono::minutes(1));
+}
 
 thread_local const Deadline* limit_of_wait = nullptr;
 
@@ -81,7 +86,8 @@ extern "C" __attribute__((visibility("default"))) bool ABSL_INTERNAL_C_SYMBOL(
   }
   const cairn::Deadline end = cairn::EndOf(timeout);
   while (!cairn::Take(count)) {
-    const cairn::Duration left = std::min(end.Left(), cairn::kLongestSleep);
+    const cairn::Duration all = end.Left();
+    const cairn::Duration left = std::min(all, cairn::SleepLimitFor(all));
     if (left == cairn::Duration::zero()) return false;
     const timespec at_most{left.count() / 1'000'000'000, left.count() % 1'000'000'000};
     cairn::SleepWhileZero(count, &at_most);

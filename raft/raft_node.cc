@@ -11,6 +11,8 @@ namespace cairn {
 
 namespace {
 constexpr Duration kTick = std::chrono::milliseconds(20);
+// After this time without a write or a commit, the ticker sleeps until the core needs it.
+constexpr Duration kIdleAfter = std::chrono::seconds(1);
 // A request that the core has not answered by then never will be.
 constexpr Duration kRequestLife = std::chrono::seconds(60);
 // A snapshot that was not asked for during so long is let go: it keeps old rows from being freed.
@@ -47,6 +49,9 @@ void RaftNode::Tick() {
     core_->Tick(Now());
     work = Collect();
     StartApplying();
+    is_idle_ = Now() - last_busy_ > kIdleAfter && to_apply_.empty();
+    const Duration quiet = is_idle_ ? core_->QuietUntil(Now()) - Now() : Duration::zero();
+    ticker_.SetPeriod(std::max(kTick, quiet));
     if (Now() - idle_dropped_ > kSnapshotLife) {
       idle_dropped_ = Now();
       house_.Submit([this] { sender_.DropIdle(); });
@@ -190,6 +195,10 @@ Result<std::vector<LogEntry>> RaftNode::ReadEntries(LogIndex from, size_t max_by
 RaftNode::Work RaftNode::Collect() {
   Work work;
   for (raft::Ready ready = core_->TakeReady(); !ready.empty(); ready = core_->TakeReady()) {
+    if (ready.write || !ready.committed.empty()) {
+      last_busy_ = Now();
+      if (std::exchange(is_idle_, false)) ticker_.Wake();
+    }
     if (ready.write) {
       disk_.Submit([this, batch = *std::move(ready.write)] { Write(batch); });
     }

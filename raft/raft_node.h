@@ -220,6 +220,8 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   std::atomic<uint64_t> applied_{0};
   SnapshotSender sender_;  // confined to the snapshot thread
   raft::Time idle_dropped_ ABSL_GUARDED_BY(mu_){};
+  raft::Time last_busy_ ABSL_GUARDED_BY(mu_){};
+  bool is_idle_ ABSL_GUARDED_BY(mu_) = false;
 
   ThreadPool disk_{"raft-disk"};
   ThreadPool apply_{"raft-apply"};

@@ -75,11 +75,13 @@ void PrimaryGroups::WhenReady(PgId group, Deadline deadline, std::function<void(
   next(status);
 }
 
-void PrimaryGroups::ExpireWaiters() {
+bool PrimaryGroups::ExpireWaiters() {
+  bool may_wait = false;
   std::vector<std::pair<PgId, Waiter>> late;
   {
     absl::MutexLock lock(&mu_);
     for (auto& [id, state] : groups_) {
+      may_wait = may_wait || !state.ready();
       for (Waiter& waiter : state.waiters) {
         if (waiter.deadline.Passed()) late.emplace_back(id, std::move(waiter));
       }
@@ -92,6 +94,7 @@ void PrimaryGroups::ExpireWaiters() {
     waiter.next(Status::Error(ErrorCode::kUnavailable,
                               "group {} is still comparing its copies after a change", id));
   }
+  return may_wait;
 }
 
 std::optional<ChunkVersion> PrimaryGroups::NextVersion(PgId group, Epoch epoch) {

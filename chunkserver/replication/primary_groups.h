@@ -50,7 +50,8 @@ class PrimaryGroups {
   // Runs `next` when the group is ready, with kStaleEpoch when this server is its primary no more,
   // with kUnavailable at the first ExpireWaiters() after the deadline.
   void WhenReady(PgId group, Deadline deadline, std::function<void(Status)> next);
-  void ExpireWaiters();
+  // Returns whether any group is not ready.
+  bool ExpireWaiters();
 
   // Greater than all before it in this group, by any primary. Nothing when the group is not ready.
   std::optional<ChunkVersion> NextVersion(PgId group, Epoch epoch);

@@ -6,6 +6,7 @@ namespace cairn {
 namespace {
 constexpr Duration kSealEvery = std::chrono::seconds(5);
 constexpr Duration kExpireEvery = std::chrono::milliseconds(50);
+constexpr Duration kIdleExpireEvery = std::chrono::milliseconds(500);
 }  // namespace
 
 Replica::Replica(ChunkStore& store, GroupTable& table, Peers& peers, ClusterReports& reports,
@@ -43,8 +44,8 @@ void Replica::SealIdle() {
 }
 
 void Replica::ExpireWaiters() {
-  context_.primaries.ExpireWaiters();
-  context_.urgent.RunAfter(kExpireEvery, [this] { ExpireWaiters(); });
+  const bool may_wait = context_.primaries.ExpireWaiters();
+  context_.urgent.RunAfter(may_wait ? kExpireEvery : kIdleExpireEvery, [this] { ExpireWaiters(); });
 }
 
 }  // namespace cairn

@@ -18,6 +18,7 @@ namespace cairn {
 namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(100);
+constexpr Duration kFollowerLooksEvery = std::chrono::milliseconds(400);  // for whether it leads
 constexpr Duration kMovesEvery = std::chrono::milliseconds(200);
 constexpr size_t kMaxUpdatesPerCommand = 1000;
 
@@ -44,6 +45,7 @@ MemberMonitor::~MemberMonitor() {
 
 void MemberMonitor::Start() {
   thread_.Start("member-monitor", kLookEvery, [this] {
+    thread_.SetPeriod(state_.Serves() ? kLookEvery : kFollowerLooksEvery);
     const Status status = Tick();
     if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
   });

@@ -131,6 +131,17 @@ void Core::Tick(Time now) {
   if (MayCampaign(now)) Campaign(/*pre=*/!IsAlone(), /*transfer=*/false, now);
 }
 
+Time Core::QuietUntil(Time now) const {
+  if (write_ || write_blocked_) return now;
+  const Leader* leader = std::get_if<Leader>(&role_);
+  // A message may reset the election timer meanwhile, but to no earlier time than this.
+  if (leader == nullptr) return std::min(election_at_, now + options_.election_min);
+  for (const auto& [id, peer] : leader->peers) {
+    if (peer.match != log_.last_index() || peer.snapshot) return now;
+  }
+  return leader->transfer ? now : leader->next_heartbeat;
+}
+
 void Core::SetHardState(Term term, ServerId vote) {
   const HardState next{term, vote};
   if (next == hard_state_) return;

@@ -76,8 +76,10 @@ class Core {
 
   // A message came in. What cannot be, or comes from an earlier life, is dropped.
   void Step(const Message& message, Time now);
-  // Time has passed. Call it at least every heartbeat / 4.
+  // Time has passed. Call it at least every heartbeat / 4, or at QuietUntil().
   void Tick(Time now);
+  // Tick() has nothing to do before this time, unless there is a write or a commit meanwhile.
+  Time QuietUntil(Time now) const;
   // A new entry. kNotLeader; kBusy: too much is uncommitted, or leadership is being handed over.
   Result<LogIndex> Propose(std::string command, Time now);
   // A read that must see everything that was committed before now (ReadIndex, Raft 6.4).
