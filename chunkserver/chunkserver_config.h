@@ -22,6 +22,8 @@ struct ChunkserverConfig {
   std::string rack;                  // rack: servers of one rack may fail together; may be empty
   TlsFiles tls;                      // [tls] ca, certificate, key
   LogOptions log;                    // [log] file, level
+  Address http_listen;      // http_listen; empty: off
+  std::string description;  // all of the above, for `cairn debug bundle`
 };
 
 // kInvalidArgument names `name`, line and column. The keys are in common/config_keys.cc.

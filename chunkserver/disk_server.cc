@@ -18,6 +18,8 @@
 #include "common/cluster_version.h"
 #include "common/data_directory.h"
 #include "common/logging.h"
+#include "common/printable.h"
+#include "monitoring/metered_dispatcher.h"
 #include "rpc/channel_pool.h"
 #include "rpc/hello.h"
 
@@ -38,11 +40,14 @@ class LocalDisk final : public DiskServer {
 
   Status Open();
   const std::string& directory() const override { return path_; }
-  const Dispatcher& dispatcher() const override { return dispatcher_; }
+  const Dispatcher& dispatcher() const override {
+    return around_.call_metrics != nullptr ? metered_ : dispatcher_;
+  }
   v1::Hello MakeHello() const override;
   LocalGrants* local_grants() const override { return grants_.get(); }
   ServerId id() const override { return directory_->identity().server; }
   bool HasLease() const override { return table_.CheckLease().ok(); }
+  void Collect(Scrape& scrape) const override;
   bool refused() const override { return refused_; }
   void Start() override;
   void Join(DiskJoin join) override;
@@ -70,6 +75,7 @@ class LocalDisk final : public DiskServer {
 
   const std::string path_;
   const DiskSurroundings around_;
+  ActivityCounter activity_{*around_.clock};
   std::atomic<bool> refused_{false};
   std::atomic<bool> format_warned_{false};
   absl::Mutex failure_mu_;  // a leaf
@@ -90,6 +96,7 @@ class LocalDisk final : public DiskServer {
   std::unique_ptr<TokenGate> gate_;
   std::unique_ptr<LocalGrants> grants_;
   Dispatcher dispatcher_;
+  Dispatcher metered_;
 };
 
 // Before this start is known to anybody: who mapped the page of an earlier one must not believe it
@@ -247,7 +254,22 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   vitals.set_token_key_known(gate_->key_known());
   vitals.set_max_cluster_version(kMaxClusterVersion);
   AddGroups(vitals);
+  *vitals.mutable_activity() = activity_.Report();
   return vitals;
+}
+
+void LocalDisk::Collect(Scrape& scrape) const {
+  const MetricLabels disk{{"disk", fmt::format("{}", id())}, {"directory", Printable(path_)}};
+  const auto count = [&](const char* name, const char* help, uint64_t value) {
+    scrape.AddCounter(name, help, static_cast<double>(value), disk);
+  };
+  const v1::ActivityCounts activity = activity_.Total();
+  scrape.AddGauge("cairn_disk_serving", "1 if the disk has a lease.", HasLease() ? 1 : 0, disk);
+  count("cairn_disk_read_bytes_total", "Bytes that the disk has sent.", activity.read_bytes());
+  count("cairn_disk_written_bytes_total", "Bytes that the disk has received.",
+        activity.written_bytes());
+  count("cairn_disk_checksum_errors_total", "Blocks that did not match their checksum.",
+        store_->Counters().checksum_errors);
 }
 
 bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
@@ -310,6 +332,10 @@ void LocalDisk::MakeReplication() {
   }
   RegisterChunkService(dispatcher_, *replica_, *gate_);
   RegisterFaultService(dispatcher_, *around_.faults);
+  if (around_.diagnostics != nullptr) around_.diagnostics->Register(dispatcher_);
+  if (around_.call_metrics != nullptr) {
+    metered_ = MakeMeteredDispatcher(dispatcher_, *around_.call_metrics, &activity_);
+  }
 }
 
 Status LocalDisk::Open() {

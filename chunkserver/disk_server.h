@@ -15,6 +15,8 @@
 #include "common/fault_plan.h"
 #include "common/file.h"
 #include "common/status.h"
+#include "monitoring/diagnostics.h"
+#include "monitoring/metrics.h"
 #include "rpc/dispatcher.h"
 #include "rpc/tls.h"
 
@@ -30,6 +32,8 @@ struct DiskSurroundings {
   FaultPlan* faults = nullptr;
   std::shared_ptr<const TlsContext> tls;
   MetaserverCaller* metaserver = nullptr;
+  OperationMetrics* call_metrics = nullptr;  // null: calls are not measured
+  Diagnostics* diagnostics = nullptr;        // may be null
 };
 
 // How a disk joins. Both functions run on a thread of the disk, must be quick and not call back.
@@ -62,6 +66,7 @@ class DiskServer {
   virtual ServerId id() const = 0;
   // The cluster has confirmed a recent heartbeat, so the disk may serve.
   virtual bool HasLease() const { return false; }
+  virtual void Collect(Scrape&) const {}
   // The cluster wants it no more.
   virtual bool refused() const = 0;
 

@@ -52,6 +52,10 @@ Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
               peer.wanted_server(), here.empty() ? "nobody of the cluster" : here);
 }
 
+void DiskSet::Collect(Scrape& scrape) const {
+  for (const auto& disk : disks_) disk->Collect(scrape);
+}
+
 size_t DiskSet::CountServing() const {
   return static_cast<size_t>(std::count_if(disks_.begin(), disks_.end(),
                                            [](const auto& disk) { return disk->HasLease(); }));

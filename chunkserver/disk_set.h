@@ -23,6 +23,7 @@ class DiskSet {
   size_t size() const { return disks_.size(); }
   // How many of them hold a lease.
   size_t CountServing() const;
+  void Collect(Scrape& scrape) const;
 
   // The disk that the peer wants, in a lane of its own; never another one: kUnavailable says who is
   // here instead. A tool that does not say gets the first; with several disks nobody else does.

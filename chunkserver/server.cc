@@ -10,6 +10,7 @@
 #include "common/fault_plan.h"
 #include "common/faulty_file.h"
 #include "common/logging.h"
+#include "monitoring/metered_dispatcher.h"
 #include "rpc/dial.h"
 #include "rpc/local_page_layout.h"
 #include "rpc/missing_certificate.h"
@@ -75,6 +76,7 @@ class LocalChunkserver final : public Chunkserver {
   Status Stop() override;
 
  private:
+  Probes MakeProbes();
   Status OpenDisks();
   Status Listen();
   void OpenDoor();
@@ -87,14 +89,30 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<FileSystem> files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
+  const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
+  Diagnostics diagnostics_{config_.description, config_.log.level, MakeProbes()};
   std::unique_ptr<DiskSet> disks_;
   std::unique_ptr<FrameServer> server_;
   std::unique_ptr<LocalDoor> door_;
+  std::unique_ptr<HttpServer> http_;
 };
+
+Probes LocalChunkserver::MakeProbes() {
+  const auto collect = [this](Scrape& scrape) {
+    scrape.Add(*call_metrics_);
+    disks_->Collect(scrape);
+  };
+  const auto ready = [this] {
+    if (disks_->CountServing() > 0) return OkStatus();
+    return Status(ErrorCode::kUnavailable, "no disk is in service");
+  };
+  return {collect, ready};
+}
 
 // What is wrong with one disk is no reason to keep back what the others hold.
 Status LocalChunkserver::OpenDisks() {
-  const DiskSurroundings around{&config_, files_.get(), &clock_, &faults_, tls_, metaserver_.get()};
+  const DiskSurroundings around{&config_, files_.get(), &clock_, &faults_, tls_,
+                                metaserver_.get(), call_metrics_.get(), &diagnostics_};
   std::vector<std::unique_ptr<DiskServer>> disks;
   Status first;
   for (const std::string& directory : config_.directories) {
@@ -153,6 +171,7 @@ Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   OpenDoor();
+  http_ = HttpServer::StartIfPossible(config_.http_listen, ProbeRoutes(MakeProbes()));
   disks_->Join(FramesEndpoint(), std::move(refused));
   WarnOfUnknownNames(config_);
   const Address address{config_.listen.host, server_->port(), ""};
@@ -170,6 +189,8 @@ ServiceReport LocalChunkserver::Report() const {
 
 void LocalChunkserver::StopServing() {
   if (disks_ == nullptr) return;  // never started
+  http_.reset();
+  diagnostics_.Stop();
   disks_->Leave();
   door_.reset();
   if (server_ != nullptr) server_->Stop();

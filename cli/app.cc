@@ -45,6 +45,16 @@ void AddMountsVerbs(CLI::App& app, Action& chosen) {
   AddLockBreakVerb(lock, chosen);
 }
 
+void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
+  AddBenchVerb(app, chosen);
+  CLI::App& log = *app.add_subcommand("log", "What servers log");
+  log.require_subcommand(1);
+  AddLogLevelVerb(log, chosen);
+  CLI::App& debug = *app.add_subcommand("debug", "Material for a bug report");
+  debug.require_subcommand(1);
+  AddDebugBundleVerb(debug, chosen);
+}
+
 void AddVerbs(CLI::App& app, Action& chosen) {
   app.require_subcommand(1);
   CLI::App& dev = *app.add_subcommand("dev", "A cluster of separate processes on this machine");
@@ -61,6 +71,8 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);
+  AddDuVerb(app, chosen);
+  AddTopVerb(app, chosen);
   AddWhereVerb(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
@@ -94,6 +106,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   CLI::App& cluster = *app.add_subcommand("cluster", "The birth of a cluster");
   cluster.require_subcommand(1);
   AddClusterInitVerb(cluster, chosen);
+  AddDiagnosisVerbs(app, chosen);
   AddVersionVerb(app, chosen);
   AddManualVerb(app, chosen);
   AddCompletionVerb(app, chosen);

@@ -35,6 +35,8 @@ std::vector<Endpoint> Endpoints(const DevCluster& cluster) {
   for (const DevMember& client : cluster.Clients()) {
     endpoints.push_back({client.name(), "mounted on " + cluster.MountPoint(client)});
   }
+  const uint16_t dashboard = shape.http_ports.at("meta1");
+  endpoints.push_back({"dashboard", fmt::format("http://127.0.0.1:{}", dashboard)});
   endpoints.push_back({"logs", cluster.directory() + "/log"});
   return endpoints;
 }
@@ -63,6 +65,9 @@ Result<ExitCode> Up(const UpOptions& options, const Console& console) {
   RETURN_IF_ERROR(PosixFiles().MakeDirectory(directory));
   ASSIGN_OR_RETURN(const auto lock, LockDevDirectory(directory));
   ASSIGN_OR_RETURN(DevCluster cluster, DevCluster::OpenOrCreate(directory, options.flags));
+  Shape shape = cluster.shape();
+  RETURN_IF_ERROR(AddHttpPorts(shape));
+  if (shape.http_ports != cluster.shape().http_ports) RETURN_IF_ERROR(cluster.SaveShape(shape));
   RETURN_IF_ERROR(WriteServerFiles(cluster));
   for (const DevMember& server : cluster.Servers()) RETURN_IF_ERROR(StartServer(cluster, server));
   RETURN_IF_ERROR(AwaitCluster(cluster, deadline, [&](const std::string& text) {

@@ -59,7 +59,7 @@ std::string DrainText(const DiskTarget& target, const DrainLook& look) {
   if (!look.known) return target.name() + ": no leader answers";
   std::string text = fmt::format("{}: {} groups left on it", target.name(), look.groups);
   const v1::RepairRecord& repair = look.repair.repair();
-  if (IsUnderWay(repair)) text += "; " + PaceText(repair);
+  if (IsUnderWay(repair)) text += "; " + ProgressBar(repair) + ", " + PaceText(repair);
   const std::string why = WhyNothingMoves(look.repair);
   return why.empty() ? text : text + "; nothing moves: " + why;
 }

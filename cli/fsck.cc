@@ -4,7 +4,7 @@
 
 #include "cli/admin_client.h"
 #include "cli/interruption.h"
-#include "cli/progress_line.h"
+#include "cli/progress_report.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -100,12 +100,23 @@ ExitCode ExitOf(const v1::CheckChunksResponse& all) {
   return wrong ? ExitCode::kPartial : ExitCode::kOk;
 }
 
+// Returns 0 if the leader does not tell.
+uint64_t FetchStoredCopies(AdminClient& client) {
+  v1::Overview overview;
+  (void)client.CallLeader("GetOverview", v1::GetOverviewRequest(), overview,
+                          Deadline::After(kAskTime));
+  uint64_t copies = 0;
+  for (const auto& cell : overview.redundancy()) copies += cell.chunks() * cell.present();
+  return copies;
+}
+
 // All pages; what is found is in `all` also when something comes in between.
 Status CheckAll(AdminClient& client, const FsckOptions& options, const Console& console,
                 v1::CheckChunksResponse& all) {
   const Interruption interruption;
   const SystemClock clock;
-  ProgressLine progress(console, clock, console.colour);
+  ProgressReport progress(console, clock, options.cluster.json);
+  std::optional<uint64_t> total;
   v1::CheckChunksRequest request;
   request.set_repair(options.repair);
   while (true) {
@@ -118,10 +129,8 @@ Status CheckAll(AdminClient& client, const FsckOptions& options, const Console& 
       return Status(ErrorCode::kInternal, "the metaserver does not get any further");
     }
     request.set_after_inode(page.next_inode());
-    if (!options.cluster.json) {
-      progress.Show(fmt::format("{}, up to inode {}; {} findings", Seen(all), page.next_inode(),
-                                all.findings_size()));
-    }
+    if (!total) total = FetchStoredCopies(client);
+    progress.Show({"checking", "copies", all.chunks_seen(), *total});
     if (interruption.Rest(Duration::zero())) {
       return Status::Error(ErrorCode::kCancelled, "interrupted after inode {}", page.next_inode());
     }

@@ -2,6 +2,7 @@
 
 #include "cli/admin_client.h"
 #include "cli/survey.h"
+#include "cli/progress_report.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -35,26 +36,6 @@ Result<v1::MetaserverAddress> ParseMetaserver(const AddOptions& options) {
   return address;
 }
 
-// One line that is written over; only where somebody looks on.
-class Progress {
- public:
-  explicit Progress(const Console& console) : console_(console) {}
-  ~Progress() {
-    if (shown_) console_.err << "\r\x1b[K" << std::flush;
-  }
-  void Show(const v1::AddMetaserverResponse& step) {
-    if (!console_.colour) return;
-    shown_ = true;
-    console_.err << fmt::format("\r\x1b[Kmetaserver {}: {}, {} entries behind", step.server(),
-                                step.part(), step.entries_behind())
-                 << std::flush;
-  }
-
- private:
-  const Console& console_;
-  bool shown_ = false;
-};
-
 // The group meets it by its frames. A wrong gRPC address would be on every disk before anybody
 // noticed.
 Status CheckGrpcAnswers(AdminClient& client, const v1::MetaserverAddress& address) {
@@ -71,8 +52,8 @@ Status CheckGrpcAnswers(AdminClient& client, const v1::MetaserverAddress& addres
 // Each call takes the step that is due.
 Result<v1::AddMetaserverResponse> AddStepByStep(AdminClient& client,
                                                 const v1::AddMetaserverRequest& request,
-                                                Deadline deadline, const Console& console) {
-  Progress progress(console);
+                                                Deadline deadline, ProgressReport& progress) {
+  uint64_t most_behind = 0;
   v1::AddMetaserverResponse step;
   for (;;) {
     const Status status = client.CallLeader("AddMetaserver", request, step, deadline);
@@ -83,7 +64,8 @@ Result<v1::AddMetaserverResponse> AddStepByStep(AdminClient& client,
     }
     RETURN_IF_ERROR(status);
     if (step.part() == "voter") return step;
-    progress.Show(step);
+    most_behind = std::max(most_behind, step.entries_behind());
+    progress.Show({"catching up", "entries", most_behind - step.entries_behind(), most_behind});
     if (deadline.Left() <= kRest) break;
     std::this_thread::sleep_for(kRest);
   }
@@ -100,8 +82,11 @@ Result<ExitCode> Add(const AddOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
   RETURN_IF_ERROR(CheckGrpcAnswers(client, request.address()));
   const Deadline deadline = Deadline::After(std::chrono::seconds(options.timeout_s));
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
   ASSIGN_OR_RETURN(const v1::AddMetaserverResponse added,
-                   AddStepByStep(client, request, deadline, console));
+                   AddStepByStep(client, request, deadline, progress));
+  progress.Clear();
   if (options.cluster.json) {
     console.out << ToJson(added) << "\n";
   } else {

@@ -12,7 +12,7 @@ namespace cairn {
 
 class ProgressLine {
  public:
-  static constexpr Duration kQuietTime = std::chrono::seconds(5);
+  static constexpr Duration kQuietTime = std::chrono::seconds(10);
 
   ProgressLine(const Console& console, const Clock& clock, bool rewrite)
       : console_(console), clock_(clock), rewrite_(rewrite) {}

@@ -7,13 +7,12 @@
 
 #include "absl/strings/str_join.h"
 #include "cli/output.h"
+#include "cli/progress_report.h"
 #include "cli/quantities.h"
 
 namespace cairn {
 
 namespace {
-constexpr uint64_t kBarWidth = 20;
-
 uint64_t Percent(uint64_t done, uint64_t total) {
   if (total == 0) return 0;
   return static_cast<uint64_t>(100.0 * static_cast<double>(std::min(done, total)) /
@@ -69,10 +68,7 @@ std::string TimeLeft(uint64_t seconds) {
 }
 
 std::string ProgressBar(const v1::RepairRecord& repair) {
-  const uint64_t percent = RepairPercent(repair);
-  const uint64_t full = percent * kBarWidth / 100;
-  return fmt::format("[{}{}] {} %", std::string(full, '#'), std::string(kBarWidth - full, '-'),
-                     percent);
+  return PercentBar(RepairPercent(repair));
 }
 
 std::string PaceText(const v1::RepairRecord& repair) {

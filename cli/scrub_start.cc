@@ -5,7 +5,7 @@
 #include "cli/admin_client.h"
 #include "cli/chunkservers.h"
 #include "cli/interruption.h"
-#include "cli/progress_line.h"
+#include "cli/progress_report.h"
 #include "cli/scrub_text.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
@@ -31,6 +31,7 @@ struct ScrubLook {
   bool silent = false;
   uint64_t damaged_chunks = 0;
   std::string text;
+  ProgressStep step{"scrubbing", "bytes"};
 };
 
 void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& look) {
@@ -38,6 +39,11 @@ void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& l
   look.silent = look.silent || !server.up();
   look.done = look.done && (scrubbed || !server.up());
   look.damaged_chunks += server.damaged_chunks();
+  if (server.up()) {
+    const bool has_begun = scrubbed || server.scrub().running();
+    look.step.total += has_begun ? server.scrub().total_bytes() : server.stored_bytes();
+    look.step.done += has_begun ? server.scrub().done_bytes() : 0;
+  }
   std::string how = ScrubPassText(server.scrub());
   if (!scrubbed && !server.scrub().running()) how = "waits";
   if (!server.up()) how = "not up, it reads all when it is back";
@@ -77,14 +83,14 @@ Result<ExitCode> AwaitScrub(const ScrubStartOptions& options, const ScrubOrders&
                         : Deadline::After(std::chrono::years(10));
   const Interruption interruption;
   const SystemClock clock;
-  ProgressLine progress(console, clock, console.colour && !options.cluster.json);
+  ProgressReport progress(console, clock, options.cluster.json);
   do {
     ASSIGN_OR_RETURN(const ScrubLook look, LookAtScrub(options, orders));
     if (look.known && look.done) {
       progress.Clear();
       return TellScrubbed(options, look, console);
     }
-    if (!options.cluster.json) progress.Show(look.text);
+    if (look.known) progress.Show(look.step);
     if (deadline.Passed()) {
       return Fail(ErrorCode::kDeadlineExceeded, "{}; the scrub goes on", look.text);
     }

@@ -3,7 +3,7 @@
 
 #include "cli/certificates.h"
 #include "cli/cluster_birth.h"
-#include "cli/progress_line.h"
+#include "cli/progress_report.h"
 #include "cli/snapshot_file.h"
 #include "cli/verb.h"
 #include "common/cluster_version.h"
@@ -25,21 +25,6 @@ struct RestoreOptions {
   uint32_t accepted_files = 0;
 };
 
-// Shows on the error stream how far a step is, once it has taken a few seconds.
-class RestoreProgress {
- public:
-  explicit RestoreProgress(const Console& console) : errors_{console.err, console.err} {}
-  void Show(const std::string& text) {
-    if (quiet_.Passed()) line_.Show(text);
-  }
-
- private:
-  const Console errors_;
-  const SystemClock clock_{};
-  const Deadline quiet_ = Deadline::After(std::chrono::seconds(3));
-  ProgressLine line_{errors_, clock_, /*rewrite=*/false};
-};
-
 // Adds up all pages of one comparison.
 Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
                                                     const RestoreOptions& options, bool confirm,
@@ -48,7 +33,8 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
   request.set_id(RandomHex(16));
   request.set_confirm(confirm);
   request.mutable_without_disks()->Add(options.without.begin(), options.without.end());
-  RestoreProgress progress(console);
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
   v1::CheckRestoreResponse report;
   while (!report.end()) {
     v1::CheckRestoreResponse page;
@@ -59,7 +45,7 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
     page.set_set_aside_copies(page.set_aside_copies() + report.set_aside_copies());
     report.MergeFrom(page);
     request.set_page(request.page() + 1);
-    progress.Show(fmt::format("{} files checked", report.files_checked()));
+    progress.Show({"checking", "files", report.files_checked()});
   }
   return report;
 }
@@ -160,33 +146,38 @@ Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_versi
   return OkStatus();
 }
 
-Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id, const std::string& file,
-                        uint64_t records, const Console& console) {
-  RestoreProgress progress(console);
+Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id,
+                        const RestoreOptions& options, uint64_t records, const Console& console) {
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
   v1::LoadSnapshotRequest request;
   request.set_cluster_id(cluster_id);
   const auto load = [&](uint64_t position, const v1::SnapshotRecord& record) {
-    progress.Show(fmt::format("loading the snapshot: {} %", 100 * position / records));
+    progress.Show({"loading the snapshot", "records", position, records});
     if (record.has_header()) request.set_snapshot_id(record.header().id());
     request.set_position(position);
     *request.mutable_record() = record;
     v1::LoadSnapshotResponse response;
     return client.CallLeader("LoadSnapshot", request, response, Deadline::After(kLoadRecordTime));
   };
-  return internal::StatusOf(ReadSnapshotFile(file, load));
+  return internal::StatusOf(ReadSnapshotFile(options.file, load));
 }
 
 Result<v1::CheckRestoreResponse> AwaitRestoredDisks(AdminClient& client,
                                                     const RestoreOptions& options,
                                                     const Console& console) {
   const Deadline deadline = Deadline::After(std::chrono::seconds(options.wait_seconds));
-  RestoreProgress progress(console);
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  uint64_t most_absent = 0;
   while (true) {
     ASSIGN_OR_RETURN(v1::CheckRestoreResponse report,
                      FetchRestoreReport(client, options, /*confirm=*/false, console));
     if (report.absent_disks().empty() || deadline.Passed()) return report;
+    const auto absent = static_cast<uint64_t>(report.absent_disks_size());
+    most_absent = std::max(most_absent, absent);
     progress.Show(
-        fmt::format("waiting for {} disks; restart the chunkservers", report.absent_disks_size()));
+        {"waiting; restart the chunkservers", "disks", most_absent - absent, most_absent});
     std::this_thread::sleep_for(kLookForDisks);
   }
 }
@@ -204,8 +195,7 @@ Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& c
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
   const uint32_t saved_version = summary.header.state().cluster_version();
   RETURN_IF_ERROR(AdoptForRestore(client, birth, std::max(saved_version, kRestoreClusterVersion)));
-  RETURN_IF_ERROR(
-      LoadSnapshotInto(client, birth.cluster_id, options.file, summary.records, console));
+  RETURN_IF_ERROR(LoadSnapshotInto(client, birth.cluster_id, options, summary.records, console));
   const std::string snapshot = DescribeSnapshot(options.file, summary, options.cluster.json);
   if (!options.cluster.json) {
     console.out << snapshot << "\nloaded as cluster " << birth.cluster_id << std::endl;

@@ -6,6 +6,7 @@
 
 #include "cli/admin_client.h"
 #include "cli/interruption.h"
+#include "cli/progress_report.h"
 #include "cli/snapshot_file.h"
 #include "cli/snapshot_format.h"
 #include "cli/verb.h"
@@ -39,7 +40,8 @@ Status CheckSaveTarget(const std::string& path) {
                        "{} exists and is not a snapshot file; choose another name", path);
 }
 
-Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& interruption) {
+Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& interruption,
+                         ProgressReport& progress) {
   v1::SaveSnapshotRequest request;
   request.set_id(RandomHex(16));
   BackupEncoder encoder;
@@ -60,20 +62,31 @@ Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& in
     const std::string bytes = encoder.Encode(response.record());
     RETURN_IF_ERROR(file.Write(offset, std::as_bytes(std::span(bytes))));
     offset += bytes.size();
+    progress.Show({"saving", "bytes", offset});
     request.set_position(request.position() + 1);
     deadline = Deadline::After(kSaveRecordTime);
   }
   return file.Sync();
 }
 
+Result<SnapshotSummary> CheckSnapshotFile(const std::string& path, ProgressReport& progress) {
+  std::error_code ignored;  // Reading the file reports it.
+  ProgressStep step{"verifying", "bytes", 0, std::filesystem::file_size(path, ignored)};
+  return ReadSnapshotFile(path, [&](uint64_t, const v1::SnapshotRecord& record) {
+    step.done += record.ByteSizeLong();
+    progress.Show(step);
+    return OkStatus();
+  });
+}
+
 // The file gets its name only after it has been synced and read back.
 Result<SnapshotSummary> SaveSnapshotVia(AdminClient& client, const std::string& temporary,
-                                        const std::string& path) {
+                                        const std::string& path, ProgressReport& progress) {
   const Interruption interruption;
   FileSystem& files = PosixFiles();
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(temporary, OpenMode::kReadWrite));
-  RETURN_IF_ERROR(FetchSnapshotInto(client, *file, interruption));
-  ASSIGN_OR_RETURN(SnapshotSummary summary, ReadSnapshotFile(temporary));
+  RETURN_IF_ERROR(FetchSnapshotInto(client, *file, interruption, progress));
+  ASSIGN_OR_RETURN(SnapshotSummary summary, CheckSnapshotFile(temporary, progress));
   RETURN_IF_ERROR(files.Rename(temporary, path));
   const std::string directory = std::filesystem::path(path).parent_path();
   RETURN_IF_ERROR(files.SyncDirectory(directory.empty() ? "." : directory));
@@ -87,7 +100,10 @@ Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console&
   std::string temporary = options.file + ".partial-XXXXXX";
   const Descriptor created(::mkstemp(temporary.data()));
   if (!created.is_open()) return Fail(Status::FromErrno(errno, options.file));
-  const Result<SnapshotSummary> summary = SaveSnapshotVia(client, temporary, options.file);
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  const auto summary = SaveSnapshotVia(client, temporary, options.file, progress);
+  progress.Clear();
   if (!summary) {
     ::unlink(temporary.c_str());
     return Fail(summary.error());
@@ -97,7 +113,10 @@ Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console&
 }
 
 Result<ExitCode> VerifySnapshot(const SnapshotFileOptions& options, const Console& console) {
-  ASSIGN_OR_RETURN(const SnapshotSummary summary, ReadSnapshotFile(options.file));
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  ASSIGN_OR_RETURN(const SnapshotSummary summary, CheckSnapshotFile(options.file, progress));
+  progress.Clear();
   console.out << DescribeSnapshot(options.file, summary, options.cluster.json) << "\n";
   return ExitCode::kOk;
 }

@@ -46,9 +46,10 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
                                  MetadataCache* leases, Delegation* delegation,
-                                 const ConnectFailures* troubles) {
+                                 const ConnectFailures* troubles, ActivitySource activity) {
   SessionOptions session;
   session.troubles = troubles;
+  session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
   session.leases = leases;
   session.delegation = leases != nullptr ? delegation : nullptr;
@@ -61,7 +62,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
 
 class Mount final : public MountedFileSystem {
  public:
-  explicit Mount(MountOptions options);
+  Mount(MountOptions options, ActivitySource activity);
   ~Mount() override;
   Status Start();
 
@@ -196,6 +197,7 @@ class Mount final : public MountedFileSystem {
   void CloseUnusedFiles();
 
   const MountOptions options_;
+  const ActivitySource activity_;
   const SystemClock clock_;
   ThreadPool pool_{"client-flush", kFlushThreads};
 
@@ -211,7 +213,7 @@ class Mount final : public MountedFileSystem {
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
   Session session_{&leader_, SessionOptionsFor(options_, &near_full_, leases_, &delegation_,
-                                               &connect_failures_)};
+                                               &connect_failures_, activity_)};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,
@@ -238,8 +240,9 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
 };
 
-Mount::Mount(MountOptions options)
+Mount::Mount(MountOptions options, ActivitySource activity)
     : options_(std::move(options)),
+      activity_(std::move(activity)),
       access_times_(options_.access_times, &leader_, &session_, leases_, &pool_,
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
@@ -347,12 +350,13 @@ Mount::~Mount() {
 }  // namespace
 }  // namespace client
 
-Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions options) {
+Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions options,
+                                                                    ActivitySource activity) {
   if (options.metaservers.empty()) {
     return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
   }
   if (options.client_id.empty()) options.client_id = RandomHex(16);
-  auto mount = std::make_unique<client::Mount>(std::move(options));
+  auto mount = std::make_unique<client::Mount>(std::move(options), std::move(activity));
   RETURN_IF_ERROR(mount->Start());
   return std::unique_ptr<MountedFileSystem>(std::move(mount));
 }

@@ -80,6 +80,9 @@ struct MountOptions {
   Duration token_renewal = std::chrono::minutes(20);
 };
 
+// A mount calls this every second, and tells the leader if anything has happened.
+using ActivitySource = std::function<v1::ActivityReport()>;
+
 struct Entry {
   struct stat attributes {};
   bool keep_cache = false;  // Open and Create set this if the kernel's cached pages are valid.
@@ -145,7 +148,8 @@ class KernelCache {
 class MountedFileSystem {
  public:
   // Opens the session. A kUnavailable or kDeadlineExceeded error names the unresponsive server.
-  static Result<std::unique_ptr<MountedFileSystem>> Mount(MountOptions options);
+  static Result<std::unique_ptr<MountedFileSystem>> Mount(MountOptions options,
+                                                          ActivitySource activity = nullptr);
   // Flushes what is buffered, waiting at most the timeout, and closes the session.
   virtual ~MountedFileSystem() = default;
 

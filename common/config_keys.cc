@@ -17,6 +17,16 @@ ConfigKey ListenKey(std::string name, uint16_t port, std::string_view peers) {
                               peers)};
 }
 
+ConfigKey HttpKey(uint16_t port, std::string_view pages) {
+  return {.name = "http_listen",
+          .type = ConfigType::kAddressOrOff,
+          .fallback = fmt::format("127.0.0.1:{}", port),
+          .port = port,
+          .help = fmt::format("The address and TCP port for {}, or off. It has no TLS and asks for "
+                              "no password. The server also starts if the port is taken.",
+                              pages)};
+}
+
 ConfigKey MetaserversKey(std::string default_rule) {
   return {.name = "metaservers",
           .type = ConfigType::kAddresses,
@@ -37,6 +47,7 @@ std::vector<ConfigKey> MetaserverKeys() {
        .help = "The directory for the metadata and the Raft log."},
       ListenKey("listen", 7400, "mounts and other metaservers"),
       ListenKey("grpc_listen", 7401, "the cairn command and chunkservers"),
+      HttpKey(7402, "the dashboard and metrics"),
       {.name = "unix_socket",
        .default_rule = "none",
        .example = R"("/run/cairn/metaserver.sock")",
@@ -73,6 +84,7 @@ std::vector<ConfigKey> ChunkserverKeys() {
        .help = "One data directory for each disk, instead of the key directory. The server's user "
                "must be able to write to them, and none may lie inside another."},
       ListenKey("listen", 7410, "mounts and other servers"),
+      HttpKey(7412, "metrics"),
       {.name = "host",
        .default_rule = "the host name",
        .example = R"("node1")",

@@ -25,7 +25,16 @@ inline constexpr std::array kConfigKinds = {
 std::string ConfigKindName(ConfigKind kind);
 std::optional<ConfigKind> ParseConfigKind(std::string_view name);
 
-enum class ConfigType { kText, kPath, kLogLevel, kNumber, kAddress, kAddresses, kDirectories };
+enum class ConfigType {
+  kText,
+  kPath,
+  kLogLevel,
+  kNumber,
+  kAddress,
+  kAddressOrOff,
+  kAddresses,
+  kDirectories,
+};
 using ConfigValue = std::variant<std::string, int64_t, std::vector<std::string>>;
 
 struct ConfigKey {

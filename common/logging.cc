@@ -1,22 +1,26 @@
 #include "common/logging.h"
 
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <chrono>
 #include <memory>
-#include <optional>
 
 namespace cairn {
 
 namespace {
-std::optional<spdlog::level::level_enum> ParseLevel(const std::string& name) {
+constexpr size_t kRecentLines = 2000;
+constexpr size_t kRecentBytes = 2u << 20;
+
+Result<spdlog::level::level_enum> ParseLevel(const std::string& name) {
   if (name == "trace") return spdlog::level::trace;
   if (name == "debug") return spdlog::level::debug;
   if (name == "info") return spdlog::level::info;
   if (name == "warn") return spdlog::level::warn;
   if (name == "error") return spdlog::level::err;
-  return std::nullopt;
+  return Fail(ErrorCode::kInvalidArgument,
+              "unknown log level '{}': one of trace, debug, info, warn, error", name);
 }
 
 Result<spdlog::sink_ptr> OpenSink(const std::string& file) {
@@ -30,20 +34,32 @@ Result<spdlog::sink_ptr> OpenSink(const std::string& file) {
 }  // namespace
 
 Status InitLogging(const LogOptions& options) {
-  std::optional<spdlog::level::level_enum> level = ParseLevel(options.level);
-  if (!level) {
-    return Status::Error(ErrorCode::kInvalidArgument,
-                         "unknown log level '{}': one of trace, debug, info, warn, error",
-                         options.level);
-  }
+  ASSIGN_OR_RETURN(const spdlog::level::level_enum level, ParseLevel(options.level));
   ASSIGN_OR_RETURN(spdlog::sink_ptr sink, OpenSink(options.file));
   auto logger = std::make_shared<spdlog::logger>(options.name, std::move(sink));
-  logger->set_level(*level);
+  logger->sinks().push_back(std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines));
+  logger->set_level(level);
   logger->set_pattern("%Y-%m-%dT%H:%M:%S.%fZ %l %n %v", spdlog::pattern_time_type::utc);
   logger->flush_on(spdlog::level::warn);
   spdlog::set_default_logger(std::move(logger));
   spdlog::flush_every(std::chrono::seconds(1));
   return OkStatus();
+}
+
+Status SetLogLevel(const std::string& level) {
+  ASSIGN_OR_RETURN(const spdlog::level::level_enum parsed, ParseLevel(level));
+  spdlog::default_logger_raw()->set_level(parsed);
+  return OkStatus();
+}
+
+std::string RecentLog() {
+  std::string text;
+  for (const spdlog::sink_ptr& sink : spdlog::default_logger_raw()->sinks()) {
+    auto* ring = dynamic_cast<spdlog::sinks::ringbuffer_sink_mt*>(sink.get());
+    if (ring == nullptr) continue;
+    for (const std::string& line : ring->last_formatted()) text += line;
+  }
+  return text.size() > kRecentBytes ? text.substr(text.size() - kRecentBytes) : text;
 }
 
 }  // namespace cairn

@@ -20,6 +20,10 @@ struct LogOptions {
 // Call once, before threads start and after a fork: a thread flushes each second.
 // kInvalidArgument: unknown level; kIoError: the file cannot be opened.
 Status InitLogging(const LogOptions& options);
+// Changes the level of the running process. kInvalidArgument: unknown level.
+Status SetLogLevel(const std::string& level);
+// Returns the last lines that were logged since InitLogging(), at most 2000 and 2 MiB.
+std::string RecentLog();
 
 namespace internal {
 // spdlog's own templates would compile all of fmt into every source that logs.

@@ -42,14 +42,17 @@ void CallWatch::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void CallWatch::Began(uint64_t call, uint32_t caller, uint32_t opcode) {
+void CallWatch::Began(uint64_t call, uint32_t caller, uint32_t opcode, InodeId inode) {
+  const Request request{opcode, inode, SystemClock().Now()};
   absl::MutexLock lock(&mu_);
-  calls_[call] = {caller, opcode == FUSE_SETLKW ? kLockPatience : kPatience, false};
+  calls_[call] = {caller, opcode == FUSE_SETLKW ? kLockPatience : kPatience, false, request};
 }
 
-void CallWatch::Answered(uint64_t call) {
+std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
   absl::MutexLock lock(&mu_);
-  calls_.erase(call);
+  const auto answered = calls_.extract(call);
+  if (answered.empty()) return std::nullopt;
+  return answered.mapped().request;
 }
 
 void CallWatch::Interrupted(uint64_t call) {

@@ -3,12 +3,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "common/clock.h"
+#include "common/ids.h"
 #include "common/status.h"
 
 namespace cairn::fuse {
@@ -26,8 +29,14 @@ class CallWatch {
   void Stop();
 
   // `caller` is a thread as the kernel names it to us; 0: not known, or of nobody.
-  void Began(uint64_t call, uint32_t caller, uint32_t opcode);
-  void Answered(uint64_t call);
+  void Began(uint64_t call, uint32_t caller, uint32_t opcode, InodeId inode = InodeId());
+  struct Request {
+    uint32_t opcode = 0;
+    InodeId inode;
+    BootTime began;
+  };
+  // Returns what the call was, unless it is unknown or was answered in its caller's place.
+  std::optional<Request> Answered(uint64_t call);
   // A signal of any kind reached the caller. Counts only for callers we cannot see.
   void Interrupted(uint64_t call);
 
@@ -39,6 +48,7 @@ class CallWatch {
     uint32_t caller = 0;
     uint32_t patience = 0;  // looks to pass before it is of interest
     bool interrupted = false;
+    Request request;
   };
   void Run(int descriptor);
 

@@ -80,7 +80,8 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   KernelLink& link = LinkOf(user_data);
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
-  if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode);
+  const InodeId inode = header.nodeid == kKernelRoot ? link.root_ : InodeId(header.nodeid);
+  if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode, inode);
   if (IsAwaited(header)) link.names_.OnRequest(header.pid);
   link.AdaptRequest(message);
   return count;
@@ -95,7 +96,10 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
     return -1;
   }
   link.AdaptReply(all);
-  link.calls_.Answered(call);
+  const std::optional<CallWatch::Request> request = link.calls_.Answered(call);
+  if (request.has_value() && link.meter_ != nullptr) {
+    link.meter_->Record(request->opcode, request->inode, SystemClock().Now() - request->began, all);
+  }
   return ::writev(descriptor, pieces, count);
 }
 

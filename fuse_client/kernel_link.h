@@ -13,6 +13,7 @@
 #include "fuse_client/call_watch.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
+#include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
 struct fuse_session;
@@ -28,7 +29,9 @@ inline constexpr uint64_t kBirthTimeWanted = UINT64_MAX;
 class KernelLink {
  public:
   // `root` is what the kernel's inode 1 stands for: the directory that is mounted.
-  KernelLink(InodeId root, const Squash& squash) : root_(root), squash_(squash) {}
+  // `meter` may be null.
+  KernelLink(InodeId root, const Squash& squash, RequestMeter* meter = nullptr)
+      : root_(root), squash_(squash), meter_(meter) {}
 
   // From now on all that `session` reads and writes passes through here.
   // REQUIRES: it is mounted and not served yet, and its user data is a MountContext that names us.
@@ -66,6 +69,7 @@ class KernelLink {
 
   const InodeId root_;
   const Squash squash_;
+  RequestMeter* const meter_;
   CallWatch calls_;
   std::atomic<int> descriptor_{-1};
   // Of the first message, INIT, which is answered before any other is read.

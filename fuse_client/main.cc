@@ -21,6 +21,7 @@
 #include "fuse_client/mount_session.h"
 #include "fuse_client/namespace_move.h"
 #include "fuse_client/subdirectory.h"
+#include "monitoring/probes.h"
 #include "rpc/missing_certificate.h"
 
 namespace cairn {
@@ -122,7 +123,7 @@ Status Settle(const CommandLine& line, const MountArguments& arguments,
 }
 
 Status Serve(MountedFileSystem& files, const MountArguments& arguments, const CommandLine& line,
-             fuse::BackgroundStart& background) {
+             fuse::BackgroundStart& background, fuse::RequestMeter& meter) {
   ASSIGN_OR_RETURN(const InodeId root,
                    fuse::FindSubdirectory(files, fuse::OwnIdentity(), arguments.directory));
   const std::string& mount_point = arguments.mount.mount_point;
@@ -145,18 +146,20 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
     background.TellSuccess();
   };
   RETURN_IF_ERROR(fuse::ServeMount(files, {line.source, place, arguments.kernel, answering, root,
-                                           arguments.squash, arguments.mount.timeout}));
+                                           arguments.squash, arguments.mount.timeout, &meter}));
   return settled;
 }
 
 // Says on standard error what it is waiting for if the cluster does not answer soon.
-Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options) {
+Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options,
+                                                   fuse::RequestMeter& meter) {
   absl::Notification finished;
   Thread notice("mount-notice", [&] {
     if (AwaitUntil(finished, Deadline::After(kSilentWait))) return;
     std::fprintf(stderr, "cairn-fuse: %s\n", MountWaitText(options).c_str());
   });
-  Result<std::unique_ptr<MountedFileSystem>> files = MountedFileSystem::Mount(options);
+  Result<std::unique_ptr<MountedFileSystem>> files =
+      MountedFileSystem::Mount(options, [&meter] { return meter.Report(); });
   finished.Notify();
   notice.Join();
   return files;
@@ -169,9 +172,13 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
     if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
     ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
   }
-  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount));
+  fuse::RequestMeter meter;
+  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount, meter));
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
-  RETURN_IF_ERROR(Serve(*files, arguments, line, background));
+  const Probes probes{[&meter](Scrape& scrape) { meter.Collect(scrape); }, OkStatus};
+  auto http = HttpServer::StartIfPossible(arguments.metrics, ProbeRoutes(probes));
+  RETURN_IF_ERROR(Serve(*files, arguments, line, background, meter));
+  http.reset();  // The next mount may want the port while this one still writes back.
   LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
   return files->FlushAll(Deadline::After(arguments.mount.timeout));
 }

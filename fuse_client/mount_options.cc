@@ -121,8 +121,22 @@ Status SetIdentifier(std::string& id, std::string_view name, std::string_view va
   return OkStatus();
 }
 
+// A port alone means loopback.
+Status SetMetrics(MountArguments& arguments, std::string_view value) {
+  const bool only_port = value.find_first_not_of("0123456789") == std::string_view::npos;
+  const Result<Address> address =
+      ParseAddress(fmt::format("{}{}", only_port ? "127.0.0.1:" : "", value), 0);
+  if (!address || address->host.empty() || address->port == 0) {
+    return Status::Error(ErrorCode::kInvalidArgument, "metrics={} is neither PORT nor HOST:PORT",
+                         value);
+  }
+  arguments.metrics = *address;
+  return OkStatus();
+}
+
 Status ApplySetting(MountArguments& arguments, std::string_view name, std::string_view value) {
   if (name == "timeout") return SetTimeout(arguments, value);
+  if (name == "metrics") return SetMetrics(arguments, value);
   if (name == "sync") return SetSync(arguments, value);
   if (name == "anonuid") return SetAnonymous(arguments.squash.uid, name, value);
   if (name == "anongid") return SetAnonymous(arguments.squash.gid, name, value);

@@ -20,6 +20,7 @@ struct MountArguments {
   fuse::Squash squash;
   TlsFiles tls;
   LogOptions log;
+  Address metrics;                 // -o metrics=; empty: no HTTP port
   std::vector<std::string> kernel; // for the kernel and libfuse: "allow_other", "ro", ...
   bool only_owner = false;         // -o no_allow_other
   bool remount = false;            // only `kernel` is meant

@@ -214,7 +214,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
 
 Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
-  KernelLink link(options.root, options.squash);
+  KernelLink link(options.root, options.squash, options.meter);
   MountContext context{files, [&greeter] { greeter.Start(); }, &link, options.timeout};
   Arguments arguments(options);
   fuse_lowlevel_ops operations = Operations();

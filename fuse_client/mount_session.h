@@ -7,6 +7,7 @@
 
 #include "client/file_system.h"
 #include "common/status.h"
+#include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
 namespace cairn::fuse {
@@ -20,6 +21,7 @@ struct SessionOptions {
   InodeId root = kRootInode;  // the directory that is mounted
   Squash squash;
   Duration timeout = std::chrono::seconds(60);  // for writing back, when a program asks for that
+  RequestMeter* meter = nullptr;                // may be null
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

@@ -48,10 +48,23 @@ cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc
           backup/snapshot_source.cc
   DEPS cairn_metacluster)
+# The view of the whole cluster. The page is built in from dashboard/dist, so that no build needs Node.js.
+file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/dashboard/dist/*)
+add_custom_command(OUTPUT assets.cc
+  COMMAND ${CMAKE_COMMAND} -Ddirectory=${CMAKE_SOURCE_DIR}/dashboard/dist -Doutput=assets.cc
+          -P ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
+  DEPENDS ${page_files} ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
+  VERBATIM)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/assets.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+cairn_library(cairn_metadashboard
+  SOURCES dashboard/activity.cc dashboard/cluster_metrics.cc dashboard/dashboard.cc dashboard/group_health.cc
+          dashboard/history.cc dashboard/overview_service.cc dashboard/redundancy.cc dashboard/tree_sums.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/assets.cc
+  DEPS cairn_metacluster cairn_monitoring)
 # Wiring: configuration, ports, threads.
 cairn_library(cairn_metaserver_wiring
   SOURCES server.cc service_report.cc session_ticker.cc
-  DEPS cairn_metabackup cairn_metacluster cairn_grpc)
+  DEPS cairn_metabackup cairn_metadashboard cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc
   DEPS cairn_allocator cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)

@@ -15,6 +15,8 @@ MetaserverConfig ToMetaserverConfig(const HostConfig& host) {
   config.unix_socket = host.text("unix_socket");
   config.tls = host.Tls();
   config.log = host.Log();
+  config.http_listen = host.Http();
+  config.description = host.Describe();
   return config;
 }
 

@@ -20,6 +20,8 @@ struct MetaserverConfig {
   size_t kept_log_bytes = 128u << 20;    // raft.kept_log_bytes: for metaservers that were away
   size_t log_segment_bytes = 16u << 20;  // raft.segment_bytes
   LogOptions log;                        // [log] file, level
+  Address http_listen;      // http_listen; empty: off
+  std::string description;  // all of the above, for `cairn debug bundle`
 };
 
 // kInvalidArgument names `name`, line and column. The keys are in common/config_keys.cc.

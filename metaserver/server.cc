@@ -1,6 +1,7 @@
 #include "metaserver/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <optional>
 #include <utility>
@@ -28,6 +29,7 @@
 #include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/cluster/timeline.h"
+#include "metaserver/dashboard/dashboard.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/service/admin_service.h"
 #include "metaserver/service/check_chunks.h"
@@ -44,6 +46,8 @@
 #include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
+#include "monitoring/diagnostics.h"
+#include "monitoring/metered_dispatcher.h"
 #include "raft/frame_transport.h"
 #include "raft/raft_node.h"
 #include "rpc/channel_pool.h"
@@ -85,6 +89,9 @@ class RunningMetaserver final : public Metaserver {
   void RememberDiskFailure(const Status& cause);
   Status OpenState(const MetaserverConfig& config);
   void MakeServices();
+  AdminServiceParts AdminParts();
+  void MakeMonitoring(const MetaserverConfig& config);
+  std::string HttpListen() const;
   void Observe();
   Status Listen(const MetaserverConfig& config);
   Status StopServing();
@@ -95,6 +102,9 @@ class RunningMetaserver final : public Metaserver {
   const std::function<void(const Status&)> failed_;
   SystemClock clock_;
   FaultPlan faults_;
+  const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
+  std::string http_host_;
+  std::atomic<uint16_t> http_port_{0};  // It is 0 until the port is open.
   std::unique_ptr<FileSystem> faulty_files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<DataDirectory> directory_;
@@ -127,8 +137,13 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<CheckChunksService> checks_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
+  std::unique_ptr<OverviewService> overviews_;
+  std::unique_ptr<Dashboard> dashboard_;
+  std::unique_ptr<Diagnostics> diagnostics_;
   Dispatcher services_;
   Dispatcher gate_;
+  Dispatcher metered_;
+  std::unique_ptr<HttpServer> http_;
   std::unique_ptr<FrameServer> frames_;
   std::unique_ptr<GrpcServer> grpc_;
   absl::Mutex mu_;
@@ -149,6 +164,9 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   MakeTransport();
   RETURN_IF_ERROR(OpenState(config));
   MakeServices();
+  MakeMonitoring(config);
+  gate_ = MakeServiceGate(services_, *state_, leases_.get());
+  metered_ = MakeMeteredDispatcher(gate_, *call_metrics_, nullptr);
   RETURN_IF_ERROR(Listen(config));
   {
     absl::MutexLock lock(&mu_);
@@ -161,8 +179,9 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
+    dashboard_->Tick();
   });
-  ticker_->Start();
+  ticker_->Start(*state_);
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
            directory_->has_identity() ? directory_->identity().cluster_id : "(not founded)",
@@ -272,19 +291,13 @@ void RunningMetaserver::MakeServices() {
   checks_ = std::make_unique<CheckChunksService>(*check_);
   group_ = std::make_unique<MetaserverGroup>(
       MetaserverGroupParts{node_, state_.get(), directory_.get(), channels_.get(),
-                           [this] { TakePart(); }, [this] { return reserve_->Writable(); }});
+                           [this] { TakePart(); }, [this] { return reserve_->Writable(); },
+                           [this] { return HttpListen(); }});
   Observe();
   metadata_->Register(services_);
   RegisterClusterService(services_, *membership_, *activation_,
                          [this] { return group_->Members(); });
-  RegisterAdminService(
-      services_,
-      {state_.get(), maps_.get(), registry_.get(), &clock_, directory_.get(), group_.get(),
-       kTakesFaults ? &faults_ : nullptr, [this](SessionId id) { return sessions_->OpenFiles(id); },
-       [this](SessionId id) { return sessions_->Silence(id); },
-       [this](SessionId id) { return leases_->LeasesOf(id); },
-       [this] { return sessions_->Troubles(); }, tls_.get(),
-       [this] { return sessions_->Certificates(); }});
+  RegisterAdminService(services_, AdminParts());
   const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
   RegisterExportAdmin(services_, {state_.get(), evict});
@@ -297,7 +310,31 @@ void RunningMetaserver::MakeServices() {
       [this] { return BackupService::Group{group_->List().cluster_id(), group_->membership()}; });
   backups_->Register(services_);
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });
-  gate_ = MakeServiceGate(services_, *state_, leases_.get());
+}
+
+AdminServiceParts RunningMetaserver::AdminParts() {
+  return {state_.get(), maps_.get(), registry_.get(), &clock_, directory_.get(), group_.get(),
+          kTakesFaults ? &faults_ : nullptr,
+          [this](SessionId id) { return sessions_->OpenFiles(id); },
+          [this](SessionId id) { return sessions_->Silence(id); },
+          [this](SessionId id) { return leases_->LeasesOf(id); },
+          [this] { return sessions_->Troubles(); }, tls_.get(),
+          [this] { return sessions_->Certificates(); }};
+}
+
+void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
+  http_host_ = config.http_listen.host;
+  overviews_ = std::make_unique<OverviewService>(AdminParts(), *sessions_);
+  overviews_->Register(services_);
+  dashboard_ = std::make_unique<Dashboard>(DashboardParts{
+      state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get()});
+  diagnostics_ =
+      std::make_unique<Diagnostics>(config.description, config.log.level, dashboard_->MakeProbes());
+  diagnostics_->Register(services_);
+}
+
+std::string RunningMetaserver::HttpListen() const {
+  return http_port_ == 0 ? "" : Address{http_host_, http_port_, ""}.ToString();
 }
 
 void RunningMetaserver::Observe() {
@@ -322,12 +359,14 @@ Status RunningMetaserver::Listen(const MetaserverConfig& config) {
   frames.tls = tls_;
   frames.hello = MakeHello();
   frames.faults = &faults_;
-  ASSIGN_OR_RETURN(frames_, FrameServer::Start(std::move(frames), gate_));
+  ASSIGN_OR_RETURN(frames_, FrameServer::Start(std::move(frames), metered_));
   GrpcServerOptions grpc;
   grpc.listen = config.grpc_listen;
   grpc.tls = tls_;
   grpc.services = {"cairn.v1.Admin", "cairn.v1.Cluster", "cairn.v1.Metadata"};
-  ASSIGN_OR_RETURN(grpc_, GrpcServer::Start(std::move(grpc), gate_));
+  ASSIGN_OR_RETURN(grpc_, GrpcServer::Start(std::move(grpc), metered_));
+  http_ = HttpServer::StartIfPossible(config.http_listen, dashboard_->Routes());
+  if (http_ != nullptr) http_port_ = http_->port();
   return OkStatus();
 }
 
@@ -361,6 +400,9 @@ void RunningMetaserver::TakePart() {
 // callbacks reach into all of them.
 Status RunningMetaserver::StopServing() {
   if (node_ != nullptr) node_->Refuse();
+  http_.reset();
+  if (diagnostics_ != nullptr) diagnostics_->Stop();
+  if (overviews_ != nullptr) overviews_->Stop();
   if (checks_ != nullptr) checks_->Stop();
   if (backups_ != nullptr) backups_->Stop();
   if (grpc_ != nullptr) {

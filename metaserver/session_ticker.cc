@@ -7,6 +7,7 @@ namespace cairn {
 namespace {
 // A newborn cluster has no key until the next tick, and nobody can write before.
 constexpr Duration kTick = std::chrono::milliseconds(100);
+constexpr Duration kFollowerTick = std::chrono::milliseconds(400);  // Only a leader has work.
 constexpr int kTicksPerLook = 10;  // at sessions
 }  // namespace
 
@@ -19,8 +20,11 @@ void SessionTicker::Tick() {
   if (++ticks_ % kTicksPerLook == 0) service_.ExpireSilentSessions();
 }
 
-void SessionTicker::Start() {
-  thread_.Start("session-ticker", kTick, [this] { Tick(); });
+void SessionTicker::Start(ReplicatedState& state) {
+  thread_.Start("session-ticker", kTick, [this, &state] {
+    thread_.SetPeriod(state.IsBorn() && !state.Serves() ? kFollowerTick : kTick);
+    Tick();
+  });
 }
 
 void SessionTicker::Stop() {

@@ -24,7 +24,7 @@ class SessionTicker {
         passed_fences_(std::move(passed_fences)) {}
   ~SessionTicker() { Stop(); }
 
-  void Start();
+  void Start(ReplicatedState& state);
   void Stop();
 
  private:

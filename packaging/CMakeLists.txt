@@ -11,7 +11,8 @@ install(TARGETS cairn-metaserver cairn-chunkserver RUNTIME DESTINATION bin COMPO
 install(TARGETS cairn-fuse RUNTIME DESTINATION bin COMPONENT client)
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME cairn.conf COMPONENT server)
 install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME cairn.conf COMPONENT server)
-install(DIRECTORY ../docs/ DESTINATION share/doc/cairn-tools COMPONENT tools FILES_MATCHING PATTERN *.md)
+install(DIRECTORY ../docs/ DESTINATION share/doc/cairn-tools COMPONENT tools FILES_MATCHING PATTERN *.md PATTERN *.png)
+install(DIRECTORY ../monitoring/prometheus/ DESTINATION share/cairn COMPONENT server)
 
 # The other files depend on the prefix or on the built `cairn`, so they are made while installing.
 function(cairn_install_generated component)

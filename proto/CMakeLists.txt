@@ -1,4 +1,4 @@
-set(protos admin backup chunk cluster command common exports hello local metadata methods raft records upgrade)
+set(protos admin backup chunk cluster command common exports hello local metadata methods monitoring raft records upgrade)
 list(TRANSFORM protos PREPEND cairn/v1/)
 list(APPEND protos grpc/reflection/v1alpha/reflection)
 set(generated)

@@ -25,6 +25,12 @@ void Dispatcher::HandleRaw(v1::Method method, RawHandler handler) {
   CAIRN_CHECK(is_new);
 }
 
+std::vector<v1::Method> Dispatcher::Methods() const {
+  std::vector<v1::Method> methods;
+  for (const auto& entry : handlers_) methods.push_back(static_cast<v1::Method>(entry.first));
+  return methods;
+}
+
 void Dispatcher::Dispatch(v1::Method method, std::shared_ptr<ServerCall> call) const {
   auto found = handlers_.find(method);
   if (found == handlers_.end()) {

@@ -103,6 +103,7 @@ class Dispatcher {
   // Answers kUnimplemented for a method nobody handles, and kPermission for one that the role of
   // the peer may not call (rpc/rights.h).
   void Dispatch(v1::Method method, std::shared_ptr<ServerCall> call) const;
+  std::vector<v1::Method> Methods() const;
 
  private:
   absl::flat_hash_map<int, RawHandler> handlers_;

@@ -88,6 +88,12 @@ Status CheckLogLevel(const std::string& text) {
 
 Status CheckConfigText(const ConfigKey& key, const std::string& text) {
   if (key.type == ConfigType::kAddress) RETURN_IF_ERROR(ParseAddress(text, key.port));
+  if (key.type == ConfigType::kAddressOrOff && text != "off") {
+    ASSIGN_OR_RETURN(const Address address, ParseAddress(text, key.port));
+    if (address.host.empty()) {
+      return Status::Error(ErrorCode::kInvalidArgument, "'{}' must be HOST:PORT or off", key.name);
+    }
+  }
   if (key.type == ConfigType::kLogLevel) return CheckLogLevel(text);
   if (key.type == ConfigType::kPath && text.empty()) {
     return Status::Error(ErrorCode::kInvalidArgument, "'{}' must be a string that is not empty",
@@ -245,6 +251,27 @@ Result<std::vector<Address>> HostConfig::Metaservers() const {
 TlsFiles HostConfig::Tls() const {
   if (text("tls.certificate").empty() || text("tls.key").empty()) return {};
   return {text("tls.ca"), text("tls.certificate"), text("tls.key")};
+}
+
+Address HostConfig::Http() const {
+  return text("http_listen") == "off" ? Address() : address("http_listen");
+}
+
+std::string HostConfig::Describe() const {
+  std::string lines;
+  for (const auto& [key, setting] : settings_) {
+    std::string shown;
+    if (std::holds_alternative<std::string>(setting.value)) {
+      shown = text(key);
+    } else if (std::holds_alternative<int64_t>(setting.value)) {
+      shown = std::to_string(number(key));
+    } else {
+      shown = fmt::format("{}", fmt::join(list(key), ", "));
+    }
+    lines += fmt::format("{} = {}  # {}\n", key, shown,
+                         setting.origin.empty() ? "default" : setting.origin);
+  }
+  return lines;
 }
 
 LogOptions HostConfig::Log() const {

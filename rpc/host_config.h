@@ -56,6 +56,10 @@ class HostConfig {
   // Empty for a client that has no certificate.
   TlsFiles Tls() const;
   LogOptions Log() const;
+  // Empty if the HTTP port is off.
+  Address Http() const;
+  // One line for each key, with its value and origin.
+  std::string Describe() const;
 
  private:
   struct Setting {

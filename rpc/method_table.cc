@@ -73,6 +73,9 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_GET_HEALTH:          return {kMounts | kServers, kAnyServer};
     case v1::ADMIN_LIST_METASERVERS:    return {kMounts | kServers, kAnyServer};
     case v1::ADMIN_GET_REPAIR:          return {kMounts | kServers, kAnyServer};
+    // Followers ask the leader for these, and the dashboard shows them.
+    case v1::ADMIN_GET_OVERVIEW:        return {kAdmins | kMetaservers, kAnyServer};
+    case v1::ADMIN_GET_HISTORY:         return {kAdmins | kMetaservers, kAnyServer};
     // The leader adopts a metaserver that is added, and prepares the others for an upgrade.
     case v1::ADMIN_ADOPT_METASERVER:    return {kAdmins | kMetaservers, kAnyServer};
     case v1::ADMIN_PREPARE_UPGRADE:     return {kAdmins | kMetaservers, kAnyServer};
@@ -103,6 +106,10 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_SET_EXPORT:          return {kAdmins, kAnyServer};
     case v1::ADMIN_REMOVE_EXPORT:       return {kAdmins, kAnyServer};
     case v1::ADMIN_LIST_EXPORTS:        return {kAdmins, kAnyServer};
+    case v1::ADMIN_SET_LOG_LEVEL:       return {kAdmins, kAnyServer};
+    case v1::ADMIN_GET_DIAGNOSTICS:     return {kAdmins, kAnyServer};
+    case v1::ADMIN_GET_ACTIVITY:        return {kAdmins, kLeader};
+    case v1::ADMIN_SUM_TREE:            return {kAdmins, kLeader};
 
     case v1::METHOD_NONE:
     case v1::Method_INT_MIN_SENTINEL_DO_NOT_USE_:

@@ -19,13 +19,15 @@ MAY_INCLUDE = {
     "permissions": ["common", "proto"],
     "namespace": ["permissions", "common", "proto"],
     "rpc": ["common", "proto"],
+    "monitoring": ["rpc", "common", "proto"],
     "raft/core": ["common/ids.h", "common/status.h"],
     "raft/storage": ["raft/core", "common", "proto"],
     "raft": ["raft", "rpc", "common", "proto"],
-    "metaserver": ["raft", "namespace", "permissions", "rpc", "common", "proto"],
-    "chunkserver": ["rpc", "common", "proto"],
+    "metaserver": ["raft", "namespace", "permissions", "monitoring", "rpc", "common", "proto"],
+    "chunkserver": ["monitoring", "rpc", "common", "proto"],
     "client": ["namespace", "permissions", "rpc", "common", "proto"],
-    "fuse_client": ["client/file_system.h", "client/file_locks.h", "rpc", "common", "proto"],
+    "fuse_client": ["client/file_system.h", "client/file_locks.h", "monitoring", "rpc", "common",
+                    "proto"],
     "cli": ["rpc", "common", "proto"],
 }
 OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "tests", "bench"}
@@ -50,7 +52,7 @@ MAX_CLIENT_PUBLIC_FIELDS = 12
 
 # Sources without a test file of the same name: the test that covers them, or why there is none.
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
-            "client"]
+            "client", "monitoring"]
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
     "chunkserver/replication/primary_groups.cc": "tests/chunkserver/replication/group_jobs_test.cc",
@@ -126,7 +128,10 @@ COVERED_BY = {
     "rpc/socket_bio.cc": "tests/rpc/tls_test.cc",
     "rpc/stream.cc": "tests/rpc/channel_test.cc",
     "rpc/tls_stream.cc": "tests/rpc/tls_test.cc",
+    "monitoring/probes.cc": "tests/monitoring/http_server_test.cc",
     # Only real processes show these.
+    "metaserver/dashboard/cluster_metrics.cc": "tests/cluster/monitoring_test.py",
+    "metaserver/dashboard/overview_service.cc": "tests/cluster/monitoring_test.py",
     "chunkserver/main.cc": "tests/cluster/smoke_test.py",
     "chunkserver/replication/peers.cc": "tests/cluster/smoke_test.py",
     "chunkserver/server.cc": "tests/cluster/smoke_test.py",
@@ -170,7 +175,7 @@ def tree_files(root):
 
 
 def skipped(inside, folder):
-    if folder in (".git", "node_modules", "__pycache__"):
+    if folder in (".git", "node_modules", "__pycache__", "dist"):
         return True
     return inside == "." and (folder.startswith("build") or folder in (".cache", ".ccache"))
 

@@ -2,6 +2,7 @@
 # Installs the Debian packages that are missing; asks the network only when one is. Needs root or
 # sudo for that. Starts no service.
 #   scripts/install_packages.sh            what building, running and testing take
+#   scripts/install_packages.sh --full     also what the full tier takes
 #   scripts/install_packages.sh --runtime  what building and running take
 set -euo pipefail
 
@@ -9,19 +10,23 @@ build="g++ cmake ninja-build ccache mold pkg-config
   libfuse3-dev libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
   libleveldb-dev libisal-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
   libasio-dev libexpected-dev libabsl-dev libssl-dev libgtest-dev libgmock-dev
-  libbenchmark-dev libjemalloc-dev libsystemd-dev python3 dpkg-dev file"
+  libbenchmark-dev libjemalloc-dev libsystemd-dev libcpp-httplib-dev prometheus-cpp-dev
+  python3 dpkg-dev file"
 runtime="fuse3 ca-certificates"
 tests="acl attr dbench e2fsprogs fio git iproute2 libcap2-bin make nftables openssl postgresql
   ansible-core ansible-lint apt-utils debootstrap openssh-client systemd-container
   fish lintian man-db mandoc zsh
   procps rsync sqlite3 strace clang clang-format clang-tidy flake8 libclang-rt-14-dev mypy
   shellcheck"
+# Node.js from elsewhere may bring its own npm, which Debian's would conflict with.
+full="chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 
 case ${1:-} in
   "") wanted="$build $runtime $tests" ;;
+  --full) wanted="$build $runtime $tests $full" ;;
   --runtime) wanted="$build $runtime" ;;
   *)
-    echo "usage: scripts/install_packages.sh [--runtime]" >&2
+    echo "usage: scripts/install_packages.sh [--full | --runtime]" >&2
     exit 2
     ;;
 esac

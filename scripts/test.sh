@@ -60,7 +60,7 @@ build() {
   tail -1 "$log"
 }
 
-scripts/install_packages.sh
+scripts/install_packages.sh "$@"
 
 build release
 echo "== lint"

@@ -35,6 +35,12 @@ std::string Listen(uint16_t port) {
   return QuoteToml(fmt::format("127.0.0.1:{}", port));
 }
 
+std::string HttpLine(const DevCluster& cluster, const DevMember& member) {
+  const auto port = cluster.shape().http_ports.find(member.name());
+  const bool has_port = port != cluster.shape().http_ports.end();
+  return fmt::format("http_listen = {}\n", has_port ? Listen(port->second) : QuoteToml("off"));
+}
+
 Status WriteCertificates(const DevCluster& cluster) {
   RETURN_IF_ERROR(
       EnsureAuthority(cluster.TlsDirectory(), "Cairn cluster " + cluster.shape().cluster_id));
@@ -55,7 +61,7 @@ std::string MetaserverConfig(const DevCluster& cluster, const DevMember& member)
   return fmt::format("directory = {}\nlisten = {}\ngrpc_listen = {}\nunix_socket = {}\n",
                      QuoteToml(cluster.DataDirectory(member)), Listen(ports.frames),
                      Listen(ports.grpc), QuoteToml(cluster.SocketFile(member))) +
-         TlsTable(cluster, member.name()) + kLogTable;
+         HttpLine(cluster, member) + TlsTable(cluster, member.name()) + kLogTable;
 }
 
 std::string ChunkserverConfig(const DevCluster& cluster, const DevMember& member) {
@@ -66,7 +72,7 @@ std::string ChunkserverConfig(const DevCluster& cluster, const DevMember& member
              "metaservers = {}\n",
              DisksLine(cluster.DiskDirectories(member)), Listen(port),
              QuoteToml(cluster.SocketFile(member)), GrpcAddresses(cluster.shape())) +
-         TlsTable(cluster, member.name()) + kLogTable;
+         HttpLine(cluster, member) + TlsTable(cluster, member.name()) + kLogTable;
 }
 
 std::string ClientConfig(const DevCluster& cluster) {

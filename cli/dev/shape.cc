@@ -10,6 +10,13 @@ namespace cairn {
 namespace {
 constexpr size_t kClusterIdBytes = 16;
 
+std::vector<std::string> ServerNames(const Shape& shape) {
+  std::vector<std::string> names;
+  for (int i = 1; i <= shape.meta; ++i) names.push_back(fmt::format("meta{}", i));
+  for (int i = 1; i <= shape.chunk; ++i) names.push_back(fmt::format("chunk{}", i));
+  return names;
+}
+
 std::string Ports(const Shape& shape) {
   std::string text;
   for (size_t i = 0; i < shape.meta_ports.size(); ++i) {
@@ -19,6 +26,8 @@ std::string Ports(const Shape& shape) {
   for (size_t i = 0; i < shape.chunk_ports.size(); ++i) {
     text += fmt::format("\n[chunk{}]\nframes = {}\n", i + 1, shape.chunk_ports[i]);
   }
+  if (!shape.http_ports.empty()) text += "\n[http]\n";
+  for (const auto& [name, port] : shape.http_ports) text += fmt::format("{} = {}\n", name, port);
   return text;
 }
 
@@ -55,6 +64,7 @@ Status CheckShape(const Shape& shape) {
 Result<std::vector<uint16_t>> PortsOutside(const Shape& shape, size_t count) {
   std::set<uint16_t> taken(shape.chunk_ports.begin(), shape.chunk_ports.end());
   for (const MetaserverPorts& ports : shape.meta_ports) taken.insert({ports.frames, ports.grpc});
+  for (const auto& [name, port] : shape.http_ports) taken.insert(port);
   // A server that is down does not hold its ports.
   ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(taken.size() + count));
   std::erase_if(ports, [&](uint16_t port) { return taken.contains(port); });
@@ -77,6 +87,7 @@ Result<Shape> NewShape(const ShapeFlags& flags) {
   ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, ChooseFreePorts(2 * meta + chunk));
   for (size_t i = 0; i < meta; ++i) shape.meta_ports.push_back({ports[2 * i], ports[2 * i + 1]});
   shape.chunk_ports.assign(ports.begin() + static_cast<std::ptrdiff_t>(2 * meta), ports.end());
+  RETURN_IF_ERROR(AddHttpPorts(shape));
   return shape;
 }
 
@@ -88,7 +99,7 @@ Status AddMetaserver(Shape& shape) {
   ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, PortsOutside(shape, 2));
   shape.meta_ports.push_back({ports[0], ports[1]});
   ++shape.meta;
-  return OkStatus();
+  return AddHttpPorts(shape);
 }
 
 Status AddChunkserver(Shape& shape) {
@@ -100,6 +111,15 @@ Status AddChunkserver(Shape& shape) {
   shape.chunk_ports.push_back(ports[0]);
   ++shape.chunk;
   ++shape.added_chunk;
+  return AddHttpPorts(shape);
+}
+
+Status AddHttpPorts(Shape& shape) {
+  std::vector<std::string> names = ServerNames(shape);
+  std::erase_if(names, [&](const std::string& name) { return shape.http_ports.contains(name); });
+  if (names.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, PortsOutside(shape, names.size()));
+  for (size_t i = 0; i < names.size(); ++i) shape.http_ports[names[i]] = ports[i];
   return OkStatus();
 }
 
@@ -164,6 +184,9 @@ Result<Shape> ParseShape(const std::string& name, std::string_view text) {
   for (int i = 1; i <= shape.chunk; ++i) {
     shape.chunk_ports.push_back(ReadPort(reader, fmt::format("chunk{}.frames", i)));
     complete = complete && shape.chunk_ports.back() != 0;
+  }
+  for (const std::string& server : ServerNames(shape)) {
+    if (const uint16_t port = ReadPort(reader, "http." + server)) shape.http_ports[server] = port;
   }
   RETURN_IF_ERROR(reader.Finish());
   if (!complete) return Fail(ErrorCode::kInvalidArgument, "{}: a server has no port", name);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,8 @@ struct Shape {
   bool founded = false;   // a metaserver that is unborn after that has lost its directory
   std::vector<MetaserverPorts> meta_ports;   // [0] is of metaserver 1
   std::vector<uint16_t> chunk_ports;
+  // By the name of the server. A cluster made by release 0.1 has none until its next `dev up`.
+  std::map<std::string, uint16_t> http_ports;
   std::vector<std::string> mounts;           // [0] is served by client 1
 };
 
@@ -49,6 +52,8 @@ Result<Shape> NewShape(const ShapeFlags& flags);
 // One more server, with ports that no server of the shape has. kInvalidArgument: enough.
 Status AddMetaserver(Shape& shape);
 Status AddChunkserver(Shape& shape);
+// Gives each server that has no HTTP port a free one.
+Status AddHttpPorts(Shape& shape);
 // kInvalidArgument names the flag that differs from what it was made with, and both values.
 Status CheckSameShape(const Shape& shape, const ShapeFlags& flags);
 

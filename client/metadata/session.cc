@@ -16,6 +16,7 @@ namespace cairn::client {
 
 namespace {
 constexpr size_t kMostCloses = 1000;  // One request closes at most this many inodes.
+constexpr Duration kActivityInterval = std::chrono::seconds(1);
 // Closes are delayed to form batches. No caller waits for them.
 constexpr Duration kCloseDelay = std::chrono::milliseconds(50);
 constexpr Duration kSessionRequestTimeout = std::chrono::seconds(2);
@@ -184,7 +185,10 @@ void Session::Release(SessionId session, InodeId inode, IntentState intent) {
 
 void Session::RunRenewalLoop() {
   pthread_setname_np(pthread_self(), "client-session");
+  const Duration look_interval =
+      options_.report_activity ? kActivityInterval : options_.renew_interval;
   Deadline renew = Deadline::After(options_.renew_interval);
+  Deadline look = Deadline::After(look_interval);
   for (;;) {
     bool check = false;
     {
@@ -192,30 +196,46 @@ void Session::RunRenewalLoop() {
       auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
         return stopping_ || check_soon_ || opens_.queued() > 0;
       };
-      AwaitUntil(mu_, due, renew);
+      const Deadline next = Earlier(renew, look.Left());
+      AwaitUntil(mu_, due, next);
       auto urgent = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
         return stopping_ || opens_.queued() >= kMostCloses;
       };
-      AwaitUntil(mu_, urgent, Earlier(renew, kCloseDelay));
+      AwaitUntil(mu_, urgent, Earlier(next, kCloseDelay));
       if (stopping_) return;
       check = std::exchange(check_soon_, false);
     }
+    bool has_news = false;
+    if (look.Passed()) {
+      has_news = UpdateActivity();
+      look = Deadline::After(look_interval);
+    }
     if (check || renew.Passed()) {
-      Renew();
+      // Sessions are opened on demand, so an unused mount opens none but still learns the members.
+      if (Renew() || Current() == SessionId{}) {
+        leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
+      }
       renew = Deadline::After(options_.renew_interval);
+    } else if (has_news) {
+      Renew();
     }
     SendCloses(Current());
   }
 }
 
-void Session::Renew() {
+bool Session::UpdateActivity() {
+  if (!options_.report_activity) return false;
+  // The first quiet second is news too, and so is the version at the start.
+  const bool was_busy = activity_.recent().operations() > 0 || !activity_.has_total();
+  activity_ = options_.report_activity();
+  return was_busy || activity_.recent().operations() > 0;
+}
+
+bool Session::Renew() {
   SessionId session = Current();
-  if (session == SessionId{}) {
-    // Sessions are opened on demand, so an unused mount opens none.
-    leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
-    return;
-  }
+  if (session == SessionId{}) return false;
   v1::RenewSessionRequest request;
+  if (activity_.has_total()) *request.mutable_activity() = activity_;
   request.set_open_files(opens_.CountInUse());
   request.set_session(session.value);
   if (options_.tls != nullptr) *request.mutable_certificate() = options_.tls->expiry();
@@ -228,14 +248,14 @@ void Session::Renew() {
       v1::METADATA_RENEW_SESSION, request, Deadline::After(kSessionRequestTimeout));
   if (!response.has_value()) {
     if (response.error().code() == ErrorCode::kUnknownSession) Lost(session);
-    return;
+    return false;
   }
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
   if (response->reclaim()) {
     Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);
     if (!reclaimed.ok()) CheckSoon();
   }
-  leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
+  return true;
 }
 
 bool Session::SendCloses(SessionId session) {

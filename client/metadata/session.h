@@ -34,6 +34,7 @@ struct SessionOptions {
   Delegation* delegation = nullptr;           // It is null if this mount takes none.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
+  std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
 };
 
 // A session that the metaserver no longer knows is lost permanently. Files opened under it return
@@ -77,13 +78,17 @@ class Session {
   Status OpenAgain(Deadline deadline, SessionId known);
   Status SendOpen(Deadline deadline);
   void RunRenewalLoop();
-  void Renew();
+  // Returns whether the leader should hear `activity_`, which this brings up to date.
+  bool UpdateActivity();
+  // Sends a renewal. Returns false if there is no session or the request fails.
+  bool Renew();
   // Returns false if the request failed or there was nothing to send.
   bool SendCloses(SessionId session);
   Status DeliverCloses(v1::CloseRequest request);
 
   LeaderChannel* const leader_;
   const SessionOptions options_;
+  v1::ActivityReport activity_;  // This is confined to the background thread.
   OpenRegistry opens_;
   RequestNumbers numbers_;
   const SystemClock clock_;

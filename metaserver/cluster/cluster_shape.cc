@@ -1,6 +1,7 @@
 #include "metaserver/cluster/cluster_shape.h"
 
 #include "metaserver/placement/chunkserver_of.h"
+#include "metaserver/placement/group_row.h"
 
 namespace cairn {
 namespace {
@@ -30,6 +31,11 @@ ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry,
     target.total_bytes = counters.total_bytes;
     target.available_bytes = counters.available_bytes;
     for (const v1::GroupUsage& usage : counters.usage) {
+      // The last report of a former primary counts only until the present one has made its own.
+      const v1::PlacementGroup* group = map.FindGroup(PgId(usage.group()));
+      const v1::Member* primary = group == nullptr ? nullptr : PrimaryOf(*group);
+      const bool is_primary = primary != nullptr && primary->server() == id.value;
+      if (!is_primary && shape.sizes.contains(PgId(usage.group()))) continue;
       shape.sizes[PgId(usage.group())] = {usage.chunks(), usage.bytes()};
     }
     for (const v1::CopyProgress& copy : counters.copies) {

@@ -80,6 +80,18 @@ std::string PathFinder::PathOf(InodeId file) const {
 
 }  // namespace
 
+std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes) {
+  std::set<InodeId> wanted = inodes;
+  wanted.erase(kRootInode);
+  PathFinder finder(view, kMostEntriesSearched);
+  finder.Search(std::move(wanted));
+  std::map<InodeId, std::string> paths;
+  for (const InodeId inode : inodes) {
+    paths[inode] = inode == kRootInode ? "/" : finder.PathOf(inode);
+  }
+  return paths;
+}
+
 void AddPaths(const ReadView& view, const std::set<InodeId>& cut_short,
               std::vector<v1::ChunkFinding>& findings, size_t most_entries) {
   std::set<InodeId> wanted;

@@ -2,7 +2,9 @@
 // name, so this looks for it there, at so many entries as an operator can wait for and no more.
 #pragma once
 
+#include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
@@ -20,5 +22,8 @@ inline constexpr size_t kMostPathBytes = 255;
 // that there are more.
 void AddPaths(const ReadView& view, const std::set<InodeId>& cut_short,
               std::vector<v1::ChunkFinding>& findings, size_t most_entries = kMostEntriesSearched);
+
+// Returns the paths of inodes in the same form.
+std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes);
 
 }  // namespace cairn

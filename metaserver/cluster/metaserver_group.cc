@@ -130,6 +130,7 @@ v1::ListMetaserversResponse MetaserverGroup::List() const {
   response.set_leader_silent_ms(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(status.leader_silence).count()));
   const DiskSpace disk = parts_.disk ? parts_.disk() : DiskSpace();
+  if (parts_.http_listen) response.set_http_listen(parts_.http_listen());
   response.set_disk_total_bytes(disk.total_bytes);
   response.set_disk_available_bytes(disk.available_bytes);
   for (v1::MetaserverMember& member : MembersOf(status.core.membership)) {

@@ -30,6 +30,7 @@ struct MetaserverGroupParts {
   ChannelPool* channels = nullptr;   // to other metaservers
   std::function<void()> on_adopted;  // this metaserver has an identity from now on
   std::function<DiskSpace()> disk = nullptr;  // what the state may grow by; null: not known
+  std::function<std::string()> http_listen = nullptr;
 };
 
 // Thread-safe. Its parts must outlive it.

@@ -111,6 +111,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   }
   entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
   entry.counters.certificate = request.certificate();
+  entry.counters.activity = request.activity();
   return OkStatus();
 }
 

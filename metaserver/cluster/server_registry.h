@@ -38,6 +38,7 @@ struct ServerCounters {
   int64_t clock_ahead_seconds = 0;  // of this metaserver's
   bool provisional = false;         // its disk has not taken the id of this restored cluster yet
   v1::CertificateExpiry certificate{};
+  v1::ActivityReport activity{};
 };
 
 // Thread-safe.

@@ -334,6 +334,14 @@ void RegisterGroup(Dispatcher& dispatcher, MetaserverGroup& group, const TlsCont
 
 }  // namespace
 
+Result<v1::GetStatusResponse> DescribeStatus(const AdminServiceParts& parts) {
+  return AdminService(parts).GetStatus();
+}
+
+Result<v1::GetHealthResponse> DescribeHealth(const AdminServiceParts& parts) {
+  return AdminService(parts).GetHealth();
+}
+
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts) {
   RegisterGroup(dispatcher, *parts.group, parts.tls);
   const auto service = std::make_shared<AdminService>(std::move(parts));

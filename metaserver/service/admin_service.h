@@ -41,4 +41,8 @@ struct AdminServiceParts {
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);
 
+// These return what GetStatus and GetHealth answer.
+Result<v1::GetStatusResponse> DescribeStatus(const AdminServiceParts& parts);
+Result<v1::GetHealthResponse> DescribeHealth(const AdminServiceParts& parts);
+
 }  // namespace cairn

@@ -15,7 +15,8 @@ namespace {
 bool ReadsFiles(int method) {
   return method == v1::ADMIN_WHERE || method == v1::ADMIN_SET_LAYOUT ||
          method == v1::ADMIN_SET_EXPORT || method == v1::ADMIN_CHECK_CHUNKS ||
-         method == v1::ADMIN_LIST_EXPORTS || method == v1::ADMIN_SAVE_SNAPSHOT;
+         method == v1::ADMIN_LIST_EXPORTS || method == v1::ADMIN_SAVE_SNAPSHOT ||
+         method == v1::ADMIN_SUM_TREE;
 }
 
 void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, int method,

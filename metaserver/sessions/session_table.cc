@@ -1,8 +1,10 @@
 #include "metaserver/sessions/session_table.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
+#include "monitoring/activity_counter.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -11,6 +13,8 @@ namespace {
 constexpr Duration kLongestGap = std::chrono::seconds(5);  // between two looks of a running process
 constexpr size_t kMostTroubles = 8;
 constexpr size_t kLongestTrouble = 500;  // bytes
+constexpr size_t kLongestVersion = 32;   // bytes
+constexpr Duration kActivityLife = std::chrono::seconds(3);
 
 // Between two characters: half of one is not taken for text by those it is sent on to.
 void CutText(std::string& text, size_t most) {
@@ -223,6 +227,39 @@ std::map<SessionId, std::vector<std::string>> SessionTable::Troubles() const {
   std::map<SessionId, std::vector<std::string>> all;
   for (const auto& [session, entry] : sessions_) {
     if (!entry.troubles.empty()) all.emplace(session, entry.troubles);
+  }
+  return all;
+}
+
+void SessionTable::NoteActivity(SessionId session, v1::ActivityReport report) {
+  CutText(*report.mutable_version(), kLongestVersion);
+  if (report.inodes_size() > kMaxReportedInodes) report.clear_inodes();
+  report.DiscardUnknownFields();
+  auto kept = std::make_shared<const v1::ActivityReport>(report);  // A copy has no spare memory.
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end()) return;
+  entry->second.activity.swap(kept);
+  entry->second.activity_heard = clock_.Now();
+}
+
+std::map<SessionId, v1::ActivityReport> SessionTable::Activity(bool with_inodes) const {
+  std::vector<std::tuple<SessionId, BootTime, std::shared_ptr<const v1::ActivityReport>>> reports;
+  {
+    absl::MutexLock lock(&mu_);
+    for (const auto& [session, entry] : sessions_) {
+      if (entry.activity) reports.emplace_back(session, entry.activity_heard, entry.activity);
+    }
+  }
+  std::map<SessionId, v1::ActivityReport> all;
+  for (const auto& [session, heard, report] : reports) {
+    v1::ActivityReport& copy = all[session];
+    copy.set_version(report->version());
+    *copy.mutable_total() = report->total();
+    if (clock_.Now() - heard >= kActivityLife) continue;
+    copy.set_interval_ms(report->interval_ms());
+    *copy.mutable_recent() = report->recent();
+    if (with_inodes) *copy.mutable_inodes() = report->inodes();
   }
   return all;
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -73,6 +74,11 @@ class SessionTable {
   // It could not be closed; it is told again at once.
   void KeepAfterAll(SessionId session);
 
+  // Keeps a mount's latest report, cut to a bounded size.
+  void NoteActivity(SessionId session, v1::ActivityReport report);
+  // A busy mount reports every second, so of an older report only the totals are returned.
+  std::map<SessionId, v1::ActivityReport> Activity(bool with_inodes = false) const;
+
   // A mount keeps closed files open here while it has their leases. It says with each renewal how
   // many its programs have open, and OpenFiles() answers no more than that.
   void NoteFilesInUse(SessionId session, uint64_t count);
@@ -96,6 +102,8 @@ class SessionTable {
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
     std::vector<std::string> troubles;
+    std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
+    BootTime activity_heard;
     v1::CertificateExpiry certificate{};
   };
   struct Removal {

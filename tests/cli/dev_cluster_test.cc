@@ -119,13 +119,13 @@ TEST_F(DevClusterTest, ConfigurationsHoldTheAgreedKeys) {
   ASSERT_TRUE(WriteServerFiles(cluster).ok());
   ConfigReader meta("metaserver.toml", MetaserverConfig(cluster, {DevRole::kMeta, 1}));
   for (const char* key : {"directory", "listen", "grpc_listen", "unix_socket", "tls.ca",
-                          "tls.certificate", "tls.key", "log.level"}) {
+                          "tls.certificate", "tls.key", "log.level", "http_listen"}) {
     EXPECT_NE(meta.RequiredString(key), "") << key;
   }
   EXPECT_TRUE(meta.Finish().ok());
   ConfigReader chunk("chunkserver.toml", ChunkserverConfig(cluster, {DevRole::kChunk, 2}));
   for (const char* key : {"directory", "listen", "host", "unix_socket", "tls.ca", "tls.certificate",
-                          "tls.key", "log.level"}) {
+                          "tls.key", "log.level", "http_listen"}) {
     EXPECT_NE(chunk.RequiredString(key), "") << key;
   }
   EXPECT_EQ(chunk.Strings("metaservers").size(), 3u);

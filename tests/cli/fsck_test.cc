@@ -64,7 +64,7 @@ TEST_F(FsckTest, GoesThroughAllPages) {
   pages_ = 3;
   EXPECT_EQ(Ask({"fsck"}), 0) << err_.str();
   EXPECT_THAT(asked_, ElementsAre(0, 100, 200));
-  EXPECT_THAT(out_.str(), HasSubstr("\n21 stored chunks looked at: all is well\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("21 stored chunks looked at: all is well\n"));
 }
 
 TEST_F(FsckTest, WhatIsWrongIsATableAndSeven) {
@@ -100,7 +100,7 @@ TEST_F(FsckTest, SilentServersAreNamedOnceAndSeven) {
   silent_ = {3, 9};
   pages_ = 2;
   EXPECT_EQ(Ask({"fsck"}), 7);
-  EXPECT_THAT(out_.str(), HasSubstr("\nchunkserver 3 did not answer: what it stores was not looked "
+  EXPECT_THAT(out_.str(), HasSubstr("chunkserver 3 did not answer: what it stores was not looked "
                                     "at\nchunkserver 9 did not answer: what it stores was not "
                                     "looked at\n14 stored chunks looked at: no fault among "
                                     "these\n"));
@@ -129,7 +129,10 @@ TEST_F(FsckTest, AnErrorInTheMiddleTellsWhatWasFoundBefore) {
 
 TEST_F(FsckTest, CtrlCEndsItAfterThePage) {
   pages_ = 1000;
-  out_.When("up to inode 100", [] { std::raise(SIGINT); });
+  group_.on_check_chunks = [this](const v1::CheckChunksRequest& request) {
+    std::raise(SIGINT);
+    return Answer(request);
+  };
   EXPECT_EQ(Ask({"fsck"}), 130);
   EXPECT_THAT(err_.str(), HasSubstr("interrupted after inode 100"));
   EXPECT_THAT(asked_, ElementsAre(0));

@@ -24,7 +24,7 @@ TEST_F(ProgressLineTest, RewritesOneLineAndTakesItAway) {
   EXPECT_EQ(out_.str(), "\r\x1b[Kone\r\x1b[Ktwo\r\x1b[K");
 }
 
-TEST_F(ProgressLineTest, OnAPipeAChangeIsPrintedAtMostEveryFiveSeconds) {
+TEST_F(ProgressLineTest, OnAPipeAChangeIsPrintedAtMostEveryTenSeconds) {
   ProgressLine line(console_, clock_, false);
   line.Show("one");
   clock_.Advance(ProgressLine::kQuietTime - std::chrono::milliseconds(1));

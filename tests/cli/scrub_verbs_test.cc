@@ -64,7 +64,6 @@ TEST_F(ScrubVerbsTest, StartOrdersAndWaitsUntilAllAreDone) {
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 0) << err_.str();
   EXPECT_EQ(looks, 3);
-  EXPECT_THAT(out_.str(), HasSubstr("server 4: waits"));
   EXPECT_THAT(out_.str(), HasSubstr("server 1: 100 %; server 4: 100 %, 3 found, 3 mended\n"));
 }
 

@@ -57,8 +57,8 @@ TEST_F(ServerDrainTest, TheLineTellsBytesAndTimeLeft) {
     repair.set_seconds_left(2);
   });
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), StartsWith("server 3: 3 groups left on it; 2.0 MiB left, 1.0 MiB/s, "
-                                     "about 2 s\n"));
+  EXPECT_THAT(out_.str(), StartsWith("server 3: 3 groups left on it; [######--------------] 33 %, "
+                                     "2.0 MiB left, 1.0 MiB/s, about 2 s\n"));
 }
 
 TEST_F(ServerDrainTest, WhatCannotMoveIsToldWhyUntilTheTimeout) {

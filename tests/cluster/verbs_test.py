@@ -35,6 +35,9 @@ cluster init --meta {meta} --id {id} --tls-dir {dev}/tls
 status
 health
 df
+du {mount}
+top --once ~
+log level chunk1 debug --for 1m
 where {mount}/file
 fsck ~
 server ls
@@ -86,12 +89,15 @@ dev down ~
 dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
 
-# These succeed only during a restore (backup_test.py) or in a build with fault injection.
+# These succeed only during a restore (backup_test.py) or in a build with fault injection, or they
+# need a place of their own (monitoring_test.py).
 NOT_ON_THE_TOUR = [
     "meta snapshot restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
     "meta snapshot check",
     "meta snapshot confirm",
     "dev fault chunk 1 clear",
+    "bench {root} --seconds 1",
+    "debug bundle {root}/bundle.tar.gz",
 ]
 
 
@@ -209,6 +215,9 @@ def expect_cluster_verbs_to_fail(made, values, tls, exit_code):
         result = type_in(made, values, line, "--json", "--tls-dir", tls)
         if verb == ("fsck",):  # It always tells how far it came.
             right = result.returncode == exit_code and not json.loads(result.stdout)["end"]
+        elif verb == ("debug", "bundle"):  # It packs what this host knows.
+            right = result.returncode == 7 and json.loads(result.stdout)["missing"]
+            (values["root"] / "bundle.tar.gz").unlink()
         elif verb == ("meta", "add") and exit_code == 5:  # It looks for the newcomer first.
             right = fails_with(result, 3)
         else:

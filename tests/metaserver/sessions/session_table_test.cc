@@ -180,6 +180,18 @@ TEST_F(SessionTableTest, RuleM8AfterAPauseOfThisProcessNobodyCountsAsSilent) {
   EXPECT_THAT(table_.TakeSilent(), ElementsAre(kFirst));
 }
 
+TEST_F(SessionTableTest, AnOldReportOfActivityKeepsOnlyItsTotals) {
+  table_.Add(kFirst);
+  v1::ActivityReport report;
+  report.mutable_total()->set_operations(9);
+  report.mutable_recent()->set_operations(2);
+  table_.NoteActivity(kFirst, report);
+  EXPECT_EQ(table_.Activity()[kFirst].recent().operations(), 2u);
+  clock_.Advance(std::chrono::seconds(3));
+  EXPECT_EQ(table_.Activity()[kFirst].recent().operations(), 0u);
+  EXPECT_EQ(table_.Activity()[kFirst].total().operations(), 9u);
+}
+
 TEST_F(SessionTableTest, OneUsersSessionIsDeafToOtherUsers) {
   table_.Add(kFirst, 1000);
   table_.Add(kSecond);

@@ -1,0 +1,131 @@
+// The parts of the metaserver's JSON that the page reads. proto/cairn/v1/ explains the fields.
+
+/** Protobuf writes 64-bit numbers as strings. */
+export type Int64 = string;
+
+export interface Time {
+  seconds: Int64;
+}
+
+export interface Rates {
+  operations_per_second: number;
+  read_bytes_per_second: number;
+  written_bytes_per_second: number;
+}
+
+export interface Disk {
+  server: number;
+  chunkserver: number;
+  host: string;
+  rack: string;
+  up: boolean;
+  state: 'SERVER_IN_SERVICE'|'SERVER_DRAINING'|'SERVER_MAINTENANCE';
+  maintenance_until?: Time;
+  silent_ms: Int64;
+  total_bytes: Int64;
+  available_bytes: Int64;
+  stored_bytes: Int64;
+  checksum_errors: Int64;
+  syncing_groups: number;
+}
+
+export interface Session {
+  session: Int64;
+  host: string;
+  mount_point: string;
+  open_files: Int64;
+  locks: Int64;
+}
+
+export interface Repair {
+  started?: Time;
+  ended?: Time;
+  total_bytes: Int64;
+  done_bytes: Int64;
+  groups_total: number;
+  groups_left: number;
+  bytes_per_second: Int64;
+  seconds_left: Int64;
+}
+
+export interface HealthItem {
+  code: string;
+  severity: string;
+  subject: string;
+  text: string;
+}
+
+export interface RedundancyCell {
+  wanted: number;
+  present: number;
+  groups: number;
+  bytes: Int64;
+}
+
+export interface MountActivity {
+  session: Int64;
+  version: string;
+  rates: Rates;
+  operations: Int64;
+  read_bytes: Int64;
+  written_bytes: Int64;
+}
+
+export interface Metaserver {
+  server: number;
+  role: string;
+  term: Int64;
+  last_index: Int64;
+  applied_index: Int64;
+  disk_available_bytes: Int64;
+  members: {
+    server: number,
+    part: string,
+    heard: boolean,
+    match: Int64,
+    address: {frames: {host: string, port: number}},
+  }[];
+}
+
+export interface Overview {
+  led: boolean;
+  status: {
+    cluster_id: string,
+    version: string,
+    inodes: Int64,
+    file_bytes: Int64,
+    chunkservers: Disk[],
+    sessions: Session[],
+    repair?: Repair,
+  };
+  health: HealthItem[];
+  redundancy: RedundancyCell[];
+  risks: {disk: number, only_copy_bytes: Int64}[];
+  group: Metaserver;
+  members: Metaserver[];
+  dashboards: string[];
+}
+
+export interface LedOverview extends Overview {
+  activity: {total: Rates, mounts: MountActivity[], disks: {disk: number, rates: Rates}[]};
+}
+
+export interface Sample {
+  time: Int64;
+  rates: Rates;
+  repair_bytes_per_second: number;
+}
+
+export interface History {
+  seconds: Sample[];
+  minutes: Sample[];
+}
+
+export interface ClusterEvent {
+  sequence: Int64;
+  time: Time;
+  severity: string;
+  code: string;
+  subject: string;
+  text: string;
+}

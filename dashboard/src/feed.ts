@@ -1,0 +1,89 @@
+// Keeps the page's copy of the cluster's state up to date.
+import type {ClusterEvent, History, LedOverview, Overview, Sample} from './api';
+
+const TIMEOUT_MS = 3000;
+const STALE_AFTER_MS = 3000;
+// These are the numbers that a metaserver keeps.
+const SECONDS_KEPT = 15 * 60;
+const MINUTES_KEPT = 24 * 60;
+const EVENTS_KEPT = 1000;
+
+/** The newer samples replace those of the same time or later, as after a clock was set back. */
+function appended(ring: Sample[], newer: Sample[], kept: number): Sample[] {
+  const first = Number(newer[0]?.time ?? Infinity);
+  return [...ring.filter((sample) => Number(sample.time) < first), ...newer].slice(-kept);
+}
+
+export class Feed {
+  /** The latest answer of any metaserver. It is unset while none answers. */
+  latest?: Overview;
+  /** The latest answer that came from a leader. */
+  led?: LedOverview;
+  history: History = {seconds: [], minutes: []};
+  events: ClusterEvent[] = [];
+  /** Why `latest` is unset. */
+  failure = 'Waiting for an answer.';
+
+  private ledAt = Date.now();
+  /** The origins of the metaservers. The one to ask next comes first. */
+  private origins = [location.origin];
+
+  /** Returns the age of the leader's figures in seconds, or 0 if they are current. */
+  staleSeconds(): number {
+    const age = Date.now() - this.ledAt;
+    return age < STALE_AFTER_MS ? 0 : Math.floor(age / 1000);
+  }
+
+  /** Asks one metaserver after another, until one has the leader's word. */
+  async pollOverview(): Promise<void> {
+    let answer: Overview|undefined;
+    for (let left = this.origins.length; left > 0; --left) {
+      try {
+        answer = await this.get<Overview>('overview');
+        if (answer.led) break;
+      } catch (error) {
+        this.failure = error instanceof RangeError ? error.message : 'No metaserver answers.';
+      }
+      this.origins = [...this.origins.slice(1), ...this.origins.slice(0, 1)];
+    }
+    this.latest = answer;
+    if (answer?.led) this.takeLed(answer as LedOverview);
+  }
+
+  async pollEvents(): Promise<void> {
+    const after = this.events.at(-1)?.sequence ?? 0;
+    const {events} = await this.get<{events: ClusterEvent[]}>(`events?after=${after}`);
+    this.events = [...this.events, ...events].slice(-EVENTS_KEPT);
+  }
+
+  async pollHistory(): Promise<void> {
+    const newer = await this.get<History>(`history?after=${this.history.seconds.at(-1)?.time ?? 0}`);
+    this.history = {
+      seconds: appended(this.history.seconds, newer.seconds, SECONDS_KEPT),
+      minutes: appended(this.history.minutes, newer.minutes, MINUTES_KEPT),
+    };
+  }
+
+  private takeLed(overview: LedOverview): void {
+    if (overview.status.cluster_id !== this.led?.status.cluster_id) {
+      this.events = [];
+      this.history = {seconds: [], minutes: []};
+    }
+    this.led = overview;
+    this.ledAt = Date.now();
+    // Behind a proxy or a tunnel, the other addresses mean nothing to this browser.
+    const own = location.origin.replace('//localhost:', '//127.0.0.1:');
+    if (!overview.dashboards.includes(own)) return;
+    const others = overview.dashboards.filter((origin) => origin !== own);
+    this.origins = [...new Set([...this.origins, ...others])];
+  }
+
+  /** Throws a RangeError with the server's words if it answers with an error. */
+  private async get<Answer>(path: string): Promise<Answer> {
+    // A relative address also works below a proxy's path.
+    const base = this.origins[0] === location.origin ? '' : `${this.origins[0]}/`;
+    const response = await fetch(`${base}api/v1/${path}`, {signal: AbortSignal.timeout(TIMEOUT_MS)});
+    if (!response.ok) throw new RangeError(await response.text());
+    return await response.json() as Answer;
+  }
+}

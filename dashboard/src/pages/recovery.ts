@@ -1,0 +1,66 @@
+// How far the repair is, what waits for it, and what one more failure would take.
+import {html, nothing} from 'lit-html';
+
+import type {LedOverview, Repair} from '../api';
+import {bytes, count, counted, duration, moment, rate, sum} from '../format';
+import {badge, figure, table} from '../widgets';
+import {sizeOf, toneOfCopies} from './copies';
+
+function percentDone(repair: Repair): number {
+  const total = Number(repair.total_bytes);
+  const share = total > 0 ? Number(repair.done_bytes) / total :
+                            1 - repair.groups_left / Math.max(1, repair.groups_total);
+  return repair.ended ? 100 : Math.min(99, Math.floor(100 * share));
+}
+
+function progress(repair: Repair) {
+  const {started, ended} = repair;
+  if (!started) return nothing;
+  const percent = percentDone(repair);
+  const words = ended ?
+      `Done at ${moment(ended)}: ${bytes(repair.done_bytes)} copied in ` +
+          `${duration(Number(ended.seconds) - Number(started.seconds))}.` :
+      `${bytes(repair.done_bytes)} of ${bytes(repair.total_bytes)} copied since ${moment(started)}.`;
+  return html`
+    <p class="progress"><span id="repair-words">${words}</span><b>${percent} %</b></p>
+    <progress id="repair" max="100" value=${percent} aria-label="Repair"></progress>`;
+}
+
+function queue(led: LedOverview) {
+  const short = led.redundancy.filter((cell) => cell.present < cell.wanted)
+                    .sort((a, b) => a.present - b.present);
+  if (short.length === 0) return nothing;
+  return table('Repair queue', ['Waiting, in this order', 'Data', 'Placement groups'], 1,
+      short.map((cell) => [
+        badge(toneOfCopies(cell), `${cell.present} of ${counted(cell.wanted, 'copy', 'copies')} left`),
+        sizeOf(cell),
+        count(cell.groups),
+      ]));
+}
+
+function risk(led: LedOverview) {
+  const worst = led.risks.reduce((most, each) => Math.max(most, Number(each.only_copy_bytes)), 0);
+  const note = worst === 0 ? 'any one disk may fail' :
+      `at most; ${bytes(sum(led.risks, (each) => each.only_copy_bytes))} have one copy`;
+  return figure('at-risk', 'Lost if one more disk fails', worst === 0 ? 'nothing' : bytes(worst), note);
+}
+
+export function recoveryPanel(led: LedOverview) {
+  const repair = led.status.repair;
+  const running = repair?.started && !repair.ended ? repair : undefined;
+  const left = Number(running?.seconds_left ?? 0);
+  return html`
+    <section id="recovery" class="card">
+      <h2>Recovery</h2>
+      ${repair?.started ? progress(repair) : html`<p class="quiet">No repair has been needed.</p>`}
+      <dl class="figures">
+        ${running ? [
+          figure('time-left', 'Time left', left > 0 ? duration(left) : 'not known',
+                 left > 0 ? '' : 'nothing is being copied yet'),
+          figure('repair-rate', 'Rate', rate(running.bytes_per_second)),
+        ] : nothing}
+        ${risk(led)}
+      </dl>
+      ${queue(led)}
+    </section>`;
+}

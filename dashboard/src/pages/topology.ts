@@ -1,0 +1,81 @@
+// Racks, their hosts and their disks.
+import {html, nothing} from 'lit-html';
+
+import type {Disk, LedOverview, Rates} from '../api';
+import {bytes, count, counted, duration, rate} from '../format';
+import {badge, Filter, Pager, type Tone} from '../widgets';
+
+const NEAR_FULL = 0.95;
+const pager = new Pager();
+const filter = new Filter();
+
+function fillOf(disk: Disk): number {
+  const total = Number(disk.total_bytes);
+  return total > 0 ? 1 - Number(disk.available_bytes) / total : 0;
+}
+
+function stateOf(disk: Disk): {tone: Tone, word: string} {
+  const resting = Number(disk.maintenance_until?.seconds ?? 0) * 1000 > Date.now();
+  if (disk.state === 'SERVER_MAINTENANCE' && resting) {
+    return {tone: 'warning', word: disk.up ? 'maintenance' : 'down for maintenance'};
+  }
+  if (!disk.up) return {tone: 'error', word: `down ${duration(Number(disk.silent_ms) / 1000)}`};
+  if (disk.state === 'SERVER_DRAINING') return {tone: 'warning', word: 'draining'};
+  if (fillOf(disk) > NEAR_FULL) return {tone: 'warning', word: 'nearly full'};
+  if (Number(disk.checksum_errors) > 0) return {tone: 'warning', word: 'checksum errors'};
+  return disk.syncing_groups > 0 ? {tone: 'info', word: 'filling'} : {tone: 'good', word: 'up'};
+}
+
+function groupBy(disks: Disk[], key: (disk: Disk) => string): [string, Disk[]][] {
+  const groups = new Map<string, Disk[]>();
+  for (const disk of disks) {
+    if (!groups.has(key(disk))) groups.set(key(disk), []);
+    groups.get(key(disk))?.push(disk);
+  }
+  return [...groups].sort(([a], [b]) => a.localeCompare(b, 'en', {numeric: true}));
+}
+
+function diskTile(disk: Disk, rates?: Rates) {
+  const {tone, word} = stateOf(disk);
+  const percent = Math.floor(100 * fillOf(disk));
+  return html`
+    <li class="disk ${tone}" id="disk-${disk.server}">
+      <div class="title"><b>Disk ${disk.server}</b>${badge(tone, word)}</div>
+      <progress max="100" value=${percent} aria-label="Fill"></progress>
+      <small>${percent} % of ${bytes(disk.total_bytes)} used</small>
+      <small>${bytes(disk.stored_bytes)} in chunks</small>
+      <small>${disk.up && rates ? `out ${rate(rates.read_bytes_per_second)}, ` +
+                                  `in ${rate(rates.written_bytes_per_second)}` : nothing}</small>
+    </li>`;
+}
+
+export function topologyPage(led: LedOverview) {
+  const all = led.status.chunkservers;
+  const rates = new Map(led.activity.disks.map((each) => [each.disk, each.rates]));
+  const found = all.filter(
+      (disk) => filter.matches(`${disk.rack} ${disk.host} disk ${disk.server} ${stateOf(disk).word}`));
+  const isWell = (disk: Disk) => stateOf(disk).tone === 'good';
+  const shown = pager.take([...found.filter((disk) => !isWell(disk)), ...found.filter(isWell)])
+                    .sort((a, b) => a.server - b.server);
+  const hosts = new Set(all.map((disk) => disk.host)).size;
+  const down = all.filter((disk) => !disk.up).length;
+  return html`
+    <div class="title">
+      <h2 id="topology">
+        ${counted(all.length, 'disk')} on ${counted(hosts, 'host')}, ${count(down)} down
+      </h2>
+      ${filter.box('Rack, host or state')}
+    </div>
+    ${groupBy(shown, (disk) => disk.rack).map(([rack, inRack]) => html`
+      <section class="card">
+        <h2>${rack ? `Rack ${rack}` : 'No rack'}</h2>
+        <div class="hosts">
+          ${groupBy(inRack, (disk) => disk.host).map(([host, disks]) => html`
+            <div class="host">
+              <h3>${host}</h3>
+              <ul>${disks.map((disk) => diskTile(disk, rates.get(disk.server)))}</ul>
+            </div>`)}
+        </div>
+      </section>`)}
+    ${pager.button(found.length)}`;
+}

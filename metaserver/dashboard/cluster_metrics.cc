@@ -1,0 +1,94 @@
+#include "metaserver/dashboard/cluster_metrics.h"
+
+#include <map>
+#include <string>
+
+namespace cairn {
+namespace {
+
+// Adds gauges that share their labels.
+class Gauges {
+ public:
+  explicit Gauges(Scrape& scrape, MetricLabels labels = {})
+      : scrape_(scrape), labels_(std::move(labels)) {}
+
+  template <typename Number>
+  void Add(const std::string& name, const std::string& help, Number value) const {
+    scrape_.AddGauge(name, help, static_cast<double>(value), labels_);
+  }
+
+ private:
+  Scrape& scrape_;
+  const MetricLabels labels_;
+};
+
+void AddRaftMetrics(const v1::Overview& overview, Scrape& scrape) {
+  const v1::ListMetaserversResponse& self = overview.group();
+  const Gauges own(scrape);
+  own.Add("cairn_raft_is_leader", "1 if this metaserver leads.", overview.led());
+  own.Add("cairn_raft_term", "The term, which grows with every election.", self.term());
+  own.Add("cairn_raft_commit_index", "The last entry known to be committed.", self.commit_index());
+  own.Add("cairn_raft_applied_index", "The last entry that is applied.", self.applied_index());
+  own.Add("cairn_metadata_disk_size_bytes", "The size of this metaserver's disk.",
+          self.disk_total_bytes());
+  own.Add("cairn_metadata_disk_available_bytes", "The room that is left for metadata.",
+          self.disk_available_bytes());
+}
+
+void AddHealthMetrics(const v1::Overview& overview, Scrape& scrape) {
+  std::map<MetricLabels, int> counts;
+  for (const auto& item : overview.health()) {
+    ++counts[{{"code", item.code()}, {"severity", item.severity()}}];
+  }
+  for (const auto& [labels, count] : counts) {
+    Gauges(scrape, labels).Add("cairn_health_items", "The problems with a health code.", count);
+  }
+}
+
+void AddDiskMetrics(const v1::GetStatusResponse& status, Scrape& scrape) {
+  for (const v1::ChunkserverStatus& each : status.chunkservers()) {
+    const Gauges disk(
+        scrape,
+        {{"disk", std::to_string(each.server())}, {"host", each.host()}, {"rack", each.rack()}});
+    disk.Add("cairn_disk_up", "1 if the leader hears the disk.", each.up());
+    disk.Add("cairn_disk_size_bytes", "The size of the disk.", each.total_bytes());
+    disk.Add("cairn_disk_available_bytes", "The room left on the disk.", each.available_bytes());
+    disk.Add("cairn_disk_stored_bytes", "The bytes of chunks on the disk.", each.stored_bytes());
+  }
+}
+
+void AddRedundancyMetrics(const v1::Overview& overview, Scrape& scrape) {
+  for (const v1::RedundancyCell& cell : overview.redundancy()) {
+    const Gauges copies(scrape, {{"wanted", std::to_string(cell.wanted())},
+                                 {"present", std::to_string(cell.present())}});
+    copies.Add("cairn_placement_groups", "Placement groups by their copies.", cell.groups());
+    copies.Add("cairn_data_bytes", "Data by its copies, counted once.", cell.bytes());
+  }
+  uint64_t only_copy_bytes = 0;
+  for (const v1::DiskRisk& risk : overview.risks()) only_copy_bytes += risk.only_copy_bytes();
+  const v1::RepairRecord& repair = overview.status().repair();
+  const bool repairing = repair.has_started() && !repair.has_ended();
+  const Gauges cluster(scrape);
+  cluster.Add("cairn_only_copy_bytes", "Data that one more failure can take.", only_copy_bytes);
+  cluster.Add("cairn_repair_remaining_bytes", "What the repair has yet to copy.",
+              repairing ? repair.total_bytes() - repair.done_bytes() : 0);
+  cluster.Add("cairn_repair_remaining_seconds", "The repair's time left; 0 if it is not known.",
+              repair.seconds_left());
+}
+
+}  // namespace
+
+void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
+  AddRaftMetrics(overview, scrape);
+  AddHealthMetrics(overview, scrape);
+  if (!overview.led()) return;
+  const v1::GetStatusResponse& status = overview.status();
+  const Gauges cluster(scrape);
+  cluster.Add("cairn_inodes", "Files, directories and links.", status.inodes());
+  cluster.Add("cairn_file_bytes", "The sum of the sizes of all files.", status.file_bytes());
+  cluster.Add("cairn_mounts", "Mounts that have a session.", status.sessions_size());
+  AddDiskMetrics(status, scrape);
+  AddRedundancyMetrics(overview, scrape);
+}
+
+}  // namespace cairn

@@ -1,0 +1,14 @@
+// The health of the metaservers, as one of them sees it. Pure. `cairn health` reports the same
+// codes from the outside (cli/metaserver_health.h).
+#pragma once
+
+#include <vector>
+
+#include "cairn/v1/admin.pb.h"
+
+namespace cairn {
+
+// Judges by `group`, which is the leader's word if a leader answers, and by `members`.
+std::vector<v1::HealthItem> DiagnoseMetaserverGroup(const v1::Overview& overview);
+
+}  // namespace cairn

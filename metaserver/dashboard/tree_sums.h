@@ -1,0 +1,20 @@
+// Counts the files and bytes below a directory, a page at a time. Pure.
+//
+// Sums that are kept in each directory would answer at once. But every write would then change all
+// directories above its file, which other mounts may hold, and a hard link has no single place.
+#pragma once
+
+#include "cairn/v1/monitoring.pb.h"
+#include "common/status.h"
+#include "metaserver/store/kv_store.h"
+
+namespace cairn {
+
+inline constexpr int kEntriesPerTreePage = 20000;
+
+// kNotFound or kNotDirectory: the top is none. kInvalidArgument: the stack is not one of ours.
+// A directory that is moved between two pages may be missed or counted twice, as by du(1).
+Result<v1::SumTreeResponse> SumTree(const ReadView& view, const v1::SumTreeRequest& request,
+                                    int max_entries = kEntriesPerTreePage);
+
+}  // namespace cairn

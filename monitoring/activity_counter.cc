@@ -1,0 +1,84 @@
+#include "monitoring/activity_counter.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace cairn {
+
+void AddRates(const v1::ActivityCounts& counts, uint32_t interval_ms, v1::ActivityRates& rates) {
+  if (interval_ms == 0) return;
+  const auto per_second = [&](uint64_t count) {
+    return static_cast<double>(count) * 1000 / interval_ms;
+  };
+  rates.set_operations_per_second(rates.operations_per_second() + per_second(counts.operations()));
+  rates.set_read_bytes_per_second(rates.read_bytes_per_second() + per_second(counts.read_bytes()));
+  rates.set_written_bytes_per_second(rates.written_bytes_per_second() +
+                                     per_second(counts.written_bytes()));
+}
+
+void ActivityCounter::Counts::Add(uint64_t read, uint64_t written) {
+  ++operations;
+  read_bytes += read;
+  written_bytes += written;
+}
+
+v1::ActivityCounts ActivityCounter::Counts::ToProto() const {
+  v1::ActivityCounts counts;
+  counts.set_operations(operations);
+  counts.set_read_bytes(read_bytes);
+  counts.set_written_bytes(written_bytes);
+  return counts;
+}
+
+void ActivityCounter::Count(InodeId inode, uint64_t read_bytes, uint64_t written_bytes) {
+  absl::MutexLock lock(&mu_);
+  total_.Add(read_bytes, written_bytes);
+  recent_.Add(read_bytes, written_bytes);
+  if (inode == InodeId()) return;
+  if (by_inode_.size() < kMaxCountedInodes || by_inode_.contains(inode)) {
+    by_inode_[inode].Add(read_bytes, written_bytes);
+  }
+}
+
+void ActivityCounter::EndInterval(BootTime now) {
+  last_.Clear();
+  last_.set_interval_ms(static_cast<uint32_t>((now - began_) / std::chrono::milliseconds(1)));
+  *last_.mutable_recent() = std::exchange(recent_, {}).ToProto();
+  began_ = now;
+
+  std::vector<std::pair<InodeId, Counts>> inodes(by_inode_.begin(), by_inode_.end());
+  by_inode_.clear();
+  if (std::ssize(inodes) > kMaxReportedInodes) {
+    // An operation costs about as much as moving 64 KiB.
+    const auto load = [](const std::pair<InodeId, Counts>& inode) {
+      const Counts& counts = inode.second;
+      return counts.operations + ((counts.read_bytes + counts.written_bytes) >> 16);
+    };
+    std::nth_element(inodes.begin(), inodes.begin() + kMaxReportedInodes, inodes.end(),
+                     [&](const auto& a, const auto& b) { return load(a) > load(b); });
+    inodes.resize(kMaxReportedInodes);
+  }
+  for (const auto& [inode, counts] : inodes) {
+    v1::InodeActivity& reported = *last_.add_inodes();
+    reported.set_inode(inode.value);
+    *reported.mutable_counts() = counts.ToProto();
+  }
+}
+
+v1::ActivityReport ActivityCounter::Report() {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  if (now - began_ >= kShortestInterval) EndInterval(now);
+  v1::ActivityReport report = last_;
+  *report.mutable_total() = total_.ToProto();
+  report.set_version(CAIRN_VERSION);
+  return report;
+}
+
+v1::ActivityCounts ActivityCounter::Total() const {
+  absl::MutexLock lock(&mu_);
+  return total_.ToProto();
+}
+
+}  // namespace cairn

@@ -1,0 +1,38 @@
+# For `promtool test rules`; tests/cluster/prometheus_test.py runs it.
+rule_files: [../../monitoring/prometheus/alerts.yml]
+evaluation_interval: 10s
+tests:
+  - name: a dead chunkserver fires once, also across a change of the leader, and clears
+    interval: 10s
+    input_series:
+      - series: cairn_health_items{job="cairn", instance="a", code="CHUNKSERVER_DOWN", severity="warning"}
+        values: 1 1 stale
+      - series: cairn_health_items{job="cairn", instance="b", code="CHUNKSERVER_DOWN", severity="warning"}
+        values: _ _ 1 1 1 1 stale
+    alert_rule_test:
+      - {alertname: CairnChunkserverDown, eval_time: 20s, exp_alerts: []}
+      - alertname: CairnChunkserverDown
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {job: cairn, code: CHUNKSERVER_DOWN, severity: warning}
+            exp_annotations: {summary: A chunkserver is down.}
+      - {alertname: CairnChunkserverDown, eval_time: 60s, exp_alerts: []}
+  - name: an election and a short repair wake nobody
+    interval: 10s
+    input_series:
+      - {series: 'cairn_raft_is_leader{job="cairn", instance="a"}', values: 1 0 1+0x60}
+      - {series: 'cairn_health_items{job="cairn", code="META_NO_LEADER"}', values: _ 1 stale}
+      - {series: 'cairn_health_items{job="cairn", code="UNDER_REPLICATED"}', values: 1+0x50 stale}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: []}
+  - name: silence of all metaservers is not taken for health, also beside another cluster
+    interval: 10s
+    input_series:
+      - {series: 'cairn_raft_is_leader{job="cairn", instance="a"}', values: 1 stale}
+      - {series: 'cairn_raft_is_leader{job="other", instance="b"}', values: 1+0x10}
+    alert_rule_test:
+      - alertname: CairnMetaNotAsked
+        eval_time: 80s
+        exp_alerts:
+          - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
+            exp_annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}

@@ -1,0 +1,45 @@
+// A call that a test hands to a Dispatcher itself.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/synchronization/notification.h"
+#include "rpc/dispatcher.h"
+
+namespace cairn::testing {
+
+class LocalCall final : public ServerCall {
+ public:
+  explicit LocalCall(const google::protobuf::MessageLite& request, Payload payload = {},
+                     PeerIdentity peer = {})
+      : body_(request.SerializeAsString()), payload_(std::move(payload)), peer_(std::move(peer)) {}
+
+  std::string_view body() const override { return body_; }
+  const Payload& payload() const override { return payload_; }
+  const PeerIdentity& peer() const override { return peer_; }
+  Deadline deadline() const override { return Deadline::After(std::chrono::seconds(30)); }
+  void Reply(const google::protobuf::MessageLite& response, Payload) override {
+    answer_ = response.SerializeAsString();
+    answered_.Notify();
+  }
+  void Fail(const Status& status) override {
+    answer_ = cairn::Fail(status);
+    answered_.Notify();
+  }
+
+  Result<std::string> Await() {
+    answered_.WaitForNotification();
+    return answer_;
+  }
+
+ private:
+  const std::string body_;
+  const Payload payload_;
+  const PeerIdentity peer_;
+  Result<std::string> answer_;
+  absl::Notification answered_;
+};
+
+}  // namespace cairn::testing
