@@ -25,8 +25,16 @@ void RepairForecast::Note(BootTime now, const BytesBySource& left,
   Look look{now, left, {}, true};
   if (!looks_.empty()) {
     look.copied = looks_.back().copied;
+    uint64_t gained = 0;
+    for (const auto& [source, bytes] : left) {
+      gained += bytes - std::min(bytes, At(looks_.back().left, source));
+    }
     for (const auto& [source, before] : looks_.back().left) {
-      look.copied[source] += before - std::min(before, At(left, source));
+      const uint64_t less = before - std::min(before, At(left, source));
+      // The groups of a source that has failed pass to others, and that copies nothing.
+      const uint64_t passed_on = left.contains(source) ? 0 : std::min(less, gained);
+      gained -= passed_on;
+      look.copied[source] += less - passed_on;
     }
     look.rested = Sum(look.copied) == Sum(looks_.back().copied);
   }

@@ -90,5 +90,12 @@ TEST_F(RepairForecastTest, TheRateIsThatOfTheLastSeconds) {
   EXPECT_EQ(forecast_.bytes_per_second(), 10u);
 }
 
+TEST_F(RepairForecastTest, GroupsThatPassToAnotherSourceAreNotCopied) {
+  Note(0s, {{kOne, 100}, {kTwo, 100}});
+  Note(1s, {{kTwo, 200}});
+  EXPECT_EQ(forecast_.bytes_per_second(), 0u);
+  EXPECT_EQ(forecast_.seconds_left(), 0u);
+}
+
 }  // namespace
 }  // namespace cairn
