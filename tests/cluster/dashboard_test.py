@@ -120,6 +120,7 @@ def the_page_shows_a_dead_chunkserver_and_its_repair():
                 page.wait_for("#health", "CHUNKSERVER_DOWN", seconds=10)
                 noticed = time.monotonic() - killed
                 page.wait_for("#recovery", "2 of 3 copies left")
+                page.wait_for("#repair-words", "copied since")
                 values, promises = follow_repair(page)
                 ended = time.monotonic()
             finally:
@@ -152,21 +153,22 @@ def the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is():
         page.wait_for("#inodes", "2")
         assert page.text("#stale") == ""
 
-        made.kill("meta", made.leader())
+        second = made.leader()
+        last, = {1, 2, 3} - {leader, second}
+        made.kill("meta", second)
         page.wait_for("#health", "Too few metaservers answer")
         page.wait_for("#stale", "No metaserver leads. The figures below are")
-        made.cairn("dev", "pause", "meta", next(
-            n for n in (1, 2, 3) if any(each["name"] == f"meta{n}" and each["state"] == "running"
-                                        for each in made.status()["processes"])))
+        made.pause("meta", last)
         page.wait_for("#health", "not known")
         wait_until(lambda: int(re.search(r"are (\d+) s old", page.text("#stale"))[1]) >= 12, 30,
                    "the age to grow")
         assert "Unknown" in page.text("#verdict")
         picture(page, "stale")
         assert set(page.do("origins")) <= set(servers.values())
-        made.kill_all_servers()
+        made.resume("meta", last)
         made.up()
-        page.wait_for("#health", "All is well", seconds=60)
+        page.wait_for("#metaservers-up", "3 of 3")
+        assert page.text("#stale") == ""
 
 
 def ten_thousand_chunkservers_draw_in_under_a_second():
