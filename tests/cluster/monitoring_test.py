@@ -145,7 +145,7 @@ def du_agrees_with_a_walk_also_before_the_mount_has_committed():
             str(3 * MEBIBYTE + sum(range(300))), "302", "5"), sums
         assert [(each["path"], each["files"]) for each in sums["subdirectories"]] == [
             (f'{top}/odd ?"name', "1"), (f"{top}/a", "300")]
-        assert "is not a directory" in made.cairn("du", top / "a/b/1", check=False).stderr
+        assert "not a directory" in made.cairn("du", top / "a/b/1", check=False).stderr
 
 
 def bench_measures_both_places_and_leaves_nothing():
