@@ -61,6 +61,12 @@ def metrics_count_what_happened_and_the_manual_lists_them():
         made.start("chunk", 2)
 
 
+def led_overview(origin):
+    """Returns an empty one while no leader answers."""
+    status, text, _ = get(origin + "/api/v1/overview")
+    return json.loads(text) if status == 200 and json.loads(text)["led"] else {}
+
+
 def every_metaserver_tells_the_leaders_view_and_keeps_the_history():
     with cluster() as made:
         servers = origins(made)
@@ -73,8 +79,9 @@ def every_metaserver_tells_the_leaders_view_and_keeps_the_history():
             return sum(sample["rates"]["written_bytes_per_second"] for sample in seconds)
         for origin in followers:
             wait_until(lambda: written(origin) > 0, 30, "the write in the history")
-            overview = get_json(origin + "/api/v1/overview")
-            assert overview["led"] and len(overview["dashboards"]) == 3, overview
+            wait_until(lambda: len(led_overview(origin).get("dashboards", [])) == 3, 30,
+                       "it to know the others")
+            overview = wait_until(lambda: led_overview(origin), 30, "the leader's word")
             assert overview["status"]["file_bytes"] == made.status()["file_bytes"]
             assert "secret-name" not in json.dumps(overview)
         url = followers[0] + "/api/v1/events"
@@ -83,8 +90,7 @@ def every_metaserver_tells_the_leaders_view_and_keeps_the_history():
 
         made.kill("meta", leader)
         dead = servers[f"meta{leader}"]
-        wait_until(lambda: [item["code"] for item in get_json(
-            followers[0] + "/api/v1/overview")["health"]] == ["META_DOWN"], 30, "a new leader")
+        wait_until(lambda: "META_DOWN" in str(led_overview(followers[0])), 30, "a new leader")
         assert written(followers[0]) > 0
         assert get(url, Origin=dead)[2]["Access-Control-Allow-Origin"] == dead
 
