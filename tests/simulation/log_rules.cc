@@ -149,9 +149,10 @@ void LogRules::Elected(const Machine& machine, Term term, const LogView& view) {
     violations_.Add("M6", fmt::format("{} is elected in term {}, the lease of {} still holds",
                                       machine.id(), term, id));
   }
-  // Terms never fall along the log: the last entry committed in an earlier term stands for all.
+  // The last entry committed in an earlier term stands for all. A late vote may elect a leader
+  // after one of a later term has committed more, even entries of old terms (Raft 5.4.3).
   auto end = std::partition_point(committed_.begin(), committed_.end(),
-                                  [&](const Entry& entry) { return entry.term < term; });
+                                  [&](const Entry& entry) { return entry.committed_in < term; });
   const LogIndex last(static_cast<uint64_t>(end - committed_.begin()));
   if (last.value == 0 || last <= machine.state().applied().index) return;
   if (view.TermAt(last) != committed_[last.value - 1].term) {
@@ -163,7 +164,7 @@ void LogRules::Elected(const Machine& machine, Term term, const LogView& view) {
 void LogRules::Committed(const Machine& machine, const LogEntry& entry) {
   const uint64_t index = entry.index.value;
   if (index == committed_.size() + 1) {
-    committed_.push_back({entry.term, HashOf(entry), 0});
+    committed_.push_back({entry.term, HashOf(entry), 0, newest_leader_term()});
     CheckMajority(machine, entry);
     return;
   }

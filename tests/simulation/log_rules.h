@@ -61,6 +61,7 @@ class LogRules {
     Term term;
     uint64_t hash;        // of the entry
     uint64_t state_hash;  // 0: nobody's batch has ended here yet
+    Term committed_in;    // of the newest leader at that time
   };
   static uint64_t HashOf(const LogEntry& entry);
   void CheckOwnTerm(const Machine& machine, const raft::Message& message);
