@@ -1,4 +1,4 @@
-// `cairn debug bundle` gathers what somebody needs to understand a fault from afar. It reads no
+// `cairn debug bundle` gathers what somebody needs to understand a fault from afar. It packs no
 // key, no certificate and no configuration file: the servers tell the values that they use.
 #include <fcntl.h>
 #include <spawn.h>
