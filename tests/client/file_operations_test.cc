@@ -98,7 +98,7 @@ TEST_F(FileOperationsTest, RenameDoesNotReplaceAFileByOneThatIsLostMeanwhile) {
 
 TEST_F(FileOperationsTest, RenameFailsWhenItCannotLearnWhatItReplaces) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(300);
+  options.timeout = kShortTimeout;
   Mount(options);
   OpenFilePtr target = Create("target");
   OpenFilePtr source = Create("source");

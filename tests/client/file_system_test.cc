@@ -136,7 +136,7 @@ TEST_F(MountedFileSystemTest, HoldsWhatSeveralThreadsWroteWhilePrimariesMove) {
 
 TEST_F(MountedFileSystemTest, NamesTheServerThatDoesNotAnswerAMount) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(200);
+  options.timeout = kShortTimeout;
   cluster_.StopMetaserver();
   auto mount = MountedFileSystem::Mount(options);
   ASSERT_FALSE(mount.has_value());

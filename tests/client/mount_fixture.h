@@ -17,6 +17,10 @@
 
 namespace cairn::testing {
 
+// The timeout of a mount in tests that wait for it to run out. Their other calls must succeed
+// within it, also under a sanitizer on a busy machine.
+inline constexpr Duration kShortTimeout = std::chrono::seconds(2);
+
 class MountTest : public ::testing::Test {
  protected:
   void SetUp() override { Mount(cluster_.Options()); }

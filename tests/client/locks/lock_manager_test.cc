@@ -258,7 +258,7 @@ TEST_F(RuleL8Mount, OneThatIsInterruptedAndClosesTheFileKeepsNothing) {
 
 TEST_F(LocksTest, WhatIsLetGoLateIsNotWhatWasLockedSince) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(200);
+  options.timeout = kShortTimeout;
   Close(std::move(file_));
   Mount(std::move(options));
   file_ = Create("other");

@@ -53,15 +53,25 @@ TEST(RuleM3, AChangeThatMayHaveRunEndsWithItsSession) {
   EXPECT_EQ(cluster.metadata().changes_run(), 1u);
 }
 
-TEST_F(MetadataClientTest, AsksAgainWhenToldBusyUntilTheTimeout) {
-  MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(300);
-  Mount(options);
+TEST_F(MetadataClientTest, AsksAgainWhenToldBusy) {
   cluster_.script().Add({v1::METADATA_MAKE_DIRECTORY, Status(ErrorCode::kBusy, "later")});
   EXPECT_TRUE(mount_->MakeDirectory(who_, kRootInode, "d", 0755).has_value());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_MAKE_DIRECTORY), 2u);
+}
+
+TEST_F(MetadataClientTest, GivesUpAfterTheTimeoutWhenAlwaysToldBusy) {
+  MountOptions options = cluster_.Options();
+  options.timeout = kShortTimeout;
+  Mount(options);
   cluster_.script().Add(
       {v1::METADATA_MAKE_DIRECTORY, Status(ErrorCode::kBusy, "later"), false, false, /*times=*/0});
-  ExpectCode(mount_->MakeDirectory(who_, kRootInode, "e", 0755).error(), ErrorCode::kBusy);
+  const auto made = mount_->MakeDirectory(who_, kRootInode, "d", 0755);
+  ASSERT_FALSE(made.has_value());
+  // The time runs out either between two attempts or during one, whose outcome is then unknown.
+  EXPECT_THAT(made.error().code(),
+              ::testing::AnyOf(ErrorCode::kBusy, ErrorCode::kDeadlineExceeded));
+  EXPECT_GT(cluster_.script().Count(v1::METADATA_MAKE_DIRECTORY), 1u);
+  EXPECT_EQ(cluster_.metadata().changes_run(), 0u);
 }
 
 TEST_F(MetadataClientTest, WaitsForAMetaserverThatComesBack) {
@@ -78,7 +88,7 @@ TEST_F(MetadataClientTest, WaitsForAMetaserverThatComesBack) {
 
 TEST_F(MetadataClientTest, GivesUpAfterTheTimeoutAndSaysWhoIsGone) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(300);
+  options.timeout = kShortTimeout;
   Mount(options);
   cluster_.StopMetaserver();
   Deadline patience = Deadline::After(std::chrono::seconds(10));

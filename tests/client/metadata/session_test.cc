@@ -10,7 +10,7 @@ class SessionTest : public MountTest {};
 
 TEST_F(SessionTest, TellsARestartedMetaserverWhatIsOpen) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(300);
+  options.timeout = kShortTimeout;
   Mount(options);
   OpenFilePtr file = Create("a");
   cluster_.StopMetaserver();

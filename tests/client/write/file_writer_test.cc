@@ -171,7 +171,7 @@ TEST_F(WriteBehindTest, AFailedFlushIsToldOnceToEachHandle) {
 
 TEST_F(WriteBehindTest, ServersThatStayAwayEndInAnErrorWithinTheTimeout) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(500);
+  options.timeout = kShortTimeout;
   Mount(options);
   OpenFilePtr file = Create("a");
   FailWrites(ErrorCode::kUnavailable);

@@ -48,7 +48,7 @@ TEST_F(FlushTest, AnFsyncBesideAnotherAnswersForItself) {
 // Three primaries, of which one more gets done in each try.
 TEST_F(FlushTest, AnFsyncHasItsTimeoutAgainWhileChunksGetDone) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::milliseconds(1500);
+  options.timeout = std::chrono::milliseconds(2500);
   Mount(options);
   OpenFilePtr file = Create("a");
   for (uint64_t i = 0; i < 16; ++i) ASSERT_TRUE(Write(file, i << 20, "x").ok());
@@ -60,7 +60,7 @@ TEST_F(FlushTest, AnFsyncHasItsTimeoutAgainWhileChunksGetDone) {
   std::thread syncing([&] { synced = mount_->Fsync(file); });
   for (uint32_t left = 3; left > 0; --left) {
     EXPECT_TRUE(cluster_.script().AwaitHeld(left));
-    EXPECT_FALSE(Within(std::chrono::milliseconds(700), [] { return false; }));
+    EXPECT_FALSE(Within(std::chrono::milliseconds(1000), [] { return false; }));
     cluster_.script().LetGo();
   }
   syncing.join();
