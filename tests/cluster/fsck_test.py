@@ -10,7 +10,7 @@ import shutil
 import threading
 import time
 
-from harness import cluster, main, sha256, wait_until
+from harness import cluster, main, run, sha256, wait_until
 
 SECONDS = int(os.environ.get("CAIRN_SECONDS", 15))
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 32)))
@@ -123,7 +123,7 @@ def nor_does_one_that_loses_servers():
 def a_server_that_is_away_is_named():
     with cluster() as c:
         (c.mount / "file").write_bytes(b"x" * 100_000)
-        os.sync()
+        run("sync", c.mount / "file")
         code, report = fsck(c)
         assert code == 0, report
         c.kill("chunk", 3)
@@ -145,7 +145,7 @@ def what_belongs_to_no_file_is_set_aside_and_nothing_else():
         kept, gone = c.mount / "kept", c.mount / "gone"
         kept.write_bytes(os.urandom(3_000_000))
         gone.write_bytes(b"b" * 100_000)
-        os.sync()
+        run("sync", kept, gone)
         digest = sha256(kept)
         c.stop("chunk", 1)
         disk, backup = disk_of(c), c.root / "backup"

@@ -3,11 +3,10 @@ spelled out, what is lost is an error and listed, and everything else goes on.""
 
 import errno
 import json
-import os
 import re
 
 from fault_test import assert_equal, make_tree
-from harness import cluster, main, wait_until
+from harness import cluster, main, run, wait_until
 from repair_test import server_id
 
 
@@ -32,7 +31,7 @@ def is_known(c, server):
 def a_server_with_the_only_copies_is_given_up():
     with cluster(chunkservers=3, copies=1, mounts=2) as c:
         digests = make_tree(c.mount / "tree", files=150)
-        os.sync()
+        run("find", c.mount / "tree", "-type", "f", "-exec", "sync", "{}", "+")
         server = server_id(c, 2)
         c.kill("chunk", 2)
         wait_until(lambda: "CHUNKSERVER_DOWN" in c.health_codes(), 30, "the loss to be seen")

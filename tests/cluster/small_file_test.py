@@ -62,7 +62,6 @@ def a_file_that_grows_has_all_its_bytes_in_chunks():
                     if chance.random() < 0.7:
                         os.fsync(file.fileno())
             model[path.name] = data
-        os.sync()
         for number, (name, data) in enumerate(model.items()):
             path = c.mounts[1 - number % 2] / name
             assert path.read_bytes() == data, f"{name} (seed {SEED})"

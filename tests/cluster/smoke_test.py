@@ -89,7 +89,7 @@ def two_clusters_live_side_by_side():
 def where_names_the_copies():
     with cluster(copies=2) as c:
         (c.mount / "file").write_bytes(b"x" * 5000)
-        os.sync()
+        run("sync", c.mount / "file")
         [chunk] = json.loads(c.cairn("where", c.mount / "file", "--json").stdout)["chunks"]
         holders = sorted(server_id(c, number) for number in (1, 2, 3) if c.chunk_files(number))
         assert len(holders) == 2, holders

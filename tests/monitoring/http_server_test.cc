@@ -21,6 +21,9 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
+// This is more than Linux lets a socket buffer for sending, which is 4 MiB by default.
+constexpr size_t kLargeBytes = size_t{8} << 20;
+
 class HttpServerTest : public ::testing::Test {
  protected:
   HttpServerTest() {
@@ -32,13 +35,15 @@ class HttpServerTest : public ::testing::Test {
       return HttpResponse{.body = request.query.at("word")};
     };
     routes["/large"] = [](const HttpRequest&) {
-      return HttpResponse{.body = std::string(size_t{32} << 20, 'x')};
+      return HttpResponse{.body = std::string(kLargeBytes, 'x')};
     };
     server_ = HttpServer::Start({"127.0.0.1", 0, ""}, std::move(routes)).value();
   }
 
   Descriptor Connect() const {
     Descriptor connection(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const int receive_buffer_bytes = 256 << 10;
+    (void)setsockopt(connection.get(), SOL_SOCKET, SO_RCVBUF, &receive_buffer_bytes, sizeof(int));
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(server_->port());
@@ -74,7 +79,7 @@ TEST_F(HttpServerTest, AnswersItsRoutesAndNoOthers) {
 
 TEST_F(HttpServerTest, AnAnswerLargerThanTheSocketsBuffersArrivesWhole) {
   const std::string answer = Get("/large");
-  EXPECT_EQ(answer.size() - answer.find("\r\n\r\n") - 4, size_t{32} << 20);
+  EXPECT_EQ(answer.size() - answer.find("\r\n\r\n") - 4, kLargeBytes);
 }
 
 TEST_F(HttpServerTest, AServerThatIsNotReadyIsAliveAndSaysWhy) {
