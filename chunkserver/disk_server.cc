@@ -265,7 +265,8 @@ void LocalDisk::Collect(Scrape& scrape) const {
   };
   const v1::ActivityCounts activity = activity_.Total();
   scrape.AddGauge("cairn_disk_serving", "1 if the disk has a lease.", HasLease() ? 1 : 0, disk);
-  count("cairn_disk_read_bytes_total", "Bytes that the disk has sent.", activity.read_bytes());
+  count("cairn_disk_read_bytes_total", "Bytes that the disk has returned to its callers.",
+        activity.read_bytes());
   count("cairn_disk_written_bytes_total", "Bytes that the disk has received.",
         activity.written_bytes());
   count("cairn_disk_checksum_errors_total", "Blocks that did not match their checksum.",

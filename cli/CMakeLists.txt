@@ -19,6 +19,7 @@ cairn_library(cairn_cli
           disk_undrain.cc drain.cc remove_disks.cc
           config_texts.cc config_verbs.cc
           bench.cc bench_workloads.cc debug_bundle.cc du.cc log_level.cc progress_report.cc server_processes.cc top.cc
+          watch.cc
   DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

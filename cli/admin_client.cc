@@ -87,6 +87,13 @@ Status AdminClient::CallLeader(const std::string& method, const google::protobuf
   }
 }
 
+uint64_t FetchInodeCount(AdminClient& client) {
+  v1::GetStatusResponse status;
+  const Status told =
+      client.CallLeader("GetStatus", v1::GetStatusRequest(), status, Deadline::After(kAskTime));
+  return told.ok() ? status.inodes() : 0;
+}
+
 Result<AdminClient> OpenCluster(const ClusterOptions& options) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
                    FindCluster(options, LookupEnvironment::OfProcess()));

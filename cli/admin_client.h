@@ -65,6 +65,9 @@ class AdminClient {
 // Of the cluster that the options mean.
 Result<AdminClient> OpenCluster(const ClusterOptions& options);
 
+// Returns the number of files and directories in the cluster, or 0 if the leader does not tell.
+uint64_t FetchInodeCount(AdminClient& client);
+
 // Finds the cluster and asks its leader, or any metaserver if it does not answer. True: the leader.
 Result<bool> AskCluster(const ClusterOptions& options, const std::string& method,
                         const google::protobuf::Message& request,

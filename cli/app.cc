@@ -198,7 +198,8 @@ ExitCode RunCairn(std::vector<std::string> arguments, const Console& console) {
   ObservedOutput observed(console.out);
   std::ostream out(&observed);
   const Result<ExitCode> result =
-      ParseAndRun(std::move(arguments), Console{out, console.err, console.colour});
+      ParseAndRun(std::move(arguments),
+                  Console{out, console.err, console.colour, console.err_is_terminal});
   if (result.has_value()) return *result;
   const ExitCode code = ExitCodeOf(result.error());
   // A second document after an answer would break programs that read the output as one.

@@ -47,13 +47,17 @@ Result<ExitCode> RunBench(const BenchOptions& options, const Console& console) {
   const SystemClock clock;
   ProgressReport progress(console, clock, options.json);
   std::vector<BenchResults> results;
+  const BootTime began = clock.Now();
   Deadline next_look = Deadline::After(Duration::zero());
   const BenchObserver observer = [&](int ended) {
     if (!next_look.Passed()) return OkStatus();
     next_look = Deadline::After(std::chrono::milliseconds(100));
-    // The time is a limit, so a workload that has ended counts with its whole share.
-    const uint64_t done = results.size() * kBenchWorkloads + static_cast<uint64_t>(ended);
-    progress.Show({"measuring", "workloads", done, uint64_t{2} * kBenchWorkloads});
+    // Each workload that has not ended may still take its whole share of the time.
+    const auto left = (2 - std::ssize(results)) * kBenchWorkloads - ended;
+    const auto seconds_left =
+        static_cast<uint64_t>(left * options.seconds / (int64_t{2} * kBenchWorkloads));
+    const auto done = static_cast<uint64_t>((clock.Now() - began) / std::chrono::seconds(1));
+    progress.Show({"measuring", "seconds", done, done + seconds_left, /*may_end_early=*/true});
     return interruption.Rest(Duration::zero()) ? Status(ErrorCode::kCancelled, "interrupted")
                                                : OkStatus();
   };

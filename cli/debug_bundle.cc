@@ -89,13 +89,22 @@ class Bundle {
   std::vector<std::string> missing_;
 };
 
-void AddClusterState(const ClusterOptions& cluster, Bundle& bundle) {
+Status CheckInterruption(const Interruption& interruption) {
+  return interruption.Rest(Duration::zero()) ? Status(ErrorCode::kCancelled, "interrupted")
+                                             : OkStatus();
+}
+
+Status AddClusterState(const ClusterOptions& cluster, const Interruption& interruption,
+                       ProgressReport& progress, Bundle& bundle) {
   const std::map<std::string, std::string> flags = {{"--dir", cluster.directory},
                                                     {"--cluster", cluster.cluster},
                                                     {"--tls-dir", cluster.tls_directory}};
   const std::vector<std::vector<std::string>> verbs = {
       {"status"}, {"health"}, {"events"}, {"meta", "ls"}, {"repair", "ls"}, {"export", "ls"}};
+  uint64_t done = 0;
   for (std::vector<std::string> words : verbs) {
+    progress.Show({"reading the state", "parts", done++, verbs.size()});
+    RETURN_IF_ERROR(CheckInterruption(interruption));
     const std::string name = "cluster/" + words.front() + ".json";
     words.emplace_back("--json");
     for (const auto& [flag, value] : flags) {
@@ -109,12 +118,11 @@ void AddClusterState(const ClusterOptions& cluster, Bundle& bundle) {
       bundle.NoteMissing(name, errors.str().substr(0, errors.str().find('\n')));
     }
   }
+  return OkStatus();
 }
 
-Status AddServers(const ClusterOptions& cluster, const Console& console, Bundle& bundle) {
-  const Interruption interruption;
-  const SystemClock clock;
-  ProgressReport progress(console, clock, cluster.json);
+Status AddServers(const ClusterOptions& cluster, const Interruption& interruption,
+                  ProgressReport& progress, Bundle& bundle) {
   Result<ServerProcesses> servers = ServerProcesses::Fetch(cluster);
   if (!servers) {
     bundle.NoteMissing("servers", servers.error().message());
@@ -125,7 +133,7 @@ Status AddServers(const ClusterOptions& cluster, const Console& console, Bundle&
   uint64_t done = 0;
   for (const ServerProcess& server : servers->all()) {
     progress.Show({"asking", "servers", done++, servers->all().size()});
-    if (interruption.Rest(Duration::zero())) return Status(ErrorCode::kCancelled, "interrupted");
+    RETURN_IF_ERROR(CheckInterruption(interruption));
     const auto told = servers->Call<v1::GetDiagnosticsResponse>(server, v1::ADMIN_GET_DIAGNOSTICS,
                                                                 v1::GetDiagnosticsRequest());
     if (!told) {
@@ -173,16 +181,20 @@ void AddThisHost(const ClusterAccess& access, Bundle& bundle) {
 
 // Returns the parts that are missing.
 Result<std::vector<std::string>> WriteBundle(const ClusterOptions& cluster,
-                                             const Descriptor& archive, const Console& console) {
+                                             const Descriptor& archive, const Console& console,
+                                             const Interruption& interruption) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
                    FindCluster(cluster, LookupEnvironment::OfProcess()));
   std::error_code ignored;
   std::string temporary = std::filesystem::temp_directory_path(ignored) / "cairn-debug-XXXXXX";
   if (mkdtemp(temporary.data()) == nullptr) return Fail(Status::FromErrno(errno, temporary));
   Bundle bundle(temporary);
-  AddClusterState(cluster, bundle);
-  RETURN_IF_ERROR(AddServers(cluster, console, bundle));
+  const SystemClock clock;
+  ProgressReport progress(console, clock, cluster.json);
+  RETURN_IF_ERROR(AddClusterState(cluster, interruption, progress, bundle));
+  RETURN_IF_ERROR(AddServers(cluster, interruption, progress, bundle));
   AddThisHost(access, bundle);
+  RETURN_IF_ERROR(CheckInterruption(interruption));
   RETURN_IF_ERROR(bundle.PackInto(archive));
   return bundle.missing();
 }
@@ -191,9 +203,10 @@ Result<ExitCode> MakeBundle(const BundleOptions& options, const Console& console
   const std::string file =
       options.file.empty() ? fmt::format("cairn-debug-{}.tar.gz", SystemClock().WallNow().seconds)
                            : options.file;
+  const Interruption interruption;  // Ctrl-C must not end the process before the files are removed.
   const Descriptor archive(open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!archive.is_open()) return Fail(Status::FromErrno(errno, file));
-  const auto missing = WriteBundle(options.cluster, archive, console);
+  const auto missing = WriteBundle(options.cluster, archive, console, interruption);
   if (!missing) {
     unlink(file.c_str());
     return Fail(missing.error());

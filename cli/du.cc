@@ -1,6 +1,7 @@
 // `cairn du` has the leader add up a tree, which needs no call for each file.
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include "absl/container/flat_hash_set.h"
 #include "cli/admin_client.h"
@@ -62,16 +63,20 @@ Result<TreeSizes> FetchTreeSizes(const DuOptions& options, uint64_t top, const C
   const SystemClock clock;
   ProgressReport progress(console, clock, options.cluster.json);
   TreeSizes sizes;
+  std::optional<uint64_t> inodes;  // The tree holds at most all inodes of the cluster.
   v1::SumTreeRequest request;
   request.add_stack()->set_directory(top);
-  while (!request.stack().empty()) {
-    progress.Show({"counting", "files", sizes.total.files});
+  while (true) {
     if (interruption.Rest(Duration::zero())) return Fail(ErrorCode::kCancelled, "interrupted");
     v1::SumTreeResponse page;
     RETURN_IF_ERROR(client.CallLeader("SumTree", request, page, Deadline::After(kTreePageTime),
                                       kTreePageTime / 2));
     for (const auto& branch : page.branches()) sizes.Add(branch);
     *request.mutable_stack() = page.stack();
+    if (page.stack().empty()) break;
+    if (!inodes) inodes = FetchInodeCount(client);
+    progress.Show({"counting", "inodes", sizes.total.files + sizes.total.directories, *inodes,
+                   /*may_end_early=*/true});
   }
   return sizes;
 }

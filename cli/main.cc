@@ -19,7 +19,8 @@ int main(int argc, char** argv) {
   std::signal(SIGINT, Interrupted);
   // What gRPC has to say about a server that is down, we say in one line.
   ::setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
-  const cairn::Console console{std::cout, std::cerr, ::isatty(STDOUT_FILENO) == 1};
+  const cairn::Console console{std::cout, std::cerr, ::isatty(STDOUT_FILENO) == 1,
+                               ::isatty(STDERR_FILENO) == 1};
   std::vector<std::string> arguments(argv + 1, argv + argc);
   if (std::filesystem::path(argv[0]).filename() == "umount.fuse.cairn") {
     if (cairn::IsForUmount8(arguments)) {

@@ -1,11 +1,11 @@
 #include "cli/output.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
 
 #include "common/status.h"
+#include "rpc/json.h"
 
 namespace cairn {
 
@@ -32,12 +32,9 @@ std::string CopiesText(uint32_t copies) {
 }
 
 std::string ToJson(const google::protobuf::Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  options.preserve_proto_field_names = true;
-  std::string json;
-  CAIRN_CHECK(google::protobuf::util::MessageToJsonString(message, &json, options).ok());
-  return json;
+  const Result<std::string> json = JsonOf(message);
+  CAIRN_CHECK(json.has_value());
+  return *json;
 }
 
 std::string QuoteJson(std::string_view text) {

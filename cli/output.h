@@ -18,6 +18,7 @@ struct Console {
   std::ostream& out;
   std::ostream& err;
   bool colour = false;  // `out` is a terminal: lines may be rewritten, too
+  bool err_is_terminal = false;
 };
 
 enum class Colour { kNone, kGood, kWarning, kBad };
@@ -30,8 +31,7 @@ std::string FormatBytes(uint64_t bytes);
 // "1 copy", "3 copies".
 std::string CopiesText(uint32_t copies);
 
-// All fields, also those with their default value, under their proto names; 64-bit numbers are
-// strings, as protobuf defines.
+// As JsonOf in rpc/json.h, for messages that are known to have a JSON form.
 std::string ToJson(const google::protobuf::Message& message);
 std::string QuoteJson(std::string_view text);
 // A JSON array of strings.

@@ -9,7 +9,9 @@ namespace {
 // A line that wraps cannot be rewritten.
 std::string CutToTerminal(const std::string& text) {
   winsize size{};
-  if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col < 20) return text;
+  const bool known = ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ||
+                     ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0;
+  if (!known || size.ws_col < 20) return text;
   return text.substr(0, size.ws_col - 1u);
 }
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <vector>
 
 #include "cli/repair_text.h"
 
@@ -19,6 +20,22 @@ std::string AmountText(const ProgressStep& step, uint64_t amount) {
   return step.unit == "bytes" ? FormatBytes(amount) : fmt::format("{} {}", amount, step.unit);
 }
 
+std::string StepText(const ProgressStep& step, uint64_t per_second, uint64_t seconds_left) {
+  std::vector<std::string> parts;
+  if (step.total > 0) {
+    // The total may be an estimate, and the step has not ended while it is shown.
+    const double share = static_cast<double>(step.done) / static_cast<double>(step.total);
+    parts.push_back(PercentBar(static_cast<uint64_t>(std::min(100 * share, 99.0))));
+  }
+  parts.push_back(AmountText(step, step.done));
+  if (step.unit != "seconds") parts.push_back(AmountText(step, per_second) + "/s");
+  if (step.total > 0) {
+    const bool is_bound = step.may_end_early && seconds_left > 0;
+    parts.push_back(TimeLeft(seconds_left) + (is_bound ? " at most" : ""));
+  }
+  return fmt::format("{}: {}", step.what, fmt::join(parts, ", "));
+}
+
 }  // namespace
 
 std::string PercentBar(uint64_t percent) {
@@ -31,7 +48,7 @@ ProgressReport::ProgressReport(const Console& console, const Clock& clock, bool 
     : errors_{console.err, console.err},
       clock_(clock),
       json_(json),
-      line_(errors_, clock, console.colour && !json),
+      line_(errors_, clock, console.err_is_terminal && !json),
       next_print_(clock.Now() + kSilentTime) {}
 
 void ProgressReport::Show(const ProgressStep& step) {
@@ -47,10 +64,15 @@ void ProgressReport::Show(const ProgressStep& step) {
   Print(step);
 }
 
-void ProgressReport::Print(const ProgressStep& step) {
+double ProgressReport::RateOf(const ProgressStep& step) const {
+  if (step.unit == "seconds") return 1;
   const std::chrono::duration<double> time = recent_.back().first - recent_.front().first;
   const auto moved = static_cast<double>(step.done - recent_.front().second);
-  const double rate = moved > 0 ? moved / time.count() : 0;
+  return moved > 0 ? moved / time.count() : 0;
+}
+
+void ProgressReport::Print(const ProgressStep& step) {
+  const double rate = RateOf(step);
   const auto left = static_cast<double>(step.total - std::min(step.total, step.done));
   const auto seconds_left = rate > 0 ? static_cast<uint64_t>(std::ceil(left / rate)) : 0;
   const auto per_second = static_cast<uint64_t>(std::llround(rate));
@@ -62,14 +84,7 @@ void ProgressReport::Print(const ProgressStep& step) {
                 << std::endl;
     return;
   }
-  const std::string pace =
-      fmt::format("{}, {}/s", AmountText(step, step.done), AmountText(step, per_second));
-  if (step.total == 0) return line_.Show(step.what + ": " + pace);
-  // The total may be an estimate, and the step has not ended while it is shown.
-  const double share = static_cast<double>(step.done) / static_cast<double>(step.total);
-  line_.Show(fmt::format("{}: {}, {}, {}", step.what,
-                         PercentBar(static_cast<uint64_t>(std::min(100 * share, 99.0))), pace,
-                         TimeLeft(seconds_left)));
+  line_.Show(StepText(step, per_second, seconds_left));
 }
 
 }  // namespace cairn

@@ -14,9 +14,10 @@ namespace cairn {
 
 struct ProgressStep {
   std::string what;  // "checking"
-  std::string unit;  // "bytes", or a plural such as "chunks"
+  std::string unit;  // "bytes", "seconds", or a plural such as "chunks"
   uint64_t done = 0;
-  uint64_t total = 0;  // 0 if it is not known.
+  uint64_t total = 0;          // 0 if it is not known.
+  bool may_end_early = false;  // `total` is only an upper bound.
 };
 
 // "[##########----------] 50 %"
@@ -37,6 +38,7 @@ class ProgressReport {
   void Clear() { line_.Clear(); }
 
  private:
+  double RateOf(const ProgressStep& step) const;
   void Print(const ProgressStep& step);
 
   const Console errors_;

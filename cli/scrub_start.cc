@@ -84,13 +84,16 @@ Result<ExitCode> AwaitScrub(const ScrubStartOptions& options, const ScrubOrders&
   const Interruption interruption;
   const SystemClock clock;
   ProgressReport progress(console, clock, options.cluster.json);
+  ProgressStep step = ScrubLook().step;  // Without a leader, the last figures stay.
   do {
     ASSIGN_OR_RETURN(const ScrubLook look, LookAtScrub(options, orders));
     if (look.known && look.done) {
       progress.Clear();
       return TellScrubbed(options, look, console);
     }
-    if (look.known) progress.Show(look.step);
+    if (look.known) step = look.step;
+    step.what = look.known ? look.step.what : look.text;
+    progress.Show(step);
     if (deadline.Passed()) {
       return Fail(ErrorCode::kDeadlineExceeded, "{}; the scrub goes on", look.text);
     }

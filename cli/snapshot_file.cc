@@ -3,9 +3,10 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 
-#include "cli/output.h"
+#include "cli/progress_report.h"
 #include "cli/quantities.h"
 #include "cli/snapshot_format.h"
 #include "common/printable.h"
@@ -35,6 +36,19 @@ Result<SnapshotSummary> ReadSnapshotFile(
     summary.rows = record->end();
     return summary;
   }
+}
+
+Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Console& console,
+                                           bool json) {
+  const SystemClock clock;
+  ProgressReport progress(console, clock, json);
+  std::error_code ignored;  // Reading the file reports it.
+  ProgressStep step{"verifying", "bytes", 0, std::filesystem::file_size(path, ignored)};
+  return ReadSnapshotFile(path, [&](uint64_t, const v1::SnapshotRecord& record) {
+    step.done += record.ByteSizeLong();
+    progress.Show(step);
+    return OkStatus();
+  });
 }
 
 std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary, bool json) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cairn/v1/backup.pb.h"
+#include "cli/output.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -21,6 +22,10 @@ struct SnapshotSummary {
 Result<SnapshotSummary> ReadSnapshotFile(
     const std::string& path,
     const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit = nullptr);
+
+// Verifies the whole file, and shows the progress.
+Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Console& console,
+                                           bool json);
 
 // One line, without its line feed.
 std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary, bool json);

@@ -1,4 +1,5 @@
 // `cairn meta snapshot restore`, `check` and `confirm`.
+#include <optional>
 #include <thread>
 
 #include "cli/certificates.h"
@@ -35,8 +36,9 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
   request.mutable_without_disks()->Add(options.without.begin(), options.without.end());
   const SystemClock clock;
   ProgressReport progress(console, clock, options.cluster.json);
+  std::optional<uint64_t> inodes;  // Only the regular files among them are checked.
   v1::CheckRestoreResponse report;
-  while (!report.end()) {
+  while (true) {
     v1::CheckRestoreResponse page;
     RETURN_IF_ERROR(
         client.CallLeader("CheckRestore", request, page, Deadline::After(kRestorePageTime)));
@@ -45,7 +47,9 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
     page.set_set_aside_copies(page.set_aside_copies() + report.set_aside_copies());
     report.MergeFrom(page);
     request.set_page(request.page() + 1);
-    progress.Show({"checking", "files", report.files_checked()});
+    if (report.end()) break;
+    if (!inodes) inodes = FetchInodeCount(client);
+    progress.Show({"checking", "files", report.files_checked(), *inodes, /*may_end_early=*/true});
   }
   return report;
 }
@@ -186,7 +190,8 @@ Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& c
   Birth birth;
   ASSIGN_OR_RETURN(birth.founders, ParseFounders(options.meta));
   // A damaged file is refused before any metaserver is touched.
-  ASSIGN_OR_RETURN(const SnapshotSummary summary, ReadSnapshotFile(options.file));
+  ASSIGN_OR_RETURN(const SnapshotSummary summary,
+                   VerifySnapshotFile(options.file, console, options.cluster.json));
   ClusterAccess access;
   for (const v1::MetaserverMember& founder : birth.founders) {
     access.metaservers.push_back(ChooseAddress(founder.address().grpc(), /*allow_unix=*/false));

@@ -17,6 +17,7 @@ namespace cairn {
 namespace {
 
 constexpr Duration kSaveRecordTime = std::chrono::seconds(30);
+constexpr Duration kShowWaitEvery = std::chrono::milliseconds(250);
 
 struct SnapshotFileOptions {
   ClusterOptions cluster;
@@ -40,8 +41,26 @@ Status CheckSaveTarget(const std::string& path) {
                        "{} exists and is not a snapshot file; choose another name", path);
 }
 
+// The first record comes when the leases of the chunkservers have run out. Returns false if the
+// wait is interrupted.
+bool AwaitLeases(Duration wait, const Interruption& interruption, ProgressReport& progress) {
+  const auto seconds = [](Duration time) {
+    return static_cast<uint64_t>(std::chrono::ceil<std::chrono::seconds>(time).count());
+  };
+  const Deadline end = Deadline::After(wait);
+  while (!interruption.Rest(std::min(kShowWaitEvery, end.Left()))) {
+    if (end.Passed()) return true;
+    progress.Show(
+        {"waiting for leases", "seconds", seconds(wait) - seconds(end.Left()), seconds(wait)});
+  }
+  return false;
+}
+
 Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& interruption,
-                         ProgressReport& progress) {
+                         const Console& console, bool json) {
+  const SystemClock clock;
+  ProgressReport progress(console, clock, json);
+  ProgressStep step{"saving", "rows"};
   v1::SaveSnapshotRequest request;
   request.set_id(RandomHex(16));
   BackupEncoder encoder;
@@ -50,7 +69,7 @@ Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& in
   v1::SaveSnapshotResponse response;
   while (!response.record().has_end()) {
     const Duration wait = std::chrono::milliseconds(response.wait_ms());
-    if (interruption.Rest(std::min(wait, deadline.Left()))) {
+    if (!AwaitLeases(std::min(wait, deadline.Left()), interruption, progress)) {
       return Status(ErrorCode::kCancelled, "interrupted; nothing was saved");
     }
     const Status fetched = client.CallLeader("SaveSnapshot", request, response, deadline);
@@ -62,31 +81,29 @@ Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& in
     const std::string bytes = encoder.Encode(response.record());
     RETURN_IF_ERROR(file.Write(offset, std::as_bytes(std::span(bytes))));
     offset += bytes.size();
-    progress.Show({"saving", "bytes", offset});
+    // Most rows are inodes and their names.
+    if (response.record().has_header()) {
+      step.total = 2 * response.record().header().state().inode_count();
+    }
+    step.done += static_cast<uint64_t>(response.record().block().rows_size());
+    progress.Show(step);
     request.set_position(request.position() + 1);
     deadline = Deadline::After(kSaveRecordTime);
   }
   return file.Sync();
 }
 
-Result<SnapshotSummary> CheckSnapshotFile(const std::string& path, ProgressReport& progress) {
-  std::error_code ignored;  // Reading the file reports it.
-  ProgressStep step{"verifying", "bytes", 0, std::filesystem::file_size(path, ignored)};
-  return ReadSnapshotFile(path, [&](uint64_t, const v1::SnapshotRecord& record) {
-    step.done += record.ByteSizeLong();
-    progress.Show(step);
-    return OkStatus();
-  });
-}
-
 // The file gets its name only after it has been synced and read back.
 Result<SnapshotSummary> SaveSnapshotVia(AdminClient& client, const std::string& temporary,
-                                        const std::string& path, ProgressReport& progress) {
+                                        const SnapshotFileOptions& options,
+                                        const Console& console) {
+  const std::string& path = options.file;
+  const bool json = options.cluster.json;
   const Interruption interruption;
   FileSystem& files = PosixFiles();
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(temporary, OpenMode::kReadWrite));
-  RETURN_IF_ERROR(FetchSnapshotInto(client, *file, interruption, progress));
-  ASSIGN_OR_RETURN(SnapshotSummary summary, CheckSnapshotFile(temporary, progress));
+  RETURN_IF_ERROR(FetchSnapshotInto(client, *file, interruption, console, json));
+  ASSIGN_OR_RETURN(SnapshotSummary summary, VerifySnapshotFile(temporary, console, json));
   RETURN_IF_ERROR(files.Rename(temporary, path));
   const std::string directory = std::filesystem::path(path).parent_path();
   RETURN_IF_ERROR(files.SyncDirectory(directory.empty() ? "." : directory));
@@ -100,10 +117,7 @@ Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console&
   std::string temporary = options.file + ".partial-XXXXXX";
   const Descriptor created(::mkstemp(temporary.data()));
   if (!created.is_open()) return Fail(Status::FromErrno(errno, options.file));
-  const SystemClock clock;
-  ProgressReport progress(console, clock, options.cluster.json);
-  const auto summary = SaveSnapshotVia(client, temporary, options.file, progress);
-  progress.Clear();
+  const auto summary = SaveSnapshotVia(client, temporary, options, console);
   if (!summary) {
     ::unlink(temporary.c_str());
     return Fail(summary.error());
@@ -113,10 +127,8 @@ Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console&
 }
 
 Result<ExitCode> VerifySnapshot(const SnapshotFileOptions& options, const Console& console) {
-  const SystemClock clock;
-  ProgressReport progress(console, clock, options.cluster.json);
-  ASSIGN_OR_RETURN(const SnapshotSummary summary, CheckSnapshotFile(options.file, progress));
-  progress.Clear();
+  ASSIGN_OR_RETURN(const SnapshotSummary summary,
+                   VerifySnapshotFile(options.file, console, options.cluster.json));
   console.out << DescribeSnapshot(options.file, summary, options.cluster.json) << "\n";
   return ExitCode::kOk;
 }

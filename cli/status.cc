@@ -1,14 +1,12 @@
-#include <sstream>
-
 #include "cli/admin_client.h"
 #include "cli/chunkservers.h"
 #include "cli/dev/dev_cluster.h"
 #include "cli/group_view.h"
-#include "cli/interruption.h"
 #include "cli/pool_table.h"
 #include "cli/repair_text.h"
 #include "cli/space.h"
 #include "cli/verb.h"
+#include "cli/watch.h"
 
 namespace cairn {
 
@@ -165,40 +163,15 @@ Result<ExitCode> ShowStatus(const ClusterAccess& access, AdminClient& client, bo
   return ExitCode::kOk;
 }
 
-// A picture, or why there is none: whoever watches waits for the next one.
-std::string StatusFrame(const ClusterAccess& access, AdminClient& client, bool json,
-                        const Console& console) {
-  std::ostringstream frame;
-  const Result<ExitCode> shown =
-      ShowStatus(access, client, json, Console{frame, console.err, console.colour});
-  if (!shown.has_value()) {
-    frame << (json ? "{\"error\":" + QuoteJson(shown.error().message()) + "}"
-                   : "cairn: " + shown.error().message())
-          << "\n";
-  }
-  return frame.str();
-}
-
-Result<ExitCode> WatchStatus(const ClusterAccess& access, AdminClient& client,
-                             const StatusOptions& options, const Console& console) {
-  const bool json = options.cluster.json;
-  const bool redraw = console.colour && !json;
-  const Interruption interruption;
-  do {
-    const std::string frame = StatusFrame(access, client, json, console);
-    console.out << (redraw ? "\x1b[H\x1b[J" : "") << frame << (redraw || json ? "" : "\n")
-                << std::flush;
-    if (!console.out.good()) return ExitCode::kFailed;  // nobody reads on
-  } while (!interruption.Rest(std::chrono::seconds(options.every_s)));
-  return ExitCode::kInterrupted;
-}
-
 Result<ExitCode> RunStatus(const StatusOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
                    FindCluster(options.cluster, LookupEnvironment::OfProcess()));
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
-  if (options.watch) return WatchStatus(access, client, options, console);
-  return ShowStatus(access, client, options.cluster.json, console);
+  const bool json = options.cluster.json;
+  if (!options.watch) return ShowStatus(access, client, json, console);
+  return Watch({std::chrono::seconds(options.every_s), json}, console, [&](const Console& picture) {
+    return internal::StatusOf(ShowStatus(access, client, json, picture));
+  });
 }
 }  // namespace
 

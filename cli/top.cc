@@ -1,12 +1,12 @@
 // `cairn top` shows who does what, by mount, by directory and by disk.
 #include <algorithm>
-#include <sstream>
 
 #include "cli/admin_client.h"
-#include "cli/interruption.h"
 #include "cli/verb.h"
+#include "cli/watch.h"
 #include "common/backoff.h"
 #include "common/printable.h"
+#include "rpc/activity_load.h"
 
 namespace cairn {
 namespace {
@@ -29,16 +29,11 @@ std::vector<std::string> RateCells(const v1::ActivityRates& rates) {
           FormatBytes(static_cast<uint64_t>(rates.written_bytes_per_second()))};
 }
 
-// An operation costs about as much as moving 64 KiB.
-double RowLoad(const TopRow& row) {
-  return row.rates.operations_per_second() +
-         (row.rates.read_bytes_per_second() + row.rates.written_bytes_per_second()) / 65536;
-}
-
 void PrintBusiest(std::vector<std::string> header, std::vector<TopRow> rows, size_t limit,
                   const Console& console) {
-  std::stable_sort(rows.begin(), rows.end(),
-                   [](const TopRow& a, const TopRow& b) { return RowLoad(a) > RowLoad(b); });
+  std::stable_sort(rows.begin(), rows.end(), [](const TopRow& a, const TopRow& b) {
+    return ActivityLoad(a.rates) > ActivityLoad(b.rates);
+  });
   header.insert(header.end(), {"OPS/S", "READ/S", "WRITTEN/S"});
   Table table(std::move(header));
   for (size_t i = 0; i < std::min(rows.size(), limit); ++i) {
@@ -74,35 +69,28 @@ void PrintActivity(const v1::GetActivityResponse& activity, size_t limit, const 
   PrintBusiest({"DISK", "HOST"}, std::move(disks), limit, console);
 }
 
-Result<std::string> TopFrame(AdminClient& client, const TopOptions& options,
-                             const Console& console) {
+Status ShowActivity(AdminClient& client, const TopOptions& options, const Console& console) {
   v1::GetActivityResponse activity;
   RETURN_IF_ERROR(client.CallLeader("GetActivity", v1::GetActivityRequest(), activity,
                                     Deadline::After(kAskTime)));
-  if (options.cluster.json) return ToJson(activity) + "\n";
-  std::ostringstream frame;
-  PrintActivity(activity, options.rows, Console{frame, console.err, console.colour});
-  return frame.str();
+  if (options.cluster.json) {
+    console.out << ToJson(activity) << "\n";
+  } else {
+    PrintActivity(activity, options.rows, console);
+  }
+  return OkStatus();
 }
 
 Result<ExitCode> RunTop(const TopOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
-  const bool json = options.cluster.json;
-  const bool redraw = console.colour && !json && !options.once;
-  const Interruption interruption;
-  do {
-    Result<std::string> frame = TopFrame(client, options, console);
-    if (!frame && (options.once || !IsTransient(frame.error().code()))) return Fail(frame.error());
-    if (!frame) {
-      const std::string& why = frame.error().message();
-      frame = (json ? "{\"error\":" + QuoteJson(why) + "}" : "cairn: " + why) + "\n";
-    }
-    console.out << (redraw ? "\x1b[H\x1b[J" : "") << *frame;
-    if (options.once) return ExitCode::kOk;
-    console.out << (redraw || json ? "" : "\n") << std::flush;
-    if (!console.out.good()) return ExitCode::kFailed;
-  } while (!interruption.Rest(std::chrono::seconds(options.every_s)));
-  return ExitCode::kInterrupted;
+  const auto show = [&](const Console& picture) { return ShowActivity(client, options, picture); };
+  if (options.once) {
+    RETURN_IF_ERROR(show(console));
+    return ExitCode::kOk;
+  }
+  const auto is_fatal = [](ErrorCode code) { return !IsTransient(code); };
+  return Watch({std::chrono::seconds(options.every_s), options.cluster.json, is_fatal}, console,
+               show);
 }
 
 }  // namespace
@@ -111,7 +99,7 @@ void AddTopVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb = *app.add_subcommand("top", "Operations and bytes by mount, directory and disk");
   verb.footer(
       "Mounts count what their kernel asks for, so reads from its cache are left out.\n"
-      "Disks count every copy, and repairs.");
+      "Disks count every copy that they receive, also in repairs.");
   auto options = std::make_shared<TopOptions>();
   AddClusterOptions(verb, options->cluster);
   CLI::Option* once = verb.add_flag("--once", options->once, "One picture, not one until Ctrl-C");

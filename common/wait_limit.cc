@@ -24,10 +24,10 @@ using absl::synchronization_internal::Waiter;
 // CLOCK_MONOTONIC stands still while the machine sleeps, deadlines do not: they are looked at again
 // after this. So that idle threads do not wake every second, a long wait may instead end late by a
 // sixtieth of its length, and at most by a minute.
-constexpr Duration kLongestSleep = std::chrono::seconds(1);
+constexpr Duration kLeastSleepLimit = std::chrono::seconds(1);
 
 Duration SleepLimitFor(Duration wait) {
-  return std::clamp<Duration>(wait / 60, kLongestSleep, std::chrono::minutes(1));
+  return std::clamp<Duration>(wait / 60, kLeastSleepLimit, std::chrono::minutes(1));
 }
 
 thread_local const Deadline* limit_of_wait = nullptr;

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "rpc/activity_load.h"
+
 namespace cairn {
 
 void AddRates(const v1::ActivityCounts& counts, uint32_t interval_ms, v1::ActivityRates& rates) {
@@ -50,10 +52,10 @@ void ActivityCounter::EndInterval(BootTime now) {
   std::vector<std::pair<InodeId, Counts>> inodes(by_inode_.begin(), by_inode_.end());
   by_inode_.clear();
   if (std::ssize(inodes) > kMaxReportedInodes) {
-    // An operation costs about as much as moving 64 KiB.
     const auto load = [](const std::pair<InodeId, Counts>& inode) {
       const Counts& counts = inode.second;
-      return counts.operations + ((counts.read_bytes + counts.written_bytes) >> 16);
+      return ActivityLoad(static_cast<double>(counts.operations),
+                          static_cast<double>(counts.read_bytes + counts.written_bytes));
     };
     std::nth_element(inodes.begin(), inodes.begin() + kMaxReportedInodes, inodes.end(),
                      [&](const auto& a, const auto& b) { return load(a) > load(b); });

@@ -8,6 +8,9 @@ const SECONDS_KEPT = 15 * 60;
 const MINUTES_KEPT = 24 * 60;
 const EVENTS_KEPT = 1000;
 
+/** A metaserver has answered with an error. The message holds its words. */
+class ServerError extends Error {}
+
 /** The newer samples replace those of the same time or later, as after a clock was set back. */
 function appended(ring: Sample[], newer: Sample[], kept: number): Sample[] {
   const first = Number(newer[0]?.time ?? Infinity);
@@ -42,7 +45,7 @@ export class Feed {
         answer = await this.get<Overview>('overview');
         if (answer.led) break;
       } catch (error) {
-        this.failure = error instanceof RangeError ? error.message : 'No metaserver answers.';
+        this.failure = error instanceof ServerError ? error.message : 'No metaserver answers.';
       }
       this.origins = [...this.origins.slice(1), ...this.origins.slice(0, 1)];
     }
@@ -78,12 +81,12 @@ export class Feed {
     this.origins = [...new Set([...this.origins, ...others])];
   }
 
-  /** Throws a RangeError with the server's words if it answers with an error. */
+  /** Throws a ServerError if the server answers with an error. */
   private async get<Answer>(path: string): Promise<Answer> {
     // A relative address also works below a proxy's path.
     const base = this.origins[0] === location.origin ? '' : `${this.origins[0]}/`;
     const response = await fetch(`${base}api/v1/${path}`, {signal: AbortSignal.timeout(TIMEOUT_MS)});
-    if (!response.ok) throw new RangeError(await response.text());
+    if (!response.ok) throw new ServerError(await response.text());
     return await response.json() as Answer;
   }
 }

@@ -8,6 +8,7 @@
 #include "metaserver/cluster/file_paths.h"
 #include "monitoring/activity_counter.h"
 #include "namespace/rows/rows.h"
+#include "rpc/activity_load.h"
 
 namespace cairn {
 namespace {
@@ -16,12 +17,6 @@ constexpr size_t kMaxListedDirectories = 50;
 constexpr int kMaxLoadedInodes = 20000;
 
 using RatesByDirectory = std::vector<std::pair<InodeId, v1::ActivityRates>>;
-
-// An operation costs about as much as moving 64 KiB.
-double LoadOf(const v1::ActivityRates& rates) {
-  return rates.operations_per_second() +
-         (rates.read_bytes_per_second() + rates.written_bytes_per_second()) / 65536;
-}
 
 void SubtractRates(const v1::ActivityRates& part, v1::ActivityRates& rates) {
   rates.set_operations_per_second(
@@ -46,7 +41,7 @@ RatesByDirectory BusiestDirectories(const ReadView& view, const MountReports& re
   }
   RatesByDirectory busiest(rates.begin(), rates.end());
   std::stable_sort(busiest.begin(), busiest.end(), [](const auto& a, const auto& b) {
-    return LoadOf(a.second) > LoadOf(b.second);
+    return ActivityLoad(a.second) > ActivityLoad(b.second);
   });
   busiest.resize(std::min(busiest.size(), kMaxListedDirectories));
   return busiest;

@@ -1,7 +1,5 @@
 #include "metaserver/dashboard/dashboard.h"
 
-#include <google/protobuf/util/json_util.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -14,6 +12,7 @@
 #include "metaserver/dashboard/group_health.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "rpc/json.h"
 
 namespace cairn {
 namespace {
@@ -24,17 +23,6 @@ constexpr Duration kMemberPatience = std::chrono::milliseconds(300);
 constexpr uint64_t kTicksPerExchange = 10;
 // A follower that has heard no leader for this long is not ready.
 constexpr uint64_t kMaxLeaderSilenceMs = 2000;
-
-// The form is that of `cairn --json`: all fields, with 64-bit numbers as strings.
-Result<std::string> JsonOf(const google::protobuf::Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  options.preserve_proto_field_names = true;
-  std::string json;
-  const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
-  if (!status.ok()) return Fail(ErrorCode::kInternal, "{}", status.ToString());
-  return json;
-}
 
 Result<int64_t> AfterOf(const HttpRequest& request) {
   const auto text = request.query.find("after");

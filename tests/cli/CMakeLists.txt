@@ -8,6 +8,6 @@ cairn_test(cli_test
           mount_texts_test.cc output_test.cc process_test.cc progress_line_test.cc
           quantities_test.cc repair_text_test.cc repair_verbs_test.cc scrub_verbs_test.cc server_drain_test.cc
           server_verbs_test.cc session_verbs_test.cc shape_test.cc status_watch_test.cc survey_test.cc umount_helper_test.cc
-          config_verbs_test.cc progress_report_test.cc
+          config_verbs_test.cc progress_report_test.cc verb_progress_test.cc
   DEPS cairn_cli)
 target_link_libraries(cli_test PRIVATE OpenSSL::SSL)

@@ -13,7 +13,7 @@ class ProgressReportTest : public testing::Test {
   std::string Copy(bool terminal, bool json, uint64_t seconds, uint64_t total_mebibytes) {
     std::ostringstream out;
     std::ostringstream errors;
-    const Console console{out, errors, terminal};
+    const Console console{out, errors, /*colour=*/!terminal, /*err_is_terminal=*/terminal};
     ProgressReport progress(console, clock_, json);
     for (uint64_t second = 0; second <= seconds; ++second) {
       progress.Show({"copying", "bytes", second << 20, total_mebibytes << 20});
@@ -45,6 +45,15 @@ TEST_F(ProgressReportTest, APipeGetsALineEveryTenSeconds) {
 
 TEST_F(ProgressReportTest, WithoutATotalThereIsOnlyTheRate) {
   EXPECT_EQ(Copy(false, false, 2, 0), "copying: 2.0 MiB, 1.0 MiB/s\n");
+}
+
+TEST_F(ProgressReportTest, AWaitHasNoRateAndAnUpperBoundIsCalledSo) {
+  std::ostringstream errors;
+  const Console console{errors, errors};
+  ProgressReport progress(console, clock_, /*json=*/false);
+  clock_.Advance(ProgressReport::kSilentTime);
+  progress.Show({"waiting", "seconds", 2, 10, /*may_end_early=*/true});
+  EXPECT_EQ(errors.str(), "waiting: [####----------------] 20 %, 2 seconds, about 8 s at most\n");
 }
 
 TEST_F(ProgressReportTest, JsonIsALineOfItsOwnAlsoOnATerminal) {

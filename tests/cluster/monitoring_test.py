@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import tarfile
@@ -195,6 +196,40 @@ def a_bundle_has_every_server_and_no_key_and_names_what_is_missing():
         assert "no metaserver answers" in files["missing.txt"] and files["host/meta1.log"]
 
 
+def an_interrupted_bundle_leaves_no_file():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=0) as made:
+        scratch = made.root / "scratch"
+        scratch.mkdir()
+        made.cairn("dev", "pause", "meta", 1)  # Each question of the bundle now takes a while.
+        with subprocess.Popen([binaries() / "cairn", "debug", "bundle", scratch / "b.tar.gz",
+                               "--dir", made.directory], stderr=subprocess.PIPE, text=True,
+                              env=os.environ | {"TMPDIR": str(scratch)}) as process:
+            assert process.stderr.readline().startswith("reading the state: [")
+            assert len(os.listdir(scratch)) == 2
+            process.send_signal(signal.SIGINT)
+            assert process.wait(60) == 130
+        assert not os.listdir(scratch)
+        made.cairn("dev", "resume", "meta", 1)
+
+
+def progress_is_a_bar_only_if_standard_error_is_a_terminal():
+    with cluster(meta=1, chunkservers=1, copies=1) as made:
+        store(made.mount / "file", MEBIBYTE)  # With placement groups, a snapshot waits for leases.
+        save = [binaries() / "cairn", "meta", "snapshot", "save", made.root / "snapshot",
+                "--dir", made.directory]
+        screen, terminal = os.openpty()
+        piped = subprocess.run(save, stdout=terminal, stderr=subprocess.PIPE, check=True).stderr
+        assert re.match(rb"[a-z ]+: ", piped) and b"\x1b" not in piped, piped
+        subprocess.run(save, stdout=subprocess.PIPE, stderr=terminal, check=True)
+        os.close(terminal)
+        shown = b""
+        with contextlib.suppress(OSError):  # A closed terminal ends with EIO.
+            while more := os.read(screen, 4096):
+                shown += more
+        os.close(screen)
+        assert re.match(rb"\r\x1b\[K[a-z ]+: ", shown), shown
+
+
 if __name__ == "__main__":
     main(metrics_count_what_happened_and_the_manual_lists_them,
          every_metaserver_tells_the_leaders_view_and_keeps_the_history,
@@ -202,4 +237,6 @@ if __name__ == "__main__":
          top_names_the_busy_mount_directory_and_disks,
          du_agrees_with_a_walk_also_before_the_mount_has_committed,
          bench_measures_both_places_and_leaves_nothing,
-         a_bundle_has_every_server_and_no_key_and_names_what_is_missing)
+         a_bundle_has_every_server_and_no_key_and_names_what_is_missing,
+         an_interrupted_bundle_leaves_no_file,
+         progress_is_a_bar_only_if_standard_error_is_a_terminal)

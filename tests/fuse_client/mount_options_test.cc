@@ -29,6 +29,16 @@ TEST(MountOptionsTest, NamesTheUnknownOption) {
   EXPECT_THAT(arguments.error().message(), HasSubstr("frobnicate"));
 }
 
+TEST(MountOptionsTest, MetricsAreOnLoopbackUnlessAHostIsNamed) {
+  EXPECT_EQ(ParseMountArguments("m1", "metrics=9100")->metrics.ToString(), "127.0.0.1:9100");
+  EXPECT_EQ(ParseMountArguments("m1", "metrics=[::]:9100")->metrics.ToString(), "[::]:9100");
+  for (const std::string value : {"", "0", "65536", "node1", "unix:/run/metrics", ":9100"}) {
+    const auto arguments = ParseMountArguments("m1", "metrics=" + value);
+    ASSERT_FALSE(arguments.has_value()) << value;
+    EXPECT_THAT(arguments.error().message(), HasSubstr("metrics")) << value;
+  }
+}
+
 TEST(MountOptionsTest, TreatsDashAndUnderscoreAlike) {
   auto arguments = ParseMountArguments("m1", "allow-other,log-level=debug");
   ASSERT_TRUE(arguments.has_value());
