@@ -7,7 +7,8 @@ cairn_library(cairn_chunkstore
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
-  SOURCES chunkserver_config.cc metaserver_calls.cc server.cc local/local_door.cc local/local_grants.cc
+  SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
+          local/local_door.cc local/local_grants.cc
           local/local_page.cc replication/attachment.cc replication/block_repair.cc replication/chunk_gate.cc
           replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc replication/damage_list.cc
           replication/epoch_barrier.cc replication/fence_list.cc replication/fsck_path.cc replication/group_jobs.cc

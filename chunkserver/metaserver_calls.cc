@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/backoff.h"
+#include "common/logging.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
@@ -11,12 +12,13 @@ namespace {
 
 // Three that hang must leave time for a fourth within a heartbeat's second.
 constexpr Duration kPatience = std::chrono::milliseconds(250);
+constexpr int kSharesOfHeartbeat = 4;  // Frames get one share of its time, and gRPC the rest.
 
 }  // namespace
 
 MetaserverCalls::MetaserverCalls(const std::vector<Address>& addresses,
-                                 std::shared_ptr<const TlsContext> tls)
-    : tls_(std::move(tls)), finder_(addresses, LeaderFinder::Port::kGrpc) {}
+                                 std::shared_ptr<const TlsContext> tls, const Clock& clock)
+    : tls_(std::move(tls)), route_(tls_, clock), finder_(addresses, LeaderFinder::Port::kGrpc) {}
 
 std::vector<Address> MetaserverCalls::InOrder() {
   absl::MutexLock lock(&mu_);
@@ -76,6 +78,36 @@ Status MetaserverCalls::Call(const std::string& method,
     if (!IsTransient(status.code())) return status;
   }
   return status;
+}
+
+Result<v1::HeartbeatResponse> MetaserverCalls::HeartbeatByFrames(
+    Channel& leader, const v1::HeartbeatRequest& request, Deadline deadline) {
+  Address grpc_of_leader;  // Another disk may find a new leader meanwhile.
+  {
+    absl::MutexLock lock(&mu_);
+    grpc_of_leader = preferred_;
+  }
+  auto reply = leader.Call<v1::HeartbeatResponse>(v1::CLUSTER_HEARTBEAT, request, deadline);
+  if (reply.has_value()) return reply;
+  LOG_DEBUG("a heartbeat is sent again by gRPC reason={}", reply.error());
+  absl::MutexLock lock(&mu_);
+  if (deadline.Passed()) finder_.Hangs(grpc_of_leader, SystemClock().Now());
+  return reply;
+}
+
+Status MetaserverCalls::Heartbeat(const v1::HeartbeatRequest& request,
+                                  v1::HeartbeatResponse& response, Deadline deadline) {
+  const std::shared_ptr<Channel> leader = route_.Get();
+  if (leader != nullptr) {
+    const Deadline share = Deadline::After(deadline.Left() / kSharesOfHeartbeat);
+    if (auto reply = HeartbeatByFrames(*leader, request, share)) {
+      response = *std::move(reply);
+      return OkStatus();
+    }
+  }
+  RETURN_IF_ERROR(MetaserverCaller::Heartbeat(request, response, deadline));
+  route_.Learn(response, leader.get());
+  return OkStatus();
 }
 
 void MetaserverCalls::Learn(const MetaserverList& members) {

@@ -33,9 +33,9 @@ Result<std::shared_ptr<const TlsContext>> LoadCertificate(const ChunkserverConfi
     return tls;
   }
   v1::HeartbeatResponse unused;
-  (void)MetaserverCalls(config.metaservers, *of_other_role)
-      .Call("/cairn.v1.Cluster/Heartbeat", v1::HeartbeatRequest(), unused,
-            Deadline::After(kRefusalReportTime));
+  const SystemClock clock;
+  (void)MetaserverCalls(config.metaservers, *of_other_role, clock)
+      .Heartbeat(v1::HeartbeatRequest(), unused, Deadline::After(kRefusalReportTime));
   return tls;
 }
 
@@ -167,7 +167,7 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   ASSIGN_OR_RETURN(tls_, LoadCertificate(config_));
-  metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_);
+  metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   OpenDoor();

@@ -40,9 +40,8 @@ Status InitLogging(const LogOptions& options) {
   logger->sinks().push_back(std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines));
   logger->set_level(level);
   logger->set_pattern("%Y-%m-%dT%H:%M:%S.%fZ %l %n %v", spdlog::pattern_time_type::utc);
-  logger->flush_on(spdlog::level::warn);
+  logger->flush_on(spdlog::level::trace);  // A thread that flushes would wake an idle process.
   spdlog::set_default_logger(std::move(logger));
-  spdlog::flush_every(std::chrono::seconds(1));
   return OkStatus();
 }
 

@@ -1,5 +1,6 @@
 #include "common/periodic_thread.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/await.h"
@@ -18,9 +19,10 @@ void PeriodicThread::SetPeriod(Duration period) {
   period_ = period;
 }
 
-void PeriodicThread::Wake() {
+void PeriodicThread::TickWithin(Duration delay) {
+  const BootTime latest = SystemClock().Now() + delay;
   absl::MutexLock lock(&mu_);
-  woken_ = true;
+  next_tick_ = std::min(next_tick_, latest);
 }
 
 void PeriodicThread::Stop() {
@@ -33,9 +35,16 @@ void PeriodicThread::Stop() {
 
 bool PeriodicThread::WaitForTick() {
   absl::MutexLock lock(&mu_);
-  const auto early = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return woken_ || stopping_; };
-  AwaitUntil(mu_, early, Deadline::After(period_));
-  woken_ = false;
+  next_tick_ = std::min(next_tick_, SystemClock().Now() + period_);
+  BootTime planned = kNever;
+  const auto changed = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return next_tick_ != planned || stopping_;
+  };
+  while (next_tick_ != planned && !stopping_) {
+    planned = next_tick_;
+    AwaitUntil(mu_, changed, Deadline::After(planned - SystemClock().Now()));
+  }
+  next_tick_ = kNever;
   return !stopping_;
 }
 

@@ -12,6 +12,8 @@ namespace cairn {
 namespace {
 
 constexpr Duration kTendEvery = std::chrono::milliseconds(200);
+constexpr Duration kTendRoomyDiskEvery = std::chrono::seconds(1);
+constexpr uint64_t kRoomyBytes = uint64_t{4} << 30;
 constexpr uint64_t kLargestBallast = 64u << 20;
 // The log needs 16 MiB at once, and the state as much while it is rearranged.
 constexpr uint64_t kLeastLeft = 32u << 20;
@@ -36,6 +38,7 @@ Status Fill(FileSystem& files, const std::string& path, uint64_t size_bytes) {
 void Ballast::Tend() {
   const Result<DiskSpace> disk = files_.Space(directory_);
   if (!disk || disk->total_bytes == 0) return;
+  thread_.SetPeriod(disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery);
   if (IsFull(*disk)) return GiveUp(disk->available_bytes);
   if (is_whole_) return;
   const uint64_t size_bytes = SizeFor(*disk);

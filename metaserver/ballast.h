@@ -23,7 +23,7 @@ class Ballast {
   // Removes it if the disk is full: before a server starts, which writes a little.
   void GiveWay();
 
-  // Tends several times a second, on a thread of its own.
+  // Tends on a thread of its own: every second, and more often when little room is left.
   void Start();
   void Stop();
 

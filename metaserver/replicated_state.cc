@@ -75,6 +75,9 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
     return std::make_unique<ToldView>(Store()->View(), [this](auto& why) { GiveUpLeading(why); });
   }
   void OnMapChanged(std::function<void()> observer) override { map_changed_ = std::move(observer); }
+  void OnBatchApplied(std::function<void()> observer) override {
+    batch_applied_ = std::move(observer);
+  }
   void OnAdmissionChange(std::function<void(bool)> observer) override {
     admission_change_ = std::move(observer);
   }
@@ -132,6 +135,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   const std::function<void(const Status&)> on_broken_;
   InodeAllocator inodes_;
   std::unique_ptr<ReplicatedLog> log_;
+  std::function<void()> batch_applied_;
   std::function<void()> map_changed_;
   std::function<void(bool shown)> admission_change_;
   std::function<void(const v1::Command&, const v1::Outcome&)> applied_;
@@ -279,6 +283,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
     point_ = std::move(point);
   }
   if (map_changed && map_changed_) map_changed_();
+  if (batch_applied_) batch_applied_();
   return count;
 }
 

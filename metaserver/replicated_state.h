@@ -38,6 +38,9 @@ class ReplicatedState {
   // applying thread; must be quick. Set before the servers start.
   virtual void OnMapChanged(std::function<void()> observer) = 0;
 
+  // Told after each applied batch, when views show it, likewise.
+  virtual void OnBatchApplied(std::function<void()> observer) { (void)observer; }
+
   // Told before (false) and after (true) views begin to show a batch that changed token keys or
   // fences, likewise.
   virtual void OnAdmissionChange(std::function<void(bool shown)> observer) { (void)observer; }

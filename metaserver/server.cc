@@ -181,7 +181,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
     dashboard_->Tick();
   });
-  ticker_->Start(*state_);
+  ticker_->Start();
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
            directory_->has_identity() ? directory_->identity().cluster_id : "(not founded)",
@@ -283,7 +283,9 @@ void RunningMetaserver::MakeServices() {
   };
   const auto tell_woken = [this](const v1::Outcome& outcome) { metadata_->TellWoken(outcome); };
   lock_release_ = std::make_unique<LockRelease>(*state_, passed_fences, tell_woken);
-  ticker_ = std::make_unique<SessionTicker>(*metadata_, *tokens_, *lock_release_, passed_fences);
+  ticker_ = std::make_unique<SessionTicker>(
+      SessionTicker::Parts{metadata_.get(), notices_.get(), leases_.get(), tokens_.get(),
+                           lock_release_.get(), passed_fences});
   remover_ = MakeChunkRemover(*channels_);
   reaper_ = std::make_unique<Reaper>(*state_, *maps_, *registry_, *remover_, clock_);
   inspector_ = MakeChunkInspector(*channels_);
@@ -296,7 +298,8 @@ void RunningMetaserver::MakeServices() {
   Observe();
   metadata_->Register(services_);
   RegisterClusterService(services_, *membership_, *activation_,
-                         [this] { return group_->Members(); });
+                         [this] { return group_->Members(); },
+                         [this] { return directory_->identity().server; });
   RegisterAdminService(services_, AdminParts());
   const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
@@ -342,12 +345,20 @@ void RunningMetaserver::Observe() {
     maps_->Invalidate();
     monitor_->Wake();
   });
+  state_->OnBatchApplied([this] {
+    if (!state_->Serves()) return;
+    ticker_->NoteChange();
+    reaper_->NoteChange();
+  });
   state_->OnAdmissionChange(
       [this](bool shown) { shown ? admission_->EndChange() : admission_->BeginChange(); });
   // What an earlier term's leader knew of sessions and chunkservers is old (rule M8).
   state_->OnLeadership([this](Term term) {
     if (term != Term()) registry_->Restart();
     metadata_->OnLeadership(term);
+    monitor_->NoteLeadership();
+    ticker_->NoteChange();
+    reaper_->NoteChange();
   });
 }
 

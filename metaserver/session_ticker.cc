@@ -1,29 +1,54 @@
 #include "metaserver/session_ticker.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "common/logging.h"
 
 namespace cairn {
 
 namespace {
-// A newborn cluster has no key until the next tick, and nobody can write before.
 constexpr Duration kTick = std::chrono::milliseconds(100);
-constexpr Duration kFollowerTick = std::chrono::milliseconds(400);  // Only a leader has work.
-constexpr int kTicksPerLook = 10;  // at sessions
+// A mount's Listen call waits for a second, so one tick of this length answers it.
+constexpr Duration kIdleTick = std::chrono::seconds(1) + kTick;
+constexpr Duration kLookAtSessionsEvery = std::chrono::seconds(1);
 }  // namespace
 
-void SessionTicker::Tick() {
-  tokens_.RotateIfDue();
-  service_.TendLeases(service_.AwaitsFences() ? passed_fences_() : 0);
-  if (const Status status = locks_.RunOnce(); !status.ok()) {
-    LOG_WARN("locks of dead mounts are not passed on error={}", status);
-  }
-  if (++ticks_ % kTicksPerLook == 0) service_.ExpireSilentSessions();
+SessionTicker::SessionTicker(Parts parts) : parts_(std::move(parts)) {
+  parts_.notices->OnDue([this](Duration delay) { thread_.TickWithin(delay + kTick); });
 }
 
-void SessionTicker::Start(ReplicatedState& state) {
-  thread_.Start("session-ticker", kTick, [this, &state] {
-    thread_.SetPeriod(state.IsBorn() && !state.Serves() ? kFollowerTick : kTick);
+SessionTicker::~SessionTicker() {
+  Stop();
+  parts_.notices->OnDue([](Duration) {});
+}
+
+void SessionTicker::Tick() {
+  MetadataService& service = *parts_.service;
+  parts_.tokens->RotateIfDue();
+  service.TendLeases(service.AwaitsFences() ? parts_.passed_fences() : 0);
+  if (const Status status = parts_.locks->RunOnce(); !status.ok()) {
+    LOG_WARN("locks of dead mounts are not passed on error={}", status);
+  }
+  if (!next_session_look_.Passed()) return;
+  next_session_look_ = Deadline::After(kLookAtSessionsEvery);
+  service.ExpireSilentSessions();
+}
+
+Duration SessionTicker::Pause() const {
+  const bool waiting =
+      parts_.leases->IsWaiting() || parts_.locks->IsWaiting() || parts_.service->AwaitsFences();
+  return waiting ? kTick : std::max(kTick, parts_.notices->TimeUntilDue(kIdleTick));
+}
+
+void SessionTicker::NoteChange() {
+  thread_.TickWithin(kTick);
+}
+
+void SessionTicker::Start() {
+  thread_.Start("session-ticker", kTick, [this] {
     Tick();
+    thread_.SetPeriod(Pause());
   });
 }
 

@@ -2,39 +2,46 @@
 // passes on the locks of those that were shut out, and has token keys made.
 #pragma once
 
+#include <cstdint>
 #include <functional>
-#include <utility>
 
 #include "common/periodic_thread.h"
 #include "metaserver/cluster/lock_release.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/token_issuer.h"
+#include "metaserver/sessions/lease_table.h"
+#include "metaserver/sessions/notices.h"
 
 namespace cairn {
 
-// Thread-safe.
+// It ticks ten times a second while something waits for a timeout, and about once a second
+// otherwise. Thread-safe.
 class SessionTicker {
  public:
-  // `passed_fences` answers up to which one all have passed (cluster/fence_watch.h).
-  SessionTicker(MetadataService& service, TokenIssuer& tokens, LockRelease& locks,
-                std::function<uint64_t()> passed_fences)
-      : service_(service),
-        tokens_(tokens),
-        locks_(locks),
-        passed_fences_(std::move(passed_fences)) {}
-  ~SessionTicker() { Stop(); }
+  struct Parts {
+    MetadataService* service;
+    Notices* notices;
+    const LeaseTable* leases;
+    TokenIssuer* tokens;
+    LockRelease* locks;
+    // Returns up to which fence all have passed (cluster/fence_watch.h).
+    std::function<uint64_t()> passed_fences;
+  };
 
-  void Start(ReplicatedState& state);
+  explicit SessionTicker(Parts parts);
+  ~SessionTicker();  // Stop()s
+
+  void Start();
   void Stop();
+  // The state or the leadership has changed, so there may be work. Does not block.
+  void NoteChange();
 
  private:
   void Tick();
+  Duration Pause() const;
 
-  MetadataService& service_;
-  TokenIssuer& tokens_;
-  LockRelease& locks_;
-  const std::function<uint64_t()> passed_fences_;
-  int ticks_ = 0;  // confined to the thread
+  const Parts parts_;
+  Deadline next_session_look_ = Deadline::After(Duration::zero());  // confined to the thread
   PeriodicThread thread_;
 };
 

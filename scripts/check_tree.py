@@ -55,6 +55,7 @@ MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "
             "client", "monitoring"]
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
+    "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
     "chunkserver/replication/primary_groups.cc": "tests/chunkserver/replication/group_jobs_test.cc",
     "chunkserver/replication/replica.cc": "tests/chunkserver/replication/write_path_test.cc",
     "chunkserver/replication/replica_context.cc":

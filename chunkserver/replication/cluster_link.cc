@@ -127,8 +127,7 @@ Status ClusterLink::Heartbeat() {
   v1::HeartbeatResponse response;
   // The lease counts from before the request left: the metaserver counts from when it arrived.
   const BootTime sent = clock_.Now();
-  RETURN_IF_ERROR(metaserver_.Call("/cairn.v1.Cluster/Heartbeat", *request, response,
-                                   Deadline::After(kCallWait)));
+  RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kCallWait)));
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who

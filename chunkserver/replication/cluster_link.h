@@ -27,6 +27,11 @@ class MetaserverCaller {
   // answer (kUnavailable, kNotLeader) is no answer: the next one is asked.
   virtual Status Call(const std::string& method, const google::protobuf::MessageLite& request,
                       google::protobuf::MessageLite& response, Deadline deadline) = 0;
+  // The same for a heartbeat, which may take a cheaper way than other calls.
+  virtual Status Heartbeat(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response,
+                           Deadline deadline) {
+    return Call("/cairn.v1.Cluster/Heartbeat", request, response, deadline);
+  }
   // Who can be asked from now on, as the leader says; empty: it does not say.
   virtual void Learn(const MetaserverList&) {}
 };

@@ -110,9 +110,11 @@ void BackupService::ForgetIdleJobs() {
   };
   std::erase_if(saves_, is_idle);
   std::erase_if(scans_, is_idle);
+  has_jobs_ = !saves_.empty() || !scans_.empty();
 }
 
 void BackupService::Tick() {
+  if (!has_jobs_) return;
   executor_.Submit([this] { ForgetIdleJobs(); });
 }
 
@@ -120,7 +122,10 @@ template <typename Request, typename Response>
 void BackupService::Handle(Dispatcher& dispatcher, v1::Method method,
                            Result<Response> (BackupService::*serve)(const Request&)) {
   dispatcher.Handle<Request, Response>(method, [this, serve](const Call<Request, Response>& call) {
-    executor_.Submit([this, serve, call] { call.Finish((this->*serve)(call.request())); });
+    executor_.Submit([this, serve, call] {
+      has_jobs_ = true;
+      call.Finish((this->*serve)(call.request()));
+    });
   });
 }
 

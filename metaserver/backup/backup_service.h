@@ -1,6 +1,7 @@
 // Serves SaveSnapshot, LoadSnapshot and CheckRestore. Their work blocks, so it has its own thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -59,6 +60,7 @@ class BackupService {
   const std::function<Group()> group_;
   std::map<std::string, Job<SnapshotSource, v1::SaveSnapshotResponse>> saves_;
   std::map<std::string, Job<RestoreScan, v1::CheckRestoreResponse>> scans_;
+  std::atomic<bool> has_jobs_ = false;  // Without any, a tick does not wake the executor.
   ThreadPool executor_{"backup"};
 };
 

@@ -23,6 +23,7 @@ Result<bool> HoldsLocks(const ReadView& view, SessionId session) {
 }  // namespace
 
 Status LockRelease::RunOnce() {
+  awaits_fence_ = false;
   if (under_way_ > 0 || !state_.Serves()) return OkStatus();
   const std::unique_ptr<ReadView> view = state_.View();
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
@@ -31,7 +32,8 @@ Status LockRelease::RunOnce() {
   std::vector<v1::Fence> fences;
   RETURN_IF_ERROR(ScanRows<v1::Fence>(*view, schema::kFencePrefix, schema::FenceKey(settled_ + 1),
                                       [&](std::string_view, const v1::Fence& fence) {
-                                        if (fence.sequence() > passed) return false;
+                                        awaits_fence_ = fence.sequence() > passed;
+                                        if (awaits_fence_) return false;
                                         fences.push_back(fence);
                                         return true;
                                       }));

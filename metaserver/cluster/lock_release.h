@@ -23,8 +23,10 @@ class LockRelease {
   LockRelease(ReplicatedState& state, std::function<uint64_t()> passed_fences, Tell tell)
       : state_(state), passed_fences_(std::move(passed_fences)), tell_(std::move(tell)) {}
 
-  // To be called a few times a second; costs next to nothing while nobody was shut out.
+  // To be called after each change of the state, and a few times a second while IsWaiting().
   Status RunOnce();
+  // Returns true if the last run found a fence that has not passed, or locks to pass on.
+  bool IsWaiting() const { return awaits_fence_ || under_way_ > 0; }
 
  private:
   void Release(SessionId session);
@@ -32,6 +34,7 @@ class LockRelease {
   ReplicatedState& state_;
   const std::function<uint64_t()> passed_fences_;
   const Tell tell_;
+  bool awaits_fence_ = false;
   uint64_t settled_ = 0;           // sessions of fences up to this one hold nothing
   std::atomic<int> under_way_{0};  // proposals
 };

@@ -18,7 +18,8 @@ namespace cairn {
 namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(100);
-constexpr Duration kFollowerLooksEvery = std::chrono::milliseconds(400);  // for whether it leads
+constexpr Duration kIdleLookEvery = timing::kChunkHeartbeat;
+constexpr Duration kIdleAfter = std::chrono::seconds(5);
 constexpr Duration kMovesEvery = std::chrono::milliseconds(200);
 constexpr size_t kMaxUpdatesPerCommand = 1000;
 
@@ -45,8 +46,8 @@ MemberMonitor::~MemberMonitor() {
 
 void MemberMonitor::Start() {
   thread_.Start("member-monitor", kLookEvery, [this] {
-    thread_.SetPeriod(state_.Serves() ? kLookEvery : kFollowerLooksEvery);
     const Status status = Tick();
+    thread_.SetPeriod(IsIdle() ? kIdleLookEvery : kLookEvery);
     if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
   });
 }
@@ -57,6 +58,14 @@ void MemberMonitor::Stop() {
 
 void MemberMonitor::Wake() {
   thread_.Wake();
+}
+
+void MemberMonitor::NoteLeadership() {
+  thread_.TickWithin(kLookEvery);
+}
+
+bool MemberMonitor::IsIdle() const {
+  return clock_.Now() >= busy_until_;
 }
 
 MemberMonitor::Signature MemberMonitor::Look(const MapSnapshot& map,
@@ -76,9 +85,13 @@ Status MemberMonitor::Tick() {
   if (term == Term()) return OkStatus();  // the leader watches
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   std::map<ServerId, ServerView> views;
-  registry_.NoteLook();
+  registry_.NoteLook(IsIdle() ? kIdleLookEvery - kLookEvery : Duration::zero());
   if (map->restoring) return OkStatus();
   Signature seen = Look(*map, views);
+  const bool awaits_server = std::ranges::any_of(views, [](const auto& entry) {
+    return entry.second.presence == ServerView::Presence::kQuiet;
+  });
+  if (awaits_server || seen != settled_) busy_until_ = clock_.Now() + kIdleAfter;
   if (seen != settled_) {
     ASSIGN_OR_RETURN(const bool moved, TickMembers(term, *map, views));
     if (moved) return OkStatus();

@@ -19,7 +19,7 @@
 
 namespace cairn {
 
-// Thread-safe, except Tick().
+// Thread-safe, except Tick() and IsIdle().
 class MemberMonitor {
  public:
   MemberMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
@@ -29,9 +29,14 @@ class MemberMonitor {
   void Start();
   void Stop();
   void Wake();
+  // This metaserver is about to serve, or has ceased to. Does not block.
+  void NoteLeadership();
 
   // One look at everything. Blocks on the log. Run by the thread, or by a test instead of it.
   Status Tick();
+  // Returns true if nothing has changed lately and no server is about to count as gone. The thread
+  // then looks less often.
+  bool IsIdle() const;
 
  private:
   // What a plan of members depends on.
@@ -54,6 +59,7 @@ class MemberMonitor {
   MapCache& maps_;
   ServerRegistry& registry_;
   const Clock& clock_;
+  BootTime busy_until_{};
   BootTime next_moves_{};  // no look for moves before
   Signature settled_;      // nothing was to be done when things looked like this
   PeriodicThread thread_;

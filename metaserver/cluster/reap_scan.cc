@@ -44,11 +44,14 @@ Status ReapScan::ScanKind(Collecting& collecting, std::string_view prefix, std::
 
 Result<std::vector<ReapItem>> ReapScan::Next(const ReadView& view, size_t max_chunks,
                                              uint64_t passed_fences, const Skip& skip) {
+  const auto at_start = [this] { return orphan_cursor_.empty() && trim_cursor_.empty(); };
+  const bool began_at_start = at_start();
   Collecting collecting{view, skip, passed_fences, max_chunks, 0, {}, {}};
   collecting.max_chunks = (max_chunks + 1) / 2;  // neither kind keeps the other waiting
   RETURN_IF_ERROR(ScanKind<v1::TrimRecord>(collecting, schema::kTrimPrefix, trim_cursor_));
   collecting.max_chunks = max_chunks;
   RETURN_IF_ERROR(ScanKind<v1::OrphanRecord>(collecting, schema::kOrphanPrefix, orphan_cursor_));
+  saw_all_rows_ = began_at_start && at_start();
   return std::move(collecting.items);
 }
 

@@ -42,6 +42,8 @@ class ReapScan {
                                      uint64_t passed_fences, const Skip& skip);
   // The item's chunks are gone: go on behind them.
   void Advance(const ReapItem& item);
+  // Returns false if the last Next() saw only a part of the rows, so that others may be due.
+  bool saw_all_rows() const { return saw_all_rows_; }
 
  private:
   struct Progress {
@@ -67,6 +69,7 @@ class ReapScan {
 
   std::string orphan_cursor_;  // where the next scan begins
   std::string trim_cursor_;
+  bool saw_all_rows_ = true;
   std::map<std::pair<InodeId, bool>, Progress> progress_;
 };
 

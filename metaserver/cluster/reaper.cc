@@ -19,7 +19,9 @@ using namespace std::chrono_literals;
 constexpr size_t kMaxChunksPerRound = 1000;
 constexpr Duration kFrameDeadline = 5s;
 constexpr Duration kRetryAfter = 2s;
-constexpr Duration kIdle = 200ms;
+constexpr Duration kGather = 200ms;  // A round begins this long after a change.
+// Without changes, work becomes due only because a fence has passed or a retry's time has come.
+constexpr Duration kIdle = kRetryAfter;
 constexpr Duration kPace = 5ms;  // between rounds: clients come first
 // A round costs a flush on every server, so after a smaller one more work is left to gather.
 constexpr size_t kChunksOfBusyRound = kMaxChunksPerRound / 4;
@@ -59,12 +61,20 @@ Reaper::~Reaper() {
 
 void Reaper::Start() {
   thread_.Start("reaper", kIdle, [this] {
-    if (!state_.Serves()) return;  // the leader clears away
+    if (!state_.Serves()) return thread_.SetPeriod(kIdle);  // the leader clears away
     const Result<size_t> moved = RunOnce();
     if (!moved.has_value()) LOG_WARN("chunks could not be removed reason=\"{}\"", moved.error());
-    const bool busy = moved.value_or(0) > 0 && last_round_size_ >= kChunksOfBusyRound;
-    thread_.SetPeriod(busy ? kPace : kIdle);
+    thread_.SetPeriod(PauseAfter(moved.value_or(0)));
   });
+}
+
+Duration Reaper::PauseAfter(size_t moved) const {
+  if (moved == 0) return deferred_.empty() && scan_.saw_all_rows() ? kIdle : kGather;
+  return last_round_size_ >= kChunksOfBusyRound ? kPace : kGather;
+}
+
+void Reaper::NoteChange() {
+  thread_.TickWithin(kGather);
 }
 
 void Reaper::Stop() {

@@ -21,7 +21,7 @@
 
 namespace cairn {
 
-// Thread-safe, except RunOnce().
+// Thread-safe, except RunOnce() and PauseAfter().
 class Reaper {
  public:
   Reaper(ReplicatedState& state, MapCache& maps, ServerRegistry& registry, ChunkRemover& remover,
@@ -31,10 +31,14 @@ class Reaper {
   void Start();
   // Waits for the frames under way, at most their deadline.
   void Stop();
+  // The state has changed, so there may be something to remove. Does not block.
+  void NoteChange();
 
   // One round. Answers how many inodes moved on. Run by the thread, or by a test instead of it.
   // Passes over what somebody who was shut out may still write to (rule C11).
   Result<size_t> RunOnce();
+  // Returns how long the thread rests after a round in which so many inodes moved on.
+  Duration PauseAfter(size_t moved) const;
 
  private:
   struct Round;

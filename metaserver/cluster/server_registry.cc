@@ -22,10 +22,10 @@ void ServerRegistry::Restart() {
   patient_since_ = last_look_ = clock_.Now();
 }
 
-void ServerRegistry::NoteLook() {
+void ServerRegistry::NoteLook(Duration rested) {
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
-  if (now - last_look_ > kAliveWithin) {
+  if (now - last_look_ - rested > kAliveWithin) {
     LOG_WARN("this process did not run for a while, silence of chunkservers counts anew ms={}",
              std::chrono::duration_cast<std::chrono::milliseconds>(now - last_look_).count());
     patient_since_ = now;

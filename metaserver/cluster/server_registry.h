@@ -71,7 +71,8 @@ class ServerRegistry {
   void Pardon(ServerId server);
   // The monitor is about to look. If its last look is so long ago that this process must have been
   // stopped, or its host suspended, silence means nothing: it counts anew, as after a start.
-  void NoteLook();
+  // `rested` is the part of the gap that the monitor spent idle on purpose.
+  void NoteLook(Duration rested = Duration::zero());
   // To be called once a gone server has been taken out of its groups.
   void ReleaseShunned(ServerId server);
 

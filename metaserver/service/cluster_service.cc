@@ -9,7 +9,8 @@ namespace cairn {
 
 void RegisterClusterService(Dispatcher& dispatcher, Membership& membership,
                             GroupActivation& activation,
-                            std::function<std::vector<v1::MetaserverMember>()> metaservers) {
+                            std::function<std::vector<v1::MetaserverMember>()> metaservers,
+                            std::function<ServerId()> self) {
   using JoinCall = Call<v1::JoinRequest, v1::JoinResponse>;
   dispatcher.Handle<v1::JoinRequest, v1::JoinResponse>(
       v1::CLUSTER_JOIN, [&membership](JoinCall call) {
@@ -20,12 +21,14 @@ void RegisterClusterService(Dispatcher& dispatcher, Membership& membership,
   using HeartbeatCall = Call<v1::HeartbeatRequest, v1::HeartbeatResponse>;
   dispatcher.Handle<v1::HeartbeatRequest, v1::HeartbeatResponse>(
       v1::CLUSTER_HEARTBEAT,
-      [&membership, metaservers = std::move(metaservers)](HeartbeatCall call) {
+      [&membership, metaservers = std::move(metaservers),
+       self = std::move(self)](HeartbeatCall call) {
         Result<v1::HeartbeatResponse> response = membership.Heartbeat(call.request());
         if (!response) return call.Fail(response.error());
         for (v1::MetaserverMember& member : metaservers()) {
           *response->add_metaservers() = std::move(member);
         }
+        response->set_leader(self().value);
         call.Reply(*response);
       });
 

@@ -10,10 +10,11 @@
 
 namespace cairn {
 
-// `metaservers` says who is in the group: heartbeats are answered with it. The rest must
-// outlive the dispatcher's use.
+// `metaservers` says who is in the group, and `self` which of them this is: heartbeats are answered
+// with both. The rest must outlive the dispatcher's use.
 void RegisterClusterService(Dispatcher& dispatcher, Membership& membership,
                             GroupActivation& activation,
-                            std::function<std::vector<v1::MetaserverMember>()> metaservers);
+                            std::function<std::vector<v1::MetaserverMember>()> metaservers,
+                            std::function<ServerId()> self);
 
 }  // namespace cairn

@@ -187,6 +187,7 @@ void MetadataService::DropWhenFenced(SessionId session) {
 }
 
 bool MetadataService::AwaitsFences() const {
+  if (!state_.Serves()) return false;
   absl::MutexLock lock(&mu_);
   return !fenced_.empty();
 }

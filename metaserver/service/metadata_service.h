@@ -52,8 +52,8 @@ class MetadataService {
   void ShutOut(SessionId session, std::function<void(const Status&)> done);
   // Closes the sessions that were not heard for a life. Call it about once a second.
   void ExpireSilentSessions();
-  // Recalls, and those who do not answer them. About ten times a second. `passed_fences`: all up to
-  // this one have passed.
+  // Recalls, and those who do not answer them. SessionTicker decides how often. `passed_fences`:
+  // all up to this one have passed.
   void TendLeases(uint64_t passed_fences);
   // Whether some session that is shut out has leases until its fence has passed.
   bool AwaitsFences() const;

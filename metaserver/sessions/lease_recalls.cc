@@ -109,6 +109,13 @@ void LeaseTable::Settle(uint64_t recall, const v1::RecallAnswer& answer, Ready& 
   Lower(question.holder, question.inode, question.keep, ready);
 }
 
+bool LeaseTable::IsWaiting() const {
+  absl::MutexLock lock(&mu_);
+  const auto is_recalled = [](const auto& entry) { return entry.second.recall != 0; };
+  return !questions_.empty() || (!strangers_.empty() && clock_.Now() < strangers_until_) ||
+         !held_back_.empty() || std::ranges::any_of(delegations_, is_recalled);
+}
+
 std::vector<SessionId> LeaseTable::Tick() {
   Ready ready;
   std::vector<SessionId> to_shut_out;

@@ -90,8 +90,11 @@ class LeaseTable {
   void Drop(SessionId session);
 
   // Lets go for readers that cannot use their leases any more. Those that have to be shut out
-  // before what they write passes on are answered, each once. About ten times a second.
+  // before what they write passes on are answered, each once.
   std::vector<SessionId> Tick();
+  // Returns true while a recall is unanswered or a change waits for leases of an earlier term.
+  // Tick() should then run about ten times a second.
+  bool IsWaiting() const;
 
   size_t LeasesOf(SessionId session) const;
 

@@ -1,5 +1,6 @@
 #include "metaserver/sessions/notices.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cairn {
@@ -16,8 +17,13 @@ void Answer(std::optional<std::pair<Notices::Listener, v1::ListenResponse>> deli
 
 std::optional<Notices::Delivery> Notices::Deliver(Mailbox& mailbox, bool anyhow) const {
   if (!mailbox.listener) return std::nullopt;
-  v1::ListenResponse news;
   const BootTime now = clock_.Now();
+  if (mailbox.listener->has_hung_up()) {
+    mailbox.gone_since = now;
+    mailbox.listener.reset();
+    return std::nullopt;
+  }
+  v1::ListenResponse news;
   for (auto& [number, told] : mailbox.recalls) {
     if (told.at != BootTime{} && now - told.at < kRepeat) continue;
     told.at = now;
@@ -43,6 +49,7 @@ void Notices::Listen(SessionId session, Duration patience, Listener listener) {
     mailbox.gone_since.reset();
     now = Deliver(mailbox, patience == Duration::zero());
   }
+  if (!now) on_due_(patience);
   Answer(std::move(earlier));
   Answer(std::move(now));
 }
@@ -55,6 +62,7 @@ void Notices::Recall(SessionId session, const v1::Recall& recall) {
     mailbox.recalls[recall.number()] = {recall, {}};
     delivery = Deliver(mailbox, false);
   }
+  on_due_(Duration::zero());  // The session may have been silent for long enough already.
   Answer(std::move(delivery));
 }
 
@@ -118,17 +126,21 @@ void Notices::Tick() {
     due.swap(left_over_);
     const BootTime now = clock_.Now();
     for (auto& [session, mailbox] : mailboxes_) {
-      if (!mailbox.listener) continue;
-      if (mailbox.listener->has_hung_up()) {
-        mailbox.gone_since = now;
-        mailbox.listener.reset();
-        continue;
-      }
       if (auto delivery = Deliver(mailbox, now >= mailbox.until))
         due.push_back(*std::move(delivery));
     }
   }
   for (Delivery& delivery : due) Answer(std::move(delivery));
+}
+
+Duration Notices::TimeUntilDue(Duration longest) const {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  Duration shortest = longest;
+  for (const auto& [session, mailbox] : mailboxes_) {
+    if (mailbox.listener) shortest = std::min(shortest, mailbox.until - now);
+  }
+  return shortest;
 }
 
 }  // namespace cairn

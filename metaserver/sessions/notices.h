@@ -30,6 +30,10 @@ class Notices {
 
   explicit Notices(const Clock& clock) : clock_(clock) {}
 
+  // The observer hears that Tick() has work within so long a time. It must not block. No other
+  // call may run meanwhile.
+  void OnDue(std::function<void(Duration)> observer) { on_due_ = std::move(observer); }
+
   // The session waits for news, at most for `patience`. One that waited before is answered.
   void Listen(SessionId session, Duration patience, Listener listener);
 
@@ -48,8 +52,10 @@ class Notices {
   // This metaserver leads no more, or anew: everybody has to look round. They are answered by the
   // next Tick(), for this is told by the thread that applies.
   void ForgetAll();
-  // What the time brings. About ten times a second.
+  // Answers the listeners whose time is up, and repeats recalls.
   void Tick();
+  // Returns the time until a listener's time is up, at most `longest`.
+  Duration TimeUntilDue(Duration longest) const;
 
  private:
   struct Told {
@@ -71,6 +77,7 @@ class Notices {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
+  std::function<void(Duration)> on_due_ = [](Duration) {};
   mutable absl::Mutex mu_;
   absl::flat_hash_map<SessionId, Mailbox> mailboxes_ ABSL_GUARDED_BY(mu_);
   std::vector<Delivery> left_over_ ABSL_GUARDED_BY(mu_);  // of an earlier term

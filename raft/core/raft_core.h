@@ -30,7 +30,7 @@ struct CoreOptions {
   Incarnation incarnation;  // of this start, durable (rule M4)
   uint64_t seed = 0;        // spreads election timeouts
   // The order of these is the proof of the lease.
-  Time heartbeat = std::chrono::milliseconds(100);
+  Time heartbeat = std::chrono::milliseconds(150);
   Time lease = std::chrono::milliseconds(400);
   Time election_min = std::chrono::milliseconds(500);
   Time election_max = std::chrono::milliseconds(1000);

@@ -11,6 +11,7 @@
 
 #include "cairn/v1/cluster.pb.h"
 #include "rpc/grpc_server.h"
+#include "rpc/server.h"
 #include "tests/common/require.h"
 
 namespace cairn {
@@ -30,7 +31,7 @@ class Metaserver {
             absl::MutexLock lock(&mu_);
             held_.push_back(call);
           } else if (leads_) {
-            call.Reply(v1::HeartbeatResponse());
+            call.Reply(Response());
           } else {
             call.Fail(Status(ErrorCode::kNotLeader, "does not lead"));
           }
@@ -45,10 +46,33 @@ class Metaserver {
   }
   ~Metaserver() { Stop(); }
 
+  // Opens a port for frames, and names it in replies as a metaserver after 0.1 does. Call it before
+  // the first heartbeat.
+  Metaserver& OfferFrames() {
+    frame_dispatcher_.HandleRaw(v1::CLUSTER_HEARTBEAT, [this](std::shared_ptr<ServerCall> call) {
+      ++asked_by_frames_;
+      if (!drops_frames_) return dispatcher_.Dispatch(v1::CLUSTER_HEARTBEAT, std::move(call));
+      absl::MutexLock lock(&mu_);
+      dropped_.push_back(std::move(call));
+    });
+    FrameServerOptions options;
+    options.listen.host = "127.0.0.1";
+    auto server = FrameServer::Start(options, frame_dispatcher_);
+    RequireOk(server);
+    frames_ = std::move(*server);
+    frames_port_ = frames_->port();
+    return *this;
+  }
+  void DropFrames(bool drops = true) { drops_frames_ = drops; }
+  void CloseFrames() { frames_.reset(); }
+  int asked_by_frames() const { return asked_by_frames_; }
+
   void Stop() {
+    CloseFrames();
     {
       absl::MutexLock lock(&mu_);
       held_.clear();
+      dropped_.clear();
     }
     server_.reset();
   }
@@ -66,12 +90,28 @@ class Metaserver {
   int asked() const { return asked_; }
 
  private:
-  Dispatcher dispatcher_;
+  v1::HeartbeatResponse Response() const {
+    v1::HeartbeatResponse response;
+    if (frames_port_ == 0) return response;
+    response.set_leader(1);
+    v1::MetaserverMember& self = *response.add_metaservers();
+    self.set_server(1);
+    self.mutable_address()->mutable_frames()->set_host("127.0.0.1");
+    self.mutable_address()->mutable_frames()->set_port(frames_port_);
+    return response;
+  }
+
+  Dispatcher dispatcher_, frame_dispatcher_;
+  std::atomic<bool> drops_frames_{false};
+  std::atomic<int> asked_by_frames_{0};
+  std::atomic<uint16_t> frames_port_{0};
   std::atomic<bool> leads_{false}, hangs_{false};
   std::atomic<int> asked_{0};
   std::function<void()> on_asked_;
   absl::Mutex mu_;
   std::vector<Call<v1::HeartbeatRequest, v1::HeartbeatResponse>> held_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::shared_ptr<ServerCall>> dropped_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<FrameServer> frames_;
   std::unique_ptr<GrpcServer> server_;
   Address address_;
 };
@@ -81,13 +121,12 @@ class MetaserverCallsTest : public testing::Test {
   MetaserverCalls& Calls(const std::vector<const Metaserver*>& told) {
     std::vector<Address> addresses;
     for (const Metaserver* metaserver : told) addresses.push_back(metaserver->address());
-    calls_ = std::make_unique<MetaserverCalls>(addresses, nullptr);
+    calls_ = std::make_unique<MetaserverCalls>(addresses, nullptr, clock_);
     return *calls_;
   }
   Status Beat(Duration limit = 1s) {
     v1::HeartbeatResponse response;
-    return calls_->Call("/cairn.v1.Cluster/Heartbeat", v1::HeartbeatRequest(), response,
-                        Deadline::After(limit));
+    return calls_->Heartbeat(v1::HeartbeatRequest(), response, Deadline::After(limit));
   }
   static MetaserverCaller::MetaserverList List(const std::vector<const Metaserver*>& members) {
     MetaserverCaller::MetaserverList list;
@@ -101,6 +140,7 @@ class MetaserverCallsTest : public testing::Test {
     return list;
   }
 
+  ManualClock clock_;
   Metaserver a_, b_, c_;
   std::unique_ptr<MetaserverCalls> calls_;
 };
@@ -173,6 +213,65 @@ TEST_F(MetaserverCallsTest, OneThatLeftTheGroupIsForgottenUnlessItWasTold) {
   EXPECT_EQ(a_.asked(), 1);
   EXPECT_EQ(b_.asked(), 0);
   EXPECT_EQ(c_.asked(), 1);
+}
+
+TEST_F(MetaserverCallsTest, HeartbeatsGoByFramesOnceTheLeaderIsKnown) {
+  Calls({&a_, &b_});
+  b_.OfferFrames().Lead();
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(Beat(20s).ok());
+  EXPECT_EQ(b_.asked(), 3);
+  EXPECT_EQ(b_.asked_by_frames(), 2);
+}
+
+TEST_F(MetaserverCallsTest, TheFramesFollowANewLeaderAtOnce) {
+  Calls({&a_, &b_});
+  a_.OfferFrames().Lead();
+  b_.OfferFrames();
+  ASSERT_TRUE(Beat(20s).ok());
+  a_.Lead(false);
+  b_.Lead();
+  ASSERT_TRUE(Beat(20s).ok());
+  ASSERT_TRUE(Beat(20s).ok());
+  EXPECT_EQ(b_.asked_by_frames(), 1);
+}
+
+TEST_F(MetaserverCallsTest, ARefusedHeartbeatDoesNotTurnTheFramesOff) {
+  Calls({&a_});
+  a_.OfferFrames().Lead();
+  ASSERT_TRUE(Beat(20s).ok());
+  a_.Lead(false);
+  EXPECT_EQ(Beat(20s).code(), ErrorCode::kNotLeader);
+  a_.Lead();
+  ASSERT_TRUE(Beat(20s).ok());
+  EXPECT_EQ(a_.asked_by_frames(), 2);
+}
+
+TEST_F(MetaserverCallsTest, ALeaderThatHangsOnBothPortsIsWaitedForOnlyOnce) {
+  Calls({&a_, &b_});
+  a_.OfferFrames().Lead();
+  ASSERT_TRUE(Beat(20s).ok());
+  a_.Hang();
+  b_.Lead();
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Beat(8s).ok());
+  EXPECT_EQ(a_.asked(), 2);
+}
+
+TEST_F(MetaserverCallsTest, NoHeartbeatFailsBecauseThePortForFramesIsClosed) {
+  Calls({&a_});
+  a_.OfferFrames().Lead().CloseFrames();
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(Beat(20s).ok());
+  EXPECT_EQ(a_.asked(), 3);
+}
+
+TEST_F(MetaserverCallsTest, FramesThatGetNoReplyAreTriedAgainOnlyLater) {
+  Calls({&a_});
+  a_.OfferFrames().Lead().DropFrames();
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(Beat(8s).ok());
+  EXPECT_EQ(a_.asked_by_frames(), 1);
+  a_.DropFrames(false);
+  clock_.Advance(HeartbeatRoute::kRetryAfter);
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Beat(20s).ok());
+  EXPECT_EQ(a_.asked_by_frames(), 2);
 }
 
 }  // namespace

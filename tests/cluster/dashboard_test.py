@@ -27,6 +27,11 @@ def picture(page, name):
         page.do("screenshot", f"{directory}/{name}.png")
 
 
+def size_text(size):
+    power = (size.bit_length() - 1) // 10
+    return f"{size / 1024 ** power:.1f} {'KMGTP'[power - 1]}iB"
+
+
 def the_committed_bundle_is_what_its_sources_give():
     install_packages()
     run(DASHBOARD / "node_modules/.bin/tsc", cwd=DASHBOARD)
@@ -60,8 +65,7 @@ def the_numbers_are_those_of_cairn_status_and_names_are_text():
         assert f"5.0 MiB {status['full_groups']} groups" in page.text(".cell.good")
         page.go("Topology")
         for disk in status["chunkservers"]:
-            size = f"{int(disk['total_bytes']) / (1 << 30):.1f} GiB"
-            assert size in page.text(f"#disk-{disk['server']}") or int(disk["total_bytes"]) >> 40
+            assert size_text(int(disk["total_bytes"])) in page.text(f"#disk-{disk['server']}")
         page.go("Mounts")
         page.wait_for("#mounts", MARKUP)
         assert page.do("evaluate", "document.querySelectorAll('main img').length") == 0
@@ -226,8 +230,6 @@ def an_idle_cluster_stays_idle_also_with_the_page_open():
             print(f"{name}: {idle[name][0]:.0f} wake-ups/s and {idle[name][1]:.2%} of a core; "
                   f"the page adds {watched[name][1] - idle[name][1]:.2%}")
         assert all(watched[name][1] - idle[name][1] < 0.01 for name in idle)
-        # The leader also answers each heartbeat, and gRPC wakes six threads for one.
-        assert idle.pop(f"meta{made.leader()}")[0] < 150
         assert all(wake_ups < 50 for wake_ups, _ in idle.values())
 
 

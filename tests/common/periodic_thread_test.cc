@@ -22,6 +22,29 @@ TEST(PeriodicThreadTest, TicksWhenWokenAndThenByItsNewPeriod) {
   EXPECT_EQ(ticks, 3);
 }
 
+TEST(PeriodicThreadTest, TheEarliestRequestDecidesWhenItTicks) {
+  absl::Notification ticked;
+  PeriodicThread thread;
+  thread.Start("test", std::chrono::hours(1), [&] { ticked.Notify(); });
+  const Deadline earliest = Deadline::After(std::chrono::milliseconds(20));
+  thread.TickWithin(std::chrono::milliseconds(20));
+  thread.TickWithin(std::chrono::minutes(30));
+  ASSERT_TRUE(AwaitUntil(ticked, Deadline::After(std::chrono::seconds(60))));
+  EXPECT_TRUE(earliest.Passed());
+}
+
+TEST(PeriodicThreadTest, ARequestDuringATickCountsForTheNextOne) {
+  int ticks = 0;
+  absl::Notification second;
+  PeriodicThread thread;
+  thread.Start("test", std::chrono::hours(1), [&] {
+    if (++ticks == 1) return thread.TickWithin(std::chrono::milliseconds(1));
+    second.Notify();
+  });
+  thread.Wake();
+  EXPECT_TRUE(AwaitUntil(second, Deadline::After(std::chrono::seconds(60))));
+}
+
 }  // namespace
 
 }  // namespace cairn

@@ -27,6 +27,7 @@ ScriptGroup::ScriptGroup(const Options& options) : options_(options) {
 
 void ScriptGroup::Add(ServerId id, raft::Membership founders) {
   raft::CoreOptions options = options_.core;
+  options.heartbeat = std::chrono::milliseconds(100);  // The scripts count their time in these.
   options.self = id;
   options.seed = kSeed;
   members_[id] =

@@ -46,7 +46,10 @@ TEST_F(SimulationTest, SeedsThatOnceFailedPass) {
   for (std::string line; std::getline(file, line);) {
     if (line.empty() || line[0] == '#') continue;
     const uint64_t seed = std::strtoull(line.c_str(), nullptr, 10);
-    const RunResult result = Simulation(DrawPlan(seed, 60s)).Run();
+    Plan plan = DrawPlan(seed, 60s);
+    // A seed reaches its fault only with the timing under which it was found.
+    if (line.find("(heartbeat 100 ms)") != std::string::npos) plan.core.heartbeat = 100ms;
+    const RunResult result = Simulation(plan).Run();
     EXPECT_FALSE(result.violation) << Describe(seed, result) << "\n  it was: " << line;
   }
 }

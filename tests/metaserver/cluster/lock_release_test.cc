@@ -29,8 +29,10 @@ TEST_F(RuleL1LockRelease, ALockOfADeadMountPassesOnOnceItsFenceHas) {
   ShutOut(dead);
   Look();
   EXPECT_EQ(Locks(7).held(0).session(), dead);
+  EXPECT_TRUE(release_.IsWaiting());
   PassFence(1);
   Look();
+  EXPECT_FALSE(release_.IsWaiting());
   EXPECT_EQ(Locks(7).held(0).session(), next);
   EXPECT_THAT(woken_, ::testing::ElementsAre(next, sequence_));
 }

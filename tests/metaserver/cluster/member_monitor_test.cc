@@ -22,6 +22,28 @@ TEST_F(RuleC1Monitor, ASilentMemberIsRemovedOnlyAfterItsLeaseHasEnded) {
   EXPECT_EQ(ActiveGroups(1), Groups());
 }
 
+TEST_F(MemberMonitorTest, IsIdleExceptWhileAServerFallsSilentAndShortlyAfterAChange) {
+  Build(3, 3);
+  Pass(10s);
+  EXPECT_TRUE(monitor_->IsIdle());
+  Kill(3);
+  Pass(1500ms);
+  EXPECT_FALSE(monitor_->IsIdle());
+  Pass(4s);
+  EXPECT_FALSE(monitor_->IsIdle());
+  Pass(10s);
+  EXPECT_TRUE(monitor_->IsIdle());
+}
+
+TEST_F(MemberMonitorTest, AShortStallAfterAnIdleRestDoesNotDelayARemoval) {
+  Build(3, 3);
+  Pass(10s);
+  Kill(3);
+  clock_.Advance(1200ms);
+  Pass(2500ms);
+  EXPECT_EQ(ActiveGroups(3), 0);
+}
+
 TEST_F(RuleC1Monitor, NoLeaseIsGivenWhileTheRemovalIsBeingCommitted) {
   Build(3, 3);
   Kill(3);

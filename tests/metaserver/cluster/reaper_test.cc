@@ -70,6 +70,25 @@ class ReaperTest : public ClusterFixture {
 using RuleC9Reaper = ReaperTest;
 using RuleC11Reaper = ReaperTest;
 
+TEST_F(ReaperTest, HurriesAfterALargeRoundGathersAfterASmallOneAndRestsWithoutWork) {
+  const auto pause_after_round = [this] { return reaper_->PauseAfter(reaper_->RunOnce().value()); };
+  MakeOrphan(100, 1010);
+  EXPECT_EQ(pause_after_round(), 5ms);
+  EXPECT_EQ(pause_after_round(), 200ms);
+  EXPECT_EQ(pause_after_round(), 2s);
+}
+
+TEST_F(ReaperTest, DoesNotRestInTheMiddleOfALargeFileThatAnOpenOneFollows) {
+  MakeOrphan(100, 3500);
+  v1::OrphanRecord open;
+  open.add_holders(1);
+  state_.Put(schema::OrphanKey(InodeId(101)), open);
+  for (int round = 0; round < 8 && IsOrphan(100); ++round) {
+    EXPECT_LE(reaper_->PauseAfter(reaper_->RunOnce().value()), 200ms) << round;
+  }
+  EXPECT_FALSE(IsOrphan(100));
+}
+
 TEST_F(RuleC11Reaper, AnOrphanGoesOnceEveryMemberHasRemovedItsChunks) {
   MakeOrphan(100, 5);
   Run();

@@ -27,6 +27,31 @@ TEST_F(LeaseTableTest, ManyReadAndAChangeWaitsForThemAll) {
   EXPECT_EQ(table_.Grant(kA, kThis), v1::LEASE_READ);
 }
 
+TEST_F(LeaseTableTest, NeedsFrequentTicksOnlyWhileARecallIsUnanswered) {
+  table_.Grant(kA, kThis);
+  EXPECT_FALSE(table_.IsWaiting());
+  Change("chmod", kC, {kThis});
+  EXPECT_TRUE(table_.IsWaiting());
+  Answer(kA);
+  EXPECT_FALSE(table_.IsWaiting());
+}
+
+TEST_F(LeaseTableTest, NeedsFrequentTicksWhileADelegationIsRecalled) {
+  ASSERT_NE(table_.TryDelegate(kA, kThis), v1::LEASE_NONE);
+  EXPECT_FALSE(table_.IsWaiting());
+  table_.RecallAllDelegations([] {});
+  EXPECT_TRUE(table_.IsWaiting());
+  table_.EndDelegation(kA);
+  EXPECT_FALSE(table_.IsWaiting());
+}
+
+TEST_F(LeaseTableTest, NeedsFrequentTicksUntilTheLeasesOfAnEarlierTermHaveEnded) {
+  table_.Restore(Term(7), {kA, kB}, {});
+  EXPECT_TRUE(table_.IsWaiting());
+  TickAfter(timing::kMountLeaseEnded);
+  EXPECT_FALSE(table_.IsWaiting());
+}
+
 TEST_F(LeaseTableTest, AMountAloneIsNeverAsked) {
   EXPECT_EQ(table_.Grant(kA, kThis), v1::LEASE_READ);
   Change("chmod", kA, {kThis, kThat});

@@ -90,8 +90,30 @@ TEST_F(NoticesTest, OneThatHangsUpIsGoneUntilItCallsAgain) {
   clock_.Advance(std::chrono::seconds(2));
   EXPECT_EQ(notices_.GoneFor(kMount), std::chrono::seconds(2));
   EXPECT_EQ(notices_.SilentFor(kMount), std::chrono::milliseconds(2100));
+  gone_ = false;
   Listen();
   EXPECT_EQ(notices_.GoneFor(kMount), std::nullopt);
+}
+
+TEST_F(NoticesTest, ARecallFindsOutThatItsListenerHasHungUp) {
+  Listen();
+  gone_ = true;
+  Recall(1);
+  EXPECT_THAT(heard_, IsEmpty());
+  EXPECT_EQ(notices_.GoneFor(kMount), Duration::zero());
+}
+
+TEST_F(NoticesTest, TellsWhenTheNextTickIsNeeded) {
+  using namespace std::chrono_literals;
+  std::vector<Duration> told;
+  notices_.OnDue([&](Duration delay) { told.push_back(delay); });
+  EXPECT_EQ(notices_.TimeUntilDue(5s), 5s);
+  Listen(1s);
+  clock_.Advance(300ms);
+  EXPECT_EQ(notices_.TimeUntilDue(5s), 700ms);
+  Recall(1);
+  EXPECT_EQ(notices_.TimeUntilDue(5s), 5s);
+  EXPECT_THAT(told, ElementsAre(1s, 0s));
 }
 
 TEST_F(NoticesTest, WhoeverWaitsIsAnsweredWhenEverythingIsForgotten) {
