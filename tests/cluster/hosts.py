@@ -12,6 +12,7 @@ The machine's own network is not touched. Needs root, iproute2 and nftables.
 
 import contextlib
 import os
+import re
 
 from harness import run
 
@@ -89,6 +90,15 @@ class Hosts:
         one, two = self.host_of(name), self.host_of(other)
         self._nft(f"add rule bridge cairn forward iifname {one} oifname {two} drop")
         self._nft(f"add rule bridge cairn forward iifname {two} oifname {one} drop")
+
+    def block_port(self, name, port):
+        """A firewall drops what the host sends to that TCP port of any other."""
+        self._nft(f"add rule bridge cairn forward iifname {self.host_of(name)} "
+                  f"tcp dport {port} counter drop")
+
+    def blocked_packets(self):
+        rules = run(*self.enter(SWITCH), "nft", "list chain bridge cairn forward").stdout
+        return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
 
     def heal(self):
         for hook in ("forward", "input", "output"):

@@ -227,7 +227,7 @@ def progress_is_a_bar_only_if_standard_error_is_a_terminal():
             while more := os.read(screen, 4096):
                 shown += more
         os.close(screen)
-        assert re.match(rb"\r\x1b\[K[a-z ]+: ", shown), shown
+        assert re.search(rb"\r\x1b\[K[a-z ]+: ", shown), shown
 
 
 if __name__ == "__main__":

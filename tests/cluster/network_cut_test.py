@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-from hand_made import hand_made_cluster
+from hand_made import FRAMES, hand_made_cluster
 from harness import binaries, main, run, wait_until
 from hosts import Hosts
 
@@ -152,6 +152,22 @@ def a_mount_says_which_server_it_cannot_reach():
         c.wait_healthy(30)
 
 
+def a_chunkserver_that_reaches_only_the_grpc_port_keeps_its_lease():
+    with Hosts(4, mounts=1) as hosts, \
+            hand_made_cluster(network=hosts, chunkservers=4, copies=3) as c, \
+            Caller(write_and_sync(c.mount)) as writer:
+        c.wait_healthy(60)
+        log = c.directory / "log/chunk4.log"
+        before = len(log.read_text())
+        hosts.block_port("chunk4", FRAMES)
+        ends = time.time() + 15  # The chunkserver tries that port about three times meanwhile.
+        while time.time() < ends:
+            assert not c.health_codes(), c.health()
+        assert hosts.blocked_packets() > 0
+        assert "heartbeat is not answered" not in log.read_text()[before:]
+        assert writer.calls and not writer.failures, writer.failures
+
+
 def a_mount_that_ends_leaves_no_warning():
     with hand_made_cluster() as c:
         (c.mount / "file").write_bytes(os.urandom(8192))
@@ -169,4 +185,5 @@ if __name__ == "__main__":
     words, sys.argv[1:] = parser.parse_known_args()
     SECONDS, CUTS = words.seconds, words.cuts
     main(a_host_that_was_cut_off_is_back_at_once, a_mount_says_which_server_it_cannot_reach,
+         a_chunkserver_that_reaches_only_the_grpc_port_keeps_its_lease,
          a_mount_that_ends_leaves_no_warning)
