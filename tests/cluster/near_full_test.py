@@ -92,6 +92,8 @@ def files_can_be_removed_while_the_metaservers_disk_is_full():
             os.setxattr(file, "user.x", b"x")
         with filled_up(os.environ["CAIRN_TEST_ROOT"], c.pid("meta1")):
             wait_until(lambda: "META_FULL" in c.health_codes(), 10, "health to say so")
+            # A mount goes on creating until it has returned its delegation, which du waits for.
+            c.cairn("du", c.mount)
             assert_no_room((c.mount / "new").touch)
             assert_no_room(os.setxattr, files[0], "user.y", bytes(60_000))
             os.removexattr(files[0], "user.x")
