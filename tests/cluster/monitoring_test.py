@@ -91,7 +91,8 @@ def every_metaserver_tells_the_leaders_view_and_keeps_the_history():
 
         made.kill("meta", leader)
         dead = servers[f"meta{leader}"]
-        wait_until(lambda: "META_DOWN" in str(led_overview(followers[0])), 30, "a new leader")
+        wait_until(lambda: [item["code"] for item in led_overview(followers[0]).get("health", [])]
+                   == ["META_DOWN"], 90, "a new leader that misses only the old one")
         assert written(followers[0]) > 0
         assert get(url, Origin=dead)[2]["Access-Control-Allow-Origin"] == dead
 
@@ -219,7 +220,7 @@ def progress_is_a_bar_only_if_standard_error_is_a_terminal():
                 "--dir", made.directory]
         screen, terminal = os.openpty()
         piped = subprocess.run(save, stdout=terminal, stderr=subprocess.PIPE, check=True).stderr
-        assert re.match(rb"[a-z ]+: ", piped) and b"\x1b" not in piped, piped
+        assert re.match(rb"[a-z ]+: \[[#-]{20}\]", piped) and b"\x1b" not in piped, piped
         subprocess.run(save, stdout=subprocess.PIPE, stderr=terminal, check=True)
         os.close(terminal)
         shown = b""
@@ -227,7 +228,7 @@ def progress_is_a_bar_only_if_standard_error_is_a_terminal():
             while more := os.read(screen, 4096):
                 shown += more
         os.close(screen)
-        assert re.search(rb"\r\x1b\[K[a-z ]+: ", shown), shown
+        assert re.search(rb"\r\x1b\[K[a-z ]+: \[[#-]{20}\]", shown), shown
 
 
 if __name__ == "__main__":
