@@ -7,8 +7,8 @@
 namespace cairn {
 namespace {
 
-// Returns an address without a port if the reply does not tell, as that of a server of 0.1. TCP is
-// used on the leader's own host as well, so that the certificate is checked as with gRPC.
+// Returns an empty address if the reply names no leader. A server of release 0.1 never names one.
+// TCP is used on the leader's own host as well, so that the certificate is checked as with gRPC.
 Address FramesOfLeader(const v1::HeartbeatResponse& response) {
   for (const v1::MetaserverMember& member : response.metaservers()) {
     if (response.leader() != 0 && member.server() == response.leader()) {

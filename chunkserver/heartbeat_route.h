@@ -15,7 +15,7 @@ namespace cairn {
 // Thread-safe.
 class HeartbeatRoute {
  public:
-  // An address that failed is left alone for this long, since a firewall may block it for good.
+  // An address that failed is not tried for this long, because each try can delay a heartbeat.
   static constexpr Duration kRetryAfter = std::chrono::seconds(5);
 
   HeartbeatRoute(std::shared_ptr<const TlsContext> tls, const Clock& clock);
@@ -23,7 +23,8 @@ class HeartbeatRoute {
   // Returns the channel to the leader, or null if heartbeats have to go by gRPC.
   std::shared_ptr<Channel> Get() const;
   // Takes the leader's address from a reply that came by gRPC. `tried` is the channel on which the
-  // same heartbeat has failed before, or null. If it leads to this leader, it is to blame.
+  // same heartbeat has failed before, or null. If that has the leader's address, the address is
+  // not used for kRetryAfter.
   void Learn(const v1::HeartbeatResponse& response, const Channel* tried);
 
  private:

@@ -30,8 +30,8 @@ class Notices {
 
   explicit Notices(const Clock& clock) : clock_(clock) {}
 
-  // The observer hears that Tick() has work within so long a time. It must not block. No other
-  // call may run meanwhile.
+  // The observer gets the delay after which Tick() will have work, and must not block.
+  // REQUIRES: no other thread uses this object while the observer is set.
   void OnDue(std::function<void(Duration)> observer) { on_due_ = std::move(observer); }
 
   // The session waits for news, at most for `patience`. One that waited before is answered.
