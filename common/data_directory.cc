@@ -103,9 +103,9 @@ Status DataDirectory::CheckDisk() {
   std::string cause = LoadFile(files_, FailureFile(path_)).value_or("unknown");
   while (!cause.empty() && cause.back() == '\n') cause.pop_back();
   return Status::Error(ErrorCode::kDiskFailed,
-                       "the disk of {} has failed ({}): replace it and give the server an empty "
-                       "directory; if the disk is known to be good, this one can be emptied. The "
-                       "server then joins as a new one and is filled from the other copies",
+                       "the disk of {} has failed ({}): replace it and give the server a new "
+                       "directory, which is filled from the other copies. Do not empty this one "
+                       "until 'cairn health' prints 'healthy': it may hold the last copy of data",
                        path_, cause);
 }
 

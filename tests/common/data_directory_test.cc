@@ -115,6 +115,7 @@ TEST_F(DataDirectoryTest, OneWhoseDiskFailedIsRefusedWithTheCause) {
     ASSERT_THAT(opened, StatusIs(ErrorCode::kDiskFailed));
     EXPECT_THAT(opened.error().message(), HasSubstr("sync chunk 5"));
     EXPECT_THAT(opened.error().message(), HasSubstr("replace it"));
+    EXPECT_THAT(opened.error().message(), HasSubstr("Do not empty this one"));
   }
 }
 
