@@ -1,25 +1,38 @@
 cairn_library(cairn_cli
-  SOURCES admin_client.cc app.cc certificates.cc chunkservers.cc cluster_birth.cc cluster_init.cc
-          cluster_lookup.cc dev_add.cc dev_down.cc dev_fault.cc dev_signal.cc dev_start.cc dev_up.cc
-          disk_ls.cc events.cc fsck.cc group_view.cc health.cc interruption.cc layout_set.cc
-          layout_show.cc local_file.cc lock_break.cc lock_ls.cc lock_target.cc meta_add.cc meta_hash.cc
-          meta_ls.cc meta_remove.cc meta_transfer_leader.cc metaserver_health.cc mount.cc mount_places.cc
-          mount_texts.cc output.cc pool_set.cc
-          progress_line.cc quantities.cc repair_ls.cc repair_now.cc repair_text.cc
-          repair_throttle.cc scrub_set.cc scrub_start.cc scrub_status.cc scrub_text.cc
-          server_drain.cc server_ls.cc server_maintenance.cc server_remove.cc server_show.cc
-          server_undrain.cc session_evict.cc session_ls.cc status.cc survey.cc umount.cc umount_helper.cc version.cc where.cc
-          command_tree.cc completion.cc df.cc manual.cc pool_ls.cc usage.cc
-          snapshot_file.cc snapshot_format.cc snapshot_restore.cc snapshot_save.cc
-          tls_init_ca.cc tls_issue.cc tls_renew.cc tls_status.cc tls_verbs.cc
-          dev/clients.cc dev/dev_cluster.cc dev/free_ports.cc dev/metaservers.cc dev/process.cc
-          dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
-          export_verbs.cc upgrade_state.cc upgrade_verbs.cc
-          chunkserver_view.cc disk_drain.cc disk_remove.cc disk_table.cc disk_target.cc
-          disk_undrain.cc drain.cc remove_disks.cc
-          config_texts.cc config_verbs.cc
-          bench.cc bench_workloads.cc debug_bundle.cc du.cc log_level.cc progress_report.cc server_processes.cc top.cc
-          watch.cc
+  SOURCES
+    app.cc command_tree.cc completion.cc manual.cc usage.cc version.cc
+    backup/snapshot_file.cc backup/snapshot_format.cc backup/snapshot_restore.cc
+    backup/snapshot_save.cc
+    chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
+    chunkservers/disk_ls.cc chunkservers/disk_remove.cc chunkservers/disk_table.cc
+    chunkservers/disk_target.cc chunkservers/disk_undrain.cc chunkservers/drain.cc
+    chunkservers/remove_disks.cc chunkservers/server_drain.cc chunkservers/server_ls.cc
+    chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
+    chunkservers/server_undrain.cc
+    connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
+    connection/survey.cc
+    dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc
+    dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
+    dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
+    files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
+    files/pool_ls.cc files/pool_set.cc files/where.cc
+    metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
+    metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
+    metaservers/metaserver_health.cc
+    monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
+    monitoring/events.cc monitoring/fsck.cc monitoring/health.cc monitoring/log_level.cc
+    monitoring/status.cc monitoring/top.cc
+    mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
+    mounts/mount.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc
+    mounts/session_ls.cc mounts/umount.cc mounts/umount_helper.cc
+    output/interruption.cc output/output.cc output/progress_line.cc output/progress_report.cc
+    output/quantities.cc output/watch.cc
+    repair/repair_ls.cc repair/repair_now.cc repair/repair_text.cc repair/repair_throttle.cc
+    repair/scrub_set.cc repair/scrub_start.cc repair/scrub_status.cc repair/scrub_text.cc
+    setup/cluster_birth.cc setup/cluster_init.cc setup/config_texts.cc setup/config_verbs.cc
+    setup/upgrade_state.cc setup/upgrade_verbs.cc
+    tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
+    tls/tls_verbs.cc
   DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

@@ -7,7 +7,7 @@
 #include <iostream>
 
 #include "cli/app.h"
-#include "cli/umount_helper.h"
+#include "cli/mounts/umount_helper.h"
 
 namespace {
 void Interrupted(int) {

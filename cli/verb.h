@@ -6,9 +6,9 @@
 #include <functional>
 #include <memory>
 
-#include "cli/cluster_lookup.h"
-#include "cli/disk_target.h"
-#include "cli/output.h"
+#include "cli/chunkservers/disk_target.h"
+#include "cli/connection/cluster_lookup.h"
+#include "cli/output/output.h"
 #include "cli/usage.h"
 #include "common/exit_code.h"
 #include "common/status.h"

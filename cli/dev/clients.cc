@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "cli/certificates.h"
 #include "cli/dev/servers.h"
+#include "cli/tls/certificates.h"
 #include "common/mount_table.h"
 
 namespace cairn {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster_lookup.h"
+#include "cli/connection/cluster_lookup.h"
 #include "cli/dev/process.h"
 #include "cli/dev/shape.h"
 #include "common/file.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <thread>
 
-#include "cli/cluster_birth.h"
+#include "cli/connection/survey.h"
 #include "cli/dev/servers.h"
-#include "cli/survey.h"
+#include "cli/setup/cluster_birth.h"
 
 namespace cairn {
 

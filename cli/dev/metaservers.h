@@ -1,7 +1,7 @@
 // The group of metaservers of a dev cluster: how it is born, comes back and is told apart.
 #pragma once
 
-#include "cli/admin_client.h"
+#include "cli/connection/admin_client.h"
 #include "cli/dev/dev_cluster.h"
 #include "common/clock.h"
 #include "common/status.h"

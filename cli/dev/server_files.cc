@@ -1,6 +1,6 @@
 #include "cli/dev/server_files.h"
 
-#include "cli/certificates.h"
+#include "cli/tls/certificates.h"
 
 namespace cairn {
 

@@ -9,9 +9,9 @@
 #include <fstream>
 #include <thread>
 
-#include "cli/admin_client.h"
+#include "cli/connection/admin_client.h"
+#include "cli/connection/survey.h"
 #include "cli/dev/metaservers.h"
-#include "cli/survey.h"
 #include "common/backoff.h"
 #include "common/data_directory.h"
 

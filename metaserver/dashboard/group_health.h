@@ -1,5 +1,5 @@
 // The health of the metaservers, as one of them sees it. Pure. `cairn health` reports the same
-// codes from the outside (cli/metaserver_health.h).
+// codes from the outside (cli/metaservers/metaserver_health.h).
 #pragma once
 
 #include <vector>

@@ -1,13 +1,21 @@
 cairn_test(cli_test
-  SOURCES app_test.cc certificates_test.cc cluster_birth_test.cc cluster_init_test.cc
-          cluster_lookup_test.cc dev_cluster_test.cc dev_metaservers_test.cc disk_verbs_test.cc events_test.cc
-          fake_group.cc fsck_test.cc group_view_test.cc layout_verbs_test.cc lock_verbs_test.cc meta_verbs_test.cc
-          df_test.cc metaserver_health_test.cc usage_test.cc
-          snapshot_format_test.cc
-          tls_verbs_test.cc
-          mount_texts_test.cc output_test.cc process_test.cc progress_line_test.cc
-          quantities_test.cc repair_text_test.cc repair_verbs_test.cc scrub_verbs_test.cc server_drain_test.cc
-          server_verbs_test.cc session_verbs_test.cc shape_test.cc status_watch_test.cc survey_test.cc umount_helper_test.cc
-          config_verbs_test.cc progress_report_test.cc verb_progress_test.cc
+  SOURCES
+    app_test.cc fake_group.cc usage_test.cc
+    backup/snapshot_format_test.cc
+    chunkservers/disk_verbs_test.cc chunkservers/server_drain_test.cc
+    chunkservers/server_verbs_test.cc
+    connection/cluster_lookup_test.cc connection/survey_test.cc
+    dev/dev_cluster_test.cc dev/dev_metaservers_test.cc dev/process_test.cc dev/shape_test.cc
+    files/df_test.cc files/layout_verbs_test.cc
+    metaservers/group_view_test.cc metaservers/meta_verbs_test.cc
+    metaservers/metaserver_health_test.cc
+    monitoring/events_test.cc monitoring/fsck_test.cc monitoring/status_watch_test.cc
+    mounts/lock_verbs_test.cc mounts/mount_texts_test.cc mounts/session_verbs_test.cc
+    mounts/umount_helper_test.cc
+    output/output_test.cc output/progress_line_test.cc output/progress_report_test.cc
+    output/quantities_test.cc output/verb_progress_test.cc
+    repair/repair_text_test.cc repair/repair_verbs_test.cc repair/scrub_verbs_test.cc
+    setup/cluster_birth_test.cc setup/cluster_init_test.cc setup/config_verbs_test.cc
+    tls/certificates_test.cc tls/tls_verbs_test.cc
   DEPS cairn_cli)
 target_link_libraries(cli_test PRIVATE OpenSSL::SSL)

@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "cairn/v1/admin.pb.h"
-#include "cli/certificates.h"
+#include "cli/tls/certificates.h"
 #include "rpc/grpc_server.h"
 #include "tests/cli/scratch_directory.h"
 

@@ -15,8 +15,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/admin.pb.h"
-#include "cli/admin_client.h"
-#include "cli/certificates.h"
+#include "cli/connection/admin_client.h"
+#include "cli/tls/certificates.h"
 #include "rpc/grpc_server.h"
 #include "tests/cli/scratch_directory.h"
 

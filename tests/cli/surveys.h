@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/survey.h"
+#include "cli/connection/survey.h"
 
 namespace cairn {
 

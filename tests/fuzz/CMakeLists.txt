@@ -46,7 +46,7 @@ cairn_decoders(fuzz_local_reads
   SOURCES client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
-cairn_decoders(fuzz_backup_format SOURCES cli/snapshot_format.cc DEPS fuzz_common cairn_proto)
+cairn_decoders(fuzz_backup_format SOURCES cli/backup/snapshot_format.cc DEPS fuzz_common cairn_proto)
 cairn_decoders(fuzz_mount_settings SOURCES fuse_client/mount_options.cc DEPS fuzz_rpc)
 
 add_executable(cairn_fuzz_seeds make_seeds.cc disk_seeds.cc message_seeds.cc text_seeds.cc)

@@ -1,7 +1,7 @@
 // The file that `cairn meta snapshot restore` reads.
 #include <sstream>
 
-#include "cli/snapshot_format.h"
+#include "cli/backup/snapshot_format.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/target.h"
 

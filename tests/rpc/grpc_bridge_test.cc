@@ -16,7 +16,7 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/metadata.pb.h"
-#include "cli/certificates.h"
+#include "cli/tls/certificates.h"
 #include "rpc/grpc_channel.h"
 #include "rpc/grpc_reflection.h"
 #include "rpc/grpc_server.h"

@@ -1,0 +1,33 @@
+// Reads a saved snapshot from its file, and describes it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "cairn/v1/backup.pb.h"
+#include "cli/output/output.h"
+#include "common/status.h"
+
+namespace cairn {
+
+struct SnapshotSummary {
+  v1::SnapshotHeader header;
+  uint64_t records = 0;
+  uint64_t rows = 0;
+  uint64_t size_bytes = 0;
+};
+
+// Verifies the whole file. `visit`, if given, gets each verified record and its position.
+Result<SnapshotSummary> ReadSnapshotFile(
+    const std::string& path,
+    const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit = nullptr);
+
+// Verifies the whole file, and shows the progress.
+Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Console& console,
+                                           bool json);
+
+// One line, without its line feed.
+std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary, bool json);
+
+}  // namespace cairn

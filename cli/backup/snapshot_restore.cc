@@ -1,0 +1,306 @@
+// `cairn meta snapshot restore`, `check` and `confirm`.
+#include <optional>
+#include <thread>
+
+#include "cli/backup/snapshot_file.h"
+#include "cli/output/progress_report.h"
+#include "cli/setup/cluster_birth.h"
+#include "cli/tls/certificates.h"
+#include "cli/verb.h"
+#include "common/cluster_version.h"
+#include "common/hash.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kLoadRecordTime = std::chrono::seconds(30);
+constexpr Duration kRestorePageTime = std::chrono::seconds(90);
+constexpr Duration kLookForDisks = std::chrono::milliseconds(250);
+
+struct RestoreOptions {
+  ClusterOptions cluster;
+  std::string file;
+  std::string meta;
+  uint32_t wait_seconds = 30;
+  std::vector<uint32_t> without;
+  uint32_t accepted_files = 0;
+};
+
+// Adds up all pages of one comparison.
+Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
+                                                    const RestoreOptions& options, bool confirm,
+                                                    const Console& console) {
+  v1::CheckRestoreRequest request;
+  request.set_id(RandomHex(16));
+  request.set_confirm(confirm);
+  request.mutable_without_disks()->Add(options.without.begin(), options.without.end());
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  std::optional<uint64_t> inodes;  // Only the regular files among them are checked.
+  v1::CheckRestoreResponse report;
+  while (true) {
+    v1::CheckRestoreResponse page;
+    RETURN_IF_ERROR(
+        client.CallLeader("CheckRestore", request, page, Deadline::After(kRestorePageTime)));
+    page.set_files_checked(page.files_checked() + report.files_checked());
+    page.set_orphan_chunks(page.orphan_chunks() + report.orphan_chunks());
+    page.set_set_aside_copies(page.set_aside_copies() + report.set_aside_copies());
+    report.MergeFrom(page);
+    request.set_page(request.page() + 1);
+    if (report.end()) break;
+    if (!inodes) inodes = FetchInodeCount(client);
+    progress.Show({"checking", "files", report.files_checked(), *inodes, /*may_end_early=*/true});
+  }
+  return report;
+}
+
+std::string AbsentDisksText(const v1::CheckRestoreResponse& report) {
+  std::vector<std::string> names;
+  for (const auto& disk : report.absent_disks()) {
+    names.push_back(fmt::format("{} on {}", disk.disk(), disk.host()));
+  }
+  return fmt::format(
+      "these disks have not joined: {}; restart their chunkservers, or name those that are gone "
+      "for good with --without",
+      fmt::join(names, ", "));
+}
+
+void PrintAffectedFiles(const v1::CheckRestoreResponse& report, const Console& console) {
+  Table table({"INODE", "CHUNKS", "MISSING", "TRUNCATED", "CHANGED", "UNVERIFIED", "PATH"});
+  for (const v1::RestoredFile& file : report.affected_files()) {
+    table.Add({std::to_string(file.inode()), std::to_string(file.chunks()),
+               std::to_string(file.missing()), std::to_string(file.truncated()),
+               std::to_string(file.changed()), std::to_string(file.unverified()),
+               file.path().empty() ? "-" : file.path()},
+              file.missing() + file.truncated() > 0 ? Colour::kBad : Colour::kWarning);
+  }
+  if (!table.empty()) {
+    table.Print(console);
+    console.out << "MISSING and TRUNCATED chunks read as EIO. CHANGED chunks hold later writes.\n"
+                   "UNVERIFIED chunks may be outdated or incomplete.\n";
+  }
+  console.out << fmt::format(
+      "files checked: {}; affected: {}; chunks of files that the snapshot does not have: {}\n",
+      report.files_checked(), report.affected_files_size(), report.orphan_chunks());
+}
+
+void PrintRestoreReport(const v1::CheckRestoreResponse& report, const RestoreOptions& options,
+                        const Console& console) {
+  if (!report.absent_disks().empty()) {
+    console.out << AbsentDisksText(report) << "\nnext: cairn meta snapshot check\n";
+    return;
+  }
+  PrintAffectedFiles(report, console);
+  console.out << "next: cairn meta snapshot confirm";
+  if (!options.without.empty()) {
+    console.out << fmt::format(" --without {}", fmt::join(options.without, ","));
+  }
+  if (!report.affected_files().empty()) console.out << " --accept " << report.affected_files_size();
+  console.out << "\n";
+}
+
+ExitCode ExitOfRestoreReport(const v1::CheckRestoreResponse& report) {
+  const bool whole = report.absent_disks().empty() && report.affected_files().empty();
+  return whole ? ExitCode::kOk : ExitCode::kPartial;
+}
+
+// Makes a group of the metaservers. One that an interrupted restore has adopted keeps its id.
+Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_version) {
+  const v1::GetStatusRequest request;
+  const v1::GetStatusResponse type;
+  const Survey survey =
+      TakeSurvey(client, {"GetStatus", &request, &type}, Deadline::After(kPatientSurveyTime));
+  birth.cluster_id = RandomHex(16);
+  for (const MemberAnswer& answer : survey) {
+    const std::string address = answer.address.ToString();
+    if (!answer.answered.ok() || answer.answer == nullptr) {
+      return Status::Error(answer.answered.ok() ? ErrorCode::kUnavailable : answer.answered.code(),
+                           "a restore needs the metaserver at {}: {}", address,
+                           answer.answered.message());
+    }
+    const auto& status = static_cast<const v1::GetStatusResponse&>(*answer.answer);
+    if (!status.cluster_id().empty()) {
+      return Status::Error(ErrorCode::kWrongCluster,
+                           "the metaserver at {} holds cluster {}; a restore needs empty ones. If "
+                           "the snapshot is loaded already, go on with 'cairn meta snapshot check'",
+                           address, status.cluster_id());
+    }
+    if (answer.says.max_cluster_version() < cluster_version) {
+      return Status::Error(ErrorCode::kNotSupported,
+                           "the metaserver at {} is too old to restore this snapshot; upgrade it",
+                           address);
+    }
+    if (!answer.says.cluster_id().empty()) birth.cluster_id = answer.says.cluster_id();
+  }
+  ASSIGN_OR_RETURN(const BirthStep step, PlanBirth(birth, /*born_before=*/false, survey));
+  if (step.kind == BirthStep::Kind::kWait) return Status(ErrorCode::kUnavailable, step.waits_for);
+  for (const v1::MetaserverMember& founder : step.adopt) {
+    RETURN_IF_ERROR(AdoptFounder(client, birth, founder, Deadline::After(kChangeTime)));
+  }
+  for (const v1::MetaserverMember& founder : birth.founders) {
+    v1::PrepareUpgradeRequest prepare;
+    prepare.set_cluster_id(birth.cluster_id);
+    prepare.set_server(founder.server());
+    prepare.set_cluster_version(cluster_version);
+    v1::PrepareUpgradeResponse prepared;
+    RETURN_IF_ERROR(client.CallAt(ChooseAddress(founder.address().grpc(), /*allow_unix=*/false),
+                                  "PrepareUpgrade", prepare, prepared,
+                                  Deadline::After(kChangeTime)));
+  }
+  return OkStatus();
+}
+
+Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id,
+                        const RestoreOptions& options, uint64_t records, const Console& console) {
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  v1::LoadSnapshotRequest request;
+  request.set_cluster_id(cluster_id);
+  const auto load = [&](uint64_t position, const v1::SnapshotRecord& record) {
+    progress.Show({"loading the snapshot", "records", position, records});
+    if (record.has_header()) request.set_snapshot_id(record.header().id());
+    request.set_position(position);
+    *request.mutable_record() = record;
+    v1::LoadSnapshotResponse response;
+    return client.CallLeader("LoadSnapshot", request, response, Deadline::After(kLoadRecordTime));
+  };
+  return internal::StatusOf(ReadSnapshotFile(options.file, load));
+}
+
+Result<v1::CheckRestoreResponse> AwaitRestoredDisks(AdminClient& client,
+                                                    const RestoreOptions& options,
+                                                    const Console& console) {
+  const Deadline deadline = Deadline::After(std::chrono::seconds(options.wait_seconds));
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  uint64_t most_absent = 0;
+  while (true) {
+    ASSIGN_OR_RETURN(v1::CheckRestoreResponse report,
+                     FetchRestoreReport(client, options, /*confirm=*/false, console));
+    if (report.absent_disks().empty() || deadline.Passed()) return report;
+    const auto absent = static_cast<uint64_t>(report.absent_disks_size());
+    most_absent = std::max(most_absent, absent);
+    progress.Show(
+        {"waiting; restart the chunkservers", "disks", most_absent - absent, most_absent});
+    std::this_thread::sleep_for(kLookForDisks);
+  }
+}
+
+Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& console) {
+  Birth birth;
+  ASSIGN_OR_RETURN(birth.founders, ParseFounders(options.meta));
+  // A damaged file is refused before any metaserver is touched.
+  ASSIGN_OR_RETURN(const SnapshotSummary summary,
+                   VerifySnapshotFile(options.file, console, options.cluster.json));
+  ClusterAccess access;
+  for (const v1::MetaserverMember& founder : birth.founders) {
+    access.metaservers.push_back(ChooseAddress(founder.address().grpc(), /*allow_unix=*/false));
+  }
+  access.tls = CertificateFiles(options.cluster.tls_directory, "admin");
+  ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
+  const uint32_t saved_version = summary.header.state().cluster_version();
+  RETURN_IF_ERROR(AdoptForRestore(client, birth, std::max(saved_version, kRestoreClusterVersion)));
+  RETURN_IF_ERROR(LoadSnapshotInto(client, birth.cluster_id, options, summary.records, console));
+  const std::string snapshot = DescribeSnapshot(options.file, summary, options.cluster.json);
+  if (!options.cluster.json) {
+    console.out << snapshot << "\nloaded as cluster " << birth.cluster_id << std::endl;
+  }
+  ASSIGN_OR_RETURN(const auto report, AwaitRestoredDisks(client, options, console));
+  if (options.cluster.json) {
+    console.out << fmt::format("{{\"cluster_id\":{},\"snapshot\":{},\"check\":{}}}\n",
+                               QuoteJson(birth.cluster_id), snapshot, ToJson(report));
+  } else {
+    PrintRestoreReport(report, options, console);
+  }
+  return ExitOfRestoreReport(report);
+}
+
+Result<ExitCode> CheckRestore(const RestoreOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  ASSIGN_OR_RETURN(const auto report,
+                   FetchRestoreReport(client, options, /*confirm=*/false, console));
+  if (options.cluster.json) {
+    console.out << ToJson(report) << "\n";
+  } else {
+    PrintRestoreReport(report, options, console);
+  }
+  return ExitOfRestoreReport(report);
+}
+
+Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  ASSIGN_OR_RETURN(auto report, FetchRestoreReport(client, options, /*confirm=*/false, console));
+  if (report.absent_disks().empty()) {
+    if (static_cast<uint32_t>(report.affected_files_size()) != options.accepted_files) {
+      return Fail(ErrorCode::kNotEmpty,
+                  "affected files: {0}; read the list of 'cairn meta snapshot check', then "
+                  "confirm with --accept {0}",
+                  report.affected_files_size());
+    }
+    ASSIGN_OR_RETURN(report, FetchRestoreReport(client, options, /*confirm=*/true, console));
+  }
+  if (!report.absent_disks().empty()) return Fail(ErrorCode::kBusy, "{}", AbsentDisksText(report));
+  if (options.cluster.json) {
+    console.out << ToJson(report) << "\n";
+    return ExitCode::kOk;
+  }
+  PrintAffectedFiles(report, console);
+  console.out << fmt::format(
+      "copies of chunks set aside for a day: {}\n"
+      "the cluster is in service; mount it again and save a new snapshot\n",
+      report.set_aside_copies());
+  return ExitCode::kOk;
+}
+
+void AddRestoreCheckOptions(CLI::App& verb, RestoreOptions& options) {
+  AddClusterOptions(verb, options.cluster);
+  verb.add_option("--without", options.without,
+                  "Disks that are gone for good, by number and separated by commas")
+      ->delimiter(',');
+}
+
+}  // namespace
+
+void AddSnapshotRestoreVerb(CLI::App& snapshot, Action& chosen) {
+  CLI::App& verb = *snapshot.add_subcommand(
+      "restore", "Loads a snapshot into empty metaservers as a new cluster; changes no chunk");
+  auto options = std::make_shared<RestoreOptions>();
+  options->cluster.tls_directory = "/etc/cairn/tls";
+  verb.add_option("file", options->file, "The snapshot file")->required();
+  verb.add_option("--meta", options->meta, "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...")
+      ->required();
+  verb.add_option("--timeout", options->wait_seconds, "Seconds to wait for the chunkservers")
+      ->check(CLI::Range(0, 86400))
+      ->capture_default_str();
+  verb.add_option("--tls-dir", options->cluster.tls_directory,
+                  "Holds ca.crt, admin.crt and admin.key")
+      ->capture_default_str();
+  verb.add_flag("--json", options->cluster.json, "Answer in JSON");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RestoreSnapshot(*options, console); };
+  });
+}
+
+void AddSnapshotCheckVerb(CLI::App& snapshot, Action& chosen) {
+  CLI::App& verb = *snapshot.add_subcommand(
+      "check", "After a restore, lists the files whose chunks are gone or have changed");
+  auto options = std::make_shared<RestoreOptions>();
+  AddRestoreCheckOptions(verb, *options);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return CheckRestore(*options, console); };
+  });
+}
+
+void AddSnapshotConfirmVerb(CLI::App& snapshot, Action& chosen) {
+  CLI::App& verb = *snapshot.add_subcommand(
+      "confirm", "Hands the disks over to a restored cluster for good and puts it into service");
+  auto options = std::make_shared<RestoreOptions>();
+  AddRestoreCheckOptions(verb, *options);
+  verb.add_option("--accept", options->accepted_files,
+                  "The number of affected files that 'check' lists; any other is refused");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return ConfirmRestore(*options, console); };
+  });
+}
+
+}  // namespace cairn

@@ -1,0 +1,83 @@
+// `cairn df` shows the room on each disk and Cairn's share of it.
+#include <algorithm>
+
+#include "cli/chunkservers/chunkservers.h"
+#include "cli/files/space.h"
+#include "cli/verb.h"
+
+namespace cairn {
+namespace {
+
+SpaceSum SpaceOfDisk(const v1::ChunkserverStatus& disk) {
+  return {disk.total_bytes(), disk.stored_bytes(), disk.available_bytes()};
+}
+
+std::vector<std::string> SpaceRow(const std::string& disk, const std::string& host,
+                                  const SpaceSum& space) {
+  const uint64_t explained =
+      std::min(space.total_bytes, space.stored_bytes + space.available_bytes);
+  return {disk,
+          host,
+          FormatBytes(space.total_bytes),
+          FormatBytes(space.stored_bytes),
+          FormatBytes(space.total_bytes - explained),
+          FormatBytes(space.available_bytes)};
+}
+
+void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
+  Table table({"DISK", "HOST", "SIZE", "CHUNKS", "OTHER", "FREE"});
+  for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
+    const std::string id = std::to_string(disk.server());
+    if (disk.up()) {
+      table.Add(SpaceRow(id, disk.host(), SpaceOfDisk(disk)));
+    } else {
+      table.Add({id, disk.host(), "down", "-", "-", "-"}, Colour::kBad);
+    }
+  }
+  table.Add(SpaceRow("total", "-", SumSpace(status)));
+  table.Print(console);
+}
+
+std::string SpaceFields(const SpaceSum& space) {
+  return fmt::format(R"("total_bytes":"{}","stored_bytes":"{}","available_bytes":"{}")",
+                     space.total_bytes, space.stored_bytes, space.available_bytes);
+}
+
+std::string SpaceJson(const v1::GetStatusResponse& status) {
+  std::vector<std::string> disks;
+  for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
+    disks.push_back(fmt::format(R"({{"server":{},"host":{},"up":{},{}}})", disk.server(),
+                                QuoteJson(disk.host()), disk.up(), SpaceFields(SpaceOfDisk(disk))));
+  }
+  return fmt::format(R"({{{},"disks":[{}]}})", SpaceFields(SumSpace(status)),
+                     fmt::join(disks, ","));
+}
+
+Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const Fleet fleet, FetchFleet(options));
+  if (!fleet.led) {
+    return Fail(ErrorCode::kUnavailable, "no metaserver leads, and only a leader knows the disks");
+  }
+  if (options.json) {
+    console.out << SpaceJson(fleet.status) << "\n";
+  } else {
+    PrintSpace(fleet.status, console);
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddDfVerb(CLI::App& app, Action& chosen) {
+  CLI::App& verb = *app.add_subcommand("df", "Size, use and free room of all disks");
+  verb.footer(
+      "CHUNKS counts every copy. OTHER is all else that takes room on the disk's file system.\n"
+      "df(1) on a mount tells how many more bytes of files fit.");
+  auto options = std::make_shared<ClusterOptions>();
+  AddClusterOptions(verb, *options);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return ShowSpace(*options, console); };
+  });
+}
+
+}  // namespace cairn

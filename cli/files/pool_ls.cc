@@ -1,0 +1,33 @@
+// `cairn pool ls` lists the pools.
+#include "cli/connection/admin_client.h"
+#include "cli/files/pool_table.h"
+#include "cli/verb.h"
+
+namespace cairn {
+namespace {
+
+Result<ExitCode> ListPools(const ClusterOptions& options, const Console& console) {
+  v1::GetStatusResponse status;
+  RETURN_IF_ERROR(AskCluster(options, "GetStatus", v1::GetStatusRequest(), status));
+  if (!options.json) {
+    PoolTable(status).Print(console);
+    return ExitCode::kOk;
+  }
+  std::vector<std::string> pools;
+  for (const v1::Pool& pool : status.pools()) pools.push_back(ToJson(pool));
+  console.out << fmt::format("[{}]\n", fmt::join(pools, ","));
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddPoolLsVerb(CLI::App& pool, Action& chosen) {
+  CLI::App& verb = *pool.add_subcommand("ls", "One line for each pool");
+  auto options = std::make_shared<ClusterOptions>();
+  AddClusterOptions(verb, *options);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return ListPools(*options, console); };
+  });
+}
+
+}  // namespace cairn

@@ -1,0 +1,58 @@
+#include "cli/connection/admin_client.h"
+#include "cli/output/quantities.h"
+#include "cli/verb.h"
+
+namespace cairn {
+
+namespace {
+
+// Only the leader hears the mounts.
+void PrintSessions(const v1::GetStatusResponse& status, bool led, const Console& console) {
+  Table table(
+      {"SESSION", "HOST", "MOUNT POINT", "SINCE", "SILENT", "OPEN FILES", "LOCKS", "LEASES"});
+  const auto heard = [led](std::string text) { return led ? std::move(text) : "?"; };
+  for (const v1::SessionStatus& session : status.sessions()) {
+    const bool quiet =
+        led && std::chrono::milliseconds(session.silent_ms()) > timing::kSessionLife / 2;
+    table.Add({std::to_string(session.session()), session.host(), session.mount_point(),
+               LocalTime(session.opened().seconds()),
+               heard(fmt::format("{:.1f} s", static_cast<double>(session.silent_ms()) / 1000)),
+               heard(std::to_string(session.open_files())), std::to_string(session.locks()),
+               heard(std::to_string(session.leases()))},
+              quiet ? Colour::kWarning : Colour::kNone);
+  }
+  table.Print(console);
+}
+
+std::string SessionsJson(const v1::GetStatusResponse& status, bool led) {
+  std::string list;
+  for (const v1::SessionStatus& session : status.sessions()) {
+    list += (list.empty() ? "" : ",") + ToJson(session);
+  }
+  return fmt::format("{{\"from_leader\":{},\"sessions\":[{}]}}", led, list);
+}
+
+Result<ExitCode> ListSessions(const ClusterOptions& options, const Console& console) {
+  v1::GetStatusResponse status;
+  ASSIGN_OR_RETURN(const bool led,
+                   AskCluster(options, "GetStatus", v1::GetStatusRequest(), status));
+  if (options.json) {
+    console.out << SessionsJson(status, led) << "\n";
+  } else {
+    PrintSessions(status, led, console);
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddSessionLsVerb(CLI::App& session, Action& chosen) {
+  CLI::App& verb = *session.add_subcommand("ls", "One line for each mount");
+  auto options = std::make_shared<ClusterOptions>();
+  AddClusterOptions(verb, *options);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return ListSessions(*options, console); };
+  });
+}
+
+}  // namespace cairn
