@@ -43,6 +43,14 @@ class CollectionTest(unittest.TestCase):
     def test_ansible_lint_finds_nothing(self):
         self.tool("ansible-lint", "--offline", "--nocolor")
 
+    def test_every_condition_is_a_boolean_whatever_the_variables_hold(self):
+        loose = ["a == 0 and b.id", "a | length", "{{ a }} == 1", "a"]
+        sample = self.home / "sample.yml"
+        sample.write_text(json.dumps([{"block": [{"when": loose + ["not a", "a | bool"]}]}]))
+        files = [*COLLECTION.glob("playbooks/*.yml"), *COLLECTION.glob("roles/*/tasks/*.yml")]
+        said = run("/usr/bin/python3", SOURCE / "tests/hosts/loose_conditions.py", sample, *files)
+        self.assertEqual(said.stdout.splitlines(), loose)
+
     def test_the_example_inventories_are_accepted(self):
         for name in ("one_host", "three_hosts", "racks"):
             self.tool("ansible-playbook", "-i", f"inventories/{name}.yml",

@@ -28,7 +28,7 @@
 # The apt module takes one file at a time, but these packages must change version together.
 - name: Install the packages in one transaction
   ansible.builtin.command:
-    argv: "{{ cairn_apt + cairn_downgrade + cairn_wanted | map('regex_replace', '^(.+)$', cairn_package_form) | list }}"
+    argv: "{{ [cairn_apt, cairn_downgrade, cairn_wanted | map('regex_replace', '^(.+)$', cairn_package_form) | list] | flatten }}"
   vars:
     cairn_apt: [apt-get, install, --yes, --no-remove, --no-install-recommends, -o, "DPkg::Lock::Timeout=120", -o, "DPkg::Options::=--force-confold"]
     cairn_downgrade: "{{ ['--allow-downgrades'] if cairn_allow_downgrade | bool else [] }}"

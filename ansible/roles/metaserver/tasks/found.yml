@@ -51,4 +51,4 @@
       or `cairn meta remove` for one that is to leave.
   vars:
     cairn_voters: "{{ cairn_members | rejectattr('role', 'eq', 'unborn') | map(attribute='address') | map('regex_replace', ':[0-9]+$', '') }}"
-  when: cairn_status.rc == 0 and (cairn_status.stdout | from_json).cluster_id
+  when: cairn_status.rc == 0 and (cairn_status.stdout | from_json).cluster_id is truthy
