@@ -1,9 +1,6 @@
-// cpp-httplib's own loop is not used. It waits with select(), which fails once a process has 1024
-// descriptors, it polls idle connections a hundred times a second, and it accepts any number of
-// headers and of connections.
 #include "monitoring/http_server.h"
 
-#include <httplib.h>
+#include <arpa/inet.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -38,87 +35,45 @@ struct HttpConnection {
   Deadline deadline = Deadline::After(kConnectionTime);
 };
 
-// Gives the library a request that has arrived whole, and sends its answer in the time that is
-// left.
-class BoundedStream final : public httplib::Stream {
+// Gives up when the connection's time is over, or as soon as `stop` is readable.
+void SendAnswer(const HttpConnection& connection, std::string_view bytes, const Descriptor& stop) {
+  std::array<pollfd, 2> watched{{{connection.socket.get(), POLLOUT, 0}, {stop.get(), POLLIN, 0}}};
+  while (!bytes.empty() && !connection.deadline.Passed()) {
+    if (poll(watched.data(), watched.size(), MillisecondsLeft(connection.deadline)) <= 0) continue;
+    if (watched[1].revents != 0) return;
+    const ssize_t count = send(connection.socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (count < 0 && errno != EAGAIN) return;
+    if (count > 0) bytes.remove_prefix(static_cast<size_t>(count));
+  }
+}
+
+// Turns the bytes of a request into those of its answer. Thread-safe.
+class Responder {
  public:
-  // The stream fails as soon as `stop` is readable.
-  BoundedStream(const HttpConnection& connection, int stop)
-      : connection_(connection), unread_(connection.request), stop_(stop) {}
+  Responder(HttpRoutes routes, bool loopback) : routes_(std::move(routes)), loopback_(loopback) {}
 
-  bool is_readable() const override { return !unread_.empty(); }
-  bool is_writable() const override {
-    std::array<pollfd, 2> watched{{{connection_.socket.get(), POLLOUT, 0}, {stop_, POLLIN, 0}}};
-    return !connection_.deadline.Passed() &&
-           poll(watched.data(), watched.size(), MillisecondsLeft(connection_.deadline)) > 0 &&
-           watched[1].revents == 0;
-  }
-  ssize_t read(char* into, size_t size) override {
-    const size_t count = unread_.copy(into, size);
-    unread_.remove_prefix(count);
-    return static_cast<ssize_t>(count);
-  }
-  ssize_t write(const char* bytes, size_t size) override {
-    return is_writable() ? send(connection_.socket.get(), bytes, size, MSG_NOSIGNAL) : -1;
-  }
-  void get_remote_ip_and_port(std::string&, int&) const override {}
-  void get_local_ip_and_port(std::string&, int&) const override {}
-  // The library only compares this with the limit of select().
-  int socket() const override { return 0; }
-
- private:
-  const HttpConnection& connection_;
-  std::string_view unread_;
-  const int stop_;
-};
-
-// Reads one request from a stream and writes its answer. Thread-safe.
-class Responder final : private httplib::Server {
- public:
-  Responder(HttpRoutes routes, bool loopback) : routes_(std::move(routes)), loopback_(loopback) {
-    // This handler runs before the library would read a body.
-    set_pre_routing_handler([this](const httplib::Request& request, httplib::Response& response) {
-      HttpResponse answer = Route(request);
-      response.status = answer.status;
-      response.body = std::move(answer.body);
-      answer.headers.insert({{"Content-Type", answer.content_type},
-                             {"X-Content-Type-Options", "nosniff"},
-                             {"Cache-Control", "no-store"}});
-      for (const auto& [name, value] : answer.headers) response.set_header(name, value);
-      return HandlerResponse::Handled;
-    });
-  }
-
-  void Answer(httplib::Stream& stream) {
-    bool closed = false;
-    process_request(stream, /*close_connection=*/true, closed, [](httplib::Request& request) {
-      request.ranges.clear();
-      // The library would prefer Brotli at its slowest level.
-      const bool gzip = request.get_header_value("Accept-Encoding").find("gzip") != npos;
-      request.headers.erase("Accept-Encoding");
-      if (gzip) request.set_header("Accept-Encoding", "gzip");
-    });
+  std::string Answer(std::string_view bytes) const {
+    const Result<HttpRequest> request = ParseHttpRequest(bytes);
+    if (request.has_value()) return SerializeHttpResponse(Route(*request), *request);
+    return SerializeHttpResponse({.status = 400, .body = "This port speaks HTTP.\n"}, {});
   }
 
  private:
-  static constexpr size_t npos = std::string::npos;
-
-  HttpResponse Route(const httplib::Request& request) const {
+  HttpResponse Route(const HttpRequest& request) const {
     if (request.method != "GET" && request.method != "HEAD") {
       return {
           .status = 405, .body = "This port only reads.\n", .headers = {{"Allow", "GET, HEAD"}}};
     }
     // A web page could reach a loopback port by letting its own name resolve to 127.0.0.1.
-    if (loopback_ && request.has_header("Host")) {
-      const Result<Address> host = ParseAddress(request.get_header_value("Host"), 80);
+    if (loopback_ && request.headers.contains("host")) {
+      const Result<Address> host = ParseAddress(request.header("host"), 80);
       if (!host || !IsLoopbackHost(host->host)) {
         return {.status = 403, .body = "This port listens on loopback; call it localhost.\n"};
       }
     }
     const auto route = routes_.find(request.path);
     if (route == routes_.end()) return {.status = 404, .body = "There is no such page.\n"};
-    return route->second(
-        {{request.params.begin(), request.params.end()}, request.get_header_value("Origin")});
+    return route->second(request);
   }
 
   const HttpRoutes routes_;
@@ -188,8 +143,9 @@ class ListeningHttpServer final : public HttpServer {
     }
     ++serving_;
     workers_.Submit([this, connection] {
-      BoundedStream stream(*connection, stop_.get());
-      if (!connection->deadline.Passed()) responder_.Answer(stream);
+      if (!connection->deadline.Passed()) {
+        SendAnswer(*connection, responder_.Answer(connection->request), stop_);
+      }
       --serving_;
     });
     return false;
@@ -198,7 +154,7 @@ class ListeningHttpServer final : public HttpServer {
   const std::vector<Descriptor> listeners_;
   const uint16_t port_;
   const Descriptor stop_{eventfd(0, EFD_CLOEXEC)};
-  Responder responder_;
+  const Responder responder_;
   std::vector<ConnectionPtr> reading_;  // Confined to the acceptor. The oldest comes first.
   std::atomic<int> serving_{0};
   ThreadPool workers_{"http", kHttpThreads};

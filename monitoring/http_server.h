@@ -8,21 +8,10 @@
 #include <string>
 
 #include "common/status.h"
+#include "monitoring/http_message.h"
 #include "rpc/address.h"
 
 namespace cairn {
-
-struct HttpRequest {
-  std::map<std::string, std::string> query;
-  std::string origin;  // A browser sends this when a page of another server asks.
-};
-
-struct HttpResponse {
-  int status = 200;
-  std::string content_type = "text/plain; charset=utf-8";
-  std::string body{};
-  std::map<std::string, std::string> headers{};
-};
 
 // Handlers by path. They run on several threads at once, and may block for a second or two.
 using HttpRoutes = std::map<std::string, std::function<HttpResponse(const HttpRequest&)>>;

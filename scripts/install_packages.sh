@@ -10,7 +10,7 @@ build="g++ cmake ninja-build ccache mold pkg-config
   libfuse3-dev libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
   libleveldb-dev libisal-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
   libasio-dev libexpected-dev libabsl-dev libssl-dev libgtest-dev libgmock-dev
-  libbenchmark-dev libjemalloc-dev libsystemd-dev libcpp-httplib-dev prometheus-cpp-dev
+  libbenchmark-dev libjemalloc-dev libsystemd-dev libhttp-parser-dev zlib1g-dev prometheus-cpp-dev
   python3 dpkg-dev file"
 runtime="fuse3 ca-certificates"
 tests="acl attr dbench e2fsprogs fio git iproute2 libcap2-bin make nftables openssl postgresql

@@ -198,8 +198,9 @@ HttpResponse Dashboard::JsonResponse(const HttpRequest& request,
     response = {.status = json.error().code() == ErrorCode::kInvalidArgument ? 400 : 503,
                 .body = json.error().message() + "\n"};
   }
-  if (Origins().contains(absl::StrReplaceAll(request.origin, {{"//localhost:", "//127.0.0.1:"}}))) {
-    response.headers["Access-Control-Allow-Origin"] = request.origin;
+  const std::string origin = request.header("origin");
+  if (Origins().contains(absl::StrReplaceAll(origin, {{"//localhost:", "//127.0.0.1:"}}))) {
+    response.headers["Access-Control-Allow-Origin"] = origin;
   }
   return response;
 }

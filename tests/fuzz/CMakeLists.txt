@@ -47,6 +47,7 @@ cairn_decoders(fuzz_local_reads
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
 cairn_decoders(fuzz_backup_format SOURCES cli/backup/snapshot_format.cc DEPS fuzz_common cairn_proto)
+cairn_decoders(fuzz_http SOURCES monitoring/http_message.cc DEPS fuzz_common absl::strings ${HTTP_PARSER_LIBRARY} PkgConfig::ZLIB)
 cairn_decoders(fuzz_mount_settings SOURCES fuse_client/mount_options.cc DEPS fuzz_rpc)
 
 add_executable(cairn_fuzz_seeds make_seeds.cc disk_seeds.cc message_seeds.cc text_seeds.cc)
@@ -82,6 +83,7 @@ cairn_fuzzer(config 15000 fuzz_chunkserver_settings fuzz_metaserver_settings)
 cairn_fuzzer(frame 10000 fuzz_rpc)
 cairn_fuzzer(heartbeat 30000 fuzz_chunkserver)
 cairn_fuzzer(hello 30000 fuzz_rpc)
+cairn_fuzzer(http_request 10000 fuzz_http)
 cairn_fuzzer(identity 5000 fuzz_common)
 cairn_fuzzer(leveldb_log 5000 fuzz_common)
 cairn_fuzzer(local_answer 10000 fuzz_local_reads)

@@ -41,6 +41,7 @@ constexpr char kMountInfo[] =
 Seeds TextSeeds() {
   return {
       {"address", {"host", "10.0.0.1:1,[fe80::2]:9,host:7400", "unix:/run/x.sock", "[::1]"}},
+      {"http_request", {"GET /a%20b?after=1&c=%2b+ HTTP/1.1\r\nAccept-Encoding: gzip\r\n\r\n"}},
       {"role_uri", {"cairn://metaserver/node1", "cairn://admin/ann@example.org", "spiffe://a/b"}},
       {"config", {kChunkserver, kMetaserver}},
       {"mount_table", {kMountInfo, "m1,[::1]:/home/a,b", "unix:/a\\:/b\\,c:/sub", "ro,a=\\,b"}},
