@@ -25,8 +25,11 @@ bool AwaitUntil(absl::Mutex& mu, const Predicate& predicate, const Deadline& dea
 }
 
 inline bool AwaitUntil(const absl::Notification& notification, const Deadline& deadline) {
-  const WaitLimit limit(deadline);
-  return notification.WaitForNotificationWithTimeout(absl::FromChrono(deadline.Left()));
+  do {
+    const WaitLimit limit(deadline);
+    if (notification.WaitForNotificationWithTimeout(limit.timeout())) return true;
+  } while (!deadline.Passed());
+  return false;
 }
 
 // Waits for a signal, which may come too early: the caller looks at its deadline and condition
@@ -34,7 +37,7 @@ inline bool AwaitUntil(const absl::Notification& notification, const Deadline& d
 inline void WaitAWhile(absl::CondVar& changed, absl::Mutex& mu,
                        const Deadline& deadline) ABSL_NO_THREAD_SAFETY_ANALYSIS {
   const WaitLimit limit(deadline);
-  changed.WaitWithTimeout(&mu, absl::FromChrono(deadline.Left()));
+  changed.WaitWithTimeout(&mu, limit.timeout());
 }
 
 }  // namespace cairn

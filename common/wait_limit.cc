@@ -1,34 +1,55 @@
-// Each thread sleeps on a semaphore of its own whenever it waits for a mutex of abseil. Abseil lets
-// a program bring its own (absl/synchronization/internal/per_thread_sem.h declares it, the library
-// defines it weakly). This one counts time on CLOCK_MONOTONIC, for whoever waits in this process:
-// gRPC's timers do too.
 #include "common/wait_limit.h"
 
+#include <algorithm>
+
+#ifdef CAIRN_ABSEIL_WAITS_BY_WALL_CLOCK
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
 
 #include "absl/synchronization/internal/per_thread_sem.h"
 #include "absl/synchronization/internal/waiter.h"
+#endif
 
 namespace cairn {
-
 namespace {
-
-using absl::synchronization_internal::KernelTimeout;
-using absl::synchronization_internal::Waiter;
 
 // CLOCK_MONOTONIC stands still while the machine sleeps, deadlines do not: they are looked at again
 // after this. So that idle threads do not wake every second, a long wait may instead end late by a
 // sixtieth of its length, and at most by a minute.
 constexpr Duration kLeastSleepLimit = std::chrono::seconds(1);
 
-Duration SleepLimitFor(Duration wait) {
-  return std::clamp<Duration>(wait / 60, kLeastSleepLimit, std::chrono::minutes(1));
+Duration NextSleep(const Deadline& deadline) {
+  const Duration left = deadline.Left();
+  return std::min(left, std::clamp<Duration>(left / 60, kLeastSleepLimit, std::chrono::minutes(1)));
 }
+
+}  // namespace
+}  // namespace cairn
+
+#ifndef CAIRN_ABSEIL_WAITS_BY_WALL_CLOCK
+
+namespace cairn {
+
+WaitLimit::WaitLimit(const Deadline& deadline) : timeout_(absl::FromChrono(NextSleep(deadline))) {}
+
+WaitLimit::~WaitLimit() = default;
+
+}  // namespace cairn
+
+#else
+
+// Each thread sleeps on a semaphore of its own whenever it waits for a mutex of abseil. Abseil lets
+// a program bring its own (absl/synchronization/internal/per_thread_sem.h declares it, the library
+// defines it weakly). This one counts time on CLOCK_MONOTONIC, for whoever waits in this process:
+// gRPC's timers do too.
+namespace cairn {
+namespace {
+
+using absl::synchronization_internal::KernelTimeout;
+using absl::synchronization_internal::Waiter;
 
 thread_local const Deadline* limit_of_wait = nullptr;
 
@@ -66,7 +87,7 @@ void SleepWhileZero(std::atomic<int32_t>& count, const timespec* at_most) {
 
 }  // namespace
 
-WaitLimit::WaitLimit(const Deadline& deadline) {
+WaitLimit::WaitLimit(const Deadline& deadline) : timeout_(absl::FromChrono(deadline.Left())) {
   limit_of_wait = &deadline;
 }
 
@@ -86,11 +107,12 @@ extern "C" __attribute__((visibility("default"))) bool ABSL_INTERNAL_C_SYMBOL(
   }
   const cairn::Deadline end = cairn::EndOf(timeout);
   while (!cairn::Take(count)) {
-    const cairn::Duration all = end.Left();
-    const cairn::Duration left = std::min(all, cairn::SleepLimitFor(all));
+    const cairn::Duration left = cairn::NextSleep(end);
     if (left == cairn::Duration::zero()) return false;
     const timespec at_most{left.count() / 1'000'000'000, left.count() % 1'000'000'000};
     cairn::SleepWhileZero(count, &at_most);
   }
   return true;
 }
+
+#endif  // CAIRN_ABSEIL_WAITS_BY_WALL_CLOCK

@@ -10,5 +10,6 @@ cairn_library(cairn_rpc
 target_compile_definitions(cairn_rpc PRIVATE ASIO_DISABLE_STD_ALIGNED_ALLOC)
 # gRPC headers are slow to compile: they stay inside the grpc_* files.
 cairn_library(cairn_grpc
-  SOURCES grpc_channel.cc grpc_credentials.cc grpc_log.cc grpc_probe.cc grpc_reflection.cc grpc_server.cc grpc_status.cc grpc_unary.cc
+  SOURCES grpc_channel.cc grpc_credentials.cc grpc_deadline.cc grpc_log.cc grpc_probe.cc grpc_reflection.cc
+          grpc_server.cc grpc_status.cc grpc_unary.cc
   DEPS cairn_rpc gRPC::grpc++)

@@ -8,16 +8,9 @@
 
 namespace cairn {
 
-inline gpr_timespec GrpcTimeAfter(Duration from_now) {
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                      gpr_time_from_nanos(from_now.count(), GPR_TIMESPAN));
-}
+gpr_timespec GrpcTimeAfter(Duration from_now);
 
 // Negative if it has passed; cut to some weeks.
-inline Duration TimeUntil(gpr_timespec moment) {
-  const gpr_timespec left = gpr_time_sub(gpr_convert_clock_type(moment, GPR_CLOCK_MONOTONIC),
-                                         gpr_now(GPR_CLOCK_MONOTONIC));
-  return std::chrono::milliseconds(gpr_time_to_millis(left));
-}
+Duration TimeUntil(gpr_timespec moment);
 
 }  // namespace cairn

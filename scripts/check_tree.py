@@ -156,7 +156,7 @@ OWN_CONSTANT = re.compile(r"^(?:constexpr|const) .*?\b(k[A-Z]\w*)\b *[{=\[]")
 # Abseil and gRPC 1.51 end such waits by the wall clock, which may be set meanwhile.
 WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Timeout|Deadline)"
                              r"|chrono::system_clock)\b")
-TIMED_WAITS = {"common/await.h", "common/await.cc"}
+TIMED_WAITS = {"common/await.h", "common/await.cc", "rpc/grpc_deadline.cc"}
 SAFETY_RULES = "docs/safety_rules.md"
 RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
 # These pages are a newcomer's way into the tree, so the paths that they name must exist.

@@ -1,5 +1,6 @@
 cairn_test(cairn_common_test
   SOURCES await_test.cc boot_id_test.cc clock_test.cc config_test.cc crc32c_test.cc data_directory_test.cc
+          shifted_clocks.cc
           disk_room_test.cc durable_env_test.cc failing_disk_database_test.cc durable_leveldb_test.cc
           exit_code_test.cc fault_plan_test.cc faulty_file_test.cc file_env_test.cc file_test.cc forgetful_files.cc
           hash_test.cc leveldb_log_test.cc logging_test.cc mount_table_test.cc mutex_checks_test.cc posix_file_test.cc

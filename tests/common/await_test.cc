@@ -1,32 +1,10 @@
 #include "common/await.h"
 
 #include <gtest/gtest.h>
-#include <sys/syscall.h>
-#include <sys/time.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <ctime>
 
 #include "absl/time/clock.h"
 #include "common/thread.h"
-
-namespace {
-std::atomic<int> seconds_ahead{0};  // of the wall clock that this process is shown
-}  // namespace
-
-// In place of the C library's, for abseil too.
-extern "C" int clock_gettime(clockid_t id, timespec* now) noexcept {
-  const auto result = static_cast<int>(syscall(SYS_clock_gettime, id, now));
-  if (id == CLOCK_REALTIME) now->tv_sec += seconds_ahead;
-  return result;
-}
-extern "C" int gettimeofday(timeval* __restrict now, void* __restrict) noexcept {
-  timespec exact{};
-  const int result = clock_gettime(CLOCK_REALTIME, &exact);
-  *now = {exact.tv_sec, exact.tv_nsec / 1000};
-  return result;
-}
+#include "tests/common/shifted_clocks.h"
 
 namespace cairn {
 namespace {
@@ -65,16 +43,47 @@ TEST(AwaitTest, ANotificationIsAwaitedToo) {
   other.Join();
 }
 
-// To a wait with an absolute time it is the same whether the clock is set back while it lasts, or
-// was ahead when it began, which needs no right to set the machine's clock.
+TEST(AwaitTest, AWaitLongerThanOneSleepLastsUntilItsDeadline) {
+  absl::Notification never;
+  absl::Mutex mu;
+  const Deadline deadline = Deadline::After(1100ms);
+  Thread other("other", [&] {
+    EXPECT_FALSE(AwaitUntil(never, deadline));
+    EXPECT_TRUE(deadline.Passed());
+  });
+  absl::MutexLock lock(&mu);
+  const auto is_done = [] { return false; };
+  EXPECT_FALSE(AwaitUntil(mu, is_done, deadline));
+  EXPECT_TRUE(deadline.Passed());
+  other.Join();
+}
+
+TEST(AwaitTest, TheTimeThatTheMachineSleptCounts) {
+  const auto began = std::chrono::steady_clock::now();
+  absl::Mutex mu;
+  bool is_waiting = false;
+  Thread suspender("suspender", [&] {
+    // The lock is free only once the wait has begun.
+    const absl::MutexLock lock(&mu, absl::Condition(&is_waiting));
+    PretendSuspend(30s);
+  });
+  {
+    absl::MutexLock lock(&mu);
+    is_waiting = true;
+    bool never = false;
+    EXPECT_FALSE(AwaitUntil(mu, absl::Condition(&never), Deadline::After(30s)));
+  }
+  suspender.Join();
+  EXPECT_LT(std::chrono::steady_clock::now() - began, 20s);
+}
+
 class ClockSetBackTest : public ::testing::Test {
  protected:
   static constexpr int kAhead = 4;  // seconds
 
-  ClockSetBackTest() { seconds_ahead = kAhead; }
-  ~ClockSetBackTest() override { seconds_ahead = 0; }
   bool IsInTime() const { return SystemClock().Now() - began_ < std::chrono::seconds(kAhead); }
 
+  const WallClockAhead ahead_{std::chrono::seconds(kAhead)};
   const BootTime began_ = SystemClock().Now();
   absl::Mutex mu_;
   bool never_ = false;
@@ -99,13 +108,22 @@ TEST_F(ClockSetBackTest, ProlongsNoWaitForANotification) {
   EXPECT_TRUE(IsInTime());
 }
 
-// As gRPC's timers wait.
+// This is how gRPC's event engine waits. tests/rpc/grpc_deadline_test.cc covers its other timers.
+TEST_F(ClockSetBackTest, ProlongsNoTimeoutOfALibrary) {
+  absl::CondVar changed;
+  absl::MutexLock lock(&mu_);
+  EXPECT_TRUE(changed.WaitWithTimeout(&mu_, absl::Milliseconds(5)));
+  EXPECT_TRUE(IsInTime());
+}
+
+#ifdef CAIRN_ABSEIL_WAITS_BY_WALL_CLOCK
 TEST_F(ClockSetBackTest, ProlongsNoWaitOfALibrary) {
   absl::CondVar changed;
   absl::MutexLock lock(&mu_);
   EXPECT_TRUE(changed.WaitWithDeadline(&mu_, absl::Now() + absl::Milliseconds(5)));
   EXPECT_TRUE(IsInTime());
 }
+#endif
 
 }  // namespace
 }  // namespace cairn
