@@ -4,15 +4,23 @@ foreach(part ${CPACK_COMPONENTS_ALL})
   set(root "${CPACK_TEMPORARY_DIRECTORY}/${part}")
   set(doc "${root}/usr/share/doc/cairn-${part}")
   file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}")
-  file(WRITE "${doc}/changelog" "cairn (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
+  file(WRITE "${doc}/changelog" "cairn (${CPACK_DEBIAN_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
        "  * The changes are listed in /usr/share/doc/cairn-tools/NEWS.gz.\n\n"
        " -- ${CPACK_PACKAGE_CONTACT}  ${date}\n")
   execute_process(COMMAND gzip -9n "${doc}/changelog" COMMAND_ERROR_IS_FATAL ANY)
   if(part STREQUAL "tools")
     execute_process(COMMAND gzip -9nc "${CMAKE_CURRENT_LIST_DIR}/../../CHANGELOG.md" OUTPUT_FILE "${doc}/NEWS.gz"
                     COMMAND_ERROR_IS_FATAL ANY)
-    file(MAKE_DIRECTORY "${root}/etc/cairn/tls")
+    file(MAKE_DIRECTORY "${root}/etc/cairn/tls" "${root}/etc/needrestart/conf.d")
+    file(COPY_FILE "${CMAKE_CURRENT_LIST_DIR}/needrestart.conf" "${root}/etc/needrestart/conf.d/cairn.conf")
   endif()
+  # /lib and /sbin are links into /usr. Debian 12 wants packages to name the link, and later releases its target.
+  foreach(link lib sbin)
+    if(EXISTS "${root}/${link}" AND NOT CPACK_CAIRN_SYSTEM STREQUAL "deb12")
+      file(COPY "${root}/${link}" DESTINATION "${root}/usr")
+      file(REMOVE_RECURSE "${root}/${link}")
+    endif()
+  endforeach()
   file(GLOB programs "${root}/usr/bin/*")
   execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
                   COMMAND_ERROR_IS_FATAL ANY)

@@ -15,6 +15,13 @@ set(CPACK_DEBIAN_PACKAGE_SOURCE cairn)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
+# The programs need the libraries of the release that they were built on, so the version names it: 0.3.0+deb13.
+cmake_host_system_information(RESULT system QUERY DISTRIB_ID)
+cmake_host_system_information(RESULT release QUERY DISTRIB_VERSION_ID)
+string(REGEX REPLACE "^debian$" deb system "${system}")
+string(REGEX REPLACE "[^a-z0-9.]" "" CPACK_CAIRN_SYSTEM "${system}${release}")
+set(CPACK_DEBIAN_PACKAGE_VERSION ${PROJECT_VERSION}+${CPACK_CAIRN_SYSTEM})
+
 set(about "Cairn is a distributed file system that keeps several copies of each file on
 different machines and is mounted through FUSE.")
 set(CPACK_DEBIAN_TOOLS_DESCRIPTION "distributed file system (command line)\n${about}\n
@@ -24,7 +31,8 @@ This package contains the metaserver, the chunkserver and their systemd units.")
 set(CPACK_DEBIAN_CLIENT_DESCRIPTION "distributed file system (FUSE client)\n${about}\n
 This package contains the FUSE client and the helpers for mount and umount.")
 
-set(tools "cairn-tools (= ${PROJECT_VERSION})")
+set(tools "cairn-tools (= ${CPACK_DEBIAN_PACKAGE_VERSION})")
+set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/conffiles)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "${tools}, fuse3")
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${tools}, systemd | systemd-sysusers, systemd | systemd-tmpfiles")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm postrm)

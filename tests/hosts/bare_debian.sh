@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs a minimal Debian 12 (the essential packages and apt) into a directory, from the mirror
-# that this machine's apt uses. Needs root and debootstrap.
+# Installs a minimal Debian (the essential packages and apt) of this machine's release into a
+# directory, from the mirror that this machine's apt uses. Needs root and debootstrap.
 #   tests/hosts/bare_debian.sh DIR    DIR: a new or empty directory
 set -euo pipefail
 
@@ -20,8 +20,9 @@ sources() {
 command -v debootstrap >/dev/null || fail "debootstrap is missing: run scripts/install_packages.sh"
 root=$(realpath -m "$1")
 [ -z "$(ls -A "$root" 2>/dev/null)" ] || fail "$root is not empty"
-mirror=$(sources '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
-[ -n "$mirror" ] || fail "apt knows no mirror of Debian 12 (bookworm): run apt-get update"
+codename=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+mirror=$(sources '$(REPO_URI)' "Codename: $codename" | sed -n 1p)
+[ -n "$mirror" ] || fail "apt knows no mirror of Debian $codename: run apt-get update"
 
 proxy=
 eval "$(apt-config shell proxy Acquire::http::Proxy)"
@@ -33,13 +34,13 @@ echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
 
 # The private mount namespace takes debootstrap's mounts with it, even after an interruption.
 if ! log=$(timeout 1200 unshare --mount \
-  debootstrap --variant=minbase bookworm "$root" "$mirror" 2>&1); then
+  debootstrap --variant=minbase "$codename" "$root" "$mirror" 2>&1); then
   tail -20 <<<"$log" >&2
   fail "debootstrap failed"
 fi
 
 # Programs built on this machine may depend on its library updates, so the root gets those suites.
-sources 'deb $(REPO_URI) $(CODENAME) main' | grep ' bookworm' >"$root/etc/apt/sources.list"
+sources 'deb $(REPO_URI) $(CODENAME) main' | grep " $codename" >"$root/etc/apt/sources.list"
 [ -z "$proxy" ] || echo "Acquire::http::Proxy \"$proxy\";" >"$root/etc/apt/apt.conf.d/proxy"
 timeout 300 chroot "$root" apt-get update -qq --error-on=any
 chroot "$root" apt-get clean

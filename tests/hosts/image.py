@@ -25,7 +25,7 @@ def run(*command, timeout=900, check=True, **options):
 
 
 class Image:
-    """Debian 12 with systemd, sshd and Python. It is made once and kept in the build directory."""
+    """This machine's Debian with systemd, sshd and Python, kept in the build directory."""
 
     def __init__(self):
         self.directory = pathlib.Path(os.environ.get("CAIRN_HOST_IMAGE", BUILD / "host_image"))
@@ -59,8 +59,8 @@ class Image:
             env={**os.environ, "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C"})
 
     def download_dependencies(self, debs):
-        """Puts Ansible and everything that `debs` depend on into the repository."""
-        wanted = {"ansible-core"}
+        """Puts Ansible, needrestart and all that `debs` depend on into the repository."""
+        wanted = {"ansible-core", "needrestart"}
         for deb in debs:
             depends = run("dpkg-deb", "--field", deb, "Depends").stdout.strip().split(", ")
             wanted |= {each for each in depends if each and not each.startswith("cairn-")}

@@ -1,6 +1,7 @@
-"""The Debian packages: their form, their units, and their life in a bare Debian 12."""
+"""The Debian packages: their form, their units, and their life in a bare Debian."""
 
 import os
+import platform
 import shutil
 
 from installed import (BUILD, SOURCE, WRITE_AND_READ, bare_debian, install, main, require_root, run,
@@ -12,6 +13,13 @@ def lintian_has_no_error_and_no_warning():
     names = [deb.name.split("_")[0] for deb in debs]
     assert names == ["cairn-client", "cairn-server", "cairn-tools"], names
     run("lintian", "--fail-on", "error,warning", *debs, timeout=1200)
+
+
+def the_version_names_the_release_of_debian():
+    version = run(BUILD / "bin/cairn", "version").stdout.split()[1]
+    release = platform.freedesktop_os_release()["VERSION_ID"]
+    for deb in (BUILD / "packages").glob("*.deb"):
+        assert deb.name.split("_")[1] == f"{version}+deb{release}", deb
 
 
 def the_units_are_valid_and_hardened():
@@ -48,5 +56,6 @@ if __name__ == "__main__":
     require_root()
     run(SOURCE / "scripts/build_packages.sh", BUILD, timeout=3000)
     main(lintian_has_no_error_and_no_warning,
+         the_version_names_the_release_of_debian,
          the_units_are_valid_and_hardened,
          the_packages_work_in_a_bare_debian_and_a_purge_leaves_the_data)

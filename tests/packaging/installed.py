@@ -43,7 +43,7 @@ def require_root():
 
 @contextlib.contextmanager
 def bare_debian():
-    """Yields the root directory of a minimal Debian 12, and a function that runs a script in it.
+    """Yields the root directory of a minimal Debian, and a function that runs a script in it.
     Mounts and processes end with each script. $CAIRN_BARE_DEBIAN may name a root to copy."""
     with tempfile.TemporaryDirectory(dir=scratch()) as directory:
         root = pathlib.Path(directory) / "root"

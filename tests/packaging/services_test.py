@@ -69,6 +69,23 @@ def let_the_watchdog_restart_a_frozen_server(host):
     wait_for_service(host)
 
 
+def let_needrestart_look_at_replaced_programs(host):
+    restart = "needrestart -l -r a"
+    processes = show(host, "MainPID")
+    # A service that mounts Cairn has the mount's process among its own.
+    host.run("""apt-get install -y -qq --no-install-recommends needrestart
+                systemd-run --unit mounter -p Type=forking mount -t cairn node1 /mnt
+                dpkg --install /srv/debs/*.deb""")
+    said = host.run(restart).stdout
+    assert "cairn-metaserver.service" in said and "mounter" not in said, said
+    assert show(host, "MainPID") == processes
+
+    said = host.run(f"mv /etc/needrestart/conf.d/cairn.conf .; {restart}").stdout
+    assert "mounter" in said and not set(show(host, "MainPID")) & set(processes), said
+    host.run("umount /mnt; systemctl stop mounter", check=False)
+    wait_for_service(host)
+
+
 def the_services_live_from_installation_to_purge():
     with network("node1", debs=packages.current()) as hosts:
         host = hosts["node1"]
@@ -80,6 +97,7 @@ def the_services_live_from_installation_to_purge():
         host.run("dpkg --install /srv/debs/*.deb")  # runs the scripts of an upgrade
         assert show(host, "MainPID") == processes
 
+        let_needrestart_look_at_replaced_programs(host)
         write_and_reboot(hosts, host)
         read_through_the_local_socket(host)
         let_the_watchdog_restart_a_frozen_server(host)

@@ -1,4 +1,4 @@
-"""The last commit, cloned and built in a bare Debian 12 as docs/operations/install.md says."""
+"""The last commit, cloned and built in a bare Debian as docs/operations/install.md says."""
 
 from installed import SOURCE, WRITE_AND_READ, bare_debian, main, require_root, run
 
