@@ -21,7 +21,7 @@
 namespace cairn {
 namespace {
 
-constexpr char kVersion[] = "0.2.0";
+constexpr char kVersion[] = "0.3.0";
 constexpr int kMaxSessionsListed = 10000;
 
 uint64_t Milliseconds(Duration duration) {
