@@ -33,6 +33,7 @@ cairn_library(cairn_cli
     setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
-  DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto)
+  DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto
+       nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

@@ -1,5 +1,7 @@
 // `cairn completion SHELL` prints a script that completes verbs and options. Each script follows
 // the words typed so far down the tree of verbs. Arguments and values complete as file names.
+#include <nlohmann/json.hpp>
+
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/command_tree.h"
@@ -146,7 +148,11 @@ Result<ExitCode> PrintCompletion(const CommandNode& root, const CompletionOption
   }
   const std::string script =
       absl::StrReplaceAll(dialect.script, {{"@STEPS@", steps}, {"@CHOICES@", choices}});
-  console.out << (options.json ? "{\"script\":" + QuoteJson(script) + "}\n" : script);
+  if (options.json) {
+    PrintJson({{"script", script}}, console);
+  } else {
+    console.out << script;
+  }
   return ExitCode::kOk;
 }
 

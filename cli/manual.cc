@@ -1,6 +1,7 @@
 // `cairn manual DIRECTORY` writes one man page for each verb.
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
@@ -133,8 +134,11 @@ Result<ExitCode> WriteManual(const CommandNode& root, const ManualOptions& optio
       return Fail(ErrorCode::kIoError, "{}: {}", path, std::generic_category().message(errno));
     pages.push_back(path);
   }
-  console.out << (options.json ? "{\"pages\":" + JsonList(pages) + "}\n"
-                               : fmt::format("{} pages in {}\n", pages.size(), options.directory));
+  if (options.json) {
+    PrintJson({{"pages", pages}}, console);
+  } else {
+    console.out << fmt::format("{} pages in {}\n", pages.size(), options.directory);
+  }
   return ExitCode::kOk;
 }
 

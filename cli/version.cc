@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/verb.h"
 
 namespace cairn {
@@ -8,9 +10,11 @@ void AddVersionVerb(CLI::App& app, Action& chosen) {
   verb.add_flag("--json", *json, "Answer in JSON");
   verb.callback([&chosen, json] {
     chosen = [json](const Console& console) -> Result<ExitCode> {
-      console.out << (*json ? "{\"version\":" + QuoteJson(CAIRN_VERSION) + "}"
-                            : std::string("cairn ") + CAIRN_VERSION)
-                  << "\n";
+      if (*json) {
+        PrintJson({{"version", CAIRN_VERSION}}, console);
+      } else {
+        console.out << "cairn " << CAIRN_VERSION << "\n";
+      }
       return ExitCode::kOk;
     };
   });

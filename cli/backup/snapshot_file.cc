@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "cli/backup/snapshot_format.h"
 #include "cli/output/progress_report.h"
@@ -51,18 +52,22 @@ Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Consol
   });
 }
 
-std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary, bool json) {
+std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary) {
   const v1::StateRecord& state = summary.header.state();
   const int64_t seconds = summary.header.time().seconds();
-  if (json) {
-    return fmt::format(
-        R"({{"file":{},"cluster_id":{},"time":"{}","inodes":"{}","rows":"{}","bytes":"{}"}})",
-        QuoteJson(Printable(path)), QuoteJson(state.cluster_id()), seconds, state.inode_count(),
-        summary.rows, summary.size_bytes);
-  }
   return fmt::format("{}: snapshot of cluster {} at {}, {} inodes, {}", path,
                      Printable(state.cluster_id()), LocalTime(seconds), state.inode_count(),
                      FormatBytes(summary.size_bytes));
+}
+
+Json SnapshotJson(const std::string& path, const SnapshotSummary& summary) {
+  const v1::StateRecord& state = summary.header.state();
+  return {{"file", Printable(path)},
+          {"cluster_id", state.cluster_id()},
+          {"time", std::to_string(summary.header.time().seconds())},
+          {"inodes", std::to_string(state.inode_count())},
+          {"rows", std::to_string(summary.rows)},
+          {"bytes", std::to_string(summary.size_bytes)}};
 }
 
 }  // namespace cairn

@@ -28,6 +28,7 @@ Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Consol
                                            bool json);
 
 // One line, without its line feed.
-std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary, bool json);
+std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary);
+Json SnapshotJson(const std::string& path, const SnapshotSummary& summary);
 
 }  // namespace cairn

@@ -1,4 +1,5 @@
 // `cairn meta snapshot restore`, `check` and `confirm`.
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 
@@ -201,14 +202,16 @@ Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& c
   const uint32_t saved_version = summary.header.state().cluster_version();
   RETURN_IF_ERROR(AdoptForRestore(client, birth, std::max(saved_version, kRestoreClusterVersion)));
   RETURN_IF_ERROR(LoadSnapshotInto(client, birth.cluster_id, options, summary.records, console));
-  const std::string snapshot = DescribeSnapshot(options.file, summary, options.cluster.json);
   if (!options.cluster.json) {
-    console.out << snapshot << "\nloaded as cluster " << birth.cluster_id << std::endl;
+    console.out << DescribeSnapshot(options.file, summary) << "\nloaded as cluster "
+                << birth.cluster_id << std::endl;
   }
   ASSIGN_OR_RETURN(const auto report, AwaitRestoredDisks(client, options, console));
   if (options.cluster.json) {
-    console.out << fmt::format("{{\"cluster_id\":{},\"snapshot\":{},\"check\":{}}}\n",
-                               QuoteJson(birth.cluster_id), snapshot, ToJson(report));
+    PrintJson({{"cluster_id", birth.cluster_id},
+               {"snapshot", SnapshotJson(options.file, summary)},
+               {"check", ToJson(report)}},
+              console);
   } else {
     PrintRestoreReport(report, options, console);
   }
@@ -220,7 +223,7 @@ Result<ExitCode> CheckRestore(const RestoreOptions& options, const Console& cons
   ASSIGN_OR_RETURN(const auto report,
                    FetchRestoreReport(client, options, /*confirm=*/false, console));
   if (options.cluster.json) {
-    console.out << ToJson(report) << "\n";
+    PrintJsonOf(report, console);
   } else {
     PrintRestoreReport(report, options, console);
   }
@@ -241,7 +244,7 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
   }
   if (!report.absent_disks().empty()) return Fail(ErrorCode::kBusy, "{}", AbsentDisksText(report));
   if (options.cluster.json) {
-    console.out << ToJson(report) << "\n";
+    PrintJsonOf(report, console);
     return ExitCode::kOk;
   }
   PrintAffectedFiles(report, console);

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "cli/backup/snapshot_file.h"
 #include "cli/backup/snapshot_format.h"
@@ -110,6 +111,12 @@ Result<SnapshotSummary> SaveSnapshotVia(AdminClient& client, const std::string& 
   return summary;
 }
 
+void PrintSnapshot(const SnapshotFileOptions& options, const SnapshotSummary& summary,
+                   const Console& console) {
+  if (options.cluster.json) return PrintJson(SnapshotJson(options.file, summary), console);
+  console.out << DescribeSnapshot(options.file, summary) << "\n";
+}
+
 Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console& console) {
   RETURN_IF_ERROR(CheckSaveTarget(options.file));
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
@@ -122,14 +129,14 @@ Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console&
     ::unlink(temporary.c_str());
     return Fail(summary.error());
   }
-  console.out << DescribeSnapshot(options.file, *summary, options.cluster.json) << "\n";
+  PrintSnapshot(options, *summary, console);
   return ExitCode::kOk;
 }
 
 Result<ExitCode> VerifySnapshot(const SnapshotFileOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const SnapshotSummary summary,
                    VerifySnapshotFile(options.file, console, options.cluster.json));
-  console.out << DescribeSnapshot(options.file, summary, options.cluster.json) << "\n";
+  PrintSnapshot(options, summary, console);
   return ExitCode::kOk;
 }
 

@@ -77,7 +77,7 @@ Result<ExitCode> ChangeServer(const ClusterOptions& options, const DiskTarget& t
     v1::SetServerResponse response;
     RETURN_IF_ERROR(
         client.CallLeader("SetServer", request, response, Deadline::After(kChangeTime)));
-    if (options.json) console.out << ToJson(request) << "\n";
+    if (options.json) PrintJsonOf(request, console);
   }
   if (!options.json) console.out << target.name() << " " << told << "\n";
   return ExitCode::kOk;

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/chunkservers/disk_table.h"
 #include "cli/verb.h"
@@ -10,7 +12,7 @@ Result<ExitCode> ListDisks(const ClusterOptions& options, const Console& console
   const std::vector<v1::ChunkserverStatus> disks(fleet.status.chunkservers().begin(),
                                                  fleet.status.chunkservers().end());
   if (options.json) {
-    console.out << DisksJson(disks, fleet.led) << "\n";
+    PrintJson(DisksJson(disks, fleet.led), console);
   } else {
     PrintDisks(disks, fleet.led, console);
   }

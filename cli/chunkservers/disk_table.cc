@@ -1,5 +1,6 @@
 #include "cli/chunkservers/disk_table.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "cli/chunkservers/chunkservers.h"
@@ -29,15 +30,21 @@ uint32_t GroupsOn(const v1::ChunkserverStatus& disk) {
   return disk.active_groups() + disk.syncing_groups();
 }
 
-std::string DiskJson(const v1::ChunkserverStatus& disk, bool led) {
-  return fmt::format(
-      "{{\"server\":{},\"chunkserver\":{},\"host\":{},\"rack\":{},\"up\":{},\"server_state\":{},"
-      "\"total_bytes\":\"{}\",\"used_bytes\":\"{}\",\"available_bytes\":\"{}\",\"state\":{},"
-      "\"groups\":{},\"bad_blocks\":\"{}\",\"damaged_chunks\":{},\"uuid\":{}}}",
-      disk.server(), ChunkserverOf(disk), QuoteJson(disk.host()), QuoteJson(disk.rack()),
-      led && disk.up(), QuoteJson(v1::ServerState_Name(disk.state())), disk.total_bytes(),
-      UsedBytes(disk), disk.available_bytes(), QuoteJson(FillingOf(disk, led).word),
-      GroupsOn(disk), disk.checksum_errors(), disk.damaged_chunks(), QuoteJson(disk.disk_uuid()));
+Json DiskJson(const v1::ChunkserverStatus& disk, bool led) {
+  return {{"server", disk.server()},
+          {"chunkserver", ChunkserverOf(disk)},
+          {"host", disk.host()},
+          {"rack", disk.rack()},
+          {"up", led && disk.up()},
+          {"server_state", v1::ServerState_Name(disk.state())},
+          {"total_bytes", std::to_string(disk.total_bytes())},
+          {"used_bytes", std::to_string(UsedBytes(disk))},
+          {"available_bytes", std::to_string(disk.available_bytes())},
+          {"state", FillingOf(disk, led).word},
+          {"groups", GroupsOn(disk)},
+          {"bad_blocks", std::to_string(disk.checksum_errors())},
+          {"damaged_chunks", disk.damaged_chunks()},
+          {"uuid", disk.disk_uuid()}};
 }
 }  // namespace
 
@@ -63,10 +70,10 @@ void PrintDisks(const std::vector<v1::ChunkserverStatus>& disks, bool led,
   table.Print(console);
 }
 
-std::string DisksJson(const std::vector<v1::ChunkserverStatus>& disks, bool led) {
-  std::string list;
-  for (const auto& disk : disks) list += (list.empty() ? "" : ",") + DiskJson(disk, led);
-  return "[" + list + "]";
+Json DisksJson(const std::vector<v1::ChunkserverStatus>& disks, bool led) {
+  Json list = Json::array();
+  for (const auto& disk : disks) list.push_back(DiskJson(disk, led));
+  return list;
 }
 
 }  // namespace cairn

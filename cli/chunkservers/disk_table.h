@@ -11,6 +11,6 @@ namespace cairn {
 
 // `led`: a leader told; what only a leader hears is "?" otherwise.
 void PrintDisks(const std::vector<v1::ChunkserverStatus>& disks, bool led, const Console& console);
-std::string DisksJson(const std::vector<v1::ChunkserverStatus>& disks, bool led);
+Json DisksJson(const std::vector<v1::ChunkserverStatus>& disks, bool led);
 
 }  // namespace cairn

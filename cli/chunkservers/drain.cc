@@ -1,6 +1,7 @@
 #include "cli/chunkservers/drain.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "cli/chunkservers/chunkservers.h"
@@ -64,16 +65,14 @@ std::string DrainText(const DiskTarget& target, const DrainLook& look) {
   return why.empty() ? text : text + "; nothing moves: " + why;
 }
 
-std::string DrainJson(const DiskTarget& target, const DrainLook& look) {
+Json DrainJson(const DiskTarget& target, const DrainLook& look) {
   const v1::RepairRecord& repair = look.repair.repair();
   const bool moving = IsUnderWay(repair);
-  return fmt::format(
-      "{{\"{}\":{},\"groups_left\":{},\"bytes_left\":\"{}\",\"seconds_left\":\"{}\","
-      "\"waits\":{}}}",
-      target.one_disk ? "disk" : "server", target.id,
-      look.known ? std::to_string(look.groups) : "null",
-      moving ? RepairBytesLeft(repair) : 0, moving ? repair.seconds_left() : 0,
-      QuoteJson(look.known ? WhyNothingMoves(look.repair) : "no leader answers"));
+  return {{target.one_disk ? "disk" : "server", target.id},
+          {"groups_left", look.known ? Json(look.groups) : Json()},
+          {"bytes_left", std::to_string(moving ? RepairBytesLeft(repair) : 0)},
+          {"seconds_left", std::to_string(moving ? repair.seconds_left() : 0)},
+          {"waits", look.known ? WhyNothingMoves(look.repair) : "no leader answers"}};
 }
 
 // Somebody else may have changed it meanwhile.
@@ -86,9 +85,11 @@ Status CheckStillDraining(const DiskTarget& target, const DrainLook& look) {
 
 Result<ExitCode> TellEmpty(const DrainOptions& options, const DrainLook& look,
                            const Console& console) {
-  console.out << (options.cluster.json ? DrainJson(options.target, look)
-                                       : options.target.name() + " is empty")
-              << "\n";
+  if (options.cluster.json) {
+    PrintJson(DrainJson(options.target, look), console);
+  } else {
+    console.out << options.target.name() << " is empty\n";
+  }
   return ExitCode::kOk;
 }
 
@@ -112,7 +113,7 @@ Result<ExitCode> AwaitEmpty(AdminClient& client, const DrainOptions& options,
       return TellEmpty(options, look, console);
     }
     const std::string text = DrainText(options.target, look);
-    progress.Show(json ? DrainJson(options.target, look) : text);
+    progress.Show(json ? JsonText(DrainJson(options.target, look)) : text);
     if (deadline.Passed()) {
       return Fail(ErrorCode::kDeadlineExceeded, "{}; the drain goes on", text);
     }

@@ -1,5 +1,7 @@
 #include "cli/chunkservers/remove_disks.h"
 
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 
 namespace cairn {
@@ -67,8 +69,10 @@ Result<ExitCode> RemoveDisks(const Removal& removal, const Console& console) {
   for (const v1::ChunkserverStatus& disk : disks) {
     ASSIGN_OR_RETURN(removed, RemoveOne(client, disk.server(), removal.give_up_groups));
     if (!removal.cluster.json) continue;
-    console.out << fmt::format("{{\"removed\":{},\"lost_groups\":{},\"doubted_groups\":{}}}\n",
-                               disk.server(), removed.lost_groups(), removed.doubted_groups());
+    PrintJson({{"removed", disk.server()},
+               {"lost_groups", removed.lost_groups()},
+               {"doubted_groups", removed.doubted_groups()}},
+              console);
   }
   if (removal.cluster.json) return ExitCode::kOk;
   console.out << removal.target.name() << " is out of the cluster; " << removal.hint << "\n";

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/chunkservers/chunkserver_view.h"
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/verb.h"
@@ -26,18 +28,16 @@ void PrintServers(const Fleet& fleet, const Console& console) {
 
 // Who says it comes first: what a follower says of chunkservers is not heard by itself. One entry
 // for each disk, as in the cluster's own status.
-std::string FleetJson(const Fleet& fleet) {
-  std::string list;
-  for (const auto& server : fleet.status.chunkservers()) {
-    list += (list.empty() ? "" : ",") + ToJson(server);
-  }
-  return fmt::format("{{\"from_leader\":{},\"servers\":[{}]}}", fleet.led, list);
+Json FleetJson(const Fleet& fleet) {
+  Json servers = Json::array();
+  for (const auto& server : fleet.status.chunkservers()) servers.push_back(ToJson(server));
+  return {{"from_leader", fleet.led}, {"servers", servers}};
 }
 
 Result<ExitCode> ListServers(const ClusterOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const Fleet fleet, FetchFleet(options));
   if (options.json) {
-    console.out << FleetJson(fleet) << "\n";
+    PrintJson(FleetJson(fleet), console);
   } else {
     PrintServers(fleet, console);
   }

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/chunkservers/chunkserver_view.h"
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/chunkservers/disk_table.h"
@@ -40,12 +42,12 @@ void PrintServer(const ChunkserverView& view, bool led, const Console& console) 
 }
 
 // The sums over its disks, and each of those.
-std::string ViewJson(const ChunkserverView& view) {
-  std::string disks;
-  for (const auto& disk : view.disks) disks += (disks.empty() ? "" : ",") + ToJson(disk);
-  std::string whole = ToJson(view.whole);
-  whole.pop_back();
-  return whole + ",\"disks\":[" + disks + "]}";
+Json ViewJson(const ChunkserverView& view) {
+  Json disks = Json::array();
+  for (const auto& disk : view.disks) disks.push_back(ToJson(disk));
+  Json whole = ToJson(view.whole);
+  whole["disks"] = disks;
+  return whole;
 }
 
 Result<ExitCode> ShowServer(const ShowOptions& options, const Console& console) {
@@ -53,7 +55,7 @@ Result<ExitCode> ShowServer(const ShowOptions& options, const Console& console) 
   ASSIGN_OR_RETURN(auto disks, PickDisks(fleet.status, options.server));
   const ChunkserverView view = MakeView(std::move(disks));
   if (options.cluster.json) {
-    console.out << ViewJson(view) << "\n";
+    PrintJson(ViewJson(view), console);
   } else {
     PrintServer(view, fleet.led, console);
   }

@@ -1,4 +1,5 @@
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "cli/dev/metaservers.h"
 #include "cli/dev/server_files.h"
@@ -38,9 +39,9 @@ void Tell(const DevCluster& cluster, const DevMember& member, bool json, const C
   const std::string frames = ChooseAddress(address.frames(), false).ToString();
   const std::string grpc = ChooseAddress(address.grpc(), false).ToString();
   if (json) {
-    console.out << fmt::format("{{\"name\":{},\"number\":{},\"frames\":{},\"grpc\":{}}}\n",
-                               QuoteJson(member.name()), member.number, QuoteJson(frames),
-                               QuoteJson(grpc));
+    PrintJson(
+        {{"name", member.name()}, {"number", member.number}, {"frames", frames}, {"grpc", grpc}},
+        console);
     return;
   }
   console.out << fmt::format(
@@ -62,8 +63,7 @@ Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const
   }
   const std::string frames = fmt::format("127.0.0.1:{}", cluster.shape().chunk_ports.back());
   if (json) {
-    console.out << fmt::format("{{\"name\":{},\"number\":{},\"frames\":{}}}\n",
-                               QuoteJson(member.name()), member.number, QuoteJson(frames));
+    PrintJson({{"name", member.name()}, {"number", member.number}, {"frames", frames}}, console);
   } else {
     console.out << fmt::format("{:<9} {} frames\n", member.name(), frames);
   }

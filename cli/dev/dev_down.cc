@@ -1,5 +1,6 @@
 #include <csignal>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "cli/dev/clients.h"
 #include "cli/dev/servers.h"
@@ -63,8 +64,7 @@ Result<ExitCode> Down(const DownOptions& options, const Console& console) {
   RETURN_IF_ERROR(options.wipe ? KillAll(cluster) : StopAll(cluster, tell));
   if (options.wipe) RETURN_IF_ERROR(Wipe(directory));
   if (options.json) {
-    console.out << "{\"directory\":" << QuoteJson(directory)
-                << ",\"wiped\":" << (options.wipe ? "true" : "false") << "}\n";
+    PrintJson({{"directory", directory}, {"wiped", options.wipe}}, console);
   } else {
     console.out << directory << (options.wipe ? " is gone\n" : " is down\n");
   }

@@ -1,6 +1,7 @@
 // What the verbs that mean one process of a dev cluster have in common.
 #pragma once
 
+#include <nlohmann/json.hpp>
 #include <string>
 
 #include "cli/dev/dev_cluster.h"
@@ -42,8 +43,7 @@ struct MemberOptions {
 
   void Tell(const DevMember& member, const char* what, const Console& console) const {
     if (json) {
-      console.out << "{\"name\":" << QuoteJson(member.name()) << ",\"state\":" << QuoteJson(what)
-                  << "}\n";
+      PrintJson({{"name", member.name()}, {"state", what}}, console);
     } else {
       console.out << member.name() << " is " << what << "\n";
     }

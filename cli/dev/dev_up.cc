@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/dev/clients.h"
 #include "cli/dev/server_files.h"
 #include "cli/dev/servers.h"
@@ -48,14 +50,13 @@ void PrintEndpoints(const DevCluster& cluster, bool json, const Console& console
     }
     return;
   }
-  std::string list;
-  for (const Endpoint& endpoint : Endpoints(cluster)) {
-    list += (list.empty() ? "" : ",") + QuoteJson(endpoint.name) + ":" + QuoteJson(endpoint.text);
-  }
-  console.out << "{\"directory\":" << QuoteJson(cluster.directory())
-              << ",\"cluster_id\":" << QuoteJson(cluster.shape().cluster_id)
-              << ",\"mounts\":" << JsonList(cluster.shape().mounts) << ",\"endpoints\":{" << list
-              << "}}\n";
+  Json endpoints = Json::object();
+  for (const Endpoint& endpoint : Endpoints(cluster)) endpoints[endpoint.name] = endpoint.text;
+  PrintJson({{"directory", cluster.directory()},
+             {"cluster_id", cluster.shape().cluster_id},
+             {"mounts", cluster.shape().mounts},
+             {"endpoints", endpoints}},
+            console);
 }
 
 Result<ExitCode> Up(const UpOptions& options, const Console& console) {

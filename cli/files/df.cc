@@ -1,5 +1,6 @@
 // `cairn df` shows the room on each disk and Cairn's share of it.
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/files/space.h"
@@ -38,19 +39,22 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
   table.Print(console);
 }
 
-std::string SpaceFields(const SpaceSum& space) {
-  return fmt::format(R"("total_bytes":"{}","stored_bytes":"{}","available_bytes":"{}")",
-                     space.total_bytes, space.stored_bytes, space.available_bytes);
+Json SpaceFields(const SpaceSum& space) {
+  return {{"total_bytes", std::to_string(space.total_bytes)},
+          {"stored_bytes", std::to_string(space.stored_bytes)},
+          {"available_bytes", std::to_string(space.available_bytes)}};
 }
 
-std::string SpaceJson(const v1::GetStatusResponse& status) {
-  std::vector<std::string> disks;
+Json SpaceJson(const v1::GetStatusResponse& status) {
+  Json disks = Json::array();
   for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
-    disks.push_back(fmt::format(R"({{"server":{},"host":{},"up":{},{}}})", disk.server(),
-                                QuoteJson(disk.host()), disk.up(), SpaceFields(SpaceOfDisk(disk))));
+    Json entry = {{"server", disk.server()}, {"host", disk.host()}, {"up", disk.up()}};
+    entry.update(SpaceFields(SpaceOfDisk(disk)));
+    disks.push_back(entry);
   }
-  return fmt::format(R"({{{},"disks":[{}]}})", SpaceFields(SumSpace(status)),
-                     fmt::join(disks, ","));
+  Json space = SpaceFields(SumSpace(status));
+  space["disks"] = disks;
+  return space;
 }
 
 Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console) {
@@ -59,7 +63,7 @@ Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console
     return Fail(ErrorCode::kUnavailable, "no metaserver leads, and only a leader knows the disks");
   }
   if (options.json) {
-    console.out << SpaceJson(fleet.status) << "\n";
+    PrintJson(SpaceJson(fleet.status), console);
   } else {
     PrintSpace(fleet.status, console);
   }

@@ -1,6 +1,7 @@
 // `cairn du` has the leader add up a tree, which needs no call for each file.
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "absl/container/flat_hash_set.h"
@@ -36,9 +37,11 @@ struct TreeSize {
     return {FormatBytes(bytes), std::to_string(files), std::to_string(directories),
             Printable(path)};
   }
-  std::string JsonFields(const std::string& path) const {
-    return fmt::format(R"("path":{},"bytes":"{}","files":"{}","directories":"{}")",
-                       QuoteJson(Printable(path)), bytes, files, directories);
+  Json JsonFields(const std::string& path) const {
+    return {{"path", Printable(path)},
+            {"bytes", std::to_string(bytes)},
+            {"files", std::to_string(files)},
+            {"directories", std::to_string(directories)}};
   }
 };
 
@@ -88,15 +91,16 @@ void PrintTreeSizes(const DuOptions& options, const TreeSizes& sizes, const Cons
                    [](const auto& a, const auto& b) { return a.second.bytes > b.second.bytes; });
   const std::string prefix = options.path.ends_with('/') ? options.path : options.path + "/";
   Table table({"SIZE", "FILES", "DIRECTORIES", "PATH"});
-  std::vector<std::string> objects;
+  Json subdirectories = Json::array();
   for (const auto& [name, size] : rows) {
     table.Add(size.Row(prefix + name));
-    objects.push_back("{" + size.JsonFields(prefix + name) + "}");
+    subdirectories.push_back(size.JsonFields(prefix + name));
   }
   table.Add(sizes.total.Row(options.path));
   if (!options.cluster.json) return table.Print(console);
-  console.out << fmt::format("{{{},\"subdirectories\":[{}]}}\n",
-                             sizes.total.JsonFields(options.path), fmt::join(objects, ","));
+  Json tree = sizes.total.JsonFields(options.path);
+  tree["subdirectories"] = subdirectories;
+  PrintJson(tree, console);
 }
 
 Result<ExitCode> RunDu(DuOptions options, const Console& console) {

@@ -60,7 +60,11 @@ Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   v1::SetLayoutResponse response;
   RETURN_IF_ERROR(client.CallLeader("SetLayout", request, response, Deadline::After(kChangeTime)));
-  console.out << (options.cluster.json ? ToJson(request) : Told(options)) << "\n";
+  if (options.cluster.json) {
+    PrintJsonOf(request, console);
+  } else {
+    console.out << Told(options) << "\n";
+  }
   return ExitCode::kOk;
 }
 }  // namespace

@@ -19,7 +19,7 @@ Result<ExitCode> ShowLayout(LayoutShowOptions options, const Console& console) {
   v1::WhereResponse where;
   RETURN_IF_ERROR(AskCluster(options.cluster, "Where", request, where));
   if (options.cluster.json) {
-    console.out << ToJson(where) << "\n";
+    PrintJsonOf(where, console);
     return ExitCode::kOk;
   }
   console.out << fmt::format("{}: new files get {}, chunks of {} (pool {}, {})\n", options.path,

@@ -1,4 +1,6 @@
 // `cairn pool ls` lists the pools.
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/files/pool_table.h"
 #include "cli/verb.h"
@@ -13,9 +15,9 @@ Result<ExitCode> ListPools(const ClusterOptions& options, const Console& console
     PoolTable(status).Print(console);
     return ExitCode::kOk;
   }
-  std::vector<std::string> pools;
+  Json pools = Json::array();
   for (const v1::Pool& pool : status.pools()) pools.push_back(ToJson(pool));
-  console.out << fmt::format("[{}]\n", fmt::join(pools, ","));
+  PrintJson(pools, console);
   return ExitCode::kOk;
 }
 

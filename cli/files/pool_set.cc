@@ -20,7 +20,7 @@ Result<ExitCode> SetPool(const PoolOptions& options, const Console& console) {
   v1::SetPoolResponse response;
   RETURN_IF_ERROR(client.CallLeader("SetPool", request, response, Deadline::After(kChangeTime)));
   if (options.cluster.json) {
-    console.out << ToJson(request) << "\n";
+    PrintJsonOf(request, console);
   } else {
     console.out << "min active is " << options.min_active << "\n";
   }

@@ -57,7 +57,7 @@ Result<ExitCode> Where(WhereOptions options, const Console& console) {
   v1::WhereResponse response;
   RETURN_IF_ERROR(AskCluster(options.cluster, "Where", request, response));
   if (options.cluster.json) {
-    console.out << ToJson(response) << "\n";
+    PrintJsonOf(response, console);
   } else {
     PrintWhere(options, response, console);
   }

@@ -1,8 +1,7 @@
 #include "cli/metaservers/group_view.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "rpc/refusal_log.h"
 
@@ -207,24 +206,29 @@ void PrintGroup(const GroupView& group, const Console& console) {
   table.Print(console);
 }
 
-std::string MembersJson(const GroupView& group) {
-  std::string list;
+Json MembersJson(const GroupView& group) {
+  Json members = Json::array();
   for (const MemberView& member : group.members) {
-    list += fmt::format(
-        "{}{{\"server\":{},\"address\":{},\"grpc\":{},\"part\":{},\"role\":{},\"term\":{},"
-        "\"last_index\":{},\"applied_index\":{},\"behind\":{},\"needs_snapshot\":{},"
-        "\"trouble\":{}}}",
-        list.empty() ? "" : ",", member.server, QuoteJson(member.address), QuoteJson(member.grpc),
-        QuoteJson(member.part), QuoteJson(member.role), member.term, member.last_index,
-        member.applied_index, member.behind ? std::to_string(*member.behind) : "null",
-        member.needs_snapshot, QuoteJson(member.trouble));
+    members.push_back({{"server", member.server},
+                       {"address", member.address},
+                       {"grpc", member.grpc},
+                       {"part", member.part},
+                       {"role", member.role},
+                       {"term", member.term},
+                       {"last_index", member.last_index},
+                       {"applied_index", member.applied_index},
+                       {"behind", member.behind ? Json(*member.behind) : Json()},
+                       {"needs_snapshot", member.needs_snapshot},
+                       {"trouble", member.trouble}});
   }
-  return "[" + list + "]";
+  return members;
 }
 
-std::string GroupJson(const GroupView& group) {
-  return fmt::format("{{\"cluster_id\":{},\"leader\":{},\"changing\":{},\"members\":{}}}",
-                     QuoteJson(group.cluster_id), group.leader, group.changing, MembersJson(group));
+Json GroupJson(const GroupView& group) {
+  return {{"cluster_id", group.cluster_id},
+          {"leader", group.leader},
+          {"changing", group.changing},
+          {"members", MembersJson(group)}};
 }
 
 }  // namespace cairn

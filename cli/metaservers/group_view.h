@@ -50,8 +50,8 @@ GroupView MakeGroupView(const Survey& survey);
 // A table, one row each.
 void PrintGroup(const GroupView& group, const Console& console);
 // {"cluster_id", "leader", "changing", "members": [...]}; "behind" is null when not known.
-std::string GroupJson(const GroupView& group);
+Json GroupJson(const GroupView& group);
 // The array alone.
-std::string MembersJson(const GroupView& group);
+Json MembersJson(const GroupView& group);
 
 }  // namespace cairn

@@ -88,7 +88,7 @@ Result<ExitCode> Add(const AddOptions& options, const Console& console) {
                    AddStepByStep(client, request, deadline, progress));
   progress.Clear();
   if (options.cluster.json) {
-    console.out << ToJson(added) << "\n";
+    PrintJsonOf(added, console);
   } else {
     console.out << "metaserver " << added.server() << " is a voter\n";
   }

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "cli/connection/admin_client.h"
@@ -76,13 +77,13 @@ void PrintHashes(const std::vector<MemberHash>& hashes, uint64_t index, const Co
   table.Print(console);
 }
 
-std::string HashesJson(const std::vector<MemberHash>& hashes, uint64_t index, bool equal) {
-  std::string list;
+Json HashesJson(const std::vector<MemberHash>& hashes, uint64_t index, bool equal) {
+  Json members = Json::array();
   for (const MemberHash& each : hashes) {
-    list += fmt::format("{}{{\"server\":{},\"hash\":{}}}", list.empty() ? "" : ",",
-                        each.member.server, each.status.ok() ? QuoteJson(HashText(each)) : "null");
+    members.push_back({{"server", each.member.server},
+                       {"hash", each.status.ok() ? Json(HashText(each)) : Json()}});
   }
-  return fmt::format("{{\"index\":{},\"equal\":{},\"members\":[{}]}}", index, equal, list);
+  return {{"index", index}, {"equal", equal}, {"members", members}};
 }
 
 // Whether all that answered said the same.
@@ -121,7 +122,7 @@ Result<ExitCode> CompareHashes(const HashOptions& options, const Console& consol
   ASSIGN_OR_RETURN(const std::vector<MemberHash> hashes,
                    FetchHashes(client, mark.index(), deadline));
   if (options.cluster.json) {
-    console.out << HashesJson(hashes, mark.index(), AllEqual(hashes)) << "\n";
+    PrintJson(HashesJson(hashes, mark.index(), AllEqual(hashes)), console);
   } else {
     PrintHashes(hashes, mark.index(), console);
   }

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/verb.h"
@@ -12,7 +14,7 @@ Result<ExitCode> ListGroup(const ClusterOptions& options, const Console& console
   ASSIGN_OR_RETURN(const Answers answers, AskBest(client, {}, Deadline::After(kSurveyTime)));
   const GroupView group = MakeGroupView(answers.survey);
   if (options.json) {
-    console.out << GroupJson(group) << "\n";
+    PrintJson(GroupJson(group), console);
   } else {
     PrintGroup(group, console);
     if (group.changing) console.out << "\na change of membership is under way\n";

@@ -1,3 +1,4 @@
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "cli/connection/admin_client.h"
@@ -50,7 +51,7 @@ Result<ExitCode> Remove(const RemoveOptions& options, const Console& console) {
   RETURN_IF_ERROR(
       RemoveStepByStep(client, options, Deadline::After(std::chrono::seconds(options.timeout_s))));
   if (options.cluster.json) {
-    console.out << "{\"removed\":" << options.server << "}\n";
+    PrintJson({{"removed", options.server}}, console);
   } else {
     console.out << "metaserver " << options.server
                 << " is out of the group; its process may be stopped\n";

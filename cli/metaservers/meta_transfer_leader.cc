@@ -1,3 +1,4 @@
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "cli/connection/admin_client.h"
@@ -53,7 +54,7 @@ Status AskForTransfer(AdminClient& client, uint32_t server, Deadline deadline) {
 
 ExitCode Tell(const TransferOptions& options, uint32_t leader, bool leads, const Console& console) {
   if (options.cluster.json) {
-    console.out << "{\"leader\":" << leader << "}\n";
+    PrintJson({{"leader", leader}}, console);
   } else if (leads) {
     console.out << "metaserver " << leader << " leads\n";
   } else {

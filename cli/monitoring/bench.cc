@@ -1,6 +1,9 @@
 // `cairn bench` measures a directory, and this machine's own disk beside it.
 #include <unistd.h>
 
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+
 #include "cli/monitoring/bench_workloads.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
@@ -23,20 +26,25 @@ std::string BenchRate(const BenchResult& result) {
                          : fmt::format("{:.0f}/s", result.per_second);
 }
 
+// Rounds exactly as the text of a number is rounded.
+double RoundToTenths(double rate) {
+  return std::strtod(fmt::format("{:.1f}", rate).c_str(), nullptr);
+}
+
 void PrintBench(const BenchOptions& options, const BenchResults& measured,
                 const BenchResults& local, const Console& console) {
   Table table({"WORKLOAD", options.directory, options.local, "RATIO"});
-  std::vector<std::string> objects;
+  Json workloads = Json::array();
   for (size_t i = 0; i < measured.size(); ++i) {
     table.Add({measured[i].workload, BenchRate(measured[i]), BenchRate(local[i]),
                fmt::format("{:.2f}", measured[i].per_second / local[i].per_second)});
-    objects.push_back(fmt::format(
-        R"({{"workload":{},"unit":"{}","per_second":{:.1f},"local_per_second":{:.1f}}})",
-        QuoteJson(measured[i].workload), measured[i].in_bytes ? "bytes" : "operations",
-        measured[i].per_second, local[i].per_second));
+    workloads.push_back({{"workload", measured[i].workload},
+                         {"unit", measured[i].in_bytes ? "bytes" : "operations"},
+                         {"per_second", RoundToTenths(measured[i].per_second)},
+                         {"local_per_second", RoundToTenths(local[i].per_second)}});
   }
   if (!options.json) return table.Print(console);
-  console.out << fmt::format("[{}]\n", fmt::join(objects, ","));
+  PrintJson(workloads, console);
 }
 
 Result<ExitCode> RunBench(const BenchOptions& options, const Console& console) {

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "cli/app.h"
@@ -212,8 +213,7 @@ Result<ExitCode> MakeBundle(const BundleOptions& options, const Console& console
     return Fail(missing.error());
   }
   if (options.cluster.json) {
-    console.out << fmt::format("{{\"file\":{},\"missing\":{}}}\n", QuoteJson(file),
-                               JsonList(*missing));
+    PrintJson({{"file", file}, {"missing", *missing}}, console);
   } else {
     for (const std::string& part : *missing) console.out << "missing: " << part << "\n";
     console.out << "wrote " << file << "\n";

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/output/interruption.h"
 #include "cli/output/quantities.h"
@@ -28,11 +30,14 @@ std::vector<std::string> EventCells(const v1::EventRecord& event) {
 // More may come: columns are as wide as they usually are.
 void PrintAsLines(const v1::ListEventsResponse& events, bool json, const Console& console) {
   for (const v1::EventRecord& event : events.events()) {
+    if (json) {
+      PrintJsonOf(event, console);
+      continue;
+    }
     const std::vector<std::string> cells = EventCells(event);
     const std::string line = fmt::format("{}  {:<8}  {:<18}  {:<16}  {}", cells[0], cells[1],
                                          cells[2], cells[3], cells[4]);
-    console.out << (json ? ToJson(event) : Paint(console, SeverityColour(event.severity()), line))
-                << "\n";
+    console.out << Paint(console, SeverityColour(event.severity()), line) << "\n";
   }
   console.out << std::flush;
 }
@@ -45,12 +50,10 @@ void PrintAsTable(const v1::ListEventsResponse& events, const Console& console) 
   table.Print(console);
 }
 
-std::string EventsJson(const v1::ListEventsResponse& events) {
-  std::string list;
-  for (const v1::EventRecord& event : events.events()) {
-    list += (list.empty() ? "" : ",") + ToJson(event);
-  }
-  return "[" + list + "]";
+Json EventsJson(const v1::ListEventsResponse& events) {
+  Json list = Json::array();
+  for (const v1::EventRecord& event : events.events()) list.push_back(ToJson(event));
+  return list;
 }
 
 // The service's own limit would leave the newest out.
@@ -99,7 +102,7 @@ Result<ExitCode> ShowEvents(const EventsOptions& options, const Console& console
   if (options.follow) return Follow(client, options, console);
   ASSIGN_OR_RETURN(const v1::ListEventsResponse events, FetchEvents(client, 0, options.limit));
   if (options.cluster.json) {
-    console.out << EventsJson(events) << "\n";
+    PrintJson(EventsJson(events), console);
   } else {
     PrintAsTable(events, console);
   }

@@ -143,7 +143,7 @@ Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
   const Status checked = CheckAll(client, options, console, all);
   // What was found, and set aside, is told whatever came in between.
   if (options.cluster.json) {
-    console.out << ToJson(all) << "\n";
+    PrintJsonOf(all, console);
   } else if (checked.ok() || !all.findings().empty()) {
     PrintSummary(all, options.repair, console);
   }

@@ -1,4 +1,5 @@
 #include <map>
+#include <nlohmann/json.hpp>
 
 #include "cli/connection/admin_client.h"
 #include "cli/metaservers/metaserver_health.h"
@@ -15,10 +16,10 @@ struct HealthOptions {
   bool check = false;
 };
 
-std::string HealthJson(const v1::GetHealthResponse& health) {
-  std::string list;
-  for (const auto& item : health.items()) list += (list.empty() ? "" : ",") + ToJson(item);
-  return "[" + list + "]";
+Json HealthJson(const v1::GetHealthResponse& health) {
+  Json items = Json::array();
+  for (const auto& item : health.items()) items.push_back(ToJson(item));
+  return items;
 }
 
 void PrintHealth(const v1::GetHealthResponse& health, const Console& console) {
@@ -93,7 +94,7 @@ Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console
   }
   RETURN_IF_ERROR(health);
   if (options.cluster.json) {
-    console.out << HealthJson(*health) << "\n";
+    PrintJson(HealthJson(*health), console);
   } else {
     PrintHealth(*health, console);
   }

@@ -1,4 +1,6 @@
 // `cairn log level` makes one server log more, or less, for a while.
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/server_processes.h"
 #include "cli/output/quantities.h"
 #include "cli/verb.h"
@@ -27,14 +29,15 @@ Result<ExitCode> ChangeLevel(const LogLevelOptions& options, const Console& cons
   }
   RETURN_IF_ERROR(response);
   if (options.cluster.json) {
-    console.out << fmt::format(R"({{"server":{},"level":{},"seconds":{},"configured_level":{}}})",
-                               QuoteJson(server.name), QuoteJson(options.level), request.seconds(),
-                               QuoteJson(response->configured_level()));
+    PrintJson({{"server", server.name},
+               {"level", options.level},
+               {"seconds", request.seconds()},
+               {"configured_level", response->configured_level()}},
+              console);
   } else {
-    console.out << fmt::format("{} logs at level {} for {}, and then at {} again", server.name,
+    console.out << fmt::format("{} logs at level {} for {}, and then at {} again\n", server.name,
                                options.level, options.duration, response->configured_level());
   }
-  console.out << "\n";
   return ExitCode::kOk;
 }
 

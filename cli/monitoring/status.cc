@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/connection/admin_client.h"
 #include "cli/dev/dev_cluster.h"
@@ -122,17 +124,19 @@ void PrintProcesses(const std::vector<DevProcess>& processes, const Console& con
 
 // GetStatusResponse and two more: the metaservers, as 'cairn meta ls' has them, and the processes
 // of a dev cluster, none otherwise.
-std::string StatusJson(const v1::GetStatusResponse& status, const GroupView& group,
-                       const std::vector<DevProcess>& processes) {
-  std::string list;
+Json StatusJson(const v1::GetStatusResponse& status, const GroupView& group,
+                const std::vector<DevProcess>& processes) {
+  Json list = Json::array();
   for (const DevProcess& process : processes) {
-    list += fmt::format("{}{{\"name\":{},\"pid\":{},\"state\":{},\"log\":{}}}",
-                        list.empty() ? "" : ",", QuoteJson(process.name), process.pid,
-                        QuoteJson(ProcessStateName(process.state)), QuoteJson(process.log));
+    list.push_back({{"name", process.name},
+                    {"pid", process.pid},
+                    {"state", ProcessStateName(process.state)},
+                    {"log", process.log}});
   }
-  std::string json = ToJson(status);
-  json.pop_back();
-  return json + ",\"metaservers\":" + MembersJson(group) + ",\"processes\":[" + list + "]}";
+  Json document = ToJson(status);
+  document["metaservers"] = MembersJson(group);
+  document["processes"] = list;
+  return document;
 }
 
 struct StatusOptions {
@@ -153,7 +157,7 @@ Result<ExitCode> ShowStatus(const ClusterAccess& access, AdminClient& client, bo
     const auto& status = static_cast<const v1::GetStatusResponse&>(*answers->best().answer);
     const GroupView group = MakeGroupView(answers->survey);
     if (json) {
-      console.out << StatusJson(status, group, processes) << "\n";
+      PrintJson(StatusJson(status, group, processes), console);
       return ExitCode::kOk;
     }
     PrintStatus(status, answers->best().Leads(), group, console);

@@ -74,7 +74,7 @@ Status ShowActivity(AdminClient& client, const TopOptions& options, const Consol
   RETURN_IF_ERROR(client.CallLeader("GetActivity", v1::GetActivityRequest(), activity,
                                     Deadline::After(kAskTime)));
   if (options.cluster.json) {
-    console.out << ToJson(activity) << "\n";
+    PrintJsonOf(activity, console);
   } else {
     PrintActivity(activity, options.rows, console);
   }

@@ -1,4 +1,5 @@
 // 'cairn export set', 'cairn export ls' and 'cairn export remove'.
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "cli/connection/admin_client.h"
@@ -36,11 +37,13 @@ const char* AccessText(const v1::Export& rule) {
   return rule.read_only() ? "read-only" : "read-write";
 }
 
-std::string ExportJsonFields(const v1::Export& rule) {
-  return fmt::format(
-      R"("name":{},"path":{},"read_only":{},"squash":"{}","anonuid":{},"anongid":{})",
-      QuoteJson(rule.name()), QuoteJson(rule.path()), rule.read_only(), SquashName(rule.squash()),
-      rule.anonymous_uid(), rule.anonymous_gid());
+Json ExportJson(const v1::Export& rule) {
+  return {{"name", rule.name()},
+          {"path", rule.path()},
+          {"read_only", rule.read_only()},
+          {"squash", SquashName(rule.squash())},
+          {"anonuid", rule.anonymous_uid()},
+          {"anongid", rule.anonymous_gid()}};
 }
 
 Status ExplainOlderLeader(const Status& status) {
@@ -90,8 +93,10 @@ Result<ExitCode> RunExportSet(const ExportOptions& options, const Console& conso
   // If an answer was lost, the first attempt may have made the change.
   const bool changed = response.changed() || client.repeated();
   if (options.cluster.json) {
-    console.out << fmt::format("{{{},\"changed\":{},\"ended_sessions\":{}}}\n",
-                               ExportJsonFields(rule), changed, response.ended_sessions());
+    Json answer = ExportJson(rule);
+    answer["changed"] = changed;
+    answer["ended_sessions"] = response.ended_sessions();
+    PrintJson(answer, console);
     return ExitCode::kOk;
   }
   console.out << fmt::format("{} may mount {} ({}, squash {}){}\n", rule.name(), rule.path(),
@@ -115,8 +120,10 @@ Result<ExitCode> RunExportRemove(const ExportOptions& options, const Console& co
   const bool removed_by_lost_attempt = status.code() == ErrorCode::kNotFound && client.repeated();
   if (!removed_by_lost_attempt) RETURN_IF_ERROR(ExplainOlderLeader(status));
   if (options.cluster.json) {
-    console.out << fmt::format("{{\"removed\":{},\"last\":{},\"ended_sessions\":{}}}\n",
-                               QuoteJson(options.name), response.last(), response.ended_sessions());
+    PrintJson({{"removed", options.name},
+               {"last", response.last()},
+               {"ended_sessions", response.ended_sessions()}},
+              console);
     return ExitCode::kOk;
   }
   console.out << "removed the export of " << options.name << "\n";
@@ -143,16 +150,17 @@ Result<std::vector<v1::ExportStatus>> FetchExports(const ClusterOptions& options
 Result<ExitCode> RunExportLs(const ExportOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const std::vector<v1::ExportStatus> exports, FetchExports(options.cluster));
   Table table({"NAME", "PATH", "ACCESS", "SQUASH", "DIRECTORY"});
-  std::string json;
+  Json list = Json::array();
   for (const v1::ExportStatus& status : exports) {
     const v1::Export& rule = status.rule();
     table.Add({rule.name(), rule.path(), AccessText(rule), SquashText(rule), status.directory()},
               status.directory() == "ok" ? Colour::kNone : Colour::kWarning);
-    json += fmt::format("{}{{{},\"directory\":{}}}", json.empty() ? "" : ",",
-                        ExportJsonFields(rule), QuoteJson(status.directory()));
+    Json entry = ExportJson(rule);
+    entry["directory"] = status.directory();
+    list.push_back(entry);
   }
   if (options.cluster.json) {
-    console.out << "{\"exports\":[" << json << "]}\n";
+    PrintJson({{"exports", list}}, console);
   } else if (table.empty()) {
     console.out << "no exports: every client certificate may mount everything\n";
   } else {

@@ -63,7 +63,7 @@ Result<ExitCode> Break(BreakOptions options, const Console& console) {
     return Fail(ErrorCode::kNotFound, "nobody who is meant has a lock there");
   }
   if (options.target.cluster.json) {
-    console.out << ToJson(response) << "\n";
+    PrintJsonOf(response, console);
   } else {
     console.out << response.broken() << " broken; whoever had a lock was not told\n";
   }

@@ -46,7 +46,7 @@ Result<ExitCode> List(LockTarget target, const Console& console) {
   v1::ListLocksResponse response;
   RETURN_IF_ERROR(AskCluster(target.cluster, "ListLocks", request, response));
   if (target.cluster.json) {
-    console.out << ToJson(response) << "\n";
+    PrintJsonOf(response, console);
   } else {
     PrintLocks(response, console);
   }

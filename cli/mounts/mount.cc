@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/strip.h"
 #include "cli/dev/clients.h"
@@ -58,8 +59,7 @@ Result<ExitCode> MountAndAnswerInJson(const std::vector<std::string>& arguments,
     return code;
   }
   console.err << said;
-  console.out << fmt::format("{{\"source\":{},\"mount_point\":{}}}\n", QuoteJson(arguments[1]),
-                             QuoteJson(arguments[2]));
+  PrintJson({{"source", arguments[1]}, {"mount_point", arguments[2]}}, console);
   return code;
 }
 
@@ -124,7 +124,11 @@ Result<ExitCode> Print(const MountOptionsGiven& given, const Console& console) {
   const std::string mount_point = std::filesystem::path(arguments[1]).lexically_normal().string();
   const MountDescription mount{arguments[0], mount_point, arguments.size() > 2 ? arguments[3] : ""};
   const std::string text = given.print_unit ? MountUnit(mount) : FstabLine(mount);
-  console.out << (given.cluster.json ? "{\"text\":" + QuoteJson(text) + "}\n" : text);
+  if (given.cluster.json) {
+    PrintJson({{"text", text}}, console);
+  } else {
+    console.out << text;
+  }
   return ExitCode::kOk;
 }
 

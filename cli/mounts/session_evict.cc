@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/verb.h"
 
@@ -21,7 +23,7 @@ Result<ExitCode> Evict(const EvictOptions& options, const Console& console) {
   const bool done = evicted.code() == ErrorCode::kNotFound && client.repeated();
   if (!done) RETURN_IF_ERROR(evicted);
   if (options.cluster.json) {
-    console.out << "{\"evicted\":\"" << options.session << "\"}\n";
+    PrintJson({{"evicted", std::to_string(options.session)}}, console);
   } else {
     console.out << "session " << options.session
                 << " is shut out; its locks and files pass on within seconds\n";

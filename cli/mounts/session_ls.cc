@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/output/quantities.h"
 #include "cli/verb.h"
@@ -24,12 +26,10 @@ void PrintSessions(const v1::GetStatusResponse& status, bool led, const Console&
   table.Print(console);
 }
 
-std::string SessionsJson(const v1::GetStatusResponse& status, bool led) {
-  std::string list;
-  for (const v1::SessionStatus& session : status.sessions()) {
-    list += (list.empty() ? "" : ",") + ToJson(session);
-  }
-  return fmt::format("{{\"from_leader\":{},\"sessions\":[{}]}}", led, list);
+Json SessionsJson(const v1::GetStatusResponse& status, bool led) {
+  Json sessions = Json::array();
+  for (const v1::SessionStatus& session : status.sessions()) sessions.push_back(ToJson(session));
+  return {{"from_leader", led}, {"sessions", sessions}};
 }
 
 Result<ExitCode> ListSessions(const ClusterOptions& options, const Console& console) {
@@ -37,7 +37,7 @@ Result<ExitCode> ListSessions(const ClusterOptions& options, const Console& cons
   ASSIGN_OR_RETURN(const bool led,
                    AskCluster(options, "GetStatus", v1::GetStatusRequest(), status));
   if (options.json) {
-    console.out << SessionsJson(status, led) << "\n";
+    PrintJson(SessionsJson(status, led), console);
   } else {
     PrintSessions(status, led, console);
   }

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "cli/dev/process.h"
@@ -103,9 +104,7 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
     if (others.empty()) RETURN_IF_ERROR(AwaitWriteBack(server, console));
     if (!others.empty()) console.err << options.mount_point << " is unmounted; " << others << '\n';
   }
-  if (options.json) {
-    console.out << "{\"unmounted\":" << QuoteJson(Printable(mount_point)) << "}\n";
-  }
+  if (options.json) PrintJson({{"unmounted", Printable(mount_point)}}, console);
   return ExitCode::kOk;
 }
 }  // namespace

@@ -1,8 +1,10 @@
 #include "cli/output/output.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "common/status.h"
 #include "rpc/json.h"
@@ -31,39 +33,51 @@ std::string CopiesText(uint32_t copies) {
   return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
 }
 
-std::string ToJson(const google::protobuf::Message& message) {
-  const Result<std::string> json = JsonOf(message);
-  CAIRN_CHECK(json.has_value());
-  return *json;
+namespace {
+std::string DumpAsUtf8(const Json& document) {
+  return document.dump(/*indent=*/-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
 }
 
-std::string QuoteJson(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      quoted += {'\\', c};
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      quoted += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-    } else {
-      quoted += c;
-    }
+// JSON allows these characters unescaped. But terminals obey U+0080 to U+009F, and some readers end
+// a line at U+0085, U+2028 and U+2029.
+std::vector<std::pair<std::string, std::string>> ControlEscapes() {
+  std::vector<std::pair<std::string, std::string>> escapes = {{"\u2028", "\\u2028"},
+                                                              {"\u2029", "\\u2029"}};
+  for (int code = 0x80; code <= 0x9f; ++code) {
+    escapes.emplace_back(std::string{'\xc2', static_cast<char>(code)},
+                         fmt::format("\\u{:04x}", code));
   }
-  return quoted + "\"";
+  return escapes;
+}
+}  // namespace
+
+Json ToJson(const google::protobuf::Message& message) {
+  const Result<std::string> text = JsonOf(message);
+  CAIRN_CHECK(text.has_value());
+  Json document = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
+  if (!document.is_discarded()) return document;
+  // Protobuf drops most bytes that are not UTF-8, but passes on overlong sequences, which the
+  // parser refuses. Dumping the text as one string and reading it back replaces them.
+  return Json::parse(Json::parse(DumpAsUtf8(*text)).get<std::string>());
 }
 
-std::string JsonList(const std::vector<std::string>& items) {
-  std::string list = "[";
-  for (const std::string& item : items) list += (list.size() > 1 ? "," : "") + QuoteJson(item);
-  return list + "]";
+std::string JsonText(const Json& document) {
+  return absl::StrReplaceAll(DumpAsUtf8(document), ControlEscapes());
+}
+
+void PrintJson(const Json& document, const Console& console) {
+  console.out << JsonText(document) + "\n";
+}
+
+void PrintJsonOf(const google::protobuf::Message& message, const Console& console) {
+  PrintJson(ToJson(message), console);
 }
 
 void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console) {
   const std::string cause =
       failure.message().empty() ? std::string(ErrorCodeName(failure.code())) : failure.message();
   console.err << "cairn: " << cause << "\n";
-  if (!json) return;
-  console.out << fmt::format("{{\"error\":{},\"exit_code\":{}}}\n", QuoteJson(cause),
-                             static_cast<int>(code));
+  if (json) PrintJson({{"error", cause}, {"exit_code", static_cast<int>(code)}}, console);
 }
 
 void Table::Add(std::vector<std::string> row, Colour colour) {

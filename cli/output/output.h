@@ -4,6 +4,7 @@
 #include <google/protobuf/message.h>
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <ostream>
 #include <string>
 #include <string_view>
@@ -31,11 +32,20 @@ std::string FormatBytes(uint64_t bytes);
 // "1 copy", "3 copies".
 std::string CopiesText(uint32_t copies);
 
+// Keys stay in the order in which they were added. A source that builds a document includes
+// <nlohmann/json.hpp>. Verbs give most 64-bit numbers as strings, as protobuf does.
+using Json = nlohmann::ordered_json;
+
 // As JsonOf in rpc/json.h, for messages that are known to have a JSON form.
-std::string ToJson(const google::protobuf::Message& message);
-std::string QuoteJson(std::string_view text);
-// A JSON array of strings.
-std::string JsonList(const std::vector<std::string>& items);
+Json ToJson(const google::protobuf::Message& message);
+
+// Returns valid JSON on one line, without a line feed. Bytes that are not UTF-8 become U+FFFD, and
+// numbers that are not finite become null.
+std::string JsonText(const Json& document);
+
+// Both print one line on console.out.
+void PrintJson(const Json& document, const Console& console);
+void PrintJsonOf(const google::protobuf::Message& message, const Console& console);
 
 // Prints "cairn: CAUSE" on console.err and, if `json`, {"error", "exit_code"} on console.out.
 void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "cli/repair/repair_text.h"
@@ -77,11 +78,14 @@ void ProgressReport::Print(const ProgressStep& step) {
   const auto seconds_left = rate > 0 ? static_cast<uint64_t>(std::ceil(left / rate)) : 0;
   const auto per_second = static_cast<uint64_t>(std::llround(rate));
   if (json_) {
-    errors_.out << fmt::format(R"({{"progress":{},"unit":{},"done":"{}","total":"{}",)"
-                               R"("per_second":"{}","seconds_left":"{}"}})",
-                               QuoteJson(step.what), QuoteJson(step.unit), step.done, step.total,
-                               per_second, seconds_left)
-                << std::endl;
+    PrintJson({{"progress", step.what},
+               {"unit", step.unit},
+               {"done", std::to_string(step.done)},
+               {"total", std::to_string(step.total)},
+               {"per_second", std::to_string(per_second)},
+               {"seconds_left", std::to_string(seconds_left)}},
+              errors_);
+    errors_.out.flush();
     return;
   }
   line_.Show(StepText(step, per_second, seconds_left));

@@ -1,5 +1,6 @@
 #include "cli/output/watch.h"
 
+#include <nlohmann/json.hpp>
 #include <sstream>
 #include <string>
 
@@ -16,7 +17,7 @@ Result<ExitCode> Watch(const WatchOptions& options, const Console& console,
     if (const Status drawn = draw(Console{picture, console.err, console.colour}); !drawn.ok()) {
       if (options.is_fatal != nullptr && options.is_fatal(drawn.code())) return Fail(drawn);
       const std::string& why = drawn.message();
-      picture << (options.json ? "{\"error\":" + QuoteJson(why) + "}" : "cairn: " + why) << "\n";
+      picture << (options.json ? JsonText({{"error", why}}) : "cairn: " + why) << "\n";
     }
     console.out << (redraw ? "\x1b[H\x1b[J" : "") << picture.str()
                 << (redraw || options.json ? "" : "\n") << std::flush;

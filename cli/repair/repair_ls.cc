@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/connection/admin_client.h"
 #include "cli/output/quantities.h"
 #include "cli/repair/repair_text.h"
@@ -53,9 +55,9 @@ Result<ExitCode> ListRepair(const RepairLsOptions& options, const Console& conso
   ASSIGN_OR_RETURN(const bool led,
                    AskCluster(options.cluster, "GetRepair", v1::GetRepairRequest(), repair));
   if (options.cluster.json) {
-    std::string json = ToJson(repair);
-    json.pop_back();
-    console.out << json << fmt::format(",\"from_leader\":{}}}\n", led);
+    Json answer = ToJson(repair);
+    answer["from_leader"] = led;
+    PrintJson(answer, console);
     return ExitCode::kOk;
   }
   console.out << RebalanceText(repair.rebalance());

@@ -16,7 +16,7 @@ Result<ExitCode> RepairNow(const RepairNowOptions& options, const Console& conso
   v1::SkipGraceResponse response;
   RETURN_IF_ERROR(client.CallLeader("SkipGrace", request, response, Deadline::After(kChangeTime)));
   if (options.cluster.json) {
-    console.out << ToJson(request) << "\n";
+    PrintJsonOf(request, console);
   } else {
     console.out << "nobody waits any longer for "
                 << (options.server == 0 ? "servers that are away"

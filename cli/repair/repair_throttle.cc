@@ -13,7 +13,7 @@ struct ThrottleOptions {
 ExitCode TellThrottle(const ThrottleOptions& options, const v1::Settings& settings,
                       const Console& console) {
   if (options.cluster.json) {
-    console.out << ToJson(settings) << "\n";
+    PrintJsonOf(settings, console);
     return ExitCode::kOk;
   }
   const uint64_t rate = settings.copy_bytes_per_second();

@@ -31,10 +31,12 @@ Result<ExitCode> SetPeriod(const ScrubSetOptions& options, const Console& consol
   request.mutable_settings()->set_scrub_seconds(static_cast<uint64_t>(period.count()));
   v1::SetSettingsResponse response;
   RETURN_IF_ERROR(client.CallLeader("SetSettings", request, response, deadline));
-  console.out << (options.cluster.json ? ToJson(request.settings())
-                                       : "all that is stored is read once in " +
-                                             (period.count() == 0 ? "14d" : options.every))
-              << "\n";
+  if (options.cluster.json) {
+    PrintJsonOf(request.settings(), console);
+  } else {
+    console.out << "all that is stored is read once in "
+                << (period.count() == 0 ? "14d" : options.every) << "\n";
+  }
   return ExitCode::kOk;
 }
 }  // namespace

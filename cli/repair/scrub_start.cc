@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "cli/chunkservers/chunkservers.h"
@@ -68,11 +69,11 @@ Result<ScrubLook> LookAtScrub(const ScrubStartOptions& options, const ScrubOrder
 
 ExitCode TellScrubbed(const ScrubStartOptions& options, const ScrubLook& look,
                       const Console& console) {
-  console.out << (options.cluster.json
-                      ? fmt::format("{{\"done\":{},\"damaged_chunks\":{}}}", !look.silent,
-                                    look.damaged_chunks)
-                      : look.text)
-              << "\n";
+  if (options.cluster.json) {
+    PrintJson({{"done", !look.silent}, {"damaged_chunks", look.damaged_chunks}}, console);
+  } else {
+    console.out << look.text << "\n";
+  }
   return look.silent || look.damaged_chunks > 0 ? ExitCode::kPartial : ExitCode::kOk;
 }
 
@@ -114,7 +115,11 @@ Result<ExitCode> StartScrub(const ScrubStartOptions& options, const Console& con
   v1::StartScrubResponse response;
   RETURN_IF_ERROR(client.CallLeader("StartScrub", request, response, Deadline::After(kChangeTime)));
   if (options.wait) return AwaitScrub(options, response.orders(), console);
-  console.out << (options.cluster.json ? ToJson(response) : OrderedText(options.server)) << "\n";
+  if (options.cluster.json) {
+    PrintJsonOf(response, console);
+  } else {
+    console.out << OrderedText(options.server) << "\n";
+  }
   return ExitCode::kOk;
 }
 }  // namespace

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/repair/scrub_text.h"
 #include "cli/verb.h"
@@ -33,13 +35,14 @@ Result<ExitCode> ShowScrubs(const ClusterOptions& options, const Console& consol
     PrintScrubs(fleet, console);
     return ExitCode::kOk;
   }
-  std::string list;
+  Json servers = Json::array();
   for (const auto& server : fleet.status.chunkservers()) {
-    list += fmt::format("{}{{\"server\":{},\"damaged_chunks\":{},\"scrub\":{},\"up\":{}}}",
-                        list.empty() ? "" : ",", server.server(), server.damaged_chunks(),
-                        ToJson(server.scrub()), server.up());
+    servers.push_back({{"server", server.server()},
+                       {"damaged_chunks", server.damaged_chunks()},
+                       {"scrub", ToJson(server.scrub())},
+                       {"up", server.up()}});
   }
-  console.out << fmt::format("{{\"from_leader\":{},\"servers\":[{}]}}", fleet.led, list) << "\n";
+  PrintJson({{"from_leader", fleet.led}, {"servers", servers}}, console);
   return ExitCode::kOk;
 }
 }  // namespace

@@ -1,3 +1,4 @@
+#include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
 
@@ -136,9 +137,11 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
     return Fail(born.code(), "{}; repeat with --id {}", born.message(), birth.cluster_id);
   }
   RETURN_IF_ERROR(born);
-  console.out << (options.json ? "{\"cluster_id\":" + QuoteJson(birth.cluster_id) + "}"
-                               : "cluster " + birth.cluster_id)
-              << "\n";
+  if (options.json) {
+    PrintJson({{"cluster_id", birth.cluster_id}}, console);
+  } else {
+    console.out << "cluster " << birth.cluster_id << "\n";
+  }
   return ExitCode::kOk;
 }
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "cli/dev/shape.h"
@@ -20,10 +21,10 @@ std::string ConfigValueToml(const ConfigValue& value) {
   return fmt::format("[{}]", fmt::join(items, ", "));
 }
 
-std::string ConfigValueJson(const ConfigValue& value) {
-  if (const auto* text = std::get_if<std::string>(&value)) return QuoteJson(*text);
-  if (const auto* number = std::get_if<int64_t>(&value)) return std::to_string(*number);
-  return JsonList(std::get<std::vector<std::string>>(value));
+Json ConfigValueJson(const ConfigValue& value) {
+  if (const auto* text = std::get_if<std::string>(&value)) return *text;
+  if (const auto* number = std::get_if<int64_t>(&value)) return *number;
+  return std::get<std::vector<std::string>>(value);
 }
 
 std::string ConfigKeyHelp(const ConfigKey& key) {
@@ -72,16 +73,17 @@ std::string ConfigScaffold(ConfigKind kind, const std::vector<std::string>& meta
   return text;
 }
 
-std::string ConfigScaffoldJson(ConfigKind kind, const std::vector<std::string>& metaservers) {
-  std::vector<std::string> keys;
+Json ConfigScaffoldJson(ConfigKind kind, const std::vector<std::string>& metaservers) {
+  Json keys = Json::array();
   for (const ConfigKey& key : ConfigKeys(kind)) {
-    keys.push_back(fmt::format(R"({{"name":{},"example":{},"default_rule":{},"help":{}}})",
-                               QuoteJson(key.name), QuoteJson(ConfigKeySample(key)),
-                               QuoteJson(key.default_rule), QuoteJson(ConfigKeyHelp(key))));
+    keys.push_back({{"name", key.name},
+                    {"example", ConfigKeySample(key)},
+                    {"default_rule", key.default_rule},
+                    {"help", ConfigKeyHelp(key)}});
   }
-  return fmt::format("{{\"file\":{},\"text\":{},\"keys\":[{}]}}\n",
-                     QuoteJson(DefaultConfigFile(kind)),
-                     QuoteJson(ConfigScaffold(kind, metaservers)), fmt::join(keys, ","));
+  return {{"file", DefaultConfigFile(kind)},
+          {"text", ConfigScaffold(kind, metaservers)},
+          {"keys", keys}};
 }
 
 std::string EffectiveConfigText(ConfigKind kind, const HostConfig& config, bool with_origin) {
@@ -99,14 +101,13 @@ std::string EffectiveConfigText(ConfigKind kind, const HostConfig& config, bool 
   return text;
 }
 
-std::string EffectiveConfigJson(ConfigKind kind, const HostConfig& config) {
-  std::vector<std::string> members;
+Json EffectiveConfigJson(ConfigKind kind, const HostConfig& config) {
+  Json keys = Json::object();
   for (const ConfigKey& key : ConfigKeys(kind)) {
-    members.push_back(fmt::format(R"({}:{{"value":{},"origin":{}}})", QuoteJson(key.name),
-                                  ConfigValueJson(config.value(key.name)),
-                                  QuoteJson(ConfigOriginText(config, key))));
+    keys[std::string(key.name)] = {{"value", ConfigValueJson(config.value(key.name))},
+                                   {"origin", ConfigOriginText(config, key)}};
   }
-  return fmt::format("{{{}}}\n", fmt::join(members, ","));
+  return keys;
 }
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/output/output.h"
 #include "rpc/host_config.h"
 
 namespace cairn {
@@ -11,10 +12,10 @@ namespace cairn {
 // A file that explains every key and sets none, except `metaservers` if any are given.
 std::string ConfigScaffold(ConfigKind kind, const std::vector<std::string>& metaservers);
 // The same text, and the description of each key. The manual is generated from this.
-std::string ConfigScaffoldJson(ConfigKind kind, const std::vector<std::string>& metaservers);
+Json ConfigScaffoldJson(ConfigKind kind, const std::vector<std::string>& metaservers);
 
 // The values in effect, as valid TOML. A key without a value is a comment.
 std::string EffectiveConfigText(ConfigKind kind, const HostConfig& config, bool with_origin);
-std::string EffectiveConfigJson(ConfigKind kind, const HostConfig& config);
+Json EffectiveConfigJson(ConfigKind kind, const HostConfig& config);
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 // cairn config scaffold | check | show. They read this host's files and contact no server.
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "cli/setup/config_texts.h"
@@ -46,8 +47,11 @@ Result<ExitCode> ScaffoldConfig(const ConfigVerbOptions& options, const Console&
       if (address.port == kMetaserverGrpcPort) text.resize(text.rfind(':'));
     }
   }
-  console.out << (options.json ? ConfigScaffoldJson(kind, metaservers)
-                               : ConfigScaffold(kind, metaservers));
+  if (options.json) {
+    PrintJson(ConfigScaffoldJson(kind, metaservers), console);
+  } else {
+    console.out << ConfigScaffold(kind, metaservers);
+  }
   return ExitCode::kOk;
 }
 
@@ -65,18 +69,20 @@ Result<ExitCode> CheckConfig(const ConfigVerbOptions& options, const Console& co
     kinds = std::vector{kind};
   }
   std::string text;
-  std::vector<std::string> objects;
+  Json files = Json::array();
   for (const ConfigKind kind : kinds) {
     const std::string file = options.file.empty() ? DefaultConfigFile(kind) : options.file;
     const bool exists = !IsConfigAbsent(file);
     // A host need not run every kind of program.
     if (named || exists) RETURN_IF_ERROR(CheckConfigFile(kind, options.file));
     text += fmt::format("{}: {}\n", file, exists ? "ok" : "no file, the defaults apply");
-    objects.push_back(fmt::format(R"({{"kind":"{}","file":{},"exists":{}}})", ConfigKindName(kind),
-                                  QuoteJson(file), exists));
+    files.push_back({{"kind", ConfigKindName(kind)}, {"file", file}, {"exists", exists}});
   }
-  console.out << (options.json ? fmt::format("{{\"files\":[{}]}}\n", fmt::join(objects, ","))
-                               : text);
+  if (options.json) {
+    PrintJson({{"files", files}}, console);
+  } else {
+    console.out << text;
+  }
   return ExitCode::kOk;
 }
 
@@ -88,8 +94,11 @@ Result<ExitCode> ShowConfig(const ConfigVerbOptions& options, const Console& con
     directory = std::filesystem::absolute(options.file).parent_path().string();
   }
   ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Load(kind, options.file, directory));
-  console.out << (options.json ? EffectiveConfigJson(kind, config)
-                               : EffectiveConfigText(kind, config, options.origin));
+  if (options.json) {
+    PrintJson(EffectiveConfigJson(kind, config), console);
+  } else {
+    console.out << EffectiveConfigText(kind, config, options.origin);
+  }
   return ExitCode::kOk;
 }
 

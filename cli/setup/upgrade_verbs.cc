@@ -1,22 +1,28 @@
 // 'cairn upgrade check' and 'cairn upgrade finalize'.
+#include <nlohmann/json.hpp>
+
 #include "cli/setup/upgrade_state.h"
 #include "cli/verb.h"
 
 namespace cairn {
 namespace {
 
-std::string UpgradeJson(const UpgradeState& state) {
-  std::string servers;
+Json UpgradeJson(const UpgradeState& state) {
+  Json servers = Json::array();
   for (const ServerVersion& server : state.servers) {
-    servers += fmt::format(R"({}{{"kind":"{}","id":{},"host":{},"answers":{},"supports":{}}})",
-                           servers.empty() ? "" : ",", server.kind, server.id,
-                           QuoteJson(server.host), server.answers, server.supports);
+    servers.push_back({{"kind", server.kind},
+                       {"id", server.id},
+                       {"host", server.host},
+                       {"answers", server.answers},
+                       {"supports", server.supports}});
   }
   const std::vector<std::string> blockers = state.Blockers();
-  return fmt::format(R"({{"cluster_version":{},"target_version":{},"finalized":{},"ready":{},)"
-                     R"("blockers":{},"servers":[{}]}})",
-                     state.cluster_version, state.target_version, state.finalized(),
-                     blockers.empty(), JsonList(blockers), servers);
+  return {{"cluster_version", state.cluster_version},
+          {"target_version", state.target_version},
+          {"finalized", state.finalized()},
+          {"ready", blockers.empty()},
+          {"blockers", blockers},
+          {"servers", servers}};
 }
 
 std::string UpgradeVerdict(const UpgradeState& state) {
@@ -51,7 +57,7 @@ Result<ExitCode> CheckUpgrade(const ClusterOptions& options, const Console& cons
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options));
   ASSIGN_OR_RETURN(const UpgradeState state, FetchUpgradeState(client));
   if (options.json) {
-    console.out << UpgradeJson(state) << "\n";
+    PrintJson(UpgradeJson(state), console);
   } else {
     PrintUpgrade(state, console);
   }
@@ -69,16 +75,15 @@ Result<ExitCode> FinalizeUpgrade(const ClusterOptions& options, const Console& c
   const uint32_t before = client.repeated() ? state.cluster_version : response.previous_version();
   const uint32_t now = response.cluster_version();
   if (options.json) {
-    console.out << fmt::format(R"({{"changed":{},"previous_version":{},"cluster_version":{}}})",
-                               before != now, before, now);
+    PrintJson({{"changed", before != now}, {"previous_version", before}, {"cluster_version", now}},
+              console);
   } else if (before != now) {
     console.out << fmt::format(
-        "raised the cluster version from {} to {}; older servers are refused from now on", before,
+        "raised the cluster version from {} to {}; older servers are refused from now on\n", before,
         now);
   } else {
-    console.out << fmt::format("the cluster has version {} already", now);
+    console.out << fmt::format("the cluster has version {} already\n", now);
   }
-  console.out << "\n";
   return ExitCode::kOk;
 }
 

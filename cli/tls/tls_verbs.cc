@@ -1,5 +1,7 @@
 #include "cli/tls/tls_verbs.h"
 
+#include <nlohmann/json.hpp>
+
 #include "common/printable.h"
 #include "rpc/certificate.h"
 
@@ -13,16 +15,17 @@ std::string RefuseEmptyDirectory(const std::string& directory) {
   return directory.empty() ? "the name of the directory is empty" : "";
 }
 
-std::string CertificatesJson(const std::vector<CertificateRow>& rows) {
-  std::string list;
+Json CertificatesJson(const std::vector<CertificateRow>& rows) {
+  Json list = Json::array();
   for (const CertificateRow& row : rows) {
-    list +=
-        fmt::format(R"({}{{"file":{},"role":{},"name":{},"not_after":{},"state":{},"problem":{}}})",
-                    list.empty() ? "" : ",", QuoteJson(Printable(row.file)), QuoteJson(row.role),
-                    QuoteJson(row.name), row.not_after, QuoteJson(row.state),
-                    QuoteJson(Printable(row.problem)));
+    list.push_back({{"file", Printable(row.file)},
+                    {"role", row.role},
+                    {"name", row.name},
+                    {"not_after", row.not_after},
+                    {"state", row.state},
+                    {"problem", Printable(row.problem)}});
   }
-  return "[" + list + "]";
+  return list;
 }
 
 Colour CertificateColour(const CertificateRow& row) {
@@ -59,7 +62,7 @@ CertificateRow MakeCertificateRow(const std::string& file, const CertificateIden
 
 void PrintCertificates(const std::vector<CertificateRow>& rows, bool json, const Console& console) {
   if (json) {
-    console.out << CertificatesJson(rows) << "\n";
+    PrintJson(CertificatesJson(rows), console);
     return;
   }
   Table table({"FILE", "ROLE", "NAME", "EXPIRES", "STATE"});

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "tests/cli/surveys.h"
@@ -157,12 +158,12 @@ TEST(GroupViewTest, IsPrintedAsATableAndInJson) {
   EXPECT_THAT(out.str(), HasSubstr("METASERVER  ADDRESS         ROLE"));
   EXPECT_THAT(out.str(), HasSubstr("3           127.0.0.1:2003  silent    -"));
   EXPECT_THAT(out.str(), Not(HasSubstr("\x1b")));
-  EXPECT_THAT(GroupJson(group),
+  EXPECT_THAT(JsonText(GroupJson(group)),
               HasSubstr("{\"server\":2,\"address\":\"127.0.0.1:2002\",\"grpc\":\"127.0.0.1:1002\","
                         "\"part\":\"voter\",\"role\":\"follower\",\"term\":5,\"last_index\":100,"
                         "\"applied_index\":90,\"behind\":3,\"needs_snapshot\":false,"
                         "\"trouble\":\"\"}"));
-  EXPECT_THAT(GroupJson(MakeGroupView({Member(1, 0)})), HasSubstr("\"behind\":null"));
+  EXPECT_THAT(JsonText(GroupJson(MakeGroupView({Member(1, 0)}))), HasSubstr("\"behind\":null"));
 }
 
 }  // namespace
