@@ -167,14 +167,12 @@ Result<std::vector<Payload>> FileOperations::Read(FileHandle& handle, uint64_t o
   if (length == 0) return std::vector<Payload>{};
   FileState& file = handle.file();
   RETURN_IF_ERROR(mount_.session.CheckAlive(file.session(), file.id()));
-  RETURN_IF_ERROR(PrepareRead(file, offset));
+  RETURN_IF_ERROR(PrepareRead(file));
   const bool leased = mount_.cache.MayRead(file.id());
   NoteRead(handle);
   Result<std::vector<Payload>> bytes = file.reader().Read(handle.readahead(), offset, length);
   // While no metaserver answers, the kernel keeps such pages. They go when one answers again.
-  if (mount_.options.leases && !leased && mount_.cache.IsRenewed()) {
-    mount_.kernel.OnPagesWithoutLease(file.pages());
-  }
+  if (!leased && mount_.cache.IsRenewed()) mount_.kernel.OnPagesWithoutLease(file.pages());
   return bytes;
 }
 
@@ -183,29 +181,17 @@ void FileOperations::NoteRead(FileHandle& handle) {
   mount_.access_times.NoteRead(handle.inode, handle.writer().Times());
 }
 
-Status FileOperations::Refresh(FileState& file) {
-  if (mount_.options.leases) return PrepareRead(file, 0);
-  ASSIGN_OR_RETURN(const v1::EntryResponse response, names_.FetchAttributes(file.id()));
-  file.writer().Learn(response);
-  return OkStatus();
-}
-
-Status FileOperations::PrepareRead(FileState& file, uint64_t offset) {
-  const uint64_t version = file.writer().ContentsVersion();
-  if (mount_.options.leases) {
-    // With an outdated size the read would be short, and the kernel would cut its pages there.
-    if (mount_.cache.MayRead(file.id(), version)) return OkStatus();
-    if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
-      return OkStatus();
-    }
-  } else if (version != 0 && offset < file.writer().Size()) {
+Status FileOperations::PrepareRead(FileState& file) {
+  // With an outdated size the read would be short, and the kernel would cut its pages there.
+  if (mount_.cache.MayRead(file.id(), file.writer().ContentsVersion())) return OkStatus();
+  if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
     return OkStatus();
   }
   Backoff backoff;
   const KernelPages::LeaseWait wait(*file.pages());
   for (int tries = 1;; ++tries) {
     ASSIGN_OR_RETURN(const bool answered, RequestReadLease(file));
-    const bool refused = answered && mount_.options.leases && !mount_.cache.MayRead(file.id());
+    const bool refused = answered && !mount_.cache.MayRead(file.id());
     if (!refused || tries == kReadLeaseTries) return OkStatus();
     backoff.Sleep(Deadline::After(mount_.options.timeout));
   }
@@ -216,21 +202,17 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
   request.set_inode(file.id().value);
   request.set_session(file.session().value);
   request.set_to_read(true);
-  const bool leases = mount_.options.leases;
   const Deadline deadline = Deadline::After(mount_.options.timeout);
   // While a metaserver renews the leases, a slow reply means that it waits for the file's writer.
   do {
     const auto entry = mount_.metadata.Query<v1::EntryResponse>(
-        v1::METADATA_GET_ATTRIBUTES, request,
-        leases ? Earlier(deadline, kReadLeaseTimeout) : deadline);
+        v1::METADATA_GET_ATTRIBUTES, request, Earlier(deadline, kReadLeaseTimeout));
     if (entry.has_value()) {
       skip_leases_until_ = BootTime{};
       file.writer().Revalidate(*entry);
       return true;
     }
-    if (!leases || !IsTransient(entry.error().code()) || deadline.Passed()) {
-      return Fail(entry.error());
-    }
+    if (!IsTransient(entry.error().code()) || deadline.Passed()) return Fail(entry.error());
   } while (mount_.cache.IsRenewed());
   skip_leases_until_ = SystemClock().Now() + kReadLeasePause;
   return false;
@@ -271,10 +253,10 @@ Status FileOperations::Flush(FileHandle& handle) {
   writer.OnClose();
   const uint64_t newest = writer.StartFlush();
   Status committed = mount_.options.sync_close ? writer.AwaitCommitted(newest) : OkStatus();
-  Delegation* delegation = mount_.metadata.delegation();
-  if (committed.ok() && delegation != nullptr && Writes(handle.flags)) {
+  Delegation& delegation = mount_.metadata.delegation();
+  if (committed.ok() && Writes(handle.flags)) {
     committed = mount_.options.sync_close ? names_.SyncChanges(handle.inode, handle.session)
-                                          : delegation->CheckLoss(handle.inode, handle.session);
+                                          : delegation.CheckLoss(handle.inode, handle.session);
   }
   // Readers do not check close(2), so they must not use up an error that a writer has to see.
   return Writes(handle.flags) ? LossOr(handle, committed) : committed;
@@ -284,7 +266,7 @@ Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
   FileWriter& writer = handle.writer();
   const Result<uint64_t> to_commit = writer.StoreForSync(scope);
   if (!to_commit.has_value()) return LossOr(handle, to_commit.error());
-  if (Delegation* delegation = mount_.metadata.delegation()) delegation->StartSync();
+  mount_.metadata.delegation().StartSync();
   const Status synced = writer.Sync();  // The commit is in flight meanwhile.
   Status committed = writer.AwaitCommitted(*to_commit);
   if (committed.ok()) committed = names_.SyncChanges(handle.inode, handle.session);

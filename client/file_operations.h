@@ -29,8 +29,9 @@ class FileOperations {
   Status Fsync(FileHandle& handle, SyncScope scope);
   void Release(FileHandle& handle);
 
-  // Makes sure that what other mounts wrote is committed and known here.
-  Status Refresh(FileState& file);
+  // Acquires the read lease, so that what other mounts wrote is committed and known here. A read
+  // goes on without the lease if that is refused or no metaserver answers.
+  Status PrepareRead(FileState& file);
   // Updates the access time.
   void NoteRead(FileHandle& handle);
 
@@ -41,8 +42,6 @@ class FileOperations {
   Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
                             int flags);
   Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);
-  // Acquires the read lease if it can. A read goes on without one when no metaserver answers.
-  Status PrepareRead(FileState& file, uint64_t offset);
   // Returns false if no metaserver answers.
   Result<bool> RequestReadLease(FileState& file);
 

@@ -45,14 +45,11 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 }
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
-                                 MetadataCache* leases, Delegation* delegation,
                                  const ConnectFailures* troubles, ActivitySource activity) {
   SessionOptions session;
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
-  session.leases = leases;
-  session.delegation = leases != nullptr ? delegation : nullptr;
   session.near_full = near_full;
   session.client_id = options.client_id;
   session.host = HostName();
@@ -203,7 +200,6 @@ class Mount final : public MountedFileSystem {
 
   KernelInvalidator kernel_{clock_};
   MetadataCache cache_{clock_, &kernel_};
-  MetadataCache* const leases_ = options_.leases ? &cache_ : nullptr;
 
   NearFull near_full_{clock_};
   ConnectFailures connect_failures_{clock_};
@@ -212,13 +208,13 @@ class Mount final : public MountedFileSystem {
   std::unique_ptr<ChannelPool> event_channels_ =
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
-  Session session_{&leader_, SessionOptionsFor(options_, &near_full_, leases_, &delegation_,
-                                               &connect_failures_, activity_)};
+  Session session_{&leader_, &cache_, &delegation_,
+                   SessionOptionsFor(options_, &near_full_, &connect_failures_, activity_)};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,
                          {options_.buffers.batch_delay, options_.buffers.idle_delegation}};
-  MetadataClient metadata_{&leader_, &session_, options_.timeout, leases_};
+  MetadataClient metadata_{&leader_, &session_, options_.timeout, &cache_};
   AccessTimes access_times_;
   LockManager locks_{&metadata_};
 
@@ -229,7 +225,7 @@ class Mount final : public MountedFileSystem {
   WriteBudget budget_{options_.buffers.write_behind_bytes};
   const WriteContext write_context_ = MakeWriteContext();
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
-  FileTable files_{write_context_, read_context_, &session_, leases_};
+  FileTable files_{write_context_, read_context_, &session_, &cache_};
   RecallHandler recalls_{&cache_, RecallHooks()};
   EventListener events_;
 
@@ -243,7 +239,7 @@ class Mount final : public MountedFileSystem {
 Mount::Mount(MountOptions options, ActivitySource activity)
     : options_(std::move(options)),
       activity_(std::move(activity)),
-      access_times_(options_.access_times, &leader_, &session_, leases_, &pool_,
+      access_times_(options_.access_times, &leader_, &session_, &cache_, &pool_,
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
   connect_failures_.OnChange([this] { session_.CheckSoon(); });
@@ -300,7 +296,6 @@ Status Mount::Start() {
     channels_->SetHello(hello);
     event_channels_->SetHello(hello);
   }
-  if (!options_.leases) return OkStatus();
   // Even a mount that queues nothing must return what an earlier one with its client id has left.
   if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
   delegation_.Start();

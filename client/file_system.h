@@ -53,8 +53,8 @@ struct BufferLimits {
   // A recall waits this long for the rest of an append that the kernel may have split. The rest
   // normally follows at once, but if there is none the whole time is lost.
   Duration rest_of_append = std::chrono::milliseconds(200);
-  // If set, a mount that takes leases also takes directories that no other mount uses. It answers
-  // changes there by itself and commits them in batches, each of which waits this long to fill.
+  // If set, the mount takes directories that no other mount uses. It answers changes there by
+  // itself and commits them in batches, each of which waits this long to fill.
   bool queue_changes = true;
   Duration batch_delay = std::chrono::milliseconds(100);
   // It returns them after this time without a change, so that nobody waits for it if it dies later.
@@ -71,9 +71,6 @@ struct MountOptions {
   bool sync_close = false;  // If set, close(2) waits for the servers.
   bool read_only = false;
   AccessTimeRule access_times = AccessTimeRule::kRelative;
-  // If set, the mount caches attributes, names and data under leases. Otherwise every call asks a
-  // server, and concurrent writes by two mounts become visible when the file is opened.
-  bool leases = true;
   BufferLimits buffers;
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
   // and can be renewed for two more.

@@ -143,7 +143,7 @@ void FileTable::OnMaybeIdle(FileState& file) {
 }
 
 bool FileTable::MayStayOpen(InodeId inode, const FileWriter::IdleState& state) const {
-  return leases_ != nullptr && leases_->MayRead(inode) && state.intent == IntentState::kNone &&
+  return leases_->MayRead(inode) && state.intent == IntentState::kNone &&
          state.unreported_error.ok() && state.attributes.links() > 0;
 }
 
@@ -199,7 +199,7 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
     closed_[inode] = {std::move(state), file.pages()->version(), file.session(),
                       closed_order_.insert(closed_order_.end(), inode)};
     if (closed_.size() > kMaxClosedFiles) ForgetClosed(closed_order_.front());
-  } else if (leases_ != nullptr) {
+  } else {
     leases_->Removed(inode);
   }
   active_.erase(inode);

@@ -17,7 +17,6 @@ namespace cairn::client {
 // Thread-safe. Its lock comes before that of a FileWriter.
 class FileTable {
  public:
-  // `leases` is null if the mount takes none.
   FileTable(const WriteContext& write, const ReadContext& read, Session* session,
             MetadataCache* leases);
 

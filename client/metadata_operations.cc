@@ -144,8 +144,7 @@ Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode) {
 
 FileStatePtr MetadataOperations::FindInUse(InodeId inode) const {
   FileStatePtr file = mount_.files.Find(inode);
-  const bool in_use = file != nullptr && mount_.options.leases && mount_.cache.IsRenewed() &&
-                      file->writer().HasHandles();
+  const bool in_use = file != nullptr && mount_.cache.IsRenewed() && file->writer().HasHandles();
   return in_use ? file : nullptr;
 }
 
@@ -155,15 +154,13 @@ std::optional<DelegatedName> MetadataOperations::FindKnownName(InodeId parent,
     std::optional<v1::Attributes> directory = mount_.cache.FindAttributes(parent);
     if (directory) return DelegatedName{*std::move(directory), *child};
   }
-  Delegation* delegation = mount_.metadata.delegation();
-  return delegation == nullptr ? std::nullopt : delegation->FindName(parent, name);
+  return mount_.metadata.delegation().FindName(parent, name);
 }
 
 void MetadataOperations::NoteIfDirectory(const v1::EntryResponse& entry, InodeId parent,
                                          std::string_view name) const {
-  Delegation* delegation = mount_.metadata.delegation();
-  if (delegation == nullptr || !S_ISDIR(entry.attributes().mode())) return;
-  delegation->NoteDirectory(InodeId(entry.attributes().inode()), parent, name);
+  if (!S_ISDIR(entry.attributes().mode())) return;
+  mount_.metadata.delegation().NoteDirectory(InodeId(entry.attributes().inode()), parent, name);
 }
 
 Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, InodeId parent,
@@ -389,13 +386,12 @@ Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId par
 
 Result<SessionId> MetadataOperations::GuardAgainstLostChanges(const Identity& who, InodeId parent,
                                                               std::string_view name) {
-  Delegation* delegation = mount_.metadata.delegation();
-  if (delegation == nullptr) return SessionId();
-  const SessionId at_risk = delegation->SessionAtRisk();  // A later loss fails the rename itself.
-  if (delegation->losses() == 0) return at_risk;
+  Delegation& delegation = mount_.metadata.delegation();
+  const SessionId at_risk = delegation.SessionAtRisk();  // A later loss fails the rename itself.
+  if (delegation.losses() == 0) return at_risk;
   const Result<v1::EntryResponse> source = FindEntry(who, parent, name);
   if (!source && IsTransient(source.error().code())) return Fail(source.error());
-  if (source) RETURN_IF_ERROR(delegation->CheckLoss(InodeId(source->attributes().inode()), {}));
+  if (source) RETURN_IF_ERROR(delegation.CheckLoss(InodeId(source->attributes().inode()), {}));
   return at_risk;
 }
 
@@ -477,15 +473,13 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
 }
 
 Status MetadataOperations::SyncChanges(InodeId inode, SessionId opened_under) {
-  Delegation* delegation = mount_.metadata.delegation();
-  if (delegation == nullptr) return OkStatus();
-  return delegation->Sync(inode, opened_under, Deadline::After(mount_.options.timeout));
+  return mount_.metadata.delegation().Sync(inode, opened_under,
+                                           Deadline::After(mount_.options.timeout));
 }
 
 Result<FileSystemSpace> MetadataOperations::Space() {
-  if (Delegation* delegation = mount_.metadata.delegation()) {  // The count of inodes needs them.
-    RETURN_IF_ERROR(delegation->Flush(Deadline::After(mount_.options.timeout)));
-  }
+  // The count of inodes needs the queued changes.
+  RETURN_IF_ERROR(mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout)));
   ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS,
                                                                             v1::StatFsRequest()));
   return FileSystemSpace{response.total_bytes(), response.available_bytes(), response.inodes()};

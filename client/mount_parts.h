@@ -13,7 +13,7 @@ struct MountParts {
   const MountOptions& options;
   Session& session;
   MetadataClient& metadata;
-  MetadataCache& cache;  // It stays empty if the mount takes no leases.
+  MetadataCache& cache;
   KernelInvalidator& kernel;
   AccessTimes& access_times;
   const NearFull& near_full;

@@ -116,7 +116,7 @@ Result<uint64_t> RangeOperations::SeekHole(FileWriter& file, uint64_t offset) {
 }
 
 Result<uint64_t> RangeOperations::Seek(FileHandle& handle, uint64_t offset, int whence) {
-  RETURN_IF_ERROR(files_.Refresh(handle.file()));
+  RETURN_IF_ERROR(files_.PrepareRead(handle.file()));
   if (whence == SEEK_DATA) return SeekData(handle.writer(), offset);
   if (whence == SEEK_HOLE) return SeekHole(handle.writer(), offset);
   return Fail(ErrorCode::kInvalidArgument, "lseek from {}", whence);
@@ -172,7 +172,7 @@ Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, Fi
   RETURN_IF_ERROR(mount_.CheckWritable());
   WriteErrors::Cursor errors_before = to.writer().ErrorCursorForNewHandle();
   RETURN_IF_ERROR(to.TakeError());
-  RETURN_IF_ERROR(files_.Refresh(from.handle.file()));
+  RETURN_IF_ERROR(files_.PrepareRead(from.handle.file()));
   const uint64_t size = from.handle.writer().Size();
   if (from.offset >= size) return 0;
   const uint64_t wanted = std::min({from.length, size - from.offset, kMostCopiedAtOnce});

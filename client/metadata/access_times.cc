@@ -99,10 +99,9 @@ bool AccessTimes::CommitOne() {
 }
 
 void AccessTimes::CommitSome() {
-  Delegation* delegation = metadata_.delegation();
   for (int sent = 1; CommitOne() && sent < kAccessTimesPerBatch; ++sent) {
-    if (sent < kAccessTimesPerBusyBatch || delegation == nullptr) continue;
-    if (delegation->SessionAtRisk() != SessionId()) break;
+    if (sent < kAccessTimesPerBusyBatch) continue;
+    if (metadata_.delegation().SessionAtRisk() != SessionId()) break;
   }
   {
     absl::MutexLock lock(&mu_);

@@ -102,9 +102,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
   Result<v1::ListenResponse> response =
       reply.has_value() ? reply->Parse<v1::ListenResponse>() : Fail(reply.error());
   if (!response.has_value()) return OnFailure(sent, response.error());
-  if (Delegation* delegation = session_->delegation()) {
-    delegation->OnListenReply(sent.session, response->may_delegate());
-  }
+  session_->delegation().OnListenReply(sent.session, response->may_delegate());
   DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.
   bool missed = false;
   {
@@ -146,8 +144,8 @@ void EventListener::DispatchEvents(const v1::ListenResponse& response) {
   for (const v1::Recall& recall : response.recalls()) {
     if (!recall.delegation()) {
       handlers_.recalled(recall);
-    } else if (Delegation* delegation = session_->delegation()) {
-      delegation->OnRecall(InodeId(recall.inode()));
+    } else {
+      session_->delegation().OnRecall(InodeId(recall.inode()));
     }
   }
   if (response.locks().empty() || !handlers_.locks_decided) return;

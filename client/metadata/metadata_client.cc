@@ -41,30 +41,27 @@ Result<v1::LockResponse> MetadataClient::Lock(v1::LockRequest& request, SessionI
 }
 
 Result<uint64_t> MetadataClient::AwaitChangesOf(InodeId inode, Deadline deadline) {
-  if (delegation() == nullptr || inode == InodeId()) return 0;
-  return delegation()->AwaitChangesOf(inode, deadline);
+  if (inode == InodeId()) return 0;
+  return delegation().AwaitChangesOf(inode, deadline);
 }
 
 bool MetadataClient::IsOutdated(uint64_t mark, const v1::EntryResponse& entry) {
-  return delegation() != nullptr &&
-         delegation()->IsOutdated(mark, {InodeId(entry.attributes().inode())});
+  return delegation().IsOutdated(mark, {InodeId(entry.attributes().inode())});
 }
 
 bool MetadataClient::IsOutdated(uint64_t mark, const v1::ReadDirectoryResponse& listing) {
-  if (delegation() == nullptr) return false;
   std::vector<InodeId> inodes;
   for (const v1::DirectoryEntry& item : listing.entries()) {
     if (item.has_entry()) inodes.emplace_back(item.inode());
   }
-  return delegation()->IsOutdated(mark, inodes);
+  return delegation().IsOutdated(mark, inodes);
 }
 
 Result<Delegation::Route> MetadataClient::FindRoute(v1::Command command, SessionId bound,
                                                     Deadline deadline) {
-  if (delegation() == nullptr) return Delegation::Route();
-  Result<Delegation::Route> route = delegation()->Change(std::move(command), bound, deadline);
+  Result<Delegation::Route> route = delegation().Change(std::move(command), bound, deadline);
   // The change may be in the queue although the wait for it has failed.
-  if (!route && leases_ != nullptr) leases_->DropEntries();
+  if (!route) leases_->DropEntries();
   return route;
 }
 
@@ -95,7 +92,7 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
     if (answer.reply.has_value()) {
       // The reply to a rename that had run before cannot tell which inode has moved.
       const bool may_lack_inode = repeated && method == v1::METADATA_RENAME;
-      if (may_lack_inode && leases_ != nullptr) leases_->DropEntries();
+      if (may_lack_inode) leases_->DropEntries();
       return std::move(answer.reply);
     }
     Status status = std::move(answer.reply.error());
@@ -106,7 +103,7 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
                     session);
       }
     } else if (status.code() != ErrorCode::kBusy || !backoff.Sleep(deadline)) {
-      if (leases_ != nullptr && (repeated || IsTransient(status.code()))) leases_->DropEntries();
+      if (repeated || IsTransient(status.code())) leases_->DropEntries();
       return Fail(std::move(status));
     }
     // The metaserver does not record a kBusy reply under its number. If an earlier attempt may be

@@ -17,9 +17,8 @@ namespace cairn::client {
 // Every call ends within the timeout. Thread-safe.
 class MetadataClient {
  public:
-  // The client stores the leases that replies grant in `leases`, unless that is null.
-  MetadataClient(LeaderChannel* leader, Session* session, Duration timeout,
-                 MetadataCache* leases = nullptr)
+  // The client stores the leases that replies grant in `leases`.
+  MetadataClient(LeaderChannel* leader, Session* session, Duration timeout, MetadataCache* leases)
       : leader_(leader), session_(session), timeout_(timeout), leases_(leases) {}
 
   template <typename Response, typename Request>
@@ -28,7 +27,7 @@ class MetadataClient {
   }
   template <typename Response, typename Request>
   Result<Response> Query(v1::Method method, const Request& request, Deadline deadline) {
-    const uint64_t asked = Asked();
+    const uint64_t asked = leases_->Ticket();
     Result<Response> response = Answer<Response>(method, request, deadline);
     if (response.has_value()) Learn(asked, *response);
     return response;
@@ -65,15 +64,16 @@ class MetadataClient {
   // Fetches the attributes and the map of a file that is open under `session`.
   Result<v1::EntryResponse> FetchOpenFile(InodeId inode, SessionId session, Deadline deadline);
 
-  // Returns a client with another timeout. That client stores no leases.
-  MetadataClient WithTimeout(Duration timeout) const { return {leader_, session_, timeout}; }
+  // Returns a client with another timeout.
+  MetadataClient WithTimeout(Duration timeout) const {
+    return {leader_, session_, timeout, leases_};
+  }
   Session& session() { return *session_; }
-  MetadataCache* leases() { return leases_; }  // It is null if this mount takes no leases.
-  Delegation* delegation() { return session_->delegation(); }  // So is this.
+  MetadataCache& leases() { return *leases_; }
+  Delegation& delegation() { return session_->delegation(); }
   Duration timeout() const { return timeout_; }
 
  private:
-  uint64_t Asked() const { return leases_ == nullptr ? 0 : leases_->Ticket(); }
   template <typename Request>
   static InodeId InodeNamedBy(const Request& request) {
     if constexpr (requires { request.inode(); }) return InodeId(request.inode());
@@ -89,17 +89,15 @@ class MetadataClient {
   // Answers from the delegation, or from a leader that has the queued changes that matter.
   template <typename Response, typename Request>
   Result<Response> Answer(v1::Method method, const Request& request, Deadline deadline) {
-    if constexpr (requires { delegation()->Answer(request); }) {
-      if (delegation() != nullptr) {
-        if (auto answer = delegation()->Answer(request)) return *std::move(answer);
-      }
+    if constexpr (requires { delegation().Answer(request); }) {
+      if (auto answer = delegation().Answer(request)) return *std::move(answer);
     }
     ASSIGN_OR_RETURN(const uint64_t mark, AwaitChangesOf(InodeNamedBy(request), deadline));
     ASSIGN_OR_RETURN(RawReply reply, Ask(method, request, deadline));
     ASSIGN_OR_RETURN(Response response, reply.Parse<Response>());
     if (!IsOutdated(mark, response)) return response;
     // Only the reply has shown which inodes the names stand for.
-    RETURN_IF_ERROR(delegation()->Flush(deadline));
+    RETURN_IF_ERROR(delegation().Flush(deadline));
     ASSIGN_OR_RETURN(RawReply again, Ask(method, request, deadline));
     return again.Parse<Response>();
   }
@@ -109,10 +107,10 @@ class MetadataClient {
     if constexpr (!kBringsLeases<Response>) {
       return ChangeKeepingId<Response>(method, request, bound);
     } else {
-      const uint64_t asked = Asked();
+      const uint64_t asked = leases_->Ticket();
       const Deadline deadline = Deadline::After(timeout_);
       v1::Command command;
-      if (delegation() != nullptr) PutInto(command, request);
+      PutInto(command, request);
       ASSIGN_OR_RETURN(Delegation::Route route, FindRoute(std::move(command), bound, deadline));
       Response response;
       if (route.reply) {
@@ -137,16 +135,12 @@ class MetadataClient {
       std::is_same_v<Response, v1::EntryResponse> || std::is_same_v<Response, v1::RemovedResponse>;
   template <typename Response>
   void Learn(uint64_t asked, const Response& response) {
-    if constexpr (kBringsLeases<Response>) {
-      if (leases_ != nullptr) leases_->Learn(asked, response);
-    }
+    if constexpr (kBringsLeases<Response>) leases_->Learn(asked, response);
   }
   template <typename Response>
   void LearnOwnChange(uint64_t asked, v1::Method method, const Response& response) {
     if constexpr (std::is_same_v<Response, v1::EntryResponse>) SawTimeOf(response);
-    if constexpr (kBringsLeases<Response>) {
-      if (leases_ != nullptr) leases_->LearnOwnChange(asked, method, response);
-    }
+    if constexpr (kBringsLeases<Response>) leases_->LearnOwnChange(asked, method, response);
   }
   // Advances the file clock, so that later writes get a later time than this change.
   void SawTimeOf(const v1::EntryResponse& changed);

@@ -22,8 +22,9 @@ constexpr Duration kCloseDelay = std::chrono::milliseconds(50);
 constexpr Duration kSessionRequestTimeout = std::chrono::seconds(2);
 }  // namespace
 
-Session::Session(LeaderChannel* leader, SessionOptions options)
-    : leader_(leader), options_(std::move(options)) {
+Session::Session(LeaderChannel* leader, MetadataCache* leases, Delegation* delegation,
+                 SessionOptions options)
+    : leader_(leader), leases_(leases), delegation_(delegation), options_(std::move(options)) {
   leader_->OnTrouble([this] { CheckSoon(); });
 }
 
@@ -123,18 +124,16 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_client_id(options_.client_id);
   request.set_host(Printable(options_.host));
   request.set_mount_point(Printable(options_.mount_point));
-  request.set_leases(options_.leases != nullptr);
+  request.set_leases(true);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
-  if (options_.leases != nullptr) {
-    options_.leases->DropReadLeases();
-    KernelInvalidator* kernel = options_.leases->kernel();
-    if (kernel != nullptr && !kernel->AwaitNamesExpired(InodeId(), deadline)) {
-      return Status(ErrorCode::kDeadlineExceeded, "the kernel still caches names");
-    }
+  leases_->DropReadLeases();
+  KernelInvalidator* kernel = leases_->kernel();
+  if (kernel != nullptr && !kernel->AwaitNamesExpired(InodeId(), deadline)) {
+    return Status(ErrorCode::kDeadlineExceeded, "the kernel still caches names");
   }
   if (Current() != SessionId{}) {
     // The leader releases unlinked files that are not in this list, so their changes go first.
-    if (options_.delegation != nullptr) RETURN_IF_ERROR(options_.delegation->Return(deadline));
+    RETURN_IF_ERROR(delegation_->Return(deadline));
     for (InodeId inode : opens_.Held()) request.add_open_inodes(inode.value);
   }
   ASSIGN_OR_RETURN(
@@ -168,8 +167,8 @@ void Session::Lost(SessionId session) {
     current_ = SessionId{};
     check_soon_ = true;
   }
-  if (options_.leases != nullptr) options_.leases->DropAllLeases();
-  if (options_.delegation != nullptr) options_.delegation->OnSessionLost();
+  leases_->DropAllLeases();
+  delegation_->OnSessionLost();
   LOG_WARN("session lost, files open under it answer EIO until closed session={}", session);
 }
 
@@ -270,9 +269,7 @@ bool Session::SendCloses(SessionId session) {
   for (const InodeId inode : extended) request.add_extended(inode.value);
   const Status closed = DeliverCloses(std::move(request));
   // Even a failed request may have ended some intents.
-  if (options_.leases != nullptr) {
-    for (const InodeId ended : extended) options_.leases->Downgrade(ended, v1::LEASE_READ);
-  }
+  for (const InodeId ended : extended) leases_->Downgrade(ended, v1::LEASE_READ);
   opens_.FinishClose(closed.ok());
   if (closed.code() == ErrorCode::kUnknownSession) Lost(session);
   return closed.ok();
@@ -280,11 +277,8 @@ bool Session::SendCloses(SessionId session) {
 
 Status Session::DeliverCloses(v1::CloseRequest request) {
   const Deadline deadline = Deadline::After(kSessionRequestTimeout);
-  Delegation::DirectRequest direct;
-  if (options_.delegation != nullptr) {
-    ASSIGN_OR_RETURN(direct, options_.delegation->Close(request, deadline));
-    if (request.inodes().empty()) return OkStatus();
-  }
+  ASSIGN_OR_RETURN(const Delegation::DirectRequest direct, delegation_->Close(request, deadline));
+  if (request.inodes().empty()) return OkStatus();
   std::optional<HeldNumber> number;
   if (request.extended_size() > 0) {
     request.mutable_end_id()->set_session(request.session());

@@ -30,8 +30,6 @@ struct SessionOptions {
   std::string mount_point;
   Duration renew_interval = timing::kSessionLife / 3;
   NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
-  MetadataCache* leases = nullptr;            // It is null if this mount takes no leases.
-  Delegation* delegation = nullptr;           // It is null if this mount takes none.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
@@ -41,7 +39,8 @@ struct SessionOptions {
 // kIoError, and new work gets a new session (rule L1). Thread-safe.
 class Session {
  public:
-  Session(LeaderChannel* leader, SessionOptions options);
+  Session(LeaderChannel* leader, MetadataCache* leases, Delegation* delegation,
+          SessionOptions options);
   ~Session();  // Stops the thread but does not close the session at the metaserver.
 
   // Opens the first session and starts the background thread.
@@ -60,7 +59,7 @@ class Session {
 
   // Releases a hold on the inode. The Close is sent later, in a batch.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
-  Delegation* delegation() const { return options_.delegation; }
+  Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
   RequestNumbers& numbers() { return numbers_; }
   // This clock stamps writes and reads. It follows the metaserver's clock, which stamps everything
@@ -87,6 +86,8 @@ class Session {
   Status DeliverCloses(v1::CloseRequest request);
 
   LeaderChannel* const leader_;
+  MetadataCache* const leases_;
+  Delegation* const delegation_;
   const SessionOptions options_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
   OpenRegistry opens_;

@@ -105,7 +105,7 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
     context_.budget->Release(charge + before - buffer.charge());
     ArmTimer();
   }
-  if (first && context_.metadata->leases() != nullptr) context_.kernel->OnFirstWrite(id());
+  if (first) context_.kernel->OnFirstWrite(id());
   if (offset != assumed) owner_.OnAppendMoved();
   return OkStatus();
 }
@@ -145,17 +145,13 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
 
 // This runs under the lock, so a recall that has downgraded the lease sees every admitted write.
 Status FileWriter::CheckLease() const {
-  const MetadataCache* leases = context_.metadata->leases();
-  if (leases == nullptr ||
-      (leases->MayWrite(id(), contents_.attributes().version()) && !intent_.ending())) {
-    return OkStatus();
-  }
+  const bool leased = context_.metadata->leases().MayWrite(id(), contents_.attributes().version());
+  if (leased && !intent_.ending()) return OkStatus();
   return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id());
 }
 
 Status FileWriter::AcquireLease(bool for_writeback) {
   const Deadline deadline = Deadline::After(context_.timeout);
-  const MetadataCache* leases = context_.metadata->leases();
   // A dirty page was written already, so it must not queue behind mounts that wait for the lease
   // (rule L4). A request that names chunks, even none, does not queue.
   std::optional<v1::ChunkRun> chunks;
@@ -175,7 +171,7 @@ Status FileWriter::AcquireLease(bool for_writeback) {
     intent_.Begin();
     if (for_writeback && accepts_writeback_) return OkStatus();
     // The lease may be recalled already, and a new leader grants none at first.
-    if (leases != nullptr && leases->MayWrite(id())) return OkStatus();
+    if (context_.metadata->leases().MayWrite(id())) return OkStatus();
   } while (backoff.Sleep(deadline));
   return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is written by others", id());
 }
@@ -306,8 +302,7 @@ void FileWriter::BeginReserve(const v1::ChunkRun& chunks) {
   v1::ExtendRequest request;
   request.set_inode(id().value);
   *request.mutable_chunks() = chunks;
-  Delegation* delegation = context_.metadata->delegation();
-  if (delegation == nullptr || !delegation->QueueExtend(request, session(), done)) {
+  if (!context_.metadata->delegation().QueueExtend(request, session(), done)) {
     return context_.pool->Submit([self = Shared(), chunks] { self->Reserve(chunks); });
   }
   absl::MutexLock lock(&mu_);
@@ -315,8 +310,7 @@ void FileWriter::BeginReserve(const v1::ChunkRun& chunks) {
 }
 
 void FileWriter::HurryReservation() const {
-  Delegation* delegation = context_.metadata->delegation();
-  if (delegation != nullptr && intent_.has_waiting()) delegation->Hurry();
+  if (intent_.has_waiting()) context_.metadata->delegation().Hurry();
 }
 
 void FileWriter::Reserve(const v1::ChunkRun& chunks) {
@@ -430,8 +424,7 @@ void FileWriter::MaybeCommit() {
   v1::CommitWriteRequest begun = BeginCommit();
   lock.Release();
   // The contents of a small file thus enter the queue before its close(2) returns (rule L11).
-  const Delegation* delegation = context_.metadata->delegation();
-  if (!promotes && delegation != nullptr && delegation->AnswersAtOnce(id())) {
+  if (!promotes && context_.metadata->delegation().AnswersAtOnce(id())) {
     return Commit(std::move(begun));
   }
   context_.pool->Submit([self = Shared(), promotes, request = std::move(begun)]() mutable {
@@ -537,8 +530,7 @@ void FileWriter::RetryCommit() {
 }
 
 void FileWriter::ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const {
-  MetadataCache* leases = context_.metadata->leases();
-  if (request.last() && leases != nullptr) leases->Downgrade(id(), v1::LEASE_READ);
+  if (request.last()) context_.metadata->leases().Downgrade(id(), v1::LEASE_READ);
 }
 
 // ---- Waiting and syncing ----
@@ -598,7 +590,7 @@ Status FileWriter::AwaitCommitted(uint64_t write) {
 
 // Without the write lease no recall would bring the commit about before another mount looks.
 bool FileWriter::SyncNeedsCommit(SyncScope scope) const {
-  if (context_.metadata->leases() == nullptr || !CheckLease().ok()) return true;
+  if (!CheckLease().ok()) return true;
   if (!contents_.OnlyOverwrites() || direct_write_ != kNoWrite || !commit_error_.ok()) return true;
   if (scope == SyncScope::kData) return false;
   return !IsOnlySlightlyOlder(FromTime(contents_.attributes().modify_time()), modify_time_);

@@ -1,8 +1,7 @@
 cairn_library(cairn_fake_cluster
   SOURCES ../support/fake_chunks.cc ../support/fake_cluster.cc ../support/fake_faults.cc
-          ../support/fake_locks.cc ../support/fake_metadata.cc ../support/fake_metadata_commits.cc ../support/fake_metadata_handlers.cc
-          ../support/fake_metaservers.cc ../../metaserver/sessions/notices.cc
-  DEPS cairn_namespace_operations cairn_client cairn_rpc cairn_common cairn_proto)
+          ../support/fake_metaservers.cc ../support/scripted_metadata.cc
+  DEPS cairn_client cairn_metadata)
 # local_read/local_reads_test.cc needs a chunkserver, so tests/chunkserver/local builds it.
 cairn_test(cairn_client_test
   SOURCES file_operations_test.cc file_system_test.cc metadata_operations_test.cc range_operations_test.cc

@@ -7,7 +7,7 @@ namespace {
 class FileOperationsTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  FileOperationsTest() { cluster_.metadata().KeepNothingInInodes(); }
+  FileOperationsTest() { KeepNothingInInodes(); }
   // A file whose bytes were lost after its last handle was closed.
   void LoseAFile(const std::string& name) {
     Status full(ErrorCode::kNoSpace, "scripted");
@@ -102,6 +102,8 @@ TEST_F(FileOperationsTest, RenameFailsWhenItCannotLearnWhatItReplaces) {
   Mount(options);
   OpenFilePtr target = Create("target");
   OpenFilePtr source = Create("source");
+  ASSERT_TRUE(cluster_.metadata().Recall(kRootInode, v1::LEASE_NONE));  // It forgets the names.
+  cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, /*hold=*/true});
   ASSERT_TRUE(Write(source, 0, "data").ok());
   cluster_.script().Add(
       {v1::METADATA_LOOKUP, Status(ErrorCode::kUnavailable, "scripted"), false, false, 0});

@@ -38,7 +38,7 @@ class MountedFileSystemTest : public MountTest {
     if (choice < 4) return WriteAt(one, offset, length, seed);
     if (choice < 5) return WriteAt(one, one.bytes.size() % kLargest, length % 5000 + 1, seed);
     if (choice < 8) return ReadAt(one, offset, length);
-    if (choice < 9) return Truncate(one, random() % (one.bytes.size() + 10'000));
+    if (choice < 9) return Resize(one, random() % (one.bytes.size() + 10'000));
     if (choice < 10) return Reopen(one);
     if (choice < 11) return CheckSize(one);
     ASSERT_TRUE(mount_->Fsync(one.file).ok());
@@ -54,7 +54,7 @@ class MountedFileSystemTest : public MountTest {
         offset < one.bytes.size() ? one.bytes.substr(offset, length) : std::string();
     ASSERT_TRUE(Read(one.file, offset, length) == expected) << offset << "+" << length;
   }
-  void Truncate(Modelled& one, size_t size) {
+  void Resize(Modelled& one, size_t size) {
     AttributeChanges change;
     change.size = size;
     ASSERT_TRUE(mount_->SetAttributesOf(who_, one.inode, change).has_value());
@@ -100,6 +100,23 @@ TEST_F(MountedFileSystemTest, HoldsWhatWasWrittenWhateverTheOrder) {
   CheckAll(files);
 }
 
+TEST_F(MountedFileSystemTest, HoldsWhatWasWrittenWhileChangesAreQueued) {
+  MountOptions options = cluster_.Options();
+  options.buffers.queue_changes = true;
+  Mount(options);
+  unsigned seed = Seed();
+  SCOPED_TRACE("CAIRN_SEED=" + std::to_string(seed));
+  ASSERT_TRUE(Within(std::chrono::seconds(20), [&, made = 0]() mutable {
+    Close(Create("first" + std::to_string(++made)));
+    return cluster_.script().Count(v1::METADATA_COMMIT_CHANGES) > 0;
+  }));
+  std::vector<Modelled> files(1);
+  files[0].file = Create("a");
+  files[0].inode = inode_;
+  Work(files[0], seed, 200);
+  CheckAll(files);
+}
+
 TEST_F(MountedFileSystemTest, HoldsWhatSeveralThreadsWroteWhilePrimariesMove) {
   unsigned seed = Seed();
   SCOPED_TRACE("CAIRN_SEED=" + std::to_string(seed));
@@ -120,9 +137,8 @@ TEST_F(MountedFileSystemTest, HoldsWhatSeveralThreadsWroteWhilePrimariesMove) {
   std::mt19937 random(seed);
   while (working > 0) {
     uint64_t writes = cluster_.script().Count(v1::CHUNK_WRITE);
-    Within(std::chrono::seconds(1), [&] {
-      return working == 0 || cluster_.script().Count(v1::CHUNK_WRITE) > writes + 30;
-    });
+    Within(std::chrono::seconds(1),
+           [&] { return working == 0 || cluster_.script().Count(v1::CHUNK_WRITE) > writes + 30; });
     Status lost(ErrorCode::kUnavailable, "lost");
     if (random() % 2 == 0) cluster_.MoveGroups();
     cluster_.script().Add({v1::CHUNK_WRITE, lost, random() % 2 == 0});

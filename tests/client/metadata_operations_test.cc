@@ -20,8 +20,8 @@ TEST_F(NamespaceTest, RefusesImpossibleNamesWithoutAsking) {
   cluster_.script().ForgetEvents();
   ExpectCode(mount_->Lookup(who_, kRootInode, std::string(256, 'n')).error(),
              ErrorCode::kNameTooLong);
-  for (std::string name : {std::string(""), std::string("."), std::string(".."),
-                           std::string("a/b"), std::string("a\0b", 3)}) {
+  for (std::string name : {std::string(""), std::string("."), std::string(".."), std::string("a/b"),
+                           std::string("a\0b", 3)}) {
     ExpectCode(mount_->MakeDirectory(who_, kRootInode, name, 0755).error(),
                ErrorCode::kInvalidArgument);
   }
@@ -97,10 +97,10 @@ TEST_F(NamespaceTest, AnExplicitTimeOutlivesTheCommitOfEarlierWrites) {
   EXPECT_EQ(changed->attributes.st_size, 4);
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(SizeAtServer(), 4u);
-  EXPECT_EQ(cluster_.metadata().Inode(inode_.value).attributes().modify_time().seconds(), 1234);
+  EXPECT_EQ(cluster_.metadata().Inode(inode_).attributes().modify_time().seconds(), 1234);
   ASSERT_TRUE(Write(file, 4, "more").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  EXPECT_GT(cluster_.metadata().Inode(inode_.value).attributes().modify_time().seconds(), 1234);
+  EXPECT_GT(cluster_.metadata().Inode(inode_).attributes().modify_time().seconds(), 1234);
   Close(file);
 }
 
@@ -111,7 +111,7 @@ TEST_F(NamespaceTest, SetuidOutlivesTheCommitOfEarlierWrites) {
   change.mode = S_ISUID | 0755;
   ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  EXPECT_NE(cluster_.metadata().Inode(inode_.value).attributes().mode() & S_ISUID, 0u);
+  EXPECT_NE(cluster_.metadata().Inode(inode_).attributes().mode() & S_ISUID, 0u);
   Close(file);
 }
 
@@ -125,23 +125,23 @@ TEST_F(NamespaceTest, AWriteByAUserTakesTheSetIdBitsAwayBeforeItReturnsAndRootsD
     if (uid == 0) {
       ASSERT_TRUE(mount_->Fsync(file).ok());
     }
-    uint32_t mode = cluster_.metadata().Inode(inode_.value).attributes().mode();
+    uint32_t mode = cluster_.metadata().Inode(inode_).attributes().mode();
     EXPECT_EQ((mode & S_ISUID) != 0, uid == 0);
     Close(file);
   }
 }
 
 TEST_F(NamespaceTest, RenameOverAFilePublishesTheNewDataFirst) {
-  cluster_.metadata().KeepNothingInInodes();
+  KeepNothingInInodes();
   Close(Create("target"));
   OpenFilePtr file = Create("source");
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "source", kRootInode, "target", 0).ok());
   std::vector<v1::Method> order;
-  for (const Event& event : cluster_.script().events()) {
-    bool tells = event.method == v1::CHUNK_WRITE || event.method == v1::METADATA_COMMIT_WRITE ||
-                 event.method == v1::METADATA_RENAME;
-    if (tells) order.push_back(event.method);
+  for (const v1::Method method : cluster_.script().events()) {
+    bool tells = method == v1::CHUNK_WRITE || method == v1::METADATA_COMMIT_WRITE ||
+                 method == v1::METADATA_RENAME;
+    if (tells) order.push_back(method);
   }
   EXPECT_THAT(order, ::testing::ElementsAre(v1::CHUNK_WRITE, v1::METADATA_COMMIT_WRITE,
                                             v1::METADATA_RENAME));
@@ -165,7 +165,7 @@ TEST_F(NamespaceTest, KernelPagesStayRightUntilSomebodyElseChangesTheFile) {
   MountedFileSystem::Opened again = Open(inode_);
   EXPECT_TRUE(again.entry.keep_cache);
   Close(again.file);
-  cluster_.metadata().TruncateByOther(inode_.value, 2);
+  cluster_.metadata().TruncateByOther(inode_, 2);
   again = Open(inode_);
   EXPECT_FALSE(again.entry.keep_cache);
   EXPECT_EQ(Read(again.file, 0, 10), "da");

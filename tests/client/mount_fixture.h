@@ -13,6 +13,7 @@
 #include "absl/time/clock.h"
 #include "client/file_system.h"
 #include "client/open_file.h"
+#include "tests/common/require.h"
 #include "tests/support/fake_cluster.h"
 
 namespace cairn::testing {
@@ -23,6 +24,8 @@ inline constexpr Duration kShortTimeout = std::chrono::seconds(2);
 
 class MountTest : public ::testing::Test {
  protected:
+  explicit MountTest(const FakeClusterOptions& options = {}) : cluster_(options) {}
+
   void SetUp() override { Mount(cluster_.Options()); }
   void TearDown() override {
     cluster_.script().Clear();
@@ -32,16 +35,39 @@ class MountTest : public ::testing::Test {
 
   void Mount(MountOptions options) {
     mount_.reset();
-    auto mount = MountedFileSystem::Mount(std::move(options));
-    ASSERT_TRUE(mount.has_value()) << mount.error().ToString();
-    mount_ = std::move(*mount);
+    mount_ = ValueOf(MountedFileSystem::Mount(std::move(options)));
+    AwaitLeases(*mount_);
   }
+  std::unique_ptr<MountedFileSystem> MountAnother() {
+    auto mount = ValueOf(MountedFileSystem::Mount(cluster_.Options()));
+    AwaitLeases(*mount);
+    return mount;
+  }
+  // Leases count once the metaserver has renewed them, and a second stat then asks nobody.
+  void AwaitLeases(MountedFileSystem& mount) {
+    CAIRN_REQUIRE(Within(std::chrono::seconds(30), [&] {
+      const uint64_t asked = cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES);
+      return mount.GetAttributes(kRootInode).has_value() &&
+             cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES) == asked;
+    }));
+  }
+  // From now on Create also cuts its file, after which even a few bytes go into a chunk.
+  void KeepNothingInInodes(bool keep_nothing = true) { cuts_new_files_ = keep_nothing; }
   OpenFilePtr Create(const std::string& name, int flags = O_RDWR) {
     auto opened = mount_->Create(who_, kRootInode, name, 0644, flags);
     EXPECT_TRUE(opened.has_value()) << opened.error().ToString();
     if (!opened.has_value()) return nullptr;
     inode_ = InodeId(opened->entry.attributes.st_ino);
+    if (cuts_new_files_) {
+      Truncate(1);
+      Truncate(0);
+    }
     return opened->file;
+  }
+  void Truncate(uint64_t size) {
+    AttributeChanges change;
+    change.size = size;
+    RequireOk(mount_->SetAttributesOf(who_, inode_, change));
   }
   MountedFileSystem::Opened Open(InodeId inode, int flags = O_RDWR) {
     auto opened = mount_->Open(who_, inode, flags);
@@ -69,7 +95,16 @@ class MountTest : public ::testing::Test {
     EXPECT_TRUE(mount_->Flush(file).ok());
     mount_->Release(std::move(file));
   }
-  uint64_t SizeAtServer() { return cluster_.metadata().Inode(inode_.value).attributes().size(); }
+  // The metaserver's count of requests would not tell whether the mount has taken the reply.
+  void AwaitCommitted() { RequireOk(mount_->FlushAll(Deadline::After(std::chrono::seconds(20)))); }
+  // A file without handles stays open at the metaserver as long as the mount has its lease.
+  void CloseAtServer() {
+    AwaitCommitted();
+    CAIRN_REQUIRE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+    CAIRN_REQUIRE(
+        Within(std::chrono::seconds(20), [&] { return !cluster_.metadata().IsOpen(inode_); }));
+  }
+  uint64_t SizeAtServer() { return cluster_.metadata().Inode(inode_).attributes().size(); }
   static bool Within(std::chrono::milliseconds patience, const std::function<bool()>& condition) {
     Deadline deadline = Deadline::After(patience);
     while (!condition()) {
@@ -86,6 +121,9 @@ class MountTest : public ::testing::Test {
   FakeCluster cluster_;
   std::unique_ptr<MountedFileSystem> mount_;
   InodeId inode_;  // of the file created last
+
+ private:
+  bool cuts_new_files_ = false;
 };
 
 // Distinct bytes wherever one looks.

@@ -128,7 +128,7 @@ TEST_F(RangeOperationsTest, ACopyWhoseFirstFrameFailsCommitsWhatTheOthersChanged
   OpenFilePtr target = Create("target");
   ASSERT_TRUE(Write(target, 0, Pattern(size_t{65} * kBlockSize, 2)).ok());
   ASSERT_TRUE(mount_->Fsync(target).ok());
-  const uint64_t before = cluster_.metadata().Inode(inode_.value).attributes().version();
+  const uint64_t before = cluster_.metadata().Inode(inode_).attributes().version();
 
   cluster_.script().ForgetEvents();
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "bad disk"), false, true});
@@ -137,7 +137,7 @@ TEST_F(RangeOperationsTest, ACopyWhoseFirstFrameFailsCommitsWhatTheOthersChanged
   EXPECT_TRUE(cluster_.script().AwaitCount(v1::CHUNK_WRITE, 2));
   cluster_.script().LetGo();
   copier.join();
-  EXPECT_GT(cluster_.metadata().Inode(inode_.value).attributes().version(), before);
+  EXPECT_GT(cluster_.metadata().Inode(inode_).attributes().version(), before);
   Close(source);
   Close(target);
 }

@@ -37,11 +37,8 @@ TEST_F(XattrOperationsTest, ACapabilityIsSetAfterWhatWasWrittenBefore) {
   OpenFilePtr file = Create("a");
   EXPECT_TRUE(Write(file, 0, "program").ok());
   EXPECT_TRUE(mount_->SetXattr(who_, inode_, kCapabilityName, "net_raw", 0).ok());
-  const std::vector<Event> events = cluster_.script().events();
-  const auto place = [&](v1::Method method) {
-    return std::find_if(events.begin(), events.end(),
-                        [&](const Event& event) { return event.method == method; });
-  };
+  const std::vector<v1::Method> events = cluster_.script().events();
+  const auto place = [&](v1::Method method) { return std::ranges::find(events, method); };
   EXPECT_LT(place(v1::METADATA_COMMIT_WRITE), place(v1::METADATA_SET_XATTR));
 }
 

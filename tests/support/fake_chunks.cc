@@ -12,19 +12,6 @@ namespace cairn::testing {
 
 namespace {
 
-uint64_t ReadInode(const v1::ReadChunkRequest& request) {
-  return request.chunk().inode();
-}
-uint64_t WriteInode(const v1::WriteChunkRequest& request) {
-  return request.chunk().inode();
-}
-uint64_t MapInode(const v1::MapChunkRequest& request) {
-  return request.chunk().inode();
-}
-uint64_t SyncInode(const v1::SyncChunksRequest& request) {
-  return request.chunks_size() == 0 ? 0 : request.chunks(0).inode();
-}
-
 // Written down here once more, so that the client's own cutting is checked against another.
 std::vector<uint32_t> Crcs(std::span<const std::byte> data, size_t offset) {
   std::vector<uint32_t> crcs;
@@ -40,22 +27,22 @@ std::vector<uint32_t> Crcs(std::span<const std::byte> data, size_t offset) {
 
 void FakeChunks::Register(Dispatcher& dispatcher, uint32_t server) {
   ServeScripted<v1::ReadChunkRequest, v1::ReadChunkResponse>(
-      dispatcher, script_, v1::CHUNK_READ, &ReadInode,
+      dispatcher, script_, v1::CHUNK_READ,
       [this, server](const v1::ReadChunkRequest& request, const Payload&, Payload& answer) {
         return Read(request, server, answer);
       });
   ServeScripted<v1::WriteChunkRequest, v1::WriteChunkResponse>(
-      dispatcher, script_, v1::CHUNK_WRITE, &WriteInode,
+      dispatcher, script_, v1::CHUNK_WRITE,
       [this, server](const v1::WriteChunkRequest& request, const Payload& data, Payload&) {
         return Write(request, server, data);
       });
   ServeScripted<v1::MapChunkRequest, v1::MapChunkResponse>(
-      dispatcher, script_, v1::CHUNK_MAP, &MapInode,
+      dispatcher, script_, v1::CHUNK_MAP,
       [this, server](const v1::MapChunkRequest& request, const Payload&, Payload&) {
         return Map(request, server);
       });
   ServeScripted<v1::SyncChunksRequest, v1::SyncChunksResponse>(
-      dispatcher, script_, v1::CHUNK_SYNC, &SyncInode,
+      dispatcher, script_, v1::CHUNK_SYNC,
       [this, server](const v1::SyncChunksRequest& request, const Payload&, Payload&) {
         return Sync(request, server);
       });
@@ -91,9 +78,9 @@ Status FakeChunks::CheckToken(const v1::ChunkAddress& address, const std::string
   if (fenced_.contains(address.session())) {
     return Status::Error(ErrorCode::kFenced, "session {}", address.session());
   }
-  v1::TokenClaims claims;
-  const bool good = !token.empty() && claims.ParseFromString(token) &&
-                    claims.key() >= oldest_key_ && claims.session() == address.session() &&
+  const std::optional<UncheckedToken> parsed = UncheckedToken::Parse(token);
+  const v1::TokenClaims claims = parsed ? parsed->claims() : v1::TokenClaims();
+  const bool good = claims.key() >= oldest_key_ && claims.session() == address.session() &&
                     claims.inode() == address.inode() && (claims.rights() & rights) != 0 &&
                     (rights != kTokenWrite || claims.generation() >= address.generation());
   return good ? OkStatus() : Status::Error(ErrorCode::kTokenRefused, "inode {}", address.inode());

@@ -20,12 +20,14 @@ std::string MakeDirectory() {
 }
 }  // namespace
 
-FakeCluster::FakeCluster(uint32_t chunk_size, uint32_t servers, uint32_t metaservers)
-    : servers_(servers),
+FakeCluster::FakeCluster(const FakeClusterOptions& options)
+    : servers_(options.chunkservers),
       directory_(MakeDirectory()),
-      metadata_(chunk_size, &script_),
-      metaservers_(directory_, metaservers, [this](Dispatcher& all) { metadata_.Register(all); }),
+      metadata_(&script_, options.clock_offset),
+      metaservers_(directory_, options.metaservers,
+                   [this](Dispatcher& all) { metadata_.Register(all); }),
       chunks_(&script_) {
+  if (options.has_token_key) metadata_.RotateTokenKey();
   for (uint32_t server = 1; server <= servers_; ++server) {
     auto dispatcher = std::make_unique<Dispatcher>();
     chunks_.Register(*dispatcher, server);
@@ -46,7 +48,7 @@ MountOptions FakeCluster::Options() const {
   MountOptions options;
   options.metaservers = metaservers_.Sockets();
   options.timeout = std::chrono::seconds(20);
-  options.leases = false;  // whoever counts requests counts all of them
+  options.buffers.queue_changes = false;
   return options;
 }
 
@@ -60,7 +62,7 @@ std::unique_ptr<FrameServer> FakeCluster::Listen(uint32_t server,
   options.unix_path = SocketOf(server);
   options.hello.set_min_version(1);
   options.hello.set_max_version(1);
-  options.hello.set_cluster_id("fake");
+  options.hello.set_cluster_id("test");
   options.hello.set_server(server);
   options.hello.set_role(v1::ROLE_CHUNKSERVER);
   auto listening = FrameServer::Start(options, dispatcher);

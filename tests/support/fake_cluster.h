@@ -1,5 +1,6 @@
 // A cluster in one process: metaservers and chunkservers on UNIX sockets in a directory of its own,
-// with answers that a test can script.
+// with answers that a test can script. The chunkservers and the election are fakes. The Metadata
+// service is the real one.
 #pragma once
 
 #include <cstdint>
@@ -11,22 +12,30 @@
 #include "rpc/server.h"
 #include "tests/support/fake_chunks.h"
 #include "tests/support/fake_faults.h"
-#include "tests/support/fake_metadata.h"
 #include "tests/support/fake_metaservers.h"
+#include "tests/support/scripted_metadata.h"
 
 namespace cairn::testing {
 
+struct FakeClusterOptions {
+  uint32_t chunkservers = 3;
+  uint32_t metaservers = 1;
+  bool has_token_key = true;
+  std::chrono::seconds clock_offset{0};  // The metaservers' clock is so far ahead of the mounts'.
+};
+
+// Its chunks have kMinChunkSize bytes.
 // Confined to the test's thread; the parts are thread-safe.
 class FakeCluster {
  public:
-  explicit FakeCluster(uint32_t chunk_size = kMinChunkSize, uint32_t servers = 3,
-                       uint32_t metaservers = 1);
+  explicit FakeCluster(const FakeClusterOptions& options = {});
   ~FakeCluster();
 
-  // Options of a mount of this cluster.
+  // Options of a mount of this cluster. It queues no changes, so each is a call of its own that the
+  // script can count and disturb, as in a directory that other mounts use too.
   MountOptions Options() const;
   FaultScript& script() { return script_; }
-  FakeMetadata& metadata() { return metadata_; }
+  ScriptedMetadata& metadata() { return metadata_; }
   FakeMetaservers& metaservers() { return metaservers_; }
   FakeChunks& chunks() { return chunks_; }
 
@@ -47,7 +56,7 @@ class FakeCluster {
   const uint32_t servers_;
   const std::string directory_;
   FaultScript script_;
-  FakeMetadata metadata_;
+  ScriptedMetadata metadata_;
   FakeMetaservers metaservers_;
   FakeChunks chunks_;
   uint64_t map_version_ = 0;

@@ -50,19 +50,20 @@ size_t FaultScript::held() const {
   return held_.size();
 }
 
-void FaultScript::Saw(v1::Method method, uint64_t inode, bool ok) {
+void FaultScript::Saw(v1::Method method) {
   absl::MutexLock lock(&mu_);
-  events_.push_back({method, inode, ok});
+  events_.push_back(method);
 }
 
-std::vector<Event> FaultScript::events() const {
+std::vector<v1::Method> FaultScript::events() const {
   absl::MutexLock lock(&mu_);
-  return events_;
+  std::vector<v1::Method> events = events_;
+  std::erase(events, v1::METADATA_RENEW_SESSION);
+  return events;
 }
 
 uint64_t FaultScript::CountLocked(v1::Method method) const {
-  return static_cast<uint64_t>(std::count_if(
-      events_.begin(), events_.end(), [&](const Event& event) { return event.method == method; }));
+  return static_cast<uint64_t>(std::count(events_.begin(), events_.end(), method));
 }
 
 uint64_t FaultScript::Count(v1::Method method) const {

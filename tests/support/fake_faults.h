@@ -22,12 +22,6 @@ struct Fault {
   uint32_t times = 1;      // 0: for ever
 };
 
-struct Event {
-  v1::Method method = v1::METHOD_NONE;
-  uint64_t inode = 0;
-  bool answered_ok = false;
-};
-
 // Thread-safe.
 class FaultScript {
  public:
@@ -39,8 +33,9 @@ class FaultScript {
   void LetGo();
   size_t held() const;
 
-  void Saw(v1::Method method, uint64_t inode, bool ok);
-  std::vector<Event> events() const;
+  void Saw(v1::Method method);
+  // Returns the calls in their order, without the renewals of sessions, which come by the clock.
+  std::vector<v1::Method> events() const;
   uint64_t Count(v1::Method method) const;
   // Waits until `method` was handled that often, or its answers are held. False: not within 20 s.
   bool AwaitCount(v1::Method method, uint64_t count) const;
@@ -53,7 +48,7 @@ class FaultScript {
   mutable absl::Mutex mu_;
   std::vector<Fault> faults_ ABSL_GUARDED_BY(mu_);
   std::vector<std::function<void()>> held_ ABSL_GUARDED_BY(mu_);
-  std::vector<Event> events_ ABSL_GUARDED_BY(mu_);
+  std::vector<v1::Method> events_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::testing

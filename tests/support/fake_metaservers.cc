@@ -74,7 +74,7 @@ void FakeMetaservers::Start(uint32_t server) {
   options.listen.host = "127.0.0.1";
   options.hello.set_min_version(1);
   options.hello.set_max_version(1);
-  options.hello.set_cluster_id("fake");
+  options.hello.set_cluster_id("test");
   options.hello.set_server(server);
   options.hello.set_role(v1::ROLE_METASERVER);
   auto listening = FrameServer::Start(options, *doors_.at(server));

@@ -1,6 +1,7 @@
 // The real Metadata service on a store and a log in memory.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -14,7 +15,7 @@ namespace cairn::testing {
 class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
  public:
   MemoryMetaserver(std::vector<LogEntry>& entries, const Clock& clock, Term term,
-                   std::unique_ptr<DiskReserve> reserve = nullptr)
+                   std::unique_ptr<DiskReserve> reserve = nullptr, uint32_t chunk_size = 0)
       : state_(Open(entries, clock, std::move(reserve))),
         sessions_(clock),
         admission_(*state_),
@@ -30,6 +31,7 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
     v1::Command command;
     command.mutable_found_cluster()->set_cluster_id("test");
     command.mutable_found_cluster()->set_copies(1);
+    command.mutable_found_cluster()->set_chunk_size(chunk_size);
     command.mutable_found_cluster()->set_cluster_version(2);
     CAIRN_CHECK(state_->ProposeAndWait(command).value().code() == 0);
   }
@@ -49,7 +51,9 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
   MemoryLog& log() { return *log_; }
   MetadataService& service() { return service_; }
   ReplicatedState& state() { return *state_; }
-  const LeaseTable& leases() const { return leases_; }
+  LeaseTable& leases() { return leases_; }
+  const SessionTable& sessions() const { return sessions_; }
+  void set_near_full(bool near_full) { near_full_ = near_full; }
 
  private:
   std::unique_ptr<ReplicatedState> Open(std::vector<LogEntry>& entries, const Clock& clock,
@@ -63,9 +67,10 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
     return OpenReplicatedState(MakeMemoryHome(), open_log, clock, std::move(reserve)).value();
   }
   Result<Space> CurrentSpace() const override { return Space{1u << 30, 1u << 30}; }
-  bool NearFull() const override { return false; }
+  bool NearFull() const override { return near_full_; }
   void Ensure(PoolId, std::function<void(Status)> done) override { done(OkStatus()); }
 
+  std::atomic<bool> near_full_{false};
   MemoryLog* log_ = nullptr;
   const std::unique_ptr<ReplicatedState> state_;
   SessionTable sessions_;

@@ -12,21 +12,6 @@ namespace {
 
 class LeasedTest : public MountTest {
  protected:
-  void SetUp() override {
-    MountOptions options = cluster_.Options();
-    options.leases = true;
-    Mount(std::move(options));
-    AwaitLeases();
-  }
-  // They count once the metaserver has answered twice.
-  void AwaitLeases() {
-    ASSERT_TRUE(Within(std::chrono::seconds(5), [&] {
-      EXPECT_TRUE(mount_->GetAttributes(kRootInode).has_value());
-      cluster_.script().ForgetEvents();
-      EXPECT_TRUE(mount_->GetAttributes(kRootInode).has_value());
-      return cluster_.script().events().empty();
-    }));
-  }
   // Questions and changes that a caller waited for, or causes.
   size_t RoundTrips() { return cluster_.script().events().size(); }
   void ForgetRoundTrips() { cluster_.script().ForgetEvents(); }
@@ -40,9 +25,18 @@ class LeasedTest : public MountTest {
     if (!entry.has_value()) ExpectCode(entry.error(), ErrorCode::kNotFound);
     return entry.has_value();
   }
-  // The metaserver's count of requests would not tell whether the mount has taken the reply.
-  void AwaitCommitted() {
-    ASSERT_TRUE(mount_->FlushAll(Deadline::After(std::chrono::seconds(10))).ok());
+  // A file that was never written is closed at the metaserver a little later.
+  void MakeEmptyFile(const std::string& name) {
+    Close(Create(name));
+    ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
+  }
+  void RenameByOther(const std::string& name, const std::string& new_name) {
+    v1::RenameRequest request;
+    request.set_parent(kRootInode.value);
+    request.set_name(name);
+    request.set_new_parent(kRootInode.value);
+    request.set_new_name(new_name);
+    EXPECT_TRUE(cluster_.metadata().Call<v1::RemovedResponse>(v1::METADATA_RENAME, request));
   }
 };
 
@@ -86,14 +80,14 @@ TEST_F(LeasedTest, AnOpenReadAndCloseOfAFileThatIsKnownAskNobody) {
 }
 
 TEST_F(LeasedTest, ARenameIsOneRoundTrip) {
-  Close(Create("a"));
+  MakeEmptyFile("a");
   ForgetRoundTrips();
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
   EXPECT_EQ(RoundTrips(), 1u);
 }
 
 TEST_F(LeasedTest, BothNamesAreKnownAfterARename) {
-  Close(Create("a"));
+  MakeEmptyFile("a");
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
   ForgetRoundTrips();
   EXPECT_FALSE(IsThere("a"));
@@ -101,16 +95,21 @@ TEST_F(LeasedTest, BothNamesAreKnownAfterARename) {
   EXPECT_EQ(RoundTrips(), 0u);
 }
 
-// The fake sends no recall, so the mount begins the rename with what it knew before.
+// Another client changes the name after the mount has begun its rename.
 TEST_F(LeasedTest, ARenameDoesNotCacheAnInodeThatHadLostTheName) {
   const InodeId target(mount_->MakeDirectory(who_, kRootInode, "to", 0755)->attributes.st_ino);
   Close(Create("newer"));
   const InodeId newer = inode_;
   Close(Create("a"));
-  const auto other = MountedFileSystem::Mount(cluster_.Options());
-  ASSERT_TRUE((*other)->Rename(who_, kRootInode, "a", kRootInode, "older", 0).ok());
-  ASSERT_TRUE((*other)->Rename(who_, kRootInode, "newer", kRootInode, "a", 0).ok());
-  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", target, "b", 0).ok());
+  EXPECT_FALSE(mount_->Lookup(who_, target, "b").has_value());
+  cluster_.script().Add({v1::METADATA_RENAME, Status(ErrorCode::kBusy, "later"), false, false, 0});
+  std::thread renamer(
+      [&] { EXPECT_TRUE(mount_->Rename(who_, kRootInode, "a", target, "b", 0).ok()); });
+  EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_RENAME, 1));
+  RenameByOther("a", "older");
+  RenameByOther("newer", "a");
+  cluster_.script().Clear();
+  renamer.join();
   EXPECT_EQ(mount_->Lookup(who_, target, "b")->attributes.st_ino, newer.value);
 }
 
@@ -125,7 +124,9 @@ TEST_F(LeasedTest, ARenameBetweenTwoNamesOfOneFileLeavesBoth) {
 TEST_F(LeasedTest, AThousandNamesAndTheirAttributesAreOneRoundTrip) {
   constexpr uint32_t kFiles = 1000;
   for (uint32_t i = 0; i < kFiles; ++i) Close(Create(std::to_string(i)));
-  SetUp();  // another mount
+  MountOptions options = cluster_.Options();
+  options.access_times = AccessTimeRule::kNever;  // The listing's would follow after a second.
+  Mount(std::move(options));
   ForgetRoundTrips();
   const auto items = mount_->ReadDirectory(who_, kRootInode, 0, kFiles, true);
   ASSERT_TRUE(items.has_value());
@@ -138,7 +139,7 @@ TEST_F(LeasedTest, AThousandNamesAndTheirAttributesAreOneRoundTrip) {
 TEST_F(LeasedTest, ARecalledDirectoryIsAskedForAgain) {
   EXPECT_FALSE(IsThere("absent"));
   ForgetRoundTrips();
-  ASSERT_TRUE(cluster_.metadata().Recall(kRootInode.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().Recall(kRootInode, v1::LEASE_NONE));
   EXPECT_FALSE(IsThere("absent"));
   EXPECT_EQ(RoundTrips(), 1u);
 }
@@ -151,7 +152,7 @@ TEST_F(LeasedTest, RuleL3ARecallIsAnsweredWhenTheKernelsNamesHaveExpired) {
   kernel.keeps_names = true;
   mount_->SetKernelCache(&kernel);
   std::thread recaller([&] {
-    EXPECT_TRUE(cluster_.metadata().Recall(kRootInode.value, v1::LEASE_NONE));
+    EXPECT_TRUE(cluster_.metadata().Recall(kRootInode, v1::LEASE_NONE));
     EXPECT_FALSE(kernel.keeps_names);
   });
   EXPECT_TRUE(Within(std::chrono::seconds(5), [&] { return kernel.name_recalls >= 10; }));
@@ -166,7 +167,7 @@ TEST_F(LeasedTest, RuleL3ANewLeaderHearsFromTheMountWhenTheKernelsNamesHaveExpir
   kernel.keeps_names = true;
   mount_->SetKernelCache(&kernel);
   cluster_.script().ForgetEvents();
-  cluster_.metadata().ForgetOpens();
+  cluster_.metadata().BeginNewTerm();
   EXPECT_TRUE(Within(std::chrono::seconds(30), [&] { return kernel.name_recalls >= 10; }));
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_OPEN_SESSION), 0u);
   kernel.keeps_names = false;
@@ -178,7 +179,7 @@ TEST_F(LeasedTest, OnlyAWriterBuffers) {
   OpenFilePtr made = Create("x");
   EXPECT_TRUE(Write(made, 0, "x").ok());
   Close(std::move(made));
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_READ));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_READ));
   OpenFilePtr file = Open(inode_).file;
   ForgetRoundTrips();
   EXPECT_TRUE(Write(file, 0, "first").ok());
@@ -191,7 +192,7 @@ TEST_F(LeasedTest, OnlyAWriterBuffers) {
 TEST_F(LeasedTest, ARecallBringsWhatIsBufferedToTheServersFirst) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(100000)).ok());
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_READ));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_READ));
   EXPECT_EQ(SizeAtServer(), 100000u);
   ForgetRoundTrips();
   EXPECT_EQ(Read(file, 0, 10), Pattern(100000).substr(0, 10));
@@ -205,7 +206,7 @@ TEST_F(LeasedTest, ARecallBringsWhatIsBufferedToTheServersFirst) {
 TEST_F(LeasedTest, AReadKnowsWhatTheAnswerToAnotherCallBrought) {
   constexpr size_t kLonger = 4096;
   Close(Create("x"));
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
   cluster_.script().Add({v1::METADATA_OPEN, OkStatus(), true, true, 1});
   OpenFilePtr file;
   std::thread opener([&] { file = Open(inode_, O_RDONLY).file; });
@@ -221,10 +222,14 @@ TEST_F(LeasedTest, AReadKnowsWhatTheAnswerToAnotherCallBrought) {
 
 TEST_F(LeasedTest, AWriterTellsItsSizeAndWritesOn) {
   OpenFilePtr file = Create("x");
+  // The size stays uncommitted, however long the question takes.
+  cluster_.script().Add(
+      {v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kBusy, "later"), false, false, 0});
   ASSERT_TRUE(Write(file, 0, "12345").ok());
-  v1::RecallAnswer answer;
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_WRITE, &answer));
-  EXPECT_EQ(answer.size(), 5u);
+  const auto question = cluster_.metadata().BeginRecall(inode_, v1::LEASE_WRITE);
+  ASSERT_TRUE(ScriptedMetadata::AwaitAnswer(question));
+  EXPECT_EQ(question.get().size(), 5u);
+  cluster_.script().Clear();
   ASSERT_TRUE(Write(file, 5, "6").ok());
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 0u);
   Close(std::move(file));
@@ -233,8 +238,8 @@ TEST_F(LeasedTest, AWriterTellsItsSizeAndWritesOn) {
 TEST_F(LeasedTest, WhatOthersWroteIsReadAfterARecall) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, "mine").ok());
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
-  cluster_.metadata().TruncateByOther(inode_.value, 2);
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_, 2);
   EXPECT_EQ(Read(file, 0, 10), "mi");
   EXPECT_EQ(Stat(inode_).st_size, 2);
   Close(std::move(file));
@@ -245,13 +250,13 @@ TEST_F(LeasedTest, TheKernelIsGivenOnceTheSizeThatAnotherMountHasSet) {
   FakeKernel kernel;
   mount_->SetKernelCache(&kernel);
   ASSERT_TRUE(Write(file, 0, "mine").ok());
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
   EXPECT_EQ(Stat(inode_).st_size, 4);
   EXPECT_TRUE(kernel.Sizes().empty()) << "it knows of its own writes";
 
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
   const int recalled = kernel.pages();
-  cluster_.metadata().TruncateByOther(inode_.value, 9000);
+  cluster_.metadata().TruncateByOther(inode_, 9000);
   EXPECT_TRUE(IsThere("x"));
   EXPECT_EQ(kernel.Sizes(), std::vector<uint64_t>{9000});
   EXPECT_EQ(Stat(inode_).st_size, 9000);
@@ -263,13 +268,13 @@ TEST_F(LeasedTest, TheKernelIsGivenOnceTheSizeThatAnotherMountHasSet) {
 
 TEST_F(LeasedTest, RuleL2AStatInsistsOnALeaseOnlyIfTheFileIsOpen) {
   OpenFilePtr file = Create("x");
-  cluster_.metadata().RefuseLeases();
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().RefuseLeases(inode_));
   ForgetRoundTrips();
   EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
   EXPECT_GT(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
   EXPECT_GT(cluster_.metadata().TakeRequestsToRead(), 0u);
   Close(std::move(file));
+  CloseAtServer();
   ForgetRoundTrips();
   EXPECT_EQ(Stat(inode_).st_ino, inode_.value);
   EXPECT_EQ(cluster_.metadata().TakeRequestsToRead(), 0u);
@@ -278,22 +283,20 @@ TEST_F(LeasedTest, RuleL2AStatInsistsOnALeaseOnlyIfTheFileIsOpen) {
 
 TEST_F(LeasedTest, ARecallWaitsForTheRestOfAnAppendThatTheKernelHasSplit) {
   MountOptions options = cluster_.Options();
-  options.leases = true;
   options.buffers.rest_of_append = std::chrono::minutes(1);
   Mount(std::move(options));
-  AwaitLeases();
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   OpenFilePtr file = Create("x", O_WRONLY | O_APPEND);
   ASSERT_TRUE(Write(file, 0, Pattern(page - 10)).ok());
   ASSERT_TRUE(Write(file, page - 10, Pattern(10)).ok());
   FakeKernel kernel;
   mount_->SetKernelCache(&kernel);
-  const uint64_t recall = cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+  const auto recall = cluster_.metadata().BeginRecall(inode_, v1::LEASE_NONE);
   EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return !kernel.Forgotten().empty(); }));
   EXPECT_TRUE(mount_->Flush(file).ok());  // A child closes the descriptor that it has inherited.
   EXPECT_FALSE(Within(std::chrono::milliseconds(100), [&] { return kernel.pages() > 0; }));
   EXPECT_TRUE(Write(file, page, Pattern(20)).ok());
-  EXPECT_TRUE(cluster_.metadata().AwaitAnswer(recall));
+  EXPECT_TRUE(ScriptedMetadata::AwaitAnswer(recall));
   EXPECT_EQ(SizeAtServer(), page + 20);
   mount_->SetKernelCache(nullptr);
   Close(std::move(file));
@@ -304,8 +307,8 @@ TEST_F(LeasedTest, AnAppendAfterTheRecallNeedsTheLeaseAgain) {
   OpenFilePtr file = Create("x", O_WRONLY | O_APPEND);
   ASSERT_TRUE(Write(file, 0, Pattern(page - 10)).ok());
   ASSERT_TRUE(Write(file, page - 10, Pattern(10)).ok());
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
-  cluster_.metadata().TruncateByOther(inode_.value, 3 * page);
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_, 3 * page);
   FakeKernel kernel;
   mount_->SetKernelCache(&kernel);
   EXPECT_TRUE(Write(file, page, Pattern(20)).ok());
@@ -329,7 +332,7 @@ TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
     kernel.write_back = [&] { EXPECT_TRUE(WriteWith(kOfPage, file, 3, "stored").ok()); };
     mount_->SetKernelCache(&kernel);
     cluster_.script().ForgetEvents();
-    ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+    ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
     EXPECT_EQ(kernel.pages(), 1);
     EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 0u);
     EXPECT_EQ(cluster_.script().Count(v1::METADATA_COMMIT_WRITE), 1u);
@@ -347,8 +350,7 @@ TEST_F(LeasedTest, RuleL2TheKernelKeepsNothingThatWasReadWithoutALease) {
   mount_->SetKernelCache(&kernel);
   EXPECT_EQ(Read(file, 0, 5000), Pattern(5000));
   EXPECT_EQ(kernel.pages(), 0);
-  cluster_.metadata().RefuseLeases();
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  ASSERT_TRUE(cluster_.metadata().RefuseLeases(inode_));
   const int recalled = kernel.pages();
   EXPECT_EQ(Read(file, 0, 5000), Pattern(5000));
   EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > recalled; }));
@@ -360,7 +362,7 @@ TEST_F(LeasedTest, TheKernelForgetsItsPagesAfterATimeInWhichNothingWasRecalled) 
   OpenFilePtr file = Create("x");
   FakeKernel kernel;
   mount_->SetKernelCache(&kernel);
-  cluster_.metadata().ForgetOpens();  // a new leader, who knows of no lease
+  cluster_.metadata().BeginNewTerm();  // a new leader, who knows of no lease
   EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel.pages() > 0; }));
   mount_->SetKernelCache(nullptr);
   Close(std::move(file));
@@ -370,11 +372,11 @@ TEST_F(LeasedTest, WhatCannotBeFlushedKeepsTheAnswerWaiting) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
   cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, true, 1});
-  const uint64_t recall = cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+  const auto recall = cluster_.metadata().BeginRecall(inode_, v1::LEASE_NONE);
   ASSERT_TRUE(cluster_.script().AwaitHeld(1));
   EXPECT_EQ(SizeAtServer(), 0u);
   cluster_.script().LetGo();
-  EXPECT_TRUE(cluster_.metadata().AwaitAnswer(recall));
+  EXPECT_TRUE(ScriptedMetadata::AwaitAnswer(recall));
   EXPECT_EQ(SizeAtServer(), 5000u);
   Close(std::move(file));
 }
@@ -387,9 +389,9 @@ TEST_F(LeasedTest, FilesThatCannotBeFlushedHoldUpNoOther) {
   for (int i = 0; i < 20; ++i) {
     files.push_back(Create("dirty" + std::to_string(i)));
     ASSERT_TRUE(Write(files.back(), 0, Pattern(5000)).ok());
-    cluster_.metadata().AskBack(inode_.value, v1::LEASE_NONE);
+    cluster_.metadata().BeginRecall(inode_, v1::LEASE_NONE);
   }
-  EXPECT_TRUE(cluster_.metadata().Recall(unwritten.value, v1::LEASE_NONE));
+  EXPECT_TRUE(cluster_.metadata().Recall(unwritten, v1::LEASE_NONE));
   cluster_.script().Clear();
   cluster_.script().LetGo();
   for (OpenFilePtr& file : files) Close(std::move(file));
@@ -399,10 +401,8 @@ TEST_F(LeasedTest, FilesThatCannotBeFlushedHoldUpNoOther) {
 // Another mount may have written since, and not told the servers yet.
 TEST_F(LeasedTest, AReadAsksAgainAsSoonAsAMetaserverIsThere) {
   MountOptions options = cluster_.Options();
-  options.leases = true;
   options.timeout = std::chrono::seconds(3);
   Mount(std::move(options));
-  AwaitLeases();
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(100000)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
@@ -411,8 +411,8 @@ TEST_F(LeasedTest, AReadAsksAgainAsSoonAsAMetaserverIsThere) {
                      [&] { return !mount_->GetAttributes(kRootInode).has_value(); }));
   EXPECT_EQ(Read(file, 0, 1), Pattern(1));
   cluster_.StartMetaserver();
-  AwaitLeases();
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
+  AwaitLeases(*mount_);
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
   ForgetRoundTrips();
   EXPECT_EQ(Read(file, 0, 1), Pattern(1));
   EXPECT_GE(cluster_.script().Count(v1::METADATA_GET_ATTRIBUTES), 1u);
@@ -423,8 +423,8 @@ TEST_F(LeasedTest, AReadAsksAgainAsSoonAsAMetaserverIsThere) {
 TEST_F(LeasedTest, ALateAnswerIsWaitedForWhileAMetaserverIsThere) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, "mine").ok());
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_.value, v1::LEASE_NONE));
-  cluster_.metadata().TruncateByOther(inode_.value, 2);
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  cluster_.metadata().TruncateByOther(inode_, 2);
   cluster_.script().Add(
       {v1::METADATA_GET_ATTRIBUTES, Status(ErrorCode::kDeadlineExceeded, "late")});
   EXPECT_EQ(Read(file, 0, 10), "mi");
@@ -451,10 +451,9 @@ TEST_F(LeasedTest, AFileThatRestsIsClosedWhenOthersWantIt) {
   file = Create("later");
   ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
   ASSERT_TRUE(Within(std::chrono::seconds(10), [&] { return SizeAtServer() == 5000; }));
-  ASSERT_TRUE(cluster_.metadata().OpenInodes().contains(rests.value));
-  ASSERT_TRUE(cluster_.metadata().Recall(rests.value, v1::LEASE_NONE));
-  EXPECT_TRUE(Within(std::chrono::seconds(10),
-                     [&] { return !cluster_.metadata().OpenInodes().contains(rests.value); }));
+  ASSERT_TRUE(cluster_.metadata().IsOpen(rests));
+  ASSERT_TRUE(cluster_.metadata().Recall(rests, v1::LEASE_NONE));
+  EXPECT_TRUE(Within(std::chrono::seconds(10), [&] { return !cluster_.metadata().IsOpen(rests); }));
   Close(std::move(file));
 }
 
@@ -473,12 +472,12 @@ TEST_F(LeasedTest, AFileThatRestsWithoutALeaseIsClosed) {
   OpenFilePtr file = Create("rests");
   ASSERT_TRUE(Write(file, 0, "x").ok());
   Close(std::move(file));
-  ASSERT_TRUE(cluster_.metadata().OpenInodes().contains(inode_.value));
-  cluster_.metadata().ForgetOpens();
-  EXPECT_TRUE(Within(std::chrono::seconds(10),
-                     [&] { return cluster_.metadata().OpenInodes().contains(inode_.value); }));
-  EXPECT_TRUE(Within(std::chrono::seconds(10),
-                     [&] { return !cluster_.metadata().OpenInodes().contains(inode_.value); }));
+  AwaitCommitted();
+  ASSERT_TRUE(cluster_.metadata().IsOpen(inode_));
+  cluster_.metadata().BeginNewTerm();
+  EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_OPEN_SESSION, 2));
+  EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
+  EXPECT_FALSE(cluster_.metadata().IsOpen(inode_));
 }
 
 // The commit is tried again by itself (kBusy), or as another one.
@@ -549,7 +548,7 @@ class LossOfAnEarlierSessionTest : public LeasedTest {
     (void)mount_->FlushAll(Deadline::After(std::chrono::seconds(20)));
     cluster_.metadata().DropSessions();
     ASSERT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
-    AwaitLeases();
+    AwaitLeases(*mount_);
     Close(Open(inode_, O_RDONLY).file);
   }
   Status ReplaceTheGoodFile() {

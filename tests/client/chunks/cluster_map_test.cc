@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/hash.h"
-#include "tests/support/fake_cluster.h"
+#include "tests/client/bare_session.h"
 
 namespace cairn::client {
 namespace {
@@ -116,12 +116,8 @@ TEST_F(ClusterMapTest, APoolWithoutGroupsIsAskedForHoweverFreshTheMapIs) {
   v1::ClusterMap told = Map(9, 1, 1);
   told.add_pools()->set_id(2);
   cluster.metadata().SetMap(told);
-  ChannelOptions options;
-  options.hello.set_role(v1::ROLE_CLIENT);
-  ChannelPool channels(options);
-  LeaderChannel link(&channels, cluster.Options().metaservers);
-  Session session(&link, SessionOptions());
-  MetadataClient metadata(&link, &session, std::chrono::seconds(20));
+  testing::BareSession bare(cluster, SessionOptions());
+  MetadataClient metadata(&bare.leader, &bare.session, std::chrono::seconds(20), &bare.cache);
   ClusterMapCache map(&metadata, true);
   const Deadline deadline = Deadline::After(std::chrono::seconds(20));
   const BootTime moment = SystemClock().Now();

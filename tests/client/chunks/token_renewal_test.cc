@@ -9,16 +9,15 @@ namespace {
 class TokenRenewalTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  TokenRenewalTest() { cluster_.metadata().KeepNothingInInodes(); }
+  explicit TokenRenewalTest(const FakeClusterOptions& options = {}) : MountTest(options) {
+    KeepNothingInInodes();
+  }
   // Every token that was given out is refused; new ones are good.
   void ExpireTokens() {
-    cluster_.metadata().SetTokenKey(++key_);
-    cluster_.chunks().RefuseTokensBefore(key_);
+    cluster_.chunks().RefuseTokensBefore(cluster_.metadata().RotateTokenKey());
   }
   uint64_t Renewals() { return cluster_.script().Count(v1::METADATA_RENEW_TOKENS); }
   uint64_t Opens() { return cluster_.script().Count(v1::METADATA_OPEN); }
-
-  uint32_t key_ = 1;
 };
 using RuleL1Client = TokenRenewalTest;
 
@@ -60,7 +59,7 @@ TEST_F(TokenRenewalTest, AfterACutBySomebodyElseTheTokenIsRenewedOnce) {
   const OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(10'000)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  cluster_.metadata().TruncateByOther(inode_.value, 100);
+  cluster_.metadata().TruncateByOther(inode_, 100);
   ASSERT_TRUE(mount_->GetAttributes(inode_).has_value());
   ASSERT_TRUE(Write(file, 5000, "abc").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
@@ -91,8 +90,7 @@ TEST_F(TokenRenewalTest, AReadAndAnFsyncRenewToo) {
 
 TEST_F(TokenRenewalTest, WhatCannotBeRenewedIsOpenedAgain) {
   const OpenFilePtr file = Create("x");
-  cluster_.metadata().ForgetTokenKeys();
-  ExpireTokens();
+  for (int i = 0; i < 3; ++i) ExpireTokens();  // The metaserver forgets the first key.
   ASSERT_TRUE(Write(file, 0, Pattern(100)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(Opens(), 2u);  // once for each right
@@ -100,13 +98,17 @@ TEST_F(TokenRenewalTest, WhatCannotBeRenewedIsOpenedAgain) {
   Close(file);
 }
 
-TEST_F(TokenRenewalTest, AClusterWithoutAKeyIsWaitedFor) {
-  cluster_.metadata().SetTokenKey(0);
+class MissingTokenKeyTest : public TokenRenewalTest {
+ protected:
+  MissingTokenKeyTest() : TokenRenewalTest({.has_token_key = false}) {}
+};
+
+TEST_F(MissingTokenKeyTest, AClusterWithoutAKeyIsWaitedFor) {
   const OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(100)).ok());
   mount_->Flush(file).ok();
   ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_OPEN, 2));
-  cluster_.metadata().SetTokenKey(1);
+  cluster_.metadata().RotateTokenKey();
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(cluster_.chunks().writes_run(), 1u);
   Close(file);
@@ -130,16 +132,21 @@ TEST_F(TokenRenewalTest, TokensOfFilesThatAreNotUsedAreRenewedToo) {
   MountOptions options = cluster_.Options();
   options.token_renewal = std::chrono::milliseconds(20);
   Mount(options);
+  KeepNothingInInodes(false);
+  // So many renewals would keep the metaserver from making the files.
+  cluster_.script().Add(
+      {.method = v1::METADATA_RENEW_TOKENS, .status = {ErrorCode::kIoError, "later"}, .times = 0});
   std::vector<OpenFilePtr> files;
   for (int i = 0; i < 600; ++i) files.push_back(Create("f" + std::to_string(i)));
-  cluster_.metadata().SetTokenKey(++key_);
+  const uint32_t key = cluster_.metadata().RotateTokenKey();
+  cluster_.script().Clear();
   const uint64_t before = Renewals();
   // The second that begins from now on has asked for all of them, in two requests.
   ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_RENEW_TOKENS, before + 6));
-  cluster_.metadata().ForgetTokenKeys();
-  cluster_.chunks().RefuseTokensBefore(key_);
+  for (int i = 0; i < 2; ++i) cluster_.metadata().RotateTokenKey();  // It forgets the first key.
+  cluster_.chunks().RefuseTokensBefore(key);
   for (const OpenFilePtr& file : {files.front(), files.back()}) {
-    ASSERT_TRUE(Write(file, 0, "late").ok());
+    ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
     ASSERT_TRUE(mount_->Fsync(file).ok());
   }
   EXPECT_EQ(Opens(), 0u);
@@ -148,14 +155,14 @@ TEST_F(TokenRenewalTest, TokensOfFilesThatAreNotUsedAreRenewedToo) {
 
 TEST_F(RuleL1Client, AFencedSessionIsLostAndItsFilesAnswerEioUntilClosed) {
   const OpenFilePtr file = Create("old");
+  cluster_.chunks().Fence(file->session.value);
   ASSERT_TRUE(Write(file, 0, Pattern(1000)).ok());
-  cluster_.chunks().Fence(101);
-  cluster_.metadata().DropSessions();
   ExpectCode(mount_->Fsync(file), ErrorCode::kIoError);
   EXPECT_EQ(cluster_.chunks().writes_run(), 0u);
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_RENEW_SESSION), 0u);  // nobody had to ask
   ExpectCode(Write(file, 0, "more"), ErrorCode::kIoError);
   ExpectCode(internal::StatusOf(mount_->Read(file, 0, 10)), ErrorCode::kIoError);
+  cluster_.metadata().DropSessions();  // Until now only the chunkserver could have told the mount.
   const OpenFilePtr fresh = Create("new");
   ASSERT_TRUE(Write(fresh, 0, "abc").ok());
   EXPECT_TRUE(mount_->Fsync(fresh).ok());

@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint64_t kProcess = 10;
 constexpr uint64_t kOther = 11;
+constexpr uint64_t kElsewhere = 12;  // This is a process of another session.
 
 class LocksTest : public MountTest {
  protected:
@@ -37,8 +38,37 @@ class LocksTest : public MountTest {
     return lock;
   }
   FileLocks& locks() { return mount_->locks(); }
-  FakeLocks& server() { return cluster_.metadata().locks(); }
-  uint64_t Holder() { return server().Holder(inode_.value); }
+  // Returns the owner that has the file locked, or 0.
+  uint64_t Holder() {
+    const v1::LockRecord record = cluster_.metadata().Locks(inode_);
+    EXPECT_LE(record.held_size(), 1);
+    return record.held().empty() ? 0 : record.held(0).owner();
+  }
+  int Waiting() { return cluster_.metadata().Locks(inode_).waiting_size(); }
+  v1::LockRequest RequestOfOthers(v1::LockType type) {
+    v1::OpenSessionRequest open;
+    open.set_client_id("others");  // The same id finds the same session again.
+    v1::LockRequest request;
+    request.mutable_id()->set_session(
+        ValueOf(cluster_.metadata().Call<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, open))
+            .session());
+    request.mutable_id()->set_sequence(++requests_of_others_);
+    request.set_inode(inode_.value);
+    request.set_owner(kElsewhere);
+    request.set_type(type);
+    request.set_last(FileLock().last);
+    return request;
+  }
+  void LockByOthers(v1::LockType type = v1::LOCK_EXCLUSIVE) {
+    RequireOk(cluster_.metadata().Call<v1::LockResponse>(v1::METADATA_LOCK, RequestOfOthers(type)));
+  }
+  void UnlockByOthers() { LockByOthers(v1::LOCK_NONE); }
+  // The lock passes on, and the word to the mount is lost.
+  void UnlockSilently() {
+    v1::Command command;
+    *command.mutable_lock() = RequestOfOthers(v1::LOCK_NONE);
+    cluster_.metadata().ApplySilently(command);
+  }
   uint64_t Asked() { return cluster_.script().Count(v1::METADATA_LOCK); }
 
   Status Set(const FileLock& lock) {
@@ -67,12 +97,9 @@ class LocksTest : public MountTest {
     EXPECT_TRUE(Within(std::chrono::seconds(20), [this] { return Answer().has_value(); }));
     return Answer().value_or(Status(ErrorCode::kInternal, "no answer")).code();
   }
-  // As the session's listener does.
-  void Tell(std::set<uint64_t> sequences) {
-    static_cast<client::LockManager&>(locks()).OnDecided({sequences.begin(), sequences.end()});
-  }
 
   OpenFilePtr file_;
+  uint64_t requests_of_others_ = 0;
   absl::Mutex mu_;
   std::optional<Status> answer_;
   std::atomic<bool> is_there_{true};  // whoever asks; else he was killed
@@ -119,7 +146,7 @@ TEST_F(LocksTest, ALockThatIsJustBeingLetGoIsNotInTheWay) {
   cluster_.script().Add({v1::METADATA_LOCK, Status(ErrorCode::kUnavailable, "not yet")});
   std::thread closing([this] { locks().ReleaseFile(file_); });
   EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_LOCK, 2));
-  EXPECT_TRUE(Set(Exclusive(kOther)).ok());
+  EXPECT_TRUE(Set(Exclusive(kOther, /*flock=*/true)).ok());
   closing.join();
 }
 
@@ -156,9 +183,9 @@ TEST_F(LocksTest, WhoeverIsKilledLeavesNoLockBehindThatHeDidNotHave) {
   is_there_ = false;
   EXPECT_TRUE(Set(Exclusive(kProcess)).ok());
   EXPECT_EQ(Holder(), 0u);
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   Wait(kProcess);
-  server().UnlockByOthers(inode_.value);
+  UnlockByOthers();
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kOk);
   EXPECT_TRUE(Within(std::chrono::seconds(20), [this] { return Holder() == 0; }));
   is_there_ = true;
@@ -169,21 +196,19 @@ TEST_F(LocksTest, WhoeverIsKilledLeavesNoLockBehindThatHeDidNotHave) {
 }
 
 TEST_F(LocksTest, WhoeverWaitsHoldsNoThreadAndIsToldWhenItIsDecided) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   Wait(kProcess);
   EXPECT_FALSE(Answer().has_value());
-  const std::set<uint64_t> waiting = server().Waiting();
-  ASSERT_EQ(waiting.size(), 1u);
-  server().UnlockByOthers(inode_.value);
-  Tell(waiting);
+  ASSERT_EQ(Waiting(), 1);
+  UnlockByOthers();
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kOk);
   EXPECT_EQ(Holder(), kProcess);
 }
 
 TEST_F(LocksTest, AWordThatWasLostDoesNoHarm) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   Wait(kProcess);
-  server().UnlockByOthers(inode_.value);
+  UnlockSilently();
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kOk);
 }
 
@@ -191,8 +216,10 @@ class RuleL8Mount : public LocksTest {
  protected:
   // It wanted it in another mode, and nobody answers.
   void InterruptOneThatHasTheLockAlready() {
-    EXPECT_TRUE(Set(Exclusive(kProcess)).ok());
-    server().LockByOthers(inode_.value);
+    FileLock shared = Exclusive(kProcess);
+    shared.type = FileLock::Type::kShared;
+    EXPECT_TRUE(Set(shared).ok());
+    LockByOthers(v1::LOCK_SHARED);
     const uint64_t wait = Wait(kProcess);
     cluster_.StopMetaserver();
     locks().Interrupt(wait);
@@ -201,25 +228,25 @@ class RuleL8Mount : public LocksTest {
 };
 
 TEST_F(RuleL8Mount, AnInterruptAnswersWhatBecameOfTheLock) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   locks().Interrupt(Wait(kProcess));
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kCancelled);
-  EXPECT_TRUE(server().Waiting().empty());
-  server().UnlockByOthers(inode_.value);
+  EXPECT_EQ(Waiting(), 0);
+  UnlockByOthers();
   EXPECT_EQ(Holder(), 0u);
 }
 
 TEST_F(RuleL8Mount, AnInterruptThatComesTooLateFindsTheLockThere) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   const uint64_t wait = Wait(kProcess);
-  server().UnlockByOthers(inode_.value);
+  UnlockSilently();
   locks().Interrupt(wait);
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kOk);
   EXPECT_EQ(Holder(), kProcess);
 }
 
 TEST_F(RuleL8Mount, ACancelWhoseAnswerWasLostIsTheSameOneAgain) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   cluster_.script().Add({v1::METADATA_CANCEL_LOCK, Status(ErrorCode::kUnavailable, "lost"),
                          /*run_first=*/true});
   locks().Interrupt(Wait(kProcess));
@@ -227,12 +254,12 @@ TEST_F(RuleL8Mount, ACancelWhoseAnswerWasLostIsTheSameOneAgain) {
 }
 
 TEST_F(RuleL8Mount, OneThatIsInterruptedWhileNobodyAnswersGoesOnAndLeavesNoLockBehind) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   const uint64_t wait = Wait(kProcess);
   cluster_.StopMetaserver();
   locks().Interrupt(wait);
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kCancelled);
-  server().UnlockByOthers(inode_.value);
+  UnlockByOthers();
   EXPECT_EQ(Holder(), kProcess);
   cluster_.StartMetaserver();
   EXPECT_TRUE(Within(std::chrono::seconds(20), [this] { return Holder() == 0; }));
@@ -240,7 +267,7 @@ TEST_F(RuleL8Mount, OneThatIsInterruptedWhileNobodyAnswersGoesOnAndLeavesNoLockB
 
 TEST_F(RuleL8Mount, OneThatIsInterruptedWhileNobodyAnswersKeepsWhatItHadBefore) {
   InterruptOneThatHasTheLockAlready();
-  server().UnlockByOthers(inode_.value);
+  UnlockByOthers();
   cluster_.StartMetaserver();
   EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CANCEL_LOCK, 1));
   locks().EndWaits();
@@ -250,7 +277,7 @@ TEST_F(RuleL8Mount, OneThatIsInterruptedWhileNobodyAnswersKeepsWhatItHadBefore) 
 TEST_F(RuleL8Mount, OneThatIsInterruptedAndClosesTheFileKeepsNothing) {
   InterruptOneThatHasTheLockAlready();
   std::thread closing([this] { locks().ReleaseOwner(file_, kProcess); });
-  server().UnlockByOthers(inode_.value);
+  UnlockByOthers();
   cluster_.StartMetaserver();
   closing.join();
   EXPECT_TRUE(Within(std::chrono::seconds(20), [this] { return Holder() == 0; }));
@@ -276,7 +303,10 @@ TEST_F(LocksTest, WhatIsLetGoLateIsNotWhatWasLockedSince) {
 
 TEST_F(LocksTest, TellsWhoIsInTheWay) {
   EXPECT_EQ(locks().Test(file_, Exclusive(kProcess))->type, FileLock::Type::kNone);
-  EXPECT_TRUE(Set(Exclusive(kProcess)).ok());
+  FileLock held = Exclusive(kProcess);
+  held.pid = 77;
+  held.first = 5;
+  EXPECT_TRUE(Set(held).ok());
   const Result<FileLock> found = locks().Test(file_, Exclusive(kOther));
   EXPECT_EQ(found->type, FileLock::Type::kExclusive);
   EXPECT_EQ(found->pid, 77u);
@@ -285,7 +315,6 @@ TEST_F(LocksTest, TellsWhoIsInTheWay) {
 
 TEST_F(LocksTest, RuleL1LocksGoWithTheSessionAndTheFileAnswersIoErrors) {
   EXPECT_TRUE(Set(Exclusive(kProcess)).ok());
-  server().LockByOthers(inode_.value);
   Wait(kOther);
   cluster_.metadata().DropSessions();
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kIoError);
@@ -295,7 +324,7 @@ TEST_F(LocksTest, RuleL1LocksGoWithTheSessionAndTheFileAnswersIoErrors) {
 }
 
 TEST_F(LocksTest, WhoeverWaitsWhenTheMountEndsIsTold) {
-  server().LockByOthers(inode_.value);
+  LockByOthers();
   Wait(kProcess);
   locks().EndWaits();
   EXPECT_EQ(AwaitAnswer(), ErrorCode::kIoError);

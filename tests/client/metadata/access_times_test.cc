@@ -26,13 +26,19 @@ class AccessTimesTest : public MountTest {
  protected:
   int64_t ShownSeconds() { return mount_->GetAttributes(inode_)->attributes.st_atim.tv_sec; }
   int64_t SecondsAtServer() {
-    return cluster_.metadata().Inode(inode_.value).attributes().access_time().seconds();
+    return cluster_.metadata().Inode(inode_).attributes().access_time().seconds();
   }
   void MakeFile() {
     OpenFilePtr file = Create("a");
     EXPECT_TRUE(Write(file, 0, "text").ok());
     EXPECT_TRUE(mount_->Fsync(file).ok());
     Close(file);
+    ClearAccessTime();
+  }
+  void ClearAccessTime() {
+    AttributeChanges change;
+    change.access_time = WallTime{};
+    EXPECT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
   }
   void MountWith(AccessTimeRule rule) {
     MountOptions options = cluster_.Options();
@@ -97,6 +103,7 @@ TEST_F(AccessTimesTest, AMountThatKeepsNoneTellsNone) {
 
 TEST_F(AccessTimesTest, ListingADirectoryIsReadingIt) {
   inode_ = kRootInode;
+  ClearAccessTime();
   EXPECT_TRUE(mount_->ReadDirectory(who_, kRootInode, 0, 10, false).has_value());
   EXPECT_GT(ShownSeconds(), 0);
 }

@@ -15,6 +15,7 @@
 #include "common/periodic_thread.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
+#include "rpc/channel_pool.h"
 #include "rpc/server.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"
@@ -298,16 +299,35 @@ TEST_F(DelegationTest, AnotherMountSeesQueuedChangesAndBytesThatAreStillBuffered
 }
 
 TEST_F(DelegationTest, AClientWithoutLeasesSeesQueuedChanges) {
-  const MountPtr other = Mount([](MountOptions& options) { options.leases = false; });
+  ChannelOptions options;
+  options.hello.set_role(v1::ROLE_CLIENT);
+  ChannelPool channels(options);
+  client::LeaderChannel other(&channels, {{"", 0, place_ / "meta.sock"}});
+  v1::OpenSessionRequest open;
+  open.set_client_id("without leases");
+  const Deadline deadline = Deadline::After(30s);
+  v1::MakeDirectoryRequest request;
+  request.mutable_id()->set_session(
+      other.Fetch<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, open, deadline)
+          .value()
+          .session());
+  request.mutable_id()->set_sequence(1);
+  request.set_parent(top_.value);
+  request.set_name("d");
   MakeDirectory(*mount_, top_, "d");
-  EXPECT_THAT(other->MakeDirectory(root_, top_, "d", 0755), StatusIs(ErrorCode::kExists));
+  EXPECT_THAT(other.Fetch<v1::EntryResponse>(v1::METADATA_MAKE_DIRECTORY, request, deadline),
+              StatusIs(ErrorCode::kExists));
 }
 
 TEST_F(DelegationTest, RuleC11AFileThatAnotherMountHoldsOpenOutlivesItsName) {
-  const MountPtr other = Mount([](MountOptions& options) { options.leases = false; });
+  const MountPtr other = Mount();
   const InodeId file = WriteFile(*mount_, top_, "f", "kept");
   ASSERT_THAT(other->Lookup(root_, top_, "f"), IsOk());
   OpenFilePtr open = other->Open(root_, file, O_RDONLY).value().file;
+  // This recalls the other mount's lease, so that only its open protects the file.
+  AttributeChanges change;
+  change.mode = 0600;
+  ASSERT_THAT(mount_->SetAttributesOf(root_, file, change), IsOk());
   AwaitDelegation();
   ASSERT_THAT(mount_->Unlink(root_, top_, "f"), IsOk());
   ASSERT_THAT(mount_->FsyncDirectory(top_), IsOk());

@@ -35,7 +35,7 @@ class LeaderChannelTest : public ::testing::Test {
   ::testing::AssertionResult Answered(std::chrono::milliseconds limit, Duration timeout = 20s) {
     const BootTime begin = SystemClock().Now();
     auto answer = leader_->Fetch<v1::StatFsResponse>(v1::METADATA_STATFS, v1::StatFsRequest(),
-                                                   Deadline::After(timeout));
+                                                     Deadline::After(timeout));
     const Duration took = SystemClock().Now() - begin;
     if (!answer.has_value()) return ::testing::AssertionFailure() << answer.error().ToString();
     if (took <= limit) return ::testing::AssertionSuccess();
@@ -54,7 +54,7 @@ class LeaderChannelTest : public ::testing::Test {
   }
   FakeMetaservers& metas() { return cluster_.metaservers(); }
 
-  FakeCluster cluster_{kMinChunkSize, 1, 3};
+  FakeCluster cluster_{{.chunkservers = 1, .metaservers = 3}};
   ChannelPool channels_;
   std::atomic<int> troubles_{0};
   std::unique_ptr<client::LeaderChannel> leader_;
@@ -191,14 +191,13 @@ TEST_F(LeaderChannelTest, AChangeThatAPausedLeaderWasGivenRunsOnce) {
   ASSERT_TRUE(mounted.has_value());
   ASSERT_TRUE((*mounted)->MakeDirectory({}, kRootInode, "before", 0755).has_value());
   cluster_.script().Add({v1::METADATA_MAKE_DIRECTORY, OkStatus(), false, /*hold=*/true, 1});
-  std::thread caller([&] {
-    EXPECT_TRUE((*mounted)->MakeDirectory({}, kRootInode, "d", 0755).has_value());
-  });
+  std::thread caller(
+      [&] { EXPECT_TRUE((*mounted)->MakeDirectory({}, kRootInode, "d", 0755).has_value()); });
   EXPECT_TRUE(cluster_.script().AwaitHeld(1));  // it has run, nobody was told
   metas().Pause(1);
   metas().Lead(2);
   caller.join();
-  EXPECT_EQ(cluster_.metadata().changes_run(), 2u);
+  EXPECT_EQ(cluster_.metadata().inodes_made(), 2u);
   metas().Resume(1);
 }
 
@@ -207,12 +206,12 @@ TEST_F(LeaderChannelTest, TheNewLeaderIsToldWhatIsOpen) {
   ASSERT_TRUE(mounted.has_value());
   auto opened = (*mounted)->Create({}, kRootInode, "f", 0644, O_RDWR);
   ASSERT_TRUE(opened.has_value());
-  cluster_.metadata().ForgetOpens();
+  cluster_.metadata().BeginNewTerm();
   metas().Lead(2);
   EXPECT_TRUE((*mounted)->Lookup({}, kRootInode, "f").has_value());
-  const uint64_t inode = opened->entry.attributes.st_ino;
+  const InodeId inode(opened->entry.attributes.st_ino);
   const Deadline soon = Deadline::After(5s);  // renewals by themselves come every ten
-  EXPECT_TRUE(Until([&] { return cluster_.metadata().OpenInodes().contains(inode); }));
+  EXPECT_TRUE(Until([&] { return cluster_.metadata().IsOpen(inode); }));
   EXPECT_FALSE(soon.Passed());
   (*mounted)->Release(opened->file);
 }
@@ -225,7 +224,7 @@ TEST_F(LeaderChannelTest, EndsByTheDeadlineAndNamesTheLastOneThatFailed) {
   metas().Stop(2);
   const Deadline patience = Deadline::After(3s);
   auto answer = leader_->Fetch<v1::StatFsResponse>(v1::METADATA_STATFS, v1::StatFsRequest(),
-                                                 Deadline::After(1200ms));
+                                                   Deadline::After(1200ms));
   EXPECT_FALSE(patience.Passed());
   ASSERT_FALSE(answer.has_value());
   EXPECT_EQ(answer.error().code(), ErrorCode::kDeadlineExceeded);

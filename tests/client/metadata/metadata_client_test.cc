@@ -20,7 +20,7 @@ TEST(RuleM3, ARetriedChangeRunsOnce) {
   cluster.script().Add({v1::METADATA_MAKE_DIRECTORY, lost, true, false, 3});
   EXPECT_TRUE((*mount)->MakeDirectory({}, kRootInode, "d", 0755).has_value());
   EXPECT_EQ(cluster.script().Count(v1::METADATA_MAKE_DIRECTORY), 4u);
-  EXPECT_EQ(cluster.metadata().changes_run(), 1u);
+  EXPECT_EQ(cluster.metadata().inodes_made(), 1u);
 }
 
 // RuleM3: the answer is lost, and the leader is too busy to say what became of the change.
@@ -34,7 +34,7 @@ TEST(RuleM3, AChangeThatMayHaveRunKeepsItsNumberWhenToldBusy) {
   cluster.script().Add({v1::METADATA_MAKE_DIRECTORY, busy, false, false, 2});
   EXPECT_TRUE((*mount)->MakeDirectory({}, kRootInode, "d", 0755).has_value());
   EXPECT_EQ(cluster.script().Count(v1::METADATA_MAKE_DIRECTORY), 4u);
-  EXPECT_EQ(cluster.metadata().changes_run(), 1u);
+  EXPECT_EQ(cluster.metadata().inodes_made(), 1u);
 }
 
 // What is told busy is not run again in a new session either: the first may have done it.
@@ -50,7 +50,7 @@ TEST(RuleM3, AChangeThatMayHaveRunEndsWithItsSession) {
   const auto made = (*mount)->MakeDirectory({}, kRootInode, "d", 0755);
   ASSERT_FALSE(made.has_value());
   EXPECT_EQ(made.error().code(), ErrorCode::kIoError);
-  EXPECT_EQ(cluster.metadata().changes_run(), 1u);
+  EXPECT_EQ(cluster.metadata().inodes_made(), 1u);
 }
 
 TEST_F(MetadataClientTest, AsksAgainWhenToldBusy) {
@@ -71,7 +71,7 @@ TEST_F(MetadataClientTest, GivesUpAfterTheTimeoutWhenAlwaysToldBusy) {
   EXPECT_THAT(made.error().code(),
               ::testing::AnyOf(ErrorCode::kBusy, ErrorCode::kDeadlineExceeded));
   EXPECT_GT(cluster_.script().Count(v1::METADATA_MAKE_DIRECTORY), 1u);
-  EXPECT_EQ(cluster_.metadata().changes_run(), 0u);
+  EXPECT_EQ(cluster_.metadata().inodes_made(), 0u);
 }
 
 TEST_F(MetadataClientTest, WaitsForAMetaserverThatComesBack) {

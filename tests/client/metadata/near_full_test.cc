@@ -1,7 +1,7 @@
 // Writes go through while a disk is nearly full.
 #include "client/metadata/near_full.h"
 
-#include "client/metadata/session.h"
+#include "tests/client/bare_session.h"
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -44,7 +44,7 @@ TEST(NearFullTest, AMetaserverThatHasNotHeardYetDoesNotCancelAPrimarysWarning) {
 class NearFullMountTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  NearFullMountTest() { cluster_.metadata().KeepNothingInInodes(); }
+  NearFullMountTest() { KeepNothingInInodes(); }
   void RunOutOfSpace() {
     cluster_.script().Add(
         {v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), false, false, 1});
@@ -90,7 +90,6 @@ TEST_F(NearFullMountTest, AFullDiskMakesLaterWritesGoThrough) {
 
 TEST_F(NearFullMountTest, ANewMountIsToldBeforeItsFirstWrite) {
   cluster_.metadata().SetNearFull(true);
-  cluster_.metadata().DropSessions();
   Mount(cluster_.Options());
   OpenFilePtr file = Create("a");
   RunOutOfSpace();
@@ -103,13 +102,8 @@ TEST(NearFullSessionTest, ARenewalTakesItBack) {
   cluster.metadata().SetNearFull(true);
   const SystemClock clock;
   client::NearFull near_full(clock);
-  ChannelOptions options;
-  options.hello.set_role(v1::ROLE_CLIENT);
-  ChannelPool channels(options);
-  client::LeaderChannel link(&channels, cluster.metaservers().Sockets());
-  client::Session session(&link,
-                          {"id", "host", "/mnt", std::chrono::milliseconds(10), &near_full});
-  ASSERT_TRUE(session.Start(Deadline::After(std::chrono::seconds(20))).ok());
+  BareSession bare(cluster, {"id", "host", "/mnt", std::chrono::milliseconds(10), &near_full});
+  ASSERT_TRUE(bare.session.Start(Deadline::After(std::chrono::seconds(20))).ok());
   EXPECT_TRUE(near_full.Now());
   cluster.metadata().SetNearFull(false);
   const Deadline patience = Deadline::After(std::chrono::seconds(8));

@@ -9,29 +9,28 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-
 constexpr SessionId kSession{7};
-constexpr InodeId kFile{42};
+constexpr InodeId kOpened{42};
 
 class OpenRegistryTest : public ::testing::Test {
  protected:
   void SetUp() override { registry_.Reset(kSession); }
-  Status Begin(Duration patience) { return registry_.Begin(kFile, Deadline::After(patience)); }
+  Status Begin(Duration patience) { return registry_.Begin(kOpened, Deadline::After(patience)); }
   void OpenAndRelease() {
-    registry_.Retain(kFile);
-    registry_.Release(kSession, kFile);
+    registry_.Retain(kOpened);
+    registry_.Release(kSession, kOpened);
   }
 
   OpenRegistry registry_;
 };
 
 TEST_F(OpenRegistryTest, ClosesAfterTheLastHoldOnly) {
-  registry_.Retain(kFile);
+  registry_.Retain(kOpened);
   OpenAndRelease();
   EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
-  EXPECT_THAT(registry_.Held(), ElementsAre(kFile));
-  registry_.Release(kSession, kFile);
-  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kFile));
+  EXPECT_THAT(registry_.Held(), ElementsAre(kOpened));
+  registry_.Release(kSession, kOpened);
+  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
 }
 
 TEST_F(OpenRegistryTest, AnOpenTakesAQueuedCloseBack) {
@@ -42,7 +41,7 @@ TEST_F(OpenRegistryTest, AnOpenTakesAQueuedCloseBack) {
 
 TEST_F(OpenRegistryTest, AnOpenWaitsForACloseThatIsOnItsWay) {
   OpenAndRelease();
-  ASSERT_THAT(registry_.TakeClosable(10), ElementsAre(kFile));
+  ASSERT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
   EXPECT_EQ(Begin(std::chrono::milliseconds(1)).code(), ErrorCode::kDeadlineExceeded);
   registry_.FinishClose(true);
   EXPECT_TRUE(Begin(std::chrono::seconds(20)).ok());
@@ -50,20 +49,20 @@ TEST_F(OpenRegistryTest, AnOpenWaitsForACloseThatIsOnItsWay) {
 
 TEST_F(OpenRegistryTest, ACloseThatWasNotToldIsQueuedAgain) {
   OpenAndRelease();
-  ASSERT_THAT(registry_.TakeClosable(10), ElementsAre(kFile));
+  ASSERT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
   registry_.FinishClose(false);
-  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kFile));
+  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
 }
 
 TEST_F(OpenRegistryTest, RuleL5ACloseNamesWhatWasExtendedOnceItIsTold) {
-  registry_.Retain(kFile);
-  registry_.Release(kSession, kFile, IntentState::kActive);
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened, IntentState::kActive);
   EXPECT_TRUE(registry_.any_extended());
   registry_.TakeClosable(10);
-  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kFile));
+  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kOpened));
   registry_.FinishClose(false);
   registry_.TakeClosable(10);
-  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kFile));
+  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kOpened));
   registry_.FinishClose(true);
   OpenAndRelease();
   registry_.TakeClosable(10);
@@ -72,21 +71,21 @@ TEST_F(OpenRegistryTest, RuleL5ACloseNamesWhatWasExtendedOnceItIsTold) {
 
 // The metaserver still has us down for one who extends it, whatever the new handle does.
 TEST_F(OpenRegistryTest, RuleL5AFileOpenedAgainBeforeItsCloseWasSentIsNamedByTheNextClose) {
-  registry_.Retain(kFile);
-  registry_.Release(kSession, kFile, IntentState::kActive);
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened, IntentState::kActive);
   ASSERT_TRUE(Begin(std::chrono::seconds(20)).ok());
   EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
   EXPECT_FALSE(registry_.any_extended());
-  registry_.Release(kSession, kFile);
+  registry_.Release(kSession, kOpened);
   registry_.TakeClosable(10);
-  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kFile));
+  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kOpened));
 }
 
 TEST_F(OpenRegistryTest, RuleL5WhatIsSpoiltIsNotNamedAnyMore) {
-  registry_.Retain(kFile);
-  registry_.Release(kSession, kFile, IntentState::kActive);
-  registry_.Retain(kFile);
-  registry_.Release(kSession, kFile, IntentState::kTainted);
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened, IntentState::kActive);
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened, IntentState::kTainted);
   registry_.TakeClosable(10);
   EXPECT_THAT(registry_.ClosingExtended(), IsEmpty());
 }
@@ -103,11 +102,11 @@ TEST_F(OpenRegistryTest, RoundsTellWhetherACloseWasUnderWay) {
 }
 
 TEST_F(OpenRegistryTest, HoldsOfAnEarlierSessionAreVoid) {
-  registry_.Retain(kFile);
+  registry_.Retain(kOpened);
   registry_.Reset(SessionId(8));
-  registry_.Retain(kFile);
-  registry_.Release(kSession, kFile);
-  EXPECT_THAT(registry_.Held(), ElementsAre(kFile));
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened);
+  EXPECT_THAT(registry_.Held(), ElementsAre(kOpened));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The mount's session: kept, reclaimed, lost.
 #include "client/metadata/session.h"
 
+#include "tests/client/bare_session.h"
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -9,16 +10,12 @@ namespace {
 class SessionTest : public MountTest {};
 
 TEST_F(SessionTest, TellsARestartedMetaserverWhatIsOpen) {
-  MountOptions options = cluster_.Options();
-  options.timeout = kShortTimeout;
-  Mount(options);
   OpenFilePtr file = Create("a");
   cluster_.StopMetaserver();
-  cluster_.metadata().ForgetOpens();
-  EXPECT_FALSE(mount_->GetAttributes(inode_).has_value());
+  cluster_.metadata().BeginNewTerm();
+  EXPECT_FALSE(cluster_.metadata().IsOpen(inode_));
   cluster_.StartMetaserver();
-  EXPECT_TRUE(Within(std::chrono::seconds(20),
-                     [&] { return cluster_.metadata().OpenInodes().contains(inode_.value); }));
+  EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return cluster_.metadata().IsOpen(inode_); }));
   Close(file);
 }
 
@@ -31,7 +28,7 @@ TEST_F(SessionTest, ClosesAFileOnceItsLastHandleIsReleasedAndFlushed) {
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_CLOSE), 0u);
   Close(second);
   EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
-  EXPECT_THAT(cluster_.metadata().OpenInodes(), ::testing::IsEmpty());
+  EXPECT_FALSE(cluster_.metadata().IsOpen(inode_));
 }
 
 TEST_F(SessionTest, NeverSendsACloseBehindANewerOpen) {
@@ -44,7 +41,7 @@ TEST_F(SessionTest, NeverSendsACloseBehindANewerOpen) {
     cluster_.script().ForgetEvents();
     Close(Create("other" + std::to_string(i)));
     EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
-    EXPECT_TRUE(cluster_.metadata().OpenInodes().contains(inode.value));
+    EXPECT_TRUE(cluster_.metadata().IsOpen(inode));
     Close(std::move(again));
   }
 }
@@ -57,15 +54,20 @@ TEST_F(SessionTest, TellsOfAMountPointThatIsNoText) {
   Close(Create("a"));
 }
 
+class SlowClockSessionTest : public MountTest {
+ protected:
+  static constexpr int64_t kThere = 1'000'000;
+  SlowClockSessionTest()
+      : MountTest(
+            {.clock_offset = std::chrono::seconds(kThere - SystemClock().WallNow().seconds)}) {}
+};
+
 // A file that the metaserver makes after this must be younger, or make(1) builds it for ever.
-TEST_F(SessionTest, StampsWritesByTheMetaserversClock) {
-  constexpr int64_t kThere = 1'000'000;
-  cluster_.metadata().SetTime(kThere);
-  Mount(cluster_.Options());
+TEST_F(SlowClockSessionTest, StampsWritesByTheMetaserversClock) {
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  const v1::Time written = cluster_.metadata().Inode(inode_.value).attributes().modify_time();
+  const v1::Time written = cluster_.metadata().Inode(inode_).attributes().modify_time();
   EXPECT_GE(written.seconds(), kThere);
   EXPECT_LT(written.seconds(), kThere + 600);
   Close(std::move(file));
@@ -74,11 +76,8 @@ TEST_F(SessionTest, StampsWritesByTheMetaserversClock) {
 // A mount that nobody uses must find the group again, whoever is in it by then.
 TEST(SessionKeeperTest, AsksForTheMembersAlsoWithoutASession) {
   FakeCluster cluster;
-  ChannelOptions options;
-  options.hello.set_role(v1::ROLE_CLIENT);
-  ChannelPool channels(options);
-  client::LeaderChannel link(&channels, cluster.metaservers().Sockets());
-  client::Session session(&link, {"id", "host", "/mnt", std::chrono::milliseconds(10)});
+  BareSession bare(cluster, {"id", "host", "/mnt", std::chrono::milliseconds(10)});
+  client::Session& session = bare.session;
   ASSERT_TRUE(session.Start(Deadline::After(std::chrono::seconds(20))).ok());
   session.Lost(session.Current());
   const uint64_t before = cluster.metaservers().questions(1);

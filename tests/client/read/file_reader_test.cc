@@ -69,16 +69,15 @@ TEST_F(ReaderTest, StopsAtTheEnd) {
 
 TEST_F(ReaderTest, FindsWhatAnotherMountAppended) {
   OpenFilePtr file = Stored("mine");
-  auto other = MountedFileSystem::Mount(cluster_.Options());
-  ASSERT_TRUE(other.has_value());
-  auto opened = (*other)->Open(who_, inode_, O_WRONLY);
+  auto other = MountAnother();
+  auto opened = other->Open(who_, inode_, O_WRONLY);
   ASSERT_TRUE(opened.has_value());
   std::string text = " and yours";
   std::span<const char> bytes(text);
-  ASSERT_TRUE((*other)->Write(who_.uid, opened->file, 4, std::as_bytes(bytes), 0).ok());
-  ASSERT_TRUE((*other)->Fsync(opened->file).ok());
+  ASSERT_TRUE(other->Write(who_.uid, opened->file, 4, std::as_bytes(bytes), 0).ok());
+  ASSERT_TRUE(other->Fsync(opened->file).ok());
   EXPECT_EQ(Read(file, 4, 100), " and yours");
-  (*other)->Release(std::move(opened->file));
+  other->Release(std::move(opened->file));
   Close(file);
 }
 

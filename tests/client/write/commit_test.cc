@@ -13,9 +13,9 @@ constexpr uint32_t kUser = 1000;
 
 class CommitTest : public MountTest {
  protected:
-  void MountFor(std::chrono::milliseconds timeout) {
+  void MountWithShortTimeout() {
     MountOptions options = cluster_.Options();
-    options.timeout = timeout;
+    options.timeout = kShortTimeout;
     Mount(options);
   }
   void TakeNoCommits() {
@@ -28,7 +28,7 @@ class CommitTest : public MountTest {
     ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, change).has_value());
   }
   bool HasUserId() {
-    return (cluster_.metadata().Inode(inode_.value).attributes().mode() & S_ISUID) != 0;
+    return (cluster_.metadata().Inode(inode_).attributes().mode() & S_ISUID) != 0;
   }
 };
 
@@ -108,7 +108,7 @@ TEST_F(CommitTest, AWriterFasterThanTheServersIsCommittedAndSyncedWhileItWrites)
 }
 
 TEST_F(CommitTest, WhatNobodyTookIsToldOnceAndCommittedLater) {
-  MountFor(std::chrono::seconds(1));
+  MountWithShortTimeout();
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, "data").ok());
   TakeNoCommits();
@@ -128,7 +128,7 @@ TEST_F(CommitTest, WhatNobodyTookIsToldOnceAndCommittedLater) {
 }
 
 TEST_F(CommitTest, UnmountEndsThoughNobodyTakesTheCommit) {
-  MountFor(std::chrono::milliseconds(300));
+  MountWithShortTimeout();
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, "data").ok());
   TakeNoCommits();
@@ -141,8 +141,7 @@ TEST_F(CommitTest, UnmountEndsThoughNobodyTakesTheCommit) {
 TEST_F(CommitTest, ARefusedWriteTakesNoSetIdBitsAway) {
   OpenFilePtr file = Create("a");
   SetUserId();
-  ExpectCode(WriteWith(0, file, uint64_t{kMinChunkSize} << 32, "x", kUser),
-             ErrorCode::kFileTooBig);
+  ExpectCode(WriteWith(0, file, uint64_t{kMinChunkSize} << 32, "x", kUser), ErrorCode::kFileTooBig);
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_TRUE(HasUserId());
@@ -150,7 +149,7 @@ TEST_F(CommitTest, ARefusedWriteTakesNoSetIdBitsAway) {
 }
 
 TEST_F(CommitTest, ACommitThatIsTriedAgainStillTakesTheSetIdBitsAway) {
-  MountFor(std::chrono::seconds(1));
+  MountWithShortTimeout();
   OpenFilePtr file = Create("a");
   SetUserId();
   TakeNoCommits();

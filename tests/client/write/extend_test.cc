@@ -1,6 +1,7 @@
 // Writes past the committed size are announced, so that they go with a mount that dies.
-#include "client/write/write_intent.h"
+#include <thread>
 
+#include "client/write/write_intent.h"
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -12,7 +13,7 @@ using ::testing::IsEmpty;
 class ExtendTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  ExtendTest() { cluster_.metadata().KeepNothingInInodes(); }
+  ExtendTest() { KeepNothingInInodes(); }
   // A file of `bytes` that was closed, so that nobody is about to make it longer.
   InodeId MakeClosedFile(const std::string& bytes) {
     OpenFilePtr file = Create("a");
@@ -24,21 +25,26 @@ class ExtendTest : public MountTest {
     cluster_.script().ForgetEvents();
     return inode_;
   }
+  // The first write gets the write lease with an Extend that announces no chunk.
+  OpenFilePtr OpenWithWriteLease(const std::string& bytes) {
+    OpenFilePtr file = Open(MakeClosedFile(bytes)).file;
+    EXPECT_TRUE(Write(file, 0, bytes.substr(0, 1)).ok());
+    AwaitCommitted();
+    EXPECT_EQ(Count(v1::METADATA_EXTEND), 1u);
+    EXPECT_EQ(cluster_.metadata().AnnouncedChunks(inode_), 0u);
+    cluster_.script().ForgetEvents();
+    return file;
+  }
   std::set<uint64_t> Extended() { return cluster_.metadata().Extended(); }
   uint64_t Count(v1::Method method) { return cluster_.script().Count(method); }
-  std::vector<v1::Method> Methods() {
-    std::vector<v1::Method> methods;
-    for (const Event& event : cluster_.script().events()) methods.push_back(event.method);
-    return methods;
-  }
+  uint64_t Generation() { return cluster_.metadata().Inode(inode_).file().generation(); }
 };
 
 TEST_F(ExtendTest, AnAppendToAnOpenFileIsAnnouncedOnceAndBeforeItsData) {
-  OpenFilePtr file = Open(MakeClosedFile("old")).file;
-  cluster_.script().ForgetEvents();
+  OpenFilePtr file = OpenWithWriteLease("old");
   ASSERT_TRUE(Write(file, 3, "first").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  EXPECT_EQ(Methods()[0], v1::METADATA_EXTEND);
+  EXPECT_EQ(cluster_.script().events().at(0), v1::METADATA_EXTEND);
   for (int i = 0; i < 10; ++i) {
     ASSERT_TRUE(Write(file, 8 + 4096 * i, Pattern(4096)).ok());
     ASSERT_TRUE(mount_->Fsync(file).ok());
@@ -50,7 +56,7 @@ TEST_F(ExtendTest, AnAppendToAnOpenFileIsAnnouncedOnceAndBeforeItsData) {
 }
 
 TEST_F(ExtendTest, AWriteInsideTheSizeIsNotAnnounced) {
-  OpenFilePtr file = Open(MakeClosedFile(Pattern(8192))).file;
+  OpenFilePtr file = OpenWithWriteLease(Pattern(8192));
   ASSERT_TRUE(Write(file, 100, "inside").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(Count(v1::METADATA_EXTEND), 0u);
@@ -84,19 +90,20 @@ TEST_F(ExtendTest, AFileMadeForReadingIsNotHeldForExtended) {
   OpenFilePtr file = Open(inode_).file;
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  EXPECT_EQ(Count(v1::METADATA_EXTEND), 1u);
+  EXPECT_EQ(Count(v1::METADATA_EXTEND), 2u);  // One gets the lease, and one announces.
   Close(file);
   mount_->Release(made);
 }
 
 TEST_F(ExtendTest, UnmountEndsWhatIsCommitted) {
   OpenFilePtr file = Create("a");
+  const uint64_t generation = Generation();
   ASSERT_TRUE(Write(file, 0, Pattern(100'000)).ok());
   mount_->Release(std::move(file));
   mount_.reset();
-  const v1::InodeRecord inode = cluster_.metadata().Inode(inode_.value);
+  const v1::InodeRecord inode = cluster_.metadata().Inode(inode_);
   EXPECT_EQ(inode.attributes().size(), 100'000u);
-  EXPECT_EQ(inode.file().generation(), 1u);  // never cut
+  EXPECT_EQ(inode.file().generation(), generation);  // never cut
 }
 
 TEST_F(ExtendTest, AFileMadeHereIsAnnouncedAgainOnlyFarBehindItsBeginning) {
@@ -115,7 +122,7 @@ TEST_F(ExtendTest, AFileMadeHereIsAnnouncedAgainOnlyFarBehindItsBeginning) {
 
 // A hole in the announcement would let a dead mount's bytes live on.
 TEST_F(ExtendTest, NoDataGoesOutBeforeTheAnnouncementIsAnswered) {
-  OpenFilePtr file = Open(MakeClosedFile("old")).file;
+  OpenFilePtr file = OpenWithWriteLease("old");
   cluster_.script().Add({v1::METADATA_EXTEND, OkStatus(), true, true, 1});
   cluster_.script().ForgetEvents();
   ASSERT_TRUE(Write(file, 3, Pattern(5 << 20)).ok());
@@ -130,7 +137,7 @@ TEST_F(ExtendTest, NoDataGoesOutBeforeTheAnnouncementIsAnswered) {
 }
 
 TEST_F(ExtendTest, DataThatCannotBeAnnouncedIsAnErrorOfTheFile) {
-  OpenFilePtr file = Open(MakeClosedFile("old")).file;
+  OpenFilePtr file = OpenWithWriteLease("old");
   cluster_.script().Add(
       {v1::METADATA_EXTEND, Status(ErrorCode::kNoSpace, "scripted"), false, false, 1});
   ASSERT_TRUE(Write(file, 3, "new").ok());
@@ -157,21 +164,20 @@ TEST_F(RuleL5, BytesOfADeadMountDoNotComeBackWhenTheFileIsMadeLonger) {
   cluster_.metadata().DropSessions();
   cluster_.script().Clear();
 
-  MountOptions options = cluster_.Options();
-  auto other = MountedFileSystem::Mount(options);
-  ASSERT_TRUE(other.has_value());
-  std::swap(mount_, *other);  // the fixture speaks of this one from here on
+  auto other = MountAnother();
+  std::swap(mount_, other);  // the fixture speaks of this one from here on
   OpenFilePtr mine = Open(inode_).file;
   ASSERT_TRUE(Write(mine, 50'000, "end").ok());
   ASSERT_TRUE(mount_->Fsync(mine).ok());
   EXPECT_EQ(Read(mine, 0, 60'000), old + std::string(49'990, '\0') + "end");
   Close(mine);
-  std::swap(mount_, *other);
+  std::swap(mount_, other);
   mount_->Release(file);
 }
 
 TEST_F(RuleL5, AFrameThatFailedKeepsTheFileAnnouncedUntilTheSessionEnds) {
   OpenFilePtr file = Create("a");
+  const uint64_t generation = Generation();
   // Stored, and told otherwise.
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), true, false, 1});
   ASSERT_TRUE(Write(file, 0, "data").ok());
@@ -180,11 +186,12 @@ TEST_F(RuleL5, AFrameThatFailedKeepsTheFileAnnouncedUntilTheSessionEnds) {
   ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
   EXPECT_THAT(Extended(), ElementsAre(inode_.value));
   mount_.reset();
-  EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().generation(), 2u);  // cut
+  EXPECT_EQ(Generation(), generation + 1);  // cut
 }
 
 TEST_F(RuleL5, AFrameThatFailedIsNotForgottenWhenTheFileIsOpenedAgain) {
   OpenFilePtr file = Create("a");
+  const uint64_t generation = Generation();
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), true, false, 1});
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
@@ -197,7 +204,7 @@ TEST_F(RuleL5, AFrameThatFailedIsNotForgottenWhenTheFileIsOpenedAgain) {
   ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 2));
   EXPECT_THAT(Extended(), ElementsAre(inode_.value));
   mount_.reset();
-  EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().generation(), 2u);  // cut
+  EXPECT_EQ(Generation(), generation + 1);  // cut
 }
 
 // An Extend that overtook the commit would be ended by it.
@@ -213,11 +220,14 @@ TEST_F(RuleL5, AReopenedFileIsAnnouncedAfterTheLastCommitIsAnswered) {
   ASSERT_THAT(Extended(), IsEmpty());
   file = Open(inode_).file;
   cluster_.script().ForgetEvents();
-  ASSERT_TRUE(Write(file, 4, "more").ok());
-  ASSERT_TRUE(mount_->Flush(file).ok());
+  std::thread writer([&] {  // It needs the write lease, which the last commit ends.
+    EXPECT_TRUE(Write(file, 4, "more").ok());
+    EXPECT_TRUE(mount_->Flush(file).ok());
+  });
   EXPECT_FALSE(Within(std::chrono::milliseconds(100),
                       [&] { return Count(v1::METADATA_EXTEND) + Count(v1::CHUNK_WRITE) > 0; }));
   cluster_.script().LetGo();
+  writer.join();
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_THAT(Extended(), ElementsAre(inode_.value));
   EXPECT_EQ(Read(file, 0, 10), "datamore");
@@ -227,20 +237,19 @@ TEST_F(RuleL5, AReopenedFileIsAnnouncedAfterTheLastCommitIsAnswered) {
 // The write lay inside the file until another mount cut it.
 TEST_F(RuleL5, AWriteThatACutLeftPastTheSizeIsAnnouncedBeforeItGoesOn) {
   OpenFilePtr file = Open(MakeClosedFile(Pattern(8192))).file;
-  auto other = MountedFileSystem::Mount(cluster_.Options());
-  ASSERT_TRUE(other.has_value());
-  auto opened = (*other)->Open(who_, inode_, O_RDWR | O_TRUNC);
+  auto other = MountAnother();
+  auto opened = other->Open(who_, inode_, O_RDWR | O_TRUNC);
   ASSERT_TRUE(opened.has_value());
   std::string text = "new";
   std::span<const char> bytes(text);
-  ASSERT_TRUE((*other)->Write(who_.uid, opened->file, 0, std::as_bytes(bytes), 0).ok());
-  ASSERT_TRUE((*other)->Fsync(opened->file).ok());
+  ASSERT_TRUE(other->Write(who_.uid, opened->file, 0, std::as_bytes(bytes), 0).ok());
+  ASSERT_TRUE(other->Fsync(opened->file).ok());
   const uint64_t announced = Count(v1::METADATA_EXTEND);
   ASSERT_TRUE(Write(file, 100, "x").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  EXPECT_EQ(Count(v1::METADATA_EXTEND), announced + 1);
+  EXPECT_EQ(Count(v1::METADATA_EXTEND), announced + 2);  // The first gets the lease.
   EXPECT_EQ(Read(file, 0, 200), "new" + std::string(97, '\0') + "x");
-  (*other)->Release(std::move(opened->file));
+  other->Release(std::move(opened->file));
   Close(file);
 }
 

@@ -13,7 +13,7 @@ namespace {
 class WriteBehindTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  WriteBehindTest() { cluster_.metadata().KeepNothingInInodes(); }
+  WriteBehindTest() { KeepNothingInInodes(); }
   void HoldWrites(uint32_t times) {
     cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, true, times});
   }
@@ -27,15 +27,14 @@ TEST_F(WriteBehindTest, CreateWriteCloseCostsTwoRoundTripsAndACommitAfterwards) 
   OpenFilePtr warm = Create("warm");
   ASSERT_TRUE(Write(warm, 0, "x").ok());
   ASSERT_TRUE(mount_->Fsync(warm).ok());
+  KeepNothingInInodes(false);
   cluster_.script().ForgetEvents();
   OpenFilePtr file = Create("a");
-  ASSERT_TRUE(Write(file, 0, Pattern(4096)).ok());
+  ASSERT_TRUE(Write(file, 0, Pattern(kMaxInlineBytes + 1)).ok());
   Close(file);
   ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 1));
-  std::vector<v1::Method> methods;
-  for (const Event& event : cluster_.script().events()) {
-    if (event.method != v1::METADATA_CLOSE) methods.push_back(event.method);
-  }
+  std::vector<v1::Method> methods = cluster_.script().events();
+  std::erase(methods, v1::METADATA_CLOSE);
   EXPECT_THAT(methods, ::testing::ElementsAre(v1::METADATA_CREATE, v1::CHUNK_WRITE,
                                               v1::METADATA_COMMIT_WRITE));
   Close(warm);
@@ -144,14 +143,18 @@ TEST_F(WriteBehindTest, FsyncSyncsWhatWasWrittenAndNothingTwice) {
 }
 
 TEST_F(WriteBehindTest, FsyncThroughALaterHandleSyncsWhatAnEarlierOneWrote) {
-  OpenFilePtr file = Create("a");
-  ASSERT_TRUE(Write(file, 0, "data").ok());
-  Close(file);
-  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
-  OpenFilePtr again = Open(inode_).file;
-  ASSERT_TRUE(mount_->Fsync(again).ok());
-  EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
-  Close(again);
+  cluster_.chunks().IgnoreSyncsOfWrites();
+  for (const bool stays_open_at_server : {true, false}) {
+    OpenFilePtr file = Create(stays_open_at_server ? "idle" : "closed");
+    ASSERT_TRUE(Write(file, 0, "data").ok());
+    Close(file);
+    stays_open_at_server ? AwaitCommitted() : CloseAtServer();
+    EXPECT_FALSE(cluster_.chunks().AllSynced(inode_.value));
+    OpenFilePtr again = Open(inode_).file;
+    ASSERT_TRUE(mount_->Fsync(again).ok());
+    EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
+    Close(again);
+  }
 }
 
 TEST_F(WriteBehindTest, AFailedFlushIsToldOnceToEachHandle) {
@@ -241,7 +244,7 @@ TEST_F(WriteBehindTest, AnotherMountsCutIsLearnedOfAndObeyed) {
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, Pattern(2 << 20)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  cluster_.metadata().TruncateByOther(inode_.value, 10);
+  cluster_.metadata().TruncateByOther(inode_, 10);
   OpenFilePtr other = Open(inode_).file;
   ASSERT_TRUE(Write(other, 20, "x").ok());
   ASSERT_TRUE(mount_->Fsync(other).ok());
@@ -258,18 +261,17 @@ TEST_F(RuleC9, AHandleFromBeforeTheCutWritesUnderTheNewGeneration) {
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, Pattern(100)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  auto other = MountedFileSystem::Mount(cluster_.Options());
-  ASSERT_TRUE(other.has_value());
-  auto opened = (*other)->Open(who_, inode_, O_RDWR | O_TRUNC);
+  auto other = MountAnother();
+  auto opened = other->Open(who_, inode_, O_RDWR | O_TRUNC);
   ASSERT_TRUE(opened.has_value());
   std::string text = "new";
   std::span<const char> bytes(text);
-  ASSERT_TRUE((*other)->Write(who_.uid, opened->file, 0, std::as_bytes(bytes), 0).ok());
-  ASSERT_TRUE((*other)->Fsync(opened->file).ok());
+  ASSERT_TRUE(other->Write(who_.uid, opened->file, 0, std::as_bytes(bytes), 0).ok());
+  ASSERT_TRUE(other->Fsync(opened->file).ok());
   ASSERT_TRUE(Write(file, 10, "x").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(Read(file, 0, 200), "new" + std::string(7, '\0') + "x");
-  (*other)->Release(std::move(opened->file));
+  other->Release(std::move(opened->file));
   Close(file);
 }
 

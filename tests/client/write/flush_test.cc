@@ -11,7 +11,7 @@ class FlushTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks, and in syncs of their own.
   FlushTest() {
-    cluster_.metadata().KeepNothingInInodes();
+    KeepNothingInInodes();
     cluster_.chunks().IgnoreSyncsOfWrites();
   }
   void HoldSyncs(Status status, uint32_t times) {
@@ -193,7 +193,7 @@ TEST_F(PowerLossTest, AFileThatWasClosedUnsyncedTellsTheNextOneThatSyncsIt) {
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, "data").ok());
   Close(file);
-  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
+  CloseAtServer();
   LosePower(0);
   OpenFilePtr again = Open(inode_).file;
   ExpectCode(mount_->Fsync(again), ErrorCode::kIoError);

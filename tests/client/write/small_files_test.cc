@@ -18,28 +18,26 @@ constexpr uint64_t kMost = kMaxInlineBytes;
 class RuleL6 : public MountTest {
  protected:
   std::vector<v1::Method> Methods() {
-    std::vector<v1::Method> methods;
-    for (const Event& event : cluster_.script().events()) {
-      if (event.method != v1::METADATA_CLOSE) methods.push_back(event.method);
-    }
+    std::vector<v1::Method> methods = cluster_.script().events();
+    std::erase(methods, v1::METADATA_CLOSE);
     return methods;
   }
   uint64_t Count(v1::Method method) { return cluster_.script().Count(method); }
-  v1::FileMap Map() { return cluster_.metadata().Inode(inode_.value).file(); }
+  v1::FileMap Map() { return cluster_.metadata().Inode(inode_).file(); }
   // A file that was closed, and is open again.
   OpenFilePtr Stored(const std::string& bytes) {
     OpenFilePtr file = Create("stored");
     EXPECT_TRUE(Write(file, 0, bytes).ok());
     EXPECT_TRUE(mount_->Fsync(file).ok());
     Close(std::move(file));
+    CloseAtServer();  // Until then the first chunks of a new file count as announced.
     file = Open(inode_).file;
     cluster_.script().ForgetEvents();
     return file;
   }
-  // From here on the fixture speaks of the other mount, and back. Both live until the end, for they
-  // share the fake's only session.
+  // From here on the fixture speaks of the other mount, and back.
   void TurnToOther() {
-    if (other_ == nullptr) other_ = *MountedFileSystem::Mount(cluster_.Options());
+    if (other_ == nullptr) other_ = MountAnother();
     std::swap(mount_, other_);
   }
   std::string FoundByOthers() {
@@ -82,8 +80,13 @@ TEST_F(RuleL6, WhoeverMayNotReadAFileWritesItBesideOthers) {
   cluster_.metadata().HideContents();
   ASSERT_TRUE(Write(file, 1, "Y").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
-  Close(std::move(file));
   EXPECT_EQ(Map().inline_data(), "XYc");
+  // The commit is refused, and the mount needs the contents once more.
+  cluster_.metadata().TruncateSilently(inode_, 1);
+  ASSERT_TRUE(Write(file, 1, "Z").ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  Close(std::move(file));
+  EXPECT_EQ(Map().inline_data(), "XZ");
 }
 
 TEST_F(RuleL6, FsyncIsTheCommitAndReadingAsksNobody) {
@@ -153,7 +156,7 @@ TEST_F(RuleL6, WhatTheInodeHeldIsOnDiskElsewhereBeforeItIsGivenUp) {
 // The commit of the beginning finds nobody while the rest is written.
 TEST_F(RuleL6, ABeginningThatNobodyTookGoesIntoChunksWithTheRest) {
   MountOptions options = cluster_.Options();
-  options.timeout = std::chrono::seconds(1);
+  options.timeout = kShortTimeout;
   Mount(options);
   OpenFilePtr file = Create("a");
   cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kUnavailable, "scripted"),
@@ -185,10 +188,39 @@ TEST_F(RuleL6, WhatAnotherMountWritesDuringTheMoveIntoChunksIsKept) {
   ASSERT_TRUE(Write(file, 5000, "mine").ok());
   ASSERT_TRUE(mount_->Flush(file).ok());
   ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  std::thread chunkserver([&] {
+    EXPECT_TRUE(
+        Within(std::chrono::seconds(20), [&] { return cluster_.metadata().IsRecalling(); }));
+    cluster_.script().LetGo();
+  });
   WriteByOther(2, "other");
-  cluster_.script().LetGo();
+  chunkserver.join();
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(FoundByOthers(), "01other789" + std::string(4990, '\0') + "mine");
+  Close(file);
+}
+
+TEST_F(RuleL6, ACommitThatFindsOtherContentsIsLaidOverThem) {
+  OpenFilePtr file = Stored("0123456789");
+  ASSERT_TRUE(Write(file, 0, "a").ok());
+  AwaitCommitted();
+  cluster_.metadata().TruncateSilently(inode_, 4);
+  ASSERT_TRUE(Write(file, 2, "b").ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  EXPECT_EQ(Map().inline_data(), "a1b3");
+  Close(file);
+}
+
+TEST_F(RuleL6, AMoveIntoChunksBeginsAgainIfTheContentsHaveChanged) {
+  OpenFilePtr file = Stored("0123456789");
+  cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), true, true, 1});
+  ASSERT_TRUE(Write(file, 5000, "mine").ok());
+  ASSERT_TRUE(mount_->Flush(file).ok());
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  cluster_.metadata().TruncateSilently(inode_, 4);
+  cluster_.script().LetGo();
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  EXPECT_EQ(FoundByOthers(), "0123" + std::string(4996, '\0') + "mine");
   Close(file);
 }
 
@@ -219,7 +251,6 @@ TEST_F(RuleL6, ContentsThatFindNoRoomInChunksStayWhereTheyAre) {
 
 TEST_F(RuleL6, WhileADiskIsNearlyFullAWriteWaitsForItsCommit) {
   cluster_.metadata().SetNearFull(true);
-  cluster_.metadata().DropSessions();
   Mount(cluster_.Options());
   OpenFilePtr file = Create("a");
   ASSERT_TRUE(Write(file, 0, "data").ok());

@@ -1,5 +1,9 @@
 // What an fsync and an fdatasync send, and what they may leave to the timer.
+#include <atomic>
+#include <thread>
+
 #include "client/metadata/conversions.h"
+#include "tests/client/fake_kernel.h"
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -8,14 +12,7 @@ namespace {
 class SyncTest : public MountTest {
  protected:
   void SetUp() override {
-    MountOptions options = cluster_.Options();
-    options.leases = true;
-    Mount(std::move(options));
-    // Leases count once the metaserver has renewed them, and a second stat then asks nobody.
-    ASSERT_TRUE(Within(std::chrono::seconds(30), [&] {
-      cluster_.script().ForgetEvents();
-      return mount_->GetAttributes(kRootInode).has_value() && cluster_.script().events().empty();
-    }));
+    MountTest::SetUp();
     file_ = Create("a");
     ASSERT_TRUE(Write(file_, 0, Pattern(size_t{8} * kBlockSize)).ok());
     ASSERT_TRUE(mount_->Fsync(file_).ok());
@@ -31,7 +28,7 @@ class SyncTest : public MountTest {
   }
   uint64_t Syncs() { return cluster_.script().Count(v1::CHUNK_SYNC) - syncs_before_; }
   WallTime TimeAtServer() {
-    return client::FromTime(cluster_.metadata().Inode(inode_.value).attributes().modify_time());
+    return client::FromTime(cluster_.metadata().Inode(inode_).attributes().modify_time());
   }
 
   OpenFilePtr file_;
@@ -120,14 +117,25 @@ TEST_F(SyncTest, SeveralOverwritesShareOneSync) {
   EXPECT_TRUE(cluster_.chunks().AllSynced(inode_.value));
 }
 
-TEST_F(SyncTest, AMountWithoutLeasesCommitsEveryOverwrite) {
-  Close(std::move(file_));
-  Mount(cluster_.Options());
-  file_ = Open(inode_).file;
-  const uint64_t version = cluster_.metadata().Inode(inode_.value).attributes().version();
+TEST_F(SyncTest, WithoutTheWriteLeaseAnFdatasyncWaitsForTheCommitOfAnOverwrite) {
+  HoldCommits();
   ASSERT_TRUE(Write(file_, 100, "new").ok());
-  ASSERT_TRUE(mount_->Fdatasync(file_).ok());
-  EXPECT_GT(cluster_.metadata().Inode(inode_.value).attributes().version(), version);
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  const auto recall = cluster_.metadata().BeginRecall(inode_, v1::LEASE_NONE);
+  EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return !kernel.Forgotten().empty(); }));
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  std::atomic<bool> answered{false};
+  std::thread syncing([&] {
+    EXPECT_TRUE(mount_->Fdatasync(file_).ok());
+    answered = true;
+  });
+  EXPECT_FALSE(Within(std::chrono::milliseconds(100), [&] { return answered.load(); }));
+  cluster_.script().Clear();
+  cluster_.script().LetGo();
+  syncing.join();
+  EXPECT_TRUE(ScriptedMetadata::AwaitAnswer(recall));
+  mount_->SetKernelCache(nullptr);
 }
 
 TEST_F(SyncTest, AnFdatasyncCommitsANewSize) {
@@ -137,13 +145,13 @@ TEST_F(SyncTest, AnFdatasyncCommitsANewSize) {
 }
 
 TEST_F(SyncTest, RuleC10AnFdatasyncCommitsANewChunkInAHole) {
-  const uint64_t chunk_size = cluster_.metadata().Inode(inode_.value).file().layout().chunk_size();
+  const uint64_t chunk_size = cluster_.metadata().Inode(inode_).file().layout().chunk_size();
   AttributeChanges longer;
   longer.size = 4 * chunk_size;
   ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, longer).has_value());
   ASSERT_TRUE(Write(file_, 2 * chunk_size, "new").ok());
   ASSERT_TRUE(mount_->Fdatasync(file_).ok());
-  EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().runs_size(), 2);
+  EXPECT_EQ(cluster_.metadata().Inode(inode_).file().runs_size(), 2);
 }
 
 TEST_F(SyncTest, AnFdatasyncCommitsAnOverwriteOfASmallFile) {
@@ -151,7 +159,7 @@ TEST_F(SyncTest, AnFdatasyncCommitsAnOverwriteOfASmallFile) {
   for (const char* contents : {"old", "new"}) {
     ASSERT_TRUE(Write(small, 0, contents).ok());
     ASSERT_TRUE(mount_->Fdatasync(small).ok());
-    EXPECT_EQ(cluster_.metadata().Inode(inode_.value).file().inline_data(), contents);
+    EXPECT_EQ(cluster_.metadata().Inode(inode_).file().inline_data(), contents);
   }
 }
 
