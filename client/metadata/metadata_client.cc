@@ -20,8 +20,8 @@ Result<v1::EntryResponse> MetadataClient::FetchOpenFile(InodeId inode, SessionId
                                                         Deadline deadline) {
   v1::GetAttributesRequest request;
   request.set_inode(inode.value);
-  // Under an export, a file without a name there is shown only to a session that holds it.
-  if (session_->export_rule()) request.set_session(session.value);
+  // Without the session the leader would ask this mount for its uncommitted size, and report that.
+  request.set_session(session.value);
   return Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
 }
 

@@ -253,5 +253,22 @@ TEST_F(RuleL5, AWriteThatACutLeftPastTheSizeIsAnnouncedBeforeItGoesOn) {
   Close(file);
 }
 
+// The mount still has its lease, and learns of the cut when a chunkserver refuses the frame.
+TEST_F(RuleL5, AFrameThatACutLeftPastTheSizeIsAnnouncedBeforeItIsSentAgain) {
+  OpenFilePtr file = OpenWithWriteLease(Pattern(8192));
+  cluster_.metadata().TruncateSilently(inode_, 3);
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kStaleGeneration, "scripted")});
+  ASSERT_TRUE(Write(file, 100, "x").ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  std::vector<v1::Method> order = cluster_.script().events();
+  std::erase_if(order, [](v1::Method method) {
+    return method != v1::CHUNK_WRITE && method != v1::METADATA_EXTEND;
+  });
+  order.erase(std::unique(order.begin(), order.end()), order.end());
+  EXPECT_THAT(order, ElementsAre(v1::CHUNK_WRITE, v1::METADATA_EXTEND, v1::CHUNK_WRITE));
+  EXPECT_EQ(Read(file, 0, 200), Pattern(3) + std::string(97, '\0') + "x");
+  Close(file);
+}
+
 }  // namespace
 }  // namespace cairn::testing
