@@ -27,8 +27,8 @@ cairn_test(cairn_metacluster_test
   DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test
-  SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc ${CMAKE_SOURCE_DIR}/tests/support/test_certificates.cc
-  DEPS cairn_metaserver_wiring OpenSSL::Crypto)
+  SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc
+  DEPS cairn_metaserver_wiring cairn_test_certificates)
 # g++ 12 sees an overflow in the concatenation of literals that is not there.
 set_source_files_properties(../metaserver/metaserver_config_test.cc PROPERTIES COMPILE_OPTIONS
                             "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>")

@@ -1,5 +1,8 @@
+cairn_library(cairn_replication_cluster
+  SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc
+  DEPS cairn_chunkreplication)
 cairn_test(cairn_chunkreplication_test
-  SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc ../chunkserver_config_test.cc
+  SOURCES ../chunkserver_config_test.cc
           ../metaserver_calls_test.cc ../service/chunk_service_test.cc ../service/request_checks_test.cc
           ../service/token_gate_test.cc attachment_test.cc block_repair_test.cc chunk_gate_test.cc
           cluster_link_test.cc copy_board_test.cc copied_write_test.cc copy_pace_test.cc damage_list_test.cc
@@ -9,7 +12,7 @@ cairn_test(cairn_chunkreplication_test
           write_admission_test.cc write_path_test.cc write_sends_test.cc ../scrub/scrub_walk_test.cc
           ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc
           lease_start_test.cc member_comparer_test.cc
-  DEPS cairn_chunkreplication cairn_client)
+  DEPS cairn_replication_cluster cairn_client)
 # g++ 12 sees an overflow in the concatenation of literals that is not there.
 set_source_files_properties(../chunkserver_config_test.cc PROPERTIES COMPILE_OPTIONS
                             "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>")
