@@ -49,9 +49,11 @@ def write_and_reboot(hosts, host):
 
 
 def read_through_the_local_socket(host):
-    # A mount knows local servers by the boot id. The units see the kernel's, not the container's.
-    host.run("""umount /proc/sys/kernel/random/boot_id
-                systemctl restart mnt.mount
+    # A mount knows local servers by the boot id. Whether a unit sees the container's or the
+    # kernel's depends on the version of systemd, so all get the kernel's.
+    host.run("umount /proc/sys/kernel/random/boot_id; systemctl restart cairn-chunkserver")
+    wait_for_service(host)
+    host.run("""systemctl restart mnt.mount
                 cmp /usr/bin/bash /mnt/file""")
     # Two sockets are listening, and each accepted connection has its listener's name.
     sockets = host.run("cat /proc/net/unix").stdout
