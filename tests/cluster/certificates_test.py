@@ -121,12 +121,19 @@ def refused(attempt, code, text):
     assert result.returncode == code and text in result.stderr, (code, text, result)
 
 
+def past_validity():
+    """OpenSSL 3.4 brought options for dates, and no longer takes a negative number of days."""
+    if "-not_after" in run("openssl", "x509", "-help").stderr:
+        return ["-not_before", "20200101000000Z", "-not_after", "20200102000000Z"]
+    return ["-days", -1]
+
+
 def bad_certificates_and_ports_are_explained():
     with role_cluster(metaservers=1) as made:
         made.up()
         cairn("tls", "init-ca", "--ca-dir", made.root / "other")
         foreign = made.issue("admin", "foreign", authority=made.root / "other")
-        expired = made.sign_again(made.issue("admin", "old"), "-days", -1)
+        expired = made.sign_again(made.issue("admin", "old"), *past_validity())
         for certificate, told, logged in (
                 (foreign, f"not signed by the CA in {foreign.parent}/ca.crt",
                  f"refuses the certificate {made.directory}/meta1/metaserver.crt"),
@@ -194,7 +201,7 @@ def a_mount_prefers_its_own_certificate_only_if_that_has_a_role():
 def a_chunkserver_joins_once_its_expired_certificate_is_renewed():
     with role_cluster(metaservers=1) as made:
         made.write_files()
-        expired = made.sign_again(made.directory / "chunk1/chunkserver.crt", "-days", -1)
+        expired = made.sign_again(made.directory / "chunk1/chunkserver.crt", *past_validity())
         made.start("meta", 1)
         made.found()
         made.start("chunk", 1)
@@ -219,7 +226,7 @@ def a_mount_outlasts_servers_that_restart_with_expired_certificates():
         write_files("before")
         for kind, number in (("chunk", 1), ("meta", made.leader())):
             name = f"{kind}{number}"
-            made.sign_again(made.directory / name / f"{kind}server.crt", "-days", -1)
+            made.sign_again(made.directory / name / f"{kind}server.crt", *past_validity())
             made.kill(kind, number)
             made.start(kind, number)
             made.await_line(name, "peers will refuse this process")

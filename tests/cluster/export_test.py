@@ -113,7 +113,8 @@ def a_mount_gets_its_export_and_no_more():
         assert (reader / "page").read_bytes() == BYTES
         assert os.statvfs(reader).f_flag & os.ST_RDONLY
         if os.geteuid() == 0:  # without the kernel's flag, the metaserver is the one that refuses
-            run("mount", "-i", "-o", "remount,rw", reader)
+            # With fsconfig(2), which newer versions of mount use, FUSE refuses its own options.
+            run("env", "LIBMOUNT_FORCE_MOUNT2=always", "mount", "-i", "-o", "remount,rw", reader)
         for name in ("page", "new"):
             assert errno_of((reader / name).write_text, "text") == errno.EROFS
 
