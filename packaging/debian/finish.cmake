@@ -21,6 +21,13 @@ foreach(part ${CPACK_COMPONENTS_ALL})
       file(REMOVE_RECURSE "${root}/${link}")
     endif()
   endforeach()
+  # Links within /usr must be relative.
+  file(GLOB helpers "${root}/usr/sbin/*")
+  foreach(helper ${helpers})
+    file(READ_SYMLINK "${helper}" program)
+    cmake_path(RELATIVE_PATH program BASE_DIRECTORY /usr/sbin)
+    file(CREATE_LINK "${program}" "${helper}" SYMBOLIC)
+  endforeach()
   file(GLOB programs "${root}/usr/bin/*")
   execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
                   COMMAND_ERROR_IS_FATAL ANY)
