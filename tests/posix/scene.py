@@ -138,7 +138,10 @@ def plain(argument):
 
 def describe_arguments(kind, call, arguments, options):
     """The first argument of a call on something open is that itself, already told."""
-    parameters = list(inspect.signature(calls.find(kind, call)).parameters)
+    function = calls.find(kind, call)
+    # Python 3.13 cannot parse the signature of its own chmod.
+    parameters = (["path", "mode"] if function is os.chmod
+                  else inspect.signature(function).parameters)
     told = [words.of_argument(parameter, value)
             for parameter, value in zip(parameters, arguments)][kind != "path":]
     told += [f"{name}={words.of_argument(name, value)}" for name, value in options.items()]
