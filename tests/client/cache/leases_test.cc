@@ -123,7 +123,14 @@ TEST_F(LeasedTest, ARenameBetweenTwoNamesOfOneFileLeavesBoth) {
 
 TEST_F(LeasedTest, AThousandNamesAndTheirAttributesAreOneRoundTrip) {
   constexpr uint32_t kFiles = 1000;
-  for (uint32_t i = 0; i < kFiles; ++i) Close(Create(std::to_string(i)));
+  mount_.reset();
+  v1::MakeNodeRequest request;
+  request.set_parent(kRootInode.value);
+  request.set_mode(S_IFREG | 0644);
+  for (uint32_t i = 0; i < kFiles; ++i) {
+    request.set_name(std::to_string(i));
+    RequireOk(cluster_.metadata().Call<v1::EntryResponse>(v1::METADATA_MAKE_NODE, request));
+  }
   MountOptions options = cluster_.Options();
   options.access_times = AccessTimeRule::kNever;  // The listing's would follow after a second.
   Mount(std::move(options));
