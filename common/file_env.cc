@@ -28,7 +28,7 @@ leveldb::Status ToLevelDb(const std::string& path, const Status& status) {
   return leveldb::Status::IOError(path, status.message());
 }
 
-std::string DirectoryOf(const std::string& path) {
+std::string ParentPath(const std::string& path) {
   return path.substr(0, path.rfind('/'));
 }
 
@@ -107,7 +107,7 @@ class Writer final : public leveldb::WritableFile {
   leveldb::Status Sync() override {
     // A manifest that is on disk must not name files that are not.
     if (IsManifest(path_)) {
-      Status status = files_.SyncDirectory(DirectoryOf(path_));
+      Status status = files_.SyncDirectory(ParentPath(path_));
       if (!status.ok()) return ToLevelDb(path_, status);
     }
     if (leveldb::Status status = Flush(); !status.ok()) return status;

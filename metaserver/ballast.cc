@@ -22,7 +22,7 @@ uint64_t SizeFor(const DiskSpace& disk) {
   return std::min(kLargestBallast, disk.total_bytes / 20);
 }
 
-bool IsFull(const DiskSpace& disk) {
+bool IsDiskFull(const DiskSpace& disk) {
   return disk.available_bytes < std::min(kLeastLeft, disk.total_bytes / 20);
 }
 
@@ -39,7 +39,7 @@ void Ballast::Tend() {
   const Result<DiskSpace> disk = files_.Space(directory_);
   if (!disk || disk->total_bytes == 0) return;
   thread_.SetPeriod(disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery);
-  if (IsFull(*disk)) return GiveUp(disk->available_bytes);
+  if (IsDiskFull(*disk)) return GiveUp(disk->available_bytes);
   if (is_whole_) return;
   const uint64_t size_bytes = SizeFor(*disk);
   if (disk->available_bytes >= MetadataReserveOf(disk->total_bytes) + size_bytes) Take(size_bytes);
@@ -47,7 +47,7 @@ void Ballast::Tend() {
 
 void Ballast::GiveWay() {
   const Result<DiskSpace> disk = files_.Space(directory_);
-  if (disk && IsFull(*disk)) GiveUp(disk->available_bytes);
+  if (disk && IsDiskFull(*disk)) GiveUp(disk->available_bytes);
 }
 
 void Ballast::GiveUp(uint64_t available_bytes) {

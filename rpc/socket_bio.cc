@@ -9,13 +9,15 @@
 namespace cairn {
 namespace {
 
-int Descriptor(BIO* bio) { return static_cast<int>(reinterpret_cast<intptr_t>(BIO_get_data(bio))); }
+int DescriptorOf(BIO* bio) {
+  return static_cast<int>(reinterpret_cast<intptr_t>(BIO_get_data(bio)));
+}
 
 bool MayRetry() { return errno == EAGAIN || errno == EINTR; }
 
 int Write(BIO* bio, const char* data, int size) {
   BIO_clear_retry_flags(bio);
-  ssize_t sent = send(Descriptor(bio), data, static_cast<size_t>(size),
+  ssize_t sent = send(DescriptorOf(bio), data, static_cast<size_t>(size),
                       MSG_NOSIGNAL | MSG_DONTWAIT);
   if (sent < 0 && MayRetry()) BIO_set_retry_write(bio);
   return static_cast<int>(sent);
@@ -23,7 +25,7 @@ int Write(BIO* bio, const char* data, int size) {
 
 int Read(BIO* bio, char* data, int size) {
   BIO_clear_retry_flags(bio);
-  ssize_t got = recv(Descriptor(bio), data, static_cast<size_t>(size), MSG_DONTWAIT);
+  ssize_t got = recv(DescriptorOf(bio), data, static_cast<size_t>(size), MSG_DONTWAIT);
   if (got < 0 && MayRetry()) BIO_set_retry_read(bio);
   if (got == 0) BIO_set_flags(bio, BIO_FLAGS_IN_EOF);
   return static_cast<int>(got);

@@ -12,7 +12,7 @@ namespace cairn {
 namespace {
 
 constexpr Duration kPeerWait = std::chrono::seconds(2);
-constexpr uint32_t kBlocksPerTransfer = kMaxTransferBytes / kBlockSize;
+constexpr uint32_t kBlocksPerFetch = kMaxTransferBytes / kBlockSize;
 
 v1::ListBlocksRequest ListRequest(const Group& group, ChunkId id) {
   v1::ListBlocksRequest request;
@@ -192,7 +192,7 @@ Status BlockRepair::CopyWhole(const Group& group, const Copy& copy) {
   const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
   for (uint32_t first = 0; first < total;) {
     uint32_t end = first;
-    while (end < total && present[end] && end - first < kBlocksPerTransfer) ++end;
+    while (end < total && present[end] && end - first < kBlocksPerFetch) ++end;
     if (end == first) {
       install.absent_blocks.push_back(first);
       crcs[first++] = zero_crc;

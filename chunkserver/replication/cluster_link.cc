@@ -9,7 +9,7 @@
 namespace cairn {
 namespace {
 
-constexpr Duration kCallWait = std::chrono::seconds(1);
+constexpr Duration kLinkWait = std::chrono::seconds(1);
 // Without an answer the lease runs out, and a network that is back should be noticed at once.
 constexpr Duration kRetry = std::chrono::milliseconds(200);
 // Two requests for a fresh map this close to each other are one.
@@ -83,7 +83,7 @@ bool ClusterLink::Join() {
   do {
     v1::JoinResponse response;
     const Status status = metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
-                                           Deadline::After(kCallWait));
+                                           Deadline::After(kLinkWait));
     if (status.ok()) {
       const ServerId server(response.server());
       if (response.provisional() && options_.joins_restore) {
@@ -127,7 +127,7 @@ Status ClusterLink::Heartbeat() {
   v1::HeartbeatResponse response;
   // The lease counts from before the request left: the metaserver counts from when it arrived.
   const BootTime sent = clock_.Now();
-  RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kCallWait)));
+  RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kLinkWait)));
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who
@@ -152,7 +152,7 @@ void ClusterLink::ReportMember(PgId group, Epoch epoch, ServerId accused, v1::Me
   request.set_reason(Printable(reason));
   v1::ReportMemberResponse response;
   const Status status = metaserver_.Call("/cairn.v1.Cluster/ReportMember", request, response,
-                                         Deadline::After(kCallWait));
+                                         Deadline::After(kLinkWait));
   if (!status.ok()) LOG_WARN("the report of a member was not taken reason={}", status);
   RefreshSoon();
 }

@@ -6,7 +6,7 @@ namespace cairn {
 namespace {
 constexpr size_t kAtOnce = 100;
 constexpr Duration kBreak = std::chrono::milliseconds(20);  // between two lots: clients come first
-constexpr Duration kRetry = std::chrono::seconds(1);
+constexpr Duration kSurplusRetry = std::chrono::seconds(1);
 }  // namespace
 
 bool SurplusChunks::IsOut(const Standing& standing) const {
@@ -53,7 +53,7 @@ void SurplusChunks::DeleteSome(PgId group) {
     status = Delete(*standing.group, (*chunks)[i].id);
   }
   context_.HeardStore(status);
-  Schedule(group, status.ok() ? kBreak : kRetry);
+  Schedule(group, status.ok() ? kBreak : kSurplusRetry);
 }
 
 Status SurplusChunks::Delete(const Group& group, ChunkId id) {

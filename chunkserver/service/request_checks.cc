@@ -18,7 +18,7 @@ Status Invalid(fmt::format_string<Args...> format, Args&&... args) {
   return Status::Error(ErrorCode::kInvalidArgument, format, std::forward<Args>(args)...);
 }
 
-Status CheckChunkSize(uint32_t size) {
+Status CheckRequestedChunkSize(uint32_t size) {
   if (std::has_single_bit(size) && size >= kMinChunkSize && size <= kMaxChunkSize) {
     return OkStatus();
   }
@@ -79,7 +79,7 @@ Status CheckWithoutBytes(const v1::WriteChunkRequest& request, const Payload& pa
 
 Status CheckRequest(const v1::ChunkAddress& address) {
   if (address.inode() == 0) return Invalid("a chunk of no inode");
-  RETURN_IF_ERROR(CheckChunkSize(address.chunk_size()));
+  RETURN_IF_ERROR(CheckRequestedChunkSize(address.chunk_size()));
   if (address.token().size() > kMaxTokenBytes) {
     return Status::Error(ErrorCode::kTooLarge, "a token of {} bytes", address.token().size());
   }
@@ -163,7 +163,7 @@ Status CheckRequest(const v1::FetchBlocksRequest& request) {
 Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payload) {
   if (request.summary().inode() == 0) return Invalid("a chunk of no inode");
   if (request.remove()) return OkStatus();
-  RETURN_IF_ERROR(CheckChunkSize(request.chunk_size()));
+  RETURN_IF_ERROR(CheckRequestedChunkSize(request.chunk_size()));
   const uint64_t end = uint64_t{request.first_block()} * kBlockSize + payload.size();
   if (payload.size() % kBlockSize != 0 || payload.size() > kMaxTransferBytes ||
       end > request.chunk_size()) {

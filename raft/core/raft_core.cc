@@ -27,7 +27,6 @@ bool IsFromLeader(const Message& message) {
 
 Core::Core(const CoreOptions& options, const StartState& start, LogReader& reader, Time now)
     : options_(options),
-      reader_(reader),
       hard_state_(start.hard_state),
       log_(start, reader),
       commit_(start.applied.index),

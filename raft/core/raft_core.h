@@ -272,7 +272,6 @@ class Core {
   void AdvanceMembershipChange(Time now);
 
   const CoreOptions options_;
-  LogReader& reader_;
   Status failure_;
   HardState hard_state_;
   uint64_t hard_state_version_ = 0;

@@ -18,7 +18,7 @@ namespace cairn {
 namespace {
 
 // Welcomes the disk as server 9 of cluster c1, or refuses it.
-class FakeMetaserver final : public MetaserverCaller {
+class JoinRecorder final : public MetaserverCaller {
  public:
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response, Deadline) override {
@@ -83,7 +83,7 @@ class DiskServerTest : public ::testing::Test {
   ChunkserverConfig config_;
   SystemClock clock_;
   FaultPlan faults_;
-  FakeMetaserver metaserver_;
+  JoinRecorder metaserver_;
   DiskSurroundings around_;
 
  private:

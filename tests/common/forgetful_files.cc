@@ -8,7 +8,7 @@ namespace cairn {
 namespace {
 constexpr size_t kSectorBytes = 512;
 
-std::string DirectoryOf(const std::string& path) {
+std::string FolderOf(const std::string& path) {
   return path.substr(0, path.rfind('/'));
 }
 }  // namespace
@@ -141,7 +141,7 @@ Result<std::vector<std::string>> ForgetfulFiles::List(const std::string& directo
   absl::MutexLock lock(&mu_);
   std::vector<std::string> names;
   for (const auto& [path, contents] : now_) {
-    if (DirectoryOf(path) == directory) names.push_back(path.substr(directory.size() + 1));
+    if (FolderOf(path) == directory) names.push_back(path.substr(directory.size() + 1));
   }
   return names;
 }
@@ -153,9 +153,9 @@ bool ForgetfulFiles::Exists(const std::string& path) {
 
 Status ForgetfulFiles::SyncDirectory(const std::string& directory) {
   absl::MutexLock lock(&mu_);
-  std::erase_if(synced_, [&](const auto& entry) { return DirectoryOf(entry.first) == directory; });
+  std::erase_if(synced_, [&](const auto& entry) { return FolderOf(entry.first) == directory; });
   for (const auto& entry : now_) {
-    if (DirectoryOf(entry.first) == directory) synced_.insert(entry);
+    if (FolderOf(entry.first) == directory) synced_.insert(entry);
   }
   return OkStatus();
 }

@@ -16,7 +16,7 @@
 namespace cairn {
 namespace {
 
-using Progress = FrameWriter::Progress;
+using Sending = FrameWriter::Progress;
 
 class FrameWriterTest : public testing::Test {
  protected:
@@ -54,12 +54,12 @@ class FrameWriterTest : public testing::Test {
 };
 
 TEST_F(FrameWriterTest, AFullSocketLeavesTheRestToWhoeverContinues) {
-  ASSERT_EQ(writer_->Send(Numbered(1, 4 << 20)), Progress::kBlocked);
-  ASSERT_EQ(writer_->Send(Numbered(2, 10)), Progress::kQueued);
+  ASSERT_EQ(writer_->Send(Numbered(1, 4 << 20)), Sending::kBlocked);
+  ASSERT_EQ(writer_->Send(Numbered(2, 10)), Sending::kQueued);
   EXPECT_GT(writer_->queued_bytes(), 0u);
   std::jthread continuing([&] {
-    Progress progress = Progress::kBlocked;
-    while (progress == Progress::kBlocked) {
+    Sending progress = Sending::kBlocked;
+    while (progress == Sending::kBlocked) {
       PollUntil(near_->descriptor(), POLLOUT, Deadline::After(std::chrono::seconds(10)));
       progress = *writer_->Continue();
     }
@@ -70,12 +70,12 @@ TEST_F(FrameWriterTest, AFullSocketLeavesTheRestToWhoeverContinues) {
   EXPECT_EQ(Receive().header.request_id, 2u);
   continuing.join();
   EXPECT_EQ(writer_->queued_bytes(), 0u);
-  EXPECT_EQ(writer_->Send(Numbered(3, 0)), Progress::kDone);
+  EXPECT_EQ(writer_->Send(Numbered(3, 0)), Sending::kDone);
 }
 
 TEST_F(FrameWriterTest, WhoIsTooFarAheadIsToldAndTheConnectionGoesOn) {
-  ASSERT_EQ(writer_->Send(Numbered(1, 4 << 20)), Progress::kBlocked);
-  ASSERT_EQ(writer_->Send(Numbered(2, 4 << 20)), Progress::kQueued);
+  ASSERT_EQ(writer_->Send(Numbered(1, 4 << 20)), Sending::kBlocked);
+  ASSERT_EQ(writer_->Send(Numbered(2, 4 << 20)), Sending::kQueued);
   EXPECT_EQ(ErrorOf(writer_->Send(Numbered(3, 1 << 20))).code(), ErrorCode::kUnavailable);
   EXPECT_FALSE(writer_->broken());
 }
@@ -93,7 +93,7 @@ TEST_F(FrameWriterTest, FramesOfManyThreadsStayWhole) {
     threads.emplace_back([&, t] {
       for (uint64_t i = 0; i < 50; ++i) {
         auto progress = writer_->Send(Numbered(t * 100 + i, 3000));
-        while (progress == Progress::kBlocked) {
+        while (progress == Sending::kBlocked) {
           PollUntil(near_->descriptor(), POLLOUT, Deadline::After(std::chrono::seconds(10)));
           progress = writer_->Continue();
         }

@@ -13,7 +13,7 @@
 namespace cairn {
 namespace {
 
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 TEST(TestMainTest, DISABLED_EndsTheProgram) {
   std::raise(SIGKILL);

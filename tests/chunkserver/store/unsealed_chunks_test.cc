@@ -9,7 +9,7 @@ namespace {
 using testing::IsEmpty;
 using testing::SizeIs;
 
-constexpr ChunkId kChunk{InodeId(5), 1};
+constexpr ChunkId kSubject{InodeId(5), 1};
 BootTime At(int seconds) {
   return {std::chrono::seconds(seconds)};
 }
@@ -18,31 +18,31 @@ constexpr PgId kGroup{3};
 
 TEST(UnsealedChunks, ASyncCoversOnlyChangesMadeBeforeItBegan) {
   UnsealedChunks chunks;
-  chunks.NoteChange(kChunk, kGroup, At(1));
-  auto syncing = chunks.Find(kChunk);
-  chunks.NoteChange(kChunk, kGroup, At(2));
+  chunks.NoteChange(kSubject, kGroup, At(1));
+  auto syncing = chunks.Find(kSubject);
+  chunks.NoteChange(kSubject, kGroup, At(2));
   chunks.NoteSynced(*syncing);
-  EXPECT_FALSE(chunks.Find(kChunk)->data_synced);
-  EXPECT_TRUE(chunks.Find(kChunk)->entry_synced);
-  chunks.NoteSynced(*chunks.Find(kChunk));
-  EXPECT_TRUE(chunks.Find(kChunk)->data_synced);
+  EXPECT_FALSE(chunks.Find(kSubject)->data_synced);
+  EXPECT_TRUE(chunks.Find(kSubject)->entry_synced);
+  chunks.NoteSynced(*chunks.Find(kSubject));
+  EXPECT_TRUE(chunks.Find(kSubject)->data_synced);
 }
 
 TEST(UnsealedChunks, ASyncOfARemovedChunkSaysNothingAboutItsSuccessor) {
   UnsealedChunks chunks;
-  chunks.NoteChange(kChunk, kGroup, At(1));
-  auto syncing = chunks.Find(kChunk);
-  chunks.Forget(kChunk);
-  chunks.NoteChange(kChunk, kGroup, At(2));
+  chunks.NoteChange(kSubject, kGroup, At(1));
+  auto syncing = chunks.Find(kSubject);
+  chunks.Forget(kSubject);
+  chunks.NoteChange(kSubject, kGroup, At(2));
   chunks.NoteSynced(*syncing);
-  EXPECT_FALSE(chunks.Find(kChunk)->data_synced);
-  EXPECT_FALSE(chunks.Find(kChunk)->entry_synced);
+  EXPECT_FALSE(chunks.Find(kSubject)->data_synced);
+  EXPECT_FALSE(chunks.Find(kSubject)->entry_synced);
 }
 
 TEST(UnsealedChunks, AreIdleFromTheirLastChangeOn) {
   UnsealedChunks chunks;
-  chunks.NoteChange(kChunk, kGroup, At(1));
-  chunks.NoteChange(kChunk, kGroup, At(5));
+  chunks.NoteChange(kSubject, kGroup, At(1));
+  chunks.NoteChange(kSubject, kGroup, At(5));
   EXPECT_THAT(chunks.IdleSince(At(4)), IsEmpty());
   EXPECT_THAT(chunks.IdleSince(At(5)), SizeIs(1));
   EXPECT_THAT(chunks.All(), SizeIs(1));
@@ -52,16 +52,16 @@ TEST(UnsealedChunks, AreIdleFromTheirLastChangeOn) {
 // anew from another member's copy.
 TEST(UnsealedChunks, TheEntryOfAFileMadeAnewIsNotOnDisk) {
   UnsealedChunks chunks;
-  chunks.NoteChange(kChunk, kGroup, At(1));
-  const auto under_way = *chunks.Find(kChunk);
+  chunks.NoteChange(kSubject, kGroup, At(1));
+  const auto under_way = *chunks.Find(kSubject);
   chunks.NoteSynced(under_way);
-  ASSERT_TRUE(chunks.Find(kChunk)->entry_synced);
-  chunks.NoteNewFile(kChunk);
-  EXPECT_FALSE(chunks.Find(kChunk)->entry_synced);
+  ASSERT_TRUE(chunks.Find(kSubject)->entry_synced);
+  chunks.NoteNewFile(kSubject);
+  EXPECT_FALSE(chunks.Find(kSubject)->entry_synced);
   chunks.NoteSynced(under_way);  // a sync that began before
-  EXPECT_FALSE(chunks.Find(kChunk)->entry_synced);
-  chunks.NoteSynced(*chunks.Find(kChunk));
-  EXPECT_TRUE(chunks.Find(kChunk)->entry_synced);
+  EXPECT_FALSE(chunks.Find(kSubject)->entry_synced);
+  chunks.NoteSynced(*chunks.Find(kSubject));
+  EXPECT_TRUE(chunks.Find(kSubject)->entry_synced);
 }
 
 TEST(UnsealedChunks, AreListedByGroup) {
@@ -69,14 +69,14 @@ TEST(UnsealedChunks, AreListedByGroup) {
   constexpr PgId kOther{4};
   const ChunkId second{InodeId(2), 0};
   chunks.NoteChange(second, kGroup, At(1));
-  chunks.NoteChange(kChunk, kGroup, At(1));
+  chunks.NoteChange(kSubject, kGroup, At(1));
   EXPECT_EQ(chunks.OfGroup(kGroup),
-            (std::vector<ChunkId>{std::min(kChunk, second), std::max(kChunk, second)}));
-  chunks.NoteChange(kChunk, kOther, At(2));
+            (std::vector<ChunkId>{std::min(kSubject, second), std::max(kSubject, second)}));
+  chunks.NoteChange(kSubject, kOther, At(2));
   EXPECT_EQ(chunks.OfGroup(kGroup), std::vector<ChunkId>{second});
   chunks.Forget(second);
   EXPECT_TRUE(chunks.OfGroup(kGroup).empty());
-  EXPECT_EQ(chunks.OfGroup(kOther), std::vector<ChunkId>{kChunk});
+  EXPECT_EQ(chunks.OfGroup(kOther), std::vector<ChunkId>{kSubject});
 }
 
 }  // namespace

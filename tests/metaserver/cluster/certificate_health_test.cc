@@ -19,7 +19,7 @@ TEST(CertificateHealthTest, WarnsFourWeeksAheadAndIsAnErrorAfterTheEnd) {
   EXPECT_EQ(item.code(), "CERT_EXPIRING");
   EXPECT_EQ(item.severity(), "warning");
   EXPECT_EQ(item.subject(), "metaserver 1");
-  EXPECT_THAT(item.text(), testing::StartsWith("/tls/a.crt expires on 2033-05-18 03:33 UTC"));
+  EXPECT_THAT(item.text(), ::testing::StartsWith("/tls/a.crt expires on 2033-05-18 03:33 UTC"));
   EXPECT_EQ(JudgedWithDaysLeft(-1).at(0).severity(), "error");
 }
 

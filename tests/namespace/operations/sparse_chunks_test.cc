@@ -6,7 +6,7 @@ namespace cairn::testing {
 
 namespace {
 
-constexpr uint64_t kMiB = 1 << 20;  // a chunk
+constexpr uint64_t kChunk = 1 << 20;
 constexpr uint32_t kAll = 256;      // its blocks
 
 class SparseChunksTest : public NamespaceTest {
@@ -42,24 +42,24 @@ CAIRN_OVER_BOTH_STORES(SparseChunksTest);
 
 TEST_P(SparseChunksTest, AFileWrittenFromStartToEndListsNothing) {
   fs_.MakeFile("/x");
-  Commit(kMiB / 2, {{0, kAll / 2}});
+  Commit(kChunk / 2, {{0, kAll / 2}});
   EXPECT_EQ(Sparse(), "");
-  Commit(2 * kMiB + 5, {{0, kAll}, {1, kAll}, {2, 1}});
+  Commit(2 * kChunk + 5, {{0, kAll}, {1, kAll}, {2, 1}});
   EXPECT_EQ(Sparse(), "");
 }
 
 TEST_P(SparseChunksTest, WhatHoldsFewerBlocksIsListedUntilItIsFull) {
   fs_.MakeFile("/x");
-  Commit(3 * kMiB, {{0, 1}, {2, 7}});
+  Commit(3 * kChunk, {{0, 1}, {2, 7}});
   EXPECT_EQ(Sparse(), "0:1 2:7");
-  Commit(3 * kMiB, {{0, kAll}});
+  Commit(3 * kChunk, {{0, kAll}});
   EXPECT_EQ(Sparse(), "2:7");
 }
 
 TEST_P(SparseChunksTest, AFileMadeLongerByAHoleTakesNoMoreRoom) {
   fs_.MakeFile("/x");
-  Commit(kMiB / 4, {{0, kAll / 4}});
-  fs_.Truncate("/x", 100 * kMiB);
+  Commit(kChunk / 4, {{0, kAll / 4}});
+  fs_.Truncate("/x", 100 * kChunk);
   EXPECT_EQ(Sparse(), "0:64");
 }
 
@@ -74,15 +74,15 @@ TEST_P(SparseChunksTest, RoomBehindTheEndIsListedAndGoesWithTheNextTruncation) {
 
 TEST_P(SparseChunksTest, ACutForgetsWhatLayBehindIt) {
   fs_.MakeFile("/x");
-  Commit(4 * kMiB, {{0, 3}, {1, 200}, {3, 9}});
-  fs_.Truncate("/x", kMiB + kMiB / 2);
+  Commit(4 * kChunk, {{0, 3}, {1, 200}, {3, 9}});
+  fs_.Truncate("/x", kChunk + kChunk / 2);
   EXPECT_EQ(Sparse(), "0:3");
 }
 
 TEST_P(SparseChunksTest, OfAChunkThatNothingWasSaidAboutAllWasWritten) {
   fs_.MakeFile("/x");
-  Commit(2 * kMiB, {{0, 3}});
-  fs_.Commit("/x", 2 * kMiB, {{0, 1}}, fs_.Inode("/x").file().generation());
+  Commit(2 * kChunk, {{0, 3}});
+  fs_.Commit("/x", 2 * kChunk, {{0, 1}}, fs_.Inode("/x").file().generation());
   EXPECT_EQ(Sparse(), "");
 }
 
@@ -92,7 +92,7 @@ TEST_P(SparseChunksTest, NoMoreThanSoManyAreListed) {
     v1::Command command;
     v1::CommitWriteRequest& request = *command.mutable_commit_write();
     request.set_inode(fs_.Resolve("/x").value);
-    request.set_end(uint64_t{kMaxSparseChunks + 1000} * kMiB);
+    request.set_end(uint64_t{kMaxSparseChunks + 1000} * kChunk);
     for (uint32_t index = i; index < i + 512; ++index) {
       request.add_present()->set_index(index);
       request.mutable_present()->rbegin()->set_blocks(1);
