@@ -3,8 +3,6 @@ cairn_library(cairn_delegation
           delegation/delegation_policy.cc delegation/delegation_state.cc delegation/local_namespace.cc
           delegation/lost_changes.cc
   DEPS cairn_namespace_operations absl::flat_hash_map absl::flat_hash_set)
-# tests/simulation/delegation replaces it with a copy that has seeded bugs, so it is an object of its own.
-set_source_files_properties(delegation/delegation_state.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cairn_library(cairn_client
   SOURCES file_operations.cc file_state.cc file_system.cc file_table.cc metadata_operations.cc range_operations.cc
           cache/kernel_invalidator.cc cache/metadata_cache.cc cache/recall_handler.cc chunks/chunk_client.cc

@@ -31,10 +31,7 @@ find_package(leveldb CONFIG QUIET)
 cairn_require(leveldb_FOUND libleveldb-dev)
 # The packaged target names -lsnappy, which libleveldb-dev does not depend on; the shared library links it already.
 set_target_properties(leveldb::leveldb PROPERTIES INTERFACE_LINK_LIBRARIES "")
-find_package(GTest CONFIG QUIET)
-cairn_require(GTest_FOUND "libgtest-dev libgmock-dev")
-find_package(benchmark CONFIG QUIET)
-cairn_require(benchmark_FOUND libbenchmark-dev)
+find_package(GTest CONFIG QUIET)  # Only the tests need it.
 find_package(prometheus-cpp CONFIG QUIET)
 cairn_require(prometheus-cpp_FOUND prometheus-cpp-dev)
 

@@ -9,22 +9,20 @@ function(cairn_precompiled_header name)
     <google/protobuf/descriptor.pb.h> <google/protobuf/generated_message_bases.h> <spdlog/spdlog.h> <tl/expected.hpp>)
   target_link_libraries(${name} PRIVATE protobuf::libprotobuf absl::synchronization absl::flat_hash_map
                         spdlog::spdlog tl::expected)
-  # Never out of a cache: g++ knows #pragma once files of a precompiled header by their times, and one
-  # made from another checkout's files defines everything twice.
-  set_target_properties(${name} PROPERTIES
-                        CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile_precompiled.sh)
 endfunction()
 if(CAIRN_PRECOMPILED)
   file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "// Carries the precompiled header.\n")
   cairn_precompiled_header(cairn_precompiled)
-  cairn_precompiled_header(cairn_precompiled_tests <gmock/gmock.h>)
-  target_compile_options(cairn_precompiled_tests PRIVATE -O0)
-  target_link_libraries(cairn_precompiled_tests PRIVATE GTest::gmock)
+  if(GTest_FOUND)
+    cairn_precompiled_header(cairn_precompiled_tests <gmock/gmock.h>)
+    target_compile_options(cairn_precompiled_tests PRIVATE -O0)
+    target_link_libraries(cairn_precompiled_tests PRIVATE GTest::gmock)
+  endif()
 endif()
 
-# Several files of a target at a time: the headers of one cost more than all the rest. Off, an edit
-# costs less.
-option(CAIRN_UNITY "Compile several files of a target together" ON)
+# The sources of a target are compiled as one file, because the templates of their headers cost more than all the rest.
+# Their private names must therefore differ. With this option off, an edit costs less.
+option(CAIRN_UNITY "Compile the sources of a target together" ON)
 
 # cairn_library(NAME SOURCES... DEPS...), cairn_executable(...), cairn_test(...): our warnings on our code.
 function(cairn_setup_target name)
@@ -34,7 +32,7 @@ function(cairn_setup_target name)
     target_include_directories(${name} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/proto)
     target_precompile_headers(${name} REUSE_FROM cairn_precompiled)
   endif()
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${CAIRN_UNITY} UNITY_BUILD_BATCH_SIZE 8)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ${CAIRN_UNITY} UNITY_BUILD_BATCH_SIZE 0)
   if(CAIRN_FAULTS)
     target_compile_definitions(${name} PRIVATE CAIRN_FAULTS)
   endif()
@@ -57,7 +55,9 @@ function(cairn_executable name)
   endif()
 endfunction()
 
-# One test binary per folder. Labels: the tier (ci, full), and `unit` for what also runs under sanitizers.
+# scripts/test_runner/tiers.py says which targets and labels each tier takes.
+add_custom_target(ci_tests)
+add_dependencies(ci_tests programs)
 add_custom_target(unit_tests)
 # Built for the full tier only: they compile a part of the servers once more.
 add_custom_target(full_tests)
@@ -67,25 +67,32 @@ function(cairn_full_test name timeout)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS full TIMEOUT ${timeout})
 endfunction()
-# Optimising the bodies of tests takes far longer than it saves, unless they compute much: OPTIMIZED.
+# One program of unit tests per library. The ci tier runs it under the sanitizers, the full tier also without.
+# AS_ROOT: it mounts. SIMULATOR: it computes much, so the ci tier runs it optimised, and the full tier also sanitized.
+add_custom_target(simulator_tests)
 function(cairn_test name)
-  cmake_parse_arguments(ARG "OPTIMIZED" "TIER;TIMEOUT" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "SIMULATOR;AS_ROOT" "TIMEOUT" "SOURCES;DEPS" ${ARGN})
   cairn_executable(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} cairn_test_main)
-  if(NOT ARG_OPTIMIZED)
+  if(ARG_SIMULATOR)
+    set(labels ci simulator)
+    add_dependencies(ci_tests ${name})
+    add_dependencies(simulator_tests ${name})
+  else()
+    set(labels unit)
+    if(ARG_AS_ROOT)
+      set(labels unit_as_root)
+    endif()
+    add_dependencies(unit_tests ${name})
     target_compile_options(${name} PRIVATE -O0)
     if(CAIRN_PRECOMPILED)
       target_precompile_headers(${name} REUSE_FROM cairn_precompiled_tests)
     endif()
   endif()
-  if(NOT ARG_TIER)
-    set(ARG_TIER ci)
-  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 900)
   endif()
   add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_TIER};unit" TIMEOUT ${ARG_TIMEOUT})
-  add_dependencies(unit_tests ${name})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT})
   # scripts/dev.sh finds the program of a test through this list.
   set(sources "")
   foreach(source ${ARG_SOURCES})

@@ -1,12 +1,16 @@
 # Compiler, linker and warnings. A missing accelerator only costs time, so none is required.
-find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
-  # ccache accepts precompiled headers only when told what they may hide.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
-      CCACHE_PCH_EXTSUM=1 CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
-endif()
+set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 # Objects do not name the checkout: packages carry no such path, and checkouts share one cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
+# One compiler takes up to 2 GiB, so a machine with many cores and little memory runs fewer of them.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compilers "(${memory_mib} + 1024) / 2048")
+if(compilers LESS 1)
+  set(compilers 1)
+endif()
+set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE compilers)
 
 find_program(MOLD_PROGRAM mold)
 find_program(LLD_PROGRAM ld.lld)
@@ -43,15 +47,12 @@ else()
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include <PCH_HEADER>)
 endif()
 
-# For our own code only; generated code is compiled without.
-set(CAIRN_WARNINGS -Wall -Wextra -Wshadow -Wconversion -Werror)
+# For our own code only; generated code is compiled without. A newer compiler may find more to warn of, so warnings stop
+# no build: the test `no_warnings` fails instead. The exception is a missing row in a table of RPCs or commands.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # g++ is the judge of warnings, but only clang checks which lock guards what.
-  set(CAIRN_WARNINGS -Wall -Wthread-safety)
-  if(NOT CAIRN_SANITIZE)
-    list(APPEND CAIRN_WARNINGS -Werror=switch -Werror=thread-safety)
-  endif()
-elseif(CAIRN_SANITIZE)
-  # Instrumented, g++ 12 warns of overflows that are not there; the other builds watch over warnings.
-  list(APPEND CAIRN_WARNINGS -Wno-error)
+  # g++ is the judge of conversions and shadowed names, but only clang checks which lock guards what.
+  # It would also report the deprecated calls inside libstdc++ 12.
+  set(CAIRN_WARNINGS -Wall -Wthread-safety -Werror=switch -Wno-deprecated-declarations)
+else()
+  set(CAIRN_WARNINGS -Wall -Wextra -Wshadow -Wconversion -Werror=switch)
 endif()

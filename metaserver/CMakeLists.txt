@@ -21,9 +21,6 @@ cairn_library(cairn_metadata
           service/metadata_delegations.cc sessions/lease_delegations.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
-# tests/simulation/delegation replaces these with copies that have seeded bugs, so each is an object of its own.
-set_source_files_properties(operations/commit_changes.cc service/delegation_grants.cc service/metadata_service.cc
-                            sessions/lease_delegations.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Cluster: membership, placement, administration.
 cairn_library(cairn_metacluster
   SOURCES cluster/chunk_check.cc cluster/chunk_inspector.cc cluster/chunk_remover.cc
@@ -55,7 +52,6 @@ add_custom_command(OUTPUT assets.cc
           -P ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
   DEPENDS ${page_files} ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
   VERBATIM)
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/assets.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cairn_library(cairn_metadashboard
   SOURCES dashboard/activity.cc dashboard/cluster_metrics.cc dashboard/dashboard.cc dashboard/group_health.cc
           dashboard/history.cc dashboard/overview_service.cc dashboard/redundancy.cc dashboard/tree_sums.cc
@@ -69,6 +65,3 @@ cairn_executable(cairn-metaserver
   SOURCES main.cc
   DEPS cairn_allocator cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)
 target_compile_definitions(cairn-metaserver PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
-# g++ 12 sees an overflow in the move of an empty std::string inside tl::unexpected that is not there.
-set_source_files_properties(service/metadata_files.cc PROPERTIES COMPILE_OPTIONS
-                            $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)

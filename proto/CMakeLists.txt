@@ -16,4 +16,9 @@ endforeach()
 # Generated code: compiled without our warnings, included as a system header.
 add_library(cairn_proto STATIC ${generated})
 target_include_directories(cairn_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
+if(CAIRN_PRECOMPILED)
+  target_precompile_headers(cairn_proto REUSE_FROM cairn_precompiled)
+  # The header is usable only under the definitions that it was made with.
+  target_link_libraries(cairn_proto PRIVATE spdlog::spdlog)
+endif()
 target_link_libraries(cairn_proto PUBLIC protobuf::libprotobuf Threads::Threads)

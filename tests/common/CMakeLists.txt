@@ -8,6 +8,3 @@ cairn_test(cairn_common_test
           ../support/test_main_test.cc range_crcs_test.cc proc_file_test.cc config_keys_test.cc format_test.cc
           periodic_thread_test.cc thread_pool_test.cc service_notifier_test.cc
   DEPS cairn_common cairn_service_notifier)
-# g++ 12 with -fsanitize sees an uninitialized std::function inside std::regex that is not there.
-set_source_files_properties(logging_test.cc PROPERTIES COMPILE_OPTIONS
-                            $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)

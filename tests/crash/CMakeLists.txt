@@ -6,4 +6,4 @@ cairn_library(cairn_crash
 cairn_executable(cairn_crash_points SOURCES main.cc DEPS cairn_crash CLI11::CLI11)
 add_test(NAME cairn_crash_points COMMAND cairn_crash_points --seeds 100 --points 60 --threads 2)
 set_tests_properties(cairn_crash_points PROPERTIES LABELS full TIMEOUT 900 PROCESSORS 2)
-cairn_test(cairn_crash_test OPTIMIZED SOURCES crash_points_test.cc DEPS cairn_crash)
+cairn_test(cairn_crash_test SIMULATOR SOURCES crash_points_test.cc DEPS cairn_crash)

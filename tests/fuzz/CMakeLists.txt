@@ -1,15 +1,22 @@
-# Targets of libFuzzer, one for each decoder of bytes from outside: `cmake --preset fuzz`, which takes clang.
+# Targets of libFuzzer, one for each decoder of bytes from outside. They take clang: the presets `asan` and `fuzz`.
 option(CAIRN_FUZZ "Build the targets of tests/fuzz" OFF)
 if(NOT CAIRN_FUZZ)
   return()
 endif()
 
 # The decoders and what they need, compiled once more with coverage: the whole libraries would take ten times as long.
+if(CAIRN_PRECOMPILED)
+  cairn_precompiled_header(cairn_precompiled_fuzz)
+  target_compile_options(cairn_precompiled_fuzz PRIVATE -fsanitize=fuzzer-no-link)
+endif()
 function(cairn_decoders name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
   list(TRANSFORM ARG_SOURCES PREPEND ${CMAKE_SOURCE_DIR}/)
   cairn_library(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS})
   target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
+  if(CAIRN_PRECOMPILED)
+    target_precompile_headers(${name} REUSE_FROM cairn_precompiled_fuzz)
+  endif()
 endfunction()
 cairn_decoders(fuzz_common
   SOURCES common/boot_id.cc common/clock.cc common/config.cc common/crc32c.cc common/data_directory.cc common/file.cc
@@ -21,8 +28,6 @@ cairn_decoders(fuzz_raft
           raft/storage/log_outline.cc raft/storage/segment_scan.cc raft/storage/snapshot_format.cc
           raft/storage/snapshot_stream.cc
   DEPS fuzz_common)
-# Generated code is taken as it is.
-target_compile_options(cairn_proto PRIVATE -O0 -fno-sanitize=all)
 cairn_decoders(fuzz_rpc
   SOURCES rpc/address.cc rpc/chunk_token.cc rpc/frame.cc rpc/frame_reader.cc rpc/hello.cc rpc/payload.cc rpc/socket_bio.cc
           rpc/stream.cc rpc/tls.cc rpc/tls_stream.cc rpc/certificate.cc rpc/roles.cc rpc/tls_credentials.cc

@@ -29,6 +29,3 @@ cairn_test(cairn_metacluster_test
 cairn_test(cairn_metaserver_server_test
   SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc
   DEPS cairn_metaserver_wiring cairn_test_certificates)
-# g++ 12 sees an overflow in the concatenation of literals that is not there.
-set_source_files_properties(../metaserver/metaserver_config_test.cc PROPERTIES COMPILE_OPTIONS
-                            "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>")

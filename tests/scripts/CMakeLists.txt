@@ -7,6 +7,14 @@ add_test(NAME health_codes
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/health_codes_test.py)
 add_test(NAME bench_compare COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/bench_compare_test.py)
 set_tests_properties(health_codes bench_compare PROPERTIES LABELS ci TIMEOUT 60)
+add_test(NAME test_runner COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_runner_test.py)
+set_tests_properties(test_runner PROPERTIES LABELS ci TIMEOUT 300)
+# The full tier compiles more, so it looks a second time.
+foreach(name no_warnings no_warnings_in_any_target)
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/no_warnings_test.py ${CMAKE_BINARY_DIR})
+endforeach()
+set_tests_properties(no_warnings PROPERTIES LABELS warnings TIMEOUT 60)
+set_tests_properties(no_warnings_in_any_target PROPERTIES LABELS full TIMEOUT 60)
 
 # Transcripts of the Raft core.
 cairn_test(cairn_raft_script_test

@@ -3,7 +3,7 @@ set(parts client.cc client_files.cc client_rules.cc disk_files.cc disk_promises.
     snapshot_traffic.cc state.cc ../common/forgetful_files.cc)
 cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_metadata)
 cairn_executable(cairn_simulation SOURCES main.cc DEPS cairn_simulated)
-cairn_test(cairn_simulation_test OPTIMIZED TIMEOUT 1500 SOURCES simulation_test.cc DEPS cairn_simulated)
+cairn_test(cairn_simulation_test SIMULATOR TIMEOUT 1500 SOURCES simulation_test.cc DEPS cairn_simulated)
 target_compile_definitions(cairn_simulation_test PRIVATE CAIRN_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 
 # The core and the simulator once more, with bugs that can be switched on. Compiled in here, they

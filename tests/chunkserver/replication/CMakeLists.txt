@@ -13,6 +13,3 @@ cairn_test(cairn_chunkreplication_test
           ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc
           lease_start_test.cc member_comparer_test.cc
   DEPS cairn_replication_cluster cairn_client)
-# g++ 12 sees an overflow in the concatenation of literals that is not there.
-set_source_files_properties(../chunkserver_config_test.cc PROPERTIES COMPILE_OPTIONS
-                            "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow>")

@@ -9,6 +9,7 @@ target_link_libraries(chunk_simulated PUBLIC cairn_chunkreplication cairn_metacl
 cairn_executable(chunk_simulation SOURCES main.cc DEPS chunk_simulated)
 cairn_executable(chunk_simulation_test SOURCES chunk_simulation_test.cc
                  DEPS chunk_simulated GTest::gmock GTest::gtest_main)
+add_dependencies(ci_tests chunk_simulation_test)
 add_test(NAME chunk_simulation_test COMMAND chunk_simulation_test)
 set_tests_properties(chunk_simulation_test PROPERTIES LABELS ci TIMEOUT 300 PROCESSORS 2)
 target_compile_definitions(chunk_simulation_test PRIVATE CAIRN_CHUNK_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
@@ -23,7 +24,3 @@ cairn_executable(chunk_simulation_bugs_test SOURCES seeded_bugs_test.cc ${chunk_
                  DEPS cairn_chunkstore cairn_metacluster GTest::gmock GTest::gtest_main)
 cairn_full_test(chunk_simulation_bugs_test 600)
 target_compile_definitions(chunk_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
-# They name their own waits alike.
-set_source_files_properties(${CMAKE_SOURCE_DIR}/chunkserver/replication/cluster_link.cc
-                            ${CMAKE_SOURCE_DIR}/chunkserver/replication/member_comparer.cc
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
