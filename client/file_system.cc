@@ -326,6 +326,7 @@ void Mount::CloseUnusedFiles() {
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only a broken invariant would throw.
 Mount::~Mount() {
   const Status flushed = FlushAll(Deadline::After(options_.timeout));
   if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);

@@ -81,7 +81,7 @@ struct MountOptions {
 using ActivitySource = std::function<v1::ActivityReport()>;
 
 struct Entry {
-  struct stat attributes {};
+  struct stat attributes{};
   bool keep_cache = false;  // Open and Create set this if the kernel's cached pages are valid.
   WallTime birth_time{};
   // Lookup and GetAttributes set how long the attributes may be cached. A call to KernelCache can
@@ -102,7 +102,7 @@ struct DirectoryItem {
   uint64_t cookie = 0;  // Pass this to ReadDirectory to continue after this entry.
   // These are complete if the caller requested them and may search the directory. Otherwise only
   // st_ino and the type in st_mode are set, and st_nlink is 0.
-  struct stat attributes {};
+  struct stat attributes{};
   bool last = false;  // No entry follows this one.
 };
 

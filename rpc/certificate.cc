@@ -19,7 +19,7 @@ namespace {
 constexpr off_t kLargestPemBytes = off_t{16} << 20;
 
 Result<std::string> LoadPemText(std::string_view what, const std::string& path) {
-  struct stat attributes {};
+  struct stat attributes{};
   if (::stat(path.c_str(), &attributes) != 0) {
     const int error = errno;
     if (error == ENOENT) return Fail(ErrorCode::kNotFound, "{} {} does not exist", what, path);

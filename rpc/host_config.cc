@@ -116,7 +116,7 @@ ConfigValue ReadConfigValue(ConfigReader& reader, const ConfigKey& key) {
 
 // A pipe or a device has no size and would pass for an empty file, which means all defaults.
 Result<std::string> LoadConfigText(const std::string& file) {
-  struct stat attributes {};
+  struct stat attributes{};
   if (stat(file.c_str(), &attributes) != 0) return Fail(Status::FromErrno(errno, file));
   if (!S_ISREG(attributes.st_mode) || attributes.st_size > kMaxConfigBytes) {
     return Fail(ErrorCode::kInvalidArgument,
@@ -154,7 +154,7 @@ std::string DefaultConfigFile(ConfigKind kind, const std::string& directory) {
 }
 
 bool IsConfigAbsent(const std::string& file) {
-  struct stat attributes {};
+  struct stat attributes{};
   return lstat(file.c_str(), &attributes) != 0 && errno == ENOENT;
 }
 

@@ -158,6 +158,7 @@ WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Time
                              r"|chrono::system_clock)\b")
 TIMED_WAITS = {"common/await.h", "common/await.cc", "rpc/grpc_deadline.cc"}
 SAFETY_RULES = "docs/safety_rules.md"
+OLDER_FILES = "scripts/older_files.txt"
 RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
 # These pages are a newcomer's way into the tree, so the paths that they name must exist.
 GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
@@ -354,6 +355,13 @@ def check_citations(lines_of: dict[str, list[str]]) -> Iterator[tuple[str, int, 
                     yield path, number, f"{named} does not exist"
 
 
+def check_older_files(lines_of: dict[str, list[str]]) -> Iterator[tuple[str, int, str]]:
+    """A new file that took the name of a removed one would escape lint."""
+    for number, line in enumerate(lines_of.get(OLDER_FILES, []), 1):
+        if not line.startswith("#") and line not in lines_of:
+            yield OLDER_FILES, number, f"{line} does not exist: rename or remove this line"
+
+
 def check_waits(path, lines):
     if owner_of(path) is None or path in TIMED_WAITS:
         return
@@ -461,6 +469,7 @@ def check(root):
     problems += check_readmes(lines_of, lines_of)
     problems += check_type_names(lines_of)
     problems += check_citations(lines_of)
+    problems += check_older_files(lines_of)
     if "ARCHITECTURE.md" in lines_of:
         quote = check_quote(lines_of["ARCHITECTURE.md"])
         problems += [("ARCHITECTURE.md", number, text) for number, text in quote]
@@ -502,6 +511,7 @@ def self_test():
         ("rpc/cites.h", "// See rule M2.\n", "rpc/cites.h:1: rule M2 is not in"),
         ("tests/cites.h", "TEST(A, RuleC10Holds);\n", "tests/cites.h:1: rule C10 is not in"),
         ("CONTRIBUTING.md", "`rpc/gone.h`\n", "rpc/gone.h does not exist"),
+        (OLDER_FILES, "# Old.\nrpc/b.h\nrpc/gone.h\n", "files.txt:3: rpc/gone.h does not exist"),
         ("common/wide.h", "x" * 101 + "\n", "common/wide.h:1: 101 columns"),
         ("proto/wide.proto", "x" * 141 + "\n", "proto/wide.proto:1: 141 columns"),
         ("common/blank.h", "x \n", "common/blank.h:1: trailing whitespace"),

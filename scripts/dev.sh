@@ -20,9 +20,9 @@ build_targets() {
   cmake --build "$build" --target "$@"
 }
 
-# Files of the first release keep their formatting.
+# The older files keep their formatting.
 format() {
-  scripts/new_files.sh '*.cc' '*.h' | xargs -r clang-format -i
+  { scripts/new_files.sh '*.cc' && scripts/new_files.sh '*.h'; } | xargs -r clang-format-19 -i
 }
 
 # Prints the test programs that hold a test whose Suite.Name contains $1.

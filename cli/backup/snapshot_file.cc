@@ -17,7 +17,7 @@ namespace cairn {
 Result<SnapshotSummary> ReadSnapshotFile(
     const std::string& path,
     const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit) {
-  struct stat status {};
+  struct stat status{};
   if (::stat(path.c_str(), &status) != 0) return Fail(Status::FromErrno(errno, path));
   if (!S_ISREG(status.st_mode)) {
     return Fail(ErrorCode::kInvalidArgument, "{} is not a regular file", path);

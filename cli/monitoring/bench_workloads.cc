@@ -81,7 +81,7 @@ class Workloads {
   Status MeasureData() {
     const std::string path = directory_ + "/large";
     const Descriptor file(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-    struct statvfs space {};
+    struct statvfs space{};
     if (!file.is_open() || fstatvfs(file.get(), &space) != 0) return Status::FromErrno(errno, path);
     const auto sync = [&] { return fsync(file.get()) == 0; };
     const auto write = [&](uint64_t i) {
@@ -121,7 +121,7 @@ class Workloads {
     ASSIGN_OR_RETURN(const uint64_t files,
                      Measure({"create 4 KiB file", kMaxBenchFiles, create, sync}));
     const auto look = [&](uint64_t i) {
-      struct stat attributes {};
+      struct stat attributes{};
       return fstatat(in, name("a", i).c_str(), &attributes, 0) == 0;
     };
     RETURN_IF_ERROR(Measure({"stat", files, look}));

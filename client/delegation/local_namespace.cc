@@ -169,7 +169,7 @@ std::optional<Result<v1::Outcome>> LocalNamespace::Apply(v1::Command& command,
     state.parent = TargetsOf(command).entries[0].directory;
     rows_.Add(made, state);
   }
-  const Result<v1::Outcome> outcome = RunDelegable(command, *txn);
+  Result<v1::Outcome> outcome = RunDelegable(command, *txn);
   RowChanges changes = txn->TakeChanges();
   const bool declined = !txn->store_status().ok() || NeedsLeader(outcome) || CutsChunks(changes);
   if (declined || !outcome) {

@@ -8,7 +8,7 @@
 namespace cairn::client {
 
 Result<std::unique_ptr<LocalPageView>> LocalPageView::Map(const Descriptor& file) {
-  struct stat attributes {};
+  struct stat attributes{};
   // Reading the mapping past the end of a shorter file would kill this process.
   if (fstat(file.get(), &attributes) != 0 || !S_ISREG(attributes.st_mode) ||
       static_cast<uint64_t>(attributes.st_size) < sizeof(LocalPageLayout)) {

@@ -14,7 +14,7 @@ timespec ToTimespec(const v1::Time& time) {
 }  // namespace
 
 struct stat ToStat(const v1::Attributes& attributes, uint64_t blocks) {
-  struct stat out {};
+  struct stat out{};
   out.st_ino = attributes.inode();
   out.st_mode = attributes.mode();
   out.st_nlink = attributes.links();

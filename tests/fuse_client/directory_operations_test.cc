@@ -61,7 +61,7 @@ class ListedFileSystem : public FakeFileSystem {
   static constexpr uint64_t kFirst = 3;
 
   struct stat AttributesOf(uint64_t inode) const {
-    struct stat attributes {};
+    struct stat attributes{};
     attributes.st_ino = inode;
     attributes.st_mode = S_IFREG | 0644;
     attributes.st_nlink = 1;
@@ -93,7 +93,7 @@ TEST_F(ListingTest, LeavesAloneWhatProgramsStoreInPagesOfFilesThatGrewMeanwhile)
     std::memcpy(pages, "data", 4);
     while (ReadNames(directory) > 0) {
     }
-    struct stat attributes {};
+    struct stat attributes{};
     EXPECT_EQ(stat(last.c_str(), &attributes), 0);  // else to look would be SIGBUS, not a failure
     EXPECT_EQ(std::memcmp(pages, "data", 4), 0);
     munmap(pages, kPage);

@@ -110,7 +110,7 @@ TEST_F(FileOperationsTest, TheKernelsSizeCanBeRaisedWithoutChangingAByte) {
     EXPECT_EQ(bytes, std::string(100, 'x'));
 
     files.kernel->RaiseSize(CachedFileSystem::kFile, 10000);
-    struct statx cached {};
+    struct statx cached{};
     EXPECT_EQ(statx(file, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &cached), 0);
     EXPECT_EQ(cached.stx_size, 10000u);
     close(file);

@@ -48,7 +48,7 @@ TEST_F(WaitingCallersTest, ManyCallsThatWaitDoNotHoldUpOthers) {
     std::vector<std::thread> callers;
     for (int i = 0; i < kStuck; ++i) {
       callers.emplace_back([this] {
-        struct statvfs space {};
+        struct statvfs space{};
         EXPECT_EQ(statvfs(mount_point_.c_str(), &space), 0);
       });
     }
@@ -75,7 +75,7 @@ TEST_F(WaitingCallersTest, AKilledCallerIsLetGoAlthoughNobodyAnswers) {
         std::signal(signal, SIG_DFL);
         const sigset_t none{};
         sigprocmask(SIG_SETMASK, &none, nullptr);
-        struct statvfs space {};
+        struct statvfs space{};
         _exit(statvfs(mount_point_.c_str(), &space));
       }
       EXPECT_TRUE(files.AwaitCallers(1));

@@ -44,9 +44,8 @@ class BackupFixture : public ClusterFixture {
   }
   void StartService(const std::string& cluster_id) {
     service_ = std::make_unique<BackupService>(
-        BackupParts{&state_, maps_.get(), registry_.get(), &disks_, &clock_}, [cluster_id] {
-          return BackupService::Group{cluster_id, {}};
-        });
+        BackupParts{&state_, maps_.get(), registry_.get(), &disks_, &clock_},
+        [cluster_id] { return BackupService::Group{cluster_id, {}}; });
   }
 
   // Writes a chunk on all disks, in the current epoch of group 1.
