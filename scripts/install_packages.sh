@@ -1,60 +1,54 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that are missing; asks the network only when one is. Needs root or
-# sudo for that. Starts no service.
-#   scripts/install_packages.sh            what building, running and testing take
+# Installs the Debian packages that are missing, as root or through sudo. It asks the network only
+# if one is missing. It neither starts nor enables a service.
+#   scripts/install_packages.sh --runtime  what building and running the programs take
+#   scripts/install_packages.sh --unit     also what the unit tests take
+#   scripts/install_packages.sh            also what the ci tier takes
 #   scripts/install_packages.sh --full     also what the full tier takes
-#   scripts/install_packages.sh --runtime  what building and running take
 set -euo pipefail
 
-build="g++ cmake ninja-build ccache mold pkg-config
+runtime="g++ cmake ninja-build ccache mold pkg-config python3 dpkg-dev file fuse3
   libfuse3-dev libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
   libleveldb-dev libisal-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
-  libasio-dev libexpected-dev libabsl-dev libssl-dev libgtest-dev libgmock-dev
-  libbenchmark-dev libjemalloc-dev libsystemd-dev libhttp-parser-dev zlib1g-dev prometheus-cpp-dev
-  python3 dpkg-dev file"
-runtime="fuse3 ca-certificates"
-tests="acl attr dbench e2fsprogs fio git iproute2 libcap2-bin make nftables openssl postgresql
-  ansible-core ansible-lint apt-utils debootstrap openssh-client systemd-container
-  fish lintian man-db mandoc zsh
-  procps rsync sqlite3 strace clang clang-format clang-tidy flake8 libclang-rt-14-dev mypy
-  shellcheck"
+  libasio-dev libexpected-dev libabsl-dev libssl-dev libjemalloc-dev libsystemd-dev
+  libhttp-parser-dev zlib1g-dev prometheus-cpp-dev nlohmann-json3-dev"
+unit="libgtest-dev libgmock-dev"
+# Debian 12 and 13 both have these versions of LLVM, so lint gives the same verdict on both.
+# clang-tidy 22 takes a quarter of the time of 19, but Debian 12 has it only in its security suite.
+ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
+  flake8 mypy shellcheck
+  acl attr e2fsprogs git libcap2-bin mount openssl procps sqlite3 strace
+  ansible-core ansible-lint fish man-db mandoc zsh"
 # Node.js from elsewhere may bring its own npm, which Debian's would conflict with.
-full="chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
+full="dbench fio iproute2 make nftables postgresql rsync
+  apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
+  chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 
-case ${1:-} in
-  "") wanted="$build $runtime $tests" ;;
-  --full) wanted="$build $runtime $tests $full" ;;
-  --runtime) wanted="$build $runtime" ;;
+case "$*" in
+  --runtime) wanted="$runtime" ;;
+  --unit) wanted="$runtime $unit" ;;
+  "") wanted="$runtime $unit $ci" ;;
+  --full) wanted="$runtime $unit $ci $full" ;;
   *)
-    echo "usage: scripts/install_packages.sh [--full | --runtime]" >&2
+    echo "usage: scripts/install_packages.sh [--runtime | --unit | --full]" >&2
     exit 2
     ;;
 esac
 
 missing=()
-for package in $wanted; do
-  state=$(dpkg-query -W -f '${db:Status-Abbrev}' "$package" 2>/dev/null || true)
-  [ "${state:0:2}" = ii ] || missing+=("$package")
+for choices in $wanted; do
+  IFS='|' read -ra packages <<<"$choices"
+  # The second letter of the state of an installed package is "i".
+  states=$(dpkg-query -W -f '${db:Status-Abbrev}\n' "${packages[@]}" 2>/dev/null || true)
+  grep -q '^.i' <<<"$states" || missing+=("$choices")
 done
 [ "${#missing[@]}" -gt 0 ] || exit 0
 
-as_root=()
 if [ "$(id -u)" -ne 0 ]; then
   if ! command -v sudo >/dev/null; then
     echo "these packages are missing and only root can install them: ${missing[*]}" >&2
     exit 1
   fi
-  as_root=(sudo)
+  exec sudo "$(dirname "$0")/install_without_services.sh" "${missing[@]}"
 fi
-
-echo "installing: ${missing[*]}"
-# A package that brings a service must not start it here: while this file stands, none is started.
-policy=/usr/sbin/policy-rc.d
-if [ ! -e "$policy" ]; then
-  printf '#!/bin/sh\nexit 101\n' | "${as_root[@]}" tee "$policy" >/dev/null
-  "${as_root[@]}" chmod 755 "$policy"
-  trap '"${as_root[@]}" rm -f "$policy"' EXIT
-fi
-"${as_root[@]}" apt-get update -qq
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-  apt-get install -y -qq --no-install-recommends "${missing[@]}"
+exec "$(dirname "$0")/install_without_services.sh" "${missing[@]}"

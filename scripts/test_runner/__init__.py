@@ -1,0 +1,1 @@
+"""What scripts/test.sh runs. CONTRIBUTING.md describes the tiers."""
