@@ -13,14 +13,15 @@ runtime="g++ cmake ninja-build ccache mold pkg-config python3 dpkg-dev file fuse
   libasio-dev libexpected-dev libabsl-dev libssl-dev libjemalloc-dev libsystemd-dev
   libhttp-parser-dev zlib1g-dev prometheus-cpp-dev nlohmann-json3-dev"
 unit="libgtest-dev libgmock-dev"
-# Debian 12 and 13 both have these versions of LLVM, so lint gives the same verdict on both.
-# clang-tidy 22 takes a quarter of the time of 19, but Debian 12 has it only in its security suite.
+# Debian 12 and 13 both have these versions of LLVM. clang-tidy 22 takes a quarter of the time of
+# 19, but Debian 12 has it only in its security suite.
 ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
   flake8 mypy shellcheck
-  acl attr e2fsprogs git libcap2-bin mount openssl procps sqlite3 strace
+  acl attr e2fsprogs git iproute2 libcap2-bin mount openssl procps sqlite3 strace
   ansible-core ansible-lint fish man-db mandoc zsh"
-# Node.js from elsewhere may bring its own npm, which Debian's would conflict with.
-full="dbench fio iproute2 make nftables postgresql rsync
+# Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the
+# build of release 0.1, for tests/compatibility, needs libbenchmark-dev.
+full="dbench fio make nftables postgresql rsync libbenchmark-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 

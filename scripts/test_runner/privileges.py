@@ -19,7 +19,9 @@ def as_root(command: list[str]) -> list[str]:
         return command
     settings = [f"{name}={value}" for name, value in os.environ.items()
                 if name.startswith(("CAIRN_", "GTEST_", "ASAN_", "UBSAN_"))]
-    return ["sudo", "env", *settings, *command]
+    # sudo resets PATH, but the user's Node.js may be known only there.
+    path = f"/usr/local/sbin:/usr/sbin:/sbin:{os.environ['PATH']}"
+    return ["sudo", "env", f"PATH={path}", "PYTHONDONTWRITEBYTECODE=1", *settings, *command]
 
 
 @contextlib.contextmanager
@@ -47,8 +49,9 @@ def root_available() -> Iterator[None]:
 
 
 def return_files(build: pathlib.Path) -> None:
-    """Gives the user what root has written into `build`. Images of hosts keep their owners."""
+    """Gives the user what root has written into the checkout. Images of hosts keep their owners."""
     if os.geteuid() != 0:
-        subprocess.run(as_root(["find", str(build), "-name", "host_image*", "-prune", "-o",
+        places = [str(path) for path in (build, pathlib.Path("dashboard")) if path.exists()]
+        subprocess.run(as_root(["find", *places, "-name", "host_image*", "-prune", "-o",
                                 "-user", "0", "-exec", "chown", "--no-dereference",
                                 f"{os.getuid()}:{os.getgid()}", "{}", "+"]))

@@ -46,7 +46,7 @@ def build(commit, place):
     run("git", "-C", SOURCE, "archive", "-o", source / "source.tar", commit)
     run("tar", "-xf", "source.tar", cwd=source)
     run("cmake", "-S", source, "-B", source / "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
-        "-DCMAKE_CXX_FLAGS_DEBUG=-O0")
+        "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w")  # A newer compiler's warnings must not stop it.
     run("ninja", "-C", source / "build", "-j", len(os.sched_getaffinity(0)), *PROGRAMS,
         timeout=3000)
     (source / "build/bin").rename(place / "bin")

@@ -17,7 +17,8 @@ sources() {
 
 [ $# -eq 1 ] || fail "usage: tests/hosts/bare_debian.sh DIR"
 [ "$(id -u)" -eq 0 ] || fail "only root can run debootstrap"
-command -v debootstrap >/dev/null || fail "debootstrap is missing: run scripts/install_packages.sh"
+command -v debootstrap >/dev/null ||
+  fail "debootstrap is missing: run scripts/install_packages.sh --full"
 root=$(realpath -m "$1")
 [ -z "$(ls -A "$root" 2>/dev/null)" ] || fail "$root is not empty"
 codename=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 
@@ -122,6 +123,15 @@ class RunnerTest(unittest.TestCase):
         self.assertEqual(self.run_tests("--full", "long_one"), [])
         (self.root / "new.cc").write_text("int answer;\n")
         self.assertEqual(self.run_tests("--full", "long_one"), ["long_one"])
+
+    def test_a_pass_under_a_filter_or_across_an_edit_does_not_count(self):
+        with mock.patch.dict(os.environ, GTEST_FILTER="One.Case"):
+            self.assertEqual(self.run_tests("--full", "long_one"), ["long_one"])
+        self.assertEqual(self.run_tests("--full", "long_one"), ["long_one"])
+        self.write_script("scripts/lint.sh", "echo lint >>build/ran; touch edited.cc")
+        for _ in range(2):
+            self.assertEqual(self.run_tests("--full", "lint"), ["lint"])
+            (self.root / "edited.cc").unlink()
 
     def test_a_name_that_matches_nothing_and_a_label_without_tests_are_errors(self):
         self.assertEqual(self.run_tests("long_one", code=1), [])
