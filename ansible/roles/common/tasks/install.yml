@@ -32,8 +32,10 @@
   vars:
     cairn_apt: [apt-get, install, --yes, --no-remove, --no-install-recommends, -o, "DPkg::Lock::Timeout=120", -o, "DPkg::Options::=--force-confold"]
     cairn_downgrade: "{{ ['--allow-downgrades'] if cairn_allow_downgrade | bool else [] }}"
+    # From 0.3 on, the version of a package ends with the Debian release that it was built for.
+    cairn_full_version: "{{ cairn_package_version ~ ('+*' if cairn_package_version is match('(?!0[.][12][.])[0-9.]+$') else '') }}"
     cairn_package_form: >-
-      {% if cairn_package_dir %}/var/cache/apt/\1.deb{% elif cairn_package_version %}\1={{ cairn_package_version }}{% else %}\1{% endif %}
+      {% if cairn_package_dir %}/var/cache/apt/\1.deb{% elif cairn_package_version %}\1={{ cairn_full_version }}{% else %}\1{% endif %}
   environment:
     DEBIAN_FRONTEND: noninteractive
     LC_ALL: C
