@@ -30,6 +30,7 @@ Duration TimeUntil(gpr_timespec moment) {
 // gRPC's timers, and with them the deadlines of all calls, sleep in this function of its public
 // interface. gRPC's own version gives abseil a time on the wall clock, which every abseil takes
 // literally, so no call would time out after the clock was set back. This one gives it a duration.
+// It relies on how gRPC builds gpr_cv and gpr_mu from abseil's types, because gRPC has no option.
 // It stands beside GrpcTimeAfter so that it is linked into every program that uses gRPC.
 extern "C" int gpr_cv_wait(gpr_cv* cv, gpr_mu* mu,
                            gpr_timespec abs_deadline) ABSL_NO_THREAD_SAFETY_ANALYSIS {
