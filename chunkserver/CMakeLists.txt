@@ -22,5 +22,4 @@ cairn_library(cairn_chunkreplication
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)
 cairn_executable(cairn-chunkserver
   SOURCES main.cc
-  DEPS cairn_allocator cairn_chunkreplication cairn_service_notifier CLI11::CLI11)
-target_compile_definitions(cairn-chunkserver PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
+  DEPS cairn_allocator cairn_chunkreplication cairn_server_command_line cairn_service_notifier)

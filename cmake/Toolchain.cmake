@@ -29,6 +29,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   string(REPLACE "-gline-tables-only" "-g1" CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_DEBUG}")
 endif()
 
+# For code that no read, write or change of a name runs through. It is not -O0, because the linker keeps one copy of each
+# template for the whole program, and may take it from such an object.
+set(CAIRN_COLD $<$<NOT:$<CONFIG:Debug>>:-O1>)
+
 if(CAIRN_SANITIZE)
   # Without the checks whose code takes as long to compile as all others together; what they find in
   # our tests a bad access finds as well.

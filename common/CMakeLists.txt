@@ -9,3 +9,6 @@ cairn_library(cairn_common
 set_source_files_properties(await.cc system_clock.cc thread.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Only the servers' programs link libsystemd.
 cairn_library(cairn_service_notifier SOURCES service_notifier.cc DEPS cairn_common PkgConfig::SYSTEMD)
+cairn_library(cairn_server_command_line SOURCES server_command_line.cc DEPS cairn_common CLI11::CLI11)
+target_compile_definitions(cairn_server_command_line PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
+target_compile_options(cairn_server_command_line PRIVATE ${CAIRN_COLD})

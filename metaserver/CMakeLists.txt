@@ -63,5 +63,7 @@ cairn_library(cairn_metaserver_wiring
   DEPS cairn_metabackup cairn_metadashboard cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc
-  DEPS cairn_allocator cairn_metaserver_wiring cairn_service_notifier CLI11::CLI11)
-target_compile_definitions(cairn-metaserver PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
+  DEPS cairn_allocator cairn_metaserver_wiring cairn_server_command_line cairn_service_notifier)
+foreach(target cairn_metabackup cairn_metadashboard cairn_metaserver_wiring cairn-metaserver)
+  target_compile_options(${target} PRIVATE ${CAIRN_COLD})
+endforeach()

@@ -3,7 +3,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
@@ -12,6 +11,7 @@
 
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/server_command_line.h"
 #include "common/service_notifier.h"
 #include "metaserver/metaserver_config.h"
 #include "metaserver/server.h"
@@ -67,15 +67,12 @@ Status Run(const std::string& config_file, ServiceNotifier& notifier) {
 
 int main(int argc, char** argv) {
   cairn::SkipLockOrderChecks();
-  CLI::App app("Cairn metaserver: keeps the namespace and the cluster map");
-  std::string config_file;
-  app.add_option("--config", config_file, "Read this file, not /etc/cairn/metaserver.toml")
-      ->type_name("FILE")
-      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
-  app.set_version_flag("--version", "cairn-metaserver " CAIRN_VERSION);
-  CLI11_PARSE(app, argc, argv);
+  const cairn::ServerCommandLine line = cairn::ParseServerCommandLine(
+      "metaserver", "Cairn metaserver: keeps the namespace and the cluster map",
+      {argv, argv + argc});
+  if (line.exit_code) return *line.exit_code;
   cairn::ServiceNotifier notifier;
-  const cairn::Status status = cairn::Run(config_file, notifier);
+  const cairn::Status status = cairn::Run(line.config_file, notifier);
   notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;
   std::fprintf(stderr, "cairn-metaserver: %s\n", status.ToString().c_str());

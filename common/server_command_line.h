@@ -1,0 +1,21 @@
+// The command line of the metaserver and the chunkserver: --config, --version and --help.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+
+namespace cairn {
+
+struct ServerCommandLine {
+  // Empty if the default file is meant.
+  std::string config_file;
+  // Set if the server must not start, because help, the version or an error was printed.
+  std::optional<int> exit_code;
+};
+
+// `server` is "metaserver" or "chunkserver". `words` are the arguments of main().
+ServerCommandLine ParseServerCommandLine(const std::string& server, const std::string& description,
+                                         std::span<const char* const> words);
+
+}  // namespace cairn
