@@ -21,7 +21,7 @@ namespace cairn {
 class WaitLimit {
  public:
   explicit WaitLimit(const Deadline& deadline);
-  ~WaitLimit();
+  ~WaitLimit();  // NOLINT(performance-trivially-destructible): it is not with the older abseil.
   WaitLimit(const WaitLimit&) = delete;
   WaitLimit& operator=(const WaitLimit&) = delete;
 

@@ -46,8 +46,9 @@ make_batches() {
 tidy_one() {
   local batch=$1 flags passed
   set -o pipefail
-  read -ra flags < <(pkg-config --cflags fuse3)
-  flags+=(-std=c++20 -w -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"')
+  read -ra flags < <(pkg-config --cflags fuse3 spdlog)
+  # clang 22 refuses the checks of format strings in fmt 10. The compilers run them.
+  flags+=(-DFMT_CONSTEVAL= -std=c++20 -w -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"')
   passed=$cache/$({
     "$clang_tidy" --version
     cat .clang-tidy tests/.clang-tidy scripts/lint.sh scripts/older_files.txt
