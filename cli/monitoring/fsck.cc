@@ -40,12 +40,12 @@ std::string Seen(const v1::CheckChunksResponse& all) {
 
 // "2 ORPHAN (8.0 KiB, 1 set aside), 1 MISSING"
 std::string CountsText(const v1::CheckChunksResponse& all) {
-  struct Count {
+  struct Tally {
     uint64_t chunks = 0, bytes = 0, set_aside = 0;
   };
-  std::map<std::string, Count> counts;
+  std::map<std::string, Tally> counts;
   for (const v1::ChunkFinding& finding : all.findings()) {
-    Count& count = counts[finding.code()];
+    Tally& count = counts[finding.code()];
     ++count.chunks;
     count.bytes += finding.bytes();
     count.set_aside += finding.set_aside() ? 1 : 0;
