@@ -39,6 +39,7 @@ if(CAIRN_SANITIZE)
   add_compile_options(-fsanitize=${CAIRN_SANITIZE} -fno-sanitize=null,alignment,object-size,vptr
                       -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${CAIRN_SANITIZE})
+  include_directories(SYSTEM ${CMAKE_SOURCE_DIR}/cmake/sanitized)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CAIRN_SANITIZE MATCHES address)
     add_compile_definitions(__SANITIZE_ADDRESS__)  # g++ defines it by itself.
   endif()

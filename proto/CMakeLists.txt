@@ -12,12 +12,14 @@ foreach(name ${protos})
     VERBATIM)
   list(APPEND generated ${base}.cc)
 endforeach()
+add_custom_target(cairn_proto_sources DEPENDS ${generated})
 
 # Generated code: compiled without our warnings, included as a system header.
 add_library(cairn_proto STATIC ${generated})
 target_include_directories(cairn_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 if(CAIRN_PRECOMPILED)
-  target_precompile_headers(cairn_proto REUSE_FROM cairn_precompiled)
+  cairn_precompiled_header(cairn_precompiled_libraries)
+  target_precompile_headers(cairn_proto REUSE_FROM cairn_precompiled_libraries)
   # The header is usable only under the definitions that it was made with.
   target_link_libraries(cairn_proto PRIVATE spdlog::spdlog)
 endif()

@@ -53,7 +53,7 @@ case "${1:-}:$#" in
   format:1) format ;;
   lint:1)
     scripts/check_tree.py
-    build_targets cairn_proto
+    build_targets cairn_proto_sources
     scripts/lint.sh "$build"
     ;;
   build:1) build_targets programs ;;

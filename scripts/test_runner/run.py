@@ -64,7 +64,7 @@ class Run:
         if not self._is_chosen(LINT):
             return
         with self._phases.timed("lint"):
-            BuildTree("release").build(["cairn_proto"])
+            BuildTree("release").build(["cairn_proto_sources"])
             lint = subprocess.run(["scripts/lint.sh"], text=True, errors="replace",
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             print(lint.stdout, end="")
@@ -92,7 +92,8 @@ class Run:
 
     def _run_batch(self, tree: BuildTree, suites: list[str], needs_root: bool) -> None:
         names = [suite.partition("/")[2] for suite in suites]
-        for result in tree.run(names, len(os.sched_getaffinity(0)), needs_root):
+        # Unit tests spend about half their time waiting. Tests on real clusters run alone anyway.
+        for result in tree.run(names, 2 * len(os.sched_getaffinity(0)), needs_root):
             # A test may print lines of a CTest of its own.
             if result.name in names:
                 self._note(f"{tree.preset}/{result.name}", result)

@@ -16,7 +16,7 @@ PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(small NONE)
 enable_testing()
-foreach(target ci_tests unit_tests fuzzers simulator_tests full_tests cairn_proto)
+foreach(target ci_tests unit_tests fuzzers simulator_tests full_tests cairn_proto_sources)
   add_custom_target(${target} COMMAND test ! -e ${CMAKE_SOURCE_DIR}/build/broken_${target})
 endforeach()
 function(suite name label)
