@@ -4,18 +4,17 @@ option(CAIRN_UNITY "Compile the sources of a target together" ON)
 
 # Every translation unit starts from one precompiled header; the headers are most of a build's time.
 option(CAIRN_PRECOMPILED "Start every translation unit from one precompiled header" ON)
-# It holds libraries, and none of our headers. MESSAGES adds the generated ones, which nearly every target includes, but
-# not if files are compiled alone: then a changed proto rebuilds nothing but what includes it.
+# It holds libraries, and the generated messages that nearly every target includes. If files are compiled alone it leaves
+# those out, so that a changed proto rebuilds nothing but what includes it.
 function(cairn_precompiled_header name)
-  cmake_parse_arguments(ARG "MESSAGES" "" "" ${ARGN})
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
-  target_precompile_headers(${name} PRIVATE ${ARG_UNPARSED_ARGUMENTS}
+  target_precompile_headers(${name} PRIVATE ${ARGN}
     <algorithm> <atomic> <chrono> <deque> <filesystem> <functional> <list> <map> <optional> <set> <span> <thread> <variant>
     <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/synchronization/mutex.h> <fmt/format.h>
     <google/protobuf/descriptor.pb.h> <google/protobuf/generated_message_bases.h> <spdlog/spdlog.h> <tl/expected.hpp>)
   target_link_libraries(${name} PRIVATE protobuf::libprotobuf absl::synchronization absl::flat_hash_map
                         spdlog::spdlog tl::expected)
-  if(ARG_MESSAGES AND CAIRN_UNITY)
+  if(CAIRN_UNITY)
     add_dependencies(${name} cairn_proto_sources)
     target_include_directories(${name} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/proto)
     foreach(proto admin chunk cluster command common metadata methods records)
@@ -25,9 +24,9 @@ function(cairn_precompiled_header name)
 endfunction()
 if(CAIRN_PRECOMPILED)
   file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/precompiled.cc CONTENT "// Carries the precompiled header.\n")
-  cairn_precompiled_header(cairn_precompiled MESSAGES)
+  cairn_precompiled_header(cairn_precompiled)
   if(GTest_FOUND)
-    cairn_precompiled_header(cairn_precompiled_tests MESSAGES <gmock/gmock.h>)
+    cairn_precompiled_header(cairn_precompiled_tests <gmock/gmock.h>)
     target_compile_options(cairn_precompiled_tests PRIVATE -O0)
     target_link_libraries(cairn_precompiled_tests PRIVATE GTest::gmock)
   endif()

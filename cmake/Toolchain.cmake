@@ -31,7 +31,16 @@ endif()
 
 # For code that no read, write or change of a name runs through. It is not -O0, because the linker keeps one copy of each
 # template for the whole program, and may take it from such an object.
-set(CAIRN_COLD $<$<NOT:$<CONFIG:Debug>>:-O1>)
+set(CAIRN_COLD "")
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+  set(CAIRN_COLD -O1)
+  # -O2 of g++ 13 implies this option on x86, and the precompiled header is usable only with the same setting.
+  include(CheckCXXCompilerFlag)
+  check_cxx_compiler_flag(-munroll-only-small-loops CAIRN_HAS_UNROLL_OPTION)
+  if(CAIRN_HAS_UNROLL_OPTION)
+    list(APPEND CAIRN_COLD -munroll-only-small-loops)
+  endif()
+endif()
 
 if(CAIRN_SANITIZE)
   # Without the checks whose code takes as long to compile as all others together; what they find in

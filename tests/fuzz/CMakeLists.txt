@@ -6,7 +6,7 @@ endif()
 
 # The decoders and what they need, compiled once more with coverage: the whole libraries would take ten times as long.
 if(CAIRN_PRECOMPILED)
-  cairn_precompiled_header(cairn_precompiled_fuzz MESSAGES)
+  cairn_precompiled_header(cairn_precompiled_fuzz)
   target_compile_options(cairn_precompiled_fuzz PRIVATE -fsanitize=fuzzer-no-link)
 endif()
 function(cairn_decoders name)
