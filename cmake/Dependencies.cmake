@@ -11,10 +11,11 @@ find_package(OpenSSL)
 cairn_require(OPENSSL_FOUND libssl-dev)
 find_package(Protobuf)  # Debian 12 ships no CMake config for protobuf: module mode.
 cairn_require(Protobuf_FOUND "libprotobuf-dev protobuf-compiler")
+# gRPC's shared library links RE2 already. Without this target gRPC would ask pkg-config about it, which takes most of a
+# minute on Debian 13 and adds -pthread, which the precompiled header was made without.
+add_library(re2::re2 INTERFACE IMPORTED)
 find_package(gRPC CONFIG QUIET)
 cairn_require(gRPC_FOUND "libgrpc++-dev protobuf-compiler-grpc")
-# Its pkg-config file adds -pthread, which glibc no longer needs and the precompiled header was made without.
-set_target_properties(re2::re2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 find_package(absl CONFIG QUIET)
 cairn_require(absl_FOUND libabsl-dev)
 find_package(spdlog CONFIG QUIET)
