@@ -37,10 +37,9 @@ cairn_library(cairn_cli
        nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # The verbs wait for servers and for people, and optimising them would take a quarter of the whole build. Only the
-# sources that handle bulk data are optimised. The precompiled header suits optimised code alone.
+# sources that handle bulk data are optimised.
+cairn_cold_target(cairn_cli -O0)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  target_compile_options(cairn_cli PRIVATE -O0)
-  set_target_properties(cairn_cli PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   set_source_files_properties(backup/snapshot_format.cc monitoring/bench_workloads.cc PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

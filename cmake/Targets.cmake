@@ -63,6 +63,16 @@ function(cairn_executable name)
   endif()
 endfunction()
 
+# Optimises a target less, because no read, write or change of a name runs through it. Inside a server or the mount
+# LEVEL is -O1 and no less: the linker keeps one copy of each template, and may take it from this target. g++ accepts a
+# precompiled header only at the level that it was made with.
+function(cairn_cold_target name level)
+  if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+    target_compile_options(${name} PRIVATE ${level})
+    set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+  endif()
+endfunction()
+
 # scripts/test_runner/tiers.py says which targets and labels each tier takes.
 add_custom_target(ci_tests)
 add_dependencies(ci_tests programs)

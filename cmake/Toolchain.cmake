@@ -29,19 +29,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   string(REPLACE "-gline-tables-only" "-g1" CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_DEBUG}")
 endif()
 
-# For code that no read, write or change of a name runs through. It is not -O0, because the linker keeps one copy of each
-# template for the whole program, and may take it from such an object.
-set(CAIRN_COLD "")
-if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set(CAIRN_COLD -O1)
-  # -O2 of g++ 13 implies this option on x86, and the precompiled header is usable only with the same setting.
-  include(CheckCXXCompilerFlag)
-  check_cxx_compiler_flag(-munroll-only-small-loops CAIRN_HAS_UNROLL_OPTION)
-  if(CAIRN_HAS_UNROLL_OPTION)
-    list(APPEND CAIRN_COLD -munroll-only-small-loops)
-  endif()
-endif()
-
 if(CAIRN_SANITIZE)
   # Without the checks whose code takes as long to compile as all others together; what they find in
   # our tests a bad access finds as well.

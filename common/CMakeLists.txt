@@ -11,4 +11,4 @@ set_source_files_properties(await.cc system_clock.cc thread.cc PROPERTIES SKIP_U
 cairn_library(cairn_service_notifier SOURCES service_notifier.cc DEPS cairn_common PkgConfig::SYSTEMD)
 cairn_library(cairn_server_command_line SOURCES server_command_line.cc DEPS cairn_common CLI11::CLI11)
 target_compile_definitions(cairn_server_command_line PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
-target_compile_options(cairn_server_command_line PRIVATE ${CAIRN_COLD})
+cairn_cold_target(cairn_server_command_line -O1)

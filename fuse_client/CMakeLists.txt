@@ -7,4 +7,4 @@ cairn_library(cairn_fuse_client
   DEPS cairn_client cairn_monitoring cairn_rpc cairn_common cairn_proto PkgConfig::FUSE3)
 cairn_executable(cairn-fuse SOURCES main.cc DEPS cairn_allocator cairn_fuse_client CLI11::CLI11)
 target_compile_definitions(cairn-fuse PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
-target_compile_options(cairn-fuse PRIVATE ${CAIRN_COLD})
+cairn_cold_target(cairn-fuse -O1)

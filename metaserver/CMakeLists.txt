@@ -64,6 +64,3 @@ cairn_library(cairn_metaserver_wiring
 cairn_executable(cairn-metaserver
   SOURCES main.cc
   DEPS cairn_allocator cairn_metaserver_wiring cairn_server_command_line cairn_service_notifier)
-foreach(target cairn_metabackup cairn_metadashboard cairn_metaserver_wiring cairn-metaserver)
-  target_compile_options(${target} PRIVATE ${CAIRN_COLD})
-endforeach()

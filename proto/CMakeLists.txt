@@ -31,7 +31,7 @@ foreach(group hot cold)
       UNITY_BUILD_UNIQUE_ID CAIRN_FILE_ID UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"${CMAKE_CURRENT_SOURCE_DIR}/unity_names.h\"")
   endif()
 endforeach()
-target_compile_options(cairn_cold_proto PRIVATE ${CAIRN_COLD})
+cairn_cold_target(cairn_cold_proto -O1)
 add_custom_target(cairn_proto_sources DEPENDS ${all_generated})
 
 add_library(cairn_proto STATIC $<TARGET_OBJECTS:cairn_hot_proto> $<TARGET_OBJECTS:cairn_cold_proto>)
