@@ -148,6 +148,9 @@ TEST_F(WaitingCallersTest, ACoreFileIsWrittenToItsEndHoweverLongThatTakes) {
   std::string pattern;
   std::ifstream("/proc/sys/kernel/core_pattern") >> pattern;
   if (pattern.find_first_of("|/") != std::string::npos) GTEST_SKIP() << "they go to " << pattern;
+  // sudo sets the hard limit to 0, and in a container root may not raise it.
+  const rlimit none_yet{0, RLIM_INFINITY};
+  if (setrlimit(RLIMIT_CORE, &none_yet) != 0) GTEST_SKIP() << "core files are not allowed";
   SlowFileSystem files;
   Play(files, [&] {
     const pid_t program = fork();
