@@ -51,7 +51,7 @@ def root_available() -> Iterator[None]:
 def return_files(build: pathlib.Path) -> None:
     """Gives the user what root has written into the checkout. Images of hosts keep their owners."""
     if os.geteuid() != 0:
-        places = [str(path) for path in (build, pathlib.Path("dashboard")) if path.exists()]
+        places = [path for path in (str(build), "ansible", "dashboard") if os.path.exists(path)]
         subprocess.run(as_root(["find", *places, "-name", "host_image*", "-prune", "-o",
                                 "-user", "0", "-exec", "chown", "--no-dereference",
                                 f"{os.getuid()}:{os.getgid()}", "{}", "+"]))
