@@ -6,6 +6,7 @@ import json
 import pathlib
 import re
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 
 from test_runner.privileges import as_root, return_files
@@ -42,7 +43,13 @@ class BuildTree:
         self.directory = pathlib.Path("build") / preset
 
     def configure(self) -> None:
-        if subprocess.run(["cmake", "--preset", self.preset], stdout=subprocess.DEVNULL).returncode:
+        command = ["cmake", "--preset", self.preset]
+        cmake = subprocess.run(command, capture_output=True, text=True, errors="replace")
+        if "require your cache to be deleted" in cmake.stderr:
+            # When the compiler has changed, CMake forgets the other variables of the preset.
+            cmake = subprocess.run(command, capture_output=True, text=True, errors="replace")
+        print(cmake.stderr, end="", file=sys.stderr)
+        if cmake.returncode != 0:
             raise BuildError(f"CMake could not configure {self.directory}")
 
     def build(self, targets: list[str]) -> None:
