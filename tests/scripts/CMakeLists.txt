@@ -10,9 +10,10 @@ set_tests_properties(health_codes bench_compare PROPERTIES LABELS ci TIMEOUT 60)
 add_test(NAME test_runner COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_runner_test.py)
 set_tests_properties(test_runner PROPERTIES LABELS ci TIMEOUT 300)
 # The full tier compiles more, so it looks a second time.
-foreach(name no_warnings no_warnings_in_any_target)
-  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/no_warnings_test.py ${CMAKE_BINARY_DIR})
-endforeach()
+set(no_warnings ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/no_warnings_test.py ${CMAKE_BINARY_DIR})
+add_test(NAME no_warnings COMMAND ${no_warnings} "$<IF:$<TARGET_EXISTS:fuzzers>,unit_tests;fuzzers,ci_tests>"
+         COMMAND_EXPAND_LISTS)
+add_test(NAME no_warnings_in_any_target COMMAND ${no_warnings} all full_tests)
 set_tests_properties(no_warnings PROPERTIES LABELS warnings TIMEOUT 60)
 set_tests_properties(no_warnings_in_any_target PROPERTIES LABELS full TIMEOUT 60)
 
