@@ -1,5 +1,6 @@
 #include "cli/output/output.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
@@ -49,16 +50,24 @@ std::vector<std::pair<std::string, std::string>> ControlEscapes() {
   }
   return escapes;
 }
-}  // namespace
 
-Json ToJson(const google::protobuf::Message& message) {
-  const Result<std::string> text = JsonOf(message);
+std::string ProtobufText(const google::protobuf::Message& message) {
+  Result<std::string> text = JsonOf(message);
   CAIRN_CHECK(text.has_value());
-  Json document = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
+  return *std::move(text);
+}
+
+Json ParseProtobufText(const std::string& text) {
+  Json document = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!document.is_discarded()) return document;
   // Protobuf drops most bytes that are not UTF-8, but passes on overlong sequences, which the
   // parser refuses. Dumping the text as one string and reading it back replaces them.
-  return Json::parse(Json::parse(DumpAsUtf8(*text)).get<std::string>());
+  return Json::parse(Json::parse(DumpAsUtf8(text)).get<std::string>());
+}
+}  // namespace
+
+Json ToJson(const google::protobuf::Message& message) {
+  return ParseProtobufText(ProtobufText(message));
 }
 
 std::string JsonText(const Json& document) {
@@ -70,7 +79,13 @@ void PrintJson(const Json& document, const Console& console) {
 }
 
 void PrintJsonOf(const google::protobuf::Message& message, const Console& console) {
-  PrintJson(ToJson(message), console);
+  const std::string text = ProtobufText(message);
+  // An answer can have megabytes, and plain ASCII needs no repair.
+  if (std::ranges::all_of(text, absl::ascii_isascii)) {
+    console.out << text + "\n";
+  } else {
+    PrintJson(ParseProtobufText(text), console);
+  }
 }
 
 void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console) {

@@ -47,6 +47,16 @@ TEST(ToJsonTest, GivesValidJsonForAMessageWhoseTextIsNotUtf8) {
   }
 }
 
+TEST(PrintJsonOfTest, PrintsOneLineOfValidJsonForAnyText) {
+  for (const char* text : {"plain", "\"\n\x1b", "caf\u00e9\u0085", "a\xc1\x81"}) {
+    v1::HealthItem item;
+    item.set_subject(text);
+    std::ostringstream out;
+    PrintJsonOf(item, {out, out});
+    EXPECT_EQ(out.str(), JsonText(ToJson(item)) + "\n");
+  }
+}
+
 TEST(JsonTextTest, EscapesQuotesAndControlCharacters) {
   EXPECT_EQ(JsonText("a\"b\\c\n\x1b"), R"("a\"b\\c\n\u001b")");
   EXPECT_EQ(JsonText(std::string(1, '\0')), R"("\u0000")");
