@@ -110,7 +110,9 @@ function(cairn_test name)
     set(ARG_TIMEOUT 900)
   endif()
   add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT})
+  # The largest programs start first, so that all cores finish together.
+  list(LENGTH ARG_SOURCES cost)
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${ARG_TIMEOUT} COST ${cost})
   # scripts/dev.sh finds the program of a test through this list.
   set(sources "")
   foreach(source ${ARG_SOURCES})

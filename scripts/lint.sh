@@ -26,7 +26,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # The sources below a top-level folder are read as one file, and so are those below each folder of
-# tests/, because their headers take most of the time. Each fuzzer is a program by itself.
+# tests/, because their headers take most of the time.
 make_batches() {
   local source top below batch
   mkdir "$work/tests"
@@ -36,7 +36,11 @@ make_batches() {
     IFS=/ read -r top below _ <<<"$source"
     batch=$work/$top.cc
     [ "$top" != tests ] || batch=$work/tests/$below.cc
-    [[ $source != tests/fuzz/*_fuzz.cc ]] || batch=$work/tests/$(basename "$source")
+    if [[ $source == tests/fuzz/*_fuzz.cc ]]; then
+      # Every fuzzer defines this function.
+      batch=$work/tests/fuzzers.cc
+      printf '#undef TryInput\n#define TryInput %s\n' "$(basename "$source" .cc)" >>"$batch"
+    fi
     echo "#include \"$source\"" >>"$batch"
   done
 }
@@ -57,7 +61,7 @@ tidy_one() {
   [ ! -e "$passed" ] || return 0
   if ! "$clang_tidy" --quiet --checks=-bugprone-suspicious-include \
     --header-filter="/($ours)\$" "$batch" -- "${flags[@]}" 2>/dev/null; then
-    echo "lint: clang-tidy failed on $(cut -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
+    echo "lint: clang-tidy failed on $(cut -s -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
     return 1
   fi
   touch "$passed"

@@ -8,7 +8,7 @@ namespace {
 
 constexpr ChunkId kChunk{InodeId(1001), 3};
 
-void Seal(std::string_view key, EditedInput& row) {
+void SealRow(std::string_view key, EditedInput& row) {
   if (row.size() < sizeof(uint32_t)) return;
   const size_t end = row.size() - sizeof(uint32_t);
   row.Put(end, Crc32c(row.view().data(), end, Crc32c(key.data(), key.size())));
@@ -22,7 +22,7 @@ void TryRow(std::string_view key, std::string_view bytes,
   const Result<Row> row = decode(key, bytes);
   if (row.has_value()) CAIRN_CHECK(encode(key, *row) == bytes);
   EditedInput sealed(bytes);
-  Seal(key, sealed);
+  SealRow(key, sealed);
   const Result<Row> sealed_row = decode(key, sealed.view());
   if (sealed_row.has_value()) CAIRN_CHECK(encode(key, *sealed_row) == sealed.view());
 }
@@ -34,7 +34,7 @@ void TryJournalRow(std::string_view bytes) {
   std::string padded(bytes);
   padded.resize(1 + kBlockSize + sizeof(uint32_t));
   EditedInput sealed(padded);
-  Seal(key, sealed);
+  SealRow(key, sealed);
   const Result<JournalRow> row = DecodeJournalRow(key, sealed.view());
   if (row.has_value()) CAIRN_CHECK(EncodeJournalRow(key, row->bytes) == sealed.view());
 }

@@ -12,7 +12,7 @@ constexpr size_t kCrcOffset = 36;
 constexpr size_t kBodyBytesOffset = 20;
 constexpr size_t kPayloadBytesOffset = 24;
 
-void Seal(EditedInput& stream) {
+void SealFrames(EditedInput& stream) {
   for (size_t at = 0; at + kFrameHeaderBytes <= stream.size();) {
     stream.Put(at + kCrcOffset, Crc32c(stream.view().data() + at, kCrcOffset));
     at += kFrameHeaderBytes + size_t{stream.Get<uint32_t>(at + kBodyBytesOffset)} +
@@ -86,7 +86,7 @@ void TryInput(std::string_view bytes) {
   const size_t piece_bytes = size_t{TakeByte(bytes)} + 1;
   TryStream(bytes, piece_bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealFrames(sealed);
   TryStream(sealed.view(), piece_bytes);
 }
 

@@ -25,7 +25,7 @@ class LockedPlace {
   const std::filesystem::path path_;
 };
 
-void Seal(EditedInput& identity) {
+void SealIdentity(EditedInput& identity) {
   const size_t end = identity.view().rfind("crc32c ");
   if (end == std::string_view::npos || identity.size() != end + 16) return;
   identity.PutText(end + 7, fmt::format("{:08x}", Crc32c(identity.view().data(), end)));
@@ -57,7 +57,7 @@ void TryIdentity(std::string_view bytes) {
 void TryInput(std::string_view bytes) {
   TryIdentity(bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealIdentity(sealed);
   TryIdentity(sealed.view());
 }
 

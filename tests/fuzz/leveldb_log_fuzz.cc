@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kBlockBytes = 32768;
 constexpr size_t kHeaderBytes = 7;  // masked crc:4 length:2 type:1
 
-void Seal(EditedInput& log) {
+void SealLog(EditedInput& log) {
   for (size_t at = 0; at + kHeaderBytes <= log.size();) {
     const size_t left = kBlockBytes - at % kBlockBytes;
     if (left < kHeaderBytes) {
@@ -51,7 +51,7 @@ void TryLog(std::string_view log) {
 void TryInput(std::string_view bytes) {
   TryLog(bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealLog(sealed);
   TryLog(sealed.view());
 }
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr char kPath[] = "/log/facts";
 
-void Seal(EditedInput& facts) {
+void SealFacts(EditedInput& facts) {
   const size_t end = facts.view().rfind("crc32c ");
   if (end == std::string_view::npos || facts.size() != end + 16) return;
   facts.PutText(end + 7, fmt::format("{:08x}", Crc32c(facts.view().data(), end)));
@@ -31,7 +31,7 @@ void TryFacts(std::string_view bytes) {
 void TryInput(std::string_view bytes) {
   TryFacts(bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealFacts(sealed);
   TryFacts(sealed.view());
 }
 

@@ -11,7 +11,7 @@ namespace {
 using log_format::kRecordHeaderBytes;
 using log_format::kSegmentHeaderBytes;
 
-void Seal(EditedInput& segment) {
+void SealSegment(EditedInput& segment) {
   constexpr size_t kHeaderCrc = kSegmentHeaderBytes - sizeof(uint32_t);
   if (segment.size() < kSegmentHeaderBytes) return;
   const uint32_t seed = Crc32c(segment.view().data(), kHeaderCrc);
@@ -72,7 +72,7 @@ void TrySegment(std::string_view bytes) {
 void TryInput(std::string_view bytes) {
   TrySegment(bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealSegment(sealed);
   TrySegment(sealed.view());
 }
 

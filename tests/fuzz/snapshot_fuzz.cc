@@ -11,7 +11,7 @@ using snapshot_format::kBlockHeaderBytes;
 using snapshot_format::kEndBytes;
 using snapshot_format::kHeadBytes;
 
-void Seal(EditedInput& snapshot) {
+void SealSnapshot(EditedInput& snapshot) {
   if (snapshot.size() < kHeadBytes) return;
   size_t at = kHeadBytes - sizeof(uint32_t);
   const size_t membership_bytes = snapshot.Get<uint32_t>(12);
@@ -91,7 +91,7 @@ void TryInput(std::string_view bytes) {
   const size_t piece_bytes = size_t{TakeByte(bytes)} + 1;
   TrySnapshot(bytes, piece_bytes);
   EditedInput sealed(bytes);
-  Seal(sealed);
+  SealSnapshot(sealed);
   TrySnapshot(sealed.view(), piece_bytes);
 }
 

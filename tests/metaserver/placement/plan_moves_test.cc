@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "tests/common/rounds.h"
 #include "tests/metaserver/placement/moving_world.h"
 
 namespace cairn {
@@ -319,7 +320,7 @@ TEST(PlanMoves, WhateverHappensAllCopiesComeBack) {
   const unsigned seed = given != nullptr ? static_cast<unsigned>(std::atoi(given)) : 7;
   std::mt19937 generator(seed);
   const auto random = [&] { return static_cast<uint32_t>(generator()); };
-  for (int run = 0; run < 20; ++run) {
+  for (int run = 0; run < Rounds(20); ++run) {
     MovingWorld world(5, 3);
     for (int event = 0; event < 8; ++event) {
       const uint32_t server = random() % 5 + 1;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tests/common/rounds.h"
 #include "tests/metaserver/service/service_test.h"
 
 namespace cairn::testing {
@@ -268,7 +269,7 @@ TEST_F(MetadataLeasesTest, ACreateThatComesAgainMakesNoSecondWriter) {
 }
 
 TEST_F(MetadataLeasesTest, WhatIsRemovedAndHeldOpenByNobodyHasNoLease) {
-  constexpr int kFiles = 10000;
+  constexpr int kFiles = Rounds(10000);
   keeps_replies_ = false;
   v1::MakeDirectoryRequest make;
   make.set_parent(1);

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "raft/storage/log_storage.h"
+#include "tests/common/rounds.h"
 #include "tests/raft/storage/log_words.h"
 #include "tests/raft/storage/watched_files.h"
 
@@ -178,7 +179,7 @@ TEST(RuleM1, TheLogIsAlwaysOneThatItMayBe) {
   ForgetfulFiles disk;
   WatchedFiles files(disk);
   LogModel model(random, files);
-  for (int life = 0; life < 400 && !::testing::Test::HasFailure(); ++life) {
+  for (int life = 0; life < Rounds(400) && !::testing::Test::HasFailure(); ++life) {
     SCOPED_TRACE(fmt::format("life {}", life));
     if (random() % 3 == 0) {
       files.CutAfter(random() % 25);

@@ -1,5 +1,6 @@
 set(parts mount.cc network.cc oracle.cc simulation.cc)
-cairn_test(delegation_simulation_test SOURCES simulation_test.cc ${parts} DEPS cairn_metadata cairn_client)
+cairn_test(delegation_simulation_test SIMULATOR SOURCES simulation_test.cc ${parts}
+           DEPS cairn_metadata cairn_client)
 
 # These libraries once more, with bugs that can be switched on. Their objects take precedence over the libraries' own.
 foreach(library cairn_delegation cairn_metadata)
