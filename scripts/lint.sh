@@ -61,7 +61,8 @@ tidy_one() {
   [ ! -e "$passed" ] || return 0
   if ! "$clang_tidy" --quiet --checks=-bugprone-suspicious-include \
     --header-filter="/($ours)\$" "$batch" -- "${flags[@]}" 2>/dev/null; then
-    echo "lint: clang-tidy failed on $(cut -s -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
+    echo "lint: clang-tidy failed on" \
+      "$(cut -s -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
     return 1
   fi
   touch "$passed"
