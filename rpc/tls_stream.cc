@@ -184,7 +184,8 @@ class TlsStream final : public Stream {
       case SSL_ERROR_ZERO_RETURN:
         return {IoState::kClosed, 0, true};
       case SSL_ERROR_SYSCALL:
-        error_ = Status::FromErrno(saved_errno, "TLS socket");
+        // Once the connection has ended, OpenSSL fails without a system call.
+        error_ = Status::FromErrno(saved_errno == 0 ? ECONNRESET : saved_errno, "TLS socket");
         return {IoState::kFailed, 0, false};
       default:
         return ExplainProtocol();

@@ -142,6 +142,28 @@ TEST_F(TlsTest, APeerThatClosesAfterTheHandshakeHasClosedAndNotFailed) {
   EXPECT_EQ((*server)->Read(room, {}).state, IoState::kClosed) << (*server)->error().ToString();
 }
 
+TEST_F(TlsTest, AStreamThatHasFailedKeepsACauseAtEveryLaterCall) {
+  int pair[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+  auto client = Stream::Tls(pair[0], *authority_.Context("x"), Stream::Side::kClient);
+  auto server = Stream::Tls(pair[1], *authority_.Context("y"), Stream::Side::kServer);
+  ASSERT_TRUE(client.has_value() && server.has_value());
+  std::array<std::byte, 16> room{};
+  for (int i = 0; i < 10 && (*client)->Handshake().state != IoState::kOk; ++i) {
+    (void)(*server)->Read(room, {});
+  }
+  const iovec piece{room.data(), 1};
+  ASSERT_EQ((*client)->Write({&piece, 1}).bytes, 1u);
+  client->reset();
+  // The read that returns the last byte also meets the end of the connection.
+  ASSERT_EQ((*server)->Read(room, {}).bytes, 1u);
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_EQ((*server)->Read(room, {}).state, IoState::kFailed);
+    EXPECT_EQ((*server)->error().code(), ErrorCode::kUnavailable) << (*server)->error().ToString();
+    EXPECT_EQ((*server)->Write({&piece, 1}).state, IoState::kFailed);
+  }
+}
+
 TEST_F(TlsTest, TlsOnAPlainPortFailsWithinTheDeadline) {
   StopServer();
   options_.tls = nullptr;
