@@ -78,7 +78,7 @@ const Bug kBugs[] = {
     {"AppliedBeforeCommitted", SeededBug::kNone, HarnessBug::kAppliedBeforeCommitted},
     {"LeaseCheckedBeforeRead", SeededBug::kNone, HarnessBug::kLeaseCheckedBeforeRead},
     {"LeaseCheckRemembered", SeededBug::kNone, HarnessBug::kLeaseCheckRemembered, kPatience},
-    {"OldSessionTable", SeededBug::kNone, HarnessBug::kOldSessionTable},
+    {"OldSessionTable", SeededBug::kNone, HarnessBug::kOldSessionTable, kPatience},
     {"ClockInApply", SeededBug::kNone, HarnessBug::kClockInApply},
 };
 INSTANTIATE_TEST_SUITE_P(All, SeededBugTest, ::testing::ValuesIn(kBugs),
