@@ -126,41 +126,46 @@ TEST_F(TlsTest, WritingToAPeerThatIsGoneIsAnErrorNotASignal) {
   EXPECT_FALSE((*stream)->error().ok());
 }
 
-// A mount that ends closes its sockets; the server's log has nothing to say about that.
-TEST_F(TlsTest, APeerThatClosesAfterTheHandshakeHasClosedAndNotFailed) {
-  int pair[2];
-  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
-  auto client = Stream::Tls(pair[0], *authority_.Context("x"), Stream::Side::kClient);
-  auto server = Stream::Tls(pair[1], *authority_.Context("y"), Stream::Side::kServer);
-  ASSERT_TRUE(client.has_value() && server.has_value());
-  std::array<std::byte, 16> room{};
-  for (int i = 0; i < 10 && (*client)->Handshake().state != IoState::kOk; ++i) {
-    (void)(*server)->Read(room, {});
+// Both ends of a connection whose client has finished the handshake.
+class TlsPairTest : public TlsTest {
+ protected:
+  void SetUp() override {
+    int pair[2];
+    ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+    auto client = Stream::Tls(pair[0], *authority_.Context("x"), Stream::Side::kClient);
+    auto server = Stream::Tls(pair[1], *authority_.Context("y"), Stream::Side::kServer);
+    ASSERT_TRUE(client.has_value() && server.has_value());
+    client_end_ = *std::move(client);
+    server_end_ = *std::move(server);
+    for (int i = 0; i < 10 && client_end_->Handshake().state != IoState::kOk; ++i) {
+      (void)server_end_->Read(room_, {});
+    }
   }
-  ASSERT_EQ((*server)->Read(room, {}).state, IoState::kWantRead);
-  client->reset();
-  EXPECT_EQ((*server)->Read(room, {}).state, IoState::kClosed) << (*server)->error().ToString();
+
+  std::unique_ptr<Stream> client_end_;
+  std::unique_ptr<Stream> server_end_;
+  std::array<std::byte, 16> room_{};
+};
+
+// A mount that ends closes its sockets; the server's log has nothing to say about that.
+TEST_F(TlsPairTest, APeerThatClosesAfterTheHandshakeHasClosedAndNotFailed) {
+  ASSERT_EQ(server_end_->Read(room_, {}).state, IoState::kWantRead);
+  client_end_.reset();
+  EXPECT_EQ(server_end_->Read(room_, {}).state, IoState::kClosed)
+      << server_end_->error().ToString();
 }
 
-TEST_F(TlsTest, AStreamThatHasFailedKeepsACauseAtEveryLaterCall) {
-  int pair[2];
-  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
-  auto client = Stream::Tls(pair[0], *authority_.Context("x"), Stream::Side::kClient);
-  auto server = Stream::Tls(pair[1], *authority_.Context("y"), Stream::Side::kServer);
-  ASSERT_TRUE(client.has_value() && server.has_value());
-  std::array<std::byte, 16> room{};
-  for (int i = 0; i < 10 && (*client)->Handshake().state != IoState::kOk; ++i) {
-    (void)(*server)->Read(room, {});
-  }
-  const iovec piece{room.data(), 1};
-  ASSERT_EQ((*client)->Write({&piece, 1}).bytes, 1u);
-  client->reset();
+TEST_F(TlsPairTest, AStreamThatHasFailedKeepsACauseAtEveryLaterCall) {
+  const iovec piece{room_.data(), 1};
+  ASSERT_EQ(client_end_->Write({&piece, 1}).bytes, 1u);
+  client_end_.reset();
   // The read that returns the last byte also meets the end of the connection.
-  ASSERT_EQ((*server)->Read(room, {}).bytes, 1u);
+  ASSERT_EQ(server_end_->Read(room_, {}).bytes, 1u);
   for (int i = 0; i < 2; ++i) {
-    ASSERT_EQ((*server)->Read(room, {}).state, IoState::kFailed);
-    EXPECT_EQ((*server)->error().code(), ErrorCode::kUnavailable) << (*server)->error().ToString();
-    EXPECT_EQ((*server)->Write({&piece, 1}).state, IoState::kFailed);
+    ASSERT_EQ(server_end_->Read(room_, {}).state, IoState::kFailed);
+    EXPECT_EQ(server_end_->error().code(), ErrorCode::kUnavailable)
+        << server_end_->error().ToString();
+    EXPECT_EQ(server_end_->Write({&piece, 1}).state, IoState::kFailed);
   }
 }
 
