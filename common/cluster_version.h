@@ -8,12 +8,15 @@ namespace cairn {
 
 // Release 0.1.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-// The newest version that this program supports. Version 2 came with release 0.2.
-inline constexpr uint32_t kMaxClusterVersion = 2;
+// The newest version that this program supports. Version 2 came with release 0.2, and 3 with 0.3.
+inline constexpr uint32_t kMaxClusterVersion = 3;
 // A restored cluster has at least this version, because its log begins with the restore.
 inline constexpr uint32_t kRestoreClusterVersion = 2;
 // From this version on a chunk store may keep a journal (decision 0021).
 inline constexpr uint32_t kJournalClusterVersion = 2;
+// From this version on servers may store what shows that a disk is damaged, cloned or out of date,
+// and what a mount has lost.
+inline constexpr uint32_t kFaultRecordsClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {
