@@ -20,8 +20,8 @@ ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy
   acl attr e2fsprogs git iproute2 libcap2-bin mount openssl procps sqlite3 strace
   ansible-core ansible-lint fish man-db mandoc zsh"
 # Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the
-# build of release 0.1, for tests/compatibility, needs libbenchmark-dev.
-full="dbench fio make nftables postgresql rsync libbenchmark-dev
+# builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
+full="dbench fio make nftables postgresql rsync libbenchmark-dev libcpp-httplib-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 

@@ -8,7 +8,7 @@ import pathlib
 import sys
 import time
 
-from released import old_programs
+from released import old_programs, version_of
 from harness import run
 from mixed_cluster import SERVERS, isolate, mixed_cluster, using
 from sample_tree import MIB, describe, make_tree, write
@@ -17,7 +17,8 @@ from sample_tree import MIB, describe, make_tree, write
 SEAL_SECONDS = 45
 
 
-def fill(cluster, top, programs):
+def fill(cluster, top, release):
+    programs = old_programs(release)
     top.mkdir()
     for _ in range(40):  # fills several segments of the log
         write(top / "rewritten", 4000)
@@ -28,6 +29,9 @@ def fill(cluster, top, programs):
     (top / "two-copies").mkdir()
     cluster.cairn("layout", "set", top / "two-copies", "--copies", 2, "--chunk-size", "1M")
     write(top / "two-copies/file", 2 * MIB + 1)
+    if version_of(release) >= 2:
+        cluster.cairn("export", "set", "stored", "--path", "/stored/a", "--ro")
+        write(top / "journaled", 9000)  # The killed chunkserver still has it in its journal.
 
 
 def make(release):
@@ -38,7 +42,7 @@ def make(release):
         boot_id.write_text("00000000-0000-4000-8000-000000000001\n")
         run("mount", "--bind", boot_id, "/proc/sys/kernel/random/boot_id")
         cluster.up()
-        fill(cluster, cluster.mount_with(programs) / "stored", programs)
+        fill(cluster, cluster.mount_with(programs) / "stored", release)
         tree = describe(cluster.mount_with(programs) / "stored")
         for mount in cluster.mounts:
             run(programs / "cairn", "umount", mount)

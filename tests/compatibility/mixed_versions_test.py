@@ -1,17 +1,23 @@
 #!/usr/bin/env python3
-"""The programs of the last release and the current ones in one cluster."""
+"""The programs of a release and the current ones in one cluster.
+
+  mixed_versions_test.py VERSION [CASE...]
+"""
 
 import concurrent.futures
 import contextlib
 import shutil
+import sys
 import threading
 
-from released import NEW, RELEASES, old_programs
+from released import NEW, NEW_VERSION, RELEASES, can_be_built, old_programs, version_of
 from harness import main, wait_until
-from mixed_cluster import SERVERS, isolate, mixed_cluster, using
+from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
 from sample_tree import assert_tree, describe, make_tree, pattern, write
 
-STORED = (RELEASES[-1] / "tree.txt").read_text().splitlines()
+RELEASE = next(release for release in RELEASES if release.name == sys.argv[1])
+OLD_VERSION = version_of(RELEASE)
+STORED = (RELEASE / "tree.txt").read_text().splitlines()
 
 
 @contextlib.contextmanager
@@ -60,7 +66,7 @@ def exercise(cluster, name):
 def assert_blocked(cluster, words):
     refused = cluster.cairn("upgrade", "finalize", check=False)
     assert refused.returncode == 6 and words in refused.stderr, refused
-    assert not cluster.upgrade("check")["ready"] and cluster.formats() == {1}
+    assert not cluster.upgrade("check")["ready"] and cluster.formats() == {OLD_VERSION}
 
 
 def add_again(cluster, number):
@@ -78,9 +84,9 @@ def start_empty_metaserver(cluster, number, programs):
 
 
 def a_rolling_upgrade_and_the_way_back_lose_nothing():
-    old = old_programs()
+    old = old_programs(RELEASE)
     with mixed_cluster() as cluster:
-        cluster.open_stored(RELEASES[-1], old)
+        cluster.open_stored(RELEASE, old)
         with verified_load(cluster.mount_with(old), cluster.mount_with(NEW)):
             exercise(cluster, "old-servers")
             cluster.replace("meta", 1, NEW)
@@ -107,9 +113,9 @@ def a_rolling_upgrade_and_the_way_back_lose_nothing():
 
 
 def snapshots_travel_between_the_releases():
-    old = old_programs()
+    old = old_programs(RELEASE)
     with mixed_cluster() as cluster:
-        cluster.open_stored(RELEASES[-1])
+        cluster.open_stored(RELEASE)
         cluster.stop("meta", 2)
         with using(old):
             cluster.start("meta", 2)
@@ -124,33 +130,34 @@ def snapshots_travel_between_the_releases():
             assert added.returncode == 0, added
             cluster.meta_hash()
             assert (cluster.data("meta", number) / "state-current").exists(), "no snapshot was sent"
-        assert cluster.formats() == {1}
+        assert cluster.formats() == {OLD_VERSION}
 
 
 def assert_old_server_ends(cluster, kind, number, words):
-    with using(old_programs()):
+    with using(old_programs(RELEASE)):
         cluster.start(kind, number)
     assert cluster.processes[f"{kind}{number}"].wait(60) != 0
     assert words in cluster.log(kind, number), words
 
 
 def after_finalizing_old_servers_are_refused_and_old_clients_are_not():
-    old = old_programs()
+    old = old_programs(RELEASE)
     with mixed_cluster() as cluster:
-        cluster.open_stored(RELEASES[-1])
+        cluster.open_stored(RELEASE)
         with verified_load(cluster.mount_with(old), cluster.mount_with(NEW)):
             assert cluster.upgrade("finalize") == {
-                "changed": True, "previous_version": 1, "cluster_version": 2}
+                "changed": True, "previous_version": OLD_VERSION, "cluster_version": NEW_VERSION}
             cluster.cairn("export", "set", "test", "--path", "/stored", "--ro")
             exercise(cluster, "finalized")
         assert_tree(cluster.mount_with(old) / "stored", STORED)
         with using(old):
             assert len(cluster.status()["chunkservers"]) == 3
-        wait_until(lambda: cluster.formats() == {2}, 60, "all directories to have format 2")
+        wait_until(lambda: cluster.formats() == {NEW_VERSION}, 60, "all directories to be raised")
         cluster.lead(1)
         for kind in ("meta", "chunk"):
             cluster.stop(kind, 3)
-            assert_old_server_ends(cluster, kind, 3, "has format 2, this program knows format 1")
+            assert_old_server_ends(cluster, kind, 3,
+                                   f"has format {NEW_VERSION}, this program knows format")
 
         cluster.cairn("meta", "remove", 3)
         start_empty_metaserver(cluster, 3, old)
@@ -159,26 +166,31 @@ def after_finalizing_old_servers_are_refused_and_old_clients_are_not():
         cluster.stop("meta", 3)
         start_empty_metaserver(cluster, 3, NEW)
         added = add_again(cluster, 3)
-        assert added.returncode == 0 and cluster.formats() == {2}, added
+        assert added.returncode == 0 and cluster.formats() == {NEW_VERSION}, added
         cluster.meta_hash()
 
         shutil.rmtree(cluster.data("chunk", 3))
-        assert_old_server_ends(cluster, "chunk", 3, "this chunkserver supports only version 1")
+        assert_old_server_ends(cluster, "chunk", 3,
+                               f"this chunkserver supports only version {OLD_VERSION}")
 
 
-def a_cluster_with_an_old_founder_begins_at_version_one():
+def a_cluster_with_an_old_founder_begins_at_its_version():
     with mixed_cluster() as cluster:
         cluster.write_files()
-        for number, programs in ((1, NEW), (2, NEW), (3, old_programs())):
+        for number, programs in ((1, NEW), (2, NEW), (3, old_programs(RELEASE))):
             with using(programs):
                 cluster.start("meta", number)
         cluster.found()
-        assert cluster.upgrade("check")["cluster_version"] == 1
+        assert cluster.upgrade("check")["cluster_version"] == OLD_VERSION
         cluster.meta_hash()
 
 
 if __name__ == "__main__":
+    if not can_be_built(RELEASE):
+        print(f"skipped: release {RELEASE.name} does not compile on this system")
+        sys.exit(SKIPPED)
     isolate()
+    del sys.argv[1]
     main(a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
          after_finalizing_old_servers_are_refused_and_old_clients_are_not,
-         a_cluster_with_an_old_founder_begins_at_version_one)
+         a_cluster_with_an_old_founder_begins_at_its_version)

@@ -1,11 +1,12 @@
 """The releases that are kept in releases/, and their programs.
 
 Importing this module also makes the modules of tests/cluster importable. Run as a script, it
-builds the programs of the newest release and prints where they are.
+builds the programs of the release that it is given, such as 0.1, and prints where they are.
 """
 
 import os
 import pathlib
+import platform
 import shutil
 import sys
 
@@ -18,13 +19,25 @@ RELEASES = sorted((HERE / "releases").iterdir(),
                   key=lambda path: [int(part) for part in path.name.split(".")])
 PROGRAMS = ["cairn", "cairn-metaserver", "cairn-chunkserver", "cairn-fuse"]
 NEW = binaries().resolve()
+NEW_VERSION = 3  # The cluster version of the current programs.
+
+
+def version_of(release):
+    """Its cluster version. Each release so far has raised that by one."""
+    return RELEASES.index(release) + 1
 
 
 def missing_in(directory):
     return [name for name in PROGRAMS if not (directory / name).exists()]
 
 
-def old_programs(release=RELEASES[-1]):
+def can_be_built(release):
+    """Release 0.2 needs an interface that cpp-httplib has in Debian 12 and not in Debian 13."""
+    in_debian_12 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"
+    return release.name != "0.2" or in_debian_12 or "CAIRN_OLD_BIN" in os.environ
+
+
+def old_programs(release):
     """$CAIRN_OLD_BIN, or else the release built from git history beside the current programs."""
     if named := os.environ.get("CAIRN_OLD_BIN"):
         directory = pathlib.Path(named).resolve()
@@ -54,4 +67,4 @@ def build(commit, place):
 
 
 if __name__ == "__main__":
-    print(old_programs())
+    print(old_programs(HERE / "releases" / sys.argv[1]))

@@ -20,7 +20,8 @@ def current():
 
 
 def old_programs():
-    said = run(sys.executable, SOURCE / "tests/compatibility/released.py", timeout=3600).stdout
+    script = SOURCE / "tests/compatibility/released.py"
+    said = run(sys.executable, script, "0.1", timeout=3600).stdout
     return pathlib.Path(said.splitlines()[-1])
 
 
