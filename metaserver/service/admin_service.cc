@@ -58,8 +58,8 @@ class AdminService {
   void Found(const v1::FoundClusterRequest& request, std::function<void(Status)> done) {
     FoundCluster({parts_.state, parts_.maps, parts_.directory,
                   [group = parts_.group] { return group->membership(); },
-                  [group = parts_.group](auto prepared) {
-                    group->PrepareAll(kMaxClusterVersion, std::move(prepared));
+                  [group = parts_.group](uint32_t version, auto prepared) {
+                    group->PrepareAll(version, std::move(prepared));
                   }},
                  request, std::move(done));
   }

@@ -65,6 +65,25 @@ void ProposeBirth(const BirthParts& parts, v1::Command command, std::function<vo
                        });
 }
 
+void FoundAtVersion(const BirthParts& parts, const v1::FoundClusterRequest& request,
+                    uint32_t version, std::function<void(Status)> done) {
+  if (version == kFirstClusterVersion) {
+    return ProposeBirth(parts, MakeBirthCommand(request, parts.members()), std::move(done));
+  }
+  parts.prepare(version, [parts, request, version, done](const Result<Term>& term) {
+    if (!term) {
+      if (term.error().code() != ErrorCode::kNotSupported) return done(term.error());
+      LOG_WARN("the cluster begins below version {} reason=\"{}\"", version,
+               term.error().message());
+      return FoundAtVersion(parts, request, version - 1, done);
+    }
+    v1::Command command = MakeBirthCommand(request, parts.members());
+    command.set_only_in_term(term->value);
+    command.mutable_found_cluster()->set_cluster_version(version);
+    ProposeBirth(parts, std::move(command), done);
+  });
+}
+
 }  // namespace
 
 Status CheckIdentity(const MapSnapshot& map, const DataDirectory& directory) {
@@ -94,21 +113,8 @@ void FoundCluster(const BirthParts& parts, const v1::FoundClusterRequest& reques
     return done(Status::Error(ErrorCode::kWrongCluster, "this directory belongs to cluster {}",
                               identity.cluster_id));
   }
-  if (!parts.prepare) {
-    return ProposeBirth(parts, MakeBirthCommand(request, parts.members()), std::move(done));
-  }
-  parts.prepare([parts, request, done = std::move(done)](const Result<Term>& term) {
-    v1::Command command = MakeBirthCommand(request, parts.members());
-    if (term) {
-      command.set_only_in_term(term->value);
-      command.mutable_found_cluster()->set_cluster_version(kMaxClusterVersion);
-    } else if (term.error().code() == ErrorCode::kNotSupported) {
-      LOG_WARN("the cluster begins at version 1 reason=\"{}\"", term.error().message());
-    } else {
-      return done(term.error());
-    }
-    ProposeBirth(parts, std::move(command), done);
-  });
+  FoundAtVersion(parts, request, parts.prepare ? kMaxClusterVersion : kFirstClusterVersion,
+                 std::move(done));
 }
 
 }  // namespace cairn

@@ -16,9 +16,9 @@ struct BirthParts {
   MapCache* maps = nullptr;
   DataDirectory* directory = nullptr;
   std::function<raft::Membership()> members;  // the group that is born with it
-  // MetaserverGroup::PrepareAll for the newest version. If this is null, or a founder runs an older
-  // program, the cluster begins at version 1.
-  std::function<void(std::function<void(const Result<Term>&)>)> prepare = nullptr;
+  // MetaserverGroup::PrepareAll. The cluster begins at the newest version that all founders
+  // support, or at version 1 if this is null.
+  std::function<void(uint32_t version, std::function<void(const Result<Term>&)>)> prepare = nullptr;
 };
 
 // Commits the birth, on the leader of metaservers that were adopted for this cluster. Asking again
