@@ -28,6 +28,12 @@ std::string BootOptions(const MountDescription& mount) {
   return mount.options.empty() ? "_netdev,nofail" : "_netdev,nofail," + mount.options;
 }
 
+// With `nofail`, systemd orders a mount before nothing. Services wait for remote-fs.target and stop
+// before it, and the mount must write back before the servers of its host stop.
+constexpr std::string_view kFstabOrder =
+    "x-systemd.before=remote-fs.target,x-systemd.after=cairn-metaserver.service,"
+    "x-systemd.after=cairn-chunkserver.service";
+
 bool IsPlainInUnitName(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == ':' ||
          c == '_' || c == '.';
@@ -36,8 +42,8 @@ bool IsPlainInUnitName(char c) {
 }  // namespace
 
 std::string FstabLine(const MountDescription& mount) {
-  return fmt::format("{} {} cairn {} 0 0\n", FstabField(mount.source),
-                     FstabField(mount.mount_point), FstabField(BootOptions(mount)));
+  return fmt::format("{} {} cairn {},{} 0 0\n", FstabField(mount.source),
+                     FstabField(mount.mount_point), FstabField(BootOptions(mount)), kFstabOrder);
 }
 
 std::string MountUnitName(std::string_view mount_point) {
@@ -66,6 +72,7 @@ std::string MountUnit(const MountDescription& mount) {
       "Wants=network-online.target\n"
       "After=network-online.target\n"
       "After=cairn-metaserver.service cairn-chunkserver.service\n"
+      "Before=remote-fs.target\n"
       "\n"
       "[Mount]\n"
       "What={}\n"

@@ -41,11 +41,26 @@ def write_and_reboot(hosts, host):
     host.run("""cairn mount --print-unit /mnt >/etc/systemd/system/mnt.mount
                 systemctl enable --now mnt.mount
                 test -S /run/cairn/chunkserver.sock
-                cp /usr/bin/bash /mnt/file""")
+                cp /usr/bin/bash /mnt/file
+                cat >/etc/systemd/system/user-of-mount.service <<END
+[Unit]
+After=remote-fs.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -c 'echo started >>/mnt/history'
+ExecStop=sh -c 'sleep 2; echo stopped >>/mnt/history'
+[Install]
+WantedBy=multi-user.target
+END
+                systemctl enable --now user-of-mount""")
     host.shut_down()
     hosts.power_on(host.name)
     wait_for_service(host)
-    host.run("cmp /usr/bin/bash /mnt/file")
+    host.run("""systemctl start user-of-mount
+                cmp /usr/bin/bash /mnt/file""")
+    assert host.run("cat /mnt/history").stdout.split() == ["started", "stopped", "started"]
+    host.run("systemctl disable --now user-of-mount")
 
 
 def read_through_the_local_socket(host):
