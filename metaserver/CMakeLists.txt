@@ -28,7 +28,8 @@ cairn_library(cairn_metacluster
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
           cluster/lock_release.cc cluster/map_cache.cc
           cluster/member_monitor.cc cluster/member_reports.cc
-          cluster/membership.cc cluster/metaserver_address.cc cluster/metaserver_group.cc cluster/mount_health.cc
+          cluster/membership.cc cluster/metaserver_address.cc cluster/metaserver_findings.cc
+          cluster/metaserver_group.cc cluster/mount_health.cc
           cluster/certificate_health.cc cluster/reap_scan.cc
           cluster/reaper.cc cluster/release.cc cluster/repair_forecast.cc cluster/repair_state.cc
           cluster/repair_watch.cc cluster/server_registry.cc

@@ -1,6 +1,6 @@
 # The protocol as a value, without I/O.
 cairn_library(cairn_raft_core
-  SOURCES core/election.cc core/following.cc core/leader_snapshots.cc core/leading.cc core/membership.cc
+  SOURCES core/election.cc core/following.cc core/history.cc core/leader_snapshots.cc core/leading.cc core/membership.cc
           core/membership_change.cc core/message.cc core/output.cc core/raft_core.cc core/raft_log.cc
           core/reads.cc core/transfer.cc
   DEPS cairn_common)

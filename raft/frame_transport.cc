@@ -38,6 +38,14 @@ bool IsMetaserver(const PeerIdentity& peer) {
   return IsTrusted(peer) && peer.hello.role() == v1::ROLE_METASERVER;
 }
 
+void LogIfClone(const raft::Message& reply, const PeerIdentity& peer) {
+  const auto* greeting = std::get_if<raft::GreetingReply>(&reply.body);
+  if (greeting == nullptr || reply.to != reply.from || greeting->greeter == greeting->process) {
+    return;
+  }
+  LogRefusal(fmt::format("a copy of this metaserver runs peer={}", WithoutPort(peer.address)));
+}
+
 }  // namespace
 
 struct FrameTransport::Peer {
@@ -219,6 +227,7 @@ void RegisterRaftService(Dispatcher& dispatcher, RaftNode& node,
         node.HandleRequest(*std::move(message), [call](Result<std::optional<raft::Message>> reply) {
           if (!reply) return call.Fail(reply.error());
           v1::RaftStepResponse response;
+          if (*reply) LogIfClone(**reply, call.peer());
           if (*reply) *response.mutable_reply() = ToProto(**reply);
           call.Reply(response);
         });

@@ -19,6 +19,23 @@ constexpr Duration kRequestLife = std::chrono::seconds(60);
 constexpr Duration kSnapshotLife = std::chrono::minutes(1);
 // A removed member is told so again and again; what was said long ago may have changed.
 constexpr Duration kStrangerFor = std::chrono::seconds(10);
+std::string TroubleOf(const raft::CoreStatus& core) {
+  if (core.conflict && core.conflict->kind == raft::Conflict::Kind::kClone) {
+    return "it runs on a copy of the directory of the metaserver that listens at its address: stop "
+           "this one";
+  }
+  if (core.conflict) {
+    return fmt::format(
+        "the metaservers have committed different changes, as metaserver {} shows, so some were "
+        "started from old images. Keep all directories, and see 'Old images and clones' in the "
+        "manual",
+        core.conflict->other);
+  }
+  if (core.recovering) return "its log was damaged; lost entries are being fetched";
+  if (core.lacks_committed) return "it lacks changes that another metaserver has committed";
+  return "";
+}
+
 }  // namespace
 
 RaftNode::RaftNode(RaftNodeOptions options, StateMachine& machine, RaftTransport& transport)
@@ -220,6 +237,9 @@ RaftNode::Work RaftNode::Collect() {
   // No reply waits for a follower's state, so it applies at each tick what has come since.
   if (core_->LeadingTerm() != Term()) StartApplying();
   NoteLeadership(work);
+  if (core_->InConflict() && !std::exchange(conflict_logged_, true)) {
+    LOG_ERROR("this metaserver takes no part in its group: {}", TroubleOf(core_->Describe()));
+  }
   work.failure = core_->failure();
   return work;
 }
@@ -330,8 +350,8 @@ RaftNodeStatus RaftNode::Describe() const {
   if (core_ == nullptr) return status;
   status.core = core_->Describe();
   status.leader_silence = core_->LeaderSilence(Now());
-  if (status.core.recovering)
-    status.trouble = "its log was damaged; lost entries are being fetched";
+  status.hears_clone = core_->HearsClone(Now());
+  status.trouble = TroubleOf(status.core);
   if (stranger_since_ && Now() - *stranger_since_ < kStrangerFor) {
     status.trouble = "it was removed from the group";
   }

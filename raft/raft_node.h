@@ -59,6 +59,7 @@ struct RaftNodeStatus {
   raft::CoreStatus core;
   Duration leader_silence{0};  // since a leader last spoke; 0 on the leader
   std::string trouble;         // why this member does not vote; empty: it does
+  bool hears_clone = false;    // A copy of this member runs at another address (rule M9).
 };
 
 // Thread-safe.
@@ -213,6 +214,7 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   raft::Membership members_ ABSL_GUARDED_BY(mu_);
   raft::Time leader_heard_ ABSL_GUARDED_BY(mu_){};
   std::optional<raft::Time> stranger_since_ ABSL_GUARDED_BY(mu_);
+  bool conflict_logged_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   Status failure_ ABSL_GUARDED_BY(mu_);
 

@@ -31,6 +31,7 @@ struct BodyToProto {
     v1::RaftAppendRequest& out = *proto.mutable_append_request();
     out.set_previous_index(body.previous_index.value);
     out.set_previous_term(body.previous_term.value);
+    out.set_acknowledged(body.acknowledged.value);
     out.set_commit(body.commit.value);
     out.set_sent_at(body.sent_at.count());
     for (const LogEntry& entry : body.entries) {
@@ -65,6 +66,14 @@ struct BodyToProto {
     out.set_sent_at(body.sent_at.count());
   }
   void operator()(const raft::TimeoutNow&) const { proto.mutable_timeout_now(); }
+  void operator()(const raft::Greeting& body) const {
+    proto.mutable_greeting()->set_process(body.process);
+    proto.mutable_greeting()->set_diverged(body.diverged);
+  }
+  void operator()(const raft::GreetingReply& body) const {
+    proto.mutable_greeting_reply()->set_greeter(body.greeter);
+    proto.mutable_greeting_reply()->set_process(body.process);
+  }
 };
 
 Result<raft::AppendRequest> AppendFrom(const v1::RaftAppendRequest& proto, uint64_t term) {
@@ -74,6 +83,7 @@ Result<raft::AppendRequest> AppendFrom(const v1::RaftAppendRequest& proto, uint6
   raft::AppendRequest body;
   body.previous_index = LogIndex(proto.previous_index());
   body.previous_term = Term(proto.previous_term());
+  body.acknowledged = LogIndex(proto.acknowledged());
   body.commit = LogIndex(proto.commit());
   body.sent_at = Time(proto.sent_at());
   LogEntry entry{body.previous_term, body.previous_index, ""};
@@ -118,6 +128,8 @@ v1::RaftMessage ToProto(const raft::Message& message) {
   proto.set_to(message.to.value);
   proto.set_term(message.term.value);
   proto.set_incarnation(message.incarnation.value);
+  proto.set_committed_index(message.committed.index.value);
+  proto.set_committed_term(message.committed.term.value);
   std::visit(BodyToProto{proto}, message.body);
   return proto;
 }
@@ -131,6 +143,7 @@ Result<raft::Message> FromProto(const v1::RaftMessage& proto) {
   message.to = ServerId(proto.to());
   message.term = Term(proto.term());
   message.incarnation = Incarnation(proto.incarnation());
+  message.committed = {LogIndex(proto.committed_index()), Term(proto.committed_term())};
   switch (proto.body_case()) {
     case v1::RaftMessage::kVoteRequest: {
       const auto& body = proto.vote_request();
@@ -164,6 +177,13 @@ Result<raft::Message> FromProto(const v1::RaftMessage& proto) {
     }
     case v1::RaftMessage::kTimeoutNow:
       message.body = raft::TimeoutNow();
+      return message;
+    case v1::RaftMessage::kGreeting:
+      message.body = raft::Greeting{proto.greeting().process(), proto.greeting().diverged()};
+      return message;
+    case v1::RaftMessage::kGreetingReply:
+      message.body =
+          raft::GreetingReply{proto.greeting_reply().greeter(), proto.greeting_reply().process()};
       return message;
     case v1::RaftMessage::BODY_NOT_SET:
       break;

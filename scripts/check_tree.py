@@ -99,6 +99,7 @@ COVERED_BY = {
     # One class, run by the thousand seeds.
     "raft/core/election.cc": "tests/simulation/simulation_test.cc",
     "raft/core/following.cc": "tests/simulation/simulation_test.cc",
+    "raft/core/history.cc": "tests/scripts/raft_script_test.cc",
     "raft/core/leader_snapshots.cc": "tests/simulation/simulation_test.cc",
     "raft/core/leading.cc": "tests/simulation/simulation_test.cc",
     "raft/core/membership_change.cc": "tests/simulation/simulation_test.cc",

@@ -51,6 +51,7 @@ void TakeOwnWords(const MemberAnswer& answer, const std::string& cluster_id, Mem
   member.disk_total_bytes = says.disk_total_bytes();
   member.disk_writable_bytes = says.disk_available_bytes();
   member.trouble = says.trouble();
+  member.findings.assign(says.findings().begin(), says.findings().end());
   if (member.role == "unborn") {
     member.trouble = "its directory is empty";
   } else if (says.cluster_id() != cluster_id) {

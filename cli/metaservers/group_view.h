@@ -24,6 +24,7 @@ struct MemberView {
   uint64_t disk_total_bytes = 0;     // by its own word; 0: not known
   uint64_t disk_writable_bytes = 0;  // common/disk_room.h
   std::string trouble;  // in words
+  std::vector<v1::HealthItem> findings;  // What it says of its own directory.
 
   bool Answers() const { return role != "silent"; }
 };

@@ -68,9 +68,14 @@ std::vector<v1::HealthItem> DiagnoseMetaservers(const GroupView& group) {
   }
   for (const MemberView& member : group.members) {
     if (member.part.empty()) continue;
+    bool explained = false;
+    for (const v1::HealthItem& finding : member.findings) {
+      items.emplace_back(finding).set_subject(NameOf(member));
+      explained = explained || finding.text() == member.trouble;
+    }
     if (!member.Answers() || member.role == "unborn") {
       items.push_back(Item("META_DOWN", "warning", NameOf(member), WhyDown(member)));
-    } else if (member.needs_snapshot || !member.trouble.empty()) {
+    } else if (!explained && (member.needs_snapshot || !member.trouble.empty())) {
       items.push_back(Item("META_BEHIND", "warning", NameOf(member), WhyBehind(member)));
     }
     DiagnoseRoom(member, items);

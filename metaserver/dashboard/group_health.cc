@@ -65,7 +65,12 @@ class GroupDiagnosis {
       if (!member.heard()) Add("META_DOWN", "warning", name, "does not answer");
       return;
     }
-    if (member.needs_snapshot() || !answer->trouble().empty()) {
+    bool explained = false;
+    for (const v1::HealthItem& finding : answer->findings()) {
+      items_.emplace_back(finding).set_subject(name);
+      explained = explained || finding.text() == answer->trouble();
+    }
+    if (!explained && (member.needs_snapshot() || !answer->trouble().empty())) {
       Add("META_BEHIND", "warning", name,
           answer->trouble().empty() ? "needs a snapshot" : answer->trouble());
     }

@@ -58,6 +58,21 @@ groups:
         for: 15m
         labels: {code: META_BEHIND, severity: warning}
         annotations: {summary: "A metaserver is catching up and does not vote."}
+      - alert: CairnMetaCloned
+        expr: max by (job) (cairn_health_items{code="META_CLONED"}) > 0
+        for: 1m
+        labels: {code: META_CLONED, severity: warning}
+        annotations: {summary: "A copy of a metaserver runs at another address."}
+      - alert: CairnMetaConflict
+        expr: max by (job) (cairn_health_items{code="META_CONFLICT"}) > 0
+        for: 1m
+        labels: {code: META_CONFLICT, severity: critical}
+        annotations: {summary: "The metaservers have committed different changes."}
+      - alert: CairnMetaDamaged
+        expr: max by (job) (cairn_health_items{code="META_DAMAGED"}) > 0
+        for: 1m
+        labels: {code: META_DAMAGED, severity: warning}
+        annotations: {summary: "A metaserver has lost log entries and was refilled."}
       - alert: CairnMetaDown
         expr: max by (job) (cairn_health_items{code="META_DOWN"}) > 0
         for: 1m

@@ -11,7 +11,7 @@ namespace cairn::raft {
 // was committed (rule M5).
 bool Core::MayVote(Time now) const {
   const bool damaged = lost_through_ != LogIndex() && !SeededBugIs(SeededBug::kVoteWhileDamaged);
-  return !damaged && now >= quiet_until_;
+  return !damaged && !conflict_ && now >= quiet_until_;
 }
 
 bool Core::DiskHangs(Time now) const {
@@ -49,7 +49,7 @@ void Core::Campaign(bool pre, bool transfer, Time now) {
   Candidate candidate;
   candidate.pre = pre;
   candidate.transfer = transfer;
-  if (!pre) SetHardState(Term(hard_state_.term.value + 1), options_.self);
+  if (!pre) SetHardState(NextTerm(), options_.self);
   if (pre || SeededBugIs(SeededBug::kVoteNotPersisted)) candidate.votes[options_.self] = true;
   role_ = std::move(candidate);
   ResetElectionTimer(now);
@@ -69,6 +69,7 @@ void Core::CountVotes(Time now) {
     return vote != candidate.votes.end() && vote->second;
   };
   if (!membership().HasQuorum(granted)) return;
+  if (!ReachesKnownCommit(log_.last_index(), log_.last_term())) return;
   candidate.pre ? Campaign(/*pre=*/false, candidate.transfer, now) : BecomeLeader(now);
 }
 
@@ -76,6 +77,7 @@ void Core::BecomeLeader(Time now) {
   Leader leader;
   leader.first_own = LogIndex(log_.last_index().value + 1);
   role_ = std::move(leader);
+  has_known_leader_ = true;
   SyncPeers(now);
   AppendEntry({hard_state_.term, std::get<Leader>(role_).first_own, "", EntryKind::kNoop});
   BroadcastEntries(now);
@@ -84,7 +86,8 @@ void Core::BecomeLeader(Time now) {
 
 void Core::OnVoteRequest(const Message& message, const VoteRequest& request, Time now) {
   Message reply = ReplyTo(message);
-  const bool covers = log_.IsCoveredBy(request.last_index, request.last_term) ||
+  const bool covers = (log_.IsCoveredBy(request.last_index, request.last_term) &&
+                       ReachesKnownCommit(request.last_index, request.last_term)) ||
                       SeededBugIs(SeededBug::kVoteIgnoresLog);
   const bool disturbs = HearsLeader(now) && !request.transfer;
   if (request.pre) {

@@ -15,8 +15,12 @@ void Core::OnAppendRequest(const Message& message, const AppendRequest& request,
     return Send(message.from, std::move(reply));
   }
   if (std::holds_alternative<Leader>(role_)) return;  // a term has one leader: not from a member
+  if (WouldReplaceCommitted(request)) {
+    return Withdraw({Conflict::Kind::kDiverged, message.from}, now);
+  }
   BecomeFollower(message.term, message.from, now);
-  if (incoming_ && incoming_->complete) return;          // the state is just being replaced
+  if (incoming_ && incoming_->complete) return;  // the state is just being replaced
+  NoteAcknowledged(request.acknowledged);
   const bool known = request.previous_index <= commit_;  // committed entries are everybody's
   if (!known && !log_.Matches(request.previous_index, request.previous_term)) {
     const LogIndex hint = log_.LastCommon(request.previous_index, request.previous_term);
@@ -57,7 +61,7 @@ void Core::CheckRecovered(const AppendRequest& request) {
   const LogIndex last =
       request.entries.empty() ? request.previous_index : request.entries.back().index;
   const LogIndex on_disk = std::min(last, log_.persisted());
-  const bool later_leader = hard_state_.term > start_term_ && request.commit <= on_disk &&
+  const bool later_leader = hard_state_.term > lost_in_term_ && request.commit <= on_disk &&
                             log_.Matches(request.commit, hard_state_.term);
   if (on_disk < lost_through_ && !later_leader) return;
   lost_through_ = LogIndex();

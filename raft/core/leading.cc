@@ -17,6 +17,7 @@ void Core::SendAppend(ServerId id, Progress& peer, std::vector<LogEntry> entries
   if (!term || peer.snapshot) request.previous_index = LogIndex(0);
   request.previous_term = request.previous_index.value == 0 ? Term(0) : *term;
   request.commit = commit_;
+  request.acknowledged = peer.acknowledged;
   request.sent_at = Stamp(now);
   request.entries = std::move(entries);
   Message message = MessageTo(id, hard_state_.term);
@@ -88,9 +89,14 @@ void Core::OnAppendReply(const Message& message, const AppendReply& reply, Time 
   const auto found = leader->peers.find(message.from);
   if (found == leader->peers.end()) return;
   Progress& peer = found->second;
+  const bool newest = reply.sent_at > peer.confirmed;
   NoteAnswer(peer, reply.sent_at, now);
   if (!reply.accepted) {
     const LogIndex common = log_.LastCommon(reply.hint_index, reply.hint_term);
+    // A member from an old image may repeat the incarnation that confirmed more (rule M9).
+    if (newest && common < peer.match && !SeededBugIs(SeededBug::kOldImageUnnoticed)) {
+      peer.match = LogIndex(0);
+    }
     // One that comes twice, or late, tells nothing new: to answer it would double it again.
     const bool news = !peer.probing || common.value + 1 < peer.next.value;
     if (!peer.snapshot && news) {

@@ -35,6 +35,8 @@ struct BodyText {
     return fmt::format("SnapshotReply index={} next={}", body.index, body.next_offset);
   }
   std::string operator()(const TimeoutNow&) const { return "TimeoutNow"; }
+  std::string operator()(const Greeting&) const { return "Greeting"; }
+  std::string operator()(const GreetingReply&) const { return "GreetingReply"; }
 };
 
 }  // namespace

@@ -25,6 +25,12 @@ struct SnapshotPoint {
   friend bool operator==(const SnapshotPoint&, const SnapshotPoint&) = default;
 };
 
+// The newest entry that a member knows to be committed. Index 0: it knows of none.
+struct CommitPoint {
+  LogIndex index;
+  Term term;
+};
+
 // Would you vote, or do you vote (Raft 5.2, 9.6)?
 struct VoteRequest {
   bool pre = false;       // pre-vote: nothing is promised, no term is raised
@@ -44,6 +50,7 @@ struct AppendRequest {
   LogIndex commit;
   Time sent_at{};  // on the leader's clock; the reply carries it back (lease, ReadIndex)
   std::vector<LogEntry> entries;
+  LogIndex acknowledged{};  // How far the receiver, in any life, has confirmed this leader's log.
 };
 struct AppendReply {
   bool accepted = false;
@@ -72,6 +79,17 @@ struct SnapshotReply {
 // Campaign at once: leadership is handed over.
 struct TimeoutNow {};
 
+// A member that has started asks what the others have committed, and who listens at its own address
+// (rule M9). Each process draws a number by which it tells itself from a clone.
+struct Greeting {
+  uint64_t process = 0;
+  bool diverged = false;  // The sender knows of two histories, so nobody may go on.
+};
+struct GreetingReply {
+  uint64_t greeter = 0;  // The process that asked.
+  uint64_t process = 0;  // The process that answers.
+};
+
 struct Message {
   ServerId from;
   ServerId to;
@@ -81,9 +99,15 @@ struct Message {
   // Given by whoever carries a request; its reply bears the same one.
   uint64_t tag = 0;
   std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, SnapshotPiece, SnapshotReply,
-               TimeoutNow>
+               TimeoutNow, Greeting, GreetingReply>
       body;
+  CommitPoint committed{};  // By the sender.
 };
+
+inline bool IsGreeting(const Message& message) {
+  return std::holds_alternative<Greeting>(message.body) ||
+         std::holds_alternative<GreetingReply>(message.body);
+}
 
 // One line for logs, transcripts and trace hashes.
 std::string ToString(const Message& message);

@@ -17,6 +17,7 @@ Message Core::MessageTo(ServerId to, Term term) const {
   message.to = to;
   message.term = term;
   message.incarnation = options_.incarnation;
+  message.committed = CommittedPoint();
   return message;
 }
 

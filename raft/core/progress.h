@@ -26,6 +26,7 @@ struct Progress {
   // Probing: the common point is looked for, one message at a time. Otherwise entries are streamed.
   bool probing = true;
   LogIndex match;    // on the peer's disk and equal to ours, in its present life (M4)
+  LogIndex acknowledged;  // The highest `match` of any of its lives.
   LogIndex next{1};  // the next entry to send
   Time confirmed{};  // when a message was sent that it has answered (lease)
   Time heard{};      // when it last answered (check-quorum)
@@ -39,6 +40,7 @@ struct Progress {
   // It confirmed the log through `index`.
   void Advance(LogIndex index) {
     match = std::max(match, index);
+    acknowledged = std::max(acknowledged, match);
     next = std::max(next, LogIndex(match.value + 1));
     while (!in_flight.empty() && in_flight.front().last <= match) in_flight.pop_front();
   }

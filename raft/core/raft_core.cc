@@ -23,6 +23,13 @@ bool IsFromLeader(const Message& message) {
          std::holds_alternative<SnapshotPiece>(message.body);
 }
 
+// When the request was sent that this message acknowledges or refuses, by the leader's clock.
+std::optional<Time> RequestTimeOf(const Message& message) {
+  if (const auto* reply = std::get_if<AppendReply>(&message.body)) return reply->sent_at;
+  if (const auto* reply = std::get_if<SnapshotReply>(&message.body)) return reply->sent_at;
+  return std::nullopt;
+}
+
 }  // namespace
 
 Core::Core(const CoreOptions& options, const StartState& start, LogReader& reader, Time now)
@@ -36,7 +43,8 @@ Core::Core(const CoreOptions& options, const StartState& start, LogReader& reade
       random_(options.seed ^ options.self.value * 0x9e3779b97f4a7c15u ^
               options.incarnation.value * 0xbf58476d1ce4e5b9u),
       started_(now),
-      start_term_(start.hard_state.term) {
+      lost_in_term_(start.hard_state.term),
+      process_(random_ ^ static_cast<uint64_t>(now.count())) {
   memberships_.push_back({start.applied.index, start.applied.membership});
   for (const LogEntry& entry : start.memberships) {
     Result<Membership> membership = DecodeMembership(entry.command);
@@ -47,6 +55,7 @@ Core::Core(const CoreOptions& options, const StartState& start, LogReader& reade
     memberships_.push_back({entry.index, *std::move(membership)});
   }
   if (start.may_have_acknowledged > start.last_index) lost_through_ = start.may_have_acknowledged;
+  has_lost_entries_ = lost_through_ != LogIndex();
   // It may have confirmed a lease just before it stopped, which must not outlive its promise (M6).
   // Who knows that it is alone has promised nothing to anybody; one that is about to be may have,
   // to the leader that leaves.
@@ -73,18 +82,24 @@ void Core::StopBecause(const Status& status) {
   if (failure_.ok()) failure_ = status;
 }
 
-// Whoever has started again says so with a larger incarnation; its earlier lives are not heard.
+// A member that has started again says so with a larger incarnation, and what its earlier lives
+// acknowledged is not heard. A smaller one that answers a later request is no earlier life, but a
+// start from an old image (rule M9).
 bool Core::Admits(const Message& message, Time now) {
-  if (message.to != options_.self || message.from == options_.self) return false;
-  Incarnation& newest = incarnations_[message.from];
-  if (message.incarnation < newest && !SeededBugIs(SeededBug::kOldIncarnationHeard)) return false;
-  if (message.incarnation > newest) {
-    const bool known = std::exchange(newest, message.incarnation) != Incarnation();
-    // A member that is being added has usually been started for that a moment ago.
-    const bool added = std::holds_alternative<Leader>(role_) && !membership().IsVoter(message.from);
-    if (known || added) restarted_[message.from] = now;
-    ForgetProgressOf(message.from);
+  if (message.from == options_.self) return false;
+  Life& life = lives_[message.from];
+  if (message.incarnation == life.incarnation) return true;
+  if (message.incarnation < life.incarnation) {
+    const std::optional<Time> asked = RequestTimeOf(message);
+    if (!asked || message.term != hard_state_.term) return true;
+    if (SeededBugIs(SeededBug::kOldIncarnationHeard)) return true;
+    if (*asked <= life.first_heard) return false;
   }
+  // A member that is being added has usually been started for that a moment ago.
+  const bool added = std::holds_alternative<Leader>(role_) && !membership().IsVoter(message.from);
+  if (life.incarnation != Incarnation() || added) restarted_[message.from] = now;
+  life = {message.incarnation, std::max(now, last_stamp_)};
+  ForgetProgressOf(message.from);
   return true;
 }
 
@@ -98,7 +113,19 @@ void Core::ForgetProgressOf(ServerId id) {
 }
 
 void Core::Step(const Message& message, Time now) {
-  if (!failure_.ok() || !Admits(message, now)) return;
+  if (!failure_.ok() || message.to != options_.self) return;
+  NoteCommitOf(message, now);
+  // A greeting may come from a clone, so it changes neither the term nor what is known of a life.
+  if (const auto* greeting = std::get_if<Greeting>(&message.body)) {
+    return OnGreeting(message, *greeting, now);
+  }
+  if (const auto* reply = std::get_if<GreetingReply>(&message.body)) {
+    return OnGreetingReply(message, *reply, now);
+  }
+  if (!conflict_ && Admits(message, now)) Dispatch(message, now);
+}
+
+void Core::Dispatch(const Message& message, Time now) {
   if (message.term > hard_state_.term && ClaimsTerm(message)) {
     const auto* vote = std::get_if<VoteRequest>(&message.body);
     // Who hears a leader is not moved by a candidate: it may have been away (Raft 4.2.3), and the
@@ -124,6 +151,7 @@ void Core::Tick(Time now) {
   if (!failure_.ok()) return;
   write_blocked_ = false;
   if (write_ && !write_->seen) write_->seen = now;
+  Greet(now);
   if (std::holds_alternative<Leader>(role_)) return TickLeader(now);
   if (now < election_at_) return;
   ResetElectionTimer(now);
@@ -134,7 +162,10 @@ Time Core::QuietUntil(Time now) const {
   if (write_ || write_blocked_) return now;
   const Leader* leader = std::get_if<Leader>(&role_);
   // A message may reset the election timer meanwhile, but to no earlier time than this.
-  if (leader == nullptr) return std::min(election_at_, now + options_.election_min);
+  if (leader == nullptr) {
+    const Time due = std::min(election_at_, now + options_.election_min);
+    return MembersToGreet().empty() ? due : std::min(due, next_greeting_);
+  }
   for (const auto& [id, peer] : leader->peers) {
     if (peer.match != log_.last_index() || peer.snapshot) return now;
   }
@@ -155,6 +186,7 @@ void Core::BecomeFollower(Term term, ServerId leader, Time now) {
   if (const auto* before = std::get_if<Follower>(&role_)) follower.heard = before->heard;
   follower.leader = leader;
   if (leader != ServerId()) follower.heard = now;
+  if (leader != ServerId()) has_known_leader_ = true;
   role_ = follower;
   ResetElectionTimer(now);
 }
@@ -270,8 +302,12 @@ CoreStatus Core::Describe() const {
   status.commit = commit_;
   status.last_index = log_.last_index();
   status.persisted = log_.persisted();
-  status.voting = membership().IsVoter(options_.self) && lost_through_ == LogIndex();
+  status.voting = membership().IsVoter(options_.self) && lost_through_ == LogIndex() && !conflict_;
   status.recovering = lost_through_ != LogIndex();
+  status.has_lost_entries = has_lost_entries_;
+  status.lacks_committed =
+      leader() == ServerId() && !ReachesKnownCommit(log_.last_index(), log_.last_term());
+  status.conflict = conflict_;
   status.membership = membership();
   status.changing = membership().IsJoint() || memberships_.back().index > commit_;
   status.leader = leader();

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -34,6 +35,9 @@ struct CoreOptions {
   Time lease = std::chrono::milliseconds(400);
   Time election_min = std::chrono::milliseconds(500);
   Time election_max = std::chrono::milliseconds(1000);
+  // The first term after a start is drawn from so many, so that members from old images are
+  // unlikely to repeat a term of the history that they have lost (rule M9).
+  uint64_t first_term_choices = 1000;
   size_t max_append_bytes = 1u << 20;      // of commands in one message
   size_t max_inflight_appends = 4;         // messages with entries on their way to one peer
   size_t max_unapplied_bytes = 64u << 20;  // of proposals; above it they are refused
@@ -41,6 +45,16 @@ struct CoreOptions {
 };
 
 enum class RoleKind { kFollower, kPreCandidate, kCandidate, kLeader };
+
+// Why a member takes no part in its group until it is started again (rule M9).
+struct Conflict {
+  enum class Kind {
+    kClone,     // Another process with this member's id listens at its address.
+    kDiverged,  // Members disagree about a committed entry, as a message of `other` shows.
+  };
+  Kind kind = Kind::kClone;
+  ServerId other;
+};
 
 // What the outside may know of the core.
 struct CoreStatus {
@@ -53,6 +67,9 @@ struct CoreStatus {
   bool voting = true;       // false: a learner, or refetching lost entries
   bool recovering = false;  // lost entries are being fetched again (rule M5)
   bool changing = false;    // a change of membership is under way
+  bool has_lost_entries = false;  // It has been recovering at some time since its start.
+  bool lacks_committed = false;   // It knows no leader, and lacks what another has committed.
+  std::optional<Conflict> conflict;
   Membership membership;
   // Leader only.
   struct Peer {
@@ -137,6 +154,9 @@ class Core {
   bool Owes(uint64_t tag) const;
   // Since a leader last spoke; 0 on the leader itself. Since the beginning if none ever did.
   Time LeaderSilence(Time now) const;
+  bool InConflict() const { return conflict_.has_value(); }
+  // Whether a clone of this member has greeted it within the last seconds.
+  bool HearsClone(Time now) const;
   // Not ok: an entry could not be read; nothing happens any more.
   const Status& failure() const { return failure_; }
 
@@ -179,6 +199,10 @@ class Core {
     LogIndex index;
     Membership membership;
   };
+  struct Life {
+    Incarnation incarnation;
+    Time first_heard{};
+  };
   // A message that waits for the disk.
   struct Held {
     uint64_t hard_state_version;
@@ -195,6 +219,7 @@ class Core {
 
   // raft_core.cc, output.cc: what all roles share.
   bool Admits(const Message& message, Time now);
+  void Dispatch(const Message& message, Time now);
   void ForgetProgressOf(ServerId id);
   void SetHardState(Term term, ServerId vote);
   void BecomeFollower(Term term, ServerId leader, Time now);
@@ -233,6 +258,20 @@ class Core {
   void CheckRecovered(const AppendRequest& request);
   void OnSnapshotPiece(const Message& message, const SnapshotPiece& piece, Time now);
   bool TakePiece(const Message& message, const SnapshotPiece& piece);
+
+  // history.cc
+  CommitPoint CommittedPoint() const;
+  bool ContradictsCommitted(const CommitPoint& theirs) const;
+  bool WouldReplaceCommitted(const AppendRequest& request) const;
+  bool ReachesKnownCommit(LogIndex last_index, Term last_term) const;
+  void NoteCommitOf(const Message& message, Time now);
+  void NoteAcknowledged(LogIndex acknowledged);
+  Term NextTerm() const;
+  void Withdraw(const Conflict& conflict, Time now);
+  std::vector<ServerId> MembersToGreet() const;
+  void Greet(Time now);
+  void OnGreeting(const Message& message, const Greeting& greeting, Time now);
+  void OnGreetingReply(const Message& message, const GreetingReply& reply, Time now);
 
   // leading.cc
   void OnAppendReply(const Message& message, const AppendReply& reply, Time now);
@@ -282,16 +321,25 @@ class Core {
   LogIndex applied_;
   std::deque<MembershipAt> memberships_;  // the one in force last; never empty
   std::variant<Follower, Candidate, Leader> role_;
-  std::map<ServerId, Incarnation> incarnations_;
+  std::map<ServerId, Life> lives_;  // The present one of each member.
   std::map<ServerId, Time> restarted_;  // when their present life was first heard, if that was seen
   Time quiet_until_{};                  // neither votes nor campaigns before
   Time election_at_{};
   uint64_t random_;
   Time last_stamp_{};
   Time started_{};
-  Term start_term_;
+  Term lost_in_term_;  // The term in which the loss of entries was noticed.
   LogIndex lost_through_;  // not 0: entries that may have been acknowledged are missing (M5)
+  bool has_lost_entries_ = false;
   std::optional<Incoming> incoming_;
+
+  const uint64_t process_;     // Tells this process from a clone with the same id.
+  CommitPoint known_commit_;   // The furthest that another member has told of.
+  std::set<ServerId> greeted_;  // The members that have answered a greeting.
+  Time next_greeting_{};
+  bool has_known_leader_ = false;  // At some time since the start.
+  std::optional<Time> clone_heard_;
+  std::optional<Conflict> conflict_;
 
   struct WriteUnderWay {
     uint64_t number;

@@ -19,6 +19,7 @@ enum class SeededBug {
   kOldIncarnationHeard,    // M4: what an earlier life said still counts
   kSingleMajorityInJoint,  // Raft 6: the old voters are not asked during a change
   kConflictKept,           // Raft 5.3: a conflicting suffix is not removed
+  kOldImageUnnoticed,      // M9: a leader counts on what a member confirmed before it went back
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -36,7 +36,8 @@ cairn_decoders(fuzz_rpc
 cairn_decoders(fuzz_permissions SOURCES permissions/access.cc permissions/acl.cc permissions/xattr_rules.cc
                DEPS fuzz_common cairn_proto)
 cairn_decoders(fuzz_raft_wire
-  SOURCES raft/core/election.cc raft/core/following.cc raft/core/leader_snapshots.cc raft/core/leading.cc raft/core/message.cc
+  SOURCES raft/core/election.cc raft/core/following.cc raft/core/history.cc
+          raft/core/leader_snapshots.cc raft/core/leading.cc raft/core/message.cc
           raft/core/membership_change.cc raft/core/output.cc raft/core/raft_core.cc raft/core/raft_log.cc raft/core/reads.cc
           raft/core/transfer.cc raft/raft_wire.cc
   DEPS fuzz_raft cairn_proto)

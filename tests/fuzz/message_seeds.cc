@@ -67,6 +67,8 @@ std::vector<std::string> RaftMessages(Term term, LogIndex known) {
   add(raft::SnapshotPiece{{next, term, members}, 0, "data", true, sent_at});
   add(raft::VoteRequest{true, false, next, term});
   add(raft::TimeoutNow());
+  add(raft::Greeting{1});
+  add(raft::GreetingReply{1, 2});
   return bytes;
 }
 

@@ -12,6 +12,7 @@ cairn_test(cairn_metacluster_test
           ${tests}/cluster/lock_release_test.cc ${tests}/cluster/member_monitor_test.cc
           ${tests}/cluster/member_reports_test.cc ${tests}/cluster/membership_test.cc
           ${tests}/cluster/map_cache_test.cc ${tests}/cluster/metaserver_address_test.cc
+          ${tests}/cluster/metaserver_findings_test.cc
           ${tests}/cluster/metaserver_group_test.cc ${tests}/cluster/reap_scan_test.cc ${tests}/cluster/reaper_test.cc
           ${tests}/cluster/release_test.cc
           ${tests}/cluster/server_registry_test.cc ${tests}/cluster/where_test.cc

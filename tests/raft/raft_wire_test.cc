@@ -50,6 +50,23 @@ TEST(RaftWireTest, VotesComeThrough) {
   Around(raft::TimeoutNow());
 }
 
+TEST(RaftWireTest, WhatShowsAnOldImageOrACloneComesThrough) {
+  Message message;
+  message.body = raft::Greeting{7, true};
+  message.committed = {LogIndex(9), Term(2)};
+  const Message back = Around(message);
+  EXPECT_EQ(std::get<raft::Greeting>(back.body).process, 7u);
+  EXPECT_TRUE(std::get<raft::Greeting>(back.body).diverged);
+  EXPECT_EQ(back.committed.index, LogIndex(9));
+  EXPECT_EQ(back.committed.term, Term(2));
+  const auto reply = Around(raft::GreetingReply{7, 8});
+  EXPECT_EQ(reply.greeter, 7u);
+  EXPECT_EQ(reply.process, 8u);
+  raft::AppendRequest request;
+  request.acknowledged = LogIndex(5);
+  EXPECT_EQ(Around(request).acknowledged, LogIndex(5));
+}
+
 TEST(RaftWireTest, EntriesComeThroughWithTheirIndexes) {
   raft::AppendRequest request{LogIndex(10), Term(2), LogIndex(9), Time(123), {}};
   request.entries.push_back({Term(2), LogIndex(11), std::string("\0x", 2)});

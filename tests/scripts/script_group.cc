@@ -80,7 +80,7 @@ void ScriptGroup::Arrive(const raft::Message& message) {
   if (cut_.contains({message.from, message.to})) return;
   const auto member = members_.find(message.to);
   if (member == members_.end() || !member->second->running()) return;
-  if (show_messages_) Print(ToString(message));
+  if (show_messages_ && !IsGreeting(message)) Print(ToString(message));
   member->second->Step(message, now_);
 }
 

@@ -105,6 +105,7 @@ Status ScriptLanguage::MakeCluster(const Words& words) {
   options.core.max_append_bytes = number("append", options.core.max_append_bytes);
   options.core.max_inflight_appends = number("inflight", options.core.max_inflight_appends);
   options.core.max_unapplied_bytes = number("unapplied", options.core.max_unapplied_bytes);
+  options.core.first_term_choices = number("terms", 1);
   options.piece_bytes = number("piece", options.piece_bytes);
   group_ = std::make_unique<ScriptGroup>(options);
   return OkStatus();
@@ -120,7 +121,9 @@ Status ScriptLanguage::DoToGroup(const Words& words) {
   if (command == "lose") return group_->Lose(filter), OkStatus();
   if (command == "repeat") return group_->Repeat(filter), OkStatus();
   if (command == "under-way") {
-    for (const raft::Message& message : group_->UnderWay()) group_->Print(ToString(message));
+    for (const raft::Message& message : group_->UnderWay()) {
+      if (!IsGreeting(message)) group_->Print(ToString(message));
+    }
     return OkStatus();
   }
   if (command != "tick" && command != "run" && command != "join") return kUnknown;
@@ -187,8 +190,12 @@ Result<ServerId> ScriptLanguage::MemberOf(const Words& words, bool running) cons
 Status ScriptLanguage::DoToMember(const Words& words) {
   const std::string& command = words.command;
   const Time now = group_->now();
-  if (command == "restart" || command == "damage") {
+  if (command == "restart" || command == "damage" || command == "restore-image") {
     ASSIGN_OR_RETURN(const ServerId id, MemberOf(words, false));
+    if (command == "restore-image") {
+      if (group_->member(id).RestoreImage()) return OkStatus();
+      return Status::Error(ErrorCode::kInvalidArgument, "there is no image of {}", id);
+    }
     if (command == "restart") return group_->member(id).Start(now), OkStatus();
     return group_->member(id).Damage(LogIndex(NumberOf(words.plain.at(1)))), OkStatus();
   }
@@ -198,11 +205,12 @@ Status ScriptLanguage::DoToMember(const Words& words) {
     return OkStatus();
   }
   for (const char* known : {"crash", "hold-disk", "free-disk", "fill-disk", "empty-disk", "persist",
-                            "compact", "refuse-snapshot"}) {
+                            "compact", "refuse-snapshot", "take-image"}) {
     if (command != known) continue;
     ASSIGN_OR_RETURN(const ServerId id, MemberOf(words, true));
     ScriptMember& member = group_->member(id);
     if (command == "crash") member.Crash();
+    if (command == "take-image") member.TakeImage();
     if (command == "hold-disk") member.HoldDisk();
     if (command == "free-disk") member.FreeDisk(now);
     if (command == "fill-disk") member.FillDisk(true);

@@ -136,6 +136,14 @@ void ScriptMember::Damage(LogIndex index) {
   disk_.Damage(index);
 }
 
+bool ScriptMember::RestoreImage() {
+  if (!image_) return false;
+  disk_ = image_->disk;
+  applied_ = image_->applied;
+  state_ = image_->state;
+  return true;
+}
+
 void ScriptMember::Compact(LogIndex through) {
   CAIRN_CHECK(through <= applied_.index);
   CAIRN_CHECK(disk_.Compact(through).ok());
@@ -193,6 +201,7 @@ std::string ScriptMember::StatusLine(Time now) const {
   if (core_->LeaseHolds(now)) line += " lease";
   if (!status.voting) line += " not-voting";
   if (status.recovering) line += " recovering";
+  if (status.conflict) line += fmt::format(" in-conflict-with={}", status.conflict->other);
   return line;
 }
 

@@ -47,6 +47,9 @@ class ScriptMember {
   bool Persist(Time now);
   void FillDisk(bool full) { disk_is_full_ = full; }
   void Damage(LogIndex index);
+  void TakeImage() { image_ = Image{disk_, applied_, state_}; }
+  // False: no image was taken.
+  bool RestoreImage();
   void Compact(LogIndex through);
   // The next snapshot that arrives whole is thrown away.
   void RefuseNextSnapshot() { refuse_snapshot_ = true; }
@@ -55,6 +58,12 @@ class ScriptMember {
   std::string LogText();
 
  private:
+  struct Image {
+    simulation::ModelDisk disk;
+    raft::SnapshotPoint applied;
+    std::string state;
+  };
+
   void FinishWrite(Time now);
   void Apply(const LogEntry& entry);
   void Supply(const raft::SnapshotWanted& wanted, Time now);
@@ -77,6 +86,7 @@ class ScriptMember {
   std::string outgoing_;
   raft::SnapshotPoint outgoing_point_;
   std::string role_;
+  std::optional<Image> image_;
 };
 
 }  // namespace cairn::scripts

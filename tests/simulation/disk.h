@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "raft/core/raft_core.h"
@@ -59,6 +60,9 @@ class Disk : public raft::LogReader {
   virtual bool FlipBit(Random& random) = 0;
   // Spoilt entries lie in the log and have not been found yet.
   virtual bool has_hidden_damage() const = 0;
+
+  // A disk with the same contents. nullptr: this kind of disk cannot be copied.
+  virtual std::unique_ptr<Disk> Copy() const { return nullptr; }
 
   virtual SegmentCounts segments() const { return {}; }
 };

@@ -42,6 +42,8 @@ void Faults::Do(Fault fault) {
       return FlipBit();
     case Fault::kLostDirectory:
       return LoseDirectory();
+    case Fault::kOldImage:
+      return UseImage();
     default:
       break;
   }
@@ -208,6 +210,29 @@ void Faults::LoseDirectory() {
   if (HarnessBugIs(HarnessBug::kAmnesiacVoter)) return room_.Forget(victim->id());
   victim->Retire();
   operator_.Replace(victim->id(), room_.AddMachine());
+}
+
+void Faults::UseImage() {
+  Machine* victim = Victim();
+  if (victim == nullptr || !MayLoseACopy()) return;
+  const raft::Membership* then = victim->membership_of_image();
+  if (then == nullptr || *then != victim->newest_membership()) return victim->TakeImage();
+  if (!OthersHaveAllOf(*victim)) return;
+  victim->RestoreImage();
+  StartLater(victim->id(), 2s);
+}
+
+// No rule can save an entry whose other copies are out of reach while the old image votes. The
+// transcripts in tests/scripts show what is saved when they are in reach.
+bool Faults::OthersHaveAllOf(const Machine& machine) {
+  const Disk& disk = machine.disk();
+  const std::optional<Term> last_term = disk.TermAt(disk.last_index());
+  if (last_term != disk.hard_state().term) return false;
+  for (ServerId id : machine.newest_membership().All()) {
+    const Machine* other = room_.Find(id);
+    if (other == nullptr || !other->HasHeld(disk.last_index(), *last_term)) return false;
+  }
+  return true;
 }
 
 void Faults::End() {

@@ -30,6 +30,10 @@ class Faults {
   void LosePowerEverywhere();
   void FlipBit();
   void LoseDirectory();
+  // Takes an image of a member, or puts back the one that was taken.
+  void UseImage();
+  // Does every other member have all that this one may have promised?
+  bool OthersHaveAllOf(const Machine& machine);
   void StartLater(ServerId id, Time longest);
   void LosePowerSoonAgain(ServerId id);
   // Rather the leader than another one. nullptr: none runs.

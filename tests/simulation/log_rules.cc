@@ -93,7 +93,7 @@ void LogRules::CheckVote(const Machine& machine, const raft::Message& message) {
   const bool for_itself = std::holds_alternative<raft::VoteRequest>(message.body);
   const ServerId candidate = for_itself ? message.from : message.to;
   auto [vote, fresh] = votes_.try_emplace({machine.id(), message.term}, candidate);
-  if (vote->second != candidate) {
+  if (vote->second != candidate && message.term > machine.forgot_through()) {
     violations_.Add("M4", fmt::format("{} votes for {} and {} in term {}", machine.id(),
                                       vote->second, candidate, message.term));
   }
@@ -121,7 +121,7 @@ void LogRules::CheckDurable(const Machine& machine, const raft::Message& message
   // A refusal promises nothing, nor does what is said before an election.
   const bool promises = !(request && request->pre) && !(vote && (vote->pre || !vote->granted)) &&
                         !(reply && !reply->accepted);
-  if (promises && machine.disk().hard_state().term < message.term) {
+  if (promises && !IsGreeting(message) && machine.disk().hard_state().term < message.term) {
     violations_.Add(
         "M4", fmt::format("{} speaks in term {} before it is on disk", machine.id(), message.term));
   }
@@ -134,6 +134,7 @@ void LogRules::CheckDurable(const Machine& machine, const raft::Message& message
 }
 
 void LogRules::Delivered(const Machine& machine, const raft::Message& message) {
+  if (IsGreeting(message)) return;
   Incarnation& heard = heard_[{machine.id(), message.from}];
   heard = std::max(heard, message.incarnation);
 }
@@ -256,6 +257,7 @@ void LogRules::Believes(const Machine& leader, Term term, ServerId peer, LogInde
   const Machine& machine = *found->second;
   if (!machine.running() || heard_[{leader.id(), peer}] != machine.disk().incarnation()) return;
   if (machine.disk().hard_state().term > term) return;  // it follows another one by now
+  if (term <= machine.forgot_through()) return;        // an old image may repeat an incarnation
   if (match > std::max(machine.disk().synced(), machine.state().durable())) {
     violations_.Add("M4", fmt::format("{} counts on {} for {}, this life of it has only {}",
                                       leader.id(), peer, match, machine.disk().synced()));

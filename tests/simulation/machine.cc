@@ -102,6 +102,27 @@ void Machine::Retire() {
   retired_ = true;
 }
 
+void Machine::TakeImage() {
+  std::unique_ptr<Disk> copy = disk_->Copy();
+  if (copy == nullptr) return;
+  image_ = Image{std::move(copy), state_.applied(), state_.Encode(), compacted_to_};
+}
+
+const raft::Membership* Machine::membership_of_image() const {
+  return image_ ? &image_->applied.membership : nullptr;
+}
+
+void Machine::RestoreImage() {
+  Crash();
+  world_.trace.Add(15, id_.value);
+  world_.trace.Line([&] { return fmt::format("{} goes back to an old image", id_); });
+  forgot_through_ = std::max(forgot_through_, disk_->hard_state().term);
+  disk_ = std::move(image_->disk);
+  CAIRN_CHECK(state_.Replace(image_->applied, image_->rows));
+  compacted_to_ = image_->compacted_to;
+  image_.reset();
+}
+
 void Machine::RunOrKeep(uint64_t life, const Action& action) {
   if (life != life_ || !running()) return;
   if (!paused()) return action();

@@ -49,6 +49,15 @@ class Machine final : public Clock {
   void Retire();
   bool retired() const { return retired_; }
 
+  // Keeps a copy of its directory as it is now, if its kind of disk allows that.
+  void TakeImage();
+  // The membership in the state of that copy; nullptr: there is no copy.
+  const raft::Membership* membership_of_image() const;
+  // The process ends, and the directory is replaced by that copy, which is then used up.
+  void RestoreImage();
+  // It cannot remember what it promised in the terms up to this one; 0: it never went back.
+  Term forgot_through() const { return forgot_through_; }
+
   // Runs in the process, unless that has ended by then; later if it is paused.
   void After(Time delay, Action action);
   void Deliver(const std::shared_ptr<const raft::Message>& message);
@@ -91,6 +100,13 @@ class Machine final : public Clock {
   std::string Describe() const;
 
  private:
+  struct Image {
+    std::unique_ptr<Disk> disk;
+    raft::SnapshotPoint applied;
+    std::string rows;
+    LogIndex compacted_to;
+  };
+
   void RunOrKeep(uint64_t life, const Action& action);
   void EndProcess();
   bool is_alone() const;
@@ -102,6 +118,8 @@ class Machine final : public Clock {
   std::unique_ptr<Disk> disk_;
   State state_;
   LogIndex compacted_to_;
+  std::optional<Image> image_;
+  Term forgot_through_;
 
   std::unique_ptr<Process> process_;
   uint64_t life_ = 0;

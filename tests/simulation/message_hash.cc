@@ -32,6 +32,8 @@ struct BodyHash {
     return Mix(m.index.value, m.next_offset, m.sent_at.count());
   }
   uint64_t operator()(const raft::TimeoutNow&) const { return 7; }
+  uint64_t operator()(const raft::Greeting& m) const { return Mix(m.process); }
+  uint64_t operator()(const raft::GreetingReply& m) const { return Mix(m.greeter, m.process); }
 };
 
 }  // namespace

@@ -37,6 +37,7 @@ class ModelDisk final : public Disk {
   void Heal() override { full_ = false; }
   bool FlipBit(Random& random) override;
   bool has_hidden_damage() const override { return !damaged_.empty(); }
+  std::unique_ptr<Disk> Copy() const override { return std::make_unique<ModelDisk>(*this); }
   // REQUIRES: the disk can tell that the entry was synced.
   void Damage(LogIndex index);
 

@@ -25,6 +25,7 @@ constexpr Dose kDoses[] = {
     {Fault::kBitFlip, 350, 3s, 15s},
     {Fault::kLostDirectory, 200, 8s, 25s},
     {Fault::kClockChange, 400, 2s, 20s},
+    {Fault::kOldImage, 600, 1s, 8s},
 };
 static_assert(std::size(kDoses) == kFaultKinds);
 
@@ -97,6 +98,8 @@ const char* FaultName(Fault fault) {
       return "lost directory";
     case Fault::kClockChange:
       return "clock change";
+    case Fault::kOldImage:
+      return "old image";
   }
   return "";
 }

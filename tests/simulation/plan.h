@@ -23,8 +23,9 @@ enum class Fault {
   kBitFlip,        // in an entry that is known to be synced (rule M5)
   kLostDirectory,  // the member is gone for ever, its machine joins as a new one
   kClockChange,    // another drift, a step of the wall clock
+  kOldImage,       // a member starts from an earlier image of its directory (rule M9)
 };
-inline constexpr size_t kFaultKinds = 12;
+inline constexpr size_t kFaultKinds = 13;
 const char* FaultName(Fault fault);
 
 struct Plan {

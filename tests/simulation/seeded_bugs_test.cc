@@ -68,6 +68,7 @@ const Bug kBugs[] = {
     {"OldIncarnationHeard", SeededBug::kOldIncarnationHeard},
     {"SingleMajorityInJoint", SeededBug::kSingleMajorityInJoint, HarnessBug::kNone, kPatience},
     {"ConflictKept", SeededBug::kConflictKept},
+    {"OldImageUnnoticed", SeededBug::kOldImageUnnoticed, HarnessBug::kNone, kPatience},
     {"RetryAppliedTwice", SeededBug::kNone, HarnessBug::kRetryAppliedTwice},
     {"LogCompactedTooEarly", SeededBug::kNone, HarnessBug::kLogCompactedTooEarly},
     {"HoleInStateWal", SeededBug::kNone, HarnessBug::kHoleInStateWal},
