@@ -25,6 +25,7 @@ enum class Runs {
   kOneChunk,   // all clients use one chunk, and primaries die
   kStalls,     // the same, and now and then a write waits for its disk beyond the next epoch
   kSessions,   // sessions end all the time, few notice, and servers are out of reach for a while
+  kNewChunks,  // sessions end all the time, and many writes are the first of their chunk
   kCutServers  // servers are cut off for longer than their leases, and nothing else happens
 };
 
@@ -35,6 +36,21 @@ struct Bug {
   uint64_t budget = kBudget;
   Runs runs = Runs::kUsual;
 };
+
+// A write to a listed chunk never makes it anew (rule C10), so only a first write can outlive a
+// removal. The reaper must also be quicker than the heartbeat that brings the fence.
+ChunkPlan WithNewChunks(ChunkPlan plan) {
+  plan.clients = 1;
+  plan.chunks = 50;
+  plan.writes = 200;
+  plan.truncates = plan.removals = plan.loss = plan.long_delays = 0;
+  plan.cold_after = Time(0);
+  plan.max_delay = 1ms;
+  plan.disk_latency = 100us;
+  plan.session_ends = 1s;
+  plan.zombies = 900;
+  return plan;
+}
 
 ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   ChunkPlan plan = DrawPlan(seed, 60s);
@@ -56,6 +72,7 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   }
   plan.faults = {};
   plan.think_time = 10ms;
+  if (bug.runs == Runs::kNewChunks) return WithNewChunks(plan);
   every(ChunkFault::kCut, 5s);
   if (bug.runs == Runs::kSessions) {
     every(ChunkFault::kPause, 8s);
@@ -118,15 +135,16 @@ const Bug kBugs[] = {
      Runs::kStalls},
     {"C7FailedMemberIgnored", ReplicationBug::kFailedMemberIgnored},
     {"C7GapApplied", ReplicationBug::kGapApplied, ChunkBug::kNone, kRareBudget, Runs::kOneChunk},
-    {"C8RetryRunAgain", ReplicationBug::kRetryRunAgain, ChunkBug::kNone, kBudget, Runs::kOneChunk},
+    {"C8RetryRunAgain", ReplicationBug::kRetryRunAgain, ChunkBug::kNone, kRareBudget,
+     Runs::kOneChunk},
     {"C8ReadBesideWrites", ReplicationBug::kReadBesideWrites, ChunkBug::kNone, kRareBudget,
      Runs::kOneChunk},
     {"C9CutsForgotten", ReplicationBug::kNone, ChunkBug::kCutsForgotten},
     {"C9RemovalOfAnyAge", ReplicationBug::kNone, ChunkBug::kRemovalOfAnyAge},
     {"C10MissingIsHole", ReplicationBug::kMissingIsHole},
     {"C9RemovalForgotten", ReplicationBug::kNone, ChunkBug::kRemovalForgotten},
-    {"C11ReaperWaitsForNobody", ReplicationBug::kNone, ChunkBug::kReaperWaitsForNobody, kRareBudget,
-     Runs::kSessions},
+    {"C11ReaperWaitsForNobody", ReplicationBug::kNone, ChunkBug::kReaperWaitsForNobody, kBudget,
+     Runs::kNewChunks},
     {"C12DamageServed", ReplicationBug::kNone, ChunkBug::kDamageServed},
     {"C12MismatchBelieved", ReplicationBug::kNone, ChunkBug::kMismatchBelieved},
     {"C12DamageOverlooked", ReplicationBug::kNone, ChunkBug::kDamageOverlooked},
@@ -154,6 +172,10 @@ TEST(NoSeededChunkBugTest, NothingIsFoundWhereWritesStall) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereSessionsEndAllTheTime) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kSessions}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereMostWritesBeginAChunk) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kNewChunks}, kBudget));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCutOff) {
