@@ -130,7 +130,9 @@ Status LocalDisk::OpenStore() {
 
 // The store changes its format only when programs that do not know the new one are locked out.
 Status LocalDisk::FollowDirectoryFormat() {
-  return directory_->format() >= kJournalClusterVersion ? store_->EnableJournal() : OkStatus();
+  const uint32_t format = directory_->format();
+  if (format >= kJournalClusterVersion) RETURN_IF_ERROR(store_->EnableJournal());
+  return format >= kFaultRecordsClusterVersion ? store_->EnableFaultRecords() : OkStatus();
 }
 
 void LocalDisk::RememberFailure(const Status& cause) {

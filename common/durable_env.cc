@@ -8,12 +8,15 @@ namespace cairn {
 // Used by one thread at a time: whoever writes to the database.
 class DurableEnv::LogFile final : public leveldb::WritableFile {
  public:
-  LogFile(std::string path, DurableEnv& env) : path_(std::move(path)), env_(env) {}
+  LogFile(std::string path, DurableEnv& env) : path_(std::move(path)), env_(env) {
+    end_.log_number = LevelDbLogNumber(path_.substr(path_.rfind('/') + 1)).value_or(0);
+  }
   ~LogFile() override { env_.Replace(this, std::move(below_)); }
 
   leveldb::Status Append(const leveldb::Slice& data) override {
     return Guard([&] {
       leveldb::Status begun = below_ == nullptr ? env_.BeginLog(path_, below_) : leveldb::Status();
+      end_.size_bytes += data.size();
       return begun.ok() ? below_->Append(data) : begun;
     });
   }
@@ -23,7 +26,10 @@ class DurableEnv::LogFile final : public leveldb::WritableFile {
   leveldb::Status Sync() override {
     return Guard([&] {
       leveldb::Status before = env_.SyncReplacedLogs();
-      return below_ == nullptr || !before.ok() ? before : below_->Sync();
+      if (below_ == nullptr || !before.ok()) return before;
+      if (leveldb::Status synced = below_->Sync(); !synced.ok()) return synced;
+      const Status marked = env_.synced_mark_.NoteSynced(end_);
+      return marked.ok() ? leveldb::Status() : leveldb::Status::IOError(path_, marked.ToString());
     });
   }
   // It stays open until it is on disk.
@@ -39,6 +45,7 @@ class DurableEnv::LogFile final : public leveldb::WritableFile {
   const std::string path_;
   DurableEnv& env_;
   std::unique_ptr<leveldb::WritableFile> below_;  // null until something is written
+  SyncedMark end_;                                // of what was appended
 };
 
 // A file that is on disk with its name once it was synced.
@@ -64,7 +71,9 @@ leveldb::Status DurableEnv::NewWritableFile(const std::string& path,
                                             leveldb::WritableFile** out) {
   if (!path.ends_with(".log")) {
     leveldb::Status status = target()->NewWritableFile(path, out);
-    if (status.ok()) *out = new NamedFile(*out, *this, path);
+    // The sync of a manifest includes its directory already.
+    const bool is_manifest = path.substr(path.rfind('/') + 1).starts_with("MANIFEST");
+    if (status.ok() && !is_manifest) *out = new NamedFile(*out, *this, path);
     return status;
   }
   *out = nullptr;

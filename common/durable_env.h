@@ -18,6 +18,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/file.h"
+#include "common/synced_mark_file.h"
 
 namespace cairn {
 
@@ -42,6 +43,9 @@ class DurableEnv final : public leveldb::EnvWrapper {
   // The first failure of a log, after which LevelDB would leave a hole and go on.
   leveldb::Status failure();
 
+  // It hears of every sync of the current log.
+  SyncedMarkFile& synced_mark() { return synced_mark_; }
+
  private:
   class LogFile;
   class NamedFile;
@@ -55,6 +59,7 @@ class DurableEnv final : public leveldb::EnvWrapper {
   void Replace(const LogFile* log, std::unique_ptr<leveldb::WritableFile> below);
 
   FileSystem& files_;
+  SyncedMarkFile synced_mark_;
   absl::Mutex mu_;
   LogFile* current_ ABSL_GUARDED_BY(mu_) = nullptr;
   // Those that LevelDB has closed, until they are on disk.

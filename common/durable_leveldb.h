@@ -1,14 +1,14 @@
 // LevelDB opened so that what it holds after a power cut is a prefix of what was written (rule M2).
 // Plain LevelDB starts a new write-ahead log without syncing the old one and, after a power cut,
 // skips bad blocks and goes on: a hole in the middle. Here a log is synced before its successor
-// exists, and after an unclean boot the logs are cut at the first bad, zero or incomplete record,
-// and later logs dropped, before LevelDB reads them. A manifest loses a last record that is torn,
-// which plain LevelDB would refuse to open.
+// exists, and before LevelDB reads the logs they are cut at the first bad, zero or incomplete
+// record. If no crash explains that record, the owner hears of it first (leveldb_recovery.h).
 #pragma once
 
 #include <leveldb/db.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -23,7 +23,10 @@ struct DurableLevelDbOptions {
   size_t block_cache_bytes = 64u << 20;
   // True when the machine has booted since the directory was last closed cleanly.
   bool unclean_boot = false;
-  bool logs_may_be_padded = false;  // PadLogs() may have been called for this directory.
+  bool must_exist = false;  // An absent database is damage, and not a new one.
+  // Hears that records are lost for another reason than a crash, before anything is changed. If it
+  // returns OK, the database opens with the records before them. Empty: Open fails with the cause.
+  std::function<Status(const Status& cause)> damaged = nullptr;
   // Where its files lie, to outlive the database. Null: among those of the operating system.
   FileEnv* env = nullptr;
 };
@@ -37,9 +40,14 @@ class DurableLevelDb {
 
   leveldb::DB& db() { return *db_; }
   // Applied together. On return in the page cache; durable as well when `sync`, with everything
-  // written before.
+  // written before. REQUIRES: no key is empty.
   Status Write(leveldb::WriteBatch* batch, bool sync);
   void PadLogs() { file_env_.PadLogs(); }
+  // From now on the database records how far its log was synced, so that the next Open recognises
+  // more damage. To be called after each Open. It needs kFaultRecordsClusterVersion.
+  Status EnableSyncedMarks();
+  // Brings that record up to date without a flush. The owner calls it every few seconds.
+  Status StoreSyncedMark() { return env_->synced_mark().Store(); }
   // The destructor removes its files.
   void RemoveWhenClosed() { remove_when_closed_ = true; }
 

@@ -29,7 +29,7 @@ class FileEnv : public leveldb::EnvWrapper {
   FileSystem& files() { return files_; }
   // From now on a write-ahead log that is synced in small steps is padded with zeros. A sync then
   // overwrites blocks and changes no metadata of the file, which takes a third of the time.
-  // REQUIRES: the database is always opened with `logs_may_be_padded`.
+  // DurableLevelDb::Open cuts the zeros off.
   void PadLogs() { pad_logs_ = true; }
 
   leveldb::Status NewSequentialFile(const std::string& path,

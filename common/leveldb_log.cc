@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
 #include <cstring>
 
 #include "common/crc32c.h"
@@ -15,6 +16,9 @@ namespace {
 // leveldb/doc/log_format.md
 constexpr size_t kBlockBytes = 32768;
 constexpr size_t kHeaderBytes = 7;
+constexpr size_t kBatchHeaderBytes = 12;
+constexpr size_t kSectorBytes = 512;
+constexpr char kSyncedMarkFormat = 1;
 enum FragmentType : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
 // Tags of leveldb/db/version_edit.cc, which are on disk and therefore fixed.
@@ -36,9 +40,43 @@ Integer ReadFixed(std::string_view bytes) {
   return value;
 }
 
+template <typename Integer>
+void AppendFixed(std::string& out, Integer value) {
+  out.append(reinterpret_cast<const char*>(&value), sizeof(value));
+}
+
+// See DurableLevelDb::Write: only a batch that is synced is empty or first deletes the empty key.
+bool BeginsSyncedBatch(std::string_view record) {
+  const std::optional<BatchRange> range = ReadBatchRange(record);
+  return range && (range->count == 0 ||
+                   record.substr(kBatchHeaderBytes).starts_with(std::string_view("\0\0", 2)));
+}
+
 uint32_t Unmask(uint32_t masked) {
   uint32_t rotated = masked - 0xa282ead8u;
   return (rotated >> 17) | (rotated << 15);
+}
+
+// Whether [begin, end) passes the end of the log, or reaches a sector whose rest is zeros.
+bool MayLackSector(std::string_view log, size_t begin, size_t end) {
+  if (end > log.size()) return true;
+  for (size_t at = begin, next = 0; at < end; at = next) {
+    next = (at / kSectorBytes + 1) * kSectorBytes;
+    if (log.substr(at, next - at).find_first_not_of('\0') == std::string_view::npos) return true;
+  }
+  return false;
+}
+
+// Whether two messages of this size whose CRC32Cs differ by `difference` may differ in one bit. A
+// CRC is linear, so the difference is that bit shifted through the rest of the message.
+bool IsCrcOfOneBit(uint32_t difference, size_t size_bytes) {
+  constexpr uint32_t kPolynomial = 0x82f63b78;
+  uint32_t shifted = 1;
+  for (size_t bits = 0; bits < 8 * size_bytes; ++bits) {
+    shifted = (shifted >> 1) ^ ((shifted & 1) != 0 ? kPolynomial : 0);
+    if (shifted == difference) return true;
+  }
+  return false;
 }
 
 bool TakeVarint(std::string_view& bytes, uint64_t& out) {
@@ -77,22 +115,33 @@ bool SkipField(uint64_t tag, std::string_view& edit) {
     case kPrevLogNumber: return SkipVarints(edit, 1);
     case kCompactPointer: return SkipVarints(edit, 1) && SkipStrings(edit, 1);
     case kDeletedFile: return SkipVarints(edit, 2);
-    case kNewFile: return SkipVarints(edit, 3) && SkipStrings(edit, 2);
     default: return false;
   }
 }
 
-bool ReadEdit(std::string_view edit, std::optional<uint64_t>& log_number) {
+// A key in a table ends in eight bytes: its sequence number above one byte for its type.
+bool TakeTableKey(std::string_view& edit, uint64_t& highest_sequence) {
+  uint64_t length = 0;
+  if (!TakeVarint(edit, length) || length > edit.size() || length < sizeof(uint64_t)) return false;
+  const auto trailer = ReadFixed<uint64_t>(edit.substr(length - sizeof(uint64_t)));
+  highest_sequence = std::max(highest_sequence, trailer >> 8);
+  edit.remove_prefix(length);
+  return true;
+}
+
+bool ReadEdit(std::string_view edit, std::optional<uint64_t>& log_number,
+              uint64_t& table_sequence) {
   while (!edit.empty()) {
     uint64_t tag = 0;
-    uint64_t number = 0;
     if (!TakeVarint(edit, tag)) return false;
-    if (tag != kLogNumber) {
-      if (!SkipField(tag, edit)) return false;
-      continue;
+    if (tag == kLogNumber) {
+      if (!TakeVarint(edit, log_number.emplace())) return false;
+    } else if (tag == kNewFile) {
+      if (!SkipVarints(edit, 3) || !TakeTableKey(edit, table_sequence)) return false;
+      if (!TakeTableKey(edit, table_sequence)) return false;
+    } else if (!SkipField(tag, edit)) {
+      return false;
     }
-    if (!TakeVarint(edit, number)) return false;
-    log_number = number;
   }
   return true;
 }
@@ -127,6 +176,73 @@ bool LevelDbLogReader::AnotherRecordBegins() const {
   return false;
 }
 
+// Of the first bad fragment. This needs no later record, so it covers the last sync too.
+bool LevelDbLogReader::HasOneWrongBit() {
+  while (NextFragment()) {
+  }
+  if (at_ + kHeaderBytes > bytes_.size()) return false;
+  const uint32_t masked = ReadFixed<uint32_t>(bytes_.substr(at_));
+  const size_t length = ReadFixed<uint16_t>(bytes_.substr(at_ + 4));
+  const auto crc_at = [&](size_t data_bytes) {
+    const std::string_view typed = bytes_.substr(at_ + kHeaderBytes - 1, 1 + data_bytes);
+    return Crc32c(typed.data(), typed.size());
+  };
+  for (size_t bit = 1; bit <= kBlockBytes; bit *= 2) {
+    if (crc_at(length ^ bit) == Unmask(masked)) return true;
+  }
+  // One torn fragment in some ten thousand would pass the tests below by chance.
+  if (MayLackSector(bytes_, at_, at_ + kHeaderBytes + length)) return false;
+  const uint32_t crc = crc_at(length);
+  for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+    if (crc == Unmask(masked ^ bit)) return true;
+  }
+  return IsCrcOfOneBit(crc ^ Unmask(masked), 1 + length);
+}
+
+// A record that follows a synced one was written when that sync had ended. Records are looked for
+// only where the format puts them, because a value may hold the bytes of another database's log.
+bool LevelDbLogReader::ShowsFinishedSync() {
+  bool after_synced_batch = false;
+  bool is_header = true;  // `at_` does not depend on the length in a bad fragment
+  while (at_ + kHeaderBytes <= bytes_.size()) {
+    if (const std::optional<Fragment> fragment = NextFragment()) {
+      is_header = true;
+      if (fragment->type != kFull && fragment->type != kFirst) continue;
+      if (after_synced_batch) return true;
+      after_synced_batch = BeginsSyncedBatch(fragment->data);
+    } else if (at_ + kHeaderBytes <= bytes_.size()) {
+      const size_t next_block = (at_ / kBlockBytes + 1) * kBlockBytes;
+      const size_t behind = at_ + kHeaderBytes + ReadFixed<uint16_t>(bytes_.substr(at_ + 4));
+      is_header = !is_header || behind >= next_block;
+      at_ = is_header ? next_block : behind;
+    }
+  }
+  return false;
+}
+
+// A write that is interrupted ends at the end of a page, and only padding lies behind it.
+bool LevelDbLogReader::EndsInsideRecord() {
+  const size_t written = bytes_.find_last_not_of('\0') + 1;
+  const size_t end =
+      std::min(bytes_.size(), (written + kSectorBytes - 1) / kSectorBytes * kSectorBytes);
+  while (const std::optional<Fragment> fragment = NextFragment()) {
+    if (fragment->type == kFull || fragment->type == kLast) return false;
+  }
+  if (at_ >= written || at_ + kHeaderBytes > end) return true;
+  return at_ + kHeaderBytes + ReadFixed<uint16_t>(bytes_.substr(at_ + 4)) > end;
+}
+
+LogTail LevelDbLogReader::TailFrom(size_t offset) const {
+  if (bytes_.find_first_not_of('\0', offset) == std::string_view::npos) return LogTail::kEmpty;
+  const auto probe = [&] {
+    LevelDbLogReader copy(bytes_);
+    copy.at_ = offset;
+    return copy;
+  };
+  if (probe().HasOneWrongBit() || probe().ShowsFinishedSync()) return LogTail::kDamaged;
+  return probe().EndsInsideRecord() ? LogTail::kIncomplete : LogTail::kTorn;
+}
+
 std::optional<std::string> LevelDbLogReader::Next() {
   std::string record;
   for (bool inside = false;; inside = true) {
@@ -141,19 +257,44 @@ std::optional<std::string> LevelDbLogReader::Next() {
   return record;
 }
 
-std::optional<uint64_t> ManifestLogNumber(std::string_view manifest) {
+std::optional<ManifestSummary> ReadManifest(std::string_view manifest) {
   std::optional<uint64_t> log_number;
+  uint64_t table_sequence = 0;
   LevelDbLogReader reader(manifest);
   while (std::optional<std::string> edit = reader.Next()) {
-    if (!ReadEdit(*edit, log_number)) return std::nullopt;
+    if (!ReadEdit(*edit, log_number, table_sequence)) return std::nullopt;
   }
-  return log_number;
+  if (!log_number) return std::nullopt;
+  return ManifestSummary{.log_number = *log_number, .table_sequence = table_sequence};
 }
 
 std::optional<BatchRange> ReadBatchRange(std::string_view record) {
-  constexpr size_t kBatchHeaderBytes = 12;
   if (record.size() < kBatchHeaderBytes) return std::nullopt;
   return BatchRange{ReadFixed<uint64_t>(record), ReadFixed<uint32_t>(record.substr(8))};
+}
+
+std::optional<uint64_t> LevelDbLogNumber(std::string_view name) {
+  if (!name.ends_with(".log")) return std::nullopt;
+  name.remove_suffix(4);
+  uint64_t number = 0;
+  auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
+  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
+  return number;
+}
+
+std::string EncodeSyncedMark(const SyncedMark& mark) {
+  std::string out(1, kSyncedMarkFormat);
+  AppendFixed(out, mark.log_number);
+  AppendFixed(out, mark.size_bytes);
+  AppendFixed(out, Crc32c(out.data(), out.size()));
+  return out;
+}
+
+std::optional<SyncedMark> DecodeSyncedMark(std::string_view bytes) {
+  if (bytes.size() < 1 + 2 * sizeof(uint64_t)) return std::nullopt;
+  const SyncedMark mark{.log_number = ReadFixed<uint64_t>(bytes.substr(1)),
+                        .size_bytes = ReadFixed<uint64_t>(bytes.substr(1 + sizeof(uint64_t)))};
+  return EncodeSyncedMark(mark) == bytes ? std::optional(mark) : std::nullopt;
 }
 
 }  // namespace cairn

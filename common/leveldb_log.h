@@ -10,6 +10,14 @@
 
 namespace cairn {
 
+// What lies behind the last good record of a write-ahead log, by what can have left it there.
+enum class LogTail {
+  kEmpty,       // nothing, or only zeros
+  kIncomplete,  // the beginning of one record: its writer may have been killed
+  kTorn,        // anything else that may not have been synced: the power may have gone
+  kDamaged,     // a bad record that had been synced, or that differs from a good one in one bit
+};
+
 // Walks the logical records of one log held in memory. Thread-compatible.
 class LevelDbLogReader {
  public:
@@ -25,6 +33,8 @@ class LevelDbLogReader {
   // Whether a good record begins anywhere behind that, at whatever offset: then what lies between
   // is damage, and not a record that was being written last.
   bool AnotherRecordBegins() const;
+  // Judges the bytes from `offset` on, where a record should begin.
+  LogTail TailFrom(size_t offset) const;
 
  private:
   struct Fragment {
@@ -32,15 +42,24 @@ class LevelDbLogReader {
     std::string_view data;
   };
   std::optional<Fragment> NextFragment();
+  // These three move `at_`, so they are called on a copy.
+  bool HasOneWrongBit();
+  bool ShowsFinishedSync();
+  bool EndsInsideRecord();
 
   std::string_view bytes_;
   size_t at_ = 0;
   size_t good_bytes_ = 0;
 };
 
-// The write-ahead log from which recovery starts, as the newest record of a manifest says it. Older
-// logs are in tables already. Nothing when the manifest cannot be read to its end.
-std::optional<uint64_t> ManifestLogNumber(std::string_view manifest);
+struct ManifestSummary {
+  // The write-ahead log from which recovery starts. Older logs are in tables already.
+  uint64_t log_number = 0;
+  // The highest sequence number among the first and last keys of the tables. That log begins above.
+  uint64_t table_sequence = 0;
+};
+// Of the good records at its beginning. Nothing if they do not decode or name no log.
+std::optional<ManifestSummary> ReadManifest(std::string_view manifest);
 
 // The sequence number of the first change in a write-ahead log record, and how many it holds.
 struct BatchRange {
@@ -48,5 +67,18 @@ struct BatchRange {
   uint32_t count = 0;
 };
 std::optional<BatchRange> ReadBatchRange(std::string_view record);
+
+// The number in a name such as "000007.log". Nothing for the names of other files.
+std::optional<uint64_t> LevelDbLogNumber(std::string_view name);
+
+// A place up to which a write-ahead log is known to have been on disk (docs/formats/leveldb.md).
+struct SyncedMark {
+  uint64_t log_number = 0;  // 0: nothing is known
+  uint64_t size_bytes = 0;
+
+  friend bool operator==(const SyncedMark&, const SyncedMark&) = default;
+};
+std::string EncodeSyncedMark(const SyncedMark& mark);
+std::optional<SyncedMark> DecodeSyncedMark(std::string_view bytes);
 
 }  // namespace cairn

@@ -14,11 +14,14 @@ Status ChunkFiles::PrepareAside() {
   return files_.SyncDirectory(directory_);
 }
 
+bool ChunkFiles::IsPrepared(FileSystem& files, const std::string& directory) {
+  return files.Exists(directory + "/" + ChunkFolder(kChunkFolders - 1));
+}
+
 Status ChunkFiles::Prepare() {
   ASSIGN_OR_RETURN(whole_disk_, files_.OpenWholeDisk(directory_));
   RETURN_IF_ERROR(PrepareAside());
-  const std::string last = directory_ + "/" + ChunkFolder(kChunkFolders - 1);
-  if (files_.Exists(last)) return OkStatus();
+  if (IsPrepared(files_, directory_)) return OkStatus();
   for (uint32_t folder = 0; folder < kChunkFolders; ++folder) {
     RETURN_IF_ERROR(files_.MakeDirectory(directory_ + "/" + ChunkFolder(folder)));
   }

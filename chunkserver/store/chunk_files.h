@@ -26,6 +26,7 @@ class ChunkFiles {
   // Makes the folders and puts them on disk, unless they are there. To be called before any chunk
   // is written: from here on SyncAll() hears of every write that fails.
   Status Prepare();
+  static bool IsPrepared(FileSystem& files, const std::string& directory);
   std::string Path(ChunkId id) const;
 
   // Null when there is no file and `create` is false.
@@ -61,6 +62,7 @@ class ChunkFiles {
   // Neither name is on disk before SyncMove.
   Result<bool> MoveAside(const AsideFile& aside) { return Move(Path(aside.id), AsidePath(aside)); }
   Result<bool> MoveBack(const AsideFile& aside) { return Move(AsidePath(aside), Path(aside.id)); }
+  bool Exists(const AsideFile& aside) { return files_.Exists(AsidePath(aside)); }
   // The new name first: a power cut leaves at least one of the two.
   Status SyncMoveAside(ChunkId id);
   Status SyncMoveBack(ChunkId id);

@@ -7,9 +7,6 @@
 namespace cairn {
 namespace {
 
-// Each disk has one. Chunks in use have their rows in ChunkTable, the rest is in the page cache.
-constexpr size_t kBlockCacheBytes = 16u << 20;
-
 std::string_view View(const leveldb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
@@ -186,6 +183,8 @@ Status IndexView::VisitJournal(const JournalVisitor& visit) const {
   std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(options));
   const std::string prefix = JournalPrefix();
   for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
+    // An iterator goes on behind a damaged part of a table, and shows the rows that it had removed.
+    if (!it->status().ok()) break;
     ASSIGN_OR_RETURN(const JournalRow row,
                      Trusted(DecodeJournalRow(View(it->key()), View(it->value()))));
     RETURN_IF_ERROR(visit(row.id, row.block, row.bytes));
@@ -201,19 +200,21 @@ Result<std::vector<ChunkId>> IndexView::Unsealed() const {
 Result<std::unique_ptr<ChunkIndex>> ChunkIndex::Open(const std::string& directory,
                                                      bool unclean_boot) {
   ASSIGN_OR_RETURN(std::unique_ptr<IndexDatabase> database,
-                   OpenIndexDatabase(directory, {.block_cache_bytes = kBlockCacheBytes,
+                   OpenIndexDatabase(directory, {.block_cache_bytes = kIndexCacheBytes,
                                                  .unclean_boot = unclean_boot}));
   return Open(std::move(database));
 }
 
-Result<std::unique_ptr<ChunkIndex>> ChunkIndex::Open(std::unique_ptr<IndexDatabase> database) {
+Result<std::unique_ptr<ChunkIndex>> ChunkIndex::Open(std::unique_ptr<IndexDatabase> database,
+                                                     const std::function<Status()>& found_empty) {
   std::unique_ptr<ChunkIndex> index(new ChunkIndex(std::move(database)));
-  RETURN_IF_ERROR(index->CheckFormat());
+  RETURN_IF_ERROR(index->CheckFormat(found_empty));
   return index;
 }
 
-Status ChunkIndex::CheckFormat() {
+Status ChunkIndex::CheckFormat(const std::function<Status()>& found_empty) {
   ASSIGN_OR_RETURN(std::optional<std::string> found, Get(database_->db(), nullptr, FormatKey()));
+  if (!found && found_empty) RETURN_IF_ERROR(found_empty());
   if (!found) return StoreFormat(kChunkStoreFormat);
   if (*found == std::string(1, kJournalStoreFormat)) NoteJournal();
   if (has_journal_ || *found == std::string(1, kChunkStoreFormat)) return OkStatus();
@@ -230,6 +231,13 @@ Status ChunkIndex::StoreFormat(char format) {
 Status ChunkIndex::EnableJournal() {
   RETURN_IF_ERROR(StoreFormat(kJournalStoreFormat));
   NoteJournal();
+  return OkStatus();
+}
+
+Status ChunkIndex::EnableFaultRecords() {
+  RETURN_IF_ERROR(database_->EnableSyncedMarks());
+  has_fault_records_ = true;
+  ++written_;  // The next sync writes the first mark, even if no row has changed.
   return OkStatus();
 }
 

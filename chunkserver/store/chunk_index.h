@@ -16,6 +16,9 @@
 
 namespace cairn {
 
+// Each disk has one. Chunks in use have their rows in ChunkTable, the rest is in the page cache.
+inline constexpr size_t kIndexCacheBytes = 16u << 20;
+
 // Changes that are applied together. Confined to one thread.
 class IndexBatch {
  public:
@@ -72,7 +75,10 @@ class ChunkIndex {
  public:
   // kNotSupported: the directory was written by a newer format.
   static Result<std::unique_ptr<ChunkIndex>> Open(const std::string& directory, bool unclean_boot);
-  static Result<std::unique_ptr<ChunkIndex>> Open(std::unique_ptr<IndexDatabase> database);
+  // `found_empty` hears that the database has no rows, before it gets one, and may refuse that.
+  static Result<std::unique_ptr<ChunkIndex>> Open(
+      std::unique_ptr<IndexDatabase> database,
+      const std::function<Status()>& found_empty = nullptr);
 
   Result<std::optional<ChunkRow>> Chunk(ChunkId id);
   Result<CrcRow> Crcs(ChunkId id, uint32_t row_number);  // empty when there is none
@@ -88,9 +94,15 @@ class ChunkIndex {
   Status EnableJournal();
   bool has_journal() const { return has_journal_; }
 
+  // See ChunkStore::EnableFaultRecords. kNoSpace: nothing has changed.
+  Status EnableFaultRecords();
+  bool has_fault_records() const { return has_fault_records_; }
+  // See DurableLevelDb::StoreSyncedMark.
+  Status StoreSyncedMark() { return database_->StoreSyncedMark(); }
+
  private:
   explicit ChunkIndex(std::unique_ptr<IndexDatabase> database) : database_(std::move(database)) {}
-  Status CheckFormat();
+  Status CheckFormat(const std::function<Status()>& found_empty);
   Status StoreFormat(char format);
   void NoteJournal();
 
@@ -98,6 +110,7 @@ class ChunkIndex {
   std::atomic<uint64_t> written_{1};  // batches; the first is what an earlier process left
   std::atomic<uint64_t> synced_{0};   // of those, known to be on disk
   std::atomic<bool> has_journal_{false};
+  std::atomic<bool> has_fault_records_{false};
 };
 
 }  // namespace cairn

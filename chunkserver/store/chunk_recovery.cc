@@ -15,18 +15,19 @@ namespace cairn {
 namespace {
 
 // A file without a row: a crash came between the first data of a chunk and its first index batch,
-// or between the removal of the rows and that of the file. Nothing in it was ever acknowledged, or
-// it was removed.
-Status RemoveFilesWithoutRow(StoreParts& parts) {
+// or between the removal of the rows and that of the file. Or the index has lost the row, which
+// does not always show, so the file is not deleted on its word.
+Status ClearAwayFilesWithoutRow(StoreParts& parts, Salvage& salvage) {
   ASSIGN_OR_RETURN(std::vector<ChunkId> ids, parts.files.List());
-  size_t removed = 0;
+  size_t count = 0;
   for (ChunkId id : ids) {
     ASSIGN_OR_RETURN(std::optional<ChunkRow> row, parts.index->Chunk(id));
     if (row) continue;
-    RETURN_IF_ERROR(parts.files.Remove(id));
-    ++removed;
+    RETURN_IF_ERROR(salvage.is_under_way() ? salvage.Move(id, parts.files.Path(id))
+                                           : SetFileAside(parts, id));
+    ++count;
   }
-  if (removed > 0) LOG_INFO("files without an index row removed count={}", removed);
+  if (count > 0) LOG_INFO("files without an index row set aside count={}", count);
   return OkStatus();
 }
 
@@ -35,12 +36,12 @@ bool IsZero(std::span<const std::byte> block) {
   return std::memcmp(block.data(), kZeroBlock.data(), kBlockSize) == 0;
 }
 
-// One unsealed chunk: what lies under its blocks is proven, or erased.
+// Compares the file of one chunk with its rows, and changes nothing.
 class ChunkProof {
  public:
   // `buffer`: room for the blocks of one row.
-  ChunkProof(StoreParts& parts, Chunk& chunk, PgId group, std::span<std::byte> buffer)
-      : parts_(parts), chunk_(chunk), group_(group), buffer_(buffer) {}
+  ChunkProof(StoreParts& parts, Chunk& chunk, std::span<std::byte> buffer)
+      : parts_(parts), chunk_(chunk), buffer_(buffer) {}
 
   Status Run() {
     ASSIGN_OR_RETURN(const uint64_t size, chunk_.FileSize());
@@ -52,9 +53,12 @@ class ChunkProof {
     };
     RETURN_IF_ERROR(parts_.index->View().VisitCrcs(chunk_.id(), 0, visit));
     for (; uint64_t{next} * kRowBytes < size; ++next) RETURN_IF_ERROR(Look(next, CrcRow(), size));
-    return Erase();
+    return OkStatus();
   }
-  size_t suspects() const { return suspects_; }
+  // Present blocks that do not match their CRC.
+  const std::vector<uint32_t>& mismatched() const { return mismatched_; }
+  // Blocks that are not present and hold bytes.
+  const std::vector<uint32_t>& stray() const { return stray_; }
 
   static constexpr uint64_t kRowBytes = uint64_t{kBlocksPerRow} * kBlockSize;
 
@@ -67,40 +71,51 @@ class ChunkProof {
     for (uint32_t bit = 0; bit < kBlocksPerRow; ++bit) {
       const uint32_t block = row_number * kBlocksPerRow + bit;
       const auto bytes = buffer_.subspan(size_t{bit} * kBlockSize, kBlockSize);
-      if (row.Has(bit) && Crc32c(bytes) != row.crcs[bit]) {
-        parts_.doubts.AddSuspect(chunk_.id(), group_, block);
-        ++suspects_;
-      }
+      if (row.Has(bit) && Crc32c(bytes) != row.crcs[bit]) mismatched_.push_back(block);
       if (!row.Has(bit) && !IsZero(bytes)) stray_.push_back(block);
     }
     return OkStatus();
   }
 
-  // What a crash left of a change whose row it took away. A later write beside it, cut short by the
-  // next loss of power, would bring it back in a block that is then accepted as it is.
-  Status Erase() {
-    if (stray_.empty()) return OkStatus();
-    LOG_INFO("bytes without a row erased chunk={} blocks={}", chunk_.id(), stray_.size());
-    return EraseBlocks(parts_, chunk_, stray_);
-  }
-
   StoreParts& parts_;
   Chunk& chunk_;
-  const PgId group_;
   const std::span<std::byte> buffer_;
-  std::vector<uint32_t> stray_;  // blocks that are not present and hold bytes
-  size_t suspects_ = 0;
+  std::vector<uint32_t> mismatched_;
+  std::vector<uint32_t> stray_;
 };
 
+// Bytes that differ from the rows may be those of synced writes whose rows are lost. The journal's
+// replay and the erasure of stray bytes would destroy them. The copies are on disk on return.
+Status SalvageDifferingFiles(StoreParts& parts, const std::vector<ChunkId>& unsealed,
+                             std::span<std::byte> buffer, Salvage& salvage) {
+  for (const ChunkId id : unsealed) {
+    const std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
+    absl::WriterMutexLock lock(&chunk->mu);
+    ChunkProof proof(parts, *chunk, buffer);
+    RETURN_IF_ERROR(proof.Run());
+    if (proof.mismatched().empty() && proof.stray().empty()) continue;
+    RETURN_IF_ERROR(salvage.Copy(id, parts.files.Path(id)));
+  }
+  return parts.health.Fatal(parts.files.SyncAll());
+}
+
+// What lies under the blocks of an unsealed chunk is proven, doubted or erased.
 Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
   std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
   absl::WriterMutexLock lock(&chunk->mu);
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk->Row());
   if (!row) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has no row", id);
-  ChunkProof proof(parts, *chunk, row->group, buffer);
+  ChunkProof proof(parts, *chunk, buffer);
   RETURN_IF_ERROR(proof.Run());
-  if (proof.suspects() > 0) {
-    LOG_WARN("suspect after an unclean stop chunk={} blocks={}", id, proof.suspects());
+  for (const uint32_t block : proof.mismatched()) parts.doubts.AddSuspect(id, row->group, block);
+  if (!proof.mismatched().empty()) {
+    LOG_WARN("suspect after an unclean stop chunk={} blocks={}", id, proof.mismatched().size());
+  }
+  // What a crash left of a change whose row it took away. A later write beside it, cut short by the
+  // next loss of power, would bring it back in a block that is then accepted as it is.
+  if (!proof.stray().empty()) {
+    LOG_INFO("bytes without a row erased chunk={} blocks={}", id, proof.stray().size());
+    RETURN_IF_ERROR(EraseBlocks(parts, *chunk, proof.stray()));
   }
   parts.unsealed.NoteChange(id, row->group, parts.clock.Now());
   return OkStatus();
@@ -108,18 +123,23 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
 
 }  // namespace
 
-Status RecoverChunks(StoreParts& parts, bool clean_stop) {
+Status RecoverChunks(StoreParts& parts, bool clean_stop, Salvage& salvage) {
+  const bool in_order = clean_stop && !salvage.is_under_way();
   RETURN_IF_ERROR(parts.index->View().VisitChunks(
       std::nullopt, SIZE_MAX, [&](ChunkId id, const ChunkRow& row) { parts.usage.Add(id, row); }));
   RETURN_IF_ERROR(TakeBackHalfSetAside(parts));
-  if (!clean_stop) RETURN_IF_ERROR(RemoveFilesWithoutRow(parts));
-  RETURN_IF_ERROR(ReplayJournal(parts));
+  if (!in_order) RETURN_IF_ERROR(ClearAwayFilesWithoutRow(parts, salvage));
   // After a clean stop only chunks whose suspects were never resolved are left.
   ASSIGN_OR_RETURN(std::vector<ChunkId> unsealed, parts.index->View().Unsealed());
   std::vector<std::byte> buffer(ChunkProof::kRowBytes);
+  if (salvage.is_under_way()) {
+    RETURN_IF_ERROR(SalvageDifferingFiles(parts, unsealed, buffer, salvage));
+    RETURN_IF_ERROR(salvage.Finish());
+  }
+  RETURN_IF_ERROR(ReplayJournal(parts));
   for (ChunkId id : unsealed) RETURN_IF_ERROR(VerifyChunk(parts, id, buffer));
   // What was erased, and names removed by whoever ran before: see ChunkFiles::SyncRemoval.
-  if (!clean_stop) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncAll()));
+  if (!in_order) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncAll()));
   if (!unsealed.empty()) LOG_INFO("unsealed chunks verified count={}", unsealed.size());
   return OkStatus();
 }

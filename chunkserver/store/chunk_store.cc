@@ -9,6 +9,7 @@
 #include "chunkserver/store/chunk_recovery.h"
 #include "chunkserver/store/chunk_sealer.h"
 #include "chunkserver/store/chunk_writer.h"
+#include "chunkserver/store/salvage.h"
 #include "chunkserver/store/set_aside.h"
 #include "chunkserver/store/store_parts.h"
 
@@ -25,7 +26,9 @@ class LocalChunkStore final : public ChunkStore {
       : parts_(options, std::move(index)) {}
 
   Status Prepare() { return parts_.health.Note(parts_.files.Prepare()); }
-  Status Recover(bool clean_stop) { return parts_.health.Note(RecoverChunks(parts_, clean_stop)); }
+  Status Recover(bool clean_stop, Salvage& salvage) {
+    return parts_.health.Note(RecoverChunks(parts_, clean_stop, salvage));
+  }
 
   Status Write(const ChunkWrite& write) override {
     const bool fills = write.fill != FillKind::kNone;
@@ -54,6 +57,12 @@ class LocalChunkStore final : public ChunkStore {
     if (parts_.index->has_journal()) return OkStatus();
     RETURN_IF_ERROR(parts_.health.Check());
     return parts_.health.Fatal(parts_.index->EnableJournal());
+  }
+  Status EnableFaultRecords() override {
+    if (parts_.index->has_fault_records()) return OkStatus();
+    RETURN_IF_ERROR(parts_.health.Check());
+    RETURN_IF_ERROR(parts_.health.Note(parts_.index->EnableFaultRecords()));
+    return parts_.health.Fatal(parts_.index->Sync());
   }
 
   Status Remove(ChunkId id, const FileState& file, bool whole) override {
@@ -124,6 +133,7 @@ class LocalChunkStore final : public ChunkStore {
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(SyncManyRemovals(parts_)));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveOldAside(parts_)));
+    if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(parts_.index->StoreSyncedMark()));
     return sealed;
   }
 
@@ -152,6 +162,7 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(Noted(SealChunks(parts_, BootTime{Duration::max()})));
     RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
     RETURN_IF_ERROR(parts_.health.Fatal(parts_.index->Sync()));
+    RETURN_IF_ERROR(parts_.health.Note(parts_.index->StoreSyncedMark()));
     // Names that were removed: a start after a clean stop does not look for files without rows.
     RETURN_IF_ERROR(parts_.health.Fatal(parts_.files.SyncAll()));
     parts_.health.Close();
@@ -334,22 +345,33 @@ Result<BlockCheck> LocalChunkStore::Check(ChunkId id, uint32_t first_block, uint
   return Noted(CheckLocked(*chunk, first_block, count, /*settle=*/true));
 }
 
-Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options) {
-  if (options.open_index == nullptr) {
-    return ChunkIndex::Open(options.directory + "/index", options.unclean_boot);
-  }
-  ASSIGN_OR_RETURN(std::unique_ptr<IndexDatabase> database, options.open_index());
-  return ChunkIndex::Open(std::move(database));
+Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options, Salvage& salvage) {
+  // The folders of the chunks are made when the index has its first row on disk.
+  const bool was_used = ChunkFiles::IsPrepared(*options.files, options.directory);
+  const std::string directory = options.directory + "/index";
+  const DurableLevelDbOptions database_options{
+      .block_cache_bytes = kIndexCacheBytes,
+      .unclean_boot = options.unclean_boot,
+      .must_exist = was_used,
+      .damaged = [&](const Status& cause) { return salvage.Begin(cause); }};
+  ASSIGN_OR_RETURN(std::unique_ptr<IndexDatabase> database,
+                   options.open_index ? options.open_index(database_options)
+                                      : OpenIndexDatabase(directory, database_options));
+  return ChunkIndex::Open(std::move(database), [&] {
+    if (!was_used) return OkStatus();
+    return salvage.Begin(Status::Error(ErrorCode::kCorruption, "{} has lost all rows", directory));
+  });
 }
 
 }  // namespace
 
 Result<std::unique_ptr<ChunkStore>> ChunkStore::Open(const ChunkStoreOptions& options) {
   RETURN_IF_ERROR(options.files->MakeDirectory(options.directory));
-  ASSIGN_OR_RETURN(std::unique_ptr<ChunkIndex> index, OpenIndex(options));
+  Salvage salvage(options);
+  ASSIGN_OR_RETURN(std::unique_ptr<ChunkIndex> index, OpenIndex(options, salvage));
   auto store = std::make_unique<LocalChunkStore>(options, std::move(index));
   RETURN_IF_ERROR(store->Prepare());
-  RETURN_IF_ERROR(store->Recover(options.clean_stop));
+  RETURN_IF_ERROR(store->Recover(options.clean_stop, salvage));
   return std::unique_ptr<ChunkStore>(std::move(store));
 }
 

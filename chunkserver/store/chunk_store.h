@@ -23,6 +23,7 @@
 namespace cairn {
 
 class IndexDatabase;
+struct DurableLevelDbOptions;
 
 struct FileCut {
   uint64_t generation = 0;
@@ -135,8 +136,10 @@ struct ChunkStoreOptions {
   bool clean_stop = false;    // the last process closed the store in order
   bool unclean_boot = false;  // not clean, and the machine booted since
   int max_open_files = 4096;
-  // Opens the rows of the index; LevelDB in `directory`/index when there is none.
-  std::function<Result<std::unique_ptr<IndexDatabase>>()> open_index = nullptr;
+  // Opens the rows of the index; LevelDB in `directory`/index when there is none. It gets the
+  // options with which the store would open that.
+  std::function<Result<std::unique_ptr<IndexDatabase>>(const DurableLevelDbOptions&)> open_index =
+      nullptr;
   // Hears once that the disk has failed and why: from then on the store refuses every call. May run
   // on any thread, with a chunk's lock held; it must not call the store.
   std::function<void(const Status&)> disk_failed = nullptr;
@@ -153,7 +156,8 @@ struct ChunkStoreOptions {
 class ChunkStore {
  public:
   // After an unclean stop every unsealed chunk is verified first; blocks that do not match become
-  // suspect.
+  // suspect. A damaged log of the index, or a missing index, is told to `options.damaged`.
+  // kCorruption: the index is so damaged that no part of it is known to be sound.
   static Result<std::unique_ptr<ChunkStore>> Open(const ChunkStoreOptions& options);
   virtual ~ChunkStore() = default;  // closes without syncing, as a crash would; see Close
 
@@ -181,6 +185,9 @@ class ChunkStore {
   virtual Status SyncAll() = 0;
   // Raises the store to format 3, for good: a sync of few blocks then takes one flush.
   virtual Status EnableJournal() { return OkStatus(); }
+  // From now on the store records how far its index was synced and which blocks are damaged
+  // (decision 0025). The owner calls it after each Open, from kFaultRecordsClusterVersion on.
+  virtual Status EnableFaultRecords() { return OkStatus(); }
 
   // Removes the chunk, or with `whole` false applies the cuts, unless it carries a later stamp
   // (equal too when removing by cut). Absent is ok.

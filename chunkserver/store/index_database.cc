@@ -13,6 +13,8 @@ class LevelDbRows final : public IndexDatabase {
     return database_->Write(batch, sync);
   }
   void PadLogs() override { database_->PadLogs(); }
+  Status EnableSyncedMarks() override { return database_->EnableSyncedMarks(); }
+  Status StoreSyncedMark() override { return database_->StoreSyncedMark(); }
 
  private:
   const std::unique_ptr<DurableLevelDb> database_;
@@ -22,10 +24,8 @@ class LevelDbRows final : public IndexDatabase {
 
 Result<std::unique_ptr<IndexDatabase>> OpenIndexDatabase(const std::string& directory,
                                                          const DurableLevelDbOptions& options) {
-  DurableLevelDbOptions padded = options;
-  padded.logs_may_be_padded = true;
   ASSIGN_OR_RETURN(std::unique_ptr<DurableLevelDb> database,
-                   DurableLevelDb::Open(directory, padded));
+                   DurableLevelDb::Open(directory, options));
   return std::make_unique<LevelDbRows>(std::move(database));
 }
 

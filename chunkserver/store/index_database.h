@@ -23,6 +23,9 @@ class IndexDatabase {
   virtual Status Write(leveldb::WriteBatch* batch, bool sync) = 0;
   // See FileEnv::PadLogs.
   virtual void PadLogs() {}
+  // See DurableLevelDb.
+  virtual Status EnableSyncedMarks() { return OkStatus(); }
+  virtual Status StoreSyncedMark() { return OkStatus(); }
 };
 
 // LevelDB in a directory of its own.

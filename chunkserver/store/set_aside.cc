@@ -17,15 +17,22 @@ Status CheckUntouched(const StoreParts& parts, ChunkId id, const ChunkRow& row) 
   return Status::Error(ErrorCode::kBusy, "chunk {} may have been changed a moment ago", id);
 }
 
+// A file that was set aside earlier in the same second is not replaced.
+AsideFile FreeAsideName(StoreParts& parts, ChunkId id) {
+  AsideFile aside{id, std::max<int64_t>(0, parts.clock.WallNow().seconds)};
+  while (parts.files.Exists(aside)) ++aside.seconds;
+  return aside;
+}
+
 }  // namespace
 
 Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool only_idle) {
   ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
   if (!row || row->group != group) return false;
   if (only_idle) RETURN_IF_ERROR(CheckUntouched(parts, chunk.id(), *row));
-  // The file first: files without rows are removed at a start, rows without a file are looked for
-  // in aside/. What is sealed is on disk already.
-  const AsideFile aside{chunk.id(), std::max<int64_t>(0, parts.clock.WallNow().seconds)};
+  // The file first: a start looks in aside/ for the file of a row that has none. What is sealed is
+  // on disk already.
+  const AsideFile aside = FreeAsideName(parts, chunk.id());
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Sync()));  // that it is sealed, too
   if (!row->sealed) RETURN_IF_ERROR(SyncBytes(parts, chunk));  // Its journal rows will go.
   ASSIGN_OR_RETURN(const bool moved, parts.files.MoveAside(aside));
@@ -34,6 +41,18 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   LOG_WARN("chunk of no file set aside chunk={} pg={} bytes={} file={}", chunk.id(), group,
            uint64_t{row->present_blocks} * kBlockSize, AsideFileName(aside));
   return true;
+}
+
+Status SetFileAside(StoreParts& parts, ChunkId id) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<File> file, parts.files.Open(id, /*create=*/false));
+  if (!file) return OkStatus();
+  ASSIGN_OR_RETURN(const uint64_t size_bytes, file->Size());
+  if (size_bytes == 0) return parts.files.Remove(id);
+  const Status moved = internal::StatusOf(parts.files.MoveAside(FreeAsideName(parts, id)));
+  if (moved.code() != ErrorCode::kNoSpace) return moved;
+  // It must not stay where a new chunk would find it, and a full disk must be able to start.
+  LOG_WARN("no room to set a file without a row aside, it is deleted chunk={}", id);
+  return parts.files.Remove(id);
 }
 
 Status TakeBackHalfSetAside(StoreParts& parts) {

@@ -25,7 +25,10 @@ class DurableLevelDbTest : public ::testing::Test {
  protected:
   std::unique_ptr<DurableLevelDb> Open(const std::string& directory, bool unclean = false) {
     Result<std::unique_ptr<DurableLevelDb>> opened =
-        DurableLevelDb::Open(directory, {.unclean_boot = unclean});
+        DurableLevelDb::Open(directory, {.unclean_boot = unclean, .damaged = [&](const Status&) {
+                                           ++damage_reports_;
+                                           return OkStatus();
+                                         }});
     EXPECT_THAT(opened, IsOk());
     return opened.has_value() ? std::move(*opened) : nullptr;
   }
@@ -68,6 +71,7 @@ class DurableLevelDbTest : public ::testing::Test {
   }
 
   TemporaryDirectory directory_;
+  int damage_reports_ = 0;
 };
 
 TEST_F(DurableLevelDbTest, KeepsRowsAcrossACleanClose) {
@@ -106,6 +110,7 @@ TEST_F(RuleM2Database, ATornTailIsCut) {
   std::string log = Logs(copy).at(0);
   std::filesystem::resize_file(log, std::filesystem::file_size(log) - 1);
   EXPECT_EQ(PrefixLength(*Open(copy, /*unclean=*/true)), kRows - 1);
+  EXPECT_EQ(damage_reports_, 0);
 }
 
 // What a rotation without a sync would leave: an earlier log with a hole, a later one whole.
@@ -122,6 +127,7 @@ TEST_F(RuleM2Database, LogsBehindAHoleAreDropped) {
   std::filesystem::resize_file(first, reader.good_bytes() - 1);
   EXPECT_EQ(PrefixLength(*Open(copy, /*unclean=*/true)), 9);
   EXPECT_FALSE(PosixFiles().Exists(later));
+  EXPECT_EQ(damage_reports_, 1);
 }
 
 // An earlier log that ends short at a record's border: only the sequence numbers tell.
@@ -136,6 +142,7 @@ TEST_F(RuleM2Database, ALogThatDoesNotFollowItsPredecessorIsCutToNothing) {
   ASSERT_THAT(ReplaceFile(PosixFiles(), later, bytes), IsOk());
   std::filesystem::resize_file(first, reader.good_bytes());
   EXPECT_EQ(PrefixLength(*Open(copy, /*unclean=*/true)), 10);
+  EXPECT_EQ(damage_reports_, 1);
 }
 
 std::string ManifestOf(const std::string& directory) {
@@ -226,7 +233,7 @@ class PaddedLogTest : public DurableLevelDbTest {
  protected:
   // Returns a copy of the open database, in which every row was synced by itself.
   std::string CopyWithPaddedLog() {
-    auto db = DurableLevelDb::Open(directory_ / "db", {.logs_may_be_padded = true}).value();
+    auto db = DurableLevelDb::Open(directory_ / "db", {}).value();
     db->PadLogs();
     for (int row = 0; row < kRows; ++row) {
       Put(*db, row);
@@ -238,8 +245,7 @@ class PaddedLogTest : public DurableLevelDbTest {
     return directory_ / "copy";
   }
   static int RowsAfterOpen(const std::string& directory, bool unclean_boot) {
-    auto db = DurableLevelDb::Open(directory,
-                                   {.unclean_boot = unclean_boot, .logs_may_be_padded = true});
+    auto db = DurableLevelDb::Open(directory, {.unclean_boot = unclean_boot});
     return db.has_value() ? PrefixLength(**db) : -2;
   }
 

@@ -92,12 +92,13 @@ TEST_F(LevelDbLogTest, ManifestNamesTheLogInUse) {
   for (int i = 0; i < 3; ++i) Put(100);
   db_->CompactRange(nullptr, nullptr);  // moves on to another log
   std::string manifest = LoadNamed("MANIFEST");
-  std::optional<uint64_t> number = ManifestLogNumber(manifest);
-  ASSERT_TRUE(number);
+  std::optional<ManifestSummary> summary = ReadManifest(manifest);
+  ASSERT_TRUE(summary);
   char name[32];
-  std::snprintf(name, sizeof(name), "%06llu.log", static_cast<unsigned long long>(*number));
+  std::snprintf(name, sizeof(name), "%06llu.log",
+                static_cast<unsigned long long>(summary->log_number));
   EXPECT_TRUE(PosixFiles().Exists(directory_ / name)) << name;
-  EXPECT_FALSE(ManifestLogNumber("garbage"));
+  EXPECT_FALSE(ReadManifest("garbage"));
 }
 
 TEST_F(LevelDbLogTest, ATornRecordIsToldFromDamageByWhatFollows) {

@@ -15,10 +15,14 @@ uint64_t NumberIn(const IndexHistory::Rows& rows) {
   return found == rows.end() ? 0 : std::stoull(found->second);
 }
 
+bool BeginsWithChunkRow(const BatchChanges& changes) {
+  return !changes.empty() && changes.begin()->first.starts_with('c');
+}
+
 // A batch that has a chunk row changes blocks. The journal rows in it bring older ones up to date.
 void LeaveOutJournalUpdates(leveldb::WriteBatch& batch) {
   const BatchChanges changes = ChangesOf(batch);
-  if (changes.empty() || !changes.begin()->first.starts_with('c')) return;
+  if (!BeginsWithChunkRow(changes)) return;
   batch.Clear();
   for (const auto& [key, value] : changes) {
     if (!value) batch.Delete(key);
@@ -43,9 +47,11 @@ class IndexHistory::Recorder final : public IndexDatabase {
   ~Recorder() override { env_.RunQueued(); }
   leveldb::DB& db() override { return below_->db(); }
   void PadLogs() override { below_->PadLogs(); }
+  Status EnableSyncedMarks() override { return below_->EnableSyncedMarks(); }
+  Status StoreSyncedMark() override { return below_->StoreSyncedMark(); }
   Status Write(leveldb::WriteBatch* batch, bool sync) override {
     if (history_.bug_ == CrashBug::kStaleJournalRow) LeaveOutJournalUpdates(*batch);
-    const bool is_unseal = sync && batch->ApproximateSize() > kEmptyBatchBytes;
+    const bool is_unseal = sync && BeginsWithChunkRow(ChangesOf(*batch));
     history_.Begin(*batch);
     if (history_.bug_ == CrashBug::kUnsealNotDurable && is_unseal) sync = false;
     history_.disk_.SetIndexSync(sync);
@@ -64,7 +70,6 @@ class IndexHistory::Recorder final : public IndexDatabase {
   }
 
  private:
-  static constexpr size_t kEmptyBatchBytes = 12;
   static constexpr uint64_t kBatchesPerTurn = 4;
   static constexpr size_t kBytesPerTurn = kWriteBufferBytes * 5 / 8;
   size_t bytes_since_turn_ = 0;
@@ -82,11 +87,10 @@ void IndexHistory::Begin(leveldb::WriteBatch& batch) {
 }
 
 Result<std::unique_ptr<IndexDatabase>> IndexHistory::Open(const std::string& directory,
-                                                          bool unclean_boot, QueuedEnv& env) {
-  DurableLevelDbOptions options;
+                                                          DurableLevelDbOptions options,
+                                                          QueuedEnv& env) {
   options.write_buffer_bytes = kWriteBufferBytes;
   options.block_cache_bytes = 1u << 20;
-  options.unclean_boot = unclean_boot;
   options.env = &env;
   ASSIGN_OR_RETURN(std::unique_ptr<IndexDatabase> opened, OpenIndexDatabase(directory, options));
   auto recorder = std::make_unique<Recorder>(*this, std::move(opened), env);

@@ -47,8 +47,8 @@ class IndexHistory {
 
   // The index of a store, its batches recorded. `env` must outlive it. When the index opens and is
   // not a prefix as it must be, that is the error, and violation() says so.
-  Result<std::unique_ptr<IndexDatabase>> Open(const std::string& directory, bool unclean_boot,
-                                              QueuedEnv& env);
+  Result<std::unique_ptr<IndexDatabase>> Open(const std::string& directory,
+                                              DurableLevelDbOptions options, QueuedEnv& env);
 
   // Number of the newest batch that was begun.
   uint64_t written() const { return first_ + batches_.size(); }

@@ -20,8 +20,11 @@ Status StoreMachine::Start() {
   options.clock = &clock_;
   options.clean_stop = std::exchange(clean_, false);
   options.unclean_boot = !options.clean_stop && booted_;
-  options.open_index = [this, unclean_boot = options.unclean_boot] {
-    return history_.Open(std::string(kDirectory) + "/index", unclean_boot, *env_);
+  options.open_index = [this](const DurableLevelDbOptions& index_options) {
+    return history_.Open(std::string(kDirectory) + "/index", index_options, *env_);
+  };
+  options.damaged = [](const Status& cause) {
+    return Status::Error(ErrorCode::kInternal, "M2: a crash is taken for damage: {}", cause);
   };
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
   booted_ = false;

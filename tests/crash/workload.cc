@@ -70,6 +70,7 @@ Plan DrawPlan(uint64_t seed) {
   plan.ballast_bytes = kBallast[random() % std::size(kBallast)];
   plan.steps = 80 + static_cast<int>(random() % 80);
   plan.journal_from_step = random() % 4 == 0 ? static_cast<int>(random() % 200) : 0;
+  plan.fault_records = random() % 4 != 0;
   return plan;
 }
 

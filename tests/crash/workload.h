@@ -19,6 +19,7 @@ struct Plan {
   size_t ballast_bytes = 0;
   int steps = 0;
   int journal_from_step = 0;  // The store is of format 2 until then.
+  bool fault_records = false;  // They come with the journal.
   bool trace = false;
 };
 Plan DrawPlan(uint64_t seed);

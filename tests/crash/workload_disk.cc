@@ -194,6 +194,9 @@ Status Workload::Adopt(ChunkId id) {
 Status Workload::Step() {
   if (steps_done_++ >= plan_.journal_from_step) {
     RETURN_IF_ERROR(Expect(machine_.store().EnableJournal(), "enable the journal"));
+    if (plan_.fault_records) {
+      RETURN_IF_ERROR(Expect(machine_.store().EnableFaultRecords(), "enable fault records"));
+    }
     if (was_cut()) return OkStatus();
   }
   const uint64_t choice = Below(100);

@@ -6,6 +6,7 @@
 #include "chunkserver/store/chunk_format.h"
 #include "common/data_directory.h"
 #include "common/file.h"
+#include "common/leveldb_log.h"
 #include "raft/storage/log_facts.h"
 #include "raft/storage/log_format.h"
 #include "raft/storage/snapshot_format.h"
@@ -45,6 +46,7 @@ std::vector<std::string> LevelDbLogs() {
     logs.push_back(*LoadFile(PosixFiles(), (place / name).string()));
   }
   std::filesystem::remove_all(place);
+  logs.push_back(EncodeSyncedMark({.log_number = 3, .size_bytes = 100}));
   return logs;
 }
 

@@ -43,13 +43,19 @@ void TryLog(std::string_view log) {
   LevelDbLogReader kept(log.substr(0, reader.good_bytes()));
   CAIRN_CHECK(CountRecords(kept) == count && kept.at_end());
   (void)reader.AnotherRecordBegins();
-  (void)ManifestLogNumber(log);
+  (void)ReadManifest(log);
+  // A whole log has no tail.
+  CAIRN_CHECK(kept.TailFrom(kept.good_bytes()) == LogTail::kEmpty);
+  (void)reader.TailFrom(reader.good_bytes());
+  (void)reader.TailFrom(0);
 }
 
 }  // namespace
 
 void TryInput(std::string_view bytes) {
   TryLog(bytes);
+  const std::optional<SyncedMark> mark = DecodeSyncedMark(bytes);
+  CAIRN_CHECK(!mark || DecodeSyncedMark(EncodeSyncedMark(*mark)) == mark);
   EditedInput sealed(bytes);
   SealLog(sealed);
   TryLog(sealed.view());

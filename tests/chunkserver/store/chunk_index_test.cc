@@ -4,6 +4,7 @@
 
 #include "common/durable_leveldb.h"
 #include "tests/chunkserver/store/store_fixture.h"
+#include "tests/common/file_damage.h"
 
 namespace cairn {
 namespace {
@@ -89,6 +90,26 @@ TEST_F(ChunkIndexTest, AViewStandsStill) {
   EXPECT_NE(*view.Digest(id), 0u);
   EXPECT_FALSE(*index_->Chunk(id));
   EXPECT_EQ(*index_->View().Digest(id), 0u);
+}
+
+// A start would write the block back over newer bytes.
+TEST_F(ChunkIndexTest, RuleC13ADamagedTableBringsNoJournalRowBack) {
+  const ChunkId id{InodeId(1), 0};
+  for (const bool remove : {false, true}) {
+    IndexBatch batch;
+    remove ? batch.RemoveJournalRow(id, 0) : batch.PutJournalRow(id, 0, Filled(kBlockSize, 'a'));
+    ASSERT_OK(index_->Write(batch, true));
+    index_.reset();
+    index_ = ChunkIndex::Open(directory_, false).value();  // which moves the batch into a table
+  }
+  std::vector<std::string> names = PosixFiles().List(directory_).value();
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".ldb"); });
+  ASSERT_OK(DamageFile(PosixFiles(), directory_ + "/" + names.back(), FileDamage::kBitAtStart));
+  const Status visited = index_->View().VisitJournal([](ChunkId, uint32_t, auto) {
+    ADD_FAILURE() << "a removed row is back";
+    return OkStatus();
+  });
+  EXPECT_EQ(visited.code(), ErrorCode::kIoError);
 }
 
 TEST_F(ChunkIndexTest, AnUnknownFormatIsRefused) {

@@ -30,7 +30,7 @@ class JournalTest : public StoreTest {
   void Start() {
     env_ = std::make_unique<FileEnv>(*files_);
     ChunkStoreOptions options{.directory = directory_, .files = files_.get(), .clock = &clock_};
-    options.open_index = [this] {
+    options.open_index = [this](const DurableLevelDbOptions&) {
       auto index =
           OpenIndexDatabase(directory_ + "/index", {.unclean_boot = true, .env = env_.get()});
       index_ = index.value().get();

@@ -95,7 +95,7 @@ void ChunkProcess::Open() {
   options.clock = &clock_;
   options.clean_stop = disk_.clean;
   options.unclean_boot = !disk_.clean && disk_.booted;
-  options.open_index = [this]() -> Result<std::unique_ptr<IndexDatabase>> {
+  options.open_index = [this](const auto&) -> Result<std::unique_ptr<IndexDatabase>> {
     return disk_.rows().Attach();
   };
   disk_.clean = false;

@@ -1,0 +1,89 @@
+#include "chunkserver/store/salvage.h"
+
+#include <algorithm>
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+// Holes stay holes.
+Status CopySparsely(File& from, File& to) {
+  std::vector<std::byte> buffer(size_t{16} * kBlockSize);
+  ASSIGN_OR_RETURN(const uint64_t size_bytes, from.Size());
+  for (uint64_t offset = 0; offset < size_bytes; offset += buffer.size()) {
+    ASSIGN_OR_RETURN(const size_t length, from.Read(offset, buffer));
+    const std::span<const std::byte> piece(buffer.data(), length);
+    const auto is_zero = [](std::byte byte) { return byte == std::byte{0}; };
+    if (std::all_of(piece.begin(), piece.end(), is_zero)) continue;
+    RETURN_IF_ERROR(to.Write(offset, piece));
+  }
+  return to.Truncate(size_bytes);
+}
+
+}  // namespace
+
+Salvage::Salvage(const ChunkStoreOptions& options)
+    : options_(options),
+      files_(*options.files),
+      folder_(options.directory + "/salvaged"),
+      marker_(folder_ + "/under-way"),
+      is_under_way_(files_.Exists(marker_)) {}
+
+Status Salvage::Begin(const Status& cause) {
+  if (was_reported_) return OkStatus();
+  LOG_ERROR("the chunk index has lost rows that were synced directory={} cause=\"{}\"",
+            options_.directory, cause);
+  if (options_.damaged) RETURN_IF_ERROR(options_.damaged(cause));
+  RETURN_IF_ERROR(files_.MakeDirectory(folder_));
+  RETURN_IF_ERROR(files_.SyncDirectory(options_.directory));
+  RETURN_IF_ERROR(files_.Open(marker_, OpenMode::kCreate));
+  RETURN_IF_ERROR(files_.SyncDirectory(folder_));
+  was_reported_ = true;
+  is_under_way_ = true;
+  return OkStatus();
+}
+
+std::string Salvage::FreePath(ChunkId id) const {
+  AsideFile name{id, std::max<int64_t>(0, options_.clock->WallNow().seconds)};
+  while (files_.Exists(folder_ + "/" + AsideFileName(name))) ++name.seconds;
+  return folder_ + "/" + AsideFileName(name);
+}
+
+Status Salvage::Move(ChunkId id, const std::string& path) {
+  ++file_count_;
+  return files_.Rename(path, FreePath(id));
+}
+
+Status Salvage::Copy(ChunkId id, const std::string& path) {
+  const Result<std::unique_ptr<File>> from = files_.Open(path, OpenMode::kRead);
+  if (!from.has_value() && from.error().code() == ErrorCode::kNotFound) return OkStatus();
+  RETURN_IF_ERROR(from);
+  const std::string copy_path = FreePath(id);
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> to, files_.Open(copy_path, OpenMode::kCreate));
+  const Status copied = CopySparsely(**from, *to);
+  if (!copied.ok()) {
+    RETURN_IF_ERROR(files_.Remove(copy_path));
+    return Status::Error(copied.code(), "the index is damaged, and {} cannot be saved: {}", path,
+                         copied.message());
+  }
+  ++file_count_;
+  return OkStatus();
+}
+
+Status Salvage::Finish() {
+  if (file_count_ > 0) {
+    LOG_ERROR(
+        "chunk files that the damaged index does not describe were saved, and stay until you "
+        "delete them. They may be the only copy of data that cannot be read folder={} files={}",
+        folder_, file_count_);
+  }
+  RETURN_IF_ERROR(files_.Remove(marker_));
+  is_under_way_ = false;
+  return files_.SyncDirectory(folder_);
+}
+
+}  // namespace cairn

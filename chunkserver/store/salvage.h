@@ -1,0 +1,43 @@
+// What a start does for chunk files when the index has lost synced rows. Such a file may hold the
+// only copy of synced bytes, so it goes into the folder salvaged/, from which the server never
+// deletes anything (decision 0025).
+#pragma once
+
+#include <string>
+
+#include "chunkserver/store/chunk_store.h"
+
+namespace cairn {
+
+// Lives for one start. Confined to one thread.
+class Salvage {
+ public:
+  // `options` must outlive the object.
+  explicit Salvage(const ChunkStoreOptions& options);
+
+  // Tells the store's owner of the damage, and then notes on disk that a salvage is under way.
+  // The index may be cut when this has succeeded.
+  Status Begin(const Status& cause);
+  // Begin has succeeded, in this start or in one that was interrupted.
+  bool is_under_way() const { return is_under_way_; }
+
+  // Both take the path of the chunk's file. Nothing of them is on disk on return.
+  Status Move(ChunkId id, const std::string& path);
+  Status Copy(ChunkId id, const std::string& path);
+
+  // REQUIRES: all that was moved or copied is on disk.
+  Status Finish();
+
+ private:
+  std::string FreePath(ChunkId id) const;
+
+  const ChunkStoreOptions& options_;
+  FileSystem& files_;
+  const std::string folder_;
+  const std::string marker_;
+  bool is_under_way_;
+  bool was_reported_ = false;
+  size_t file_count_ = 0;
+};
+
+}  // namespace cairn
