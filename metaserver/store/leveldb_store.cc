@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/durable_leveldb.h"
+#include "common/logging.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn {
@@ -79,6 +80,12 @@ class LevelDbStore final : public KvStore {
 Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, bool unclean_boot) {
   DurableLevelDbOptions options;
   options.unclean_boot = unclean_boot;
+  // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices
+  // that it does not reach down to it (raft/storage/log_recovery.h).
+  options.damaged = [](const Status& cause) {
+    LOG_ERROR("the state is damaged and goes back to an earlier entry cause=\"{}\"", cause);
+    return OkStatus();
+  };
   ASSIGN_OR_RETURN(std::unique_ptr<DurableLevelDb> database,
                    DurableLevelDb::Open(directory, options));
   return std::unique_ptr<KvStore>(std::make_unique<LevelDbStore>(std::move(database)));

@@ -39,11 +39,20 @@ class LevelDbHome final : public StateHome {
   Result<std::unique_ptr<KvStore>> Open() override {
     RETURN_IF_ERROR(LoadCurrent());
     ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(directory_));
+    std::vector<uint64_t> others;
     for (const std::string& name : names) {
       const std::optional<uint64_t> number = NumberOf(name);
-      if (number && *number != current_) RETURN_IF_ERROR(Remove(*number));
+      if (number && *number != current_) others.push_back(*number);
     }
-    return OpenLevelDbStore(PathOf(current_), unclean_boot_);
+    // Another store is begun only beside a current one, so here the other may be the state itself.
+    if (!others.empty() && !files_.Exists(PathOf(current_) + "/CURRENT")) {
+      return Fail(ErrorCode::kCorruption, "{} holds no state, but {} exists: {}/{} may be damaged",
+                  PathOf(current_), PathOf(others.back()), directory_, kCurrent);
+    }
+    ASSIGN_OR_RETURN(std::unique_ptr<KvStore> store,
+                     OpenLevelDbStore(PathOf(current_), unclean_boot_));
+    for (const uint64_t number : others) RETURN_IF_ERROR(Remove(number));
+    return store;
   }
 
   Result<std::unique_ptr<KvStore>> BeginAnother() override {

@@ -15,7 +15,7 @@ namespace cairn {
 class StateHome {
  public:
   virtual ~StateHome() = default;
-  // The current store. Anything left of others is removed.
+  // The current store. Anything left of others is removed once it has opened.
   virtual Result<std::unique_ptr<KvStore>> Open() = 0;
   // An empty store beside it, instead of one that an earlier call began.
   virtual Result<std::unique_ptr<KvStore>> BeginAnother() = 0;
