@@ -16,6 +16,27 @@ bool BlockDoubts::AddDamaged(ChunkId id, uint32_t block) {
   return chunks_[id].damaged.insert(block).second;
 }
 
+void BlockDoubts::AddRecorded(ChunkId id, uint32_t block) {
+  absl::MutexLock lock(&mu_);
+  any_ = true;
+  chunks_[id].recorded.insert(block);
+}
+
+bool BlockDoubts::IsRecorded(ChunkId id, uint32_t block) const {
+  if (!any_) return false;
+  absl::MutexLock lock(&mu_);
+  auto it = chunks_.find(id);
+  return it != chunks_.end() && it->second.recorded.contains(block);
+}
+
+std::vector<uint32_t> BlockDoubts::Recorded(ChunkId id) const {
+  if (!any_) return {};
+  absl::MutexLock lock(&mu_);
+  auto it = chunks_.find(id);
+  if (it == chunks_.end()) return {};
+  return {it->second.recorded.begin(), it->second.recorded.end()};
+}
+
 bool BlockDoubts::IsSuspect(ChunkId id, uint32_t block) const {
   if (!any_) return false;
   absl::MutexLock lock(&mu_);
@@ -48,9 +69,12 @@ void BlockDoubts::Settle(ChunkId id, uint32_t block) {
   absl::MutexLock lock(&mu_);
   auto it = chunks_.find(id);
   if (it == chunks_.end()) return;
-  it->second.suspect.erase(block);
-  it->second.damaged.erase(block);
-  if (it->second.suspect.empty() && it->second.damaged.empty()) chunks_.erase(it);
+  Doubts& doubts = it->second;
+  doubts.suspect.erase(block);
+  doubts.damaged.erase(block);
+  doubts.recorded.erase(block);
+  const bool none = doubts.suspect.empty() && doubts.damaged.empty() && doubts.recorded.empty();
+  if (none) chunks_.erase(it);
   any_ = !chunks_.empty();
 }
 

@@ -1,6 +1,7 @@
 // Blocks whose bytes are known not to match their CRC. A *suspect* block was being written when an
 // unclean stop came: its bytes are old or new, and may be accepted. A *damaged* one has no excuse.
-// In memory only: a start finds suspects again, a read finds damage again.
+// A start finds suspects again. Damage is *recorded* in the index, so that a start does not take it
+// for a suspect.
 #pragma once
 
 #include <atomic>
@@ -21,7 +22,11 @@ class BlockDoubts {
   void AddSuspect(ChunkId id, PgId group, uint32_t block);
   // False when the block was known to be damaged already.
   bool AddDamaged(ChunkId id, uint32_t block);
+  // The block has a damage row.
+  void AddRecorded(ChunkId id, uint32_t block);
 
+  bool IsRecorded(ChunkId id, uint32_t block) const;
+  std::vector<uint32_t> Recorded(ChunkId id) const;
   bool IsSuspect(ChunkId id, uint32_t block) const;
   bool HasSuspects(ChunkId id) const;
   std::set<uint32_t> Suspects(ChunkId id) const;
@@ -34,7 +39,7 @@ class BlockDoubts {
  private:
   struct Doubts {
     PgId group;
-    std::set<uint32_t> suspect, damaged;
+    std::set<uint32_t> suspect, damaged, recorded;
   };
   // Spares the lock on every read and write of a disk without doubts, which is nearly every disk.
   std::atomic<bool> any_{false};

@@ -127,6 +127,11 @@ Status BlockEdits::Clear(uint32_t block) {
   return OkStatus();
 }
 
+Status BlockEdits::SetDamaged(uint32_t block, uint32_t crc) {
+  damaged_ = block;
+  return Set(block, crc);
+}
+
 void BlockEdits::AddTo(IndexBatch& batch) const {
   for (const auto& [row_number, row] : rows_) batch.PutCrcs(chunk_.id(), row_number, row);
 }
@@ -140,11 +145,17 @@ Status ReadForMerge(StoreParts& parts, Chunk& chunk, uint32_t block, uint32_t cr
   RETURN_IF_ERROR(chunk.ReadBytes(uint64_t{block} * kBlockSize, out));
   if (Crc32c(out) == crc) return OkStatus();
   if (parts.doubts.IsSuspect(chunk.id(), block)) {
+    LogAdoption(chunk.id(), {block});
     ++adopted;
     return OkStatus();
   }
   ReportDamage(parts, chunk.id(), block);
   return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is damaged", chunk.id(), block);
+}
+
+void LogAdoption(ChunkId id, const std::set<uint32_t>& blocks) {
+  LOG_WARN("suspect blocks accepted as they are chunk={} blocks={} from_byte={} to_byte={}", id,
+           blocks.size(), *blocks.begin() * kBlockSize, (*blocks.rbegin() + 1) * kBlockSize);
 }
 
 void ForgetLastRequest(ChunkRow& row) {
@@ -226,6 +237,12 @@ Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& e
   // The file has changed already, so a failure here leaves it different from its rows.
   const auto removed_rows = UpdateJournalRows(parts, chunk, edits, batch);
   if (!removed_rows.has_value()) return parts.health.Fatal(removed_rows.error());
+  for (const uint32_t block : edits.changed()) {
+    if (block == edits.damaged() || !parts.doubts.IsRecorded(chunk.id(), block)) continue;
+    batch.RemoveDamageRow(chunk.id(), block);
+  }
+  const bool keeps_damage_row =
+      edits.damaged() && parts.doubts.IsRecorded(chunk.id(), *edits.damaged());
   if (!before) batch.MarkUnsealed(chunk.id());
   if (before && before->group != row.group) batch.RemoveFromGroup(before->group, chunk.id());
   if (!before || before->group != row.group) batch.AddToGroup(row.group, chunk.id());
@@ -234,6 +251,7 @@ Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& e
   edits.Publish();
   parts.usage.Replace(chunk.id(), before, row);
   for (uint32_t block : edits.changed()) parts.doubts.Settle(chunk.id(), block);
+  if (keeps_damage_row) parts.doubts.AddRecorded(chunk.id(), *edits.damaged());
   parts.journal.NoteRowsRemoved(chunk.id(), *removed_rows);
   NoteUnsynced(parts, chunk.id(), row.group, edits.changed(), only_writes);
   return OkStatus();
@@ -251,6 +269,9 @@ Status RemoveRows(StoreParts& parts, Chunk& chunk, const ChunkRow& row, bool syn
       }));
   for (const uint32_t block : parts.journal.TakeUpTo(chunk.id(), UINT64_MAX)) {
     batch.RemoveJournalRow(chunk.id(), block);
+  }
+  for (const uint32_t block : parts.doubts.Recorded(chunk.id())) {
+    batch.RemoveDamageRow(chunk.id(), block);
   }
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, sync)));
   chunk.Reset();

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -22,9 +23,12 @@ class BlockEdits {
   Result<std::optional<uint32_t>> OldCrc(uint32_t block);
   Status Set(uint32_t block, uint32_t crc);
   Status Clear(uint32_t block);
+  // The block was damaged and stays so: `crc` does not match its new bytes.
+  Status SetDamaged(uint32_t block, uint32_t crc);
 
   bool empty() const { return changed_.empty(); }
   const std::vector<uint32_t>& changed() const { return changed_; }
+  std::optional<uint32_t> damaged() const { return damaged_; }
   // By how many the chunk's present blocks grow, or shrink.
   int32_t added_blocks() const { return added_blocks_; }
   void AddTo(IndexBatch& batch) const;
@@ -36,6 +40,7 @@ class BlockEdits {
   Chunk& chunk_;
   std::map<uint32_t, CrcRow> rows_;
   std::vector<uint32_t> changed_;
+  std::optional<uint32_t> damaged_;
   int32_t added_blocks_ = 0;
 };
 
@@ -47,9 +52,13 @@ struct Extent {
 };
 
 // A block's bytes as they are, to be merged with new ones. kCorruption: damaged. A suspect block is
-// taken as it is, and `adopted` counts it.
+// taken as it is and logged, and `adopted` counts it.
 Status ReadForMerge(StoreParts& parts, Chunk& chunk, uint32_t block, uint32_t crc,
                     std::span<std::byte> out, uint32_t& adopted);
+
+// No adoption is silent: after a power cut, decay cannot be told from an interrupted write.
+// REQUIRES: `blocks` is not empty.
+void LogAdoption(ChunkId id, const std::set<uint32_t>& blocks);
 
 // A block was taken as a crash left it: it may lack what this request wrote, whose retry is to be
 // run, not answered (rule C8).

@@ -41,6 +41,7 @@ struct ShortenedBlock {
   uint32_t block = 0;
   uint32_t crc = 0;  // afterwards
   uint32_t adopted = 0;
+  bool damaged = false;
 };
 
 // The block the cut falls in, if it is present. Damage stays damage: its new CRC matches nothing.
@@ -55,7 +56,8 @@ Result<std::optional<ShortenedBlock>> Shorten(StoreParts& parts, Chunk& chunk, u
   Status status = ReadForMerge(parts, chunk, shortened.block, *old_crc, bytes, shortened.adopted);
   if (!status.ok() && status.code() != ErrorCode::kCorruption) return Fail(status);
   std::memset(bytes.data() + kept, 0, kBlockSize - kept);
-  shortened.crc = status.ok() ? Crc32c(bytes) : ~Crc32c(bytes);
+  shortened.damaged = !status.ok();
+  shortened.crc = shortened.damaged ? ~Crc32c(bytes) : Crc32c(bytes);
   return std::optional<ShortenedBlock>(shortened);
 }
 
@@ -72,7 +74,10 @@ Status CutAt(StoreParts& parts, Chunk& chunk, uint32_t end, uint64_t stamp) {
   RETURN_IF_ERROR(CommitChange(parts, chunk, *row, cleared));
   RETURN_IF_ERROR(CutFile(parts, chunk, end));
   BlockEdits last(chunk);
-  if (shortened) RETURN_IF_ERROR(last.Set(shortened->block, shortened->crc));
+  if (shortened) {
+    RETURN_IF_ERROR(shortened->damaged ? last.SetDamaged(shortened->block, shortened->crc)
+                                       : last.Set(shortened->block, shortened->crc));
+  }
   row->stamp = stamp;
   if (shortened && shortened->adopted > 0) ForgetLastRequest(*row);
   RETURN_IF_ERROR(CommitChange(parts, chunk, *row, last));

@@ -142,6 +142,24 @@ std::string JournalKey(ChunkId id, uint32_t block) {
   return key;
 }
 
+std::string DamagePrefix() {
+  return "d";
+}
+
+std::string DamageKey(ChunkId id, uint32_t block) {
+  std::string key = IdKey('d', id);
+  PutBig(key, block);
+  return key;
+}
+
+Result<DamagedBlock> DecodeDamageKey(std::string_view key) {
+  if (key.size() != 1 + kIdBytes + sizeof(uint32_t)) {
+    return Fail(ErrorCode::kCorruption, "damage row with a key of wrong length");
+  }
+  ASSIGN_OR_RETURN(const ChunkId id, ChunkIdOfKey(key.substr(0, 1 + kIdBytes)));
+  return DamagedBlock{id, GetBig<uint32_t>(key.substr(1 + kIdBytes))};
+}
+
 Result<ChunkId> ChunkIdOfKey(std::string_view key) {
   if (key.size() < 1 + kIdBytes) return Fail(ErrorCode::kCorruption, "index key is too short");
   key.remove_prefix(key.size() - kIdBytes);

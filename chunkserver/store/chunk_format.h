@@ -71,6 +71,14 @@ std::string CrcKey(ChunkId id, uint32_t row);
 std::string CrcPrefix(ChunkId id);
 std::string JournalPrefix();
 std::string JournalKey(ChunkId id, uint32_t block);
+// A damage row has no value. It says that the block was seen not to match its CRC, without excuse.
+std::string DamagePrefix();
+std::string DamageKey(ChunkId id, uint32_t block);
+struct DamagedBlock {
+  ChunkId id;
+  uint32_t block = 0;
+};
+Result<DamagedBlock> DecodeDamageKey(std::string_view key);
 // The id at the end of a group or unsealed key.
 Result<ChunkId> ChunkIdOfKey(std::string_view key);
 Result<uint32_t> RowOfCrcKey(std::string_view key);

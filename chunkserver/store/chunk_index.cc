@@ -93,6 +93,14 @@ void IndexBatch::RemoveJournalRow(ChunkId id, uint32_t block) {
   batch_.Delete(JournalKey(id, block));
 }
 
+void IndexBatch::PutDamageRow(ChunkId id, uint32_t block) {
+  batch_.Put(DamageKey(id, block), {});
+}
+
+void IndexBatch::RemoveDamageRow(ChunkId id, uint32_t block) {
+  batch_.Delete(DamageKey(id, block));
+}
+
 void IndexBatch::PutScrubMark(const ScrubMark& mark) {
   const std::string key = ScrubMarkKey();
   batch_.Put(key, EncodeScrubMark(key, mark));
@@ -190,6 +198,20 @@ Status IndexView::VisitJournal(const JournalVisitor& visit) const {
     RETURN_IF_ERROR(visit(row.id, row.block, row.bytes));
   }
   if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the journal"));
+  return OkStatus();
+}
+
+Status IndexView::VisitDamage(const std::function<void(const DamagedBlock&)>& visit) const {
+  leveldb::ReadOptions options;
+  options.snapshot = snapshot_;
+  options.verify_checksums = true;
+  std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(options));
+  const std::string prefix = DamagePrefix();
+  for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
+    ASSIGN_OR_RETURN(const DamagedBlock damaged, Trusted(DecodeDamageKey(View(it->key()))));
+    visit(damaged);
+  }
+  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the damage rows"));
   return OkStatus();
 }
 

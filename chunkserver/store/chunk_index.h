@@ -32,6 +32,8 @@ class IndexBatch {
   void RemoveCrcs(ChunkId id, uint32_t row_number);
   void PutJournalRow(ChunkId id, uint32_t block, std::span<const std::byte> bytes);
   void RemoveJournalRow(ChunkId id, uint32_t block);
+  void PutDamageRow(ChunkId id, uint32_t block);
+  void RemoveDamageRow(ChunkId id, uint32_t block);
   void PutScrubMark(const ScrubMark& mark);
 
  private:
@@ -63,6 +65,7 @@ class IndexView {
   using JournalVisitor =
       std::function<Status(ChunkId id, uint32_t block, std::span<const std::byte> bytes)>;
   Status VisitJournal(const JournalVisitor& visit) const;
+  Status VisitDamage(const std::function<void(const DamagedBlock&)>& visit) const;
 
  private:
   Result<std::vector<ChunkId>> Ids(const std::string& prefix, std::string from, size_t limit) const;

@@ -107,10 +107,16 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
   if (!row) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has no row", id);
   ChunkProof proof(parts, *chunk, buffer);
   RETURN_IF_ERROR(proof.Run());
-  for (const uint32_t block : proof.mismatched()) parts.doubts.AddSuspect(id, row->group, block);
-  if (!proof.mismatched().empty()) {
-    LOG_WARN("suspect after an unclean stop chunk={} blocks={}", id, proof.mismatched().size());
+  size_t suspects = 0;
+  for (const uint32_t block : proof.mismatched()) {
+    if (parts.doubts.IsRecorded(id, block)) {
+      ReportDamage(parts, id, block);
+    } else {
+      parts.doubts.AddSuspect(id, row->group, block);
+      ++suspects;
+    }
   }
+  if (suspects > 0) LOG_WARN("suspect after an unclean stop chunk={} blocks={}", id, suspects);
   // What a crash left of a change whose row it took away. A later write beside it, cut short by the
   // next loss of power, would bring it back in a block that is then accepted as it is.
   if (!proof.stray().empty()) {
@@ -127,6 +133,8 @@ Status RecoverChunks(StoreParts& parts, bool clean_stop, Salvage& salvage) {
   const bool in_order = clean_stop && !salvage.is_under_way();
   RETURN_IF_ERROR(parts.index->View().VisitChunks(
       std::nullopt, SIZE_MAX, [&](ChunkId id, const ChunkRow& row) { parts.usage.Add(id, row); }));
+  RETURN_IF_ERROR(parts.index->View().VisitDamage(
+      [&](const DamagedBlock& damaged) { parts.doubts.AddRecorded(damaged.id, damaged.block); }));
   RETURN_IF_ERROR(TakeBackHalfSetAside(parts));
   if (!in_order) RETURN_IF_ERROR(ClearAwayFilesWithoutRow(parts, salvage));
   // After a clean stop only chunks whose suspects were never resolved are left.

@@ -127,6 +127,7 @@ class LocalChunkStore final : public ChunkStore {
 
   Result<size_t> SealIdle() override {
     RETURN_IF_ERROR(parts_.health.Check());
+    RETURN_IF_ERROR(SyncDamageRows(parts_));
     RETURN_IF_ERROR(parts_.health.Note(CheckpointJournal(parts_)));
     const Duration now = parts_.clock.Now().since_boot;
     Result<size_t> sealed = Noted(SealChunks(parts_, BootTime{now - timing::kSealIdle}));

@@ -6,7 +6,6 @@
 #include "chunkserver/store/chunk_cut.h"
 #include "chunkserver/store/write_plan.h"
 #include "common/crc32c.h"
-#include "common/logging.h"
 
 namespace cairn {
 namespace {
@@ -173,7 +172,7 @@ Status AdoptSuspects(StoreParts& parts, Chunk& chunk) {
   }
   RETURN_IF_ERROR(CommitChange(parts, chunk, *row, edits));
   parts.adopted_blocks += suspects.size();
-  LOG_WARN("suspect blocks accepted as they are chunk={} blocks={}", chunk.id(), suspects.size());
+  LogAdoption(chunk.id(), suspects);
   return OkStatus();
 }
 

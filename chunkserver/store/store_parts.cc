@@ -25,9 +25,22 @@ size_t OpenFileBudget(int wanted) {
 }
 
 void ReportDamage(StoreParts& parts, ChunkId id, uint32_t block) {
-  if (!parts.doubts.AddDamaged(id, block)) return;
-  ++parts.checksum_errors;
-  LOG_ERROR("block does not match its CRC chunk={} block={}", id, block);
+  if (parts.doubts.AddDamaged(id, block)) {
+    ++parts.checksum_errors;
+    LOG_ERROR("block does not match its CRC chunk={} block={}", id, block);
+  }
+  if (!parts.index->has_fault_records() || parts.doubts.IsRecorded(id, block)) return;
+  IndexBatch batch;
+  batch.PutDamageRow(id, block);
+  // The caller fails with the damage anyway, and every later call with the disk's failure.
+  if (!parts.health.Fatal(parts.index->Write(batch, /*sync=*/false)).ok()) return;
+  parts.doubts.AddRecorded(id, block);
+  parts.has_unsynced_damage_rows = true;
+}
+
+Status SyncDamageRows(StoreParts& parts) {
+  if (!parts.has_unsynced_damage_rows.exchange(false)) return OkStatus();
+  return parts.health.Fatal(parts.index->Sync());
 }
 
 Status CheckChunkId(ChunkId id) {

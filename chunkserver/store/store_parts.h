@@ -49,11 +49,15 @@ struct StoreParts {
   GroupUsages usage;
   std::atomic<uint64_t> checksum_errors{0};
   std::atomic<uint64_t> adopted_blocks{0};
+  std::atomic<bool> has_unsynced_damage_rows{false};
   std::atomic<Duration> aside_looked_at{Duration::zero()};  // since boot
 };
 
-// Counts and logs a block that does not match although nothing excuses it, once until it is mended.
+// Counts, logs and records a block that does not match although nothing excuses it, once until it
+// is mended. REQUIRES: the chunk's lock is held exclusively.
 void ReportDamage(StoreParts& parts, ChunkId id, uint32_t block);
+// What ReportDamage has recorded is on disk on return. Without that it takes no flush.
+Status SyncDamageRows(StoreParts& parts);
 
 // Arguments from outside.
 Status CheckChunkId(ChunkId id);

@@ -63,6 +63,24 @@ TEST_F(DamageMatrixTest, RuleM2OneWrongBitInTheLogIsReportedAtEveryMoment) {
   }
 }
 
+TEST_F(DamageMatrixTest, DamageThatWasSeenIsNoSuspectAfterAPowerCut) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    DamageMachine machine(/*fault_records=*/true);
+    DamageWorkload work(machine, seed);
+    ASSERT_THAT(machine.Start(), IsOk());
+    ASSERT_THAT(work.Write(0), IsOk());
+    ASSERT_THAT(work.SyncAll(), IsOk());
+    const std::string path = DamageMachine::PathOf(DamageWorkload::IdOf(0));
+    ASSERT_THAT(DamageFile(machine.medium(), path, FileDamage::kBitAtEnd), IsOk());
+    ASSERT_TRUE(work.Look(0).value().has_damaged_block);
+    ASSERT_THAT(machine.store().SealIdle(), IsOk());
+    std::mt19937_64 random(seed);
+    machine.LosePower(random);
+    ASSERT_THAT(machine.Start(), IsOk());
+    EXPECT_TRUE(work.Look(0).value().has_damaged_block) << "seed " << seed;
+  }
+}
+
 TEST_F(DamageMatrixTest, APowerCutAtAnyStepOfASalvageLosesNoFile) {
   uint64_t change = 1;
   for (bool was_cut = true; was_cut; ++change) {

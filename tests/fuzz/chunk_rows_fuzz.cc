@@ -43,6 +43,9 @@ void TryName(std::string_view name) {
   if (const auto id = ParseChunkFileName(name)) CAIRN_CHECK(ChunkFileName(*id) == name);
   if (const auto file = ParseAsideFileName(name)) CAIRN_CHECK(AsideFileName(*file) == name);
   (void)ChunkIdOfKey(name);
+  if (const auto row = DecodeDamageKey(name)) {
+    CAIRN_CHECK(DamageKey(row->id, row->block).substr(1) == name.substr(1));
+  }
   if (const auto row = RowOfCrcKey(name)) CAIRN_CHECK(*row < kMaxRowsPerChunk);
 }
 

@@ -1,5 +1,6 @@
 #include "chunkserver/store/chunk_recovery.h"
 
+#include "common/logging.h"
 #include "tests/chunkserver/store/store_fixture.h"
 
 namespace cairn {
@@ -87,6 +88,24 @@ TEST_F(ChunkRecoveryTest, AWholeBlockClearsSuspicionAndAPieceAdoptsTheRest) {
   EXPECT_EQ(ReadText(8192, 8), "cccaaaa`");
 }
 
+TEST_F(ChunkRecoveryTest, EveryKindOfAdoptionIsLoggedWithItsPlace) {
+  ASSERT_OK(Fill(0, 3 * 4096, 'a'));
+  ASSERT_OK(InitLogging({.name = "test", .file = directory_ + "/log"}));
+  KillInTheMiddleOfBlock(0);
+  EXPECT_OK(store_->Adopt(kChunk));
+  KillInTheMiddleOfBlock(1);
+  EXPECT_OK(Fill(4096, 3, 'b'));
+  KillInTheMiddleOfBlock(2);
+  Cut(8192 + 100);
+  EXPECT_OK(store_->Remove(kChunk, file_, /*whole=*/false));
+  ASSERT_OK(InitLogging({.name = "test"}));
+  const std::string log = *LoadFile(PosixFiles(), directory_ + "/log");
+  for (const int byte : {0, 4096, 8192}) {
+    EXPECT_THAT(log, testing::HasSubstr(fmt::format("as they are chunk={} blocks=1 from_byte={} ",
+                                                    kChunk, byte)));
+  }
+}
+
 TEST_F(ChunkRecoveryTest, SuspectsAreNeitherSealedNorForgotten) {
   ASSERT_OK(Fill(0, 3 * 4096, 'a'));
   KillInTheMiddleOfBlock(1);
@@ -104,6 +123,66 @@ TEST_F(ChunkRecoveryTest, ASealedBlockThatDoesNotMatchIsDamageAlways) {
   EXPECT_EQ(store_->Counters().checksum_errors, 1u);
   ASSERT_OK(store_->Adopt(kChunk));
   EXPECT_EQ(ReadText(4096, 10), "corruption") << "damage is never adopted";
+}
+
+class KnownDamageTest : public ChunkRecoveryTest {
+ protected:
+  // A read has found block 1 of an unsealed chunk damaged.
+  KnownDamageTest() {
+    EXPECT_OK(store_->EnableFaultRecords());
+    EXPECT_OK(Fill(0, 3 * 4096, 'a'));
+    FlipByte(4096 + 7);
+    EXPECT_EQ(ReadText(4096, 10), "corruption");
+  }
+  void ExpectDamageAfterACrash() {
+    KillAndOpen();
+    EXPECT_THAT(store_->Suspects(kGroup), IsEmpty());
+    EXPECT_EQ(store_->Counters().checksum_errors, 1u);
+    ASSERT_OK(store_->Adopt(kChunk));
+    EXPECT_EQ(ReadText(4096, 10), "corruption");
+    EXPECT_EQ(Fill(4096, 3, 'b').code(), ErrorCode::kCorruption);
+  }
+};
+
+TEST_F(KnownDamageTest, ItIsNeverAdopted) {
+  ExpectDamageAfterACrash();
+  ExpectDamageAfterACrash();
+}
+
+TEST_F(KnownDamageTest, ItOutlastsASealAndAWriteBesideIt) {
+  ASSERT_OK(SealAll());
+  CloseAndOpen();
+  ASSERT_OK(Fill(0, 4096, 'b'));
+  ExpectDamageAfterACrash();
+}
+
+TEST_F(KnownDamageTest, ItOutlastsACutInsideItsBlock) {
+  Cut(4096 + 100);
+  ASSERT_OK(store_->Remove(kChunk, file_, /*whole=*/false));
+  ExpectDamageAfterACrash();
+}
+
+TEST_F(KnownDamageTest, ItEndsWhenTheBlockIsWrittenAnew) {
+  KillAndOpen();
+  ASSERT_OK(Fill(4096, 4096, 'b'));
+  KillInTheMiddleOfBlock(1);
+  EXPECT_THAT(store_->Suspects(kGroup), ElementsAre(kChunk));
+}
+
+TEST_F(KnownDamageTest, ItEndsWithItsChunk) {
+  ASSERT_OK(store_->Drop(kChunk));
+  ASSERT_OK(Fill(0, 3 * 4096, 'b'));
+  KillInTheMiddleOfBlock(1);
+  EXPECT_THAT(store_->Suspects(kGroup), ElementsAre(kChunk));
+}
+
+TEST_F(ChunkRecoveryTest, DamageIsNotRecordedBeforeTheClusterVersionAllowsIt) {
+  ASSERT_OK(Fill(0, 4096, 'a'));
+  FlipByte(7);
+  EXPECT_EQ(ReadText(0, 10), "corruption");
+  KillAndOpen();
+  EXPECT_THAT(store_->Suspects(kGroup), ElementsAre(kChunk));
+  EXPECT_FALSE(PosixFiles().Exists(directory_ + "/index/SYNCED"));
 }
 
 TEST_F(ChunkRecoveryTest, AFileThatNeverGotARowIsRemoved) {
