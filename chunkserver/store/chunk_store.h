@@ -142,6 +142,11 @@ struct ChunkStoreOptions {
   std::function<void(const Status&)> disk_failed = nullptr;
   // Hears of every change of a chunk's bytes, with the chunk's lock held; null: nobody does.
   ChunkChanges* changes = nullptr;
+  // Hears during Open that the store has lost what was synced, before anything is cut or removed.
+  // The store then opens with what is sound, and must not be taken for a whole copy of any group.
+  // A later Open finds nothing wrong, so the caller records the fact durably. If it returns an
+  // error, Open fails with it and changes nothing. May be empty.
+  std::function<Status(const Status& cause)> damaged = nullptr;
 };
 
 // Thread-safe. Operations on one chunk exclude each other as reads and writes do.
