@@ -1,4 +1,5 @@
-// The kernel's id of this boot. The same id across a restart means that the page cache survived.
+// The kernel's id of this boot. The page cache does not outlive it, and may end earlier: see
+// mount_id.h.
 #pragma once
 
 #include <string>

@@ -1,5 +1,6 @@
 #include "common/data_directory.h"
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 #include <utility>
@@ -14,6 +15,7 @@ namespace {
 constexpr std::string_view kTitle = "cairn data directory";
 constexpr size_t kDiskUuidBytes = 16;
 constexpr size_t kMaxIdentityBytes = 4096;
+constexpr size_t kMaxDamageBytes = 255;
 
 using Fields = std::map<std::string, std::string, std::less<>>;
 
@@ -71,30 +73,101 @@ std::string FailureFile(const std::string& directory) {
   return directory + "/disk-failed";
 }
 
+Status ParseFaultRecords(const Fields& fields, const std::string& path, IdentityFile& file) {
+  file.mount_id = TextOf(fields, "mount");
+  file.damage = TextOf(fields, "damage").substr(0, kMaxDamageBytes);
+  for (const auto& [key, value] :
+       {std::pair("losses", &file.cache_losses), std::pair("stamp", &file.stamp.number),
+        std::pair("token", &file.stamp.token), std::pair("offer", &file.stamp.offer)}) {
+    if (!fields.contains(key)) continue;
+    ASSIGN_OR_RETURN(*value, NumberOf(fields, key, path));
+  }
+  return OkStatus();
+}
+
+std::string IdentityText(const IdentityFile& file) {
+  std::string text = fmt::format(
+      "{}\nformat {}\nrole {}\ncluster {}\nserver {}\ndisk {}\nincarnation {}\nboot {}\nclean {}\n",
+      kTitle, file.format, file.role, file.identity.cluster_id, file.identity.server,
+      file.disk_uuid, file.incarnation, file.boot_id, file.clean ? 1 : 0);
+  if (file.format >= kFaultRecordsClusterVersion) {
+    text += fmt::format("mount {}\nlosses {}\n", file.mount_id, file.cache_losses);
+    if (file.role == kChunkserverRole) {
+      text += fmt::format("stamp {}\ntoken {}\noffer {}\ndamage {}\n", file.stamp.number,
+                          file.stamp.token, file.stamp.offer, file.damage);
+    }
+  }
+  return WithChecksum(std::move(text));
+}
+
+// Returns false if the file has an offer already, or cannot store one.
+bool DrawOffer(IdentityFile& file) {
+  if (file.format < kFaultRecordsClusterVersion || file.role != kChunkserverRole) return false;
+  if (file.stamp.offer != 0) return false;
+  file.stamp.offer = RandomBits() | 1;
+  return true;
+}
+
 }  // namespace
 
 bool IsMarkedFailed(FileSystem& files, const std::string& directory) {
   return files.Exists(FailureFile(directory));
 }
 
+Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& directory) {
+  const std::string path = directory + "/identity";
+  ASSIGN_OR_RETURN(const std::string text, LoadFile(files, path));
+  ASSIGN_OR_RETURN(const Fields fields, ParseFields(text, path));
+  ASSIGN_OR_RETURN(const uint64_t version, NumberOf(fields, "format", path));
+  if (version < kFirstClusterVersion || version > kMaxClusterVersion) {
+    return Fail(ErrorCode::kUnimplemented,
+                "{} has format {}, this program knows formats {} to {}: install the release that "
+                "the rest of the cluster runs",
+                directory, version, kFirstClusterVersion, kMaxClusterVersion);
+  }
+  IdentityFile file;
+  ASSIGN_OR_RETURN(const uint64_t server, NumberOf(fields, "server", path));
+  ASSIGN_OR_RETURN(file.incarnation.value, NumberOf(fields, "incarnation", path));
+  ASSIGN_OR_RETURN(const uint64_t clean, NumberOf(fields, "clean", path));
+  std::string cluster = TextOf(fields, "cluster");
+  if (server > UINT32_MAX || cluster.empty() != (server == 0) ||
+      file.incarnation.value == UINT64_MAX) {
+    return Fail(ErrorCode::kCorruption, "{} names server {} of cluster '{}', start {}", path,
+                server, cluster, file.incarnation);
+  }
+  file.format = static_cast<uint32_t>(version);
+  file.role = TextOf(fields, "role");
+  file.identity = {std::move(cluster), ServerId(static_cast<uint32_t>(server))};
+  file.disk_uuid = TextOf(fields, "disk");
+  file.boot_id = TextOf(fields, "boot");
+  file.clean = clean != 0;
+  RETURN_IF_ERROR(ParseFaultRecords(fields, path, file));
+  return file;
+}
+
 DataDirectory::DataDirectory(FileSystem& files, std::string path, std::string_view role,
                              std::string boot_id)
     : files_(files), path_(std::move(path)), role_(role), boot_id_(std::move(boot_id)) {}
 
-Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileSystem& files,
-                                                           const std::string& path,
-                                                           std::string_view role,
-                                                           std::string boot_id) {
+Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(
+    FileSystem& files, const std::string& path, std::string_view role, std::string boot_id,
+    const std::function<std::string(const std::string& path)>& mount_id) {
   RETURN_IF_ERROR(files.MakeDirectory(path));
   std::unique_ptr<DataDirectory> directory(
       new DataDirectory(files, path, role, std::move(boot_id)));
   ASSIGN_OR_RETURN(directory->lock_, DirectoryLock::Acquire(path));
   RETURN_IF_ERROR(directory->CheckDisk());
-  RETURN_IF_ERROR(files.Exists(path + "/identity") ? directory->Load()
-                                                   : directory->StartNewDirectory());
-  directory->incarnation_.value += 1;
-  absl::MutexLock lock(&directory->mu_);
-  RETURN_IF_ERROR(directory->Save(false));
+  directory->mount_id_ = mount_id(path);
+  ASSIGN_OR_RETURN(IdentityFile file, files.Exists(path + "/identity")
+                                          ? directory->Load()
+                                          : directory->StartNewDirectory());
+  directory->disk_uuid_ = file.disk_uuid;
+  directory->inherited_offer_ = file.stamp.offer != 0;
+  file.incarnation.value += 1;
+  file.clean = false;
+  DrawOffer(file);
+  absl::MutexLock lock(&directory->change_mu_);
+  RETURN_IF_ERROR(directory->Save(std::move(file)));
   return directory;
 }
 
@@ -109,72 +182,69 @@ Status DataDirectory::CheckDisk() {
                        path_, cause);
 }
 
-Status DataDirectory::Load() {
-  const std::string file = path_ + "/identity";
-  ASSIGN_OR_RETURN(const std::string text, LoadFile(files_, file));
-  ASSIGN_OR_RETURN(const Fields fields, ParseFields(text, file));
-  ASSIGN_OR_RETURN(const uint64_t version, NumberOf(fields, "format", file));
-  if (version < kFirstClusterVersion || version > kMaxClusterVersion) {
-    return Status::Error(ErrorCode::kUnimplemented,
-                         "{} has format {}, this program knows formats {} to {}: install the "
-                         "release that the rest of the cluster runs",
-                         path_, version, kFirstClusterVersion, kMaxClusterVersion);
+Result<IdentityFile> DataDirectory::Load() {
+  ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files_, path_));
+  if (file.role != role_) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "{} is the directory of a {}, not of a {}: give each server its own", path_,
+                file.role, role_);
   }
-  if (const std::string role = TextOf(fields, "role"); role != role_) {
-    return Status::Error(ErrorCode::kInvalidArgument,
-                         "{} is the directory of a {}, not of a {}: give each server its own",
-                         path_, role, role_);
-  }
-  ASSIGN_OR_RETURN(const uint64_t server, NumberOf(fields, "server", file));
-  ASSIGN_OR_RETURN(incarnation_.value, NumberOf(fields, "incarnation", file));
-  ASSIGN_OR_RETURN(const uint64_t clean, NumberOf(fields, "clean", file));
-  std::string cluster = TextOf(fields, "cluster");
-  if (server > UINT32_MAX || cluster.empty() != (server == 0) ||
-      incarnation_.value == UINT64_MAX) {
-    return Status::Error(ErrorCode::kCorruption, "{} names server {} of cluster '{}', start {}",
-                         file, server, cluster, incarnation_);
-  }
-  absl::MutexLock lock(&mu_);
-  identity_ = {std::move(cluster), ServerId(static_cast<uint32_t>(server))};
-  format_ = static_cast<uint32_t>(version);
-  disk_uuid_ = TextOf(fields, "disk");
-  stores_boot_id_ = TextOf(fields, "boot");
-  clean_stop_ = clean != 0;
-  unclean_boot_ = !clean_stop_ && stores_boot_id_ != boot_id_;
+  // An older format does not name the mount, so the boot id alone decides.
+  const bool names_mount = file.format >= kFaultRecordsClusterVersion;
+  const bool remounted = names_mount && (mount_id_.empty() || file.mount_id != mount_id_);
+  const bool rebooted = file.boot_id != boot_id_;
+  clean_stop_ = file.clean;
+  unclean_boot_ = !clean_stop_ && (rebooted || remounted);
+  if (unclean_boot_ && !rebooted) ++file.cache_losses;
   // A clean stop left everything durable: what is lost from here on is lost in this boot.
-  if (clean_stop_) stores_boot_id_ = boot_id_;
-  return OkStatus();
+  if (clean_stop_) file.boot_id = boot_id_;
+  if (!unclean_boot_) file.mount_id = mount_id_;
+  return file;
 }
 
 // Rows or chunks without their identity would be taken for those of a new server.
-Status DataDirectory::StartNewDirectory() {
+Result<IdentityFile> DataDirectory::StartNewDirectory() {
   for (const char* name : {"state", "chunks", "index"}) {
     if (files_.Exists(path_ + "/" + name)) {
-      return Status::Error(ErrorCode::kInvalidArgument,
-                           "{} holds '{}' but no identity: it is not an empty directory. Choose "
-                           "another one, or empty it if its contents are no longer needed",
-                           path_, name);
+      return Fail(ErrorCode::kInvalidArgument,
+                  "{} holds '{}' but no identity: it is not an empty directory. Choose another "
+                  "one, or empty it if its contents are no longer needed",
+                  path_, name);
     }
   }
-  disk_uuid_ = RandomHex(kDiskUuidBytes);
+  IdentityFile file;
+  file.role = role_;
+  file.disk_uuid = RandomHex(kDiskUuidBytes);
+  file.boot_id = boot_id_;
+  file.mount_id = mount_id_;
+  return file;
+}
+
+IdentityFile DataDirectory::Current() const {
   absl::MutexLock lock(&mu_);
-  stores_boot_id_ = boot_id_;
+  return file_;
+}
+
+Status DataDirectory::Save(IdentityFile next) {
+  RETURN_IF_ERROR(ReplaceFile(files_, path_ + "/identity", IdentityText(next)));
+  absl::MutexLock lock(&mu_);
+  file_ = std::move(next);
   return OkStatus();
 }
 
-Status DataDirectory::Save(bool clean) {
-  return ReplaceFile(
-      files_, path_ + "/identity",
-      WithChecksum(fmt::format("{}\nformat {}\nrole {}\ncluster {}\nserver {}\ndisk {}\n"
-                               "incarnation {}\nboot {}\nclean {}\n",
-                               kTitle, format_, role_, identity_.cluster_id,
-                               identity_.server, disk_uuid_, incarnation_, stores_boot_id_,
-                               clean ? 1 : 0)));
+std::string DataDirectory::cache_id() const {
+  absl::MutexLock lock(&mu_);
+  return file_.cache_losses == 0 ? boot_id_ : fmt::format("{}/{}", boot_id_, file_.cache_losses);
+}
+
+Incarnation DataDirectory::incarnation() const {
+  absl::MutexLock lock(&mu_);
+  return file_.incarnation;
 }
 
 DataIdentity DataDirectory::identity() const {
   absl::MutexLock lock(&mu_);
-  return identity_;
+  return file_.identity;
 }
 
 Status DataDirectory::SetIdentity(const std::string& cluster_id, ServerId server) {
@@ -182,22 +252,21 @@ Status DataDirectory::SetIdentity(const std::string& cluster_id, ServerId server
     return Status::Error(ErrorCode::kInvalidArgument, "'{}' with server {} is not an identity",
                          cluster_id, server);
   }
-  absl::MutexLock lock(&mu_);
-  if (identity_.cluster_id == cluster_id && identity_.server == server) return OkStatus();
-  if (!identity_.cluster_id.empty()) {
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  if (file.identity.cluster_id == cluster_id && file.identity.server == server) return OkStatus();
+  if (!file.identity.cluster_id.empty()) {
     return Status::Error(ErrorCode::kWrongCluster,
                          "{} belongs to server {} of cluster {}, not to server {} of {}", path_,
-                         identity_.server, identity_.cluster_id, server, cluster_id);
+                         file.identity.server, file.identity.cluster_id, server, cluster_id);
   }
-  identity_ = {cluster_id, server};
-  Status saved = Save(false);
-  if (!saved.ok()) identity_ = {};
-  return saved;
+  file.identity = {cluster_id, server};
+  return Save(std::move(file));
 }
 
 uint32_t DataDirectory::format() const {
   absl::MutexLock lock(&mu_);
-  return format_;
+  return file_.format;
 }
 
 Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
@@ -206,30 +275,32 @@ Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
                          "this program supports cluster version {}, not {}: upgrade it",
                          kMaxClusterVersion, cluster_version);
   }
-  absl::MutexLock lock(&mu_);
-  if (cluster_version <= format_) return OkStatus();
-  const uint32_t before = std::exchange(format_, cluster_version);
-  Status saved = Save(false);
-  if (!saved.ok()) format_ = before;
-  return saved;
+  // Every heartbeat comes here, and must not wait for the flush of another change.
+  if (cluster_version <= format()) return OkStatus();
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  file.format = std::max(file.format, cluster_version);
+  return Save(std::move(file));
 }
 
 Status DataDirectory::ChangeCluster(const std::string& cluster_id) {
   if (!FitsIdentityFile(cluster_id)) {
     return Status::Error(ErrorCode::kInvalidArgument, "'{}' is not a cluster id", cluster_id);
   }
-  absl::MutexLock lock(&mu_);
-  std::string before = std::exchange(identity_.cluster_id, cluster_id);
-  Status saved = Save(false);
-  if (!saved.ok()) identity_.cluster_id = std::move(before);
-  return saved;
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  file.identity.cluster_id = cluster_id;
+  file.stamp = {};
+  return Save(std::move(file));
 }
 
 Status DataDirectory::MarkRecovered() {
-  absl::MutexLock lock(&mu_);
-  if (stores_boot_id_ == boot_id_) return OkStatus();
-  stores_boot_id_ = boot_id_;
-  return Save(false);
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  if (file.boot_id == boot_id_ && file.mount_id == mount_id_) return OkStatus();
+  file.boot_id = boot_id_;
+  file.mount_id = mount_id_;
+  return Save(std::move(file));
 }
 
 Status DataDirectory::MarkDiskFailed(const Status& cause) {
@@ -237,9 +308,58 @@ Status DataDirectory::MarkDiskFailed(const Status& cause) {
 }
 
 Status DataDirectory::MarkCleanStop() {
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  file.boot_id = boot_id_;
+  file.clean = true;
+  return Save(std::move(file));
+}
+
+DiskStamp DataDirectory::stamp() const {
   absl::MutexLock lock(&mu_);
-  stores_boot_id_ = boot_id_;
-  return Save(true);
+  return file_.stamp;
+}
+
+Status DataDirectory::OfferStamp() {
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  return DrawOffer(file) ? Save(std::move(file)) : OkStatus();
+}
+
+Status DataDirectory::ConfirmStamp(uint64_t number, uint64_t token, bool forget_damage) {
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  if (token == 0 || token != file.stamp.offer) return OkStatus();
+  file.stamp = {number, token, 0};
+  if (forget_damage) file.damage.clear();
+  return Save(std::move(file));
+}
+
+Status DataDirectory::RaiseIncarnation(Incarnation at_least) {
+  if (at_least.value == UINT64_MAX) {
+    return Status::Error(ErrorCode::kInvalidArgument, "{} is not an incarnation", at_least);
+  }
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  if (at_least <= file.incarnation) return OkStatus();
+  file.incarnation = at_least;
+  return Save(std::move(file));
+}
+
+Status DataDirectory::MarkDamaged(const Status& cause) {
+  absl::MutexLock lock(&change_mu_);
+  IdentityFile file = Current();
+  // The cause is one line of the file, and travels in a message that must be valid UTF-8.
+  file.damage = cause.message().empty() ? cause.ToString() : cause.message();
+  file.damage.resize(std::min(file.damage.size(), kMaxDamageBytes));
+  std::ranges::replace_if(file.damage, [](char c) { return c < ' ' || c > '~'; }, '?');
+  ++file.cache_losses;  // A cluster that cannot record damage yet does not prefer this disk.
+  return Save(std::move(file));
+}
+
+std::string DataDirectory::damage() const {
+  absl::MutexLock lock(&mu_);
+  return file_.damage;
 }
 
 }  // namespace cairn

@@ -173,6 +173,94 @@ TEST(RuleM2, WhatIsWrittenAfterACleanStopBelongsToTheNewBoot) {
   EXPECT_TRUE(open("boot-a")->unclean_boot());
 }
 
+// A directory of format 3, last left by kill -9 in boot "boot" and mount "first".
+class DataDirectoryOfFormat3 : public DataDirectoryTest {
+ protected:
+  DataDirectoryOfFormat3() { EXPECT_THAT(Start()->RaiseFormat(3), IsOk()); }
+  std::unique_ptr<DataDirectory> Start(const std::string& mount = "first") {
+    return *DataDirectory::Open(PosixFiles(), path_, kChunkserverRole, "boot",
+                                [&](const std::string&) { return mount; });
+  }
+};
+using RuleC2DataDirectory = DataDirectoryOfFormat3;
+
+TEST_F(RuleC2DataDirectory, AKillInTheSameMountLosesNothing) {
+  const auto directory = Start();
+  EXPECT_FALSE(directory->unclean_boot());
+  EXPECT_EQ(directory->cache_id(), "boot");
+}
+
+TEST_F(RuleC2DataDirectory, AnUncleanStopAndANewMountCountAsALossOfPower) {
+  EXPECT_TRUE(Start("second")->unclean_boot());
+  auto directory = Start("second");  // It was killed before the repair was done.
+  EXPECT_TRUE(directory->unclean_boot());
+  const std::string cache = directory->cache_id();
+  EXPECT_NE(cache, "boot");
+  EXPECT_EQ(directory->boot_id(), "boot");
+  ASSERT_THAT(directory->MarkRecovered(), IsOk());
+  directory.reset();
+  EXPECT_FALSE(Start("second")->unclean_boot());
+  EXPECT_EQ(Start("second")->cache_id(), cache);
+  EXPECT_NE(Start("third")->cache_id(), cache);
+}
+
+TEST_F(RuleC2DataDirectory, ACleanStopForgivesANewMount) {
+  ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
+  EXPECT_EQ(Start("second")->cache_id(), "boot");
+  EXPECT_FALSE(Start("second")->unclean_boot());
+}
+
+TEST_F(RuleC2DataDirectory, WithoutProofOfTheMountOnlyACleanStopLosesNothing) {
+  ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
+  EXPECT_EQ(Start("")->cache_id(), "boot");
+  EXPECT_TRUE(Start("")->unclean_boot());
+  EXPECT_NE(Start("")->cache_id(), "boot");
+}
+
+TEST_F(DataDirectoryOfFormat3, AnOfferStaysUntilItIsConfirmed) {
+  EXPECT_FALSE(Start()->inherited_offer());
+  auto directory = Start();
+  EXPECT_TRUE(directory->inherited_offer());
+  const uint64_t offer = directory->stamp().offer;
+  ASSERT_THAT(directory->ConfirmStamp(5, offer + 1, false), IsOk());
+  EXPECT_EQ(directory->stamp().token, 0u);
+  ASSERT_THAT(directory->ConfirmStamp(5, offer, false), IsOk());
+  directory.reset();
+  const DiskStamp stamp = Start()->stamp();
+  EXPECT_EQ(stamp.number, 5u);
+  EXPECT_EQ(stamp.token, offer);
+  EXPECT_NE(stamp.offer, offer);
+}
+
+TEST_F(DataDirectoryOfFormat3, DamageIsRememberedUntilTheClusterHasRecordedIt) {
+  ASSERT_THAT(Start()->MarkDamaged(Status(ErrorCode::kCorruption, "bad\nlog \xff")), IsOk());
+  ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
+  auto directory = Start();
+  EXPECT_EQ(directory->damage(), "bad?log ?");
+  ASSERT_THAT(directory->ConfirmStamp(1, directory->stamp().offer, true), IsOk());
+  directory.reset();
+  EXPECT_EQ(Start()->damage(), "");
+}
+
+TEST_F(DataDirectoryOfFormat3, ARestoredClusterBeginsWithoutAStamp) {
+  const auto directory = Start();
+  ASSERT_THAT(directory->SetIdentity("c1", ServerId(1)), IsOk());
+  ASSERT_THAT(directory->ConfirmStamp(9, directory->stamp().offer, false), IsOk());
+  ASSERT_THAT(directory->ChangeCluster("c2"), IsOk());
+  EXPECT_EQ(directory->stamp().number, 0u);
+}
+
+TEST_F(DataDirectoryTest, BelowFormat3NothingNewIsStored) {
+  const auto directory = Open();
+  ASSERT_THAT((*directory)->RaiseFormat(2), IsOk());
+  const std::string before = Identity();
+  ASSERT_THAT((*directory)->OfferStamp(), IsOk());
+  ASSERT_THAT((*directory)->MarkDamaged(Status(ErrorCode::kCorruption, "bad log")), IsOk());
+  EXPECT_EQ(Identity(), before);
+  EXPECT_THAT(before, HasSubstr("boot boot-a\nclean 0\ncrc32c "));
+  EXPECT_NE((*directory)->cache_id(), "boot-a");
+}
+
 TEST_F(DataDirectoryTest, NonsenseIsNoIdentity) {
   const auto directory = Open();
   EXPECT_THAT((*directory)->SetIdentity("", ServerId(1)), StatusIs(ErrorCode::kInvalidArgument));

@@ -84,11 +84,13 @@ std::string Facts(const std::string& founders) {
 }
 
 // As docs/formats/data_directory.md has it.
-std::string Identity(const std::string& cluster, int server) {
+std::string Identity(const std::string& cluster, int server, int format = 1) {
   return fmt::format(
-      "cairn data directory\nformat 1\nrole chunkserver\ncluster {}\nserver {}\n"
-      "disk 0f3a5b7c9d1e2f40718293a4b5c6d7e8\nincarnation 2\nboot boot\nclean 0\ncrc32c 00000000\n",
-      cluster, server);
+      "cairn data directory\nformat {}\nrole chunkserver\ncluster {}\nserver {}\n"
+      "disk 0f3a5b7c9d1e2f40718293a4b5c6d7e8\nincarnation 2\nboot boot\nclean 0\n"
+      "{}crc32c 00000000\n",
+      format, cluster, server,
+      format < 3 ? "" : "mount ext4-7\nlosses 1\nstamp 4\ntoken 77\noffer 79\ndamage bad log\n");
 }
 
 std::vector<std::string> ChunkRows() {
@@ -116,7 +118,7 @@ Seeds DiskSeeds() {
           {"log_facts", {Facts(""), Facts(Encode(kThree))}},
           {"snapshot", {"\xff" + Snapshot(), "\x01" + Snapshot()}},
           {"chunk_rows", ChunkRows()},
-          {"identity", {Identity("", 0), Identity("5d1f0c", 2)}}};
+          {"identity", {Identity("", 0), Identity("5d1f0c", 2), Identity("5d1f0c", 2, 3)}}};
 }
 
 }  // namespace cairn
