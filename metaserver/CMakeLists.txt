@@ -5,6 +5,7 @@ cairn_library(cairn_metadata
           operations/lock_queue.cc operations/locked_file.cc operations/close_session.cc
           replicated_state.cc operations/create_groups.cc operations/found_cluster.cc operations/group_checks.cc
           operations/join_server.cc operations/name_metaserver.cc operations/note_repair.cc operations/open_session.cc
+          operations/note_fault.cc
           operations/remove_server.cc operations/replies.cc operations/reserve_inodes.cc
           operations/rotate_token_key.cc operations/set_layout.cc operations/set_pool.cc operations/set_server.cc
           operations/set_settings.cc operations/start_scrub.cc operations/update_groups.cc placement/group_row.cc
@@ -39,6 +40,8 @@ cairn_library(cairn_metacluster
           cluster/metaserver_versions.cc service/export_admin.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
+          cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
+          cluster/stamp_check.cc
   DEPS cairn_metadata absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup

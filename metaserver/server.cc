@@ -93,6 +93,7 @@ class RunningMetaserver final : public Metaserver {
   void MakeMonitoring(const MetaserverConfig& config);
   std::string HttpListen() const;
   void Observe();
+  void GuardMetadata();
   Status Listen(const MetaserverConfig& config);
   Status StopServing();
   v1::Hello MakeHello() const;
@@ -165,7 +166,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   RETURN_IF_ERROR(OpenState(config));
   MakeServices();
   MakeMonitoring(config);
-  gate_ = MakeServiceGate(services_, *state_, leases_.get());
+  gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
   metered_ = MakeMeteredDispatcher(gate_, *call_metrics_, nullptr);
   RETURN_IF_ERROR(Listen(config));
   {
@@ -178,6 +179,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   checks_->Start();
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
+    GuardMetadata();
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
     dashboard_->Tick();
   });
@@ -354,12 +356,22 @@ void RunningMetaserver::Observe() {
       [this](bool shown) { shown ? admission_->EndChange() : admission_->BeginChange(); });
   // What an earlier term's leader knew of sessions and chunkservers is old (rule M8).
   state_->OnLeadership([this](Term term) {
-    if (term != Term()) registry_->Restart();
+    if (term != Term()) {
+      registry_->Restart();
+      membership_->BeginTerm();
+    }
     metadata_->OnLeadership(term);
     monitor_->NoteLeadership();
     ticker_->NoteChange();
     reaper_->NoteChange();
   });
+}
+
+// A follower's wait for the disks runs out while another leads, so a new leader need not wait.
+void RunningMetaserver::GuardMetadata() {
+  MetadataGuard& guard = membership_->metadata_guard();
+  if (node_->Describe().core.leader != ServerId()) guard.NoteLeader();
+  (void)guard.Tick().ok();  // The next tick tries again.
 }
 
 Status RunningMetaserver::Listen(const MetaserverConfig& config) {

@@ -21,6 +21,9 @@ Status SnapshotSource::Begin() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return RestoreNotConfirmed();
   if (map->cluster_id.empty()) return Status(ErrorCode::kNotFound, "there is no cluster to save");
+  // The disks may have been written in any epoch of outdated rows. Without epochs in the snapshot,
+  // a restore takes no chunk for unchanged.
+  if (!map->newer_disk.empty()) return OkStatus();
   std::vector<v1::Command> commands(1);
   for (const auto& [id, group] : map->groups) {
     epochs_[id] = group.epoch() + 1;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/fault_health.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -169,6 +170,13 @@ int64_t SecondsOf(Duration silence) {
   return std::chrono::duration_cast<std::chrono::seconds>(silence).count();
 }
 
+// Empty unless the disk's chunkserver has said why it is away.
+std::string FailureOf(const ServersHealth& servers, ServerId disk) {
+  const std::optional<Refusal> refusal = HealthOf(servers, disk).refusal;
+  if (!refusal || refusal->kind != Refusal::Kind::kFailed) return "";
+  return fmt::format("; disk {} cannot be opened: {}", disk, refusal->cause);
+}
+
 // A process is told as one when nothing of it is left; else the disks of it that are away are.
 void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
                   const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
@@ -185,15 +193,16 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
       items.push_back(MakeItem(
           "CHUNKSERVER_DOWN", "warning", fmt::format("chunkserver {}", chunkserver),
-          fmt::format("on {}: {}silent for {} s", map.servers.at(gone.front()).host(), with,
-                      SecondsOf(silence))));
+          fmt::format("on {}: {}silent for {} s{}", map.servers.at(gone.front()).host(), with,
+                      SecondsOf(silence), FailureOf(servers, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
       items.push_back(MakeItem(
           "DISK_DOWN", "warning", disks.NameOf(disk),
-          fmt::format("on {}: silent for {} s, while others of its process are there",
-                      map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence))));
+          fmt::format("on {}: silent for {} s, while others of its process are there{}",
+                      map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
+                      FailureOf(servers, disk))));
     }
   }
 }
@@ -213,7 +222,8 @@ void DiagnoseDisk(const std::string& name, const ServerCounters& counters,
 ServersHealth LookAtServers(const MapSnapshot& map, const ServerRegistry& registry) {
   ServersHealth servers;
   for (const auto& [id, record] : map.servers) {
-    ServerHealth health{registry.View(record), registry.Silence(id), registry.Counters(id)};
+    ServerHealth health{registry.View(record), registry.Silence(id), registry.Counters(id),
+                        registry.RefusalOf(id)};
     // After a start the monitor is patient (rule M8); who looks wants to know who is there.
     if (health.silence > timing::kMemberRemoved) health.view.presence = Presence::kGone;
     servers.emplace(id, std::move(health));
@@ -234,10 +244,15 @@ GroupCondition ConditionOf(const v1::PlacementGroup& group, uint32_t wanted,
 
 std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const ServersHealth& servers,
                                             const ClusterShape& shape) {
+  // What outdated rows say of disks and groups would only mislead.
+  if (std::optional<v1::HealthItem> outdated = DiagnoseOutdatedMetadata(map, servers)) {
+    return {*std::move(outdated)};
+  }
   std::vector<v1::HealthItem> items;
   const ChunkserverDisks disks(map);
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
   DiagnoseDamage(servers, disks, items);
+  DiagnoseDiskFaults(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);
   DiagnoseAway(map, servers, disks, items);
   for (const auto& [server, record] : map.servers) {

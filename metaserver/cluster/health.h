@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
@@ -18,6 +19,7 @@ struct ServerHealth {
   ServerView view;
   Duration silence{0};
   ServerCounters counters;
+  std::optional<Refusal> refusal{};
 };
 using ServersHealth = std::map<ServerId, ServerHealth>;
 

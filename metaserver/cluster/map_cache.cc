@@ -22,6 +22,7 @@ Result<std::shared_ptr<const MapSnapshot>> LoadMap(const ReadView& view) {
     map->next_server = state->next_server();
     map->restoring = state->has_restore();
     map->restore = state->restore();
+    map->newer_disk = state->newer_disk();
     map->cluster_id = state->cluster_id();
     map->version = state->map_version();
     map->cluster_version = ClusterVersionFrom(state->cluster_version());

@@ -23,11 +23,12 @@ struct MapSnapshot {
   uint64_t version = 0;
   std::map<PoolId, v1::Pool> pools;
   std::map<PgId, v1::PlacementGroup> groups;
-  std::map<ServerId, v1::ServerRecord> servers;
+  std::map<ServerId, v1::ServerRecord> servers;  // Their stamps may have been replaced since.
   uint32_t next_server = 0;
   // While a restore is not confirmed, `groups` says nothing about what the disks hold.
   bool restoring = false;
   v1::RestoreState restore;
+  std::string newer_disk;  // names a disk that shows this metadata to be outdated
   v1::Settings settings;
   uint32_t cluster_version = kFirstClusterVersion;
 

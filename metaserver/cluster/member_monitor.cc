@@ -9,6 +9,7 @@
 
 #include "common/logging.h"
 #include "metaserver/cluster/cluster_shape.h"
+#include "metaserver/cluster/damaged_disks.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_members.h"
@@ -74,7 +75,7 @@ MemberMonitor::Signature MemberMonitor::Look(const MapSnapshot& map,
   seen.first = map.version;
   for (const auto& [id, record] : map.servers) {
     const ServerView view = registry_.View(record);
-    seen.second.emplace_back(id, view.incarnation, view.presence);
+    seen.second.emplace_back(id, view.incarnation, view.presence, view.stays_away);
     views.emplace(id, view);
   }
   return seen;
@@ -86,7 +87,7 @@ Status MemberMonitor::Tick() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   std::map<ServerId, ServerView> views;
   registry_.NoteLook(IsIdle() ? kIdleLookEvery - kLookEvery : Duration::zero());
-  if (map->restoring) return OkStatus();
+  if (map->restoring || !map->newer_disk.empty()) return OkStatus();
   Signature seen = Look(*map, views);
   const bool awaits_server = std::ranges::any_of(views, [](const auto& entry) {
     return entry.second.presence == ServerView::Presence::kQuiet;
@@ -95,6 +96,7 @@ Status MemberMonitor::Tick() {
   if (seen != settled_) {
     ASSIGN_OR_RETURN(const bool moved, TickMembers(term, *map, views));
     if (moved) return OkStatus();
+    RETURN_IF_ERROR(ProposeNotes(term, PlanDamageEnds(*map)));
     settled_ = std::move(seen);
   }
   ReleaseGone(views);
@@ -115,10 +117,19 @@ Result<bool> MemberMonitor::TickMembers(Term term, const MapSnapshot& map,
   }
   if (updates.empty()) return false;
   if (CondemnRemoved(map, views, updates)) {
+    RETURN_IF_ERROR(ProposeNotes(term, PlanDamagedSources(updates, view_of)));
     RETURN_IF_ERROR(ProposeUpdates(term, std::move(updates)));
   }
   Wake();  // look again
   return true;
+}
+
+Status MemberMonitor::ProposeNotes(Term term, std::vector<v1::Command> notes) {
+  for (v1::Command& note : notes) {
+    note.set_only_in_term(term.value);
+    RETURN_IF_ERROR(StatusOfOutcome(state_.ProposeAndWait(std::move(note))));
+  }
+  return OkStatus();
 }
 
 // Less often than at members: what it decides takes seconds at least.

@@ -40,13 +40,14 @@ class MemberMonitor {
 
  private:
   // What a plan of members depends on.
-  using Seen = std::tuple<ServerId, Incarnation, ServerView::Presence>;
+  using Seen = std::tuple<ServerId, Incarnation, ServerView::Presence, bool>;
   using Signature = std::pair<uint64_t, std::vector<Seen>>;
   Signature Look(const MapSnapshot& map, std::map<ServerId, ServerView>& views) const;
   // Makes sure that who is removed as gone gets no lease meanwhile. False: somebody was heard.
   bool CondemnRemoved(const MapSnapshot& map, const std::map<ServerId, ServerView>& views,
                       const std::vector<v1::PlacementGroup>& updates);
   Status ProposeUpdates(Term term, std::vector<v1::PlacementGroup> updates);
+  Status ProposeNotes(Term term, std::vector<v1::Command> notes);
   // True: groups were moved on.
   Result<bool> TickMembers(Term term, const MapSnapshot& map,
                            const std::map<ServerId, ServerView>& views);

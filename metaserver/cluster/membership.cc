@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "common/printable.h"
 #include "metaserver/cluster/join_check.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/outcome.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr size_t kMaxIdBytes = 64;
 constexpr size_t kMaxUnixPathBytes = 107;
 constexpr size_t kMaxReasonBytes = 200;
+constexpr size_t kMaxFailureBytes = 1000;
 
 Status CheckEndpoint(const v1::Endpoint& endpoint) {
   const bool reachable =
@@ -55,6 +57,10 @@ const v1::ServerRecord* FindDisk(const MapSnapshot& map, const std::string& disk
   return nullptr;
 }
 
+ServerId IdOfRow(const v1::ServerRecord* record) {
+  return ServerId(record == nullptr ? 0 : record->id());
+}
+
 bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record) {
   const ServerId chunkserver(request.chunkserver() != 0 ? request.chunkserver() : record.id());
   return chunkserver == ChunkserverOf(record) && request.incarnation() == record.incarnation() &&
@@ -63,7 +69,8 @@ bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record)
          request.frames().SerializeAsString() == record.frames().SerializeAsString();
 }
 
-v1::Command MakeJoinCommand(const v1::JoinRequest& request, bool restoring) {
+v1::Command MakeJoinCommand(const v1::JoinRequest& request, const JoinPermit& permit,
+                            bool restoring) {
   v1::Command command;
   v1::JoinServerCommand& join = *command.mutable_join_server();
   join.set_disk_uuid(request.disk_uuid());
@@ -73,6 +80,9 @@ v1::Command MakeJoinCommand(const v1::JoinRequest& request, bool restoring) {
   join.set_incarnation(request.incarnation());
   join.set_rack(request.rack());
   join.set_chunkserver(request.chunkserver());
+  join.set_stamp_token(permit.stamp_token);
+  join.set_replaced_token(permit.replaced_token);
+  join.set_damage(permit.damage);
   if (restoring) join.set_restored_id(request.server());
   return command;
 }
@@ -99,59 +109,90 @@ Membership::Membership(ReplicatedState& state, MapCache& maps, ServerRegistry& r
       clock_(clock),
       wake_monitor_(std::move(wake_monitor)),
       reach_(std::move(reach)),
-      admission_(admission) {}
+      admission_(admission),
+      metadata_guard_(state, maps, clock),
+      disk_guard_(state, registry, metadata_guard_) {}
+
+void Membership::BeginTerm() {
+  metadata_guard_.BeginTerm();
+  disk_guard_.BeginTerm();
+}
 
 // The row the disk has already; nullptr for a new disk.
-Result<const v1::ServerRecord*> Membership::CheckJoin(const v1::JoinRequest& request,
-                                                      const MapSnapshot& map) const {
+Result<const v1::ServerRecord*> Membership::IdentifyDisk(const v1::JoinRequest& request,
+                                                         const MapSnapshot& map) {
   RETURN_IF_ERROR(CheckJoinShape(request));
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), map));
   const v1::ServerRecord* record = FindDisk(map, request.disk_uuid());
+  RETURN_IF_ERROR(disk_guard_.CheckIsNoStranger(request, IdOfRow(record), map));
   RETURN_IF_ERROR(CheckDiskBelongs(request, record, map));
-  if (record == nullptr) return record;
-  const bool started_elsewhere =
-      request.incarnation() == record->incarnation() && request.boot_id() != record->boot_id();
-  if (request.incarnation() < record->incarnation() || started_elsewhere) {
-    return Fail(ErrorCode::kStaleRequest,
-                "disk {} has been started again since, on {}; if the directory was copied, for "
-                "example with a cloned machine, empty the copy to join it as a new server",
-                record->id(), record->host());
-  }
-  RETURN_IF_ERROR(
-      registry_.CheckWelcome(ServerId(record->id()), Incarnation(request.incarnation())));
   return record;
+}
+
+Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerId known,
+                                         const MapSnapshot& map) {
+  ASSIGN_OR_RETURN(JoinPermit permit, disk_guard_.CheckJoin(request, known, map));
+  if (permit.required_incarnation != 0) return permit;
+  RETURN_IF_ERROR(registry_.CheckWelcome(known, Incarnation(request.incarnation())));
+  return permit;
+}
+
+void Membership::NoteFailedDisk(const v1::JoinRequest& request, ServerId known) {
+  if (known == ServerId()) return;
+  registry_.NoteRefusal(known, {Refusal::Kind::kFailed, request.host(),
+                                Printable(request.failure(), kMaxFailureBytes)});
+  wake_monitor_();
 }
 
 void Membership::Join(const v1::JoinRequest& request,
                       std::function<void(Result<v1::JoinResponse>)> done) {
   const auto map = maps_.Get();
   if (!map.has_value()) return done(Fail(map.error()));
-  const Result<const v1::ServerRecord*> record = CheckJoin(request, **map);
+  const Result<const v1::ServerRecord*> record = IdentifyDisk(request, **map);
   if (!record.has_value()) return done(Fail(record.error()));
-  if (*record != nullptr && SaysTheSame(request, **record)) {
-    return done(FinishJoin(ServerId((*record)->id())));
+  const ServerId known = IdOfRow(*record);
+  if (!request.failure().empty()) {
+    NoteFailedDisk(request, known);
+    return done(v1::JoinResponse());
   }
-  state_.Propose(MakeJoinCommand(request, (*map)->restoring),
-                 [this, done = std::move(done)](Result<v1::Outcome> outcome) {
+  const Result<JoinPermit> permit = CheckJoin(request, known, **map);
+  if (!permit.has_value()) return done(Fail(permit.error()));
+  if (permit->required_incarnation != 0) {
+    v1::JoinResponse response;
+    response.set_required_incarnation(permit->required_incarnation);
+    return done(response);
+  }
+  const bool renewal = request.renewal();
+  const bool damaged = !permit->damage.empty();
+  if (*record != nullptr && SaysTheSame(request, **record) && permit->stamp_token == 0 &&
+      !damaged) {
+    return done(FinishJoin(known, renewal, false));
+  }
+  state_.Propose(MakeJoinCommand(request, *permit, (*map)->restoring),
+                 [this, renewal, damaged, done = std::move(done)](Result<v1::Outcome> outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
-                   maps_.Invalidate();
-                   done(FinishJoin(ServerId(outcome->server())));
+                   if (!renewal) maps_.Invalidate();
+                   done(FinishJoin(ServerId(outcome->server()), renewal, damaged));
                  });
 }
 
-Result<v1::JoinResponse> Membership::FinishJoin(ServerId server) {
+Result<v1::JoinResponse> Membership::FinishJoin(ServerId server, bool renewal,
+                                                bool damage_recorded) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const v1::ServerRecord* record = map->FindServer(server);
   if (record == nullptr) return Fail(ErrorCode::kInternal, "server {} has no row", server);
+  v1::JoinResponse response;
+  ASSIGN_OR_RETURN(*response.mutable_stamp(), disk_guard_.FinishJoin(server));
+  response.set_damage_recorded(damage_recorded);
+  response.set_cluster_id(map->cluster_id);
+  response.set_server(server.value);
+  response.set_provisional(map->restoring);
+  if (renewal) return response;
   registry_.NoteJoin(*record);
   LOG_INFO("chunkserver joined server={} chunkserver={} host={} incarnation={}", server,
            ChunkserverOf(*record), record->host(), record->incarnation());
   wake_monitor_();
-  v1::JoinResponse response;
-  response.set_cluster_id(map->cluster_id);
-  response.set_server(server.value);
-  response.set_provisional(map->restoring);
   return response;
 }
 
@@ -163,12 +204,14 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
     return Fail(ErrorCode::kNotFound, "server {} has not joined", request.server());
   }
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), *map));
+  ASSIGN_OR_RETURN(const bool renew_stamp, disk_guard_.CheckHeartbeat(request, *map));
   RETURN_IF_ERROR(registry_.NoteHeartbeat(request, *record));
   // Read after it counts as heard: the lease must come with every removal that went before.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, maps_.Get());
   v1::HeartbeatResponse response;
   *response.mutable_changes() = now->ChangesSince(request.map_version());
   response.set_cluster_version(now->cluster_version);
+  response.set_renew_stamp(renew_stamp);
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());

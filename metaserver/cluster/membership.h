@@ -10,8 +10,10 @@
 #include "cairn/v1/cluster.pb.h"
 #include "common/clock.h"
 #include "common/status.h"
+#include "metaserver/cluster/disk_guard.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/member_reports.h"
+#include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/admission.h"
@@ -29,9 +31,13 @@ class Membership {
   Membership(ReplicatedState& state, MapCache& maps, ServerRegistry& registry, const Clock& clock,
              std::function<void()> wake_monitor, Reach reach, AdmissionCache& admission);
 
+  // This metaserver is about to lead.
+  void BeginTerm();
+  MetadataGuard& metadata_guard() { return metadata_guard_; }
+
   // Commits who the server is. kWrongCluster: it belongs to another cluster, or carries an id this
   // one never gave its disk; kStaleRequest: the disk has been started again since; kUnavailable: it
-  // is shunned.
+  // is shunned; kWouldBlock: its stamp holds it back.
   void Join(const v1::JoinRequest& request, std::function<void(Result<v1::JoinResponse>)> done);
 
   // An answer is a lease (rule C1) and carries what changed in the map, and whom to shut out (L1).
@@ -51,9 +57,12 @@ class Membership {
                     std::function<void(Result<v1::MemberSyncedResponse>)> done);
 
  private:
-  Result<const v1::ServerRecord*> CheckJoin(const v1::JoinRequest& request,
-                                            const MapSnapshot& map) const;
-  Result<v1::JoinResponse> FinishJoin(ServerId server);
+  Result<const v1::ServerRecord*> IdentifyDisk(const v1::JoinRequest& request,
+                                               const MapSnapshot& map);
+  Result<JoinPermit> CheckJoin(const v1::JoinRequest& request, ServerId known,
+                               const MapSnapshot& map);
+  void NoteFailedDisk(const v1::JoinRequest& request, ServerId known);
+  Result<v1::JoinResponse> FinishJoin(ServerId server, bool renewal, bool damage_recorded);
   Status JudgeReport(const v1::ReportMemberRequest& request, const v1::PlacementGroup& group,
                      const MapSnapshot& map);
   void HearAccused(ServerId reporter, const v1::ServerRecord& accused);
@@ -67,6 +76,8 @@ class Membership {
   const std::function<void()> wake_monitor_;
   const Reach reach_;
   AdmissionCache& admission_;
+  MetadataGuard metadata_guard_;
+  DiskGuard disk_guard_;
   absl::Mutex mu_;
   MemberReports reports_ ABSL_GUARDED_BY(mu_);
 };

@@ -1,6 +1,7 @@
 #include "metaserver/cluster/server_registry.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/clock_skew.h"
 #include "common/cluster_version.h"
@@ -10,6 +11,8 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxDamagedListed = 1000;
+constexpr Duration kRefusalSettles = std::chrono::seconds(1);
+constexpr Duration kRefusalEnds = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -65,6 +68,7 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
     entry.counters.copies.clear();
     entry.counters.scrub.Clear();
     entry.counters.max_cluster_version = 0;
+    entry.refusal.reset();
   }
   entry.incarnation = incarnation;
   if (entry.shunned) return;
@@ -172,6 +176,32 @@ void ServerRegistry::ReleaseShunned(ServerId server) {
   if (!entry.being_removed) entry.shunned = false;
 }
 
+void ServerRegistry::NoteRefusal(ServerId server, Refusal refusal) {
+  absl::MutexLock lock(&mu_);
+  Entry& entry = entries_[server];
+  const BootTime now = clock_.Now();
+  const bool goes_on = entry.refusal.has_value() && entry.refusal->kind == refusal.kind &&
+                       now - entry.last_refused <= kRefusalEnds;
+  if (!goes_on) entry.first_refused = now;
+  entry.last_refused = now;
+  entry.refusal = std::move(refusal);
+}
+
+const Refusal* ServerRegistry::CurrentRefusal(const Entry* entry) const {
+  if (entry == nullptr || !entry->refusal.has_value()) return nullptr;
+  const bool counts = entry->refusal->kind == Refusal::Kind::kFailed
+                          ? !entry->heard.has_value() || *entry->heard <= entry->last_refused
+                          : entry->last_refused - entry->first_refused >= kRefusalSettles &&
+                                clock_.Now() - entry->last_refused <= kRefusalEnds;
+  return counts ? &*entry->refusal : nullptr;
+}
+
+std::optional<Refusal> ServerRegistry::RefusalOf(ServerId server) const {
+  absl::ReaderMutexLock lock(&mu_);
+  const Refusal* refusal = CurrentRefusal(Find(server));
+  return refusal == nullptr ? std::nullopt : std::optional(*refusal);
+}
+
 Duration ServerRegistry::SilenceOf(const Entry* entry) const {
   const bool heard = entry != nullptr && entry->heard.has_value();
   const BootTime since = heard ? std::max(*entry->heard, patient_since_) : patient_since_;
@@ -195,6 +225,10 @@ ServerView ServerRegistry::ViewLocked(const v1::ServerRecord& record) const {
   const Duration watched = clock_.Now() - patient_since_;
   const bool patient = watched <= timing::kChunkLease + timing::kMemberRemoved;
   ServerView view{Presence::kQuiet, Incarnation(record.incarnation()), record.boot_id()};
+  view.damaged_in = Incarnation(record.damage().incarnation());
+  const Refusal* refusal = CurrentRefusal(entry);
+  view.stays_away = refusal != nullptr && (refusal->kind == Refusal::Kind::kFailed ||
+                                           refusal->kind == Refusal::Kind::kOlderCopy);
   if (entry != nullptr && entry->heard && clock_.Now() - *entry->heard <= kAliveWithin) {
     view.presence = Presence::kAlive;
   } else if (!patient && silence > timing::kMemberRemoved) {

@@ -41,6 +41,19 @@ struct ServerCounters {
   v1::ActivityReport activity{};
 };
 
+// Why a directory that bears the id of a disk is not in service.
+struct Refusal {
+  enum class Kind {
+    kFailed,     // it cannot be opened
+    kOlderCopy,  // it has an older stamp than the disk's row, and lies at the disk's address
+    kClone,      // the same, at another address or while the disk itself is heard
+    kNewer,      // it has a newer stamp than the row
+  };
+  Kind kind = Kind::kFailed;
+  std::string where;  // its host and port
+  std::string cause;  // of a failure
+};
+
 // Thread-safe.
 class ServerRegistry {
  public:
@@ -80,6 +93,11 @@ class ServerRegistry {
   void SkipGrace(ServerId server);
   bool SkipsGrace(ServerId server) const;
 
+  // A failure counts until the disk is heard. The others count while they are repeated, and only
+  // after a second, because one late request of a sound disk looks like a copy.
+  void NoteRefusal(ServerId server, Refusal refusal);
+  std::optional<Refusal> RefusalOf(ServerId server) const;
+
   ServerView View(const v1::ServerRecord& record) const;
   // Since it was last heard, or since this metaserver started.
   Duration Silence(ServerId server) const;
@@ -97,7 +115,11 @@ class ServerRegistry {
     bool being_removed = false;
     uint64_t fences_finished = 0;  // as this incarnation said
     ServerCounters counters;
+    std::optional<Refusal> refusal;
+    BootTime first_refused;
+    BootTime last_refused;
   };
+  const Refusal* CurrentRefusal(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Duration SilenceOf(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   const Entry* Find(ServerId server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   ServerView ViewLocked(const v1::ServerRecord& record) const ABSL_SHARED_LOCKS_REQUIRED(mu_);

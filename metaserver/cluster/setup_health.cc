@@ -44,7 +44,7 @@ void DiagnoseHostNames(const LiveProcesses& live, std::vector<v1::HealthItem>& i
     std::vector<const v1::ServerRecord*>& others = by_host[record->frames().host()];
     for (const v1::ServerRecord* other : others) {
       const bool same_port = other->frames().port() == record->frames().port();
-      if (!same_port && other->boot_id() == record->boot_id()) continue;
+      if (!same_port && other->frames().boot_id() == record->frames().boot_id()) continue;
       items.push_back(SetupItem(
           "HOST_CLASH", "error", fmt::format("chunkserver {}", chunkserver),
           fmt::format("it calls itself {}, as does chunkserver {} on another machine: give each "

@@ -52,6 +52,8 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return FinishTrim(command, txn);
     case v1::Command::kJoinServer:
       return JoinServer(command, txn);
+    case v1::Command::kNoteFault:
+      return NoteFault(command, txn);
     case v1::Command::kCreateGroups:
       return CreateGroups(command, txn);
     case v1::Command::kUpdateGroups:

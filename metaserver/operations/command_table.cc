@@ -18,6 +18,7 @@ RoomNeeded RoomFor(const v1::LockRequest& request) {
 }
 
 uint32_t VersionFor(const v1::JoinServerCommand& join) {
+  if (join.stamp_token() != 0 || !join.damage().empty()) return kFaultRecordsClusterVersion;
   return join.restored_id() == 0 ? kFirstClusterVersion : kRestoreClusterVersion;
 }
 
@@ -90,6 +91,7 @@ CommandTraits TraitsOf(const v1::Command& command) {
     // The cluster depends on these, or an operator asks for them.
     case C::kReserveInodes:       return {1, kNone, nullptr, {}};
     case C::kJoinServer:          return {VersionFor(c.join_server()), kNone, nullptr, {}};
+    case C::kNoteFault:           return {kFaultRecordsClusterVersion, kNone, nullptr, {}};
     case C::kCreateGroups:        return {1, kNone, nullptr, {}};
     case C::kUpdateGroups:        return {1, kNone, nullptr, {}};
     case C::kActivateGroups:      return {1, kNone, nullptr, {}};

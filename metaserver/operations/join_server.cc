@@ -1,7 +1,10 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
+#include "metaserver/operations/add_event.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/placement/chunkserver_of.h"
 
@@ -15,7 +18,8 @@ constexpr size_t kMaxPathBytes = 4096;
 Status CheckRequest(const v1::JoinServerCommand& join) {
   if (join.disk_uuid().empty()) return Status(ErrorCode::kInvalidArgument, "no disk uuid");
   for (const std::string* text : {&join.disk_uuid(), &join.host(), &join.boot_id(), &join.rack(),
-                                  &join.frames().host(), &join.frames().boot_id()}) {
+                                  &join.frames().host(), &join.frames().boot_id(),
+                                  &join.damage()}) {
     if (text->size() > kMaxTextBytes) return Status(ErrorCode::kTooLarge, "a server's address");
   }
   if (join.frames().unix_path().size() > kMaxPathBytes) {
@@ -68,6 +72,49 @@ Result<uint32_t> ChooseServerId(const v1::JoinServerCommand& join, const Metadat
   return id;
 }
 
+// An operator's word outlives a restart, and so does what is known of the disk's contents.
+void KeepFromRow(const v1::ServerRecord& stored, v1::ServerRecord& server) {
+  server.set_id(stored.id());
+  server.set_state(stored.state());
+  server.set_scrub_order(stored.scrub_order());
+  if (stored.has_maintenance_until()) {
+    *server.mutable_maintenance_until() = stored.maintenance_until();
+  }
+  if (stored.has_stamp()) *server.mutable_stamp() = stored.stamp();
+  if (stored.has_damage()) *server.mutable_damage() = stored.damage();
+}
+
+// Two copies of a disk may both have passed the leader's check. Only the first gets a new stamp.
+Status ReplaceStamp(const v1::JoinServerCommand& join, v1::ServerRecord& server) {
+  if (join.stamp_token() == 0 || join.stamp_token() == server.stamp().token()) return OkStatus();
+  if (join.replaced_token() != server.stamp().token()) {
+    return Status::Error(ErrorCode::kBusy, "the stamp of disk {} has changed", server.id());
+  }
+  server.mutable_stamp()->set_number(server.stamp().number() + 1);
+  server.mutable_stamp()->set_token(join.stamp_token());
+  return OkStatus();
+}
+
+void RecordDamage(const v1::Command& command, v1::ServerRecord& server, MetadataTransaction& txn) {
+  const std::string& cause = command.join_server().damage();
+  if (cause.empty() || server.damage().incarnation() == server.incarnation()) return;
+  server.mutable_damage()->set_cause(cause);
+  server.mutable_damage()->set_incarnation(server.incarnation());
+  v1::EventRecord event;
+  event.set_severity("warning");
+  event.set_code("DISK_DAMAGED");
+  event.set_subject(fmt::format("disk {}", server.id()));
+  event.set_text(fmt::format("on {}: {}", server.host(), cause));
+  AddEvent(std::move(event), command.time(), txn);
+}
+
+// Nobody fetches the map again because of a stamp.
+bool ChangesMap(v1::ServerRecord before, v1::ServerRecord after) {
+  before.clear_stamp();
+  after.clear_stamp();
+  return !google::protobuf::util::MessageDifferencer::Equals(before, after);
+}
+
 }  // namespace
 
 Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& txn) {
@@ -75,37 +122,37 @@ Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& 
   RETURN_IF_ERROR(CheckRequest(join));
   v1::ServerRecord server = RecordOf(join);
   v1::StateRecord& state = txn.mutable_state();
-  v1::Outcome outcome;
+  std::optional<v1::ServerRecord> stored;
   const std::string disk_key = schema::DiskKey(join.disk_uuid());
   ASSIGN_OR_RETURN(const auto known, txn.Get(disk_key));
   if (known) {
     const ServerId id(static_cast<uint32_t>(schema::KeyNumber(*known)));
-    ASSIGN_OR_RETURN(auto stored, LoadRow<v1::ServerRecord>(txn, schema::ServerKey(id)));
+    ASSIGN_OR_RETURN(stored, LoadRow<v1::ServerRecord>(txn, schema::ServerKey(id)));
     if (!stored) return Fail(ErrorCode::kInternal, "server {} has a disk but no row", id);
     if (join.incarnation() < stored->incarnation()) {
       return Fail(ErrorCode::kStaleRequest, "server {} was started again since", id);
     }
-    server.set_id(id.value);
-    server.set_state(stored->state());  // an operator's word outlives a restart
-    server.set_scrub_order(stored->scrub_order());
-    if (stored->has_maintenance_until()) {
-      *server.mutable_maintenance_until() = stored->maintenance_until();
-    }
-    outcome.set_server(id.value);
-    ASSIGN_OR_RETURN(const uint32_t chunkserver, ChooseChunkserver(join, server, &*stored, txn));
-    server.set_chunkserver(chunkserver);
-    if (google::protobuf::util::MessageDifferencer::Equals(server, *stored)) return outcome;
+    KeepFromRow(*stored, server);
   } else {
     ASSIGN_OR_RETURN(const uint32_t id, ChooseServerId(join, txn));
     server.set_id(id);
-    outcome.set_server(id);
     state.set_next_server(std::max(state.next_server(), id + 1));
     txn.PutNumber(disk_key, server.id());
-    ASSIGN_OR_RETURN(const uint32_t chunkserver, ChooseChunkserver(join, server, nullptr, txn));
-    server.set_chunkserver(chunkserver);
   }
-  txn.Put(schema::ServerKey(ServerId(server.id())), server);
-  state.set_map_version(state.map_version() + 1);
+  ASSIGN_OR_RETURN(const uint32_t chunkserver,
+                   ChooseChunkserver(join, server, stored ? &*stored : nullptr, txn));
+  const bool renewal = join.stamp_token() != 0 && stored && stored->has_stamp() &&
+                       stored->incarnation() == join.incarnation();
+  server.set_chunkserver(renewal ? stored->chunkserver() : chunkserver);
+  RETURN_IF_ERROR(ReplaceStamp(join, server));
+  RecordDamage(command, server, txn);
+  const bool changes_map = !stored || ChangesMap(*stored, server);
+  if (changes_map || join.stamp_token() != 0) {
+    txn.Put(schema::ServerKey(ServerId(server.id())), server);
+  }
+  if (changes_map) txn.mutable_state().set_map_version(txn.state().map_version() + 1);
+  v1::Outcome outcome;
+  outcome.set_server(server.id());
   return outcome;
 }
 

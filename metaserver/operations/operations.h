@@ -31,6 +31,7 @@ Result<v1::Outcome> BreakLock(const v1::Command& command, MetadataTransaction& t
 
 // Servers and placement. Each change of the map takes the next map version.
 Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> NoteFault(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> UpdateGroups(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> ActivateGroups(const v1::Command& command, MetadataTransaction& txn);

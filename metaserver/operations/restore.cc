@@ -44,6 +44,7 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransact
   restore.set_first_new_server(state.next_server());
   state.set_cluster_version(std::max(state.cluster_version(), kRestoreClusterVersion));
   state.clear_cluster_id();
+  state.clear_newer_disk();
   state.set_applied_term(own.applied_term());
   state.set_applied_index(own.applied_index());
   state.set_state_hash(own.state_hash());
@@ -78,6 +79,8 @@ Status LoadSnapshotRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& t
     v1::ServerRecord server;
     RETURN_IF_ERROR(ParseRow(key, row.value(), server));
     server.clear_incarnation();  // No process gets a lease before it has joined this cluster.
+    server.clear_stamp();        // The restore itself compares the disks with the rows.
+    server.clear_damage();
     txn.Put(key, server);
   } else {
     txn.PutBytes(key, row.value());

@@ -19,7 +19,12 @@ struct ServerView {
   };
   Presence presence = Presence::kQuiet;
   Incarnation incarnation{0};
-  std::string boot_id;
+  std::string boot_id;  // changes when its page cache is lost, also within one boot
+  // The incarnation that found the disk damaged; 0: none did.
+  Incarnation damaged_in{0};
+  // It is known that the disk does not come back with its data: it cannot be opened, or an older
+  // copy has taken its place.
+  bool stays_away = false;
 };
 
 using ServerViews = std::function<ServerView(ServerId)>;
@@ -31,6 +36,11 @@ const v1::Member* FindMember(const v1::PlacementGroup& group, ServerId server);
 bool IsUnrestarted(const v1::Member& member, const ServerView& view);
 // Active, un-restarted and not gone: it holds everything and may serve.
 bool MayServe(const v1::Member& member, const ServerView& view);
+
+// The member was active before its disk was found damaged, so its copy may lack synced data.
+inline bool IsDamaged(const v1::Member& member, const ServerView& view) {
+  return member.incarnation() < view.damaged_in.value;
+}
 
 // Whether the primary of this epoch has been recorded as having begun to serve (rule C3).
 inline bool IsActivated(const v1::PlacementGroup& group) {

@@ -20,23 +20,33 @@ struct Source {
   bool lost_power = false;  // what it had not synced may be gone
 };
 
+bool HasSoundCopy(const v1::PlacementGroup& group, const ServerViews& views) {
+  return std::any_of(group.activated().begin(), group.activated().end(), [&](const auto& member) {
+    return !IsDamaged(member, views(ServerId(member.server())));
+  });
+}
+
 // Nobody can serve: which of those that were active in the last activated epoch does the group
-// start again from (rule C3)? One that was never restarted, or came back in the same boot, has
-// everything acknowledged in its page cache. Members that came back from a power cut may each lack
-// what was not synced, so all of them must be there.
+// start again from (rule C3)? One that was never restarted, or came back with its page cache, has
+// everything acknowledged. Members that came back from a power cut may each lack what was not
+// synced, so all of them must be there that can come. A damaged copy may lack even what was synced,
+// and is taken only if the epoch has no other.
 std::optional<Source> ChooseSource(const v1::PlacementGroup& group, const ServerViews& views) {
+  const bool has_sound_copy = HasSoundCopy(group, views);
   std::optional<ServerId> same_boot;
   std::optional<ServerId> lowest;
   bool all_back = true;
   for (const v1::Member& member : group.activated()) {
     const ServerId server(member.server());
     const ServerView view = views(server);
+    if (has_sound_copy && IsDamaged(member, view)) continue;
     if (view.presence != Presence::kAlive) {
-      all_back = false;
+      all_back = all_back && view.stays_away;
       continue;
     }
     if (IsUnrestarted(member, view)) return Source{server};
-    if (!same_boot && !view.boot_id.empty() && view.boot_id == member.boot_id()) same_boot = server;
+    const bool kept_cache = !view.boot_id.empty() && view.boot_id == member.boot_id();
+    if (!same_boot && kept_cache && has_sound_copy) same_boot = server;
     if (!lowest || server < *lowest) lowest = server;
   }
   if (same_boot) return Source{*same_boot};

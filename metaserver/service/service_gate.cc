@@ -19,8 +19,8 @@ bool ReadsFiles(int method) {
          method == v1::ADMIN_SUM_TREE;
 }
 
-void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, int method,
-           std::shared_ptr<ServerCall> call) {
+void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, MetadataGuard* guard,
+           int method, std::shared_ptr<ServerCall> call) {
   const MethodTraits traits = TraitsOf(static_cast<v1::Method>(method));
   if (!traits.Allows(MethodTraits::kLocalUsers) && !IsTrusted(call->peer())) {
     return call->Fail(Status::Error(ErrorCode::kPermission, "user {} may not command the cluster",
@@ -33,6 +33,9 @@ void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, in
       return call->Fail(
           Status(ErrorCode::kUnavailable, "not founded: this metaserver has no cluster yet"));
     }
+    if (guard != nullptr && traits.Allows(MethodTraits::kClients)) {
+      if (const Status serves = guard->CheckServesMounts(); !serves.ok()) return call->Fail(serves);
+    }
   }
   if (leases != nullptr && ReadsFiles(method)) {
     return leases->RecallAllDelegations(
@@ -43,14 +46,15 @@ void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, in
 
 }  // namespace
 
-Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases) {
+Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases,
+                           MetadataGuard* guard) {
   Dispatcher gate;
   const google::protobuf::EnumDescriptor* methods = v1::Method_descriptor();
   for (int i = 0; i < methods->value_count(); ++i) {
     const int number = methods->value(i)->number();
     gate.HandleRaw(static_cast<v1::Method>(number),
-                   [&all, &state, leases, number](std::shared_ptr<ServerCall> call) {
-                     Serve(all, state, leases, number, std::move(call));
+                   [&all, &state, leases, guard, number](std::shared_ptr<ServerCall> call) {
+                     Serve(all, state, leases, guard, number, std::move(call));
                    });
   }
   return gate;

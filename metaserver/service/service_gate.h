@@ -2,6 +2,7 @@
 // cluster alone; to a peer that is not trusted (peer_rights.h) the namespace alone.
 #pragma once
 
+#include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/lease_table.h"
 #include "rpc/dispatcher.h"
@@ -12,8 +13,8 @@ namespace cairn {
 // says, and with kUnavailable before a cluster is founded; METADATA_FIND_LEADER is anybody's. What
 // is not Metadata answers kPermission to an untrusted peer. `all` and `state` must outlive the
 // result. An operator's request that reads files waits until the delegations in `leases` have
-// ended.
+// ended. The leader refuses the calls of mounts with the error of `guard`, if there is one.
 Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state,
-                           LeaseTable* leases = nullptr);
+                           LeaseTable* leases = nullptr, MetadataGuard* guard = nullptr);
 
 }  // namespace cairn

@@ -25,6 +25,12 @@ cairn_test(cairn_metacluster_test
           ${tests}/metaserver_config_test.cc ${CMAKE_SOURCE_DIR}/tests/common/data_directory_test.cc
           ${tests}/cluster/chunkserver_disks_test.cc ${tests}/placement/plan_moves_standing_test.cc
   DEPS cairn_metacluster)
+# Disks and metadata that are damaged, went back in time or exist twice.
+cairn_test(cairn_metaguard_test
+  SOURCES ${tests}/cluster/damaged_disks_test.cc ${tests}/cluster/disk_guard_test.cc ${tests}/cluster/fake_state.cc
+          ${tests}/cluster/fault_health_test.cc ${tests}/cluster/metadata_guard_test.cc
+          ${tests}/cluster/stamp_check_test.cc ${tests}/operations/note_fault_test.cc
+  DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test
   SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc

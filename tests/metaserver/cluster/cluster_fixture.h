@@ -78,6 +78,7 @@ class ClusterFixture : public ::testing::Test {
     request.mutable_frames()->set_port(7410);
     request.set_host("host" + std::to_string(number));
     request.set_boot_id(server.boot);
+    request.mutable_frames()->set_boot_id(server.boot);
     request.set_incarnation(server.incarnation);
     return request;
   }

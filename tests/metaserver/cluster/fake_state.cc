@@ -78,6 +78,11 @@ void FakeState::Put(const std::string& key, const google::protobuf::MessageLite&
   Store(key, row);
 }
 
+void FakeState::PutBytes(const std::string& key, const std::string& row) {
+  absl::MutexLock lock(&mu_);
+  rows_[key] = row;
+}
+
 void FakeState::Erase(const std::string& key) {
   absl::MutexLock lock(&mu_);
   rows_.erase(key);

@@ -37,6 +37,15 @@ class SetupHealthTest : public ClusterFixture {
   }
 };
 
+TEST_F(SetupHealthTest, ADiskThatWasMountedAgainIsStillOnTheSameMachine) {
+  v1::JoinRequest request = JoinRequestOf(4);
+  request.mutable_frames()->set_host("host1");
+  request.mutable_frames()->set_port(7411);
+  request.set_boot_id("boot-a/1");
+  RequireOk(JoinWith(request));
+  EXPECT_EQ(Diagnosis(), "");
+}
+
 TEST_F(SetupHealthTest, AClockThatIsMinutesOffIsReported) {
   EXPECT_EQ(Diagnosis(), "") << "an older chunkserver does not tell its time";
   BeatAt(clock_.WallNow().seconds - 300);
