@@ -19,6 +19,7 @@ cairn_library(cairn_chunkreplication
           replication/takeover.cc replication/wire.cc replication/write_admission.cc replication/write_path.cc
           replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
+          disk_joiner.cc failed_disks.cc
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)
 cairn_executable(cairn-chunkserver
   SOURCES main.cc

@@ -7,6 +7,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/disk_joiner.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
 #include "chunkserver/replication/peers.h"
@@ -59,11 +60,14 @@ class LocalDisk final : public DiskServer {
   Status OpenStore();
   Status FollowDirectoryFormat();
   void OpenPage();
+  Status RememberDamage(const Status& cause);
   void RememberFailure(const Status& cause);
   void RecordFailure();
   std::nullopt_t FallSilent();
   void MakeReplication();
   v1::JoinRequest MakeJoinRequest(const DiskJoin& join) const;
+  Status SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
+                  const std::function<void()>& held_back);
   Status Joined(const std::string& cluster_id, ServerId server);
   void JoinRestore(const std::string& cluster_id);
   std::string ProvisionalCluster() const;
@@ -86,6 +90,8 @@ class LocalDisk final : public DiskServer {
   std::atomic<bool> hand_over_warned_{false};
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<LocalPage> page_;  // null: clients do not read by themselves
+  std::unique_ptr<DiskJoiner> joiner_;
+  std::string held_back_reason_;  // confined to the thread of `link_`
   std::unique_ptr<ChunkStore> store_;
   GroupTable table_;
   std::unique_ptr<ClusterLink> link_;
@@ -115,13 +121,16 @@ void LocalDisk::OpenPage() {
 Status LocalDisk::OpenStore() {
   ASSIGN_OR_RETURN(directory_, DataDirectory::Open(*around_.files, path_, kChunkserverRole));
   OpenPage();
+  joiner_ = std::make_unique<DiskJoiner>(*directory_, *around_.metaserver, *around_.clock,
+                                         page_ != nullptr ? *page_ : NoChunkChanges());
   ChunkStoreOptions options;
   options.directory = path_;
   options.files = around_.files;
   options.clock = around_.clock;
   options.clean_stop = directory_->clean_stop();
   options.unclean_boot = directory_->unclean_boot();
-  options.changes = page_.get();
+  options.changes = joiner_.get();
+  options.damaged = [this](const Status& cause) { return RememberDamage(cause); };
   options.disk_failed = [this](const Status& cause) { RememberFailure(cause); };
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
   RETURN_IF_ERROR(FollowDirectoryFormat());
@@ -131,6 +140,11 @@ Status LocalDisk::OpenStore() {
 // The store changes its format only when programs that do not know the new one are locked out.
 Status LocalDisk::FollowDirectoryFormat() {
   return directory_->format() >= kJournalClusterVersion ? store_->EnableJournal() : OkStatus();
+}
+
+Status LocalDisk::RememberDamage(const Status& cause) {
+  LOG_ERROR("a disk has lost synced data directory={} server={} cause=\"{}\"", path_, id(), cause);
+  return directory_->MarkDamaged(cause);
 }
 
 void LocalDisk::RememberFailure(const Status& cause) {
@@ -186,7 +200,7 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
   request.set_first_of_process(true);
   request.set_disk_uuid(directory_->disk_uuid());
   request.set_host(around_.config->host);
-  request.set_boot_id(directory_->boot_id());
+  request.set_boot_id(directory_->cache_id());
   request.set_incarnation(directory_->incarnation().value);
   request.set_rack(around_.config->rack);
   request.set_chunkserver(join.chunkserver.value);
@@ -194,6 +208,18 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
   *request.mutable_frames() = join.frames;
   request.mutable_frames()->set_boot_id(directory_->boot_id());
   return request;
+}
+
+Status LocalDisk::SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
+                           const std::function<void()>& held_back) {
+  Status status = joiner_->Join(request, response);
+  if (status.ok()) held_back_reason_.clear();
+  if (status.code() != ErrorCode::kWouldBlock) return status;
+  if (std::exchange(held_back_reason_, status.message()) != status.message()) {
+    LOG_WARN("the cluster holds a disk back directory={} reason={}", path_, status.message());
+    if (held_back) held_back();
+  }
+  return Status(ErrorCode::kBusy, status.message());
 }
 
 Status LocalDisk::Joined(const std::string& cluster_id, ServerId server) {
@@ -253,6 +279,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
   vitals.set_max_cluster_version(kMaxClusterVersion);
+  joiner_->AddStamp(vitals);
   AddGroups(vitals);
   *vitals.mutable_activity() = activity_.Report();
   return vitals;
@@ -283,6 +310,7 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
     LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
   }
   if (!answer.provisional() && !HandOverToRestore()) return false;
+  joiner_->Heard(answer);
   gate_->Hear(answer);
   return replica_->context().fences.Take(answer);
 }
@@ -355,6 +383,10 @@ void LocalDisk::Start() {
 void LocalDisk::Join(DiskJoin join) {
   ClusterLinkOptions options;
   options.join = MakeJoinRequest(join);
+  options.send_join = [this, told = std::move(join.held_back)](v1::JoinRequest& request,
+                                                               v1::JoinResponse& response) {
+    return SendJoin(request, response, told);
+  };
   options.joined = [this, told = std::move(join.joined)](const std::string& cluster_id,
                                                          ServerId server) -> Status {
     RETURN_IF_ERROR(Joined(cluster_id, server));
@@ -375,6 +407,8 @@ void LocalDisk::Join(DiskJoin join) {
 void LocalDisk::Leave() {
   if (link_ != nullptr) link_->Stop();
   if (page_ != nullptr) page_->Revoked();
+  // A failed disk is not written to.
+  if (replica_ != nullptr && !replica_->disk_failed()) joiner_->Leave();
 }
 
 void LocalDisk::StopWorkers() {
@@ -389,6 +423,7 @@ void LocalDisk::StopWorkers() {
 
 Status LocalDisk::Close() {
   RecordFailure();
+  joiner_->Stop();
   RETURN_IF_ERROR(store_->Close());
   return directory_->MarkCleanStop();
 }

@@ -36,7 +36,7 @@ struct DiskSurroundings {
   Diagnostics* diagnostics = nullptr;        // may be null
 };
 
-// How a disk joins. Both functions run on a thread of the disk, must be quick and not call back.
+// How a disk joins. The functions run on a thread of the disk, must be quick and not call back.
 struct DiskJoin {
   v1::Endpoint frames;      // where its process listens
   ServerId chunkserver{0};  // the first disk of its process; 0: it is the first itself
@@ -44,6 +44,8 @@ struct DiskJoin {
   std::function<void(ServerId id)> joined;
   // The cluster refuses the disk for good: it serves nobody from now on.
   std::function<void(const Status&)> refused;
+  // The cluster holds the disk back, perhaps for long; it goes on asking. May be empty.
+  std::function<void()> held_back;
 };
 
 // Thread-safe.

@@ -80,24 +80,32 @@ void DiskSet::Join(const v1::Endpoint& frames, std::function<void(const Status&)
 void DiskSet::JoinAsFirst(size_t disk) {
   DiskJoin join;
   join.frames = frames_;
-  join.joined = [this, disk](ServerId id) { JoinOthers(disk, id); };
+  join.joined = [this](ServerId id) { JoinOthers(id); };
   join.refused = [this, disk](const Status& reason) {
     Refused(disk, reason);
-    absl::ReleasableMutexLock lock(&mu_);
-    const bool next_is_first = !others_join_ && disk + 1 < disks_.size();
-    lock.Release();
-    if (next_is_first) JoinAsFirst(disk + 1);
+    PassOver(disk);
   };
+  join.held_back = [this, disk] { PassOver(disk); };
   disks_[disk]->Join(std::move(join));
 }
 
-void DiskSet::JoinOthers(size_t first, ServerId chunkserver) {
+void DiskSet::PassOver(size_t disk) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (joining_ != disk + 1 || joining_ == disks_.size()) return;
+    ++joining_;
+  }
+  JoinAsFirst(disk + 1);
+}
+
+void DiskSet::JoinOthers(ServerId chunkserver) {
+  size_t next = 0;
   {
     absl::MutexLock lock(&mu_);
     // The first joins again whenever the cluster has forgotten that it did.
-    if (std::exchange(others_join_, true)) return;
+    next = std::exchange(joining_, disks_.size());
   }
-  for (size_t disk = first + 1; disk < disks_.size(); ++disk) {
+  for (size_t disk = next; disk < disks_.size(); ++disk) {
     DiskJoin join;
     join.frames = frames_;
     join.chunkserver = chunkserver;

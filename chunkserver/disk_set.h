@@ -33,8 +33,8 @@ class DiskSet {
   LocalGrants* GrantsOf(ServerId server) const;
 
   // The first disk joins, and when the cluster knows it the others do, as disks of its chunkserver.
-  // One that is refused is passed over; `all_refused` runs once, with the reason of the first, when
-  // all are. Once.
+  // One that is refused or held back is passed over; `all_refused` runs once, with the reason of
+  // the first, when all are refused. Once.
   void Join(const v1::Endpoint& frames, std::function<void(const Status&)> all_refused);
 
   // As DiskServer's, for all of them. Close: the first error; all were tried.
@@ -44,14 +44,15 @@ class DiskSet {
 
  private:
   void JoinAsFirst(size_t disk);
-  void JoinOthers(size_t first, ServerId chunkserver);
+  void PassOver(size_t disk);
+  void JoinOthers(ServerId chunkserver);
   void Refused(size_t disk, const Status& reason);
 
   const std::vector<std::unique_ptr<DiskServer>> disks_;
   v1::Endpoint frames_;                              // constant after Join()
   std::function<void(const Status&)> all_refused_;  // the same
   absl::Mutex mu_;                                   // a leaf
-  bool others_join_ ABSL_GUARDED_BY(mu_) = false;
+  size_t joining_ ABSL_GUARDED_BY(mu_) = 1;          // so many disks have been told to join
   size_t refused_ ABSL_GUARDED_BY(mu_) = 0;
   Status first_reason_ ABSL_GUARDED_BY(mu_);
 };

@@ -5,6 +5,7 @@
 
 #include "chunkserver/disk_server.h"
 #include "chunkserver/disk_set.h"
+#include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_door.h"
 #include "chunkserver/metaserver_calls.h"
 #include "common/fault_plan.h"
@@ -89,6 +90,7 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<FileSystem> files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
+  std::unique_ptr<FailedDisks> failed_disks_;
   const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
   Diagnostics diagnostics_{config_.description, config_.log.level, MakeProbes()};
   std::unique_ptr<DiskSet> disks_;
@@ -124,8 +126,13 @@ Status LocalChunkserver::OpenDisks() {
     }
     if (first.ok()) first = disk.error();
     LOG_ERROR("a disk cannot be opened directory={} reason={}", directory, disk.error());
+    failed_disks_->Add(*files_, directory, disk.error(), FramesEndpoint());
   }
-  if (disks.empty()) return first;
+  if (disks.empty()) {
+    failed_disks_->Report();
+    return first;
+  }
+  failed_disks_->Start();
   disks_ = std::make_unique<DiskSet>(std::move(disks));
   return OkStatus();
 }
@@ -160,7 +167,7 @@ void LocalChunkserver::OpenDoor() {
 v1::Endpoint LocalChunkserver::FramesEndpoint() const {
   v1::Endpoint frames;
   frames.set_host(config_.host);
-  frames.set_port(server_->port());
+  frames.set_port(server_ != nullptr ? server_->port() : config_.listen.port);
   frames.set_unix_path(config_.unix_socket);
   return frames;
 }
@@ -168,6 +175,7 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   ASSIGN_OR_RETURN(tls_, LoadCertificate(config_));
   metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_);
+  failed_disks_ = std::make_unique<FailedDisks>(*metaserver_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   OpenDoor();

@@ -82,8 +82,10 @@ bool ClusterLink::Join() {
   Status last;
   do {
     v1::JoinResponse response;
-    const Status status = metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
-                                           Deadline::After(kLinkWait));
+    const Status status = options_.send_join
+                              ? options_.send_join(options_.join, response)
+                              : metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
+                                                 Deadline::After(kLinkWait));
     if (status.ok()) {
       const ServerId server(response.server());
       if (response.provisional() && options_.joins_restore) {

@@ -38,6 +38,8 @@ class MetaserverCaller {
 
 struct ClusterLinkOptions {
   v1::JoinRequest join;  // what this server says of itself; cluster and server are filled in later
+  // Makes one attempt to join, and may raise the incarnation in `join`. Empty: it is sent as it is.
+  std::function<Status(v1::JoinRequest& join, v1::JoinResponse& response)> send_join;
   // This server now belongs to a cluster: to be durable before it is used.
   std::function<Status(const std::string& cluster_id, ServerId server)> joined;
   // Runs before `joined` if the cluster is a restore that is not confirmed yet. May be empty.

@@ -50,6 +50,7 @@ class FakeDisk final : public DiskServer {
     id_ = id;
     join_->joined(ServerId(id));
   }
+  void BeHeldBack() { join_->held_back(); }
   void BeRefused(const std::string& why) {
     refused_ = true;
     join_->refused(Status(ErrorCode::kWrongCluster, why));
@@ -162,6 +163,17 @@ TEST_F(DiskSetTest, OneThatIsRefusedIsPassedOver) {
   disk('b').BeWelcome(7);
   EXPECT_THAT(TakeStory(), ElementsAre("c joins chunkserver 7"));
   EXPECT_THAT(refusals_, IsEmpty());
+}
+
+TEST_F(DiskSetTest, OneThatIsHeldBackIsPassedOverAndNoDiskJoinsTwice) {
+  Make({4, 7, 9});
+  Join();
+  disk('a').BeHeldBack();
+  disk('a').BeHeldBack();
+  EXPECT_THAT(TakeStory(), ElementsAre("a joins chunkserver 0", "b joins chunkserver 0"));
+  disk('a').BeWelcome(4);
+  disk('b').BeWelcome(7);
+  EXPECT_THAT(TakeStory(), ElementsAre("c joins chunkserver 4"));
 }
 
 TEST_F(DiskSetTest, OnlyWhenAllAreRefusedIsThatTheEnd) {
