@@ -57,9 +57,10 @@ Result<FileOperations::Opened> FileOperations::Create(const Identity& who, Inode
                                                       std::string_view name, uint32_t mode,
                                                       int flags) {
   RETURN_IF_ERROR(names_.CheckChange(name));
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const uint64_t round = mount_.session.opens().close_rounds();
   ASSIGN_OR_RETURN(auto reply,
-                   mount_.metadata.ChangeInAnySession<v1::EntryResponse>(
+                   admitted.ChangeInAnySession<v1::EntryResponse>(
                        v1::METADATA_CREATE, MakeCreateRequest(who, parent, name, mode, flags)));
   auto& [response, session] = reply;
   const InodeId inode(response.attributes().inode());
@@ -78,26 +79,30 @@ Result<FileOperations::Opened> FileOperations::Create(const Identity& who, Inode
 
 Result<FileOperations::Opened> FileOperations::CreateUnnamed(const Identity& who, InodeId directory,
                                                              uint32_t mode, int flags) {
-  RETURN_IF_ERROR(mount_.CheckWritable());
-  ASSIGN_OR_RETURN(auto reply, mount_.metadata.ChangeInAnySession<v1::EntryResponse>(
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
+  ASSIGN_OR_RETURN(auto reply, admitted.ChangeInAnySession<v1::EntryResponse>(
                                    v1::METADATA_CREATE,
                                    MakeCreateRequest(who, directory, "", mode, flags | O_TMPFILE)));
   return FinishOpen(std::move(reply.first), reply.second, who, flags);
 }
 
 Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId inode, int flags) {
-  if (Writes(flags) || (flags & O_TRUNC) != 0) RETURN_IF_ERROR(mount_.CheckWritable());
-  if (std::optional<Opened> opened = OpenCached(who, inode, flags)) return *std::move(opened);
+  const bool changes = Writes(flags) || (flags & O_TRUNC) != 0;
+  ASSIGN_OR_RETURN(MetadataClient metadata,
+                   changes ? mount_.Admit(who) : Result<MetadataClient>(mount_.metadata));
+  const SessionId current = changes ? metadata.admitted_under() : mount_.session.Current();
+  if (auto opened = OpenCached(current, who, inode, flags)) return *std::move(opened);
   const Deadline deadline = Deadline::After(mount_.options.timeout);
   ASSIGN_OR_RETURN(const SessionId session, mount_.session.Ensure(deadline));
   // This hold keeps a Close of the same inode from crossing the request.
   RETURN_IF_ERROR(mount_.session.opens().Begin(inode, deadline));
-  Result<Opened> opened = SendOpen(who, inode, flags);
+  Result<Opened> opened = SendOpen(metadata, who, inode, flags);
   mount_.session.Release(session, inode);
   return opened;
 }
 
-std::optional<FileOperations::Opened> FileOperations::OpenCached(const Identity& who, InodeId inode,
+std::optional<FileOperations::Opened> FileOperations::OpenCached(SessionId session,
+                                                                 const Identity& who, InodeId inode,
                                                                  int flags) {
   if ((flags & O_TRUNC) != 0) return std::nullopt;
   std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode);
@@ -106,12 +111,13 @@ std::optional<FileOperations::Opened> FileOperations::OpenCached(const Identity&
   *record.mutable_attributes() = cached->attributes();
   // A refusal is left to the metaserver.
   if (!CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)).ok()) return std::nullopt;
-  const FileStatePtr file = mount_.files.Reopen(inode, mount_.session.Current(), flags);
+  const FileStatePtr file = mount_.files.Reopen(inode, session, flags);
   if (file == nullptr) return std::nullopt;
   return MakeHandle(file, *std::move(cached), flags);
 }
 
-Result<FileOperations::Opened> FileOperations::SendOpen(const Identity& who, InodeId inode,
+Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata,
+                                                        const Identity& who, InodeId inode,
                                                         int flags) {
   v1::OpenRequest request;
   *request.mutable_caller() = ToCaller(who);
@@ -120,8 +126,8 @@ Result<FileOperations::Opened> FileOperations::SendOpen(const Identity& who, Ino
   const FileStatePtr truncated = (flags & O_TRUNC) != 0 ? mount_.files.Find(inode) : nullptr;
   std::pair<v1::EntryResponse, SessionId> reply;
   const auto send = [&]() -> Status {
-    ASSIGN_OR_RETURN(
-        reply, mount_.metadata.ChangeInAnySession<v1::EntryResponse>(v1::METADATA_OPEN, request));
+    ASSIGN_OR_RETURN(reply,
+                     metadata.ChangeInAnySession<v1::EntryResponse>(v1::METADATA_OPEN, request));
     if (truncated == nullptr) return OkStatus();
     truncated->writer().LearnOwnChange(reply.first);
     truncated->pages()->AwaitRaisedSize();
@@ -220,9 +226,28 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
 
 // ---- Writing and closing ----
 
+void FileOperations::BeforeSessionLoss(SessionId session) {
+  for (const std::shared_ptr<FileWriter>& file : mount_.files.Dirty()) {
+    if (file->session() == session) return mount_.metadata.delegation().OnWritesLost(session);
+  }
+}
+
 Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
                              std::span<const std::byte> data, int flags) {
-  RETURN_IF_ERROR(mount_.CheckWritable());
+  if (flags != kOfPage) {
+    RETURN_IF_ERROR(mount_.CheckWritable());
+    return Buffer(uid, handle, offset, data, flags);
+  }
+  // The program has stored into this page already, so even a halted mount takes it if it can.
+  Status status = Buffer(uid, handle, offset, data, flags);
+  if (!status.ok() && handle.session != mount_.session.Current()) {
+    mount_.metadata.delegation().OnWritesLost(handle.session);
+  }
+  return status;
+}
+
+Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
+                              std::span<const std::byte> data, int flags) {
   RETURN_IF_ERROR(handle.TakeError());
   FileWriter& writer = handle.writer();
   // A page has its own offset, whatever the flags of the descriptor are.

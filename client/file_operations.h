@@ -29,6 +29,9 @@ class FileOperations {
   Status Fsync(FileHandle& handle, SyncScope scope);
   void Release(FileHandle& handle);
 
+  // Halts the mount if the session takes writes with it (rule L13).
+  void BeforeSessionLoss(SessionId session);
+
   // Acquires the read lease, so that what other mounts wrote is committed and known here. A read
   // goes on without the lease if that is refused or no metaserver answers.
   Status PrepareRead(FileState& file);
@@ -37,8 +40,11 @@ class FileOperations {
 
  private:
   // Opens a file without a round trip, if it is open already and its cached attributes allow it.
-  std::optional<Opened> OpenCached(const Identity& who, InodeId inode, int flags);
-  Result<Opened> SendOpen(const Identity& who, InodeId inode, int flags);
+  std::optional<Opened> OpenCached(SessionId session, const Identity& who, InodeId inode,
+                                   int flags);
+  Result<Opened> SendOpen(MetadataClient& metadata, const Identity& who, InodeId inode, int flags);
+  Status Buffer(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
+                int flags);
   Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
                             int flags);
   Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);

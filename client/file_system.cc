@@ -180,6 +180,7 @@ class Mount final : public MountedFileSystem {
   Status StopQueueingChanges() override {
     return delegation_.Disable(Deadline::After(options_.timeout));
   }
+  bool ResumeChanges() override { return delegation_.Resume(); }
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
   FileLocks& locks() override { return locks_; }
   std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }
@@ -243,6 +244,7 @@ Mount::Mount(MountOptions options, ActivitySource activity)
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
   connect_failures_.OnChange([this] { session_.CheckSoon(); });
+  session_.BeforeLoss([this](SessionId lost) { file_operations_.BeforeSessionLoss(lost); });
 }
 
 WriteContext Mount::MakeWriteContext() {

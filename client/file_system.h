@@ -252,6 +252,9 @@ class MountedFileSystem {
   virtual Status FlushAll(Deadline deadline) = 0;
   // From now on, every change of names and attributes is committed before its call returns.
   virtual Status StopQueueingChanges() { return OkStatus(); }
+  // Once a lost session has dropped changes or writes, every change and fsync fails with kIoError
+  // until this is called (rule L13). Returns whether they did.
+  virtual bool ResumeChanges() { return false; }
 };
 
 }  // namespace cairn

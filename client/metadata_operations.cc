@@ -222,7 +222,7 @@ Status MetadataOperations::CheckAccess(const Identity& who, InodeId inode, uint3
 
 Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId inode,
                                                   const AttributeChanges& change) {
-  RETURN_IF_ERROR(mount_.CheckWritable());
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const FileStatePtr file = mount_.files.Find(inode);
   // The commit of earlier writes may clear these bits, so it goes first.
   const bool sets_id_bits = change.mode && (*change.mode & (S_ISUID | S_ISGID)) != 0;
@@ -236,8 +236,8 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
   const auto send = [&]() -> Status {
     v1::SetAttributesRequest request = ToRequest(who, inode, change);
     request.set_drops_untold(truncates && file->writer().intent_state() == IntentState::kTainted);
-    ASSIGN_OR_RETURN(response, mount_.metadata.Change<v1::EntryResponse>(
-                                   v1::METADATA_SET_ATTRIBUTES, std::move(request)));
+    ASSIGN_OR_RETURN(response, admitted.Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES,
+                                                                  std::move(request)));
     if (const FileStatePtr open = mount_.files.Find(inode)) {
       open->writer().tokens().LearnAfterTruncate(response.token());
       open->writer().LearnOwnChange(response);
@@ -259,11 +259,13 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
 // ---- Names ----
 
 template <typename Request>
-Result<Entry> MetadataOperations::MakeEntry(v1::Method method, Request request) {
+Result<Entry> MetadataOperations::MakeEntry(const Identity& who, v1::Method method,
+                                            Request request) {
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const InodeId parent(ParentOf(request));
   const std::string name = NameOf(request);
   ASSIGN_OR_RETURN(v1::EntryResponse response,
-                   mount_.metadata.Change<v1::EntryResponse>(method, std::move(request)));
+                   admitted.Change<v1::EntryResponse>(method, std::move(request)));
   CacheName(response.also(), parent, name, InodeId(response.attributes().inode()));
   NoteIfDirectory(response, parent, name);
   return ToEntry(std::move(response));
@@ -279,7 +281,7 @@ Result<Entry> MetadataOperations::MakeNode(const Identity& who, InodeId parent,
   request.set_mode(mode);
   request.set_umask(who.umask);
   request.set_device(device);
-  return MakeEntry(v1::METADATA_MAKE_NODE, std::move(request));
+  return MakeEntry(who, v1::METADATA_MAKE_NODE, std::move(request));
 }
 
 Result<Entry> MetadataOperations::MakeDirectory(const Identity& who, InodeId parent,
@@ -291,7 +293,7 @@ Result<Entry> MetadataOperations::MakeDirectory(const Identity& who, InodeId par
   request.set_name(std::string(name));
   request.set_mode(mode);
   request.set_umask(who.umask);
-  return MakeEntry(v1::METADATA_MAKE_DIRECTORY, std::move(request));
+  return MakeEntry(who, v1::METADATA_MAKE_DIRECTORY, std::move(request));
 }
 
 Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId parent,
@@ -302,7 +304,7 @@ Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId paren
   request.set_parent(parent.value);
   request.set_name(std::string(name));
   request.set_target(std::string(target));
-  return MakeEntry(v1::METADATA_MAKE_SYMLINK, std::move(request));
+  return MakeEntry(who, v1::METADATA_MAKE_SYMLINK, std::move(request));
 }
 
 Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, InodeId new_parent,
@@ -313,17 +315,17 @@ Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, Inode
   request.set_inode(inode.value);
   request.set_new_parent(new_parent.value);
   request.set_new_name(std::string(new_name));
-  return MakeEntry(v1::METADATA_LINK, std::move(request));
+  return MakeEntry(who, v1::METADATA_LINK, std::move(request));
 }
 
 template <typename Request>
-Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Request request,
-                                                       InodeId parent, std::string_view name,
-                                                       SessionId bound) {
+Result<v1::RemovedResponse> MetadataOperations::Remove(MetadataClient& admitted, v1::Method method,
+                                                       Request request, InodeId parent,
+                                                       std::string_view name) {
   const InodeId victim = FindKnownName(parent, name).value_or(DelegatedName()).child;
   const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
   if (closed) request.set_closed(victim.value);
-  auto removed = mount_.metadata.Change<v1::RemovedResponse>(method, std::move(request), bound);
+  auto removed = admitted.Change<v1::RemovedResponse>(method, std::move(request));
   if (closed) {
     const bool told = removed.has_value() || !IsTransient(removed.error().code());
     mount_.session.opens().FinishAlone(victim, told);
@@ -342,12 +344,13 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Reques
 
 Status MetadataOperations::Unlink(const Identity& who, InodeId parent, std::string_view name) {
   RETURN_IF_ERROR(CheckChange(name));
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   v1::UnlinkRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
   request.set_name(std::string(name));
   ASSIGN_OR_RETURN(const auto removed,
-                   Remove(v1::METADATA_UNLINK, std::move(request), parent, name));
+                   Remove(admitted, v1::METADATA_UNLINK, std::move(request), parent, name));
   CacheName(removed.also(), parent, name, InodeId(0));
   return OkStatus();
 }
@@ -355,11 +358,12 @@ Status MetadataOperations::Unlink(const Identity& who, InodeId parent, std::stri
 Status MetadataOperations::RemoveDirectory(const Identity& who, InodeId parent,
                                            std::string_view name) {
   RETURN_IF_ERROR(CheckChange(name));
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   v1::RemoveDirectoryRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
   request.set_name(std::string(name));
-  ASSIGN_OR_RETURN(const auto removed, mount_.metadata.Change<v1::RemovedResponse>(
+  ASSIGN_OR_RETURN(const auto removed, admitted.Change<v1::RemovedResponse>(
                                            v1::METADATA_REMOVE_DIRECTORY, std::move(request)));
   mount_.access_times.OnRemoved(InodeId(removed.inode()));
   CacheName(removed.also(), parent, name, InodeId(0));
@@ -384,25 +388,23 @@ Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId par
                          : file->writer().FlushAndTakeError();
 }
 
-Result<SessionId> MetadataOperations::GuardAgainstLostChanges(const Identity& who, InodeId parent,
-                                                              std::string_view name) {
+Status MetadataOperations::CheckNoChangesLost(const Identity& who, InodeId parent,
+                                              std::string_view name) {
   Delegation& delegation = mount_.metadata.delegation();
-  const SessionId at_risk = delegation.SessionAtRisk();  // A later loss fails the rename itself.
-  if (delegation.losses() == 0) return at_risk;
+  if (delegation.losses() == 0) return OkStatus();
   const Result<v1::EntryResponse> source = FindEntry(who, parent, name);
-  if (!source && IsTransient(source.error().code())) return Fail(source.error());
-  if (source) RETURN_IF_ERROR(delegation.CheckLoss(InodeId(source->attributes().inode()), {}));
-  return at_risk;
+  if (!source) return IsTransient(source.error().code()) ? source.error() : OkStatus();
+  return delegation.CheckLoss(InodeId(source->attributes().inode()), {});
 }
 
 Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::string_view name,
                                   InodeId new_parent, std::string_view new_name, uint32_t flags) {
   RETURN_IF_ERROR(CheckName(name));
   RETURN_IF_ERROR(CheckChange(new_name));
-  SessionId bound;
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   if ((flags & (RENAME_NOREPLACE | RENAME_EXCHANGE)) == 0) {
     RETURN_IF_ERROR(FlushBeforeReplacing(who, parent, name, new_parent, new_name));
-    ASSIGN_OR_RETURN(bound, GuardAgainstLostChanges(who, parent, name));
+    RETURN_IF_ERROR(CheckNoChangesLost(who, parent, name));
   }
   v1::RenameRequest request;
   *request.mutable_caller() = ToCaller(who);
@@ -414,7 +416,7 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   const auto source = mount_.cache.BeforeChange(parent, name);
   const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,
-                   Remove(v1::METADATA_RENAME, std::move(request), new_parent, new_name, bound));
+                   Remove(admitted, v1::METADATA_RENAME, std::move(request), new_parent, new_name));
   // A name whose new target is uncertain is dropped from the cache and looked up again later.
   const bool certain =
       mount_.cache.IsOnlyChange(source, removed) && mount_.cache.IsOnlyChange(target, removed);
@@ -534,14 +536,14 @@ Result<std::vector<std::string>> MetadataOperations::ListXattrs(const Identity& 
   return std::vector<std::string>(response.names().begin(), response.names().end());
 }
 
-Status MetadataOperations::ChangeXattr(v1::SetXattrRequest request) {
-  RETURN_IF_ERROR(mount_.CheckWritable());
+Status MetadataOperations::ChangeXattr(const Identity& who, v1::SetXattrRequest request) {
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const FileStatePtr file = mount_.files.Find(InodeId(request.inode()));
   // The commit of earlier writes would remove the capability, so it goes first.
   const bool lends_rights = !request.remove() && request.name() == kCapabilityName;
   if (file != nullptr && lends_rights) RETURN_IF_ERROR(file->Flush());
-  ASSIGN_OR_RETURN(auto response, mount_.metadata.Change<v1::EntryResponse>(v1::METADATA_SET_XATTR,
-                                                                            std::move(request)));
+  ASSIGN_OR_RETURN(auto response,
+                   admitted.Change<v1::EntryResponse>(v1::METADATA_SET_XATTR, std::move(request)));
   if (file == nullptr) return OkStatus();
   file->writer().LearnOwnChange(response);
   return OkStatus();
@@ -555,7 +557,7 @@ Status MetadataOperations::SetXattr(const Identity& who, InodeId inode, std::str
   request.set_name(std::string(name));
   request.set_value(std::string(value));
   request.set_flags(static_cast<uint32_t>(flags));
-  return ChangeXattr(std::move(request));
+  return ChangeXattr(who, std::move(request));
 }
 
 Status MetadataOperations::RemoveXattr(const Identity& who, InodeId inode, std::string_view name) {
@@ -564,7 +566,7 @@ Status MetadataOperations::RemoveXattr(const Identity& who, InodeId inode, std::
   request.set_inode(inode.value);
   request.set_name(std::string(name));
   request.set_remove(true);
-  return ChangeXattr(std::move(request));
+  return ChangeXattr(who, std::move(request));
 }
 
 }  // namespace cairn::client

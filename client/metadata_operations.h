@@ -73,20 +73,19 @@ class MetadataOperations {
   Entry ToCacheableEntry(v1::EntryResponse response) const;
 
   template <typename Request>
-  Result<Entry> MakeEntry(v1::Method method, Request request);
+  Result<Entry> MakeEntry(const Identity& who, v1::Method method, Request request);
   // Sends a request that removes `name`. If its file is idle here, the same request closes it.
   template <typename Request>
-  Result<v1::RemovedResponse> Remove(v1::Method method, Request request, InodeId parent,
-                                     std::string_view name, SessionId bound = SessionId());
+  Result<v1::RemovedResponse> Remove(MetadataClient& admitted, v1::Method method, Request request,
+                                     InodeId parent, std::string_view name);
   // Commits the source of a rename that replaces a file. It fails if writes were lost, because the
   // file that would be replaced is then the only good one.
   Status FlushBeforeReplacing(const Identity& who, InodeId parent, std::string_view name,
                               InodeId new_parent, std::string_view new_name);
 
-  // Does the same for queued changes. Returns the session that the rename must run under, or 0.
-  Result<SessionId> GuardAgainstLostChanges(const Identity& who, InodeId parent,
-                                            std::string_view name);
-  Status ChangeXattr(v1::SetXattrRequest request);
+  // Does the same for queued changes. The program that renames may not be the one that resumed.
+  Status CheckNoChangesLost(const Identity& who, InodeId parent, std::string_view name);
+  Status ChangeXattr(const Identity& who, v1::SetXattrRequest request);
   // Returns attributes from which a question about `name` can be answered without a round trip.
   std::optional<v1::Attributes> AttributesForXattr(InodeId inode, std::string_view name) const;
 

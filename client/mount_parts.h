@@ -21,7 +21,15 @@ struct MountParts {
   FileTable& files;
 
   Status CheckWritable() const {
-    return options.read_only ? Status(ErrorCode::kReadOnly, "the mount is read-only") : OkStatus();
+    if (options.read_only) return Status(ErrorCode::kReadOnly, "the mount is read-only");
+    Delegation& delegation = metadata.delegation();
+    return delegation.halted() ? delegation.CheckNotHalted() : OkStatus();
+  }
+  // Every change of names or attributes, and every open for writing, goes through the client that
+  // this returns. That client must not outlive `who`.
+  Result<MetadataClient> Admit(const Identity& /*who*/) const {
+    RETURN_IF_ERROR(CheckWritable());
+    return metadata.Admit([this] { return metadata.delegation().CheckNotHalted(); });
   }
 };
 

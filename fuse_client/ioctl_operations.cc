@@ -12,7 +12,8 @@ namespace {
 
 void Ioctl(fuse_req_t request, fuse_ino_t, unsigned command, void*, fuse_file_info*, unsigned,
            const void*, size_t, size_t) {
-  if (command != kWriteBackRequest && command != kDurableNamesRequest) {
+  if (command != kWriteBackRequest && command != kDurableNamesRequest &&
+      command != kResumeRequest) {
     fuse_reply_err(request, ENOTTY);
     return;
   }
@@ -21,8 +22,12 @@ void Ioctl(fuse_req_t request, fuse_ino_t, unsigned command, void*, fuse_file_in
   const Squash& squash = context.link->squash();
   const bool may_remount =
       caller == 0 || caller == geteuid() || (squash.IsOn() && caller == squash.uid);
-  if (command == kDurableNamesRequest && !may_remount) {
+  if ((command == kDurableNamesRequest || command == kResumeRequest) && !may_remount) {
     fuse_reply_err(request, EPERM);
+    return;
+  }
+  if (command == kResumeRequest) {
+    fuse_reply_ioctl(request, context.files.ResumeChanges() ? 1 : 0, nullptr, 0);
     return;
   }
   const Status status = command == kWriteBackRequest

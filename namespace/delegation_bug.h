@@ -13,6 +13,8 @@ enum class DelegationBug {
   kRowsKeptAfterDirectChange,
   kRowsKeptAfterRecall,
   kGrantTakenAfterRecall,
+  // The mount breaks rule L13.
+  kChangeOvertakesLoss,
   // The metaserver breaks rule L12.
   kGrantedDespiteReaders,
   kNameNotResolved,

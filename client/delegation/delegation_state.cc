@@ -50,6 +50,7 @@ LostChanges DelegationState::Reset(SessionId session, Callbacks& callbacks) {
   }
   LostChanges lost;
   if (!queue_.empty()) lost = DescribeLoss(queue_.Abandon(), rows_, paths_);
+  if (!lost.inodes.empty()) NoteLoss(session_);
   rows_ = DelegatedRows();
   local_.ForgetInodeIds();
   session_ = session;
@@ -57,6 +58,11 @@ LostChanges DelegationState::Reset(SessionId session, Callbacks& callbacks) {
   wanted_.reset();
   batch_.reset();
   return lost;
+}
+
+void DelegationState::NoteLoss(SessionId session) {
+  if (DelegationBugIs(DelegationBug::kChangeOvertakesLoss)) return;
+  if (sessions_with_losses_.insert(session).second) halted_ = true;
 }
 
 void DelegationState::Allow(bool allowed) {

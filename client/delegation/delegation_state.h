@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,13 +39,24 @@ class DelegationState {
   // Sessions.
 
   SessionId session() const { return session_; }
-  // Goes on under another session, which may be 0. What the old one had queued is lost for good.
+  // Goes on under another session, which may be 0. What the old one had queued is lost for good,
+  // and then the mount halts.
   LostChanges Reset(SessionId session, Callbacks& callbacks);
   // The leader says whether the session may have a delegation.
   void Allow(bool allowed);
   void OnRecall(InodeId wanted);
   // Returns the delegation after the queued changes, and asks for no other.
   void Disable();
+
+  // Losses. While the mount is halted, its callers refuse every change and every fsync (rule L13).
+
+  // The session has lost something that a program was told had succeeded. Only the first loss of a
+  // session halts the mount, so that its open files cannot undo a Resume().
+  void NoteLoss(SessionId session);
+  bool HasLostChanges(SessionId session) const { return sessions_with_losses_.contains(session); }
+  bool halted() const { return halted_; }
+  // Somebody knows of the losses so far, and wants to go on.
+  void Resume() { halted_ = false; }
 
   // Changes. The caller first waits for MayChange(), and then tries these three in order.
 
@@ -122,6 +134,9 @@ class DelegationState {
   LocalNamespace local_{clock_, rows_, queue_};
   DelegationPolicy policy_;
   KnownPaths paths_;
+
+  std::set<SessionId> sessions_with_losses_;
+  bool halted_ = false;
 
   SessionId session_;
   bool allowed_ = false;

@@ -18,6 +18,10 @@ constexpr Duration kBatchAttemptTime = std::chrono::seconds(3);
 // A rename may need two directories, and a page of files from each.
 constexpr int kMaxGrantsPerChange = 4;
 
+Status RefusalAfterLoss() {
+  return Status(ErrorCode::kIoError, "earlier changes were lost with a session");
+}
+
 }  // namespace
 
 // ---- Start and end ----
@@ -43,8 +47,8 @@ void Delegation::Stop(Deadline deadline) {
   {
     absl::MutexLock lock(&mu_);
     state_.Disable();
-    Reset(SessionId());
     stopping_ = true;
+    Reset(SessionId());
   }
   sender_.Join();
 }
@@ -63,6 +67,7 @@ void Delegation::Reset(SessionId session) {
   for (const std::string& path : lost.paths) {
     LOG_ERROR("queued change may be lost session={} path=\"{}\"", old, Printable(path));
   }
+  if (!stopping_) PublishHalt();
 }
 
 void Delegation::FollowSession() {
@@ -91,6 +96,40 @@ void Delegation::OnRecall(InodeId wanted) {
   absl::MutexLock lock(&mu_);
   FollowSession();
   if (state_.session() != SessionId()) state_.OnRecall(wanted);
+}
+
+// ---- Losses ----
+
+void Delegation::PublishHalt() {
+  if (halted_.exchange(state_.halted()) == state_.halted()) return;
+  if (state_.halted()) {
+    LOG_ERROR(
+        "changes were lost with a session, so all further ones fail with EIO; check what was "
+        "lost, then run `cairn resume MOUNTPOINT` or mount again");
+  } else {
+    LOG_INFO("changes are accepted again");
+  }
+}
+
+void Delegation::OnWritesLost(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  state_.NoteLoss(session);
+  PublishHalt();
+}
+
+Status Delegation::CheckNotHalted() {
+  absl::MutexLock lock(&mu_);
+  FollowSession();
+  return state_.halted() ? RefusalAfterLoss() : OkStatus();
+}
+
+bool Delegation::Resume() {
+  absl::MutexLock lock(&mu_);
+  FollowSession();
+  const bool was_halted = state_.halted();
+  state_.Resume();
+  PublishHalt();
+  return was_halted;
 }
 
 // ---- Waiting ----
@@ -128,13 +167,14 @@ Status Delegation::AwaitSettled(Deadline deadline) {
 // ---- Changes ----
 
 Result<Delegation::Route> Delegation::Change(v1::Command command, SessionId bound,
+                                             std::optional<SessionId> admitted_under,
                                              Deadline deadline) {
   absl::MutexLock lock(&mu_);
   for (int grants = 0;; ++grants) {
     RETURN_IF_ERROR(AwaitMayChange(deadline));
     const bool usable = IsUsable();
     if (bound != SessionId() && bound != state_.session()) return Route();  // It will fail.
-    if (!usable) break;
+    if (!usable || (admitted_under && *admitted_under != state_.session())) break;
     *command.mutable_time() = ToTime(session_->file_clock().Now());
     std::optional<v1::DelegationRequest> wanted;
     std::optional<LocalReply> reply = state_.Run(command, wanted);
@@ -244,6 +284,8 @@ Status Delegation::Sync(InodeId inode, SessionId opened_under, Deadline deadline
   {
     absl::MutexLock lock(&mu_);
     kept = AwaitKept(state_.newest_change(), deadline);
+    FollowSession();
+    if (state_.halted() || state_.HasLostChanges(opened_under)) return RefusalAfterLoss();
   }
   RETURN_IF_ERROR(CheckLoss(inode, opened_under));
   return kept;

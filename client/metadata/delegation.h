@@ -2,6 +2,7 @@
 // changes to the leader. DelegationState decides; this adds the lock, the waits and the thread.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -51,11 +52,24 @@ class Delegation {
   void OnRecall(InodeId wanted);
   void OnSessionLost();
 
+  // Losses. After one the mount halts, so that nothing overtakes what was lost (rule L13).
+
+  // Buffered bytes of the session are lost. The loss of queued changes is noticed here.
+  void OnWritesLost(SessionId session);
+  // Returns kIoError while the mount is halted.
+  Status CheckNotHalted();
+  // This takes no lock, and so may miss a loss that another thread is just finding.
+  bool halted() const { return halted_; }
+  // Accepts changes again. Returns whether the mount was halted.
+  bool Resume();
+
   // Changes.
 
   // Runs the command here if it can, and asks for the directory if that is worth it. Otherwise it
   // waits until all earlier changes are committed. `bound` is as in MetadataClient::Change.
-  Result<Route> Change(v1::Command command, SessionId bound, Deadline deadline);
+  // A change that was admitted under another session than the current one is not run here.
+  Result<Route> Change(v1::Command command, SessionId bound,
+                       std::optional<SessionId> admitted_under, Deadline deadline);
   // Queues an Extend without waiting, or returns false. `done` runs on the sending thread.
   bool QueueExtend(const v1::ExtendRequest& request, SessionId bound,
                    DelegationState::TokenDone done);
@@ -88,6 +102,7 @@ class Delegation {
   // Starts to commit what Sync() waits for.
   void StartSync();
   // Waits for the queued changes, but not for opens and closes. Reports a loss as CheckLoss() does.
+  // It also fails while the mount is halted, and for good if `opened_under` has lost anything.
   Status Sync(InodeId inode, SessionId opened_under, Deadline deadline);
   // Returns kIoError if changes of the inode were lost with a session. A file that was opened under
   // a lost session gets it every time, and any other only once.
@@ -107,6 +122,7 @@ class Delegation {
 
   void FollowSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Reset(SessionId session) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PublishHalt() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsUsable() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Status AwaitMayChange(Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Status AwaitCommitted(uint64_t change, Deadline deadline) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -132,6 +148,7 @@ class Delegation {
   absl::flat_hash_set<InodeId> lost_inodes_ ABSL_GUARDED_BY(mu_);
   Status batch_error_ ABSL_GUARDED_BY(mu_);  // The batch in flight last failed so.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  std::atomic<bool> halted_ = false;  // It follows that of `state_`.
   Thread sender_;
 };
 

@@ -25,6 +25,14 @@ Result<v1::EntryResponse> MetadataClient::FetchOpenFile(InodeId inode, SessionId
   return Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request, deadline);
 }
 
+Result<MetadataClient> MetadataClient::Admit(std::function<Status()> check) const {
+  MetadataClient admitted = *this;
+  admitted.admitted_under_ = session_->Current();  // The check sees the loss of all earlier ones.
+  RETURN_IF_ERROR(check());
+  admitted.admission_check_ = std::move(check);
+  return admitted;
+}
+
 Result<v1::LockResponse> MetadataClient::Lock(v1::LockRequest& request, SessionId bound) {
   const Deadline deadline = Deadline::After(timeout_);
   v1::Command command;
@@ -59,7 +67,8 @@ bool MetadataClient::IsOutdated(uint64_t mark, const v1::ReadDirectoryResponse& 
 
 Result<Delegation::Route> MetadataClient::FindRoute(v1::Command command, SessionId bound,
                                                     Deadline deadline) {
-  Result<Delegation::Route> route = delegation().Change(std::move(command), bound, deadline);
+  Result<Delegation::Route> route =
+      delegation().Change(std::move(command), bound, admitted_under_, deadline);
   // The change may be in the queue although the wait for it has failed.
   if (!route) leases_->DropEntries();
   return route;
@@ -86,6 +95,7 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
   bool repeated = false;
   for (;;) {
     ASSIGN_OR_RETURN(SessionId session, SessionFor(bound, deadline));
+    if (admitted_under_ && *admitted_under_ != session) RETURN_IF_ERROR(admission_check_());
     id.set_session(session.value);
     LeaderChannel::Answer answer = leader_->Call(method, request, deadline);
     repeated = repeated || answer.repeated;

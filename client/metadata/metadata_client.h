@@ -2,6 +2,8 @@
 // that it runs once however often it is sent (rule M3). A delegation answers what it can first.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -68,6 +70,11 @@ class MetadataClient {
   MetadataClient WithTimeout(Duration timeout) const {
     return {leader_, session_, timeout, leases_};
   }
+  // Runs `check`, and returns a client for the change that it admits. That client runs the check
+  // again if the change is to go under another session, for a loss may forbid it (rule L13).
+  Result<MetadataClient> Admit(std::function<Status()> check) const;
+  // Returns the session that was current then. REQUIRES: Admit() has made this client.
+  SessionId admitted_under() const { return admitted_under_.value_or(SessionId()); }
   Session& session() { return *session_; }
   MetadataCache& leases() { return *leases_; }
   Delegation& delegation() { return session_->delegation(); }
@@ -155,6 +162,8 @@ class MetadataClient {
   Session* const session_;
   const Duration timeout_;
   MetadataCache* const leases_;
+  std::optional<SessionId> admitted_under_;
+  std::function<Status()> admission_check_;
 };
 
 }  // namespace cairn::client

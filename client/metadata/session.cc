@@ -149,6 +149,7 @@ Status Session::SendOpen(Deadline deadline) {
     return Status::Error(ErrorCode::kCorruption, "the metaserver gave session 0");
   }
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response.near_full());
+  if (const SessionId old = Current(); old != opened) Lost(old);  // It has ended unnoticed.
   opens_.Reset(opened);
   absl::MutexLock lock(&mu_);
   if (stopping_) return OkStatus();
@@ -161,9 +162,12 @@ Status Session::SendOpen(Deadline deadline) {
 }
 
 void Session::Lost(SessionId session) {
+  if (session == SessionId{} || Current() != session) return;
+  leases_->DropAllLeases();  // No write is buffered from now on, so the hook sees them all.
+  if (before_loss_) before_loss_(session);
   {
     absl::MutexLock lock(&mu_);
-    if (session == SessionId{} || current_ != session) return;
+    if (current_ != session) return;
     current_ = SessionId{};
     check_soon_ = true;
   }
@@ -242,6 +246,9 @@ bool Session::Renew() {
     for (const std::string& trouble : options_.troubles->Lasting()) {
       request.add_troubles(Printable(trouble));
     }
+  }
+  if (delegation_->halted()) {
+    request.add_troubles("it has lost changes and refuses further ones until `cairn resume`");
   }
   auto response = FetchAndSyncClock<v1::RenewSessionResponse>(
       v1::METADATA_RENEW_SESSION, request, Deadline::After(kSessionRequestTimeout));

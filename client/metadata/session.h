@@ -54,6 +54,9 @@ class Session {
   Result<SessionId> Ensure(Deadline deadline);
   // Records that a server replied kUnknownSession to a request of `session`.
   void Lost(SessionId session);
+  // Sets what runs when a session is found lost, before its writes are dropped and before the next
+  // session can begin. Several threads may run it for one session. REQUIRES: not started.
+  void BeforeLoss(std::function<void(SessionId)> hook) { before_loss_ = std::move(hook); }
   // Schedules an early renewal, which checks that the metaserver still knows the session.
   void CheckSoon();
 
@@ -89,6 +92,7 @@ class Session {
   MetadataCache* const leases_;
   Delegation* const delegation_;
   const SessionOptions options_;
+  std::function<void(SessionId)> before_loss_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
   OpenRegistry opens_;
   RequestNumbers numbers_;

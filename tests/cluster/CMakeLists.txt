@@ -49,6 +49,7 @@ cairn_cluster_test(local_read_quick ci SCRIPT local_read
 cairn_cluster_test(lock full)
 cairn_cluster_test(lock_quick ci SCRIPT lock CASES everything_is_as_on_a_local_disk)
 cairn_cluster_test(loss full)
+cairn_cluster_test(lost_session full)
 cairn_cluster_test(membership full)
 cairn_cluster_test(hang ci)
 cairn_cluster_test(monitoring ci)

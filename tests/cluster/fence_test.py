@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 
-from harness import cluster, main, sha256, wait_until
+from harness import binaries, cluster, main, run, sha256, wait_until
 
 CHUNK = 16 << 20
 SESSION_LIFE = 30
@@ -78,7 +78,8 @@ def a_mount_that_was_stopped_for_too_long_writes_no_more():
         assert sha256(kept) == digest, "an old file is another one"
         report = c.cairn("fsck", check=False)
         assert report.returncode == 0, f"late bytes are somewhere: {report.stdout}"
-        # What is opened from now on is of a new session.
+        # What is opened from now on is of a new session, which waits until the loss is known.
+        run(binaries() / "cairn", "resume", c.mounts[0])
         write_durably(c.mounts[0] / "new", b"new")
         assert (c.mounts[1] / "new").read_bytes() == b"new", "what came after is not there"
         c.wait_healthy(30)

@@ -163,6 +163,7 @@ TEST_F(RuleL1Client, AFencedSessionIsLostAndItsFilesAnswerEioUntilClosed) {
   ExpectCode(Write(file, 0, "more"), ErrorCode::kIoError);
   ExpectCode(internal::StatusOf(mount_->Read(file, 0, 10)), ErrorCode::kIoError);
   cluster_.metadata().DropSessions();  // Until now only the chunkserver could have told the mount.
+  EXPECT_TRUE(mount_->ResumeChanges());
   const OpenFilePtr fresh = Create("new");
   ASSERT_TRUE(Write(fresh, 0, "abc").ok());
   EXPECT_TRUE(mount_->Fsync(fresh).ok());

@@ -406,6 +406,7 @@ TEST_F(DelegationTest, AMountThatIsShutOutReportsWhatItLostAndNeverSendsIt) {
   EXPECT_THAT(mount_->Fsync(open), StatusIs(ErrorCode::kIoError));
   EXPECT_THAT(mount_->Flush(open), StatusIs(ErrorCode::kIoError));
   mount_->Release(std::move(open));
+  EXPECT_TRUE(mount_->ResumeChanges());
   EXPECT_THAT(mount_->FsyncDirectory(top_), StatusIs(ErrorCode::kIoError));
   EXPECT_THAT(mount_->FsyncDirectory(top_), IsOk()) << "a loss is reported once";
   MakeDirectory(*mount_, top_, "later");
@@ -426,12 +427,45 @@ TEST_F(DelegationTest, AFileWhoseContentsWereLostReplacesNoOtherAndShowsWhatIsCo
   mount_->Release(std::move(open));
   ASSERT_THAT(Evict(session), IsOk());
   ASSERT_THAT(mount_->Space(), IsOk());  // It sends the queue, and so finds the session gone.
+  EXPECT_TRUE(mount_->ResumeChanges());
 
   EXPECT_THAT(mount_->Rename(root_, top_, "temporary", top_, "final", 0),
               StatusIs(ErrorCode::kIoError));
   EXPECT_EQ(ReadFile(*mount_, top_, "final"), "good");
   EXPECT_EQ(mount_->GetAttributes(file).value().attributes.st_size, 0);
   EXPECT_EQ(ReadFile(*mount_, top_, "temporary"), "");
+}
+
+TEST_F(DelegationTest, RuleL13NoRemovalAndNoFsyncOvertakesALostCopy) {
+  const InodeId source = MakeDirectory(*mount_, top_, "source");
+  const OpenFilePtr original = Create(*mount_, source, "a", "precious");
+  ASSERT_THAT(mount_->Fsync(original), IsOk());
+  WriteFile(*mount_, top_, "b", "precious");
+  ASSERT_THAT(Evict(original->session), IsOk());
+  ASSERT_THAT(mount_->Space(), IsOk());
+  for (int tries = 0; tries < 3; ++tries) {
+    EXPECT_THAT(mount_->FsyncDirectory(kRootInode), StatusIs(ErrorCode::kIoError));
+    EXPECT_THAT(mount_->Unlink(root_, source, "a"), StatusIs(ErrorCode::kIoError));
+  }
+  EXPECT_EQ(ReadFile(*mount_, source, "a"), "precious");
+
+  EXPECT_TRUE(mount_->ResumeChanges());
+  EXPECT_THAT(mount_->Fsync(original), StatusIs(ErrorCode::kIoError)) << "its program was not told";
+  EXPECT_THAT(mount_->Unlink(root_, source, "a"), IsOk());
+  EXPECT_THAT(mount_->FsyncDirectory(source), IsOk());
+  mount_->Release(original);
+}
+
+TEST_F(DelegationTest, RuleL13QueuedOpensAndLocksAreNoLoss) {
+  const OpenFilePtr file = Create(*mount_, top_, "f", "safe");
+  ASSERT_THAT(mount_->Fsync(file), IsOk());
+  EXPECT_EQ(ReadFile(*mount_, top_, "f"), "safe");
+  ASSERT_THAT(Lock(*mount_, file, 1, FileLock::Type::kShared), IsOk());
+  ASSERT_THAT(Evict(file->session), IsOk());
+  ASSERT_THAT(mount_->Space(), IsOk());
+  EXPECT_THAT(mount_->MakeDirectory(root_, top_, "later", 0755), IsOk());
+  EXPECT_THAT(mount_->FsyncDirectory(top_), IsOk());
+  mount_->Release(file);
 }
 
 TEST_F(DelegationTest, AnFsyncOfAFileReportsThatItsRenameWasLost) {

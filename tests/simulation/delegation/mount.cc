@@ -98,7 +98,8 @@ v1::RequestId Mount::NextId() {
 }
 
 void Mount::Step(bool may_call) {
-  if (lost_ || state_.session() == SessionId()) return;
+  if (lost_) ReplaceSession();
+  if (state_.session() == SessionId()) return;
   for (auto& [condition, action] : std::exchange(waits_, {})) When(condition, action);
   const std::optional<BootTime> next = state_.NextBatchTime();
   // The sending thread is sometimes slow to wake up.
@@ -128,6 +129,19 @@ void Mount::OpenSession() {
   state_.Allow(false);
   When([this] { return state_.IsSettled(); },
        [=, this] { Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, opened); });
+}
+
+void Mount::ReplaceSession() {
+  world_.network.Kill(id_);
+  waits_.clear();
+  unanswered_.clear();
+  answers_.clear();
+  if (std::exchange(in_direct_change_, false)) state_.EndDirect();
+  in_call_ = lost_ = false;
+  cache_.DropAllLeases();
+  client::DelegationState::Callbacks callbacks;
+  (void)state_.Reset(SessionId(), callbacks);
+  OpenSession();
 }
 
 void Mount::Listen() {
@@ -215,10 +229,24 @@ void Mount::BeginCall() {
     return Lookup(parent, PickName());
   }
   if (kind < 98) return List(Pick(directories_));
+  Fsync();
+}
+
+void Mount::Fsync() {
+  if (state_.halted()) return Refuse();
   WhenCommitted(state_.newest_change(), [this] {
     world_.oracle.OnFsync(state_.session());
     in_call_ = false;
   });
+}
+
+// After a few errors the user notices, and resumes the mount.
+void Mount::Refuse() {
+  world_.oracle.OnRefusal(state_.session());
+  in_call_ = false;
+  if (!world_.random.Chance(200)) return;
+  state_.Resume();
+  world_.oracle.OnResume(state_.session());
 }
 
 void Mount::BeginChange() {
@@ -266,6 +294,7 @@ void Mount::Learn(uint64_t ticket, v1::Method method, const Response& response) 
 
 template <typename Response, typename Request>
 void Mount::Change(v1::Method method, Request request, int grants) {
+  if (state_.halted()) return Refuse();
   if (!state_.MayChange()) {
     return When([this] { return state_.MayChange(); },
                 [=, this] { Change<Response>(method, request, grants); });
@@ -286,10 +315,12 @@ void Mount::Change(v1::Method method, Request request, int grants) {
     state_.Acquire(*wanted);
     return Change<Response>(method, request, grants + 1);
   }
+  in_direct_change_ = true;
   WhenCommitted(state_.BeginDirect(command), [=, this]() mutable {
     *request.mutable_id() = NextId();
     Ask<Response>(method, request, [=, this](const Result<Response>& reply) {
       state_.EndDirect();
+      in_direct_change_ = false;
       // The reply to a retry may fail although the change was made.
       reply ? Learn(ticket, method, *reply) : cache_.DropEntries();
       in_call_ = false;

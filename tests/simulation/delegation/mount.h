@@ -23,7 +23,7 @@ struct World {
   Oracle oracle;
 };
 
-// After it has lost its session it does nothing more, and is to be replaced.
+// When it has lost its session, the call under way fails and it opens another.
 class Mount {
  public:
   Mount(World& world, int id);
@@ -33,11 +33,12 @@ class Mount {
   void Step(bool may_call);
 
   int id() const { return id_; }
-  bool is_lost() const { return lost_; }
+  SessionId session() const { return state_.session(); }
+  bool has_queued_changes() const { return state_.committed() < state_.newest_change(); }
   bool is_stuck() const {
     return in_call_ && world_.clock.Now() - call_began_ > std::chrono::milliseconds(200);
   }
-  bool is_idle() const { return !in_call_ && state_.IsSettled(); }
+  bool is_idle() const { return !in_call_ && !lost_ && state_.IsSettled(); }
 
  private:
   using Action = std::function<void()>;
@@ -51,12 +52,15 @@ class Mount {
   v1::RequestId NextId();
 
   void OpenSession();
+  void ReplaceSession();
   void Listen();
   void OnNews(const v1::ListenResponse& news, BootTime sent);
   void SendBatch();
 
   void BeginCall();
   void BeginChange();
+  void Fsync();
+  void Refuse();
   template <typename Response, typename Request>
   void Change(v1::Method method, Request request, int grants = 0);
   template <typename Response>
@@ -82,6 +86,7 @@ class Mount {
   std::vector<InodeId> inodes_{kRootInode};
   BootTime call_began_;
   bool in_call_ = false;
+  bool in_direct_change_ = false;
   bool opening_ = false;
   bool lost_ = false;
 };

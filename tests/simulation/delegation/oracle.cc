@@ -64,6 +64,7 @@ void Oracle::OnEntry(const v1::Command& command) {
     if (id != nullptr && !uncommitted_[SessionId(id->session())].empty()) {
       Violate("a direct change has overtaken queued ones: " + command.ShortDebugString());
     }
+    if (id != nullptr && code == ErrorCode::kOk) OnSuccess(SessionId(id->session()));
     if (ApplyToReference(command) != code) {
       Violate("the leader has missed a mount's change: " + command.ShortDebugString());
     }
@@ -71,13 +72,16 @@ void Oracle::OnEntry(const v1::Command& command) {
   }
   if (command.has_open_session()) {
     uncommitted_[SessionId(outcome.session())];
+    client_ids_[SessionId(outcome.session())] = command.open_session().client_id();
     const RowChanges sessions = RowsOf(*committed_->View(), schema::kSessionPrefix);
     CAIRN_CHECK(reference_->Write(sessions, /*sync=*/false).ok());
     history_.push_back(reference_->View());
   }
   if (command.has_close_session()) {
-    lost_changes_ += uncommitted_[SessionId(outcome.session())].size();
-    uncommitted_.erase(SessionId(outcome.session()));
+    const SessionId session(outcome.session());
+    lost_changes_ += uncommitted_[session].size();
+    if (!uncommitted_[session].empty()) MountOf(session).unknown_losses.insert(session);
+    uncommitted_.erase(session);
   }
   if (command.has_found_cluster() || command.has_close_session()) RebuildReference();
 }
@@ -122,6 +126,8 @@ void Oracle::OnLocalChange(SessionId session, const v1::Command& command, ErrorC
     Violate("a mount has answered from outdated rows: " + command.ShortDebugString());
   }
   if (code != ErrorCode::kOk) return;
+  OnSuccess(session);
+  MountOf(session).has_unsynced_changes = true;
   ++local_changes_;
   uncommitted_[session].push_back(command);
 }
@@ -129,6 +135,21 @@ void Oracle::OnLocalChange(SessionId session, const v1::Command& command, ErrorC
 void Oracle::OnFsync(SessionId session) {
   const auto found = uncommitted_.find(session);
   if (found != uncommitted_.end() && !found->second.empty()) Violate("fsync has left changes");
+  OnSuccess(session);
+  MountOf(session).has_unsynced_changes = false;
+}
+
+void Oracle::OnSuccess(SessionId session) {
+  if (!MountOf(session).unknown_losses.empty()) Violate("a call has overtaken lost changes");
+}
+
+void Oracle::OnRefusal(SessionId session) {
+  ++refusals_;
+  if (!MountOf(session).has_unsynced_changes) Violate("a mount that has lost nothing refuses");
+}
+
+void Oracle::OnResume(SessionId session) {
+  MountOf(session) = MountHistory();  // A halted mount has queued nothing under this session.
 }
 
 void Oracle::OnRead(SessionId session, size_t began, const Reading& reading,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,9 @@ class Oracle {
   void FollowLog(const std::vector<LogEntry>& entries);
   void OnLocalChange(SessionId session, const v1::Command& command, ErrorCode code);
   void OnFsync(SessionId session);
+  // The mount that has this session has refused a change or an fsync, or its user has resumed it.
+  void OnRefusal(SessionId session);
+  void OnResume(SessionId session);
 
   // A read passes what this returned when it began.
   size_t Now() const { return history_.size() - 1; }
@@ -41,8 +45,18 @@ class Oracle {
   void Violate(const std::string& text);
   uint64_t local_changes() const { return local_changes_; }
   uint64_t lost_changes() const { return lost_changes_; }
+  uint64_t refusals() const { return refusals_; }
 
  private:
+  // What a mount's user may believe, across its sessions.
+  struct MountHistory {
+    std::set<SessionId> unknown_losses;  // These lost changes, and nobody has resumed since.
+    bool has_unsynced_changes = false;
+  };
+
+  MountHistory& MountOf(SessionId session) { return mounts_[client_ids_.at(session)]; }
+  // A change or an fsync has succeeded.
+  void OnSuccess(SessionId session);
   void OnEntry(const v1::Command& command);
   void OnBatch(const v1::CommitChangesRequest& batch);
   ErrorCode ApplyToReference(const v1::Command& command);
@@ -53,7 +67,10 @@ class Oracle {
   std::unique_ptr<KvStore> reference_ = MakeMemoryStore();
   std::vector<std::unique_ptr<ReadView>> history_;  // It has every state of the reference.
   std::map<SessionId, std::deque<v1::Command>> uncommitted_;  // It has every living session.
+  std::map<SessionId, std::string> client_ids_;
+  std::map<std::string, MountHistory> mounts_;
   size_t followed_ = 0;
+  uint64_t refusals_ = 0;
   uint64_t local_changes_ = 0;
   uint64_t lost_changes_ = 0;
   std::string violation_;

@@ -44,10 +44,15 @@ class Simulation {
     }
     world_.oracle.CheckEnd();
     return {world_.oracle.violation(), world_.oracle.local_changes(), world_.oracle.lost_changes(),
-            term_};
+            term_, world_.oracle.refusals()};
   }
 
  private:
+  struct Eviction {
+    SessionId session;
+    BootTime time;
+  };
+
   bool IsSound() const { return world_.oracle.violation().empty(); }
   bool AreIdle() const { return std::ranges::all_of(mounts_, &Mount::is_idle); }
 
@@ -56,11 +61,14 @@ class Simulation {
 
   void Step(bool may_call) {
     world_.clock.Advance(world_.random.Between(0ms, IsWaiting() ? 40ms : 6ms));
+    if (eviction_ && world_.clock.Now() >= eviction_->time) {
+      leader_->service().ShutOut(eviction_->session, [](const Status&) {});
+      eviction_.reset();
+    }
     if (cut_until_ && world_.clock.Now() >= *cut_until_) EndCut();
     // One mount works for a while, and the others look in now and then.
     if (world_.random.Chance(4)) busy_ = world_.random.Below(kMounts);
     for (size_t i = 0; i < kMounts; ++i) {
-      if (mounts_[i]->is_lost()) mounts_[i] = std::make_unique<Mount>(world_, ++last_mount_);
       mounts_[i]->Step(may_call && world_.random.Chance(i == busy_ ? 700 : visit_rate_));
     }
     world_.network.Step(leader_->dispatcher());
@@ -75,6 +83,9 @@ class Simulation {
   void InjectFault() {
     simulation::Random& random = world_.random;
     if (random.Chance(4 * fault_rate_)) world_.network.LoseOne();
+    if (!cut_until_ && mounts_[busy_]->has_queued_changes() && random.Chance(2 * fault_rate_)) {
+      Suspend(*mounts_[busy_]);
+    }
     const bool leader_fails = random.Chance(fault_rate_);
     if (leader_fails) ReplaceLeader();
     // A mount often shares the leader's machine, and so its fate.
@@ -83,15 +94,27 @@ class Simulation {
     if (random.Chance(500)) {
       victim = std::make_unique<Mount>(world_, ++last_mount_);
     } else if (!cut_until_) {
-      cut_off_ = victim->id();
-      cut_until_ = world_.clock.Now() + random.Between(500ms, 14s);
-      world_.network.SetCutOff(cut_off_, true);
+      BeginCut(*victim, random.Between(500ms, 14s));
     }
+  }
+
+  // The mount sleeps through the end of its session. That comes as soon as its leases have run out,
+  // which leaves most of the run for what follows.
+  void Suspend(const Mount& mount) {
+    BeginCut(mount, timing::kMountLease + 3s);
+    eviction_ = Eviction{mount.session(), world_.clock.Now() + timing::kMountLease + 1s};
+  }
+
+  void BeginCut(const Mount& mount, Duration time) {
+    cut_off_ = mount.id();
+    cut_until_ = world_.clock.Now() + time;
+    world_.network.SetCutOff(cut_off_, true);
   }
 
   void EndCut() {
     world_.network.SetCutOff(cut_off_, false);
     cut_until_.reset();
+    eviction_.reset();
   }
 
   // What the old leader has proposed and not committed is lost, and so are its replies.
@@ -114,6 +137,7 @@ class Simulation {
   size_t busy_ = 0;
   int cut_off_ = 0;
   std::optional<BootTime> cut_until_;
+  std::optional<Eviction> eviction_;
 };
 
 }  // namespace

@@ -11,6 +11,7 @@ struct RunResult {
   uint64_t local_changes = 0;
   uint64_t lost_changes = 0;
   uint64_t leaders = 0;
+  uint64_t refusals = 0;
 };
 
 RunResult Run(uint64_t seed);

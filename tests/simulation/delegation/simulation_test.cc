@@ -13,7 +13,7 @@ uint64_t NumberFrom(const char* variable, uint64_t otherwise) {
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
-TEST(RulesL11AndL12, MountsSeeOneFileSystemAndLoseOnlyTheirNewestChanges) {
+TEST(RulesL11ToL13, MountsSeeOneFileSystemAndLoseOnlyTheirNewestChanges) {
   const uint64_t first = NumberFrom("CAIRN_SEED", 1);
   const uint64_t count = NumberFrom("CAIRN_SEEDS", 40);
   RunResult total;
@@ -22,13 +22,16 @@ TEST(RulesL11AndL12, MountsSeeOneFileSystemAndLoseOnlyTheirNewestChanges) {
     EXPECT_EQ(result.violation, "") << "CAIRN_SEED=" << seed;
     total.local_changes += result.local_changes;
     total.lost_changes += result.lost_changes;
+    total.refusals += result.refusals;
     total.leaders += result.leaders;
   }
-  std::printf("%lu seeds from %lu: %lu changes answered by mounts, %lu lost, %lu leaders\n", count,
-              first, total.local_changes, total.lost_changes, total.leaders);
+  std::printf(
+      "%lu seeds from %lu: %lu changes answered by mounts, %lu lost, %lu refused, %lu leaders\n",
+      count, first, total.local_changes, total.lost_changes, total.refusals, total.leaders);
   if (count < 40) return;
   EXPECT_GT(total.local_changes, 10 * count);
   EXPECT_GT(total.lost_changes, 0u);
+  EXPECT_GT(total.refusals, 0u);
 }
 
 }  // namespace
