@@ -6,7 +6,9 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <vector>
 
+#include "common/ids.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -25,6 +27,13 @@ struct FileLock {
   uint32_t pid = 0;
   uint64_t first = 0;  // The lock covers bytes [first, last].
   uint64_t last = std::numeric_limits<int64_t>::max();
+};
+
+// A lock that has ended with its session, while its holder still has the file open.
+struct LostLock {
+  SessionId session;
+  InodeId inode;
+  uint32_t pid = 0;  // It is that of the holder's latest request.
 };
 
 // Thread-safe. A lock is released when its owner closes the file or the mount's session ends. Calls
@@ -61,6 +70,10 @@ class FileLocks {
   virtual void ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) = 0;
   // Releases the locks that belong to the open file itself, after its last descriptor is closed.
   virtual void ReleaseFile(const std::shared_ptr<OpenFile>& file) = 0;
+
+  // A lost lock is listed until one of the two calls above names it. An unlock does not end that.
+  // This asks no server, and takes constant time while no lock is lost.
+  virtual std::vector<LostLock> LostLocks() const { return {}; }
 };
 
 }  // namespace cairn

@@ -30,6 +30,9 @@ struct Identity {
   uint32_t gid = 0;
   std::vector<uint32_t> groups;
   uint32_t umask = 0;  // This applies to new inodes, unless the directory has a default ACL.
+  // If set, it may refuse a change or an open for writing. It is asked again if the session is lost
+  // before the change has run (rule L14).
+  std::function<Status()> check_change = nullptr;
 };
 
 // Decides when a read updates st_atime.

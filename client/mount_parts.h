@@ -27,9 +27,12 @@ struct MountParts {
   }
   // Every change of names or attributes, and every open for writing, goes through the client that
   // this returns. That client must not outlive `who`.
-  Result<MetadataClient> Admit(const Identity& /*who*/) const {
+  Result<MetadataClient> Admit(const Identity& who) const {
     RETURN_IF_ERROR(CheckWritable());
-    return metadata.Admit([this] { return metadata.delegation().CheckNotHalted(); });
+    return metadata.Admit([this, &who]() -> Status {
+      RETURN_IF_ERROR(metadata.delegation().CheckNotHalted());
+      return who.check_change ? who.check_change() : OkStatus();
+    });
   }
 };
 

@@ -44,6 +44,7 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
           : files.Create(who, InodeOf(parent), name, bits, file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
+  BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);
   HandleOwner& handles = HandlesOf(request);
   PutHandle(handles, *opened, file);
@@ -55,6 +56,7 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
+  BeforeOpenReply(request, InodeOf(inode));
   HandleOwner& handles = HandlesOf(request);
   PutHandle(handles, *opened, file);
   if (fuse_reply_open(request, file) != 0) CloseHandle(handles, files, file);

@@ -18,9 +18,18 @@ KernelNames& NamesOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->link->names();
 }
 
+void BeforeOpenReply(fuse_req_t request, InodeId inode) {
+  const auto& mount = *static_cast<MountContext*>(fuse_req_userdata(request));
+  mount.link->lock_fence().BeforeOpen(mount.files.locks().LostLocks(), inode);
+}
+
 Identity CallerOf(fuse_req_t request) {
   const fuse_ctx* context = fuse_req_ctx(request);
   Identity caller{context->uid, context->gid, {}, context->umask};
+  const auto* mount = static_cast<MountContext*>(fuse_req_userdata(request));
+  caller.check_change = [mount, thread = KernelLink::CallingThread()] {
+    return mount->link->lock_fence().CheckChange(mount->files.locks().LostLocks(), thread);
+  };
   if (caller.uid == 0) return caller;
   caller.groups.resize(32);
   int count =
@@ -31,7 +40,7 @@ Identity CallerOf(fuse_req_t request) {
   }
   // A process that has ended meanwhile has no groups left to look up.
   caller.groups.resize(count < 0 ? 0 : std::min(caller.groups.size(), static_cast<size_t>(count)));
-  const Squash& squash = static_cast<MountContext*>(fuse_req_userdata(request))->link->squash();
+  const Squash& squash = mount->link->squash();
   for (uint32_t& group : caller.groups) {
     if (squash.AppliesToGroup(group)) group = squash.gid;
   }

@@ -28,6 +28,9 @@ MountedFileSystem& FileSystemOf(fuse_req_t request);
 HandleOwner& HandlesOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 
+// Must precede the reply that hands out a descriptor of the inode.
+void BeforeOpenReply(fuse_req_t request, InodeId inode);
+
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);
 

@@ -22,6 +22,9 @@ constexpr uint64_t kKernelRoot = FUSE_ROOT_ID;
 constexpr uint64_t kWanted = uint64_t{FUSE_PARALLEL_DIROPS} | uint64_t{FUSE_HANDLE_KILLPRIV_V2} |
                              uint64_t{kDirectIoAllowMmap} << 32;
 
+// libfuse serves a request on the thread that has read it.
+thread_local uint32_t calling_thread = 0;
+
 // The part of a message behind its header; null: it is shorter than that.
 template <typename Body>
 Body* BodyOf(std::span<std::byte> message) {
@@ -49,7 +52,12 @@ KernelLink& LinkOf(void* user_data) {
 
 }  // namespace
 
-Status KernelLink::Install(fuse_session* session) {
+uint32_t KernelLink::CallingThread() {
+  return calling_thread;
+}
+
+Status KernelLink::Install(fuse_session* session, const std::string& device) {
+  processes_.SetDevice(device);
   fuse_custom_io io{};
   io.read = Read;
   io.writev = Write;
@@ -81,6 +89,7 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
   const InodeId inode = header.nodeid == kKernelRoot ? link.root_ : InodeId(header.nodeid);
+  calling_thread = header.pid;
   if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode, inode);
   if (IsAwaited(header)) link.names_.OnRequest(header.pid);
   link.AdaptRequest(message);

@@ -8,11 +8,13 @@
 #include <atomic>
 #include <cstddef>
 #include <span>
+#include <string>
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
+#include "fuse_client/lock_fence.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
@@ -34,8 +36,9 @@ class KernelLink {
       : root_(root), squash_(squash), meter_(meter) {}
 
   // From now on all that `session` reads and writes passes through here.
-  // REQUIRES: it is mounted and not served yet, and its user data is a MountContext that names us.
-  Status Install(fuse_session* session);
+  // REQUIRES: it is mounted as `device` and not served yet, and its user data is a MountContext
+  // that names us.
+  Status Install(fuse_session* session, const std::string& device);
   // REQUIRES: nobody serves the session any more; called before its descriptor is closed. The
   // kernel is told nothing any more.
   void Stop() {
@@ -45,6 +48,10 @@ class KernelLink {
 
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
+  LockFence& lock_fence() { return lock_fence_; }
+  // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller
+  // that is squashed. It is 0 for one outside our pid namespace.
+  static uint32_t CallingThread();
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
@@ -76,6 +83,8 @@ class KernelLink {
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};
   KnownInodes known_;
+  ProcDirectory processes_;
+  LockFence lock_fence_{processes_};
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
   std::atomic<bool> stopped_{false};

@@ -26,16 +26,6 @@ std::string ReadProc(uint32_t thread, const char* name) {
   return ReadProcFile("/proc/" + std::to_string(thread) + "/" + name);
 }
 
-// The number behind "\nNAME:\t" in proc(5)'s status; 0 if there is none.
-uint64_t NumberIn(std::string_view status, std::string_view name, int base) {
-  const std::string line = "\n" + std::string(name) + ":\t";
-  const size_t found = status.find(line);
-  if (found == std::string_view::npos) return 0;
-  uint64_t number = 0;
-  std::from_chars(status.data() + found + line.size(), status.data() + status.size(), number, base);
-  return number;
-}
-
 // A signal waits for the thread that will end it. A debugger may decide otherwise.
 bool HasFatalSignal(std::string_view status) {
   const auto signals = [&](std::string_view name) { return NumberIn(status, name, 16); };
@@ -58,6 +48,15 @@ std::optional<unsigned long> FlagsIn(std::string_view stat) {
 }
 
 }  // namespace
+
+uint64_t NumberIn(std::string_view status, std::string_view name, int base) {
+  const std::string line = "\n" + std::string(name) + ":\t";
+  const size_t found = status.find(line);
+  if (found == std::string_view::npos) return 0;
+  uint64_t number = 0;
+  std::from_chars(status.data() + found + line.size(), status.data() + status.size(), number, base);
+  return number;
+}
 
 std::optional<bool> TellsOfDeath(std::string_view stat, std::string_view status) {
   const std::optional<unsigned long> flags = FlagsIn(stat);

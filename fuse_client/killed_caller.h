@@ -15,4 +15,7 @@ std::optional<bool> WasKilled(uint32_t thread);
 // parse. Pure.
 std::optional<bool> TellsOfDeath(std::string_view stat, std::string_view status);
 
+// Returns the number behind "\nNAME:\t" in the text of /proc/THREAD/status, or 0 if there is none.
+uint64_t NumberIn(std::string_view status, std::string_view name, int base);
+
 }  // namespace cairn::fuse

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/file_locks.h"
+#include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
 
 namespace cairn::fuse {
@@ -78,7 +79,7 @@ void Flock(fuse_req_t request, fuse_ino_t, fuse_file_info* file, int operation) 
   FileLock lock;
   lock.flock = true;
   lock.owner = file->lock_owner;
-  lock.pid = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
+  lock.pid = KernelLink::CallingThread();
   if ((operation & LOCK_SH) != 0) lock.type = FileLock::Type::kShared;
   if ((operation & LOCK_EX) != 0) lock.type = FileLock::Type::kExclusive;
   Set(request, file, lock, (operation & LOCK_NB) == 0);

@@ -199,7 +199,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   }
   const std::string device = DeviceAt(mount_point);
   AbortOnNextSignal(AbortFileOf(device));
-  Status status = link.Install(session);
+  Status status = link.Install(session, device);
   if (status.ok()) status = RunLoop(session);
   files.locks().EndWaits();  // their replies need the session
   link.Stop();

@@ -29,8 +29,8 @@ void Cut(Ranges& ranges, uint64_t first, uint64_t last) {
 
 }  // namespace
 
-uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through,
-                          const Deadline& deadline) {
+uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through, const Deadline& deadline,
+                          uint32_t pid) {
   absl::MutexLock lock(&mu_);
   const auto is_free = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     const auto holding = holdings_.find(owner);
@@ -39,6 +39,7 @@ uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through,
   AwaitUntil(mu_, is_free, deadline);
   Holding& holding = holdings_[owner];
   holding.through = through;
+  holding.pid = pid;
   ++holding.in_flight;
   return ++holding.requests;
 }
@@ -147,6 +148,22 @@ uint64_t HeldLocks::LastRequest(const LockOwner& owner) const {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);
   return holding == holdings_.end() ? 0 : holding->second.requests;
+}
+
+std::vector<LostLock> HeldLocks::HeldOutside(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  std::vector<LostLock> locks;
+  // The holdings are sorted by session, so the others lie at the two ends.
+  const auto collect = [&](auto holding, auto end) {
+    for (; holding != end && holding->first.session != session; ++holding) {
+      if (holding->second.ranges.empty()) continue;
+      locks.push_back({holding->first.session, holding->first.inode, holding->second.pid});
+    }
+    return holding != end;
+  };
+  const bool found_session = collect(holdings_.begin(), holdings_.end());
+  if (found_session) collect(holdings_.rbegin(), holdings_.rend());
+  return locks;
 }
 
 }  // namespace cairn::client

@@ -9,12 +9,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/file_locks.h"
 #include "common/clock.h"
 #include "common/ids.h"
-
-namespace cairn {
-class OpenFile;
-}
 
 namespace cairn::client {
 
@@ -34,7 +31,8 @@ class HeldLocks {
   // Registers a lock request that is about to be sent through this open file, and returns its
   // number. It first waits for any release of the owner's locks, because the kernel reuses owner
   // ids.
-  uint64_t Begin(const LockOwner& owner, const OpenFile* through, const Deadline& deadline);
+  uint64_t Begin(const LockOwner& owner, const OpenFile* through, const Deadline& deadline,
+                 uint32_t pid = 0);
   // Ends a request that was refused.
   void EndRefused(const LockOwner& owner);
   // Ends a request that was or may have been granted. Bytes [first, last] now count as locked.
@@ -62,10 +60,13 @@ class HeldLocks {
   // Returns whether the owner may hold any part of the range.
   bool MayHold(const LockOwner& owner, uint64_t first, uint64_t last) const;
   uint64_t LastRequest(const LockOwner& owner) const;
+  // Returns one entry for each owner that may hold something under another session.
+  std::vector<LostLock> HeldOutside(SessionId session) const;
 
  private:
   struct Holding {
     const OpenFile* through = nullptr;
+    uint32_t pid = 0;
     uint64_t requests = 0;  // This counts all requests so far.
     uint64_t in_flight = 0;
     // The number of the owner's latest request when it last closed the file.

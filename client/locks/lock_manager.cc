@@ -92,7 +92,8 @@ LockManager::Attempt LockManager::Begin(const OpenFile& file, const FileLock& lo
   attempt.owner = OwnerOf(file, lock.owner, lock.flock);
   attempt.first = lock.first;
   attempt.last = lock.last;
-  attempt.number = held_.Begin(attempt.owner, &file, Deadline::After(metadata_->timeout()));
+  attempt.number =
+      held_.Begin(attempt.owner, &file, Deadline::After(metadata_->timeout()), lock.pid);
   attempt.had_some = held_.MayHold(attempt.owner, lock.first, lock.last);
   return attempt;
 }
@@ -109,7 +110,7 @@ Status LockManager::SendLock(const Attempt& attempt, const FileLock& lock) {
 void LockManager::UndoGrant(const Attempt& attempt) {
   if (!held_.BeginTakingBack(attempt.owner, attempt.number, attempt.had_some)) return;
   const Status status = Release(background_metadata_, attempt.owner, attempt.first, attempt.last);
-  held_.EndRelease(attempt.owner);
+  EndRelease(attempt.owner);
   if (!IsTransient(status.code())) return;
   pool_.RunAfter(timing_.poll_interval, [this, attempt] { UndoGrant(attempt); });
 }
@@ -333,10 +334,7 @@ void LockManager::EndWaits() {
 
 Status LockManager::Release(MetadataClient& metadata, const LockOwner& owner, uint64_t first,
                             uint64_t last) {
-  if (metadata_->session().Current() != owner.session) {
-    held_.Forget(owner);
-    return SessionLost(owner.session);
-  }
+  if (metadata_->session().Current() != owner.session) return SessionLost(owner.session);
   if (!held_.MayHold(owner)) return OkStatus();
   const uint64_t mark = held_.Mark(owner);
   FileLock unlock;
@@ -357,7 +355,12 @@ void LockManager::ReleaseWithRetry(MetadataClient& metadata, const LockOwner& ow
              status);
     ReleaseLater(owner);
   }
+  EndRelease(owner);
+}
+
+void LockManager::EndRelease(const LockOwner& owner) {
   held_.EndRelease(owner);
+  if (metadata_->session().Current() != owner.session) held_.Forget(owner);
 }
 
 // The retry is skipped if the owner has locked again. Its next close then releases all its locks.
@@ -385,6 +388,14 @@ void LockManager::ReleaseFile(const std::shared_ptr<OpenFile>& file) {
   for (const LockOwner& owner : owners) ReleaseWithRetry(*metadata_, owner);
   absl::MutexLock lock(&mu_);
   ++releases_ended_;
+}
+
+std::vector<LostLock> LockManager::LostLocks() const {
+  std::vector<LostLock> lost = held_.HeldOutside(metadata_->session().Current());
+  if (lost.empty()) return lost;
+  const SessionId current = metadata_->session().Current();  // It may have begun meanwhile.
+  std::erase_if(lost, [current](const LostLock& lock) { return lock.session == current; });
+  return lost;
 }
 
 uint64_t LockManager::ReleasesEnded() const {

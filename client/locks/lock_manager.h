@@ -42,6 +42,7 @@ class LockManager final : public FileLocks {
   void EndWaits() override;
   void ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) override;
   void ReleaseFile(const std::shared_ptr<OpenFile>& file) override;
+  std::vector<LostLock> LostLocks() const override;
 
   // Reports that the metaserver has decided these queued requests (ListenResponse.locks).
   void OnDecided(const std::vector<uint64_t>& sequences);
@@ -98,6 +99,8 @@ class LockManager final : public FileLocks {
   Status Release(MetadataClient& metadata, const LockOwner& owner, uint64_t first, uint64_t last);
   // Releases all locks of the owner and ends the release that HeldLocks::BeginRelease() began.
   void ReleaseWithRetry(MetadataClient& metadata, const LockOwner& owner);
+  // Ends a release that no program waits for. Nothing is kept of an owner whose session is lost.
+  void EndRelease(const LockOwner& owner);
   void ReleaseLater(const LockOwner& owner);
   uint64_t ReleasesEnded() const;
   // Waits for ReleaseFile() calls that had not finished when ReleasesEnded() returned `ended`.

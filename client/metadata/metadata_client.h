@@ -71,7 +71,7 @@ class MetadataClient {
     return {leader_, session_, timeout, leases_};
   }
   // Runs `check`, and returns a client for the change that it admits. That client runs the check
-  // again if the change is to go under another session, for a loss may forbid it (rule L13).
+  // again if the change is to go under another session, for a loss may forbid it (rules L13, L14).
   Result<MetadataClient> Admit(std::function<Status()> check) const;
   // Returns the session that was current then. REQUIRES: Admit() has made this client.
   SessionId admitted_under() const { return admitted_under_.value_or(SessionId()); }

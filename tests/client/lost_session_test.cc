@@ -71,6 +71,17 @@ TEST_F(RuleL13, LostBytesFailEveryChangeUntilTheMountIsResumed) {
   EXPECT_THAT(mount_->Unlink(who_, kRootInode, "a"), IsOk());
 }
 
+TEST_F(RuleL13, AChangeThatFindsTheSessionGoneIsNotRepeatedUnderTheNextOne) {
+  Copy();
+  Identity late;
+  late.check_change = [&] {  // The mount has admitted the change when this runs.
+    cluster_.metadata().DropSessions();
+    return OkStatus();
+  };
+  EXPECT_THAT(mount_->Unlink(late, kRootInode, "a"), StatusIs(ErrorCode::kIoError));
+  EXPECT_THAT(mount_->Lookup(who_, kRootInode, "a"), IsOk());
+}
+
 TEST_F(RuleL13, AMountThatLostNothingGoesOnWithoutAnError) {
   cluster_.metadata().DropSessions();
   EXPECT_THAT(mount_->Unlink(who_, kRootInode, "a"), IsOk());

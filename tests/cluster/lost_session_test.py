@@ -1,11 +1,41 @@
-"""After a lost session, no change overtakes what was lost (rule L13)."""
+"""After a lost session, no change overtakes what was lost, and the holders of lost locks change
+nothing (rules L13, L14)."""
 
 import contextlib
 import json
 import os
 import signal
+import subprocess
+import sys
 
 from harness import binaries, cluster, main, run, wait_until
+
+# Each holder takes the lock of the file $1 and then runs $JOB, which waits for a line and counts.
+JOB = 'echo locked; read line; echo stale >"$1.counter" && echo changed || echo refused'
+IN_PYTHON = """
+import fcntl, os, struct, subprocess, sys, threading
+file = os.open(sys.argv[1], os.O_RDWR)
+whole = struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 0, 0)
+thread = threading.Thread(target=lambda: eval(sys.argv[2]))
+thread.start()
+thread.join()
+subprocess.run(["sh", "-c", os.environ["JOB"], "-", sys.argv[1]])  # It inherits no descriptor.
+"""
+HOLDERS = {
+    "command": 'flock "$1" sh -c "$JOB" - "$1"',
+    "command_without_descriptor": 'flock --close "$1" sh -c "$JOB" - "$1"',
+    "shell": 'exec 9>>"$1"; flock 9; eval "$JOB"',
+    "orphan": 'exec 8<&0 9>>"$1"; flock 9; sh -c "$JOB" - "$1" <&8 &',
+    "pid_namespace": 'unshare --pid --fork flock "$1" sh -c "$JOB" - "$1"',
+    "thread": '"$PYTHON" -c "$IN_PYTHON" "$1" "fcntl.flock(file, fcntl.LOCK_EX)"',
+    "fcntl": '"$PYTHON" -c "$IN_PYTHON" "$1" "fcntl.fcntl(file, fcntl.F_SETLK, whole)"',
+    "open_file": '"$PYTHON" -c "$IN_PYTHON" "$1" "fcntl.fcntl(file, fcntl.F_OFD_SETLK, whole)"',
+}
+
+
+def evict(c, point):
+    session, = (each for each in c.status()["sessions"] if each["mount_point"] == str(point))
+    c.cairn("session", "evict", session["session"])
 
 
 @contextlib.contextmanager
@@ -14,9 +44,7 @@ def asleep(c):
     mount = c.pid("client1")
     os.kill(mount, signal.SIGSTOP)
     try:
-        for session in c.status()["sessions"]:
-            if session["mount_point"] == str(c.mount):
-                c.cairn("session", "evict", session["session"])
+        evict(c, c.mount)
         yield
     finally:
         os.kill(mount, signal.SIGCONT)
@@ -60,5 +88,57 @@ def a_mount_that_lost_nothing_goes_on():
         assert not resume(c)
 
 
+def start_holder(script, lock):
+    holder = subprocess.Popen(
+        ["sh", "-c", script, "-", lock], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        env={**os.environ, "JOB": JOB, "PYTHON": sys.executable, "IN_PYTHON": IN_PYTHON})
+    assert holder.stdout.readline() == "locked\n", script
+    return holder
+
+
+def expect_holders_to_be_refused(c):
+    for name in HOLDERS:
+        assert shell(c, f"touch {name} {name}.counter && sync .").returncode == 0
+    holders = {name: start_holder(script, c.mount / name) for name, script in HOLDERS.items()}
+    # These two begin their change before the mount knows of the loss.
+    early = ("command", "fcntl")
+    with asleep(c):
+        for name in early:
+            print(file=holders[name].stdin, flush=True)
+    # A successor on the same mount has a descriptor of the same file.
+    successor = shell(c, "flock shell sh -c 'echo new >shell.counter && sync shell.counter'")
+    answers = {name: holder.communicate(None if name in early else "\n", timeout=60)[0].strip()
+               for name, holder in holders.items()}
+    assert answers == dict.fromkeys(HOLDERS, "refused"), answers
+    assert successor.returncode == 0, successor
+    assert shell(c, "cat *.counter").stdout == "new\n"
+    for name, script in HOLDERS.items():
+        assert start_holder(script, c.mount / name).communicate("\n", timeout=60)[0] == "changed\n"
+
+
+def the_holder_of_a_lost_lock_changes_nothing():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        expect_holders_to_be_refused(c)
+
+
+def a_squashed_holder_is_refused_and_others_are_not():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        c.mount.chmod(0o777)
+        point = c.root / "squashed"
+        point.mkdir()
+        c.cairn("mount", point, "-o", "root_squash")
+        try:
+            holder = start_holder(HOLDERS["command"], point / "lock")
+            run("sync", point)
+            evict(c, point)
+            (point / "other").mkdir()
+            assert holder.communicate("\n", timeout=60)[0] == "refused\n"
+        finally:
+            run(binaries() / "cairn", "umount", "--lazy", point)
+
+
 if __name__ == "__main__":
-    main(no_command_destroys_the_source_of_a_lost_copy, a_mount_that_lost_nothing_goes_on)
+    main(no_command_destroys_the_source_of_a_lost_copy, a_mount_that_lost_nothing_goes_on,
+         the_holder_of_a_lost_lock_changes_nothing,
+         a_squashed_holder_is_refused_and_others_are_not)

@@ -323,6 +323,49 @@ TEST_F(LocksTest, RuleL1LocksGoWithTheSessionAndTheFileAnswersIoErrors) {
   EXPECT_EQ(locks().Test(file_, Exclusive(kProcess)).error().code(), ErrorCode::kIoError);
 }
 
+TEST_F(LocksTest, RuleL14ALostLockIsListedUntilItsFileIsClosed) {
+  FileLock of_file = Exclusive(kOther, /*flock=*/true);
+  of_file.pid = 77;
+  ASSERT_TRUE(Set(of_file).ok());
+  ASSERT_TRUE(Set(Exclusive(kProcess)).ok());
+  EXPECT_TRUE(locks().LostLocks().empty());
+  cluster_.metadata().DropSessions();
+  const OpenFilePtr later = Create("later");
+  locks().Set(later, Exclusive(kProcess), [](const Status& status) { return status.ok(); });
+  EXPECT_EQ(Set(Nothing(kProcess)).code(), ErrorCode::kIoError);
+  EXPECT_EQ(locks().LostLocks().size(), 2u);
+
+  locks().ReleaseOwner(file_, kProcess);
+  ASSERT_EQ(locks().LostLocks().size(), 1u);
+  EXPECT_EQ(locks().LostLocks()[0].inode, file_->inode);
+  EXPECT_EQ(locks().LostLocks()[0].pid, 77u);
+  locks().ReleaseFile(file_);
+  EXPECT_TRUE(locks().LostLocks().empty());
+  Close(later);
+}
+
+TEST_F(LocksTest, RuleL14ACloseThatFindsTheSessionGoneLeavesNoLostLock) {
+  ASSERT_TRUE(Set(Exclusive(kProcess)).ok());
+  cluster_.script().Add({v1::METADATA_LOCK, Status(ErrorCode::kUnknownSession, "scripted")});
+  locks().ReleaseFile(file_);
+  cluster_.metadata().DropSessions();
+  EXPECT_TRUE(locks().LostLocks().empty());
+}
+
+TEST_F(LocksTest, RuleL14AChangeThatFindsTheSessionGoneIsCheckedAgain) {
+  ASSERT_TRUE(Set(Exclusive(kProcess)).ok());
+  Identity holder;
+  holder.check_change = [&] {
+    if (!locks().LostLocks().empty()) return Status(ErrorCode::kIoError, "a lock is lost");
+    cluster_.metadata().DropSessions();
+    return OkStatus();
+  };
+  ExpectCode(mount_->Unlink(holder, kRootInode, "file"), ErrorCode::kIoError);
+  ExpectCode(internal::StatusOf(mount_->Open(holder, inode_, O_WRONLY)), ErrorCode::kIoError);
+  Close(ValueOf(mount_->Open(holder, inode_, O_RDONLY)).file);
+  EXPECT_TRUE(mount_->Unlink(who_, kRootInode, "file").ok());
+}
+
 TEST_F(LocksTest, WhoeverWaitsWhenTheMountEndsIsTold) {
   LockByOthers();
   Wait(kProcess);

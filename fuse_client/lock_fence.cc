@@ -1,0 +1,112 @@
+#include "fuse_client/lock_fence.h"
+
+#include <algorithm>
+
+#include "common/logging.h"
+
+namespace cairn::fuse {
+
+namespace {
+
+constexpr int kMaxAncestors = 4096;  // Pids that are reused during the walk can form a loop.
+
+}  // namespace
+
+LockFence::Lockers LockFence::FindLockers(const std::vector<LostLock>& lost) const {
+  Lockers lockers;
+  std::map<uint32_t, uint32_t> processes{{0, 0}};  // A flock(2) names a thread.
+  for (const LostLock& lock : lost) {
+    const auto [known, is_new] = processes.try_emplace(lock.pid, lock.pid);
+    if (is_new) known->second = processes_.IdsOf(lock.pid).value_or(ProcessIds{lock.pid}).process;
+    lockers[{lock.session, lock.inode}].insert(known->second);
+  }
+  return lockers;
+}
+
+std::vector<LockFence::FileKey> LockFence::FindHeld(const Lockers& lockers, uint32_t process) {
+  const OpenInodes open = processes_.OpenInodesOf(process);
+  std::vector<FileKey> held;
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [key, took_lock] : lockers) {
+    const std::optional<std::set<uint32_t>>& holders = files_[key].holders;
+    if (holders && !holders->contains(process)) continue;
+    // Where the descriptors cannot be seen, the pid is all that there is.
+    if (open.inodes.contains(key.second) || (!open.complete && took_lock.contains(process))) {
+      held.push_back(key);
+    }
+  }
+  return held;
+}
+
+Status LockFence::CheckChange(const std::vector<LostLock>& lost, uint32_t thread) {
+  if (lost.empty()) return OkStatus();
+  const Lockers lockers = FindLockers(lost);
+  if (thread == 0) {  // The descendants of a process that has a pid here have one too.
+    const auto unnamed = std::ranges::find_if(
+        lockers, [](const Lockers::value_type& file) { return file.second.contains(0); });
+    return unnamed == lockers.end() ? OkStatus() : Refuse(unnamed->first, 0);
+  }
+  std::optional<ProcessIds> ids = processes_.IdsOf(thread);
+  if (!ids) return Refuse(lockers.begin()->first, thread);  // A hidden caller may be anybody.
+  for (int ancestors = 0; ids && ancestors < kMaxAncestors; ++ancestors) {
+    const std::vector<FileKey> held = FindHeld(lockers, ids->process);
+    if (!held.empty()) return Refuse(held.front(), ids->process);
+    ids = ids->parent == 0 ? std::nullopt : processes_.IdsOf(ids->parent);
+  }
+  return OkStatus();
+}
+
+Status LockFence::Refuse(const FileKey& file, uint32_t holder) {
+  const absl::MutexLock lock(&mu_);
+  if (!std::exchange(files_[file].logged, true)) {
+    LOG_ERROR(
+        "a lock was lost with its session, so changes by its holder and that one's children fail "
+        "until the file is closed inode={} session={} pid={}",
+        file.second, file.first, holder);
+  }
+  return Status::Error(ErrorCode::kIoError, "process {} has lost its lock of inode {}", holder,
+                       file.second);
+}
+
+std::vector<uint32_t> LockFence::ListSuspects(const Lockers& lockers, InodeId inode,
+                                              bool& is_everybody) {
+  std::set<uint32_t> suspects;
+  is_everybody = false;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& [key, took_lock] : lockers) {
+      if (key.second != inode) continue;
+      const std::optional<std::set<uint32_t>>& holders = files_[key].holders;
+      is_everybody = is_everybody || !holders;
+      if (holders) suspects.insert(holders->begin(), holders->end());
+    }
+  }
+  if (is_everybody) return processes_.ListProcesses();
+  return {suspects.begin(), suspects.end()};
+}
+
+// Each open checks the holders again, so that one that has closed the file or whose pid is reused
+// leaves the list before it gets a new descriptor.
+void LockFence::BeforeOpen(const std::vector<LostLock>& lost, InodeId inode) {
+  if (std::ranges::find(lost, inode, &LostLock::inode) == lost.end()) return;
+  const Lockers lockers = FindLockers(lost);
+  bool is_everybody = false;
+  std::map<FileKey, std::set<uint32_t>> found;
+  for (const uint32_t process : ListSuspects(lockers, inode, is_everybody)) {
+    for (const FileKey& key : FindHeld(lockers, process)) found[key].insert(process);
+  }
+  const absl::MutexLock lock(&mu_);
+  std::erase_if(files_, [&](const auto& file) { return !lockers.contains(file.first); });
+  for (auto& [key, file] : files_) {
+    // One look at all processes serves all files, of which there may be thousands.
+    if (!is_everybody && key.second != inode) continue;
+    std::set<uint32_t>& holders = found[key];
+    // An open that ran beside this one may have added a descriptor that this one has seen.
+    if (const std::optional<std::set<uint32_t>>& earlier = file.holders) {
+      std::erase_if(holders, [&](uint32_t process) { return !earlier->contains(process); });
+    }
+    file.holders = std::move(holders);
+  }
+}
+
+}  // namespace cairn::fuse

@@ -1,0 +1,71 @@
+#include "fuse_client/process_table.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <charconv>
+#include <filesystem>
+
+#include "common/proc_file.h"
+#include "fuse_client/killed_caller.h"
+
+namespace cairn::fuse {
+
+namespace {
+
+// Returns the entries whose names are numbers. `complete` is cleared unless the directory was read
+// to its end or is gone.
+std::vector<uint32_t> ListNumberedEntries(const std::string& directory, bool& complete) {
+  std::vector<uint32_t> numbers;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    uint32_t number = 0;
+    if (std::from_chars(name.data(), name.data() + name.size(), number).ec == std::errc()) {
+      numbers.push_back(number);
+    }
+  }
+  if (error && error != std::errc::no_such_file_or_directory) complete = false;
+  return numbers;
+}
+
+}  // namespace
+
+std::optional<ProcessIds> ProcDirectory::IdsOf(uint32_t thread) const {
+  const std::string status = ReadProcFile(fmt::format("/proc/{}/status", thread));
+  const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
+                       .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10))};
+  return ids.process == 0 ? std::nullopt : std::optional(ids);
+}
+
+OpenInodes ProcDirectory::OpenInodesOf(uint32_t process) const {
+  OpenInodes open;
+  const std::string threads = fmt::format("/proc/{}/task", process);
+  // The threads share their descriptors, but the first one shows none once it has exited.
+  for (const uint32_t thread : ListNumberedEntries(threads, open.complete)) {
+    const std::string directory = fmt::format("{}/{}/fd", threads, thread);
+    const std::vector<uint32_t> descriptors = ListNumberedEntries(directory, open.complete);
+    for (const uint32_t descriptor : descriptors) {
+      const std::string link = fmt::format("{}/{}", directory, descriptor);
+      struct statx file{};
+      // With this flag the kernel answers from memory, also for a mount that hangs.
+      if (::statx(AT_FDCWD, link.c_str(), AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) {
+        open.complete = open.complete && errno == ENOENT;
+      } else if (fmt::format("{}:{}", file.stx_dev_major, file.stx_dev_minor) == device_) {
+        open.inodes.emplace(file.stx_ino);
+      }
+    }
+    if (!descriptors.empty()) break;
+  }
+  return open;
+}
+
+std::vector<uint32_t> ProcDirectory::ListProcesses() const {
+  bool complete = true;
+  return ListNumberedEntries("/proc", complete);
+}
+
+}  // namespace cairn::fuse

@@ -1,0 +1,51 @@
+// Tells who a process's parent is, and which files of one mount it has open.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/ids.h"
+
+namespace cairn::fuse {
+
+// All ids are those of the mount's own pid namespace, in which the kernel also names callers.
+struct ProcessIds {
+  uint32_t process = 0;
+  uint32_t parent = 0;  // It is 0 for the first process of the namespace.
+};
+
+struct OpenInodes {
+  std::set<InodeId> inodes;
+  bool complete = true;  // It is false if some descriptors may not be looked at.
+};
+
+// Thread-safe.
+class ProcessTable {
+ public:
+  virtual ~ProcessTable() = default;
+
+  // Returns nullopt if the thread has ended or is hidden.
+  virtual std::optional<ProcessIds> IdsOf(uint32_t thread) const = 0;
+  virtual OpenInodes OpenInodesOf(uint32_t process) const = 0;
+  virtual std::vector<uint32_t> ListProcesses() const = 0;
+};
+
+// Reads /proc. It opens no file of the mount and sends it no request, so a callback may use it.
+class ProcDirectory final : public ProcessTable {
+ public:
+  // `device` is the mount's, as in "0:57". REQUIRES: no other thread uses this object yet.
+  void SetDevice(std::string device) { device_ = std::move(device); }
+
+  std::optional<ProcessIds> IdsOf(uint32_t thread) const override;
+  OpenInodes OpenInodesOf(uint32_t process) const override;
+  std::vector<uint32_t> ListProcesses() const override;
+
+ private:
+  std::string device_;
+};
+
+}  // namespace cairn::fuse
