@@ -159,6 +159,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
 FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
+  if ((flags & O_ACCMODE) == O_RDWR) file->pages()->OnOpenForMapping();
   const bool keep_cache = file->pages()->OnOpen(response.attributes().version());
   if (!keep_cache) file->reader().Invalidate();
   Entry entry = names_.ToEntry(std::move(response));

@@ -134,6 +134,9 @@ class KernelCache {
   virtual void ForgetPages(InodeId inode) = 0;
   // Invalidates only [begin, end). The kernel first writes back changes made there through mmap(2).
   virtual void ForgetPages(InodeId inode, uint64_t begin, uint64_t end) = 0;
+  // Waits until the pages whose write-back had begun before they were invalidated have been
+  // written too. It waits for no page lock. Returns false at the deadline.
+  virtual bool AwaitPageWrites(InodeId /*inode*/, Deadline /*deadline*/) { return true; }
   // Makes the file at least this long for the kernel, which never discards that. It may wait for
   // calls in flight.
   virtual void RaiseSize(InodeId inode, uint64_t size) = 0;

@@ -87,26 +87,29 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
   return fill();
 }
 
-bool RangeOperations::WriteBackPages(FileWriter& file, uint64_t known, uint64_t begin,
+bool RangeOperations::WriteBackPages(FileState& state, uint64_t known, uint64_t begin,
                                      uint64_t end) {
+  FileWriter& file = state.writer();
   if (!file.tokens().Cover(O_WRONLY)) return false;  // Nothing can have dirtied a page.
-  mount_.kernel.BeforeReportingHole(file.id(), begin, end);
+  mount_.kernel.BeforeReportingHole(*state.pages(), begin, end);
   return file.WriteCount() != known;
 }
 
-Result<uint64_t> RangeOperations::SeekData(FileWriter& file, uint64_t offset) {
+Result<uint64_t> RangeOperations::SeekData(FileState& state, uint64_t offset) {
+  FileWriter& file = state.writer();
   const uint64_t known = file.WriteCount();
   Result<uint64_t> data = holes_.NextData(file, offset);
   if (!data.has_value() && data.error().code() != ErrorCode::kBeyondEnd) return data;
   const uint64_t hole_end = data.value_or(INT64_MAX);
-  const bool was_hole = hole_end > offset && WriteBackPages(file, known, offset, hole_end);
+  const bool was_hole = hole_end > offset && WriteBackPages(state, known, offset, hole_end);
   return was_hole ? holes_.NextData(file, offset) : data;
 }
 
-Result<uint64_t> RangeOperations::SeekHole(FileWriter& file, uint64_t offset) {
+Result<uint64_t> RangeOperations::SeekHole(FileState& state, uint64_t offset) {
+  FileWriter& file = state.writer();
   uint64_t known = file.WriteCount();
   ASSIGN_OR_RETURN(uint64_t hole, holes_.NextHole(file, offset));
-  while (WriteBackPages(file, known, hole, hole + kWindowBytes)) {
+  while (WriteBackPages(state, known, hole, hole + kWindowBytes)) {
     known = file.WriteCount();
     const Result<uint64_t> next = holes_.NextHole(file, hole);
     if (!next.has_value() || *next == hole) break;  // The new writes did not fill this hole.
@@ -117,8 +120,8 @@ Result<uint64_t> RangeOperations::SeekHole(FileWriter& file, uint64_t offset) {
 
 Result<uint64_t> RangeOperations::Seek(FileHandle& handle, uint64_t offset, int whence) {
   RETURN_IF_ERROR(files_.PrepareRead(handle.file()));
-  if (whence == SEEK_DATA) return SeekData(handle.writer(), offset);
-  if (whence == SEEK_HOLE) return SeekHole(handle.writer(), offset);
+  if (whence == SEEK_DATA) return SeekData(handle.file(), offset);
+  if (whence == SEEK_HOLE) return SeekHole(handle.file(), offset);
   return Fail(ErrorCode::kInvalidArgument, "lseek from {}", whence);
 }
 

@@ -32,9 +32,9 @@ class RangeOperations {
   Status CheckRoom(FileWriter& file, uint64_t begin, uint64_t end);
   // Has the kernel write back the dirty pages of what looks like a hole. Returns whether the file
   // was written since its write count was `known`.
-  bool WriteBackPages(FileWriter& file, uint64_t known, uint64_t begin, uint64_t end);
-  Result<uint64_t> SeekData(FileWriter& file, uint64_t offset);
-  Result<uint64_t> SeekHole(FileWriter& file, uint64_t offset);
+  bool WriteBackPages(FileState& state, uint64_t known, uint64_t begin, uint64_t end);
+  Result<uint64_t> SeekData(FileState& state, uint64_t offset);
+  Result<uint64_t> SeekHole(FileState& state, uint64_t offset);
   Result<uint64_t> CopyPart(uint32_t uid, Source from, FileHandle& to, uint64_t offset);
   // Copies at most one window by reading and writing it.
   Result<uint64_t> CopyThrough(uint32_t uid, const Source& from, FileHandle& to, uint64_t offset);

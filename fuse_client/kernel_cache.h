@@ -26,6 +26,9 @@ class KernelCacheOf final : public KernelCache {
     (void)fuse_lowlevel_notify_inval_inode(session_, inode.value, static_cast<off_t>(begin),
                                            static_cast<off_t>(end - begin));
   }
+  bool AwaitPageWrites(InodeId inode, Deadline deadline) override {
+    return link_.AwaitPageWrites(inode, deadline);
+  }
   void RaiseSize(InodeId inode, uint64_t size) override { link_.RaiseSize(inode, size); }
   bool RecallNames(InodeId directory) override { return link_.names().Recall(directory); }
   bool PollNames(InodeId directory) override { return link_.names().Poll(directory); }

@@ -1,5 +1,6 @@
 #include "fuse_client/kernel_link.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,6 +16,8 @@ namespace cairn::fuse {
 namespace {
 
 constexpr uint64_t kKernelRoot = FUSE_ROOT_ID;
+// Linux 6.16 speaks 7.44, and is the first to write back mapped pages without copying them.
+constexpr uint32_t kFirstMinorWithoutPageCopies = 44;
 
 // What we want of the kernel and libfuse does not ask for: lookups and readings of one directory
 // side by side; no question about file capabilities before every write, for we take set-id bits
@@ -44,6 +47,14 @@ bool IsAwaited(const fuse_in_header& header) {
   return header.opcode == FUSE_LOOKUP || header.opcode == FUSE_GETATTR ||
          header.opcode == FUSE_SETATTR || header.opcode == FUSE_OPENDIR ||
          header.opcode == FUSE_RMDIR;
+}
+
+// Returns the file whose mapped pages the request writes back, or 0.
+InodeId WrittenBackBy(std::span<std::byte> message) {
+  const auto& header = *reinterpret_cast<const fuse_in_header*>(message.data());
+  const auto* body = header.opcode == FUSE_WRITE ? BodyOf<fuse_write_in>(message) : nullptr;
+  const bool of_pages = body != nullptr && (body->write_flags & FUSE_WRITE_CACHE) != 0;
+  return of_pages ? InodeId(header.nodeid) : InodeId();
 }
 
 KernelLink& LinkOf(void* user_data) {
@@ -82,11 +93,22 @@ void KernelLink::RaiseSize(InodeId inode, uint64_t size) const {
   std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
 }
 
+bool KernelLink::AwaitPageWrites(InodeId inode, Deadline deadline) {
+  return !copies_pages_ || stopped_ || page_writes_.Await(inode, deadline);
+}
+
+bool KernelLink::HasQueuedRequests() const {
+  pollfd connection{.fd = descriptor_, .events = POLLIN, .revents = 0};
+  return ::poll(&connection, 1, 0) < 0 || (connection.revents & POLLIN) != 0;
+}
+
 ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_data) {
+  KernelLink& link = LinkOf(user_data);
+  link.page_writes_.BeforeRead();
   const ssize_t count = ::read(descriptor, buffer, size);
   if (count < static_cast<ssize_t>(sizeof(fuse_in_header))) return count;
-  KernelLink& link = LinkOf(user_data);
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
+  link.page_writes_.AfterRead(WrittenBackBy(message));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
   const InodeId inode = header.nodeid == kKernelRoot ? link.root_ : InodeId(header.nodeid);
   calling_thread = header.pid;
@@ -177,6 +199,7 @@ void KernelLink::NoteOffer(std::span<const std::byte> message) {
   if (extended && (flags & FUSE_INIT_EXT) != 0) flags |= uint64_t{offer.flags2} << 32;
   init_ = header.unique;
   offered_ = flags;
+  copies_pages_ = offer.minor < kFirstMinorWithoutPageCopies;
 }
 
 // Only what the kernel has offered; the second half counts if libfuse has said that there is one.

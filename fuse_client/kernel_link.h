@@ -15,6 +15,7 @@
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/lock_fence.h"
+#include "fuse_client/page_writes.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
@@ -61,6 +62,9 @@ class KernelLink {
   // waits for the lock of the last page.
   void RaiseSize(InodeId inode, uint64_t size) const;
 
+  // Implements KernelCache::AwaitPageWrites. A kernel that waits by itself costs nothing here.
+  bool AwaitPageWrites(InodeId inode, Deadline deadline);
+
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.
   void AdaptRequest(std::span<std::byte> message);
   // Changes what libfuse answers or announces. REQUIRES: `pieces` begins with a fuse_out_header.
@@ -69,6 +73,7 @@ class KernelLink {
  private:
   static ssize_t Read(int descriptor, void* buffer, size_t size, void* user_data);
   static ssize_t Write(int descriptor, iovec* pieces, int count, void* user_data);
+  bool HasQueuedRequests() const;
   void NoteOffer(std::span<const std::byte> message);
   void AcceptOffer(const iovec& answer) const;
   void Announce(int code, const iovec& body) const;
@@ -82,6 +87,8 @@ class KernelLink {
   // Of the first message, INIT, which is answered before any other is read.
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};
+  std::atomic<bool> copies_pages_{true};  // page_writes.h says what that means.
+  PageWrites page_writes_{{[this] { return HasQueuedRequests(); }, IsOwnThreadAsleep}};
   KnownInodes known_;
   ProcDirectory processes_;
   LockFence lock_fence_{processes_};

@@ -17,11 +17,33 @@ constexpr Duration kMaxPageStall = std::chrono::seconds(1);
 constexpr Duration kMaxWritebackTime = std::chrono::seconds(20);
 constexpr Duration kNamePollInterval = std::chrono::milliseconds(2);
 
+// Repeats `wait` until it succeeds. It gives up at the limit, and when `write_count` has not grown
+// for long, or for a moment if `is_blocked`.
+void AwaitWhileWritesArrive(const std::function<uint64_t()>& write_count, Deadline limit,
+                            absl::FunctionRef<bool(Deadline)> wait,
+                            absl::FunctionRef<bool()> is_blocked) {
+  Deadline stall = Deadline::After(kMaxPageStall);
+  uint64_t writes = write_count();
+  while (!wait(Deadline::After(kProgressInterval)) && !limit.Passed()) {
+    const uint64_t before = std::exchange(writes, write_count());
+    if (writes != before) {
+      stall = Deadline::After(kMaxPageStall);
+    } else if (is_blocked() || stall.Passed()) {
+      return;
+    }
+  }
+}
+
 }  // namespace
 
 bool KernelPages::OnOpen(uint64_t version) {
   absl::MutexLock lock(&mu_);
   return std::exchange(version_, version) == version;
+}
+
+void KernelPages::OnOpenForMapping() {
+  absl::MutexLock lock(&mu_);
+  may_be_mapped_ = true;
 }
 
 void KernelPages::OnOwnChange(uint64_t version) {
@@ -152,17 +174,16 @@ void KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
   });
 
   const Deadline limit = Deadline::After(kMaxWritebackTime);
-  Deadline stall = Deadline::After(kMaxPageStall);
-  uint64_t writes = write_count();
-  while (!AwaitUntil(*dropped, Deadline::After(kProgressInterval)) && !limit.Passed()) {
-    const uint64_t before = std::exchange(writes, write_count());
-    if (writes != before) {
-      stall = Deadline::After(kMaxPageStall);
-      continue;
-    }
-    absl::MutexLock lock(&pages->mu_);
-    if (pages->lease_waits_ > 0 || stall.Passed()) return;
-  }
+  AwaitWhileWritesArrive(
+      write_count, limit, [&](Deadline next) { return AwaitUntil(*dropped, next); },
+      [&] {
+        absl::MutexLock lock(&pages->mu_);
+        return pages->lease_waits_ > 0;
+      });
+  // These pages are not locked, so a call that waits for a lease does not hold them up.
+  AwaitWhileWritesArrive(
+      write_count, limit, [&](Deadline next) { return AwaitPageWrites(*pages, next); },
+      [] { return false; });
 }
 
 void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
@@ -200,9 +221,21 @@ void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
   pages.resizes_told_ = std::max(pages.resizes_told_, resizes);
 }
 
-void KernelInvalidator::BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end) {
+void KernelInvalidator::BeforeReportingHole(KernelPages& pages, uint64_t begin, uint64_t end) {
+  {
+    absl::ReaderMutexLock lock(&kernel_mu_);
+    if (kernel_ != nullptr) kernel_->ForgetPages(pages.inode_, begin, end);
+  }
+  AwaitPageWrites(pages, Deadline::After(kMaxPageStall));
+}
+
+bool KernelInvalidator::AwaitPageWrites(KernelPages& pages, Deadline deadline) {
+  {
+    absl::MutexLock lock(&pages.mu_);
+    if (!pages.may_be_mapped_) return true;
+  }
   absl::ReaderMutexLock lock(&kernel_mu_);
-  if (kernel_ != nullptr) kernel_->ForgetPages(inode, begin, end);
+  return kernel_ == nullptr || kernel_->AwaitPageWrites(pages.inode_, deadline);
 }
 
 void KernelInvalidator::DropAttributes(InodeId inode) {

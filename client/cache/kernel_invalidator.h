@@ -21,6 +21,8 @@ class KernelPages {
 
   // The file is opened at `version`. Returns whether the kernel may keep its pages.
   bool OnOpen(uint64_t version);
+  // The file is opened for reading and writing. Only then can programs store into its pages.
+  void OnOpenForMapping();
   // A change of this mount made `version`. The pages stay valid if no other change came between.
   void OnOwnChange(uint64_t version);
   // Another mount has changed the size, which the kernel does not know yet.
@@ -60,6 +62,7 @@ class KernelPages {
   uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;  // The kernel's size covers so many.
   bool has_new_rights_ ABSL_GUARDED_BY(mu_) = false;
   int raising_ ABSL_GUARDED_BY(mu_) = 0;
+  bool may_be_mapped_ ABSL_GUARDED_BY(mu_) = false;
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
   int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;
 };
@@ -104,6 +107,7 @@ class KernelInvalidator {
   bool AwaitNamesExpired(InodeId directory, Deadline deadline);
 
   // Pages. The kernel writes dirty pages back before it drops them, and waits for locked ones.
+  // Before Linux 6.16 it does not wait for those whose write-back has begun.
 
   // Another mount is about to write. Waits for the pages to go as long as the kernel makes
   // progress, which shows as a growing `write_count`. BeforeGetAttributes finishes the rest.
@@ -117,11 +121,12 @@ class KernelInvalidator {
   // while recalls arrive: a raised size does not make the kernel drop its pages, as a reply would.
   void BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size);
   // Bytes [begin, end) look like a hole, but programs may have stored into them through mmap(2).
-  void BeforeReportingHole(InodeId inode, uint64_t begin, uint64_t end);
+  void BeforeReportingHole(KernelPages& pages, uint64_t begin, uint64_t end);
 
  private:
   void DropAttributes(InodeId inode);
   void DropStalePages(KernelPages& pages);
+  bool AwaitPageWrites(KernelPages& pages, Deadline deadline);
   bool PollNames(InodeId directory);
 
   const Clock& clock_;

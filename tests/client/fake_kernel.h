@@ -25,6 +25,14 @@ class FakeKernel final : public KernelCache {
     ++pages_;
   }
   void ForgetPages(InodeId inode, uint64_t, uint64_t) override { ForgetPages(inode); }
+  bool AwaitPageWrites(InodeId, Deadline) override {
+    ++page_waits;
+    if (late_write_back) std::thread(late_write_back).join();
+    return true;
+  }
+  std::atomic<int> page_waits{0};
+  // The pages whose write-back had begun before they were forgotten.
+  std::function<void()> late_write_back;
   void RaiseSize(InodeId, uint64_t size) override {
     absl::MutexLock lock(&mu_);
     sizes_.push_back(size);

@@ -349,6 +349,46 @@ TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
   }
 }
 
+TEST_F(LeasedTest, RuleL4ARecallCommitsThePagesWhoseWriteBackHadBegun) {
+  OpenFilePtr file = Create("x");
+  ASSERT_TRUE(Write(file, 0, "old").ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  FakeKernel kernel;
+  kernel.late_write_back = [&] { EXPECT_TRUE(WriteWith(kOfPage, file, 0, "stored").ok()); };
+  mount_->SetKernelCache(&kernel);
+  cluster_.script().ForgetEvents();
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  EXPECT_EQ(SizeAtServer(), 6u);
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 0u);
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
+TEST_F(LeasedTest, ARecallAwaitsNoPagesOfAFileThatCannotBeMappedForWriting) {
+  OpenFilePtr writer = Create("x", O_WRONLY);
+  OpenFilePtr reader = Open(inode_, O_RDONLY).file;
+  ASSERT_TRUE(Write(writer, 0, "bytes").ok());
+  FakeKernel kernel;
+  mount_->SetKernelCache(&kernel);
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  EXPECT_EQ(kernel.pages(), 1);
+  EXPECT_EQ(kernel.page_waits, 0);
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(reader));
+  Close(std::move(writer));
+}
+
+TEST_F(LeasedTest, APageWhoseWriteBackHadBegunIsNoHole) {
+  OpenFilePtr file = Create("x");
+  Truncate(1 << 20);
+  FakeKernel kernel;
+  kernel.late_write_back = [&] { EXPECT_TRUE(WriteWith(kOfPage, file, 0, "stored").ok()); };
+  mount_->SetKernelCache(&kernel);
+  EXPECT_EQ(mount_->Seek(file, 0, SEEK_DATA).value_or(1), 0u);
+  mount_->SetKernelCache(nullptr);
+  Close(std::move(file));
+}
+
 TEST_F(LeasedTest, RuleL2TheKernelKeepsNothingThatWasReadWithoutALease) {
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(Write(file, 0, Pattern(5000)).ok());
