@@ -30,6 +30,9 @@ struct Identity {
   uint32_t gid = 0;
   std::vector<uint32_t> groups;
   uint32_t umask = 0;  // This applies to new inodes, unless the directory has a default ACL.
+  // If set, it may refuse a change or an open for writing. It is asked again if the session is lost
+  // before the change has run (rule L14).
+  std::function<Status()> check_change = nullptr;
 };
 
 // Decides when a read updates st_atime.
@@ -131,6 +134,9 @@ class KernelCache {
   virtual void ForgetPages(InodeId inode) = 0;
   // Invalidates only [begin, end). The kernel first writes back changes made there through mmap(2).
   virtual void ForgetPages(InodeId inode, uint64_t begin, uint64_t end) = 0;
+  // Waits until the pages whose write-back had begun before they were invalidated have been
+  // written too. It waits for no page lock. Returns false at the deadline.
+  virtual bool AwaitPageWrites(InodeId /*inode*/, Deadline /*deadline*/) { return true; }
   // Makes the file at least this long for the kernel, which never discards that. It may wait for
   // calls in flight.
   virtual void RaiseSize(InodeId inode, uint64_t size) = 0;
@@ -252,6 +258,9 @@ class MountedFileSystem {
   virtual Status FlushAll(Deadline deadline) = 0;
   // From now on, every change of names and attributes is committed before its call returns.
   virtual Status StopQueueingChanges() { return OkStatus(); }
+  // Once a lost session has dropped changes or writes, every change and fsync fails with kIoError
+  // until this is called (rule L13). Returns whether they did.
+  virtual bool ResumeChanges() { return false; }
 };
 
 }  // namespace cairn

@@ -21,7 +21,18 @@ struct MountParts {
   FileTable& files;
 
   Status CheckWritable() const {
-    return options.read_only ? Status(ErrorCode::kReadOnly, "the mount is read-only") : OkStatus();
+    if (options.read_only) return Status(ErrorCode::kReadOnly, "the mount is read-only");
+    Delegation& delegation = metadata.delegation();
+    return delegation.halted() ? delegation.CheckNotHalted() : OkStatus();
+  }
+  // Every change of names or attributes, and every open for writing, goes through the client that
+  // this returns. That client must not outlive `who`.
+  Result<MetadataClient> Admit(const Identity& who) const {
+    RETURN_IF_ERROR(CheckWritable());
+    return metadata.Admit([this, &who]() -> Status {
+      RETURN_IF_ERROR(metadata.delegation().CheckNotHalted());
+      return who.check_change ? who.check_change() : OkStatus();
+    });
   }
 };
 

@@ -8,11 +8,14 @@
 #include <atomic>
 #include <cstddef>
 #include <span>
+#include <string>
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
+#include "fuse_client/lock_fence.h"
+#include "fuse_client/page_writes.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
@@ -34,8 +37,9 @@ class KernelLink {
       : root_(root), squash_(squash), meter_(meter) {}
 
   // From now on all that `session` reads and writes passes through here.
-  // REQUIRES: it is mounted and not served yet, and its user data is a MountContext that names us.
-  Status Install(fuse_session* session);
+  // REQUIRES: it is mounted as `device` and not served yet, and its user data is a MountContext
+  // that names us.
+  Status Install(fuse_session* session, const std::string& device);
   // REQUIRES: nobody serves the session any more; called before its descriptor is closed. The
   // kernel is told nothing any more.
   void Stop() {
@@ -45,6 +49,10 @@ class KernelLink {
 
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
+  LockFence& lock_fence() { return lock_fence_; }
+  // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller
+  // that is squashed. It is 0 for one outside our pid namespace.
+  static uint32_t CallingThread();
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
@@ -54,6 +62,9 @@ class KernelLink {
   // waits for the lock of the last page.
   void RaiseSize(InodeId inode, uint64_t size) const;
 
+  // Implements KernelCache::AwaitPageWrites. A kernel that waits by itself costs nothing here.
+  bool AwaitPageWrites(InodeId inode, Deadline deadline);
+
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.
   void AdaptRequest(std::span<std::byte> message);
   // Changes what libfuse answers or announces. REQUIRES: `pieces` begins with a fuse_out_header.
@@ -62,6 +73,7 @@ class KernelLink {
  private:
   static ssize_t Read(int descriptor, void* buffer, size_t size, void* user_data);
   static ssize_t Write(int descriptor, iovec* pieces, int count, void* user_data);
+  bool HasQueuedRequests() const;
   void NoteOffer(std::span<const std::byte> message);
   void AcceptOffer(const iovec& answer) const;
   void Announce(int code, const iovec& body) const;
@@ -75,7 +87,11 @@ class KernelLink {
   // Of the first message, INIT, which is answered before any other is read.
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};
+  std::atomic<bool> copies_pages_{true};  // page_writes.h says what that means.
+  PageWrites page_writes_{{[this] { return HasQueuedRequests(); }, IsOwnThreadAsleep}};
   KnownInodes known_;
+  ProcDirectory processes_;
+  LockFence lock_fence_{processes_};
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
   std::atomic<bool> stopped_{false};
