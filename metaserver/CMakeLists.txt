@@ -23,7 +23,7 @@ cairn_library(cairn_metadata
        absl::synchronization)
 # Cluster: membership, placement, administration.
 cairn_library(cairn_metacluster
-  SOURCES cluster/chunk_check.cc cluster/chunk_inspector.cc cluster/chunk_remover.cc
+  SOURCES cluster/chunk_check.cc cluster/chunk_inspector.cc cluster/chunk_lookup.cc cluster/chunk_remover.cc
           cluster/cluster_resources.cc cluster/cluster_shape.cc cluster/compare_chunks.cc cluster/file_paths.cc
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
           cluster/lock_release.cc cluster/map_cache.cc

@@ -15,6 +15,7 @@
 #include "metaserver/ballast.h"
 #include "metaserver/cluster/chunk_check.h"
 #include "metaserver/cluster/chunk_inspector.h"
+#include "metaserver/cluster/chunk_lookup.h"
 #include "metaserver/cluster/chunk_remover.h"
 #include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/cluster/fence_watch.h"
@@ -300,6 +301,7 @@ void RunningMetaserver::MakeServices() {
   RegisterClusterService(services_, *membership_, *activation_,
                          [this] { return group_->Members(); },
                          [this] { return directory_->identity().server; });
+  RegisterChunkLookup(services_, *state_);
   RegisterAdminService(services_, AdminParts());
   const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});

@@ -65,6 +65,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CLUSTER_REPORT_MEMBER:     return {kChunkservers, kLeader};
     case v1::CLUSTER_MEMBER_SYNCED:     return {kChunkservers, kLeader};
     case v1::CLUSTER_ACTIVATE_GROUPS:   return {kChunkservers, kLeader};
+    case v1::CLUSTER_LOOK_UP_CHUNKS:    return {kChunkservers, kLeader};
 
     case v1::RAFT_STEP:                 return {kMetaservers, kAnyServer};
 

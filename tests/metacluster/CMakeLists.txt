@@ -2,6 +2,7 @@
 set(tests ${CMAKE_SOURCE_DIR}/tests/metaserver)
 cairn_test(cairn_metacluster_test
   SOURCES ${tests}/cluster/chunk_check_test.cc ${tests}/cluster/compare_chunks_test.cc
+          ${tests}/cluster/chunk_lookup_test.cc
           ${tests}/cluster/file_paths_test.cc ${tests}/cluster/files_in_range_test.cc ${tests}/cluster/stored_listings_test.cc
           ${tests}/service/check_chunks_test.cc ${tests}/cluster/cluster_resources_test.cc ${tests}/cluster/cluster_shape_test.cc
           ${tests}/cluster/fake_state.cc ${tests}/cluster/fence_watch_test.cc ${tests}/cluster/group_activation_test.cc
