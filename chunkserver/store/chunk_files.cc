@@ -80,6 +80,12 @@ Status ChunkFiles::Remove(ChunkId id) {
   return status;
 }
 
+void ChunkFiles::NoteMovedAway(ChunkId id) {
+  absl::MutexLock lock(&mu_);
+  closed_unsynced_.erase(id);
+  removed_[ChunkFolderNumber(id)][id] = ++removals_;
+}
+
 Status ChunkFiles::SyncRemoval(ChunkId id) {
   return MayComeBack(id) ? SyncEntry(id) : OkStatus();
 }

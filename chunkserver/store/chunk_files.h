@@ -66,6 +66,11 @@ class ChunkFiles {
   Status SyncMoveBack(ChunkId id);
   Result<std::vector<AsideFile>> ListAside();  // of one chunk the oldest first
   Status RemoveAside(const AsideFile& aside) { return files_.Remove(AsidePath(aside)); }
+  Result<std::unique_ptr<File>> CreateAside(const AsideFile& aside) {
+    return files_.Open(AsidePath(aside), OpenMode::kCreateExclusive);
+  }
+  // The chunk's file was moved away and that was not synced. It counts as removed.
+  void NoteMovedAway(ChunkId id);
 
   // The chunks that have a file.
   Result<std::vector<ChunkId>> List();

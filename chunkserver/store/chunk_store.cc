@@ -9,8 +9,10 @@
 #include "chunkserver/store/chunk_recovery.h"
 #include "chunkserver/store/chunk_sealer.h"
 #include "chunkserver/store/chunk_writer.h"
+#include "chunkserver/store/overruled_chunks.h"
 #include "chunkserver/store/set_aside.h"
 #include "chunkserver/store/store_parts.h"
+#include "common/crc32c.h"
 
 namespace cairn {
 namespace {
@@ -33,10 +35,7 @@ class LocalChunkStore final : public ChunkStore {
     auto attempt = [&](Chunk& chunk) {
       return fills ? FillChunk(parts_, chunk, write) : WriteChunk(parts_, chunk, write);
     };
-    Status status = Change(write.id, attempt);
-    if (status.code() != ErrorCode::kNoSpace || parts_.files.DoomedCount() == 0) return status;
-    RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
-    return Change(write.id, attempt);
+    return ChangeMakingRoom(write.id, attempt);
   }
 
   Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
@@ -68,6 +67,13 @@ class LocalChunkStore final : public ChunkStore {
     return LimitDoomedFiles();
   }
 
+  Status DropAside(ChunkId id) override {
+    RETURN_IF_ERROR(Change(id, [&](Chunk& chunk) { return DropChunkAside(parts_, chunk); }));
+    return LimitDoomedFiles();
+  }
+  Status CopyAside(ChunkId id) override {
+    return Change(id, [&](Chunk& chunk) { return CopyChunkAside(parts_, chunk); });
+  }
   Result<bool> SetAside(ChunkId id, PgId group) override { return MoveAside(id, group, true); }
   Result<bool> SetAsideNow(ChunkId id, PgId group) override { return MoveAside(id, group, false); }
   Result<bool> MoveAside(ChunkId id, PgId group, bool only_idle) {
@@ -105,10 +111,11 @@ class LocalChunkStore final : public ChunkStore {
   }
   Result<SharedChunk> Share(ChunkId id, const FileState& file) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
+  Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) override;
   Status InstallBlocks(const BlockInstall& install) override {
     RETURN_IF_ERROR(CheckInstall(install));
-    return Change(install.info.id,
-                  [&](Chunk& chunk) { return InstallChunkBlocks(parts_, chunk, install); });
+    return ChangeMakingRoom(
+        install.info.id, [&](Chunk& chunk) { return InstallChunkBlocks(parts_, chunk, install); });
   }
 
   std::vector<ChunkId> Suspects(PgId group) override { return parts_.doubts.SuspectChunks(group); }
@@ -124,6 +131,7 @@ class LocalChunkStore final : public ChunkStore {
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(SyncManyRemovals(parts_)));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveOldAside(parts_)));
+    if (sealed.has_value()) RETURN_IF_ERROR(Noted(FreeAsideIfShort(parts_)));
     return sealed;
   }
 
@@ -172,6 +180,16 @@ class LocalChunkStore final : public ChunkStore {
     absl::WriterMutexLock lock(&chunk->mu);
     const ChunkChange under_way(parts_.changes, id);
     return parts_.health.Note(change(*chunk));
+  }
+  // Tries once more if there was no room and files that nobody needs could be deleted.
+  template <typename Function>
+  Status ChangeMakingRoom(ChunkId id, Function change) {
+    Status status = Change(id, change);
+    if (status.code() != ErrorCode::kNoSpace) return status;
+    ASSIGN_OR_RETURN(const size_t freed, Noted(FreeAsideIfShort(parts_)));
+    if (freed == 0 && parts_.files.DoomedCount() == 0) return status;
+    RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
+    return Change(id, change);
   }
   Status LimitDoomedFiles() {
     if (parts_.files.DoomedCount() < kMostDoomedFiles) return OkStatus();
@@ -311,6 +329,19 @@ Result<ChunkRead> LocalChunkStore::FetchBlocks(ChunkId id, uint32_t first_block,
   }
   absl::WriterMutexLock lock(&chunk->mu);
   return Noted(FetchLocked(*chunk, first_block, count, /*settle=*/true));
+}
+
+Result<ChunkRead> LocalChunkStore::FetchSuspect(ChunkId id, uint32_t block) {
+  RETURN_IF_ERROR(parts_.health.Check());
+  std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
+  absl::WriterMutexLock lock(&chunk->mu);
+  if (!parts_.doubts.IsSuspect(id, block)) return Noted(FetchLocked(*chunk, block, 1, true));
+  ChunkRead read;
+  read.data = Payload::Allocate(kBlockSize);
+  RETURN_IF_ERROR(
+      parts_.health.Note(chunk->ReadBytes(uint64_t{block} * kBlockSize, read.data.writable())));
+  read.crcs = {Crc32c(read.data.bytes())};
+  return read;
 }
 
 // REQUIRES: the chunk's lock is held.

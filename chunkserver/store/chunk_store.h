@@ -115,6 +115,7 @@ struct BlockInstall {
   std::vector<uint32_t> absent_blocks;  // these become never-written, whatever `data` has for them
   // An active member has them and this one must (rule C6): may use the room for ordered writes.
   bool ordered = false;
+  uint32_t adopted_blocks = 0;  // of `data`: they matched their CRC nowhere, and are counted
 };
 
 struct StoredChunk {
@@ -188,6 +189,10 @@ class ChunkStore {
   virtual Result<bool> SetAside(ChunkId id, PgId group) = 0;
   // The same without kBusy, for a caller that knows that nobody can write the chunk.
   virtual Result<bool> SetAsideNow(ChunkId id, PgId group) { return SetAside(id, group); }
+  // As Drop, but the data file is kept like one that was set aside. Nothing is flushed.
+  virtual Status DropAside(ChunkId id) { return Drop(id); }
+  // Keeps a copy of the data file in the same way, if there is room. The chunk stays as it is.
+  virtual Status CopyAside(ChunkId /*id*/) { return OkStatus(); }
 
   virtual Result<std::optional<ChunkInfo>> Info(ChunkId id) = 0;
   // How many blocks the chunk holds; 0 if it is absent. Cheap for one in use.
@@ -216,6 +221,10 @@ class ChunkStore {
   }
   // Whole blocks, verified; kCorruption if one is suspect or does not match, kChunkMissing.
   virtual Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) = 0;
+  // One block as FetchBlocks has it, or a suspect one as it is, with the CRC of its present bytes.
+  virtual Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) {
+    return FetchBlocks(id, block, 1);
+  }
   // Reads blocks of [first_block, first_block + count) from the disk, not from the page cache where
   // that can be had, and compares them with their CRCs. Bad ones are counted as Read does (rule
   // C12). A chunk that is absent or shorter has none there.

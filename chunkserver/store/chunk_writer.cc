@@ -152,6 +152,7 @@ Status InstallChunkBlocks(StoreParts& parts, Chunk& chunk, const BlockInstall& i
   RETURN_IF_ERROR(chunk.StartWriteOut(offset, install.data.size()));
   for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowOfInstall(install), plan.edits()));
+  parts.adopted_blocks += install.adopted_blocks;
   RETURN_IF_ERROR(EraseBlocks(parts, chunk, install.absent_blocks));
   // Once more: a sync between row and erasure does not count.
   parts.unsealed.NoteChange(chunk.id(), install.group, parts.clock.Now());

@@ -29,6 +29,7 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Sync()));  // that it is sealed, too
   if (!row->sealed) RETURN_IF_ERROR(SyncBytes(parts, chunk));  // Its journal rows will go.
   ASSIGN_OR_RETURN(const bool moved, parts.files.MoveAside(aside));
+  parts.aside_may_hold_files = true;
   if (moved) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveAside(chunk.id())));
   RETURN_IF_ERROR(RemoveRows(parts, chunk, *row, /*sync=*/true));
   LOG_WARN("chunk of no file set aside chunk={} pg={} bytes={} file={}", chunk.id(), group,
@@ -54,7 +55,9 @@ Status RemoveOldAside(StoreParts& parts) {
   const Duration looked_at = parts.aside_looked_at.load();
   if (looked_at != Duration::zero() && now - looked_at < kAsideLookEvery) return OkStatus();
   parts.aside_looked_at = now;
+  parts.aside_may_hold_files = false;
   ASSIGN_OR_RETURN(const std::vector<AsideFile> files, parts.files.ListAside());
+  if (!files.empty()) parts.aside_may_hold_files = true;
   const int64_t oldest_kept = parts.clock.WallNow().seconds - kAsideKept.count();
   for (const AsideFile& file : files) {
     if (file.seconds > oldest_kept) continue;

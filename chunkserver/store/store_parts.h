@@ -50,6 +50,7 @@ struct StoreParts {
   std::atomic<uint64_t> checksum_errors{0};
   std::atomic<uint64_t> adopted_blocks{0};
   std::atomic<Duration> aside_looked_at{Duration::zero()};  // since boot
+  std::atomic<bool> aside_may_hold_files{true};
 };
 
 // Counts and logs a block that does not match although nothing excuses it, once until it is mended.
