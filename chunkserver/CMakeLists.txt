@@ -18,6 +18,7 @@ cairn_library(cairn_chunkreplication
           replication/primary_groups.cc replication/read_path.cc replication/replica.cc replication/removal_path.cc
           replication/replica_context.cc replication/surplus_chunks.cc replication/sync_path.cc
           replication/takeover.cc replication/wire.cc replication/write_admission.cc replication/write_path.cc
+          replication/chunk_collector.cc replication/chunk_copy.cc replication/chunk_merge.cc
           replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)

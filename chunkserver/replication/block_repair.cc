@@ -41,7 +41,23 @@ bool HasBlock(const v1::ListBlocksResponse& blocks, uint32_t block) {
   return UnpackBits(blocks.present(), count)[block] && !UnpackBits(blocks.suspect(), count)[block];
 }
 
+Status CopyIfMatching(ServerId from, std::span<const std::byte> bytes,
+                      std::span<const uint32_t> crcs, std::span<std::byte> out) {
+  if (bytes.size() != out.size() || !CrcsMatch(0, bytes, crcs)) {
+    return Status::Error(ErrorCode::kUnavailable, "server {} sent other blocks than it named",
+                         from);
+  }
+  std::copy(bytes.begin(), bytes.end(), out.begin());
+  return OkStatus();
+}
+
 }  // namespace
+
+Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest& request) {
+  const ChunkId id{InodeId(request.inode()), request.index()};
+  if (request.even_if_suspect()) return store.FetchSuspect(id, request.first_block());
+  return store.FetchBlocks(id, request.first_block(), request.block_count());
+}
 
 BlockRepair::Copies BlockRepair::FindCopies(const Group& group, ChunkId id, bool active_only,
                                             std::set<ServerId>& hung) {
@@ -63,26 +79,46 @@ BlockRepair::Copies BlockRepair::FindCopies(const Group& group, ChunkId id, bool
   return copies;
 }
 
+Result<ChunkRead> BlockRepair::AskForBlocks(ServerId from, const v1::FetchBlocksRequest& request) {
+  Result<ChunkRead> read = ChunkRead();
+  if (from == context_.table.self()) {
+    read = FetchFromStore(context_.store, request);
+    context_.HeardStore(internal::StatusOf(read));
+  } else if (auto reply = context_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, request, {},
+                                                 Deadline::After(kPeerWait))) {
+    ASSIGN_OR_RETURN(const auto response, reply->Parse<v1::FetchBlocksResponse>());
+    read->crcs = ToVector(response.crcs());
+    read->data = std::move(reply->payload);
+  } else {
+    read = Fail(reply.error());
+  }
+  if (read.has_value()) return read;
+  const ErrorCode code = read.error().code();
+  const bool has_none = code == ErrorCode::kCorruption || code == ErrorCode::kChunkMissing;
+  return Fail(Status(has_none ? ErrorCode::kCorruption : ErrorCode::kUnavailable,
+                     read.error().message()));
+}
+
+Status BlockRepair::Fetch(const Group& group, ChunkId id, ServerId from, uint32_t first,
+                          std::span<const uint32_t> crcs, std::span<std::byte> out) {
+  const auto count = static_cast<uint32_t>(crcs.size());
+  ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, FetchRequest(group, id, first, count)));
+  return CopyIfMatching(from, read.data.bytes(), crcs, out);
+}
+
+Status BlockRepair::FetchSuspect(const Group& group, ChunkId id, ServerId from, uint32_t block,
+                                 std::span<std::byte> out) {
+  v1::FetchBlocksRequest request = FetchRequest(group, id, block, 1);
+  request.set_even_if_suspect(true);
+  ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, request));
+  return CopyIfMatching(from, read.data.bytes(), read.crcs, out);
+}
+
 Status BlockRepair::FetchInto(const Group& group, ChunkId id, const Copy& copy, uint32_t first,
                               std::span<std::byte> out) {
-  const auto count = static_cast<uint32_t>(out.size() / kBlockSize);
-  const Result<RawReply> reply =
-      context_.peers.CallRaw(copy.server, v1::CHUNK_FETCH_BLOCKS,
-                             FetchRequest(group, id, first, count), {}, Deadline::After(kPeerWait));
-  if (!reply.has_value()) {
-    const ErrorCode code = reply.error().code();
-    const bool has_none = code == ErrorCode::kCorruption || code == ErrorCode::kChunkMissing;
-    return Status(has_none ? ErrorCode::kCorruption : ErrorCode::kUnavailable,
-                  reply.error().message());
-  }
   const auto listed = copy.blocks.crcs().begin() + static_cast<int>(first);
-  const std::vector<uint32_t> crcs(listed, listed + static_cast<int>(count));
-  if (reply->payload.size() != out.size() || !CrcsMatch(0, reply->payload.bytes(), crcs)) {
-    return Status::Error(ErrorCode::kUnavailable, "server {} sent other blocks than it named",
-                         copy.server);
-  }
-  std::copy(reply->payload.bytes().begin(), reply->payload.bytes().end(), out.begin());
-  return OkStatus();
+  const std::vector<uint32_t> crcs(listed, listed + static_cast<int>(out.size() / kBlockSize));
+  return Fetch(group, id, copy.server, first, crcs, out);
 }
 
 Status BlockRepair::CopyBlock(const Group& group, ChunkBlocks& own, uint32_t block,

@@ -18,6 +18,8 @@ inline bool IsHalfCopy(const ChunkInfo& info) {
   return info.version.epoch == Epoch();
 }
 
+Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest& request);
+
 // Thread-safe.
 class BlockRepair {
  public:
@@ -49,6 +51,14 @@ class BlockRepair {
   // Members in `hung` are not asked; one that lets its deadline pass is added.
   Status HealSuspects(const Group& group, ChunkId id, bool patient, std::set<ServerId>& hung);
 
+  // The blocks from `first` that have `crcs` at `from`, which may be this server. kCorruption: it
+  // does not have them so. Any other failure, which says nothing about its blocks: kUnavailable.
+  Status Fetch(const Group& group, ChunkId id, ServerId from, uint32_t first,
+               std::span<const uint32_t> crcs, std::span<std::byte> out);
+  // The same for the present bytes of one suspect block.
+  Status FetchSuspect(const Group& group, ChunkId id, ServerId from, uint32_t block,
+                      std::span<std::byte> out);
+
  private:
   struct Copy {
     ServerId server;
@@ -61,8 +71,8 @@ class BlockRepair {
   };
   // What the other members have of the chunk. `hung` as in HealSuspects.
   Copies FindCopies(const Group& group, ChunkId id, bool active_only, std::set<ServerId>& hung);
-  // The blocks from `first` that fill `out`, as `copy` lists them. kCorruption: the member does not
-  // have them as it said. Any other failure, which says nothing about its blocks: kUnavailable.
+  Result<ChunkRead> AskForBlocks(ServerId from, const v1::FetchBlocksRequest& request);
+  // As Fetch, for the blocks from `first` that fill `out`, as `copy` lists them.
   Status FetchInto(const Group& group, ChunkId id, const Copy& copy, uint32_t first,
                    std::span<std::byte> out);
   // As FetchInto, and the block is in place here. kUnavailable also when that failed. If it is

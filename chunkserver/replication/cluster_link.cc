@@ -96,6 +96,7 @@ bool ClusterLink::Join() {
       options_.join.set_cluster_id(response.cluster_id());
       options_.join.set_server(server.value);
       options_.join.set_first_of_process(false);
+      table_.SetBootId(options_.join.boot_id());
       table_.SetSelf(server, Incarnation(options_.join.incarnation()));
       LOG_INFO("joined the cluster cluster={} server={} incarnation={}", response.cluster_id(),
                server, options_.join.incarnation());
@@ -189,6 +190,23 @@ Status ClusterLink::ActivateGroup(PgId group, Epoch epoch, const std::vector<Ser
   }
   table_.Apply(response.changes(), false);
   return OkStatus();
+}
+
+Result<std::vector<v1::ChunkUse>> ClusterLink::LookUpChunks(std::span<const ChunkId> ids) {
+  v1::LookUpChunksRequest request;
+  for (const ChunkId id : ids) {
+    v1::LookUpChunksRequest::Chunk& chunk = *request.add_chunks();
+    chunk.set_inode(id.inode.value);
+    chunk.set_index(id.index);
+  }
+  v1::LookUpChunksResponse response;
+  RETURN_IF_ERROR(metaserver_.Call("/cairn.v1.Cluster/LookUpChunks", request, response,
+                                   Deadline::After(std::chrono::seconds(2))));
+  if (response.uses_size() != request.chunks_size()) {
+    return Fail(ErrorCode::kInternal, "the metaserver answered for {} of {} chunks",
+                response.uses_size(), request.chunks_size());
+  }
+  return std::vector<v1::ChunkUse>(response.uses().begin(), response.uses().end());
 }
 
 }  // namespace cairn

@@ -67,6 +67,7 @@ class ClusterLink final : public ClusterReports {
                     const std::string& reason) override;
   Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation) override;
   Status ActivateGroup(PgId group, Epoch epoch, const std::vector<ServerId>& heard) override;
+  Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids) override;
 
  private:
   void Run();

@@ -1,6 +1,7 @@
 // What replication tells the metaserver. ClusterLink does it over gRPC; tests stand in for it.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,12 @@ class ClusterReports {
   // know it. On success the group table knows that the epoch is activated. kBusy: a leaving member
   // may still serve an older one, or the group has moved on.
   virtual Status ActivateGroup(PgId group, Epoch epoch, const std::vector<ServerId>& heard) = 0;
+
+  // What the inodes say of at most 1000 chunks, in their order. kUnimplemented: the leader runs
+  // release 0.2.
+  virtual Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> /*ids*/) {
+    return Fail(ErrorCode::kUnimplemented, "nobody knows the inodes");
+  }
 };
 
 }  // namespace cairn

@@ -68,6 +68,11 @@ GroupPtr GroupFromProto(const v1::PlacementGroup& row) {
                               Incarnation(member.incarnation()),
                               member.state() == v1::MEMBER_LEAVING});
   }
+  group->last_activated = Epoch(row.activated_epoch());
+  for (const v1::Member& member : row.activated()) {
+    group->last_active.push_back(
+        {ServerId(member.server()), Incarnation(member.incarnation()), member.boot_id()});
+  }
   return group;
 }
 
@@ -92,6 +97,16 @@ ServerId GroupTable::self() const {
 Incarnation GroupTable::incarnation() const {
   absl::ReaderMutexLock lock(&mu_);
   return incarnation_;
+}
+
+void GroupTable::SetBootId(std::string boot_id) {
+  absl::WriterMutexLock lock(&mu_);
+  boot_id_ = std::move(boot_id);
+}
+
+std::string GroupTable::boot_id() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return boot_id_;
 }
 
 void GroupTable::ExtendLease(BootTime until) {

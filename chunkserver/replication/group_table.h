@@ -25,6 +25,13 @@ struct GroupMember {
   bool leaving = false;     // no member any more once it knows (rule C1)
 };
 
+// A member that was active in the last activated epoch, as it ran then.
+struct ActivatedMember {
+  ServerId server;
+  Incarnation incarnation;
+  std::string boot_id;
+};
+
 // One placement group at one epoch. Immutable.
 struct Group {
   PgId id;
@@ -37,6 +44,8 @@ struct Group {
   Epoch power_lost;
   uint64_t changed_at = 0;  // map version
   std::vector<GroupMember> members;
+  Epoch last_activated;
+  std::vector<ActivatedMember> last_active;
 
   std::optional<ServerId> primary() const;  // the first active member
   bool IsMember(ServerId server) const;
@@ -83,6 +92,8 @@ class GroupTable {
   void SetSelf(ServerId self, Incarnation incarnation);
   ServerId self() const;
   Incarnation incarnation() const;
+  void SetBootId(std::string boot_id);
+  std::string boot_id() const;
 
   // The lease never ends earlier than it did before, unless it was revoked.
   void ExtendLease(BootTime until);
@@ -127,6 +138,7 @@ class GroupTable {
   mutable absl::Mutex mu_;
   ServerId self_ ABSL_GUARDED_BY(mu_);
   Incarnation incarnation_ ABSL_GUARDED_BY(mu_);
+  std::string boot_id_ ABSL_GUARDED_BY(mu_);
   BootTime lease_until_ ABSL_GUARDED_BY(mu_);
   std::string revoked_ ABSL_GUARDED_BY(mu_);
   uint64_t map_version_ ABSL_GUARDED_BY(mu_) = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/chunk_merge.h"
 #include "chunkserver/replication/wire.h"
 #include "common/logging.h"
 
@@ -112,6 +113,7 @@ Result<Incarnation> MemberComparer::Begin() {
   ASSIGN_OR_RETURN(const auto response,
                    Ask<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP,
                                                  ForGroup<v1::BeginCatchUpRequest>(), kCallWait));
+  boot_id_ = response.boot_id();
   return Incarnation(response.incarnation());
 }
 
@@ -151,17 +153,23 @@ Status MemberComparer::ListMember(Scope scope) {
   return OkStatus();
 }
 
-Status MemberComparer::ForEachHere(Scope scope,
-                                   const std::function<Status(const ChunkInfo&)>& visit) {
+Status ForEachChunk(ChunkStore& store, PgId group, MemberComparer::Scope scope,
+                    const std::function<Status(const ChunkInfo&)>& visit) {
+  const bool all = scope == MemberComparer::Scope::kAll;
   std::optional<ChunkId> after;
   while (true) {
     ASSIGN_OR_RETURN(const std::vector<ChunkInfo> page,
-                     scope == Scope::kAll ? context_.store.List(group_->id, after, kPage)
-                                          : context_.store.ListUnsealed(group_->id, after, kPage));
+                     all ? store.List(group, after, kPage)
+                         : store.ListUnsealed(group, after, kPage));
     for (const ChunkInfo& info : page) RETURN_IF_ERROR(visit(info));
     if (page.size() < kPage) return OkStatus();
     after = page.back().id;
   }
+}
+
+Status MemberComparer::ForEachHere(Scope scope,
+                                   const std::function<Status(const ChunkInfo&)>& visit) {
+  return ForEachChunk(context_.store, group_->id, scope, visit);
 }
 
 Result<bool> MemberComparer::SumsAreEqual() {
@@ -173,25 +181,18 @@ Result<bool> MemberComparer::SumsAreEqual() {
   return page.sum() == context_.store.Usage(group_->id).sum;
 }
 
-Status MemberComparer::FetchMissing(Scope scope) {
-  RETURN_IF_ERROR(ListMember(scope));
-  for (const auto& [id, summary] : *theirs_) RETURN_IF_ERROR(FetchOne(id));
-  return OkStatus();
-}
-
-Status MemberComparer::FetchOne(ChunkId id) {
-  const HeldChunk held(context_.gates.Get(id), Deadline::After(kCompareWait));
-  if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
-  RETURN_IF_ERROR(context_.table.Stand(group_->id, group_->epoch));
-  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, context_.store.Info(id));
-  if (info.has_value()) return OkStatus();
-  const Status copied = repair_.CopyMissing(*group_, id, member_);
-  const bool only_this_chunk =
-      copied.code() == ErrorCode::kCorruption || copied.code() == ErrorCode::kNoSpace;
-  if (!only_this_chunk) return copied;
-  LOG_ERROR("chunk cannot be copied from the member that has it chunk={} server={} reason={}", id,
-            member_, copied);
-  return OkStatus();
+Result<std::set<ChunkId>> MemberComparer::FetchListed(std::span<const ChunkId> ids) {
+  std::set<ChunkId> listed;
+  for (size_t first = 0; first < ids.size(); first += kPage) {
+    const auto page = ids.subspan(first, std::min<size_t>(kPage, ids.size() - first));
+    const Result<std::vector<v1::ChunkUse>> uses = context_.reports.LookUpChunks(page);
+    if (!uses.has_value() && uses.error().code() == ErrorCode::kUnimplemented) break;
+    RETURN_IF_ERROR(uses);
+    for (size_t i = 0; i < page.size(); ++i) {
+      if ((*uses)[i].listed() && !(*uses)[i].unlinked()) listed.insert(page[i]);
+    }
+  }
+  return listed;
 }
 
 // First what the member lists and this server would not come across: what it has not got, and what
@@ -199,12 +200,18 @@ Status MemberComparer::FetchOne(ChunkId id) {
 Status MemberComparer::Compare(Scope scope) {
   if (!theirs_.has_value()) RETURN_IF_ERROR(ListMember(scope));
   if (attachment_ != nullptr) RETURN_IF_ERROR(CountDifferences());
+  std::vector<ChunkId> only_there;
   for (const auto& [id, summary] : *theirs_) {
     ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, context_.store.Info(id));
-    const bool comes_across = info.has_value() && (scope == Scope::kAll || !info->sealed);
-    if (comes_across || (info.has_value() && IsKnownEqual(*info))) continue;
-    RETURN_IF_ERROR(CompareNow(id));
+    if (!info.has_value()) {
+      if (!group_->IsActive(member_)) only_there.push_back(id);
+      continue;
+    }
+    const bool comes_across = scope == Scope::kAll || !info->sealed;
+    if (!comes_across && !IsKnownEqual(*info)) RETURN_IF_ERROR(CompareNow(id));
   }
+  ASSIGN_OR_RETURN(missing_here_, FetchListed(only_there));
+  for (const ChunkId id : only_there) RETURN_IF_ERROR(CompareNow(id));
   return ForEachHere(scope, [this](const ChunkInfo& info) { return CompareListed(info); });
 }
 
@@ -231,10 +238,32 @@ Result<bool> MemberComparer::MendDigest(ChunkId id) {
   if (!own.has_value()) return false;
   ASSIGN_OR_RETURN(const auto theirs, ListBlocksThere(id));
   if (theirs.absent() || !DiffersInBlocksOnly(own->info, theirs.summary())) return false;
+  ASSIGN_OR_RETURN(const std::vector<ChunkCopy> copies, LoadSameVersion(*own));
+  if (!AreTwins(copies.front().blocks.info, own->info)) {
+    LOG_ERROR("the other members agree on other blocks of this version, taken chunk={} pg={}", id,
+              group_->id);
+    context_.primaries.Touch(group_->id, id);
+    return ChunkMerge(context_, repair_, *group_, copies).Run();
+  }
   LOG_ERROR("a member has other blocks of the same version, made equal chunk={} pg={} server={}",
             id, group_->id, member_);
   RETURN_IF_ERROR(CopyDifferences(*own, theirs));
   return true;
+}
+
+Result<std::vector<ChunkCopy>> MemberComparer::LoadSameVersion(const ChunkBlocks& own) {
+  std::vector<ChunkCopy> copies = {{.server = context_.table.self(), .blocks = own}};
+  for (const ServerId server : group_->Active(context_.table.self())) {
+    MemberComparer other(context_, repair_, group_, server, nullptr);
+    ASSIGN_OR_RETURN(const auto listing, other.ListBlocksThere(own.info.id));
+    if (listing.absent()) continue;
+    ASSIGN_OR_RETURN(ChunkCopy copy, CopyOfListing(server, listing));
+    ChunkInfo& info = copy.blocks.info;
+    info.id = own.info.id;
+    if (Covers(info, own.info) && Covers(own.info, info)) copies.push_back(std::move(copy));
+  }
+  RankCopies(copies, context_.table.self());
+  return copies;
 }
 
 bool MemberComparer::IsKnownEqual(const ChunkInfo& info) const {
@@ -341,8 +370,7 @@ void MemberComparer::MarkCompared(ChunkId id) {
   if (attachment_ != nullptr) attachment_->MarkCompared(id);
 }
 
-Status MemberComparer::RemoveThere(ChunkId id) {
-  if (group_->IsActive(member_)) return OkStatus();
+Status MemberComparer::SetAsideThere(ChunkId id) {
   auto request = ForGroup<v1::InstallBlocksRequest>();
   request.mutable_summary()->set_inode(id.inode.value);
   request.mutable_summary()->set_index(id.index);
@@ -355,17 +383,54 @@ Status MemberComparer::CompareHeld(ChunkId id) {
   RETURN_IF_ERROR(context_.table.Stand(group_->id, group_->epoch));
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, context_.store.Blocks(id));
   if (!own.has_value()) {
-    RETURN_IF_ERROR(RemoveThere(id));
-  } else if (IsHalfCopy(own->info) && group_->IsActive(member_)) {
-    // The blocks that are missing here must not be emptied there (rule C10).
-    RETURN_IF_ERROR(context_.store.Drop(id));
-    RETURN_IF_ERROR(repair_.CopyMissing(*group_, id, member_));
+    RETURN_IF_ERROR(CompareMissing(id));
   } else {
     ASSIGN_OR_RETURN(const auto theirs, ListBlocksThere(id));
     RETURN_IF_ERROR(CopyDifferences(*own, theirs));
   }
   MarkCompared(id);
   return OkStatus();
+}
+
+Status MemberComparer::CompareMissing(ChunkId id) {
+  if (group_->IsActive(member_)) return OkStatus();
+  if (!missing_here_.contains(id)) return SetAsideThere(id);
+  // The file may have been cut since the first answer. Now its trim has to wait for the chunk.
+  ASSIGN_OR_RETURN(const std::set<ChunkId> listed, FetchListed({&id, 1}));
+  if (listed.empty()) return SetAsideThere(id);
+  const Status taken = TakeOver(id);
+  if (taken.code() == ErrorCode::kCorruption) {
+    LOG_ERROR("chunk cannot be copied from the member that has it chunk={} server={} reason={}", id,
+              member_, taken);
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(taken);
+  ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, context_.store.Blocks(id));
+  if (!own.has_value()) return SetAsideThere(id);
+  for (const ServerId server : group_->Active(context_.table.self())) {
+    MemberComparer other(context_, repair_, group_, server, nullptr);
+    ASSIGN_OR_RETURN(const auto listing, other.ListBlocksThere(id));
+    if (listing.absent()) RETURN_IF_ERROR(other.CopyDifferences(*own, listing));
+  }
+  ASSIGN_OR_RETURN(const auto theirs, ListBlocksThere(id));
+  return CopyDifferences(*own, theirs);
+}
+
+// The member may have missed writes, so its copy is taken only if no active member has one.
+Status MemberComparer::TakeOver(ChunkId id) {
+  context_.primaries.Touch(group_->id, id);
+  for (const ServerId server : group_->Active(context_.table.self())) {
+    RETURN_IF_ERROR(repair_.CopyMissing(*group_, id, server));
+    if (!context_.LacksChunk(id)) return OkStatus();
+  }
+  if (IsHalfCopy(InfoOf(theirs_->at(id)))) return OkStatus();
+  LOG_ERROR("no active member has a listed chunk, taken from one that was away and may have missed "
+            "writes chunk={} pg={} server={}",
+            id, group_->id, member_);
+  RETURN_IF_ERROR(repair_.CopyMissing(*group_, id, member_));
+  Status synced = context_.store.Sync({&id, 1});
+  context_.HeardStore(synced);
+  return synced;
 }
 
 Result<v1::ListBlocksResponse> MemberComparer::ListBlocksThere(ChunkId id) {

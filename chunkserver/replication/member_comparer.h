@@ -7,8 +7,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
 
 #include "chunkserver/replication/block_repair.h"
+#include "chunkserver/replication/chunk_copy.h"
 #include "chunkserver/replication/replica_context.h"
 
 namespace cairn {
@@ -37,17 +42,21 @@ class MemberComparer {
   // Everything copied is on disk there on return (rule C4). kStaleEpoch: it was restarted since.
   Status Finish(Incarnation incarnation);
 
-  // Copies here what an active member has and this server does not: its word alone does not undo
-  // what another may have acknowledged (rules C6, C10). What cannot be copied, because it is
-  // damaged there or there is no room here, stays as it is. REQUIRES: nothing is written meanwhile.
-  Status FetchMissing(Scope scope);
+  using Summaries = std::map<ChunkId, v1::ChunkSummary>;
+  // Lists the member's chunks of the scope, for listed() and for the next Compare().
+  Status ListMember(Scope scope);
+  const Summaries& listed() const { return *theirs_; }
+  Result<v1::ListBlocksResponse> ListBlocksThere(ChunkId id);
+  Status SetAsideThere(ChunkId id);
   // All chunks of the scope, here or there, are copied to the member. Those it has and this server
-  // does not are removed from a syncing member and left alone at an active one.
+  // does not are left alone at an active member. From a syncing one they are taken over if their
+  // inodes list them, and else they are set aside there (decision 0026).
   Status Compare(Scope scope);
   // Whether the member holds the same versions of the same chunks.
   Result<bool> SumsAreEqual();
   // Chunks that the member, which serves, has in the same version and stamp but with other blocks
-  // are made equal; whatever else differs is left alone: it may be on its way. Returns how many.
+  // are made equal to what most active members have, or else to this server's copy. Whatever else
+  // differs is left alone: it may be on its way. Returns how many.
   Result<uint64_t> MendDigests();
   // One chunk, whatever was listed.
   Status CompareNow(ChunkId id);
@@ -55,28 +64,32 @@ class MemberComparer {
   ServerId member() const { return member_; }
   // What the member said to the last call; ok when what failed since was not its doing.
   const Status& member_answer() const { return member_answer_; }
+  // Of the member's host, as it told Begin(). Empty if it runs release 0.2.
+  const std::string& boot_id() const { return boot_id_; }
   uint64_t copied_bytes() const { return copied_bytes_; }
 
  private:
-  using Summaries = std::map<ChunkId, v1::ChunkSummary>;
   template <typename Response, typename Request>
   Result<Response> Ask(v1::Method method, const Request& request, Duration wait);
-  Status ListMember(Scope scope);
   Status ForEachHere(Scope scope, const std::function<Status(const ChunkInfo&)>& visit);
   bool IsKnownEqual(const ChunkInfo& info) const;
   Status CountDifferences();
   // Waits until clients leave room for so much to be copied.
   Status AwaitPace(uint64_t bytes);
-  Status FetchOne(ChunkId id);
-  Status RemoveThere(ChunkId id);
+  // Those of `ids` that a file with a name lists.
+  Result<std::set<ChunkId>> FetchListed(std::span<const ChunkId> ids);
+  // Settles a chunk that the member has and this server lacks. REQUIRES: it is held.
+  Status CompareMissing(ChunkId id);
+  Status TakeOver(ChunkId id);
   Status CompareListed(const ChunkInfo& info);
   // Copies much of what differs, at the pace that clients leave: it need not be all, nor be right
   // for long. Returns how many bytes.
   Result<uint64_t> CopyAhead(const ChunkInfo& info);
   Result<bool> CopyPieceAhead(const ChunkInfo& planned, const ChunkInfo& row, BlockRange piece);
   Status CompareHeld(ChunkId id);
-  Result<v1::ListBlocksResponse> ListBlocksThere(ChunkId id);
   Result<bool> MendDigest(ChunkId id);
+  // The copies of all active members that have the version and stamp of `own`, ranked.
+  Result<std::vector<ChunkCopy>> LoadSameVersion(const ChunkBlocks& own);
   Status CopyDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
   // The member records `row` together with the blocks.
   Status CopyRun(const ChunkInfo& row, uint32_t first, uint32_t count,
@@ -93,8 +106,14 @@ class MemberComparer {
   bool only_mend_ = false;
   std::optional<Summaries> theirs_;
   std::optional<CopyBoard::Entry> board_;
+  std::set<ChunkId> missing_here_;  // The member has them and their inodes list them.
+  std::string boot_id_;
   Status member_answer_;
   uint64_t copied_bytes_ = 0;
 };
+
+// Visits the chunks of the group in `store`, in the order of their ids, until `visit` fails.
+Status ForEachChunk(ChunkStore& store, PgId group, MemberComparer::Scope scope,
+                    const std::function<Status(const ChunkInfo&)>& visit);
 
 }  // namespace cairn

@@ -287,8 +287,7 @@ void MemberPath::FetchBlocks(const FetchBlocksCall& call) {
     const v1::FetchBlocksRequest& request = call.request();
     const Status allowed = CheckMember(PgId(request.group()), Epoch(request.epoch()), call.peer());
     if (!allowed.ok()) return call.Fail(allowed);
-    Result<ChunkRead> read = context_.store.FetchBlocks(
-        {InodeId(request.inode()), request.index()}, request.first_block(), request.block_count());
+    Result<ChunkRead> read = FetchFromStore(context_.store, request);
     if (!read.has_value()) return call.Fail(read.error());
     v1::FetchBlocksResponse response;
     response.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
@@ -325,12 +324,13 @@ Status MemberPath::Install(const InstallBlocksCall& call) {
   gate.known_version.reset();
   gate.asked_store = false;
   gate.ForgetFinished();
-  if (request.remove()) return context_.store.Drop(install.info.id);
+  if (request.remove()) return context_.store.DropAside(install.info.id);
   install.chunk_size = request.chunk_size();
   install.ordered = standing.role != OwnRole::kSyncing;
   if (install.ordered && IsHalfCopy(install.info)) {
     return FetchIfMissing(*standing.group, install.info.id);
   }
+  if (request.only_mend() || !install.ordered) RETURN_IF_ERROR(KeepIfOverruled(request));
   install.first_block = request.first_block();
   install.data = call.payload().bytes();
   const std::vector<uint32_t> crcs = ToVector(request.crcs());
@@ -340,6 +340,17 @@ Status MemberPath::Install(const InstallBlocksCall& call) {
     if (absent[block]) install.absent_blocks.push_back(block);
   }
   return context_.store.InstallBlocks(install);
+}
+
+// The primary may be the one that has lost something (decision 0026). Each piece of a copy lowers
+// the row here to the primary's, so only the first piece of a catch-up finds this copy ahead.
+Status MemberPath::KeepIfOverruled(const v1::InstallBlocksRequest& request) {
+  const ChunkInfo coming = InfoOf(request.summary());
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, context_.store.Info(coming.id));
+  if (!here.has_value() || (!request.only_mend() && coming.version >= here->version)) {
+    return OkStatus();
+  }
+  return context_.store.CopyAside(coming.id);
 }
 
 // Should a copy break off, an active member may lead next, and the blocks that it has not got yet
@@ -387,6 +398,7 @@ void MemberPath::BeginCatchUp(const BeginCatchUpCall& call) {
     }
     v1::BeginCatchUpResponse response;
     response.set_incarnation(context_.table.incarnation().value);
+    response.set_boot_id(context_.table.boot_id());
     call.Reply(response);
   });
 }

@@ -50,6 +50,7 @@ class MemberPath {
   void MendAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int tries,
                     const Status& status);
   Status Install(const InstallBlocksCall& call);
+  Status KeepIfOverruled(const v1::InstallBlocksRequest& request);
   Status FetchIfMissing(const Group& group, ChunkId id);
   Status CheckUnchanged(const ChunkInfo& expected);
   void Hear(const BeginCatchUpCall& call);

@@ -48,13 +48,26 @@ bool PrimaryGroups::IsEqual(PgId group) const {
   return found != groups_.end() && found->second.equal;
 }
 
-void PrimaryGroups::SetEqual(PgId group, Epoch epoch) {
+bool PrimaryGroups::SetWaitsForRoom(PgId group, bool waits) {
+  absl::MutexLock lock(&mu_);
+  const auto found = groups_.find(group);
+  return found != groups_.end() && std::exchange(found->second.waits_for_room, waits) != waits;
+}
+
+bool PrimaryGroups::WaitsForRoom(PgId group) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = groups_.find(group);
+  return found != groups_.end() && found->second.waits_for_room;
+}
+
+void PrimaryGroups::SetEqual(PgId group, Epoch epoch, uint64_t used) {
   std::vector<Waiter> waiters;
   {
     absl::MutexLock lock(&mu_);
     const auto found = groups_.find(group);
     if (found == groups_.end() || found->second.epoch != epoch) return;
     found->second.equal = true;
+    found->second.counter = std::max(found->second.counter, used);
     if (found->second.ready()) waiters = std::exchange(found->second.waiters, {});
   }
   for (Waiter& waiter : waiters) waiter.next(OkStatus());

@@ -46,7 +46,11 @@ class PrimaryGroups {
 
   bool IsReady(PgId group) const;
   bool IsEqual(PgId group) const;
-  void SetEqual(PgId group, Epoch epoch);  // nothing if the group has moved on
+  // Nothing happens if the group has moved on. Versions from now on have counters above `used`.
+  void SetEqual(PgId group, Epoch epoch, uint64_t used = 0);
+  // The takeover cannot go on until this disk has room. Returns whether that is news.
+  bool SetWaitsForRoom(PgId group, bool waits);
+  bool WaitsForRoom(PgId group) const;
   // Runs `next` when the group is ready, with kStaleEpoch when this server is its primary no more,
   // with kUnavailable at the first ExpireWaiters() after the deadline.
   void WhenReady(PgId group, Deadline deadline, std::function<void(Status)> next);
@@ -79,6 +83,7 @@ class PrimaryGroups {
     Epoch epoch;
     bool activated = false;
     bool equal = false;  // the copies are, and have been since this server became the primary
+    bool waits_for_room = false;
     bool ready() const { return activated && equal; }
     uint64_t counter = 0;
     std::map<ServerId, std::shared_ptr<Attachment>> attachments;

@@ -64,14 +64,16 @@ Status RemovalPath::RemoveOne(const v1::ChunkAddress& chunk, bool whole) {
   const PgId group(chunk.group());
   const EpochBarrier::Pass pass(context_.barrier, group, Epoch(chunk.epoch()));
   ASSIGN_OR_RETURN(const Standing standing, context_.table.Stand(group, Epoch(chunk.epoch())));
-  if (standing.role == OwnRole::kPrimary && !context_.primaries.IsReady(group)) {
-    // A takeover would fetch the chunk back from a member that still has it (rule C9).
-    return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
-  }
   // A member may be applying a write to the chunk; the store excludes the two. What must not happen
   // is that a comparison takes the chunk's state from before for the one after.
   const HeldChunk held(context_.gates.Get(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
+  // A takeover would fetch the chunk back from a member that still has it (rule C9). One that waits
+  // for room lets files go, because that makes room, and it does not fetch their chunks again.
+  const bool makes_room = whole && context_.primaries.WaitsForRoom(group);
+  if (standing.role == OwnRole::kPrimary && !context_.primaries.IsReady(group) && !makes_room) {
+    return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
+  }
   return RemoveHere(context_, *context_.gates.Get(id), id, group, FileOf(chunk), whole);
 }
 

@@ -18,6 +18,10 @@ enum class ReplicationBug {
   kRetryRunAgain,         // C8: a finished write is run again when its retry comes
   kMissingIsHole,         // C10: a chunk that is absent here is a hole
   kDamageKept,            // C12: a bad block counts as mended as it is
+  kWitnessesIgnored,      // C3: a restarted source serves without comparing the other members
+  kRemovedComesBack,      // C9: a chunk that any member has is kept, whatever the inode says
+  kAnyCopyHeals,          // C3: a torn block is taken from a copy that may have gone back in time
+  kServesWithoutRoom,     // C6: a primary with a full disk serves without what does not fit
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -14,7 +14,17 @@ bool SurplusChunks::IsOut(const Standing& standing) const {
          !standing.group->IsMember(context_.table.self());
 }
 
+void SurplusChunks::NoteRole(const Standing& standing) {
+  if (standing.group == nullptr) return;
+  absl::MutexLock lock(&mu_);
+  if (standing.role == OwnRole::kSyncing) compared_.erase(standing.group->id);
+  if (standing.role == OwnRole::kActive || standing.role == OwnRole::kPrimary) {
+    compared_.insert(standing.group->id);
+  }
+}
+
 void SurplusChunks::GroupChanged(const Standing& standing) {
+  NoteRole(standing);
   if (!IsOut(standing)) return;
   // A missing chunk is not among those deleted below, and its removal no longer comes here.
   for (const auto& [id, group] : context_.damage.List()) {
@@ -67,7 +77,10 @@ Status SurplusChunks::Delete(const Group& group, ChunkId id) {
   gate.asked_store = false;
   gate.ForgetFinished();
   context_.damage.Remove(id);
-  return context_.store.Drop(id);
+  absl::ReleasableMutexLock lock(&mu_);
+  const bool compared = compared_.contains(group.id);
+  lock.Release();
+  return compared ? context_.store.Drop(id) : context_.store.DropAside(id);
 }
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 // Deletes chunks of groups that this server is no member of any more: it was replaced while it was
-// away, or its copy has moved to another server. Paced, in the background.
+// away, or its copy has moved to another server. Paced, in the background. In the first case nobody
+// has compared them with the remaining copies, so they are set aside (decision 0026).
 #pragma once
 
 #include "absl/base/thread_annotations.h"
@@ -20,6 +21,7 @@ class SurplusChunks {
 
  private:
   bool IsOut(const Standing& standing) const;
+  void NoteRole(const Standing& standing);
   void Schedule(PgId group, Duration delay);
   void DeleteSome(PgId group);
   // kStaleEpoch: the group has moved on, perhaps with this server.
@@ -28,6 +30,8 @@ class SurplusChunks {
   ReplicaContext& context_;
   absl::Mutex mu_;
   absl::flat_hash_set<PgId> under_way_ ABSL_GUARDED_BY(mu_);
+  // The last role that this process had in these groups was an active one.
+  absl::flat_hash_set<PgId> compared_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 #include "chunkserver/replication/takeover.h"
 
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -14,6 +15,10 @@ using Scope = MemberComparer::Scope;
 // How long other members are waited for before a block is adopted that one of them may have: they
 // may be starting too, after all servers were killed at once.
 constexpr Duration kHealPatience = std::chrono::seconds(3);
+// How long a restarted server waits for a first witness. After that it serves alone, because the
+// others may be gone for good. After a loss of power they were all back a moment ago (rule C3).
+constexpr Duration kWitnessPatience = std::chrono::seconds(10);
+constexpr Duration kWitnessPatienceAfterPowerLoss = std::chrono::seconds(60);
 
 // Its map is behind or ahead, or it is still busy with something older: no fault.
 bool IsOnlyLate(ErrorCode code) {
@@ -40,34 +45,88 @@ Status Takeover::Equalize(const Standing& standing) {
                                      Deadline::After(EpochBarrier::kPatience))) {
     return Status::Error(ErrorCode::kBusy, "operations of an older epoch are under way");
   }
-  RETURN_IF_ERROR(Heal(group));
-  std::list<MemberComparer> comparers;
+  Members members;
   for (const ServerId member : group.Active(context_.table.self())) {
     MemberComparer& comparer =
-        comparers.emplace_back(context_, repair_, standing.group, member, nullptr);
+        members.active.emplace_back(context_, repair_, standing.group, member, nullptr);
     RETURN_IF_ERROR(Judged(group, comparer, internal::StatusOf(probes_.Begin(comparer))));
+    members.witnesses.push_back({&comparer});
   }
-  ASSIGN_OR_RETURN(const bool equal, EqualizeScope(group, comparers, Scope::kUnsealed));
-  if (!equal) RETURN_IF_ERROR(EqualizeScope(group, comparers, Scope::kAll));
+  const bool restarted = WasRestarted(group);
+  if (restarted) RETURN_IF_ERROR(HearReturning(standing.group, members));
+  ChunkCollector collector(context_, repair_, group, members.witnesses, restarted);
+  // Neither seals nor sums show that a disk has gone back to a time before a cut.
+  bool equal = false;
+  if (!restarted) {
+    ASSIGN_OR_RETURN(equal, EqualizeScope(group, members, collector, Scope::kUnsealed));
+  }
+  if (!equal) RETURN_IF_ERROR(EqualizeScope(group, members, collector, Scope::kAll));
+  // The activation makes this disk the only source, so what it took must be on it (rule C4).
+  if (restarted && !group.activated && context_.store.Usage(group.id).chunks > 0) {
+    const Status synced = context_.store.SyncAll();
+    context_.HeardStore(synced);
+    RETURN_IF_ERROR(synced);
+  }
   uint64_t copied = 0;
-  for (const MemberComparer& comparer : comparers) {
+  for (const MemberComparer& comparer : members.active) {
     context_.faults.Answered(group.id, comparer.member());
     copied += comparer.copied_bytes();
   }
-  context_.primaries.SetEqual(group.id, group.epoch);
+  context_.primaries.SetEqual(group.id, group.epoch, collector.highest_counter());
   LOG_INFO("primary of a group, copies are equal pg={} epoch={} copied_bytes={} whole={}", group.id,
            group.epoch, copied, !equal);
   return OkStatus();
 }
 
-Result<bool> Takeover::EqualizeScope(const Group& group, std::list<MemberComparer>& comparers,
-                                     Scope scope) {
-  // First what only one of them has comes here, so that all of them get it.
-  for (MemberComparer& comparer : comparers) {
-    RETURN_IF_ERROR(Judged(group, comparer, comparer.FetchMissing(scope)));
+// An epoch that is activated before its takeover is either a new group's first, or another process
+// has served in it under this incarnation, which only an old image of the disk brings about.
+bool Takeover::WasRestarted(const Group& group) const {
+  const auto is_earlier_self = [this](const ActivatedMember& member) {
+    return member.server == context_.table.self() &&
+           member.incarnation != context_.table.incarnation();
+  };
+  return group.activated ||
+         std::any_of(group.last_active.begin(), group.last_active.end(), is_earlier_self);
+}
+
+// Of this server and any one witness, at least one is sound if only one disk is damaged.
+Status Takeover::HearReturning(const GroupPtr& group, Members& members) {
+  if (ReplicationBugIs(ReplicationBug::kWitnessesIgnored)) return OkStatus();
+  const Duration waited = TimeWaited(*group);
+  const bool power_lost = group->power_lost > group->last_activated;
+  const std::vector<ServerId> syncing = group->Syncing();
+  Status silence;
+  for (const ActivatedMember& member : group->last_active) {
+    if (std::find(syncing.begin(), syncing.end(), member.server) == syncing.end()) continue;
+    MemberComparer& comparer =
+        members.returning.emplace_back(context_, repair_, group, member.server, nullptr);
+    Status heard = internal::StatusOf(probes_.Begin(comparer));
+    if (heard.ok()) heard = comparer.ListMember(Scope::kAll);
+    if (heard.ok()) {
+      context_.faults.Answered(group->id, member.server);
+      const bool same_boot = !member.boot_id.empty() && comparer.boot_id() == member.boot_id;
+      members.witnesses.push_back({&comparer, power_lost || same_boot});
+    } else {
+      silence = Status::Error(ErrorCode::kUnavailable, "server {} has not been compared: {}",
+                              member.server, heard);
+      members.returning.pop_back();
+    }
   }
+  if (silence.ok()) return silence;
+  const Duration alone = power_lost ? kWitnessPatienceAfterPowerLoss : kWitnessPatience;
+  if (waited < (members.witnesses.empty() ? alone : kHealPatience)) return silence;
+  LOG_WARN("the group goes on without comparing every member pg={} compared={} reason={}",
+           group->id, members.witnesses.size(), silence.message());
+  return OkStatus();
+}
+
+Result<bool> Takeover::EqualizeScope(const Group& group, Members& members,
+                                     ChunkCollector& collector, Scope scope) {
+  // First what only one of them has comes here, so that all of them get it.
+  RETURN_IF_ERROR(Collect(group, members, collector, scope));
+  RETURN_IF_ERROR(Heal(group));
   bool equal = true;
-  for (MemberComparer& comparer : comparers) {
+  for (MemberComparer& comparer : members.active) {
     RETURN_IF_ERROR(Judged(group, comparer, comparer.Compare(scope)));
     const Result<bool> sums = comparer.SumsAreEqual();
     RETURN_IF_ERROR(Judged(group, comparer, internal::StatusOf(sums)));
@@ -76,23 +135,41 @@ Result<bool> Takeover::EqualizeScope(const Group& group, std::list<MemberCompare
   return equal;
 }
 
-bool Takeover::IsPatient(const Group& group) {
+Status Takeover::Collect(const Group& group, Members& members, ChunkCollector& collector,
+                         Scope scope) {
+  for (MemberComparer& comparer : members.active) {
+    RETURN_IF_ERROR(Judged(group, comparer, comparer.ListMember(scope)));
+  }
+  Status collected = collector.Collect(scope);
+  context_.HeardStore(collected);
+  for (const MemberComparer& comparer : members.active) {
+    collected = Judged(group, comparer, std::move(collected));
+  }
+  if (collected.ok()) context_.primaries.SetWaitsForRoom(group.id, false);
+  if (collected.code() == ErrorCode::kNoSpace &&
+      context_.primaries.SetWaitsForRoom(group.id, true)) {
+    LOG_ERROR("the group does not serve until this disk has room for what other members have; "
+              "files can still be removed pg={} reason={}",
+              group.id, collected.message());
+  }
+  return collected;
+}
+
+Duration Takeover::TimeWaited(const Group& group) {
   const BootTime now = clock_.Now();
   absl::MutexLock lock(&mu_);
-  auto& [epoch, since] = healing_since_.try_emplace(group.id, group.epoch, now).first->second;
+  auto& [epoch, since] = waiting_since_.try_emplace(group.id, group.epoch, now).first->second;
   if (epoch != group.epoch) since = now;
   epoch = group.epoch;
-  return now - since < kHealPatience;
+  return now - since;
 }
 
 Status Takeover::Heal(const Group& group) {
   const std::vector<ChunkId> suspects = context_.store.Suspects(group.id);
   std::set<ServerId> hung;
   for (const ChunkId id : suspects) {
-    RETURN_IF_ERROR(repair_.HealSuspects(group, id, IsPatient(group), hung));
+    RETURN_IF_ERROR(repair_.HealSuspects(group, id, TimeWaited(group) < kHealPatience, hung));
   }
-  absl::MutexLock lock(&mu_);
-  healing_since_.erase(group.id);
   return OkStatus();
 }
 

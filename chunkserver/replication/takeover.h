@@ -4,11 +4,13 @@
 
 #include <list>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/block_repair.h"
+#include "chunkserver/replication/chunk_collector.h"
 #include "chunkserver/replication/member_comparer.h"
 #include "chunkserver/replication/member_probes.h"
 #include "chunkserver/replication/replica_context.h"
@@ -25,15 +27,28 @@ class Takeover {
   Status Run(const Standing& standing);
 
  private:
-  // Heals what an unclean stop left in doubt here, then makes every active member equal this one,
-  // so that no acknowledged read can be undone by the next change of primary (rules C6, C8).
+  // The members that take part in one attempt.
+  struct Members {
+    std::list<MemberComparer> active;
+    std::list<MemberComparer> returning;  // They were active in the last activated epoch.
+    std::vector<Witness> witnesses;       // of both kinds
+  };
+
+  // Collects what the witnesses have and heals what an unclean stop left in doubt here. Then makes
+  // every active member equal this one, so that no acknowledged read can be undone by the next
+  // change of primary (rules C6, C8).
   Status Equalize(const Standing& standing);
+  bool WasRestarted(const Group& group) const;
+  // Adds the returning members that answer. kUnavailable: the group has to wait for another one.
+  Status HearReturning(const GroupPtr& group, Members& members);
   // Of the chunks whose last writes may not be everywhere; then whether that was enough.
-  Result<bool> EqualizeScope(const Group& group, std::list<MemberComparer>& comparers,
+  Result<bool> EqualizeScope(const Group& group, Members& members, ChunkCollector& collector,
                              MemberComparer::Scope scope);
+  Status Collect(const Group& group, Members& members, ChunkCollector& collector,
+                 MemberComparer::Scope scope);
   Status Heal(const Group& group);
-  // Patience begins anew with each epoch.
-  bool IsPatient(const Group& group);
+  // Since the first attempt in this epoch.
+  Duration TimeWaited(const Group& group);
   // Rules C1 and C3: leaving members serve no older epoch, and the epoch counts from now on.
   Status Activate(const GroupPtr& group);
   // Passes the status on. A member that heartbeats but does not do what a takeover asks would keep
@@ -45,7 +60,7 @@ class Takeover {
   MemberProbes& probes_;
   SystemClock clock_;
   absl::Mutex mu_;
-  absl::flat_hash_map<PgId, std::pair<Epoch, BootTime>> healing_since_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<PgId, std::pair<Epoch, BootTime>> waiting_since_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

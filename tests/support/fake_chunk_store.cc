@@ -257,6 +257,36 @@ Status FakeChunkStore::Drop(ChunkId id) {
   return OkStatus();
 }
 
+Status FakeChunkStore::DropAside(ChunkId id) {
+  RETURN_IF_ERROR(CopyAside(id));
+  return Drop(id);
+}
+
+Status FakeChunkStore::CopyAside(ChunkId id) {
+  std::string bytes = Bytes(id);
+  absl::MutexLock lock(&mu_);
+  if (!bytes.empty()) aside_[id] = std::move(bytes);
+  return OkStatus();
+}
+
+std::string FakeChunkStore::AsideBytes(ChunkId id) const {
+  absl::MutexLock lock(&mu_);
+  return aside_.contains(id) ? aside_.at(id) : std::string();
+}
+
+void FakeChunkStore::FailInstalls(Status status) {
+  absl::MutexLock lock(&mu_);
+  install_failure_ = std::move(status);
+}
+
+Result<ChunkRead> FakeChunkStore::FetchSuspect(ChunkId id, uint32_t block) {
+  absl::MutexLock lock(&mu_);
+  Chunk& chunk = chunks_.at(id);
+  const Block& found = chunk.blocks.at(block);
+  if (!found.suspect) return ReadBlocks(chunk, block, 1);
+  return ChunkRead{.data = Payload::CopyOf(found.bytes), .crcs = {CrcOf(found.bytes)}};
+}
+
 Result<bool> FakeChunkStore::SetAside(ChunkId id, PgId group) {
   absl::MutexLock lock(&mu_);
   const auto found = chunks_.find(id);
@@ -337,6 +367,8 @@ Result<ChunkRead> FakeChunkStore::FetchBlocks(ChunkId id, uint32_t first_block, 
 Status FakeChunkStore::InstallBlocks(const BlockInstall& install) {
   if (on_install_) on_install_();
   absl::MutexLock lock(&mu_);
+  RETURN_IF_ERROR(install_failure_);
+  counters_.adopted_blocks += install.adopted_blocks;
   Chunk& chunk = chunks_[install.info.id];
   chunk.info = install.info;
   chunk.info.sealed = false;

@@ -28,6 +28,10 @@ class FakeChunkStore final : public ChunkStore {
   void MakeSuspect(ChunkId id, uint32_t block, char content);
   // Every write answers this from now on; ok ends it.
   void FailWrites(Status status);
+  // The same for InstallBlocks.
+  void FailInstalls(Status status);
+  // The bytes that DropAside or CopyAside kept of the chunk last; empty if none did.
+  std::string AsideBytes(ChunkId id) const;
   void SetAvailable(uint64_t bytes);
   // Called for every Write before anything changes. Set while nothing is written.
   void OnWrite(std::function<void(const ChunkWrite&)> hook) { on_write_ = std::move(hook); }
@@ -54,6 +58,9 @@ class FakeChunkStore final : public ChunkStore {
   Status SyncAll() override;
   Status Remove(ChunkId id, const FileState& file, bool whole) override;
   Status Drop(ChunkId id) override;
+  Status DropAside(ChunkId id) override;
+  Status CopyAside(ChunkId id) override;
+  Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) override;
   // What was set aside is gone for good here.
   Result<bool> SetAside(ChunkId id, PgId group) override;
   Result<std::optional<ChunkInfo>> Info(ChunkId id) override;
@@ -113,7 +120,9 @@ class FakeChunkStore final : public ChunkStore {
   std::function<void(ChunkId)> on_drop_;
   mutable absl::Mutex mu_;
   std::map<ChunkId, Chunk> chunks_ ABSL_GUARDED_BY(mu_);
+  std::map<ChunkId, std::string> aside_ ABSL_GUARDED_BY(mu_);
   Status write_failure_ ABSL_GUARDED_BY(mu_);
+  Status install_failure_ ABSL_GUARDED_BY(mu_);
   uint64_t available_ ABSL_GUARDED_BY(mu_) = uint64_t{1} << 40;
   ChunkStoreCounters counters_ ABSL_GUARDED_BY(mu_);
   int writes_ ABSL_GUARDED_BY(mu_) = 0;

@@ -11,5 +11,5 @@ cairn_test(cairn_chunkreplication_test
           removal_path_test.cc surplus_chunks_test.cc sync_path_test.cc takeover_test.cc wire_test.cc
           write_admission_test.cc write_path_test.cc write_sends_test.cc ../scrub/scrub_walk_test.cc
           ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc
-          lease_start_test.cc member_comparer_test.cc
+          lease_start_test.cc member_comparer_test.cc chunk_collector_test.cc chunk_copy_test.cc chunk_merge_test.cc
   DEPS cairn_replication_cluster cairn_client)

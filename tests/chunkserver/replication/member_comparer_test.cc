@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/chunkserver/replication/replication_cluster.h"
+#include "tests/chunkserver/replication/recovery_fixture.h"
 
 namespace cairn {
 namespace {
@@ -132,6 +132,56 @@ TEST(RuleC10, AMemberIsNotReportedForABadBlockOfItsPrimary) {
 
   ASSERT_TRUE(Eventually([&] { return cluster.store(kC).list_count() >= lists + 4; }));
   EXPECT_TRUE(cluster.reports().empty());
+}
+
+// C was away, so it is no witness.
+class CatchUpOfAnAbsentMember : public RecoveryTest {
+ protected:
+  void LetCReturn() { cluster_.SetGroup({{kA}, {kB}, {kC, false}}); }
+};
+
+TEST_F(CatchUpOfAnAbsentMember, ItsChunkIsTakenOverIfTheInodeListsItAndNobodyElseHasIt) {
+  Put(kC, "ab", 5);
+  LetCReturn();
+  ExpectAllEndWith("ab");
+}
+
+TEST_F(CatchUpOfAnAbsentMember, AnActiveMembersCopyIsPreferredToItsOwn) {
+  Put(kB, "n", 5);
+  Put(kC, "o", 2);
+  LetCReturn();
+  ExpectAllEndWith("n");
+}
+
+TEST_F(CatchUpOfAnAbsentMember, ItsChunkIsSetAsideIfTheInodeDoesNotListIt) {
+  cluster_.SetUse(kChunk, UseOfChunk(false));
+  Put(kC, "x", 5);
+  LetCReturn();
+  ExpectAllEndWith("");
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));
+}
+
+TEST_F(CatchUpOfAnAbsentMember, TheChunkOfAFileThatIsBeingRemovedDoesNotComeBack) {
+  v1::ChunkUse use = UseOfChunk(true);
+  use.set_unlinked(true);
+  cluster_.SetUse(kChunk, use);
+  Put(kC, "x", 5);
+  LetCReturn();
+  ExpectAllEndWith("");
+}
+
+TEST_F(CatchUpOfAnAbsentMember, ANewerCopyIsKeptAsideBeforeItIsOverwrittenAndAnOlderIsNot) {
+  const ChunkId other{InodeId(6), 0};
+  for (const ServerId server : {kA, kB}) {
+    Put(server, "a", 5);
+    Put(server, "n", 4, 1, other);
+  }
+  Put(kC, "x", 6);
+  Put(kC, "o", 2, 1, other);
+  LetCReturn();
+  ExpectAllEndWith("a");
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(other), "");
 }
 
 }  // namespace

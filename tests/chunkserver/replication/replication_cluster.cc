@@ -68,6 +68,9 @@ struct ReplicationCluster::Reports final : ClusterReports {
   Status ActivateGroup(PgId, Epoch epoch, const std::vector<ServerId>& heard) override {
     return cluster.ActivateGroup(epoch, heard);
   }
+  Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids) override {
+    return cluster.LookUpChunks(ids);
+  }
   ReplicationCluster& cluster;
 };
 
@@ -207,6 +210,35 @@ uint64_t ReplicationCluster::SetGroupAfterPowerLoss(const std::vector<Row>& rows
   return lost;
 }
 
+void ReplicationCluster::CutPowerAndStartFrom(ServerId source, std::optional<ServerId> away) {
+  std::vector<Row> rows;
+  for (const ServerId id : {kA, kB, kC}) {
+    Kill(id);
+    rows.push_back({id, id == source});
+  }
+  for (const ServerId id : {kA, kB, kC}) {
+    if (id != away) Start(id);
+  }
+  {
+    absl::MutexLock lock(&mu_);
+    *group_.mutable_activated() = group_.members();
+  }
+  SetGroupAfterPowerLoss(rows);
+}
+
+void ReplicationCluster::SetUse(ChunkId id, const v1::ChunkUse& use) {
+  absl::MutexLock lock(&mu_);
+  uses_[id] = use;
+}
+
+Result<std::vector<v1::ChunkUse>> ReplicationCluster::LookUpChunks(std::span<const ChunkId> ids) {
+  absl::MutexLock lock(&mu_);
+  if (uses_.empty()) return Fail(ErrorCode::kUnimplemented, "no such method");
+  std::vector<v1::ChunkUse> uses;
+  for (const ChunkId id : ids) uses.push_back(uses_[id]);
+  return uses;
+}
+
 uint64_t ReplicationCluster::epoch() const {
   absl::MutexLock lock(&mu_);
   return group_.epoch();
@@ -292,6 +324,7 @@ Status ReplicationCluster::ActivateGroup(Epoch epoch, const std::vector<ServerId
       }
     }
     group_.set_activated_epoch(group_.epoch());
+    group_.clear_activated();
     group_.set_changed_at(group_.changed_at() + 1);
   }
   Publish();

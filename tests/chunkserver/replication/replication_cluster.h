@@ -63,6 +63,11 @@ class ReplicationCluster {
   void SetGroup(const std::vector<Row>& rows, uint32_t min_active = 1);
   // The same, begun again from copies that had lost power; in which epoch.
   uint64_t SetGroupAfterPowerLoss(const std::vector<Row>& rows);
+  // All three lose power, and the group starts again from `source` alone. `away` stays off.
+  void CutPowerAndStartFrom(ServerId source, std::optional<ServerId> away = std::nullopt);
+  // The metaserver answers this for the chunk. Once any is set, other chunks have no file. Until
+  // then it cannot be asked, like one of release 0.2.
+  void SetUse(ChunkId id, const v1::ChunkUse& use);
   void Publish();  // to all that run
   void OrderScrub(uint64_t order);  // of every server
   void ThrottleCopies(uint64_t bytes_per_second);
@@ -122,6 +127,7 @@ class ReplicationCluster {
   };
   v1::ClusterMap Map() const;
   Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation);
+  Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids);
   Status ActivateGroup(Epoch epoch, const std::vector<ServerId>& heard);
 
   ManualClock clock_;
@@ -139,6 +145,7 @@ class ReplicationCluster {
   bool hold_activations_ ABSL_GUARDED_BY(mu_) = false;
   std::vector<ServerId> heard_ ABSL_GUARDED_BY(mu_);
   int activations_asked_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<ChunkId, v1::ChunkUse> uses_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> running_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::ReportMemberRequest> reported_ ABSL_GUARDED_BY(mu_);
 };

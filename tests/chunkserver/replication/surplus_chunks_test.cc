@@ -34,11 +34,12 @@ TEST_F(SurplusChunksTest, ChunksOfAGroupThisServerLeftGo) {
   WriteChunks(kChunks);
   cluster_.SetGroup({{kA}, {kB}});
   EXPECT_TRUE(Eventually([&] { return ChunksAt(kC) == 0; }));
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(NthChunk(1)), "");
   EXPECT_EQ(ChunksAt(kA), kChunks);
   EXPECT_EQ(ChunksAt(kB), kChunks);
 }
 
-TEST_F(SurplusChunksTest, AServerThatWasAwayWhenItLeftDeletesAfterItsStart) {
+TEST_F(SurplusChunksTest, AServerThatWasAwayWhenItLeftSetsItsChunksAside) {
   WriteChunks(3);
   cluster_.Kill(kC);
   cluster_.SetGroup({{kA}, {kB}});
@@ -47,6 +48,7 @@ TEST_F(SurplusChunksTest, AServerThatWasAwayWhenItLeftDeletesAfterItsStart) {
   cluster_.Start(kC);
   cluster_.Publish();
   EXPECT_TRUE(Eventually([&] { return ChunksAt(kC) == 0; }));
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(NthChunk(1)), Block('a'));
 }
 
 TEST_F(SurplusChunksTest, AServerThatLeftAGroupNoLongerReportsItsMissingChunks) {

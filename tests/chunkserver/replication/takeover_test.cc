@@ -154,7 +154,9 @@ TEST_F(RuleC6Takeover, WithDifferentSumsAllChunksAre) {
   cluster_.SetGroup({{kB}, {kA}, {kC}});
   ASSERT_EQ(Read(kB)->code(), ErrorCode::kOk);
   EXPECT_GT(cluster_.store(kC).list_count(), lists);
-  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk), Block('a'));
+  for (const ServerId server : {kA, kB, kC}) {
+    EXPECT_EQ(cluster_.store(server).Bytes(kChunk), Block('x'));  // The newest copy wins.
+  }
   EXPECT_EQ(cluster_.store(kC).Info(kChunk).value()->version,
             cluster_.store(kB).Info(kChunk).value()->version);
 }

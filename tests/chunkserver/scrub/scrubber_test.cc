@@ -85,6 +85,16 @@ TEST_F(RuleC6Scrub, MembersOfOneVersionWithOtherBlocksAreMadeEqual) {
   cluster_.store(kB).Diverge(kChunk, 5, 'q');
   EXPECT_EQ(Scrub(kA).differing_chunks(), 1u);
   EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), cluster_.store(kA).Bytes(kChunk));
+  EXPECT_TRUE(cluster_.store(kB).AsideBytes(kChunk).ends_with(Block('q')));
+}
+
+TEST_F(RuleC6Scrub, APrimaryThatDiffersFromBothOtherMembersTakesTheirBlocks) {
+  cluster_.store(kA).Diverge(kChunk, 5, 'q');
+  EXPECT_EQ(Scrub(kA).differing_chunks(), 1u);
+  for (const ServerId server : {kA, kB, kC}) {
+    EXPECT_TRUE(cluster_.store(server).Bytes(kChunk).ends_with(Block('y'))) << server.value;
+  }
+  EXPECT_TRUE(cluster_.store(kA).AsideBytes(kChunk).ends_with(Block('q')));
 }
 
 TEST_F(RuleC6Scrub, WhatDiffersInVersionIsLeftToTheWritesThatAreOnTheirWay) {

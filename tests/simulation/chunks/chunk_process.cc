@@ -16,6 +16,7 @@ v1::Method MethodOf(const std::string& name) {
   if (name == "/cairn.v1.Cluster/Heartbeat") return v1::CLUSTER_HEARTBEAT;
   if (name == "/cairn.v1.Cluster/ReportMember") return v1::CLUSTER_REPORT_MEMBER;
   if (name == "/cairn.v1.Cluster/ActivateGroups") return v1::CLUSTER_ACTIVATE_GROUPS;
+  if (name == "/cairn.v1.Cluster/LookUpChunks") return v1::CLUSTER_LOOK_UP_CHUNKS;
   CAIRN_CHECK(name == "/cairn.v1.Cluster/MemberSynced");
   return v1::CLUSTER_MEMBER_SYNCED;
 }
@@ -106,9 +107,10 @@ void ChunkProcess::Open() {
   Result<std::unique_ptr<ChunkStore>> store = ChunkStore::Open(options);
   disk_.SetFull(full);
   if (!store.has_value()) {
+    refused_ = true;
+    if (disk_.failed()) return;
     world_.violations.Add(
         "store", fmt::format("server {} cannot open its store: {}", facts_.server, store.error()));
-    refused_ = true;
     return;
   }
   store_ = std::move(*store);

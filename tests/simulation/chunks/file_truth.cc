@@ -60,6 +60,17 @@ v1::ChunkAddress FileTruth::AddressOf(ChunkId id) const {
   return address;
 }
 
+v1::ChunkUse FileTruth::UseOf(ChunkId id) const {
+  const SimulatedFile& file = files_.at(id.inode);
+  v1::ChunkUse use;
+  if (file.reaped) return use;
+  use.set_file_exists(true);
+  use.set_listed(file.runs.contains(id.index));
+  use.set_unlinked(file.removed);
+  use.set_generation(file.generation);
+  return use;
+}
+
 void FileTruth::BeginWrite(ChunkId id, uint32_t offset, uint32_t length, uint64_t tag,
                            SessionId session) {
   for (uint32_t at = offset; at < offset + length; at += kSectorBytes) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cairn/v1/chunk.pb.h"
+#include "cairn/v1/cluster.pb.h"
 #include "common/ids.h"
 #include "tests/simulation/chunks/block_truth.h"
 #include "tests/simulation/chunks/chunk_world.h"
@@ -56,6 +57,8 @@ class FileTruth {
   PgId GroupOf(ChunkId id) const;
   // With what the file is now; epoch and session are the caller's.
   v1::ChunkAddress AddressOf(ChunkId id) const;
+
+  v1::ChunkUse UseOf(ChunkId id) const;
 
   // A write of [offset, offset + length) of the chunk, whole sectors, full of `tag`. Once more
   // before it is sent to another primary: only the chunk's last write is known to all, an earlier

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "metaserver/placement/plan_loss.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 
 namespace cairn::simulation::chunks {
@@ -46,6 +47,15 @@ void MapKeeper::Start() {
       v1::CLUSTER_MEMBER_SYNCED, [this](const SyncedCall& call) { Synced(call); });
   dispatcher_.Handle<v1::ActivateGroupsRequest, v1::ActivateGroupsResponse>(
       v1::CLUSTER_ACTIVATE_GROUPS, [this](const ActivateCall& call) { ActivateGroup(call); });
+  dispatcher_.Handle<v1::LookUpChunksRequest, v1::LookUpChunksResponse>(
+      v1::CLUSTER_LOOK_UP_CHUNKS,
+      [this](const Call<v1::LookUpChunksRequest, v1::LookUpChunksResponse>& call) {
+        v1::LookUpChunksResponse response;
+        for (const auto& chunk : call.request().chunks()) {
+          *response.add_uses() = use_of_({InodeId(chunk.inode()), chunk.index()});
+        }
+        call.Reply(response);
+      });
   pools_[PoolId(1)].set_id(1);
   pools_[PoolId(1)].set_copies(static_cast<uint32_t>(world_.plan.copies));
   port_->dispatcher = &dispatcher_;
@@ -262,6 +272,21 @@ void MapKeeper::Commit(const v1::PlacementGroup& next, const std::function<void(
 void MapKeeper::Replace(ServerId server, ServerId replacement) {
   replaced_[server] = replacement;
   PutInPlace(server, replacement);
+}
+
+void MapKeeper::GiveUp(ServerId server, ServerId replacement) {
+  for (auto& [id, group] : groups_) {
+    const std::optional<LossPlan> plan = PlanLoss(group, server);
+    if (!plan.has_value()) continue;
+    group = plan->next;
+    if (group.members_size() < world_.plan.copies) {
+      v1::Member& member = *group.add_members();
+      member.set_server(replacement.value);
+      member.set_state(v1::MEMBER_SYNCING);
+    }
+    group.set_changed_at(++version_);
+    world_.trace.Line([&, row = &group] { return ToString(*row); });
+  }
 }
 
 // Again and again: what is committed meanwhile for another reason comes first.

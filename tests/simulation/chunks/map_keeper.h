@@ -47,6 +47,8 @@ class MapKeeper {
   void ChangeLeader();
   // `server` is lost for good, `replacement` takes its places. REQUIRES: it is active nowhere.
   void Replace(ServerId server, ServerId replacement);
+  // The same for a server that may still count in some groups (decision 0008).
+  void GiveUp(ServerId server, ServerId replacement);
   // Active, or a source should those that are active be lost.
   bool IsActiveAnywhere(ServerId server) const;
   // Everything is to be scrubbed at once.
@@ -55,6 +57,8 @@ class MapKeeper {
   void EndDrains();
   // Hears of each epoch when it is recorded as activated.
   void OnActivated(std::function<void(PgId)> hook) { activated_ = std::move(hook); }
+  // Tells what the inodes say of a chunk.
+  void OnLookUp(std::function<v1::ChunkUse(ChunkId)> hook) { use_of_ = std::move(hook); }
 
  private:
   class LocalClock final : public Clock {
@@ -114,6 +118,7 @@ class MapKeeper {
   std::optional<ServerId> draining_;
   bool drains_ = true;
   SessionKeeper sessions_;
+  std::function<v1::ChunkUse(ChunkId)> use_of_;
   std::function<void(PgId)> activated_ = [](PgId) {};
 };
 

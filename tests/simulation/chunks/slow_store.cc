@@ -77,6 +77,18 @@ Status SlowStore::Drop(ChunkId id) {
   return Slowly(1, [&] { return below_.Drop(id); });
 }
 
+Status SlowStore::DropAside(ChunkId id) {
+  return Slowly(1, [&] { return below_.DropAside(id); });
+}
+
+Status SlowStore::CopyAside(ChunkId id) {
+  return Slowly(10, [&] { return below_.CopyAside(id); });
+}
+
+Result<ChunkRead> SlowStore::FetchSuspect(ChunkId id, uint32_t block) {
+  return Slowly(1, [&] { return below_.FetchSuspect(id, block); });
+}
+
 Result<std::optional<ChunkInfo>> SlowStore::Info(ChunkId id) {
   return Slowly(1, [&] { return below_.Info(id); });
 }

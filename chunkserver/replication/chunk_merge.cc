@@ -1,0 +1,204 @@
+#include "chunkserver/replication/chunk_merge.h"
+
+#include <algorithm>
+#include <array>
+
+#include "chunkserver/replication/seeded_bug.h"
+#include "common/crc32c.h"
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+constexpr uint32_t kBlocksPerRun = kMaxTransferBytes / kBlockSize;
+
+bool FoundNoCopy(const Status& status) {
+  return status.code() == ErrorCode::kCorruption;
+}
+
+// The other copy is not simply a later state of this one, and wins only by its rank.
+bool IsOutvoted(const ChunkInfo& own, const ChunkInfo& newest) {
+  return Covers(own, newest) ? own.digest != newest.digest : !Covers(newest, own);
+}
+
+}  // namespace
+
+ChunkMerge::ChunkMerge(ReplicaContext& context, BlockRepair& repair, const Group& group,
+                       const std::vector<ChunkCopy>& copies)
+    : context_(context), repair_(repair), group_(group), copies_(copies) {
+  const bool trusts_all = ReplicationBugIs(ReplicationBug::kAnyCopyHeals);
+  for (const ChunkCopy& copy : copies_) {
+    if (copy.server == context_.table.self()) own_ = &copy;
+    if (&copy == &newest() || trusts_all || IsVouchedFor(copy, copies_)) donors_.push_back(&copy);
+  }
+  install_.info = newest().blocks.info;
+  install_.group = group.id;
+  install_.chunk_size = install_.info.chunk_size;
+  install_.ordered = true;
+}
+
+Result<bool> ChunkMerge::Run() {
+  span_ = Span();
+  data_.resize(size_t{span_.count()} * kBlockSize);
+  crcs_.assign(span_.count(), Crc32c(std::array<std::byte, kBlockSize>{}));
+  for (uint32_t block = span_.first; block < span_.end;) {
+    ASSIGN_OR_RETURN(block, TakeRun(block));
+  }
+  // Blocks that only this server has need no bytes, so they do not widen the span.
+  for (uint32_t block = 0; own_ != nullptr && block < own_->blocks.present.size(); ++block) {
+    if (own_->Has(block) && !newest().Has(block)) install_.absent_blocks.push_back(block);
+  }
+  std::vector<uint32_t>& absent = install_.absent_blocks;
+  std::sort(absent.begin(), absent.end());
+  absent.erase(std::unique(absent.begin(), absent.end()), absent.end());
+  if (!ChangesAnything()) return false;
+  RETURN_IF_ERROR(Install());
+  return true;
+}
+
+// A block that only this server has is read, for no member could repair it later.
+bool ChunkMerge::IsSettled(uint32_t block) const {
+  if (!newest().Has(block)) return true;
+  const uint32_t crc = newest().blocks.crcs[block];
+  if (own_ == nullptr || !own_->Matches(block, crc)) return false;
+  return std::any_of(copies_.begin(), copies_.end(), [&](const ChunkCopy& copy) {
+    return &copy != own_ && copy.Matches(block, crc);
+  });
+}
+
+BlockRange ChunkMerge::Span() const {
+  BlockRange span{0, static_cast<uint32_t>(newest().blocks.crcs.size())};
+  while (span.first < span.end && IsSettled(span.first)) ++span.first;
+  while (span.first < span.end && IsSettled(span.end - 1)) --span.end;
+  return span.count() == 0 ? BlockRange{0, 0} : span;
+}
+
+std::span<std::byte> ChunkMerge::BytesAt(BlockRange blocks) {
+  return std::span(data_).subspan(size_t{blocks.first - span_.first} * kBlockSize,
+                                  size_t{blocks.count()} * kBlockSize);
+}
+
+Result<uint32_t> ChunkMerge::TakeRun(uint32_t first) {
+  const auto provider = [this](uint32_t block) -> const ChunkCopy* {
+    if (!newest().Has(block)) return nullptr;
+    if (own_ != nullptr && own_->Matches(block, newest().blocks.crcs[block])) return own_;
+    return newest().IsSuspect(block) ? nullptr : &newest();
+  };
+  const ChunkCopy* from = provider(first);
+  uint32_t end = first + 1;
+  if (from != nullptr) {
+    while (end < span_.end && end - first < kBlocksPerRun && provider(end) == from) ++end;
+    const Status fetched = Fetch(*from, {first, end});
+    if (fetched.ok()) return end;
+    if (!FoundNoCopy(fetched)) return Fail(fetched);
+  }
+  for (uint32_t block = first; block < end; ++block) RETURN_IF_ERROR(TakeBlock(block));
+  return end;
+}
+
+Status ChunkMerge::TakeBlock(uint32_t block) {
+  const ChunkCopy* least_torn = nullptr;
+  for (const ChunkCopy* donor : donors_) {
+    if (Status taken = TakeAsListed(*donor, block); !FoundNoCopy(taken)) return taken;
+    if (!donor->complete || !donor->IsSuspect(block)) continue;
+    // A file that is damaged as a whole has more suspect blocks than one that a power cut tore.
+    if (least_torn == nullptr || donor->suspect_count() < least_torn->suspect_count()) {
+      least_torn = donor;
+    }
+  }
+  if (least_torn != nullptr) {
+    if (Status taken = TakeSuspect(*least_torn, block); !FoundNoCopy(taken)) return taken;
+  }
+  if (own_ == nullptr) {
+    return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
+  }
+  return own_->IsSuspect(block) ? TakeSuspect(*own_, block) : TakeAsListed(*own_, block);
+}
+
+Status ChunkMerge::TakeAsListed(const ChunkCopy& donor, uint32_t block) {
+  if (!donor.Has(block)) {
+    install_.absent_blocks.push_back(block);
+    NoteOlderBlock(donor);
+    return OkStatus();
+  }
+  for (const ChunkCopy& copy : copies_) {
+    if (!copy.Matches(block, donor.blocks.crcs[block])) continue;
+    Status fetched = Fetch(copy, {block, block + 1});
+    if (fetched.ok()) NoteOlderBlock(donor);
+    if (!FoundNoCopy(fetched)) return fetched;
+    own_block_is_bad_ = own_block_is_bad_ || &copy == own_;
+  }
+  return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
+}
+
+Status ChunkMerge::TakeSuspect(const ChunkCopy& donor, uint32_t block) {
+  const std::span<std::byte> bytes = BytesAt({block, block + 1});
+  RETURN_IF_ERROR(repair_.FetchSuspect(group_, install_.info.id, donor.server, block, bytes));
+  crcs_[block - span_.first] = Crc32c(bytes);
+  NoteOlderBlock(donor);
+  install_.info.last_session = SessionId();
+  install_.info.last_sequence = 0;
+  ++install_.adopted_blocks;
+  return OkStatus();
+}
+
+Status ChunkMerge::Fetch(const ChunkCopy& from, BlockRange blocks) {
+  const auto crcs = std::span(from.blocks.crcs).subspan(blocks.first, blocks.count());
+  RETURN_IF_ERROR(
+      repair_.Fetch(group_, install_.info.id, from.server, blocks.first, crcs, BytesAt(blocks)));
+  std::copy(crcs.begin(), crcs.end(), crcs_.begin() + (blocks.first - span_.first));
+  return OkStatus();
+}
+
+// The block may also hold bytes from behind a cut, which the older stamp keeps hidden (rule C9).
+void ChunkMerge::NoteOlderBlock(const ChunkCopy& donor) {
+  if (&donor == &newest()) return;
+  install_.info.generation = std::min(install_.info.generation, donor.blocks.info.generation);
+  install_.info.last_session = SessionId();
+  install_.info.last_sequence = 0;
+}
+
+bool ChunkMerge::ChangesAnything() const {
+  if (own_ == nullptr || own_block_is_bad_) return true;
+  const ChunkInfo& own = own_->blocks.info;
+  if (own.version != install_.info.version || own.generation != install_.info.generation) {
+    return true;
+  }
+  const std::vector<uint32_t>& absent = install_.absent_blocks;
+  const auto is_here = [this](uint32_t block) { return own_->Has(block); };
+  if (std::any_of(absent.begin(), absent.end(), is_here)) return true;
+  for (uint32_t block = span_.first; block < span_.end; ++block) {
+    if (std::binary_search(absent.begin(), absent.end(), block)) continue;
+    if (!own_->Matches(block, crcs_[block - span_.first])) return true;
+  }
+  return false;
+}
+
+// Half of the result must not pass for the chunk, so all of it is installed at once.
+Status ChunkMerge::Install() {
+  const ChunkId id = install_.info.id;
+  install_.first_block = span_.first;
+  install_.data = data_;
+  install_.crcs = crcs_;
+  const ChunkGatePtr gate = context_.gates.Get(id);
+  gate->known_version.reset();
+  gate->asked_store = false;
+  // Copies with a common history have finished the same writes. Any other block may undo one.
+  const bool only_newer = own_ != nullptr && install_.info.last_session != SessionId() &&
+                          Covers(install_.info, own_->blocks.info);
+  if (!only_newer) gate->ForgetFinished();
+  if (own_ != nullptr && IsOutvoted(own_->blocks.info, newest().blocks.info)) {
+    RETURN_IF_ERROR(context_.store.CopyAside(id));
+  }
+  Status installed = context_.store.InstallBlocks(install_);
+  context_.HeardStore(installed);
+  if (!installed.ok()) return installed;
+  context_.damage.Remove(id);
+  if (install_.adopted_blocks > 0) {
+    LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
+             group_.id);
+  }
+  return installed;
+}
+
+}  // namespace cairn

@@ -1,0 +1,62 @@
+// Makes this server's copy of one chunk the newest that any member has (decision 0026). A block
+// that the newest copy cannot deliver comes from the first of these that has it:
+//  1. a copy with the CRC that the newest one expects;
+//  2. an older copy for which another vouches;
+//  3. the suspect bytes of the newest or of such a copy, which are thereby adopted;
+//  4. this server's own copy.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "chunkserver/replication/block_repair.h"
+#include "chunkserver/replication/chunk_copy.h"
+#include "chunkserver/replication/replica_context.h"
+
+namespace cairn {
+
+// Confined to one thread. Blocks: for worker threads.
+class ChunkMerge {
+ public:
+  // REQUIRES: `copies` is ranked and not empty, and outlives this. The chunk is held.
+  ChunkMerge(ReplicaContext& context, BlockRepair& repair, const Group& group,
+             const std::vector<ChunkCopy>& copies);
+
+  // Changes the chunk in one step or not at all, and returns whether it did. Nothing is synced.
+  // kCorruption: some block can be had from nobody. kNoSpace. kUnavailable: a member is silent.
+  Result<bool> Run();
+
+ private:
+  const ChunkCopy& newest() const { return copies_.front(); }
+  // From the first to the last block that has to be fetched or verified.
+  BlockRange Span() const;
+  bool IsSettled(uint32_t block) const;
+  // Takes a run of the newest copy's blocks with one call. Returns the end of what it took.
+  Result<uint32_t> TakeRun(uint32_t first);
+  Status TakeBlock(uint32_t block);
+  // Takes the block as `donor` lists it, from any copy that has it so. kCorruption: none has.
+  Status TakeAsListed(const ChunkCopy& donor, uint32_t block);
+  Status TakeSuspect(const ChunkCopy& donor, uint32_t block);
+  Status Fetch(const ChunkCopy& from, BlockRange blocks);
+  // The result now has a block that the newest copy's last request may have overwritten.
+  void NoteOlderBlock(const ChunkCopy& donor);
+  bool ChangesAnything() const;
+  Status Install();
+  std::span<std::byte> BytesAt(BlockRange blocks);
+
+  ReplicaContext& context_;
+  BlockRepair& repair_;
+  const Group& group_;
+  const std::vector<ChunkCopy>& copies_;
+  const ChunkCopy* own_ = nullptr;        // null if this server lacks the chunk
+  std::vector<const ChunkCopy*> donors_;  // the newest copy, and those that are vouched for
+  BlockRange span_{0, 0};
+  std::vector<std::byte> data_;  // of span_
+  std::vector<uint32_t> crcs_;   // of span_
+  BlockInstall install_;
+  bool own_block_is_bad_ = false;
+};
+
+}  // namespace cairn

@@ -1,0 +1,168 @@
+#include "chunkserver/replication/chunk_collector.h"
+
+#include "tests/chunkserver/replication/recovery_fixture.h"
+
+namespace cairn {
+namespace {
+
+using RuleC3Witnesses = RecoveryTest;
+
+TEST_F(RuleC3Witnesses, AChunkThatTheSourceHasLostIsTakenFromThem) {
+  for (const ServerId server : {kB, kC}) Put(server, "ab", 5);
+  cluster_.CutPowerAndStartFrom(kA);
+  EXPECT_EQ(LetterOf(ReadAtA()), 'a');
+  ExpectAllEndWith("ab");
+}
+
+TEST_F(RuleC3Witnesses, AnOlderVersionOfTheSourceIsNeverShown) {
+  Put(kA, "ob", 2);
+  for (const ServerId server : {kB, kC}) Put(server, "nbc", 5);
+  cluster_.HoldSynced(true);
+  cluster_.CutPowerAndStartFrom(kA);
+  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
+  EXPECT_TRUE(cluster_.store(kA).IsDurable(kChunk));
+  cluster_.HoldSynced(false);
+  ExpectAllEndWith("nbc");
+}
+
+TEST_F(RuleC3Witnesses, OneSoundCopyOutweighsTwoOlderOnes) {
+  for (const ServerId server : {kA, kB}) Put(server, "o", 2);
+  Put(kC, "n", 5);
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("n");
+}
+
+TEST_F(RuleC3Witnesses, TheGroupWaitsUntilTheyAreCompared) {
+  Put(kA, "o", 2);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5);
+  for (const ServerId server : {kB, kC}) cluster_.network().Hold(kA, server, v1::CHUNK_LIST_CHUNKS);
+  cluster_.CutPowerAndStartFrom(kA);
+  const AnswerPtr read = ReadAtA();
+  ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
+  EXPECT_FALSE(read->done());
+  cluster_.network().ReleaseAll();
+  EXPECT_EQ(LetterOf(read), 'n');
+}
+
+TEST_F(RuleC3Witnesses, OneOfThemIsEnoughIfTheOtherStaysAway) {
+  Put(kA, "o", 2);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5);
+  cluster_.CutPowerAndStartFrom(kA, kB);
+  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
+}
+
+using RuleC9Witnesses = RecoveryTest;
+
+TEST_F(RuleC9Witnesses, ACutThatTheSourceHasForgottenStays) {
+  Put(kA, "abc", 5, 1);
+  for (const ServerId server : {kB, kC}) Put(server, "a", 5, 2);
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("a");
+}
+
+TEST_F(RuleC9Witnesses, AChunkThatWasCutOffItsFileIsSetAsideWhoeverHasIt) {
+  const ChunkId other{InodeId(6), 0};
+  cluster_.SetUse(kChunk, UseOfChunk(false, 2));
+  Put(kA, "x", 5);
+  Put(kB, "y", 6, 1, other);
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("");
+  EXPECT_EQ(cluster_.store(kA).AsideBytes(kChunk), Block('x'));
+  EXPECT_EQ(cluster_.store(kB).AsideBytes(other), Block('y'));
+  for (const ServerId server : {kA, kB, kC}) EXPECT_FALSE(cluster_.store(server).Has(other));
+}
+
+TEST(RuleC3OlderMetaserver, TheMajorityOfTheMembersDecidesWhetherAChunkStays) {
+  const ChunkId lone{InodeId(6), 0};
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}, {kC}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster.Write(kA, lone, 0, Block('x'), 2)->code(), ErrorCode::kOk);
+  ASSERT_TRUE(cluster.store(kA).Drop(kChunk).ok());
+  for (const ServerId server : {kB, kC}) ASSERT_TRUE(cluster.store(server).Drop(lone).ok());
+  cluster.CutPowerAndStartFrom(kA);
+  cluster.WaitReady(kA);
+  EXPECT_EQ(cluster.store(kA).Bytes(kChunk), Block('a'));
+  EXPECT_FALSE(cluster.store(kA).Has(lone));
+}
+
+using RuleC6Versions = RecoveryTest;
+
+// The metaserver notices no restart if an old image of a disk repeats an incarnation.
+TEST_F(RuleC6Versions, APrimaryThatStartsAgainInItsEpochIssuesNoneTwice) {
+  Put(kA, "o", 2);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5);
+  const uint64_t incarnation = cluster_.table(kA).incarnation().value;
+  cluster_.Kill(kA);
+  cluster_.Start(kA);
+  cluster_.table(kA).SetSelf(kA, Incarnation(incarnation));
+  cluster_.Publish();
+  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('w'), 1)->code(), ErrorCode::kOk);
+  ExpectAllEndWith("w");
+}
+
+class RuleC6FullPrimary : public RecoveryTest {
+ protected:
+  void FillDiskOfA() {
+    cluster_.store(kA).FailInstalls(Status(ErrorCode::kNoSpace, "the disk is full"));
+  }
+  bool WaitsForRoom() {
+    return Eventually(
+        [&] { return cluster_.replica(kA).context().primaries.WaitsForRoom(kGroup); });
+  }
+};
+
+TEST_F(RuleC6FullPrimary, ItDoesNotServeWithoutAListedChunk) {
+  for (const ServerId server : {kB, kC}) Put(server, "a", 5);
+  FillDiskOfA();
+  const int asked = cluster_.activations_asked();
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(WaitsForRoom());
+  EXPECT_EQ(cluster_.activations_asked(), asked);
+  cluster_.store(kA).FailInstalls(OkStatus());
+  ExpectAllEndWith("a");
+}
+
+TEST_F(RuleC6FullPrimary, FilesCanBeRemovedWhileItWaits) {
+  const ChunkId other{InodeId(6), 0};
+  cluster_.SetUse(other, UseOfChunk(true));
+  for (const ServerId server : {kA, kB, kC}) Put(server, "x", 4, 1, other);
+  for (const ServerId server : {kB, kC}) Put(server, "a", 5);
+  FillDiskOfA();
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(WaitsForRoom());
+  EXPECT_EQ(cluster_.Remove(kA, other)->code(), ErrorCode::kOk);
+  cluster_.SetUse(other, {});
+  cluster_.store(kA).FailInstalls(OkStatus());
+  ExpectAllEndWith("a");
+  for (const ServerId server : {kA, kB, kC}) EXPECT_FALSE(cluster_.store(server).Has(other));
+}
+
+TEST_F(RuleC6FullPrimary, ItServesOnceTheFileThatDoesNotFitIsRemoved) {
+  for (const ServerId server : {kB, kC}) Put(server, "a", 5);
+  FillDiskOfA();
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(WaitsForRoom());
+  EXPECT_EQ(cluster_.Remove(kA, kChunk)->code(), ErrorCode::kOk);
+  cluster_.SetUse(kChunk, {});
+  ExpectAllEndWith("");
+}
+
+TEST_F(RuleC6FullPrimary, WritesThatWereNeverAcknowledgedNeedNoRoom) {
+  const ChunkId created{InodeId(6), 0};
+  cluster_.SetUse(created, UseOfChunk(false));
+  for (const ServerId server : {kA, kB}) Put(server, "a", 5);
+  Put(kC, "ab", 6);
+  Put(kC, "x", 7, 1, created);
+  cluster_.store(kB).FailInstalls(Status(ErrorCode::kNoSpace, "the disk is full"));
+  cluster_.SetGroup({{kB}, {kA}, {kC}});
+  cluster_.WaitReady(kB);
+  ExpectAllEndWith("a");
+  EXPECT_FALSE(cluster_.store(kC).Has(created));
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(created), Block('x'));
+}
+
+}  // namespace
+}  // namespace cairn

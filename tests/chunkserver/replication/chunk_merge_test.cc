@@ -1,0 +1,65 @@
+#include "chunkserver/replication/chunk_merge.h"
+
+#include "tests/chunkserver/replication/recovery_fixture.h"
+
+namespace cairn {
+namespace {
+
+using ChunkMergeTest = RecoveryTest;
+
+TEST_F(ChunkMergeTest, ATornBlockOfTheNewestCopyComesFromOneWithItsCrc) {
+  Put(kA, "oo", 2);
+  Put(kB, "nw", 6);
+  Put(kC, "nn", 5);
+  cluster_.store(kB).MakeSuspect(kChunk, 0, 't');
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("nw");
+}
+
+TEST_F(ChunkMergeTest, OtherwiseItComesFromTheSecondCopyAndNotFromTheOldest) {
+  Put(kA, "o", 2);
+  Put(kB, "w", 6);
+  Put(kC, "n", 5);
+  cluster_.store(kB).MakeSuspect(kChunk, 0, 't');
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("n");
+}
+
+TEST_F(ChunkMergeTest, ABlockThatIsTornOnBothNewerCopiesIsAdoptedAndCounted) {
+  Put(kA, "o", 2);
+  for (const ServerId server : {kB, kC}) {
+    Put(server, "w", 6);
+    cluster_.store(server).MakeSuspect(kChunk, 0, 't');
+  }
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("t");
+  EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 1U);
+}
+
+TEST_F(ChunkMergeTest, ADamagedBlockThatOnlyTheSourceHadIsReplacedByTheOneBefore) {
+  Put(kA, "w", 6);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5);
+  cluster_.store(kA).Corrupt(kChunk, 0);
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("n");
+}
+
+TEST_F(ChunkMergeTest, ABlockFromBeforeACutBringsTheOlderStamp) {
+  Put(kA, "w", 6, 2);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5, 1);
+  cluster_.store(kA).MakeSuspect(kChunk, 0, 't');
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("n");
+  EXPECT_EQ(cluster_.store(kA).Info(kChunk).value().value_or(ChunkInfo()).generation, 1U);
+}
+
+TEST_F(ChunkMergeTest, ASourceThatDiffersFromTwoTwinsIsKeptAsideAndReplaced) {
+  Put(kA, "x", 5);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5);
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("n");
+  EXPECT_EQ(cluster_.store(kA).AsideBytes(kChunk), Block('x'));
+}
+
+}  // namespace
+}  // namespace cairn
