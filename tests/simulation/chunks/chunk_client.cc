@@ -318,7 +318,8 @@ void ChunkClient::Read(ChunkId id, uint32_t block, uint32_t blocks) {
   }
   const ErrorCode code = reply.error().code();
   if (state_ != State::kServed || MayRetry(code) || code == ErrorCode::kStaleGeneration) return;
-  const bool was_lost = truth_.was_lost(truth_.GroupOf(id));
+  // One damaged member of three is no excuse, not even after a power cut.
+  const bool was_lost = truth_.was_lost(truth_.GroupOf(id)) && !damage_.has_damaged_disk();
   const bool is_damaged = damage_.MayBeUnreadable(id, asked_);
   if (code == ErrorCode::kIoError && (was_lost || is_damaged)) return;
   // The file may have been cut since it was asked.

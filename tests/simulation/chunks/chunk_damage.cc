@@ -128,7 +128,7 @@ void ChunkDamage::Look() {
     return true;
   });
   for (const auto& machine : machines_) {
-    if (machine->running()) CheckReports(*machine);
+    if (machine->running() && machine->disk().uuid() != damaged_disk_) CheckReports(*machine);
   }
 }
 

@@ -28,6 +28,9 @@ class ChunkDamage {
   // the end, when all are there and stay: a chunk that must exist is copied, not taken for a hole
   // (rule C10). REQUIRES: every group has all its members.
   void LoseChunks();
+  // The disk has a damage case of its own, so its server may find any number of bad blocks.
+  void NoteDamaged(const ChunkDisk& disk) { damaged_disk_ = disk.uuid(); }
+  bool has_damaged_disk() const { return !damaged_disk_.empty(); }
   // No block is bad any more, as far as was looked.
   bool AllMended() const { return open_.empty(); }
   uint64_t flips() const { return flips_; }
@@ -53,6 +56,7 @@ class ChunkDamage {
   MapKeeper& keeper_;
   Machines& machines_;
   uint64_t flips_ = 0;
+  std::string damaged_disk_;
   std::vector<Bad> open_;
   std::map<std::string, uint64_t> flips_on_;  // by disk
   std::map<ChunkId, Time> mended_;            // the last time

@@ -21,10 +21,15 @@ Status Dead() {
 
 class ChunkDisk::HandleFile final : public File {
  public:
-  HandleFile(ChunkDisk& disk, std::shared_ptr<bool> alive, std::unique_ptr<File> below)
-      : disk_(disk), alive_(std::move(alive)), below_(std::move(below)) {}
+  HandleFile(ChunkDisk& disk, std::shared_ptr<bool> alive, std::string path,
+             std::unique_ptr<File> below)
+      : disk_(disk), alive_(std::move(alive)), path_(std::move(path)), below_(std::move(below)) {}
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     if (!*alive_) return Fail(Dead());
+    if (disk_.FailsReads(path_) && disk_.fail_read_()) {
+      disk_.failed_ = true;
+      return Fail(ErrorCode::kIoError, "read {}: input/output error", path_);
+    }
     Result<size_t> length = below_->Read(offset, out);
     if (length.has_value() && *length > 0 && disk_.spoilt_reads_ > 0) {
       --disk_.spoilt_reads_;
@@ -66,6 +71,7 @@ class ChunkDisk::HandleFile final : public File {
  private:
   ChunkDisk& disk_;
   const std::shared_ptr<bool> alive_;
+  const std::string path_;
   const std::unique_ptr<File> below_;
 };
 
@@ -75,12 +81,13 @@ class ChunkDisk::Handle final : public FileSystem {
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
     if (!*alive_) return Fail(Dead());
     ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk_.files_.Open(path, mode));
-    return std::make_unique<HandleFile>(disk_, alive_, std::move(file));
+    return std::make_unique<HandleFile>(disk_, alive_, path, std::move(file));
   }
   Status MakeDirectory(const std::string& path) override {
     return *alive_ ? disk_.files_.MakeDirectory(path) : Dead();
   }
   Status Remove(const std::string& path) override {
+    if (*alive_ && disk_.FailsReads(path)) disk_.unreadable_.clear();
     return *alive_ ? disk_.files_.Remove(path) : Dead();
   }
   Status Rename(const std::string& from, const std::string& to) override {
@@ -147,6 +154,52 @@ bool ChunkDisk::FlipBit(const std::string& path, uint64_t offset) {
   spoilt ^= std::byte{4};
   CAIRN_CHECK((*file)->Write(offset, std::span(&spoilt, 1)).ok());
   return (*file)->Sync().ok();
+}
+
+std::vector<std::string> ChunkDisk::DataFiles() {
+  std::vector<std::string> paths;
+  for (uint32_t number = 0; number < kChunkFolders; ++number) {
+    const std::string folder = "/disk/" + ChunkFolder(number);
+    const std::vector<std::string> names = files_.List(folder).value();
+    for (const std::string& name : names) paths.push_back(folder + "/" + name);
+  }
+  return paths;
+}
+
+DiskImage ChunkDisk::TakeImage() {
+  DiskImage image{rows_.rows(), {}};
+  for (const std::string& path : DataFiles()) image.files[path] = Contents(path);
+  return image;
+}
+
+void ChunkDisk::RestoreFiles(const DiskImage& image) {
+  for (const std::string& path : DataFiles()) Remove(path);
+  for (const auto& [path, bytes] : image.files) Replace(path, bytes);
+  clean = false;  // The image was taken while a process ran.
+}
+
+std::string ChunkDisk::Contents(const std::string& path) {
+  const auto file = files_.Open(path, OpenMode::kReadWrite);
+  if (!file.has_value()) return {};
+  std::string bytes((*file)->Size().value(), '\0');
+  CAIRN_CHECK((*file)->Read(0, std::as_writable_bytes(std::span(bytes))).has_value());
+  return bytes;
+}
+
+void ChunkDisk::Replace(const std::string& path, const std::string& bytes) {
+  const std::unique_ptr<File> file = files_.Open(path, OpenMode::kCreate).value();
+  CAIRN_CHECK(file->Truncate(0).ok() && file->Write(0, std::as_bytes(std::span(bytes))).ok());
+  CAIRN_CHECK(file->Sync().ok() && files_.SyncDirectory(path.substr(0, path.rfind('/'))).ok());
+}
+
+void ChunkDisk::Remove(const std::string& path) {
+  if (files_.Exists(path)) CAIRN_CHECK(files_.Remove(path).ok());
+  CAIRN_CHECK(files_.SyncDirectory(path.substr(0, path.rfind('/'))).ok());
+}
+
+void ChunkDisk::FailReads(std::string path, std::function<bool()> now) {
+  unreadable_ = std::move(path);
+  fail_read_ = std::move(now);
 }
 
 }  // namespace cairn::simulation::chunks

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -12,6 +13,11 @@
 #include "tests/simulation/random.h"
 
 namespace cairn::simulation::chunks {
+
+struct DiskImage {
+  Rows rows;
+  std::map<std::string, std::string> files;  // the data files, by path
+};
 
 // Thread-compatible.
 class ChunkDisk {
@@ -30,7 +36,7 @@ class ChunkDisk {
   // The next sync for which `now` holds fails.
   void FailSync(std::function<bool()> now) { fail_sync_ = std::move(now); }
   bool about_to_fail() const { return fail_sync_ != nullptr; }
-  bool failed() const { return failed_; }  // a sync did: never to be used again
+  bool failed() const { return failed_; }  // a sync or a read did: never to be used again
   // Flips a bit of one byte of a data file, on the medium. False: there is none.
   bool FlipBit(const std::string& path, uint64_t offset);
   static std::string PathOf(ChunkId id);  // of its data file
@@ -40,6 +46,16 @@ class ChunkDisk {
   // write may.
   void SpoilReads(int count) { spoilt_reads_ = count; }
 
+  // These change the medium behind the back of the store.
+  DiskImage TakeImage();
+  void RestoreFiles(const DiskImage& image);
+  std::string Contents(const std::string& path);  // empty if there is no such file
+  void Replace(const std::string& path, const std::string& bytes);
+  void Remove(const std::string& path);
+  // Reads of the file fail whenever `now` holds, until the file is removed.
+  void FailReads(std::string path, std::function<bool()> now);
+  bool FailsReads(const std::string& path) const { return path == unreadable_; }
+
   uint64_t incarnation = 0;  // of the latest start, durable
   bool clean = true;         // closed in order
   bool booted = false;       // the machine has booted since it was closed or opened
@@ -47,12 +63,16 @@ class ChunkDisk {
  private:
   class Handle;
   class HandleFile;
+  std::vector<std::string> DataFiles();
+
   const std::string uuid_;
   ForgetfulFiles files_;
   MemoryRows rows_;
   bool full_ = false;
   int spoilt_reads_ = 0;
   std::function<bool()> fail_sync_;
+  std::string unreadable_;
+  std::function<bool()> fail_read_;
   bool failed_ = false;
   std::shared_ptr<bool> attached_;  // false: the process is dead
   std::vector<std::unique_ptr<FileSystem>> handles_;

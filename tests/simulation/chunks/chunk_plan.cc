@@ -12,6 +12,7 @@ namespace {
 constexpr uint64_t kPlanStream = 0xc41;
 constexpr uint64_t kSessionStream = 0xc42;
 constexpr uint64_t kDamageStream = 0xc43;
+constexpr uint64_t kDamagedMemberPlanStream = 0xc44;
 
 void DrawFaults(ChunkPlan& plan, Random& random) {
   const std::array<Time, kChunkFaultKinds> usual = {12s, 15s, 25s, 20s, 40s, 15s,
@@ -87,6 +88,34 @@ ChunkPlan DrawPlan(uint64_t seed, Time length) {
   DrawFaults(plan, random);
   DrawSessions(plan, Random(seed, kSessionStream));
   DrawDamage(plan, Random(seed, kDamageStream));
+  Random member(seed, kDamagedMemberPlanStream);
+  if (plan.copies == 3 && member.Chance(400)) {
+    plan.damage = DrawDamageCase(member);
+    plan.damage->sealed = plan.damage->sealed && plan.cold_after != Time(0);
+  }
+  return plan;
+}
+
+ChunkPlan PlanDamage(uint64_t seed, const DamageCase& damage) {
+  Random random(seed, kDamagedMemberPlanStream);
+  ChunkPlan plan;
+  plan.seed = seed;
+  plan.damage = damage;
+  plan.cold_after = 4s;
+  // The files that nobody writes any more are sealed by then.
+  plan.length = damage.sealed || random.Chance(300) ? 42s : 8s;
+  plan.groups = 2;
+  plan.min_active = random.Between(1, 2);
+  plan.files = 4;
+  plan.chunks = 2;
+  plan.think_time = random.Between(30ms, 90ms);
+  plan.writes = 550;
+  plan.syncs = random.Between(40, 200);
+  plan.truncates = random.Between(0, 40);
+  plan.removals = random.Between(0, 10);
+  plan.disk_latency = random.Between(20us, 3ms);
+  plan.max_delay = random.Between(50us, 5ms);
+  plan.scrub = 40s;
   return plan;
 }
 
@@ -106,6 +135,7 @@ std::string ToString(const ChunkPlan& plan) {
     text += fmt::format(", {} / {} s", FaultName(static_cast<ChunkFault>(kind)),
                         plan.faults[kind] / 1s);
   }
+  if (plan.damage.has_value()) text += ", then " + ToString(*plan.damage);
   return text;
 }
 

@@ -3,8 +3,10 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "tests/simulation/chunks/damage_case.h"
 #include "tests/simulation/scheduler.h"
 
 namespace cairn::simulation::chunks {
@@ -56,12 +58,17 @@ struct ChunkPlan {
   int stalls = 0;     // of 1000 writes, so many wait for the disk for seconds
   Time cold_after{};  // nobody writes to every second file any more, so that it is sealed; 0: never
 
+  // It comes after `length`, when the other faults are over and the cluster has recovered.
+  std::optional<DamageCase> damage;
+
   // Around this much time between two faults of a kind; 0: none.
   std::array<Time, kChunkFaultKinds> faults{};
   Time between(ChunkFault fault) const { return faults[static_cast<size_t>(fault)]; }
 };
 
 ChunkPlan DrawPlan(uint64_t seed, Time length);
+// Three servers, and no fault but `damage`.
+ChunkPlan PlanDamage(uint64_t seed, const DamageCase& damage);
 std::string ToString(const ChunkPlan& plan);
 
 }  // namespace cairn::simulation::chunks

@@ -97,6 +97,22 @@ void ChunkRules::Activated(PgId id) {
                 [&](const auto& entry) { return truth_.GroupOf(entry.first) == id; });
 }
 
+void ChunkRules::CheckPrimaryLacksNothing(PgId group) {
+  const v1::Member& primary = *PrimaryOf(keeper_.group(group));
+  ChunkStore* store = StoreOf(primary);
+  if (store == nullptr) return;
+  for (const InodeId inode : truth_.Live()) {
+    for (const uint32_t index : truth_.file(inode).runs) {
+      const ChunkId id{inode, index};
+      if (truth_.GroupOf(id) != group) continue;
+      const auto info = store->Info(id);
+      if (!info.has_value() || info->has_value()) continue;
+      world_.violations.Add("C6", fmt::format("server {} leads group {} without chunk {}",
+                                              primary.server(), group, id));
+    }
+  }
+}
+
 bool ChunkRules::IsWhole() const {
   for (const auto& [id, group] : keeper_.groups()) {
     for (const v1::Member& member : group.members()) {

@@ -28,6 +28,9 @@ class ChunkRules {
   // From now on others count: those that had said so may have lost their power since (rule C3).
   void Activated(PgId group);
 
+  // The group is about to serve: its primary has every chunk that an inode lists (rule C6).
+  void CheckPrimaryLacksNothing(PgId group);
+
   // Every group has all its members, active, up and equal; what was removed is gone.
   bool IsWhole() const;
   void CheckAtTheEnd();

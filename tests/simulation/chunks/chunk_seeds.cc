@@ -18,6 +18,7 @@ ChunkSeedTotals RunSeeds(
     totals.writes += result.writes;
     totals.reads += result.reads;
     totals.flips += result.flips;
+    totals.damaged += result.damaged ? 1 : 0;
     totals.simulated_seconds += static_cast<double>(result.length.count()) / 1e9;
     told(seed, result);
   });

@@ -7,6 +7,7 @@ namespace {
 constexpr uint64_t kMostStepsAtOnce = 200'000;
 constexpr Time kCalmDown = 90s;
 constexpr Time kLongestPause = 13s;
+constexpr Time kDamageAftermath = 12s;
 }  // namespace
 
 ChunkSimulation::ChunkSimulation(const ChunkPlan& plan, bool printing)
@@ -56,13 +57,17 @@ void ChunkSimulation::Found() {
     }
     keeper_.AddGroup(group);
   }
-  keeper_.OnActivated([this](PgId group) { rules_.Activated(group); });
+  keeper_.OnActivated([this](PgId group) {
+    rules_.Activated(group);
+    rules_.CheckPrimaryLacksNothing(group);
+  });
   keeper_.OnLookUp([this](ChunkId id) { return truth_.UseOf(id); });
   for (int i = 0; i < plan.files; ++i) truth_.MakeFile();
   for (int i = 0; i < plan.clients; ++i) {
     clients_.push_back(std::make_unique<ChunkClient>(world_, wires_, truth_, keeper_, damage_, i));
   }
   faults_ = std::make_unique<ChunkFaults>(world_, wires_, keeper_, machines_, rules_, damage_);
+  if (plan.damage) damaged_.emplace(world_, truth_, keeper_, machines_, rules_, damage_);
 }
 
 bool ChunkSimulation::RunUntil(Time end) {
@@ -90,6 +95,30 @@ bool ChunkSimulation::RunUntilTrue(const std::function<bool()>& condition, Time 
   return true;
 }
 
+// The clients go on meanwhile.
+bool ChunkSimulation::DamageOneMember() {
+  if (!damaged_.has_value()) return true;
+  faults_->End();
+  const auto& faults = world_.plan.faults;
+  const bool had_faults =
+      std::any_of(faults.begin(), faults.end(), [](Time mean) { return mean != Time(0); });
+  wires_.Calm();
+  if (had_faults) keeper_.OrderScrub();
+  // The faults have left starts, pauses and cuts behind.
+  if (!RunUntil(world_.now() + (had_faults ? kLongestPause : Time(1100ms)))) return false;
+  const auto sound = [this] { return damaged_->IsClusterSound(); };
+  if (!RunUntilTrue(sound, kCalmDown, "a group lacks a sound member")) return false;
+  damaged_->Strike();
+  return RunUntil(world_.now() + kDamageAftermath);
+}
+
+// A scrub finds the damage that no client has met. A disk that fails by it is replaced.
+bool ChunkSimulation::AwaitGoodBlocks() {
+  if (!damaged_.has_value()) return true;
+  const auto good = [this] { return rules_.IsWhole() && damaged_->AreAllBlocksGood(); };
+  return RunUntilTrue(good, kCalmDown, "the damaged member is not mended");
+}
+
 void ChunkSimulation::Settle() {
   faults_->End();
   session_faults_.End();
@@ -110,7 +139,7 @@ void ChunkSimulation::Settle() {
   if (!RunUntilTrue(cleared, kCalmDown, "chunks are not removed")) return;
   keeper_.OrderScrub();
   const auto mended = [this] { return damage_.AllMended(); };
-  if (!RunUntilTrue(mended, kCalmDown, "a bad block is not mended")) return;
+  if (!RunUntilTrue(mended, kCalmDown, "a bad block is not mended") || !AwaitGoodBlocks()) return;
   if (world_.plan.seed % 6 == 3 && !LoseChunks()) return;
   clients_.front()->ReadEverything([] {});
   if (!RunUntilTrue(all_done, kCalmDown, "the last reads are not answered")) return;
@@ -161,7 +190,8 @@ ChunkRunResult ChunkSimulation::Run() {
   faults_->Start();
   damage_.Start();
   session_faults_.Start();
-  if (RunUntil(world_.plan.length)) Settle();
+  if (damaged_.has_value()) damaged_->Start();
+  if (RunUntil(world_.plan.length) && DamageOneMember()) Settle();
   ChunkRunResult result;
   result.hash = world_.trace.hash();
   result.steps = world_.scheduler.steps();
@@ -169,6 +199,7 @@ ChunkRunResult ChunkSimulation::Run() {
   result.writes = truth_.writes();
   result.reads = truth_.reads();
   result.flips = damage_.flips();
+  result.damaged = damaged_.has_value() && damaged_->has_struck();
   for (const auto& [id, group] : keeper_.groups()) result.epochs += group.epoch();
   result.violation = world_.violations.first();
   TakeDown();

@@ -10,6 +10,7 @@
 #include "tests/simulation/chunks/chunk_client.h"
 #include "tests/simulation/chunks/chunk_faults.h"
 #include "tests/simulation/chunks/chunk_reaper.h"
+#include "tests/simulation/chunks/damaged_member.h"
 #include "tests/simulation/chunks/session_faults.h"
 
 namespace cairn::simulation::chunks {
@@ -22,6 +23,7 @@ struct ChunkRunResult {
   uint64_t reads = 0;
   uint64_t epochs = 0;
   uint64_t flips = 0;
+  bool damaged = false;  // The plan's damage case has found something to damage.
   std::optional<Violation> violation;
 };
 
@@ -38,7 +40,9 @@ class ChunkSimulation {
   void Found();
   bool RunUntil(Time end);
   bool RunUntilTrue(const std::function<bool()>& condition, Time longest, const char* what);
+  bool DamageOneMember();
   void Settle();
+  bool AwaitGoodBlocks();
   bool LoseChunks();
   void TakeDown();
 
@@ -53,6 +57,7 @@ class ChunkSimulation {
   SessionFaults::Clients clients_;
   SessionFaults session_faults_;
   std::unique_ptr<ChunkFaults> faults_;
+  std::optional<DamagedMember> damaged_;
 };
 
 // "seed 17, step 5031 at 12.345 s, C7: ..."

@@ -117,10 +117,20 @@ Status MemoryRows::Write(const leveldb::WriteBatch& batch, bool sync) {
   }
   ApplyTo(changes, *rows_);
   unsynced_.push_back(std::move(changes));
-  if (!sync) return OkStatus();
+  if (sync) WriteBack();
+  return OkStatus();
+}
+
+void MemoryRows::WriteBack() {
   for (const BatchChanges& written : unsynced_) ApplyTo(written, synced_);
   unsynced_.clear();
-  return OkStatus();
+}
+
+void MemoryRows::Restore(const Rows& rows) {
+  CAIRN_CHECK(attached_ == nullptr);
+  unsynced_.clear();
+  synced_ = rows;
+  rows_ = std::make_shared<Rows>(rows);
 }
 
 void MemoryRows::LosePower(Random& random) {

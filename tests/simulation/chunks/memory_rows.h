@@ -22,6 +22,11 @@ class MemoryRows {
   std::unique_ptr<IndexDatabase> Attach();
   void Detach();
   void LosePower(Random& random);
+  // The kernel writes out what was not synced.
+  void WriteBack();
+  const Rows& rows() const { return *rows_; }
+  // REQUIRES: no process is attached.
+  void Restore(const Rows& rows);
 
  private:
   class Database;

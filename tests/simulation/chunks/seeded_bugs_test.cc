@@ -25,7 +25,9 @@ enum class Runs {
   kOneChunk,   // all clients use one chunk, and primaries die
   kStalls,     // the same, and now and then a write waits for its disk beyond the next epoch
   kSessions,   // sessions end all the time, few notice, and servers are out of reach for a while
-  kCutServers  // servers are cut off for longer than their leases, and nothing else happens
+  kCutServers,  // servers are cut off for longer than their leases, and nothing else happens
+  kOlderDisk,   // after a power cut of all, the source's disk is an older image
+  kOlderFullDisk
 };
 
 struct Bug {
@@ -37,6 +39,11 @@ struct Bug {
 };
 
 ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
+  if (bug.runs == Runs::kOlderDisk || bug.runs == Runs::kOlderFullDisk) {
+    const bool full = bug.runs == Runs::kOlderFullDisk;
+    return PlanDamage(seed, {.kind = full ? DamageKind::kOlderFullDisk : DamageKind::kOlderDisk,
+                             .moment = DamageMoment::kPowerCut});
+  }
   ChunkPlan plan = DrawPlan(seed, 60s);
   const auto every = [&plan](ChunkFault fault, Time time) {
     plan.faults[static_cast<size_t>(fault)] = time;
@@ -109,6 +116,14 @@ const Bug kBugs[] = {
     {"C2RestartUnnoticed", ReplicationBug::kNone, ChunkBug::kRestartUnnoticed},
     {"C3PowerLossForgotten", ReplicationBug::kPowerLossForgotten},
     {"C3AnySourceWillDo", ReplicationBug::kNone, ChunkBug::kAnySourceWillDo, kRareBudget},
+    {"C3WitnessesIgnored", ReplicationBug::kWitnessesIgnored, ChunkBug::kNone, kBudget,
+     Runs::kOlderDisk},
+    {"C3AnyCopyHeals", ReplicationBug::kAnyCopyHeals, ChunkBug::kNone, kRareBudget,
+     Runs::kOlderDisk},
+    {"C6ServesWithoutRoom", ReplicationBug::kServesWithoutRoom, ChunkBug::kNone, kBudget,
+     Runs::kOlderFullDisk},
+    {"C9RemovedComesBack", ReplicationBug::kRemovedComesBack, ChunkBug::kNone, kBudget,
+     Runs::kOlderDisk},
     {"C4ActiveUnsynced", ReplicationBug::kNone, ChunkBug::kActiveUnsynced, kRareBudget},
     {"C4PledgeForgotten", ReplicationBug::kPledgeForgotten, ChunkBug::kNone, kRareBudget},
     {"C5DataNotSynced", ReplicationBug::kNone, ChunkBug::kDataNotSynced},
