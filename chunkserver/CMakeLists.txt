@@ -5,6 +5,7 @@ cairn_library(cairn_chunkstore
           store/chunk_store.cc store/chunk_table.cc store/chunk_writer.cc store/disk_health.cc store/group_usage.cc
           store/index_database.cc store/set_aside.cc store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc store/salvage.cc
+          store/overruled_chunks.cc
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
@@ -17,6 +18,7 @@ cairn_library(cairn_chunkreplication
           replication/primary_groups.cc replication/read_path.cc replication/replica.cc replication/removal_path.cc
           replication/replica_context.cc replication/surplus_chunks.cc replication/sync_path.cc
           replication/takeover.cc replication/wire.cc replication/write_admission.cc replication/write_path.cc
+          replication/chunk_collector.cc replication/chunk_copy.cc replication/chunk_merge.cc
           replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc failed_disks.cc

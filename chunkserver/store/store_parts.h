@@ -51,6 +51,7 @@ struct StoreParts {
   std::atomic<uint64_t> adopted_blocks{0};
   std::atomic<bool> has_unsynced_damage_rows{false};
   std::atomic<Duration> aside_looked_at{Duration::zero()};  // since boot
+  std::atomic<bool> aside_may_hold_files{true};
 };
 
 // Counts, logs and records a block that does not match although nothing excuses it, once until it
