@@ -7,6 +7,8 @@
 #include <chrono>
 #include <memory>
 
+#include "common/syslog_sink.h"
+
 namespace cairn {
 
 namespace {
@@ -23,7 +25,9 @@ Result<spdlog::level::level_enum> ParseLevel(const std::string& name) {
               "unknown log level '{}': one of trace, debug, info, warn, error", name);
 }
 
-Result<spdlog::sink_ptr> OpenSink(const std::string& file) {
+Result<spdlog::sink_ptr> OpenSink(const LogOptions& options) {
+  const std::string& file = options.file;
+  if (file.empty() && !options.syslog.empty()) return MakeSyslogSink(options.syslog);
   if (file.empty()) return std::make_shared<spdlog::sinks::stderr_sink_mt>();
   try {
     return std::make_shared<spdlog::sinks::basic_file_sink_mt>(file);
@@ -35,7 +39,7 @@ Result<spdlog::sink_ptr> OpenSink(const std::string& file) {
 
 Status InitLogging(const LogOptions& options) {
   ASSIGN_OR_RETURN(const spdlog::level::level_enum level, ParseLevel(options.level));
-  ASSIGN_OR_RETURN(spdlog::sink_ptr sink, OpenSink(options.file));
+  ASSIGN_OR_RETURN(spdlog::sink_ptr sink, OpenSink(options));
   auto logger = std::make_shared<spdlog::logger>(options.name, std::move(sink));
   logger->sinks().push_back(std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines));
   logger->set_level(level);

@@ -15,6 +15,7 @@ struct LogOptions {
   std::string name{};         // the process, printed on each line: "chunkserver-2"
   std::string file{};         // empty: stderr
   std::string level = "info"; // trace, debug, info, warn, error
+  std::string syslog{};       // Without a file, lines go to this socket instead of stderr.
 };
 
 // Call once, before threads start and after a fork: a thread flushes each second.

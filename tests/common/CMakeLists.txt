@@ -7,5 +7,5 @@ cairn_test(cairn_common_test
           printable_test.cc rising_clock_test.cc run_apart_test.cc status_test.cc thread_test.cc utab_test.cc
           ../support/test_main_test.cc range_crcs_test.cc proc_file_test.cc config_keys_test.cc format_test.cc
           periodic_thread_test.cc thread_pool_test.cc service_notifier_test.cc
-          server_command_line_test.cc
+          server_command_line_test.cc syslog_sink_test.cc
   DEPS cairn_common cairn_server_command_line cairn_service_notifier)
