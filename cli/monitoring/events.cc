@@ -23,8 +23,11 @@ Colour SeverityColour(const std::string& severity) {
 }
 
 std::vector<std::string> EventCells(const v1::EventRecord& event) {
-  return {LocalTime(event.time().seconds()), event.severity(), event.code(), event.subject(),
-          event.text()};
+  std::string text = event.text();
+  for (const std::string& path : event.paths()) {
+    text += (&path == &event.paths(0) ? ". Paths: " : ", ") + path;
+  }
+  return {LocalTime(event.time().seconds()), event.severity(), event.code(), event.subject(), text};
 }
 
 // More may come: columns are as wide as they usually are.

@@ -1,6 +1,9 @@
 #include "metaserver/cluster/mount_health.h"
 
+#include <set>
+
 #include "common/printable.h"
+#include "metaserver/service/loss_reports.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -16,6 +19,12 @@ v1::HealthItem Trouble(const std::string& subject, const std::string& text) {
   // Any user can mount, and what a mount says ends up on an operator's terminal.
   item.set_subject(Printable(subject));
   item.set_text(Printable(text));
+  return item;
+}
+
+v1::HealthItem LostWritesItem(const std::string& subject, const std::string& text) {
+  v1::HealthItem item = Trouble(subject, text);
+  item.set_code(kWritesLostCode);
   return item;
 }
 
@@ -39,6 +48,25 @@ std::vector<v1::HealthItem> DiagnoseMounts(const ReadView& view, const MountTrou
   }
   if (left_out > 0) {
     items.push_back(Trouble("other mounts", fmt::format("{} more like these", left_out)));
+  }
+  return items;
+}
+
+std::vector<v1::HealthItem> DiagnoseLostWrites(const ReadView& view, WallTime now) {
+  constexpr int64_t kShownSeconds = 3600;
+  std::vector<v1::HealthItem> items;
+  std::set<std::string> mounts;
+  const Result<v1::StateRecord> state = LoadState(view);
+  for (uint64_t sequence = state ? state->next_event() : 0; sequence > 0; --sequence) {
+    const auto row = LoadRow<v1::EventRecord>(view, schema::EventKey(sequence));
+    if (!row || !*row || (*row)->time().seconds() <= now.seconds - kShownSeconds) break;
+    const v1::EventRecord& event = **row;
+    if (event.code() != kWritesLostCode || !mounts.insert(event.subject()).second) continue;
+    if (items.size() == kMostItems) continue;
+    items.push_back(LostWritesItem(event.subject(), event.text() + "; see `cairn events`"));
+  }
+  if (const size_t left_out = mounts.size() - items.size(); left_out > 0) {
+    items.push_back(LostWritesItem("other mounts", fmt::format("{} more like these", left_out)));
   }
   return items;
 }

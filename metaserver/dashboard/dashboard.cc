@@ -180,6 +180,7 @@ Result<std::string> Dashboard::HistoryJson(int64_t after) {
 Result<std::string> Dashboard::EventsJson(int64_t after) const {
   v1::ListEventsResponse events;
   const auto add = [&](std::string_view, v1::EventRecord event) {
+    event.clear_paths();  // Everybody who reaches the port may read the rest.
     *events.add_events() = std::move(event);
     return true;
   };

@@ -216,6 +216,9 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   for (v1::HealthItem& item : DiagnoseCluster(*map, LookAtServers(*map, *parts_.registry), shape)) {
     *response.add_items() = std::move(item);
   }
+  for (v1::HealthItem& item : DiagnoseLostWrites(*parts_.state->View(), parts_.clock->WallNow())) {
+    *response.add_items() = std::move(item);
+  }
   if (!parts_.troubles) return response;
   for (v1::HealthItem& item : DiagnoseMounts(*parts_.state->View(), parts_.troubles())) {
     *response.add_items() = std::move(item);

@@ -18,6 +18,7 @@
 #include "metaserver/service/cluster_view.h"
 #include "metaserver/service/delegation_grants.h"
 #include "metaserver/service/export_gate.h"
+#include "metaserver/service/loss_reports.h"
 #include "metaserver/service/peer_rights.h"
 #include "metaserver/service/removed_inodes.h"
 #include "metaserver/service/token_issuer.h"
@@ -65,6 +66,9 @@ class MetadataService {
   // metadata_sessions.cc
   void OpenSession(Call<v1::OpenSessionRequest, v1::OpenSessionResponse> call);
   void RenewSession(Call<v1::RenewSessionRequest, v1::RenewSessionResponse> call);
+  // Replies once the loss that the renewal reports is an event, or cannot become one now.
+  void RecordLoss(const Call<v1::RenewSessionRequest, v1::RenewSessionResponse>& call,
+                  v1::RenewSessionResponse response);
   void CloseSession(Call<v1::CloseSessionRequest, v1::CloseSessionResponse> call);
   void Observe(const v1::Command& command, const v1::Outcome& outcome);
   void NoteRemoved(const v1::Command& command, const v1::Outcome& outcome);
@@ -213,6 +217,7 @@ class MetadataService {
   ExportGate exports_{state_, sessions_, tokens_};
   DelegationGrants grants_{state_, sessions_, leases_};
   RemovedInodes removed_;
+  LossReports loss_reports_;
   std::atomic<bool> leads_{false};
   mutable absl::Mutex mu_;
   // Sessions that were shut out, and the fence after which what they held passes on (rule L1).

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/peer_rights.h"
@@ -128,11 +129,40 @@ void MetadataService::RenewSession(Call<v1::RenewSessionRequest, v1::RenewSessio
   sessions_.NoteTroubles(session, {troubles.begin(), troubles.end()});
   // An ordinary user of this host must not be able to raise an error in the cluster's health.
   if (IsTrusted(call.peer())) sessions_.NoteCertificate(session, call.request().certificate());
+  // Shutting it out would lose all that it keeps. An ordinary user may not hold others up.
+  if (IsTrusted(call.peer()) && call.request().keeps_writes()) leases_.ExtendRecalls(session);
   v1::RenewSessionResponse response;
   response.set_reclaim(!sessions_.IsReclaimed(session));
   response.set_near_full(space_.NearFull());
   *response.mutable_now() = state_.Now();
+  if (call.request().has_loss()) return RecordLoss(call, std::move(response));
   call.Reply(response);
+}
+
+void MetadataService::RecordLoss(
+    const Call<v1::RenewSessionRequest, v1::RenewSessionResponse>& call,
+    v1::RenewSessionResponse response) {
+  const SessionId session(call.request().session());
+  const v1::MountLoss& loss = call.request().loss();
+  const std::unique_ptr<ReadView> view = state_.View();
+  const auto record = LoadRow<v1::SessionRecord>(*view, schema::SessionKey(session));
+  const Result<v1::StateRecord> state = LoadState(*view);
+  if (!record || !*record || !state) return call.Reply(response);
+  const LossReports::Verdict verdict =
+      loss_reports_.Admit(session, ConfinedTo(call.peer()), loss.number(), SystemClock().Now());
+  response.set_loss_recorded(verdict == LossReports::Verdict::kRecorded);
+  if (verdict != LossReports::Verdict::kRecord) return call.Reply(response);
+  v1::Command command;
+  v1::EventRecord& event = *command.mutable_note_repair()->add_events();
+  event = DescribeMountLoss(loss, **record, ClusterVersionFrom(state->cluster_version()));
+  LOG_WARN("mount has lost writes session={} text=\"{}\"", session, event.text());
+  Propose(std::move(command),
+          [this, call, session, response](const Result<v1::Outcome>& outcome) mutable {
+            loss_reports_.OnOutcome(session, outcome.has_value());
+            response.set_loss_recorded(outcome.has_value());
+            *response.mutable_now() = state_.Now();
+            call.Reply(response);
+          });
 }
 
 void MetadataService::CloseSession(Call<v1::CloseSessionRequest, v1::CloseSessionResponse> call) {

@@ -109,6 +109,13 @@ void LeaseTable::Settle(uint64_t recall, const v1::RecallAnswer& answer, Ready& 
   Lower(question.holder, question.inode, question.keep, ready);
 }
 
+void LeaseTable::ExtendRecalls(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  for (auto& [number, question] : questions_) {
+    if (question.holder == session) question.asked = clock_.Now();
+  }
+}
+
 bool LeaseTable::IsWaiting() const {
   absl::MutexLock lock(&mu_);
   const auto is_recalled = [](const auto& entry) { return entry.second.recall != 0; };

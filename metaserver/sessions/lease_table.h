@@ -89,6 +89,8 @@ class LeaseTable {
   // The session has ended, and nothing it wrote can arrive any more (rule L1).
   void Drop(SessionId session);
 
+  // The session waits for chunkservers, so the time for its answers to recalls begins anew.
+  void ExtendRecalls(SessionId session);
   // Lets go for readers that cannot use their leases any more. Those that have to be shut out
   // before what they write passes on are answered, each once.
   std::vector<SessionId> Tick();

@@ -206,9 +206,9 @@ class Cluster:
         return {item["code"] for item in self.health()}
 
     def wait_healthy(self, seconds=120, ignore=()):
-        """Until `cairn health` is empty, but for codes in `ignore`."""
+        """Until `cairn health` is empty, but for codes in `ignore` and for losses in the past."""
         try:
-            wait_until(lambda: not self.health_codes() - set(ignore), seconds,
+            wait_until(lambda: not self.health_codes() - {"WRITES_LOST", *ignore}, seconds,
                        "cairn health to be empty")
         except AssertionError:
             print(self.cairn("health", check=False).stdout)

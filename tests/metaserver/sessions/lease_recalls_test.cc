@@ -65,6 +65,18 @@ TEST_F(LeaseTableTest, RuleL1AWriterIsShutOutBeforeItsFilePassesOn) {
   EXPECT_TRUE(Runs("b"));
 }
 
+TEST_F(LeaseTableTest, AWriterThatKeepsWritesForAbsentServersIsNotShutOut) {
+  Write("a", kA, kThis);
+  End("a");
+  Change("b", kB, {kThis});
+  for (int second = 0; second < 600; ++second) {
+    Listen(kA);
+    if (second % 10 == 0) table_.ExtendRecalls(kA);
+    ASSERT_THAT(TickAfter(std::chrono::seconds(1)), IsEmpty());
+  }
+  EXPECT_THAT(TickAfter(timing::kRecall), ElementsAre(kA));  // It has fallen silent.
+}
+
 // One that only reads may have pages of its kernel to write back.
 TEST_F(LeaseTableTest, WhoeverGoesOnListeningHasTimeToWriteBack) {
   Write("a", kA, kThis);
