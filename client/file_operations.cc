@@ -252,7 +252,8 @@ Status FileOperations::Flush(FileHandle& handle) {
   FileWriter& writer = handle.writer();
   writer.OnClose();
   const uint64_t newest = writer.StartFlush();
-  Status committed = mount_.options.sync_close ? writer.AwaitCommitted(newest) : OkStatus();
+  const bool waits = mount_.options.sync_close || (Writes(handle.flags) && writer.ServersAreAway());
+  Status committed = waits ? writer.AwaitCommitted(newest) : OkStatus();
   Delegation& delegation = mount_.metadata.delegation();
   if (committed.ok() && Writes(handle.flags)) {
     committed = mount_.options.sync_close ? names_.SyncChanges(handle.inode, handle.session)

@@ -44,6 +44,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   }
   void AwaitRestOfAppend() override { writer_.AwaitRestOfAppend(); }
   Status Flush() override { return writer_.Flush(); }
+  bool HasKeptWrites() const override { return writer_.HasKeptWrites(); }
   void DropContents() override;
 
  private:

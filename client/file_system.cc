@@ -1,9 +1,12 @@
 // Builds a mount from its parts, passes each call to the part that serves it, and shuts it down.
 #include "client/file_system.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
+#include <mutex>
 #include <utility>
 
 #include "client/chunks/token_renewal.h"
@@ -12,6 +15,7 @@
 #include "client/metadata/event_listener.h"
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
+#include "client/write_back.h"
 #include "common/hash.h"
 #include "common/logging.h"
 
@@ -45,8 +49,10 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 }
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
-                                 const ConnectFailures* troubles, ActivitySource activity) {
+                                 const ConnectFailures* troubles, ActivitySource activity,
+                                 std::function<bool()> keeps_writes) {
   SessionOptions session;
+  session.keeps_writes = std::move(keeps_writes);
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
@@ -64,7 +70,7 @@ class Mount final : public MountedFileSystem {
   Status Start();
 
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override {
-    return metadata_operations_.Lookup(who, parent, name);
+    return Noted(parent, name, metadata_operations_.Lookup(who, parent, name));
   }
   bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
     // With the leader's own margin, this leaves a thread a second to take its reply.
@@ -83,19 +89,19 @@ class Mount final : public MountedFileSystem {
   }
   Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
                          uint64_t device) override {
-    return metadata_operations_.MakeNode(who, parent, name, mode, device);
+    return Noted(parent, name, metadata_operations_.MakeNode(who, parent, name, mode, device));
   }
   Result<Entry> MakeDirectory(const Identity& who, InodeId parent, std::string_view name,
                               uint32_t mode) override {
-    return metadata_operations_.MakeDirectory(who, parent, name, mode);
+    return Noted(parent, name, metadata_operations_.MakeDirectory(who, parent, name, mode));
   }
   Result<Entry> MakeSymlink(const Identity& who, InodeId parent, std::string_view name,
                             std::string_view target) override {
-    return metadata_operations_.MakeSymlink(who, parent, name, target);
+    return Noted(parent, name, metadata_operations_.MakeSymlink(who, parent, name, target));
   }
   Result<Entry> Link(const Identity& who, InodeId inode, InodeId new_parent,
                      std::string_view new_name) override {
-    return metadata_operations_.Link(who, inode, new_parent, new_name);
+    return Noted(new_parent, new_name, metadata_operations_.Link(who, inode, new_parent, new_name));
   }
   Status Unlink(const Identity& who, InodeId parent, std::string_view name) override {
     return metadata_operations_.Unlink(who, parent, name);
@@ -105,7 +111,9 @@ class Mount final : public MountedFileSystem {
   }
   Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
                 std::string_view new_name, uint32_t flags) override {
-    return metadata_operations_.Rename(who, parent, name, new_parent, new_name, flags);
+    RETURN_IF_ERROR(metadata_operations_.Rename(who, parent, name, new_parent, new_name, flags));
+    session_.names().NoteRename(parent, name, new_parent, new_name, (flags & RENAME_EXCHANGE) != 0);
+    return OkStatus();
   }
   Result<std::string> ReadSymlink(InodeId inode) override {
     return metadata_operations_.ReadSymlink(inode);
@@ -132,7 +140,9 @@ class Mount final : public MountedFileSystem {
 
   Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
                         int flags) override {
-    return file_operations_.Create(who, parent, name, mode, flags);
+    Result<Opened> opened = file_operations_.Create(who, parent, name, mode, flags);
+    if (opened) NoteName(parent, name, opened->entry.attributes);
+    return opened;
   }
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
                                int flags) override {
@@ -147,10 +157,15 @@ class Mount final : public MountedFileSystem {
   }
   Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
                std::span<const std::byte> data, int flags) override {
-    return file_operations_.Write(uid, FileHandle::Of(file), offset, data, flags);
+    Status written = file_operations_.Write(uid, FileHandle::Of(file), offset, data, flags);
+    if (flags == kOfPage && !written.ok()) FileHandle::Of(file).writer().OnPageRefused(written);
+    return written;
   }
   Status Flush(const OpenFilePtr& file) override {
-    return file_operations_.Flush(FileHandle::Of(file));
+    Status flushed = file_operations_.Flush(FileHandle::Of(file));
+    // The kernel releases the handle only after close(2) has returned.
+    if ((file->flags & O_ACCMODE) != O_RDONLY) unsynced_.Track(FileHandle::Of(file).writer());
+    return flushed;
   }
   Status Fsync(const OpenFilePtr& file) override {
     return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kDataAndTimes);
@@ -158,7 +173,11 @@ class Mount final : public MountedFileSystem {
   Status Fdatasync(const OpenFilePtr& file) override {
     return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kData);
   }
-  void Release(OpenFilePtr file) override { file_operations_.Release(FileHandle::Of(file)); }
+  void Release(OpenFilePtr file) override {
+    // A mapping may have been written after the close.
+    if ((file->flags & O_ACCMODE) == O_RDWR) unsynced_.Track(FileHandle::Of(file).writer());
+    file_operations_.Release(FileHandle::Of(file));
+  }
 
   Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
                   uint64_t length) override {
@@ -173,10 +192,16 @@ class Mount final : public MountedFileSystem {
                                        FileHandle::Of(to), offset);
   }
 
-  Status FsyncDirectory(InodeId inode) override {
-    return metadata_operations_.SyncChanges(inode, SessionId());
-  }
+  Status FsyncDirectory(InodeId inode) override;
   Status FlushAll(Deadline deadline) override;
+  Status WriteBackPages(Deadline deadline) override { return write_back_.WritePages(deadline); }
+  Status SyncAll(Deadline deadline) override { return write_back_.SyncAll(deadline); }
+  LostFiles TakeLosses(uint32_t uid, InodeId inode) override {
+    return session_.losses().TakeBelow(uid, inode);
+  }
+  void End() override {
+    std::call_once(end_once_, [this] { EndSession(); });
+  }
   Status StopQueueingChanges() override {
     return delegation_.Disable(Deadline::After(options_.timeout));
   }
@@ -185,6 +210,12 @@ class Mount final : public MountedFileSystem {
   std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }
 
  private:
+  void NoteName(InodeId parent, std::string_view name, const struct stat& attributes);
+  Result<Entry> Noted(InodeId parent, std::string_view name, Result<Entry> entry) {
+    if (entry) NoteName(parent, name, entry->attributes);
+    return entry;
+  }
+  void EndSession();
   WriteContext MakeWriteContext();
   RecallHandler::Hooks RecallHooks();
   EventListener::Handlers EventHandlers();
@@ -209,7 +240,8 @@ class Mount final : public MountedFileSystem {
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
   Session session_{&leader_, &cache_, &delegation_,
-                   SessionOptionsFor(options_, &near_full_, &connect_failures_, activity_)};
+                   SessionOptionsFor(options_, &near_full_, &connect_failures_, activity_,
+                                     [this] { return chunks_.kept().Any(); })};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,
@@ -225,7 +257,8 @@ class Mount final : public MountedFileSystem {
   WriteBudget budget_{options_.buffers.write_behind_bytes};
   const WriteContext write_context_ = MakeWriteContext();
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
-  FileTable files_{write_context_, read_context_, &session_, &cache_};
+  UnsyncedFiles unsynced_{&session_, [this](size_t files) { write_back_.OnFileAdded(files); }};
+  FileTable files_{write_context_, read_context_, &session_, &cache_, &unsynced_};
   RecallHandler recalls_{&cache_, RecallHooks()};
   EventListener events_;
 
@@ -234,6 +267,8 @@ class Mount final : public MountedFileSystem {
   MetadataOperations metadata_operations_{parts_};
   FileOperations file_operations_{parts_, metadata_operations_};
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
+  WriteBack write_back_{parts_, unsynced_, file_operations_};
+  std::once_flag end_once_;
 };
 
 Mount::Mount(MountOptions options, ActivitySource activity)
@@ -303,6 +338,20 @@ Status Mount::Start() {
   return OkStatus();
 }
 
+void Mount::NoteName(InodeId parent, std::string_view name, const struct stat& attributes) {
+  using enum KnownNames::Kind;
+  const KnownNames::Kind file = attributes.st_nlink > 1 ? kFileWithLinks : kFile;
+  session_.names().Note(InodeId(attributes.st_ino), parent, name,
+                        S_ISDIR(attributes.st_mode) ? kDirectory : file);
+}
+
+Status Mount::FsyncDirectory(InodeId inode) {
+  RETURN_IF_ERROR(write_back_.SyncBelow(inode, Deadline::After(options_.timeout)));
+  Status committed = metadata_operations_.SyncChanges(inode, SessionId());
+  RETURN_IF_ERROR(session_.losses().TakeUntoldBelow(inode));
+  return committed;
+}
+
 Status Mount::FlushAll(Deadline deadline) {
   const uint64_t losses = delegation_.losses();
   const Status written = FileWriter::FlushAll(files_.Dirty(), deadline);
@@ -326,14 +375,26 @@ void Mount::CloseUnusedFiles() {
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
 }
 
-// NOLINTNEXTLINE(bugprone-exception-escape): only a broken invariant would throw.
-Mount::~Mount() {
-  const Status flushed = FlushAll(Deadline::After(options_.timeout));
-  if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
+void Mount::EndSession() {
+  const Status dropped(ErrorCode::kIoError, "the mount ended before the servers took the writes");
+  for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
+    if (!file->NeedsSync()) continue;
+    session_.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_UNMOUNTED, dropped);
+  }
   access_times_.CommitAll(Deadline::After(std::min(options_.timeout, kAccessTimesTimeout)));
   locks_.EndWaits();
   delegation_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));
   session_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));
+}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): only a broken invariant would throw.
+Mount::~Mount() {
+  write_back_.Stop();
+  std::call_once(end_once_, [this] {
+    const Status flushed = FlushAll(Deadline::After(options_.timeout));
+    if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
+    EndSession();
+  });
   events_.Stop();
   recalls_.Stop();
   kernel_.Stop();
@@ -341,6 +402,7 @@ Mount::~Mount() {
   // Callbacks of the channels use the other parts, so the channels go first.
   event_channels_.reset();
   channels_.reset();
+  chunks_.kept().Clear();
 }
 
 }  // namespace

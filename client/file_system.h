@@ -59,6 +59,10 @@ struct BufferLimits {
   Duration batch_delay = std::chrono::milliseconds(100);
   // It returns them after this time without a change, so that nobody waits for it if it dies later.
   Duration idle_delegation = std::chrono::seconds(2);
+  // The mount syncs closed files in the background after this time, when their servers have done
+  // the work already. It syncs the oldest ones earlier if there are more than so many.
+  Duration unsynced_age = 2 * timing::kSealIdle;
+  size_t unsynced_files = 1u << 16;
 };
 
 struct MountOptions {
@@ -113,6 +117,13 @@ struct FileSystemSpace {
   uint64_t total_bytes = 0;
   uint64_t available_bytes = 0;
   uint64_t inodes = 0;
+};
+
+// Files and directories whose writes or queued changes the mount has lost.
+struct LostFiles {
+  uint64_t count = 0;
+  Status error;                    // This is the cause of the first loss.
+  std::vector<std::string> paths;  // These name the first few, and are printable.
 };
 
 // One open file. Released by MountedFileSystem::Release.
@@ -230,13 +241,15 @@ class MountedFileSystem {
   // end of the source or if the copy would take long. Whole blocks go from server to server.
   virtual Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                                      uint64_t offset) = 0;
-  // Starts the flush for close(2). It reports an earlier flush error once to a writable handle.
+  // Starts the flush for close(2). It reports an earlier flush error once to a writable handle, and
+  // waits for the servers while some are known to be away.
   virtual Status Flush(const OpenFilePtr& file) = 0;
   // Waits until every active copy has the data on disk, and the size and name are committed.
   virtual Status Fsync(const OpenFilePtr& file) = 0;
   // Does the same, but does not wait for a commit that would change only times.
   virtual Status Fdatasync(const OpenFilePtr& file) { return Fsync(file); }
-  // Waits until all changes of names and attributes so far are committed.
+  // Waits until all changes of names and attributes so far are committed, and until the files below
+  // the directory that were written and closed are on disk. Reports a loss among these files once.
   virtual Status FsyncDirectory(InodeId inode) = 0;
   virtual void Release(OpenFilePtr file) = 0;
 
@@ -248,8 +261,18 @@ class MountedFileSystem {
   virtual std::optional<v1::Export> GetExport() const { return std::nullopt; }
 
   virtual Result<FileSystemSpace> Space() = 0;
-  // Flushes the buffers of every open file, and the queued changes, before an unmount.
+  // Flushes the buffers of every open file, and the queued changes. It syncs no chunk.
   virtual Status FlushAll(Deadline deadline) = 0;
+  // Has the kernel write back the pages that programs have changed through mmap(2).
+  virtual Status WriteBackPages(Deadline /*deadline*/) { return OkStatus(); }
+  // Waits until all that was written so far, those pages included, is on disk or lost. After a
+  // failure the mount still has the rest. TakeLosses() must follow.
+  virtual Status SyncAll(Deadline deadline) { return FlushAll(deadline); }
+  // Returns what was lost at or below the inode since this user last asked about it.
+  virtual LostFiles TakeLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
+  // Reports what is not written by now as lost, and closes the session. It takes some seconds at
+  // most, even while other calls wait, and every later call fails.
+  virtual void End() {}
   // From now on, every change of names and attributes is committed before its call returns.
   virtual Status StopQueueingChanges() { return OkStatus(); }
 };

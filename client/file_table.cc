@@ -24,10 +24,11 @@ uint64_t AllocatedBytesOf(const v1::EntryResponse& entry) {
 }  // namespace
 
 FileTable::FileTable(const WriteContext& write, const ReadContext& read, Session* session,
-                     MetadataCache* leases)
+                     MetadataCache* leases, UnsyncedFiles* unsynced)
     : context_{write, read, [this](FileState& file) { OnMaybeIdle(file); }},
       session_(session),
-      leases_(leases) {}
+      leases_(leases),
+      unsynced_(unsynced) {}
 
 Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionId session) {
   const InodeId inode(entry.attributes().inode());
@@ -42,6 +43,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   const bool is_new = file == nullptr || file->session() != session;
   // A late reply from a lost session must not displace the state of the current one.
   if (is_new && file != nullptr) RETURN_IF_ERROR(session_->CheckAlive(session, inode));
+  const bool was_closed = file == nullptr;
   if (is_new) file = std::make_shared<FileState>(context_, inode, session);
   file->writer().Learn(entry);
   if (file->writer().chunk_size() == 0) {
@@ -53,11 +55,17 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
     Restore(*file);
     session_->opens().Retain(inode);
   }
+  // The loss may have been found after the close, or the record of the close may be gone.
+  if (const Status lost = was_closed ? session_->losses().UntoldErrorOf(inode) : OkStatus();
+      !lost.ok()) {
+    file->writer().RecordError(lost);
+  }
   file->writer().AddHandle();
   return file;
 }
 
 void FileTable::Restore(FileState& file) {
+  const bool was_unsynced = unsynced_->HandOver(file.writer());
   const auto closed = closed_.find(file.id());
   if (closed == closed_.end()) {
     // This mount may have written any chunk long ago, so the next fsync covers them all.
@@ -67,7 +75,8 @@ void FileTable::Restore(FileState& file) {
   }
   const FileWriter::IdleState& state = closed->second.state;
   if (closed->second.session == file.session()) file.pages()->OnOpen(closed->second.pages_version);
-  file.writer().InheritUnsynced(state.unsynced);
+  // Own writes that UnsyncedFiles no longer lists have been synced since the close.
+  if (!was_unsynced) file.writer().InheritUnsynced(state.unsynced.WithoutOwnWrites());
   if (!state.unreported_error.ok()) file.writer().RecordError(state.unreported_error);
   ForgetClosed(file.id());
 }
@@ -120,6 +129,7 @@ void FileTable::OnMaybeIdle(FileState& file) {
   std::optional<FileWriter::IdleState> state = file.writer().StateIfIdle();
   if (!state) return;
   file.reader().Invalidate();
+  unsynced_->Track(file.writer());
   if (!is_current) {  // The file was opened again under another session.
     file.closed_ = true;
     if (state->unreported_error.ok()) return;
@@ -205,6 +215,13 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
   active_.erase(inode);
 }
 
+void FileTable::OnUnlinked(InodeId inode) {
+  if (inode == InodeId()) return;
+  if (const FileStatePtr file = Find(inode)) file->writer().OnUnlinked();
+  unsynced_->Forget(inode);
+  session_->losses().OnRemoved(inode);
+}
+
 void FileTable::OnRemoved(InodeId inode) {
   absl::MutexLock lock(&mu_);
   ForgetClosed(inode);
@@ -232,7 +249,9 @@ Status FileTable::TakeUnreportedError(InodeId inode) {
     return active->second->writer().TakeUnreportedError();
   }
   const auto closed = closed_.find(inode);
-  if (closed == closed_.end() || closed->second.state.unreported_error.ok()) return OkStatus();
+  Status untold = session_->losses().UntoldErrorOf(inode);
+  session_->losses().OnToldToProgram(inode);
+  if (closed == closed_.end() || closed->second.state.unreported_error.ok()) return untold;
   --closed_with_error_;
   return std::exchange(closed->second.state.unreported_error, OkStatus());
 }

@@ -11,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/file_state.h"
 #include "client/metadata/session.h"
+#include "client/unsynced_files.h"
 
 namespace cairn::client {
 
@@ -18,7 +19,7 @@ namespace cairn::client {
 class FileTable {
  public:
   FileTable(const WriteContext& write, const ReadContext& read, Session* session,
-            MetadataCache* leases);
+            MetadataCache* leases, UnsyncedFiles* unsynced);
 
   // Adds a handle to a file that was just opened under `session`. Returns kBusy if this mount has
   // changed the file since the entry was made, kIoError if a later session has opened it, and
@@ -36,6 +37,8 @@ class FileTable {
   bool CloseIfIdle(InodeId inode, bool by_caller = false);
   // Nobody recalls such files, so they would stay open after another mount has removed them.
   void CloseIdleWithoutLease();
+  // This mount has removed the file's last name, so its bytes need not reach a disk any more.
+  void OnUnlinked(InodeId inode);
   // Forgets a file that has no name and that nobody holds open.
   void OnRemoved(InodeId inode);
 
@@ -71,6 +74,7 @@ class FileTable {
   const FileContext context_;
   Session* const session_;
   MetadataCache* const leases_;
+  UnsyncedFiles* const unsynced_;
 
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, FileStatePtr> active_ ABSL_GUARDED_BY(mu_);

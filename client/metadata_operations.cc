@@ -328,6 +328,7 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(v1::Method method, Reques
     const bool told = removed.has_value() || !IsTransient(removed.error().code());
     mount_.session.opens().FinishAlone(victim, told);
   }
+  if (removed && removed->links() == 0) mount_.files.OnUnlinked(InodeId(removed->inode()));
   const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
   if (gone) {
     mount_.files.OnRemoved(InodeId(removed->inode()));

@@ -18,7 +18,8 @@ bool IsDirty(const RecallableFile& file) {
 void FlushUntilClean(RecallableFile& file) {
   const Deadline deadline = Deadline::After(timing::kRecall);
   Backoff backoff;
-  while (IsDirty(file)) {
+  // The leader repeats the recall of such a file, and the thread serves others meanwhile.
+  while (IsDirty(file) && !file.HasKeptWrites()) {
     if (!file.Flush().ok() && !backoff.Sleep(deadline)) return;
   }
 }

@@ -25,6 +25,8 @@ class RecallableFile {
   virtual void AwaitRestOfAppend() = 0;
   // Commits all writes so far.
   virtual Status Flush() = 0;
+  // Returns whether writes wait for servers that are away, so that a flush would take long.
+  virtual bool HasKeptWrites() const { return false; }
   // Drops the readahead and the kernel's pages. Dirty pages become buffered writes.
   virtual void DropContents() = 0;
 };

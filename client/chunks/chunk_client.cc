@@ -1,6 +1,8 @@
 #include "client/chunks/chunk_client.h"
 
 #include <algorithm>
+#include <deque>
+#include <map>
 #include <utility>
 
 #include "client/chunks/token_renewal.h"
@@ -21,22 +23,13 @@ constexpr Duration kLongestSync = std::chrono::seconds(15);
 constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 constexpr int kReadsOfDamage = 2;
 constexpr size_t kMostChunksInSync = 256;  // A try must end in time however much is unsynced.
+// A write that has not got through after this time counts as kept.
+constexpr Duration kAwayAfter = std::chrono::seconds(1);
 
 bool IsRetryable(const Status& status) {
-  switch (status.code()) {
-    case ErrorCode::kStaleEpoch:
-    case ErrorCode::kNotPrimary:
-    case ErrorCode::kBelowMinActive:
-    case ErrorCode::kStaleGeneration:
-    case ErrorCode::kUnknownSession:
-    case ErrorCode::kTokenRefused:
-    case ErrorCode::kFenced:
-    case ErrorCode::kBusy:
-    case ErrorCode::kUnauthenticated:  // The server may be replaced, or a certificate renewed.
-      return true;
-    default:
-      return IsTransient(status.code());
-  }
+  const ErrorCode code = status.code();
+  return IsOutage(status) || code == ErrorCode::kStaleGeneration ||
+         code == ErrorCode::kTokenRefused || code == ErrorCode::kFenced;
 }
 
 Payload Zeros(size_t length) {
@@ -108,7 +101,54 @@ struct SyncBatch {
   }
 };
 
+// A sync request with the chunks of several files.
+struct SharedSync {
+  std::shared_ptr<Channel> channel;
+  v1::SyncChunksRequest request;
+  std::vector<FileSync*> files;
+  absl::Notification answered;
+  Status status;  // It is valid once the request is answered.
+
+  void Add(FileSync* file, v1::ChunkAddress address, Epoch oldest) {
+    request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
+    if (files.empty() || files.back() != file) {
+      files.push_back(file);
+    } else {
+      address.clear_token();  // The token of the chunk before it applies.
+    }
+    *request.add_chunks() = std::move(address);
+  }
+};
+
+// Takes the first files, as long as they share a session and their chunks fit into one request.
+std::vector<FileSync*> TakeFilesToSync(std::deque<FileSync*>& waiting) {
+  std::vector<FileSync*> taken;
+  for (uint64_t chunks = 0; !waiting.empty(); waiting.pop_front()) {
+    chunks += waiting.front()->outcome.left.count();
+    const bool fits =
+        taken.empty() || (chunks <= kMostChunksInSync &&
+                          waiting.front()->file->session() == taken.front()->file->session());
+    if (!fits) break;
+    taken.push_back(waiting.front());
+  }
+  return taken;
+}
+
 }  // namespace
+
+bool IsOutage(const Status& status) {
+  switch (status.code()) {
+    case ErrorCode::kStaleEpoch:
+    case ErrorCode::kNotPrimary:
+    case ErrorCode::kBelowMinActive:
+    case ErrorCode::kUnknownSession:
+    case ErrorCode::kBusy:
+    case ErrorCode::kUnauthenticated:  // The server may be replaced, or a certificate renewed.
+      return true;
+    default:
+      return IsTransient(status.code());
+  }
+}
 
 std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset) {
   std::vector<uint32_t> crcs;
@@ -276,13 +316,15 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
 }
 
 // Carries one write through all of its retries. Its callbacks keep it alive.
-class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWrite> {
+class ChunkClient::PendingWrite final : public KeptWrites::Write,
+                                        public std::enable_shared_from_this<PendingWrite> {
  public:
   PendingWrite(ChunkClient* client, ChunkFilePtr file, ChunkWrite write, Deadline deadline,
                WriteDone done)
       : client_(client),
         file_(std::move(file)),
         write_(std::move(write)),
+        patience_(deadline.Left()),
         deadline_(deadline),
         done_(std::move(done)) {
     for (uint32_t crc : PieceCrcs(write_.data.bytes(), write_.offset % kBlockSize)) {
@@ -301,14 +343,14 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     Result<Target> target = client_->FindTarget(*file_, index, TokenUse::kWrite, deadline_);
     if (!target.has_value()) return OnFailure(target.error());
     if (write_.only_generation && *write_.only_generation != target->address.generation()) {
-      return done_(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
+      return End(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
     }
     if (const Status found = FindSource(); !found.ok()) return OnFailure(found);
     // This check comes after the address has listed the truncations, because a later truncation
     // drops the write anyway. A hole stores no bytes and so needs no reservation.
     if (write_.fill != v1::WriteChunkRequest::FILL_HOLE &&
         file_->NeedsReservation(write_.offset, write_.offset + write_.length)) {
-      return done_(OkStatus(), {.needs_reservation = true});
+      return End(OkStatus(), {.needs_reservation = true});
     }
     *request_.mutable_chunk() = std::move(target->address);
     request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
@@ -316,13 +358,52 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
                             write_.chunk_made_in == request_.chunk().generation());
     request_.set_may_create(!request_.must_exist());
     target->channel->CallAsync(
-        v1::CHUNK_WRITE, request_, write_.data, Earlier(deadline_, kLongestWrite),
+        v1::CHUNK_WRITE, request_, write_.data,
+        write_.keep ? Deadline::After(kLongestWrite) : Earlier(deadline_, kLongestWrite),
         [self = shared_from_this()](const Result<RawReply>& reply) {
           reply.has_value() ? self->OnSuccess(*reply) : self->OnFailure(reply.error());
         });
   }
 
+  void Probe(BootTime now, Deadline deadline) override {
+    client_->PrepareRetry(*file_, {outage_, began_, now}, deadline);
+    Resend();
+  }
+  void Resend() override {
+    deadline_ = Deadline::After(patience_);
+    Send();
+  }
+  bool IsAbandoned() const override { return file_->abandoned(); }
+  void Cancel() override { End(Status(ErrorCode::kCancelled, "the file was removed"), {}); }
+
  private:
+  void End(const Status& status, const WriteAck& ack) {
+    if (kept_in_) {
+      file_->CountKeptWrites(-1);
+      client_->kept_.End(*kept_in_, /*answered=*/status.code() != ErrorCode::kCancelled);
+    }
+    done_(status, ack);
+  }
+
+  // A write retries by itself at first, and is parked once its group is known to be away.
+  void OnOutage(const Status& status) {
+    if (IsAbandoned()) return Cancel();
+    outage_ = status;
+    deadline_ = Deadline::After(patience_);
+    if (!first_failed_try_) first_failed_try_ = began_;
+    KeptWrites& kept = client_->kept_;
+    if (kept_in_) return kept.Park(*kept_in_, shared_from_this(), status);
+    const auto index = static_cast<uint32_t>(write_.offset / file_->chunk_size());
+    const PgId group = client_->map_->GetGroup(file_->layout(), index);
+    const bool known = kept.IsAway(group);
+    if (known || SystemClock().Now() - *first_failed_try_ >= kAwayAfter) {
+      kept_in_ = group;
+      file_->CountKeptWrites(1);
+      kept.Begin(group, status);
+    }
+    known ? kept.Park(group, shared_from_this(), status) : RetryAfter(backoff_.Next(), status);
+  }
+
   Status FindSource() {
     if (write_.source == nullptr) return OkStatus();
     const uint32_t chunk_size = write_.source->chunk_size();
@@ -369,8 +450,8 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
 
   void Finish(const v1::WriteChunkResponse& response) {
     const v1::ChunkAddress& chunk = request_.chunk();
-    done_(OkStatus(),
-          {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
+    End(OkStatus(),
+        {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
   }
 
   // Either the file was truncated meanwhile, or every copy is gone. Only the leader can tell.
@@ -378,7 +459,7 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
     const uint64_t generation = request_.chunk().generation();
     const Duration pause = backoff_.Next();
     if (confirmed_generation_ == generation || deadline_.Left() <= pause) {
-      return done_(Status(ErrorCode::kIoError, status.message()), {});
+      return End(Status(ErrorCode::kIoError, status.message()), {});
     }
     client_->pool_->RunAfter(pause, [self = shared_from_this(), generation] {
       if (self->client_->RefetchFile(*self->file_, Earlier(self->deadline_, kLongestRefresh))) {
@@ -391,8 +472,15 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   void OnFailure(const Status& status) {
     if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
+    if (write_.keep && IsOutage(status)) return OnOutage(status);
+    // A slow try must not use up the time in which an outdated token or map is replaced.
+    if (write_.keep && !std::exchange(was_refused_, true)) deadline_ = Deadline::After(patience_);
     const Duration pause = backoff_.Next();
-    if (!IsRetryable(status) || deadline_.Left() <= pause) return done_(status, {});
+    if (!IsRetryable(status) || deadline_.Left() <= pause) return End(status, {});
+    RetryAfter(pause, status);
+  }
+
+  void RetryAfter(Duration pause, const Status& status) {
     const FailedTry failure{status, began_, SystemClock().Now()};
     client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
       self->client_->PrepareRetry(*self->file_, failure, self->deadline_);
@@ -403,9 +491,14 @@ class ChunkClient::PendingWrite : public std::enable_shared_from_this<PendingWri
   ChunkClient* const client_;
   const ChunkFilePtr file_;
   const ChunkWrite write_;
-  const Deadline deadline_;
-  const WriteDone done_;
+  const Duration patience_;
   // Only one try runs at a time, so these need no lock.
+  Deadline deadline_;
+  const WriteDone done_;
+  Status outage_;
+  std::optional<BootTime> first_failed_try_;
+  std::optional<PgId> kept_in_;
+  bool was_refused_ = false;
   v1::WriteChunkRequest request_;
   BootTime began_;
   Backoff backoff_;
@@ -459,8 +552,10 @@ Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline dea
   return replies->first_failure;
 }
 
-SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout) {
-  Deadline deadline = Deadline::After(timeout);
+SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout,
+                              std::optional<Deadline> limit) {
+  const auto from_now = [&] { return limit ? Earlier(*limit, timeout) : Deadline::After(timeout); };
+  Deadline deadline = from_now();
   Backoff backoff;
   SyncOutcome outcome;
   outcome.left = std::move(chunks);
@@ -470,7 +565,7 @@ SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration t
     outcome.status = SyncOnce(file, outcome, deadline);
     BootTime now = SystemClock().Now();
     if (outcome.left.count() < before) {
-      deadline = Deadline::After(timeout);
+      deadline = from_now();
       backoff = Backoff();
       file.NoteProgress();
     }
@@ -479,6 +574,83 @@ SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration t
     PrepareRetry(file, {outcome.status, began, now}, deadline);
   }
   return outcome;
+}
+
+std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& files,
+                                                 Deadline deadline) {
+  std::map<ServerId, std::shared_ptr<SharedSync>> by_primary;
+  const auto add = [&](FileSync* sync) -> Status {
+    for (const auto& [first, run] : sync->outcome.left.runs()) {
+      for (auto index = static_cast<uint32_t>(first); index < run.end; ++index) {
+        ASSIGN_OR_RETURN(Target target, FindTarget(*sync->file, index, TokenUse::kSync, deadline));
+        std::shared_ptr<SharedSync>& shared = by_primary[target.route.primary];
+        if (shared == nullptr) shared = std::make_shared<SharedSync>();
+        shared->channel = target.channel;
+        shared->Add(sync, std::move(target.address), run.oldest);
+      }
+    }
+    return OkStatus();
+  };
+  for (FileSync* sync : files) sync->outcome.status = add(sync);
+  for (const auto& entry : by_primary) {
+    const std::shared_ptr<SharedSync> shared = entry.second;
+    std::exchange(shared->channel, nullptr)
+        ->CallAsync(v1::CHUNK_SYNC, shared->request, {}, Earlier(deadline, kLongestSync),
+                    [shared](const Result<RawReply>& reply) {
+                      shared->status = internal::StatusOf(reply);
+                      shared->answered.Notify();
+                    });
+  }
+  const Deadline overdue = Deadline::After(kLongestSync * 2);
+  for (const auto& [primary, shared] : by_primary) {
+    const Status status = AwaitUntil(shared->answered, overdue)
+                              ? shared->status
+                              : Status(ErrorCode::kDeadlineExceeded, "a sync is not answered");
+    for (FileSync* sync : shared->files) {
+      if (sync->outcome.status.ok()) sync->outcome.status = status;
+    }
+  }
+  std::vector<FileSync*> failed;
+  for (FileSync* sync : files) {
+    if (sync->outcome.status.ok()) sync->outcome.left = {};
+    if (!sync->outcome.status.ok()) failed.push_back(sync);
+  }
+  return failed;
+}
+
+void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
+  std::deque<FileSync*> waiting;
+  std::vector<FileSync*> alone;  // These are large, or a refusal may be about any of them.
+  for (FileSync& sync : files) {
+    const bool is_large = sync.outcome.left.count() > kMostChunksInSync;
+    is_large ? alone.push_back(&sync) : waiting.push_back(&sync);
+    sync.outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+  }
+  for (Backoff backoff; !waiting.empty() && !deadline.Passed();) {
+    const BootTime began = SystemClock().Now();
+    const std::vector<FileSync*> taken = TakeFilesToSync(waiting);
+    const std::vector<FileSync*> failed = SyncTogether(taken, deadline);
+    if (failed.size() < taken.size()) backoff = Backoff();
+    const FileSync* away = nullptr;
+    for (FileSync* sync : failed) {
+      if (IsOutage(sync->outcome.status)) away = sync;
+      away == sync ? waiting.push_back(sync) : alone.push_back(sync);
+    }
+    if (away == nullptr) continue;
+    if (!backoff.Sleep(deadline)) break;
+    PrepareRetry(*away->file, {away->outcome.status, began, SystemClock().Now()}, deadline);
+  }
+  for (FileSync* sync : alone) {
+    if (deadline.Passed()) {
+      sync->outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+    } else {
+      sync->outcome = Sync(*sync->file, std::move(sync->outcome.left), deadline.Left(), deadline);
+    }
+  }
+}
+
+bool ChunkClient::IsAway(const ChunkFile& file, uint32_t index) const {
+  return kept_.IsAway(map_->GetGroup(file.layout(), index));
 }
 
 }  // namespace cairn::client

@@ -10,12 +10,16 @@
 
 #include "client/chunks/chunk_file.h"
 #include "client/chunks/cluster_map.h"
+#include "client/chunks/kept_writes.h"
 #include "client/chunks/unsynced_chunks.h"
 #include "client/local_read/local_reads.h"
 #include "client/metadata/near_full.h"
 #include "common/thread_pool.h"
 
 namespace cairn::client {
+
+// Returns whether the failure says that servers cannot serve now, and nothing against the request.
+bool IsOutage(const Status& status);
 
 // Returns one CRC32C for each block that `data` touches. `offset` is its place in the chunk.
 std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset);
@@ -32,6 +36,9 @@ struct ChunkWrite {
   // If the file was cut after this generation, the write fails with kStaleGeneration.
   std::optional<uint64_t> only_generation{};
   bool sync = false;  // The servers are asked to sync it before they reply.
+  // A program was told that the bytes are written, so they are sent until their servers return.
+  // The deadline then only limits other failures, and begins anew after each such try.
+  bool keep = false;
   // An earlier write of this generation has made the chunk, which the file may not know yet.
   std::optional<uint64_t> chunk_made_in{};
 
@@ -60,6 +67,12 @@ struct SyncOutcome {
   Status lost;
 };
 
+// One of many files that are synced together. `outcome.left` begins with the chunks to sync.
+struct FileSync {
+  ChunkFilePtr file;
+  SyncOutcome outcome;
+};
+
 // Thread-safe. Callbacks run once, on any thread, and must not block.
 class ChunkClient {
  public:
@@ -85,8 +98,15 @@ class ChunkClient {
   // kNotSupported if the target's chunkserver cannot read the source.
   void Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done);
   // Brings the chunks to disk on every active member, with one request per primary. It gives up
-  // when no further chunk got there for `timeout`.
-  SyncOutcome Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout);
+  // when no further chunk got there for `timeout`, or at `limit`.
+  SyncOutcome Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout,
+                   std::optional<Deadline> limit = std::nullopt);
+  // Does the same for many files, which share their requests.
+  void SyncFiles(std::vector<FileSync>& files, Deadline deadline);
+
+  KeptWrites& kept() { return kept_; }
+  // Returns whether writes are kept for the group of that chunk.
+  bool IsAway(const ChunkFile& file, uint32_t index) const;
 
  private:
   class PendingWrite;
@@ -109,6 +129,8 @@ class ChunkClient {
   Result<Payload> ReadOnce(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
                            Deadline deadline);
   Status SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline);
+  // Tries once, and sets the status of each file. Returns the files that failed.
+  std::vector<FileSync*> SyncTogether(const std::vector<FileSync*>& files, Deadline deadline);
 
   ChannelPool* const channels_;
   ClusterMapCache* const map_;
@@ -117,6 +139,7 @@ class ChunkClient {
   NearFull* const near_full_;
   LocalReads* const local_;
   std::atomic<uint64_t> next_sequence_;
+  KeptWrites kept_{pool_};
 };
 
 }  // namespace cairn::client

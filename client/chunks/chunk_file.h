@@ -1,6 +1,7 @@
 // What a chunk call needs to know about the file that it works on.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "cairn/v1/chunk.pb.h"
@@ -20,6 +21,12 @@ class ChunkFile {
   // The session that opened the file. When it is lost, every call fails with kIoError.
   SessionId session() const { return session_; }
   FileTokens& tokens() { return tokens_; }
+  // Returns whether a write of the file waits for servers that are away (kept_writes.h).
+  bool HasKeptWrites() const { return kept_writes_ > 0; }
+  void CountKeptWrites(int change) { kept_writes_ += change; }
+  // Nobody can open an abandoned file again, so its writes do not wait for such servers.
+  bool abandoned() const { return abandoned_; }
+  void set_abandoned(bool abandoned) { abandoned_ = abandoned; }
 
   virtual v1::Layout layout() const = 0;
   virtual uint32_t chunk_size() const = 0;
@@ -38,6 +45,8 @@ class ChunkFile {
   const InodeId id_;
   const SessionId session_;
   FileTokens tokens_;
+  std::atomic<int> kept_writes_{0};
+  std::atomic<bool> abandoned_{false};
 };
 using ChunkFilePtr = std::shared_ptr<ChunkFile>;
 

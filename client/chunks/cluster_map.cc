@@ -44,6 +44,12 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()), server->second};
 }
 
+PgId ClusterMapCache::GetGroup(const v1::Layout& layout, uint32_t index) const {
+  absl::MutexLock lock(&mu_);
+  const auto pool = pools_.find(layout.pool());
+  return pool == pools_.end() ? PgId() : GroupOf(layout, pool->second, index).value_or(PgId());
+}
+
 // A map lists all pools, including those that were never used and so have no groups yet.
 bool ClusterMapCache::Knows(const v1::Layout& layout) const {
   auto pool = pools_.find(layout.pool());

@@ -27,6 +27,8 @@ class ClusterMapCache {
   // Returns the route from the cached map. Returns kUnavailable if the route is unknown or the
   // group has no active member, and kIoError if the group's data was declared lost.
   Result<Route> Get(const v1::Layout& layout, uint32_t index) const;
+  // Returns the chunk's group even if it has no route, or 0 if the map lacks the file's pool.
+  PgId GetGroup(const v1::Layout& layout, uint32_t index) const;
   // Works like Get, but fetches the map first if the pool is unknown.
   Result<Route> Locate(const v1::Layout& layout, uint32_t index, Deadline deadline);
   // Ensures that the map is not older than `moment` and has the layout's groups, which are created

@@ -44,6 +44,11 @@ std::string FileTokens::For(TokenUse use) const {
   return rights_.write.token.empty() ? rights_.read.token : rights_.write.token;
 }
 
+v1::Caller FileTokens::Writer() const {
+  absl::MutexLock lock(&mu_);
+  return rights_.write.opener;
+}
+
 bool FileTokens::Cover(int open_flags) const {
   const int mode = open_flags & O_ACCMODE;
   absl::MutexLock lock(&mu_);

@@ -36,6 +36,8 @@ class FileTokens {
   void LearnAfterTruncate(const std::string& token);
   // Returns an empty string if there is no such token.
   std::string For(TokenUse use) const;
+  // Returns the caller as whom the file was last opened for writing.
+  v1::Caller Writer() const;
   // Returns whether a handle with these flags needs no further token.
   bool Cover(int open_flags) const;
 

@@ -39,14 +39,16 @@ std::vector<std::string> AskForNew(MetadataClient& metadata, SessionId session,
 }
 
 std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags,
-                      const v1::Caller& opener) {
+                      const v1::Caller& opener, Deadline deadline) {
   v1::OpenRequest request;
   *request.mutable_caller() = opener;
   request.set_inode(file.id().value);
   request.set_flags(static_cast<uint32_t>(flags));
-  // The session already holds the inode, so this Open cannot race with a Close (see OpenRegistry).
+  // A closed file is synced too. The hold keeps a Close from crossing this Open, then sends one.
+  if (!metadata.session().opens().Begin(file.id(), deadline).ok()) return {};
   auto entry =
       metadata.ChangeKeepingId<v1::EntryResponse>(v1::METADATA_OPEN, request, file.session());
+  metadata.session().Release(file.session(), file.id());
   if (entry.has_value()) return entry->token();
   LOG_DEBUG("file not opened again inode={} cause=\"{}\"", file.id(), entry.error());
   return {};
@@ -99,7 +101,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
   const bool lost = metadata.session().Current() != file.session();
   auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
     if (!right.wanted || lost) return;
-    right.token = token.empty() ? OpenAgain(metadata, file, flags, right.opener) : token;
+    right.token = token.empty() ? OpenAgain(metadata, file, flags, right.opener, deadline) : token;
   };
   renew(tokens.read, renewed[0], O_RDONLY);
   renew(tokens.write, renewed[1], O_WRONLY);

@@ -63,6 +63,10 @@ void Delegation::Reset(SessionId session) {
   for (const std::string& path : lost.paths) {
     LOG_ERROR("queued change may be lost session={} path=\"{}\"", old, Printable(path));
   }
+  const bool unmounts = session_->Current() == old;
+  session_->losses().RecordChanges(
+      lost.inodes, lost.paths,
+      unmounts ? v1::MountLoss::CAUSE_UNMOUNTED : v1::MountLoss::CAUSE_SESSION_LOST);
 }
 
 void Delegation::FollowSession() {

@@ -43,13 +43,18 @@ Status Session::Start(Deadline deadline) {
 }
 
 void Session::Stop(Deadline deadline) {
-  SessionId last;
   {
     absl::MutexLock lock(&mu_);
     stopping_ = true;
-    last = std::exchange(current_, SessionId{});
   }
   if (thread_.joinable()) thread_.join();
+  ReportLastLosses(deadline);
+  SessionId last;
+  {
+    absl::MutexLock lock(&mu_);
+    closed_ = true;
+    last = std::exchange(current_, SessionId{});
+  }
   if (last == SessionId{}) return;
   // End the write intents of fully committed files first. Otherwise the end of the session would
   // truncate those files needlessly.
@@ -151,7 +156,7 @@ Status Session::SendOpen(Deadline deadline) {
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response.near_full());
   opens_.Reset(opened);
   absl::MutexLock lock(&mu_);
-  if (stopping_) return OkStatus();
+  if (closed_) return OkStatus();
   if (current_ != opened) LOG_INFO("session opened session={}", opened);
   current_ = opened;
   cluster_id_ = response.cluster_id();
@@ -210,6 +215,7 @@ void Session::RunRenewalLoop() {
       look = Deadline::After(look_interval);
     }
     if (check || renew.Passed()) {
+      EnsureForLosses(Deadline::After(kSessionRequestTimeout));
       // Sessions are opened on demand, so an unused mount opens none but still learns the members.
       if (Renew() || Current() == SessionId{}) {
         leader_->LearnMembers(Deadline::After(kSessionRequestTimeout));
@@ -230,6 +236,25 @@ bool Session::UpdateActivity() {
   return was_busy || activity_.recent().operations() > 0;
 }
 
+void Session::EnsureForLosses(Deadline deadline) {
+  if (!losses_.NextReport(/*at_once=*/false)) return;
+  const Result<SessionId> session = Ensure(deadline);
+  if (!session) LOG_DEBUG("no session to report a loss cause=\"{}\"", session.error());
+}
+
+// An earlier report may be unanswered, and the session may turn out to be lost.
+void Session::ReportLastLosses(Deadline deadline) {
+  constexpr int kMaxRenewals = 3;
+  for (int renewals = 0; losses_.NextReport(/*at_once=*/true); ++renewals) {
+    if (renewals == kMaxRenewals || deadline.Passed()) {
+      LOG_ERROR("the cluster has not recorded the last losses, so only this log has them");
+      return;
+    }
+    EnsureForLosses(deadline);
+    Renew();
+  }
+}
+
 bool Session::Renew() {
   SessionId session = Current();
   if (session == SessionId{}) return false;
@@ -243,6 +268,8 @@ bool Session::Renew() {
       request.add_troubles(Printable(trouble));
     }
   }
+  request.set_keeps_writes(options_.keeps_writes && options_.keeps_writes());
+  if (auto loss = losses_.NextReport(/*at_once=*/false)) *request.mutable_loss() = *std::move(loss);
   auto response = FetchAndSyncClock<v1::RenewSessionResponse>(
       v1::METADATA_RENEW_SESSION, request, Deadline::After(kSessionRequestTimeout));
   if (!response.has_value()) {
@@ -250,6 +277,7 @@ bool Session::Renew() {
     return false;
   }
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
+  if (response->loss_recorded()) losses_.OnReported(request.loss().number());
   if (response->reclaim()) {
     Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);
     if (!reclaimed.ok()) CheckSoon();

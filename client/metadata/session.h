@@ -13,6 +13,7 @@
 #include "client/cache/metadata_cache.h"
 #include "client/metadata/connect_failures.h"
 #include "client/metadata/leader_channel.h"
+#include "client/metadata/loss_log.h"
 #include "client/metadata/near_full.h"
 #include "client/metadata/open_registry.h"
 #include "client/metadata/request_numbers.h"
@@ -33,6 +34,7 @@ struct SessionOptions {
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
+  std::function<bool()> keeps_writes = nullptr;  // Every renewal reports it. It may be null.
 };
 
 // A session that the metaserver no longer knows is lost permanently. Files opened under it return
@@ -45,7 +47,7 @@ class Session {
 
   // Opens the first session and starts the background thread.
   Status Start(Deadline deadline);
-  // Stops the background thread and closes the session.
+  // Stops the background thread, reports the last losses and closes the session.
   void Stop(Deadline deadline);
 
   SessionId Current() const;  // Returns 0 while there is no session.
@@ -62,6 +64,9 @@ class Session {
   Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
   RequestNumbers& numbers() { return numbers_; }
+  // These two outlast a lost session, and the next one reports the losses.
+  KnownNames& names() { return names_; }
+  LossLog& losses() { return losses_; }
   // This clock stamps writes and reads. It follows the metaserver's clock, which stamps everything
   // else, so a file created after another was written is newer, as on a local disk.
   RisingClock& file_clock() { return file_clock_; }
@@ -81,6 +86,9 @@ class Session {
   bool UpdateActivity();
   // Sends a renewal. Returns false if there is no session or the request fails.
   bool Renew();
+  // Opens a session if there is none and a loss waits to be reported.
+  void EnsureForLosses(Deadline deadline);
+  void ReportLastLosses(Deadline deadline);
   // Returns false if the request failed or there was nothing to send.
   bool SendCloses(SessionId session);
   Status DeliverCloses(v1::CloseRequest request);
@@ -94,12 +102,15 @@ class Session {
   RequestNumbers numbers_;
   const SystemClock clock_;
   RisingClock file_clock_{clock_};
+  KnownNames names_;
+  LossLog losses_{clock_, &names_, [this] { CheckSoon(); }};
   mutable absl::Mutex mu_;
   SessionId current_ ABSL_GUARDED_BY(mu_);
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
   std::optional<v1::Export> export_rule_ ABSL_GUARDED_BY(mu_);
   bool opening_ ABSL_GUARDED_BY(mu_) = false;  // At most one OpenSession is in flight.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  bool closed_ ABSL_GUARDED_BY(mu_) = false;  // No further session may begin.
   bool check_soon_ ABSL_GUARDED_BY(mu_) = false;
   std::thread thread_;
 };

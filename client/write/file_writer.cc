@@ -24,6 +24,8 @@ constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get
 constexpr Duration kTimerGrid = std::chrono::milliseconds(25);
 // A wait outlasts the calls that it waits for, because their errors name the cause.
 constexpr Duration kWaitSlack = std::chrono::seconds(5);
+// A write that waits for memory looks this often whether kept writes are the reason.
+constexpr Duration kBudgetRecheck = std::chrono::milliseconds(250);
 // An fsync leaves a modify time uncommitted if the committed one is less than this much older.
 // Linux stamps files with a clock that is up to as coarse.
 constexpr Duration kTimeGranularity = std::chrono::milliseconds(10);
@@ -59,6 +61,12 @@ bool PromotesCommittedData(const v1::CommitWriteRequest& request) {
   return request.inline_version() != 0 && !request.has_inline_data();
 }
 
+LossCause CauseOfLoss(const ChunkFile& file, MetadataClient& metadata, const Status& error) {
+  if (error.code() == ErrorCode::kNoSpace) return v1::MountLoss::CAUSE_NO_SPACE;
+  const bool alive = metadata.session().Current() == file.session();
+  return alive ? v1::MountLoss::CAUSE_REFUSED : v1::MountLoss::CAUSE_SESSION_LOST;
+}
+
 }  // namespace
 
 // ---- Buffered ----
@@ -79,7 +87,7 @@ Status FileWriter::Write(uint64_t offset, WriteKind kind, std::span<const std::b
 Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data) {
   const Deadline deadline = Deadline::After(context_.timeout);
   const uint64_t charge = MaxChargeOf(data.size());
-  RETURN_IF_ERROR(AcquireBudget(charge, deadline));
+  RETURN_IF_ERROR(AcquireBudget(offset, data.size(), deadline));
   const uint64_t assumed = offset;
   bool first = false;
   {
@@ -110,7 +118,8 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
   return OkStatus();
 }
 
-Status FileWriter::AcquireBudget(uint64_t charge, Deadline deadline) {
+Status FileWriter::AcquireBudget(uint64_t offset, size_t length, Deadline deadline) {
+  const uint64_t charge = MaxChargeOf(length);
   bool file_is_full = false;
   {
     absl::MutexLock lock(&mu_);
@@ -118,9 +127,31 @@ Status FileWriter::AcquireBudget(uint64_t charge, Deadline deadline) {
   }
   if (file_is_full) StartFlush();
   if (context_.budget->TryAcquire(charge)) return OkStatus();
-  context_.start_flushing_all();
-  if (context_.budget->Acquire(charge, deadline)) return OkStatus();
-  return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer {} bytes", charge);
+  for (bool first = true; !deadline.Passed(); first = false) {
+    const bool may_overdraw = MayOverdraw(offset, length, Earlier(deadline, kBudgetRecheck));
+    if (may_overdraw && context_.budget->TryOverdraw(charge)) return OkStatus();
+    if (first) context_.start_flushing_all();
+    if (context_.budget->Acquire(charge, Earlier(deadline, kBudgetRecheck))) return OkStatus();
+  }
+  Status full = TimedOut("the mount's write buffer is full");
+  LOG_WARN("write refused inode={} cause=\"{}\"", id(), full);
+  return full;
+}
+
+// Kept writes may fill the budget for hours. A file whose servers are well then goes on with one
+// write at a time, so that it cannot use up the overdraft if they fail too.
+bool FileWriter::MayOverdraw(uint64_t offset, size_t length, Deadline deadline) {
+  if (!context_.chunks->kept().Any()) return false;
+  uint32_t index = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    const auto sent = [this]()
+                          ABSL_SHARED_LOCKS_REQUIRED(mu_) { return contents_.buffer().empty(); };
+    if (!AwaitUntil(mu_, sent, deadline)) return false;
+    if (contents_.FitsInline() && offset + length <= kMaxInlineBytes) return true;
+    index = contents_.ChunkOf(offset);
+  }
+  return !context_.chunks->IsAway(*this, index);
 }
 
 // Waits until the write may be buffered, and decides where an O_APPEND goes. Only one mount holds
@@ -131,10 +162,7 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
     return !writes_paused_ &&
            (buffer.empty() || buffer.charge() + MaxChargeOf(length) <= context_.file_buffer_bytes);
   };
-  if (!AwaitUntil(mu_, has_room, deadline)) {
-    return Status::Error(ErrorCode::kDeadlineExceeded, "no room to buffer writes of inode {}",
-                         id());
-  }
+  if (!AwaitUntil(mu_, has_room, deadline)) return TimedOut("the file's write buffer is full");
   const bool continues = kind.append && rest_of_append_.has_value();
   if (!continues && !(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
   if (kind.append) offset = contents_.Size();
@@ -245,7 +273,12 @@ void FileWriter::OnTimer() {
   if (clean) return owner_.OnMaybeIdle();
   Advance();
   absl::MutexLock lock(&mu_);
-  ArmTimer();
+  // Thousands of files may wait for their servers. The end of a frame arms the timer again.
+  const WriteBuffer& buffer = contents_.buffer();
+  const bool only_waits = HasKeptWrites() && !buffer.empty() &&
+                          buffer.segments() == buffer.in_flight() && !intent_.has_waiting() &&
+                          contents_.commits().empty();
+  if (!only_waits) ArmTimer();
 }
 
 void FileWriter::Advance() {
@@ -326,6 +359,9 @@ void FileWriter::OnReserved(const Status& status) {
     if (status.ok()) {
       last_progress_ = SystemClock().Now();
       intent_.Reserved();
+    } else if (IsRetryableCommit(status.code())) {
+      intent_.Unanswered();
+      return ArmTimer();
     } else {
       refused = intent_.Refused();
     }
@@ -345,18 +381,14 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 
 // ---- Sent and acknowledged ----
 
-// The timeout counts from the file's last progress. Its frames thus share one timeout when the
-// servers are gone, and none runs out while they are only slow.
 void FileWriter::Send(const Segment& frame) {
   ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
-  Duration left{};
+  write.keep = true;
   {
     absl::MutexLock lock(&mu_);
     write.sync = frame.last_write == write_to_sync_;
-    left = last_progress_ + context_.timeout - SystemClock().Now();
   }
-  context_.chunks->Write(Shared(), std::move(write),
-                         Deadline::After(std::max(left, Duration::zero())),
+  context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout),
                          [this, frame](const Status& status, const WriteAck& ack) {
                            OnFrameDone(frame, status, ack);
                          });
@@ -373,9 +405,10 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
       const uint64_t before = buffer.charge();
       buffer.Finish(frame.offset);
       context_.budget->Release(before - buffer.charge());
-      if (!IsTransient(status.code())) last_progress_ = SystemClock().Now();
+      last_progress_ = SystemClock().Now();
       status.ok() ? QueueForCommit(frame, ack) : DropFrame(frame, status);
     }
+    if (!Clean()) ArmTimer();
     if (buffer.empty() && (advancing_waiters_ > 0 || (!CommitIsDue() && !Clean()))) return;
   }
   context_.pool->Submit([self = Shared()] {
@@ -394,13 +427,20 @@ void FileWriter::QueueForCommit(const Segment& frame, const WriteAck& ack) {
   writes.last_write = frame.last_write;
   contents_.ClipToCutsSince(ack.generation, writes);
   contents_.commits().Add(writes);
-  if (!ack.synced) unsynced_.Add(index, ack.epoch);
+  if (!ack.synced) AddUnsynced(index, ack.epoch);
+}
+
+void FileWriter::AddUnsynced(uint32_t index, Epoch epoch) {
+  unsynced_.Add(index, epoch);
+  ++acknowledgements_;
 }
 
 void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
-  LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
-            frame.length, cause);
-  errors_.Record(cause);
+  if (!abandoned()) {
+    LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
+              frame.length, cause);
+  }
+  RecordLoss(cause);
   if (frame.end() > contents_.attributes().size() &&
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
     intent_.Taint();  // The frame may have been stored all the same.
@@ -508,7 +548,7 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
       RetryCommit();
       return false;
     }
-    errors_.Record(reply.error());
+    RecordLoss(reply.error());
     if (!writes.runs.empty()) intent_.Taint();
   }
   FinishCommit();
@@ -553,14 +593,24 @@ Status FileWriter::AwaitProgress(const Predicate& done) {
   HurryReservation();
   ++waiters_;
   const absl::Cleanup end_wait = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { --waiters_; };
-  BootTime since = SystemClock().Now();
-  while (!AwaitUntil(mu_, done, Deadline::After(context_.timeout + kWaitSlack))) {
-    if (last_progress_ <= since) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", id());
-    }
-    since = last_progress_;
+  for (BootTime since = SystemClock().Now();; since = last_progress_) {
+    const Duration left = since + context_.timeout - SystemClock().Now();
+    if (AwaitUntil(mu_, done, Deadline::After(std::max(left, Duration::zero())))) return OkStatus();
+    if (last_progress_ > since) continue;
+    if (!HasKeptWrites() && AwaitUntil(mu_, done, Deadline::After(kWaitSlack))) return OkStatus();
+    if (last_progress_ <= since) return TimedOut("its writes are not stored yet");
   }
-  return OkStatus();
+}
+
+Status FileWriter::TimedOut(std::string_view what) const {
+  const Status outage = context_.chunks->kept().cause();
+  return Status::Error(
+      ErrorCode::kDeadlineExceeded, "inode {}: {}{}{}", id(), what,
+      outage.ok() ? "" : "; writes are kept for servers that are away: ", outage.message());
+}
+
+bool FileWriter::ServersAreAway() const {
+  return context_.chunks->kept().Any() || !context_.metadata->leases().IsRenewed();
 }
 
 void FileWriter::NoteProgress() {
@@ -646,11 +696,47 @@ Status FileWriter::Sync() {
   absl::MutexLock lock(&mu_);
   syncing_ = false;
   unsynced_.AddAll(outcome.left);
-  if (!outcome.lost.ok()) {
-    LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), outcome.lost);
-    errors_.Record(outcome.lost);
-  }
+  if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
   return outcome.status;
+}
+
+bool FileWriter::NeedsSync() const {
+  absl::MutexLock lock(&mu_);
+  return !unlinked_ && (!Clean() || syncing_ || unsynced_.HasOwnWrites());
+}
+
+Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
+  absl::MutexLock lock(&mu_);
+  const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Committed(write) || unlinked_; };
+  if (done()) return OkStatus();
+  HurryReservation();
+  ++waiters_;
+  const bool committed = AwaitUntil(mu_, done, deadline);
+  --waiters_;
+  if (committed) return OkStatus();
+  return TimedOut(Acknowledged(write) ? "no metaserver has committed its writes yet"
+                                      : "its writes are not stored yet");
+}
+
+Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) const {
+  absl::MutexLock lock(&mu_);
+  const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncing_; };
+  if (!no_fsync() && !AwaitUntil(mu_, no_fsync, deadline)) {
+    return Fail(TimedOut("its fsync has not ended"));
+  }
+  const bool wanted = !unlinked_ && unsynced_.HasOwnWrites();
+  return SyncSnapshot{wanted ? unsynced_ : UnsyncedChunks(), acknowledgements_};
+}
+
+void FileWriter::OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome) {
+  absl::MutexLock lock(&mu_);
+  if (acknowledgements == acknowledgements_ && !syncing_) unsynced_ = outcome.left;
+  if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
+}
+
+UnsyncedChunks FileWriter::Unsynced() const {
+  absl::MutexLock lock(&mu_);
+  return unsynced_;
 }
 
 Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files,
@@ -776,6 +862,7 @@ void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion) 
   const WriteBuffer::Slice& part = promotion->unwritten.back();
   ChunkWrite write = ChunkWrite::Of(part.offset, part.bytes);
   write.only_generation = promotion->generation;
+  write.keep = true;
   promotion->unwritten.pop_back();
   const auto done = [this, promotion](const Status& status, const WriteAck& ack) {
     context_.pool->Submit([self = Shared(), promotion, status, ack] {
@@ -791,7 +878,7 @@ void FileWriter::OnPromotionAck(const std::shared_ptr<Promotion>& promotion, con
   {
     absl::MutexLock lock(&mu_);
     last_progress_ = SystemClock().Now();
-    unsynced_.Add(0, ack.epoch);
+    AddUnsynced(0, ack.epoch);
   }
   ContinuePromotion(promotion);
 }
@@ -799,11 +886,14 @@ void FileWriter::OnPromotionAck(const std::shared_ptr<Promotion>& promotion, con
 // The frames that waited for the promotion are lost with it. The inode keeps its committed bytes.
 void FileWriter::FailPromotion(const Status& cause) {
   if (cause.code() == ErrorCode::kStaleGeneration) return RebaseInlineWrites(cause.code());
-  LOG_ERROR("small file not moved into chunks inode={} cause=\"{}\"", id(), cause);
+  if (IsOutage(cause) && !abandoned()) return PostponePromotion(cause);
+  if (!abandoned()) {
+    LOG_ERROR("small file not moved into chunks inode={} cause=\"{}\"", id(), cause);
+  }
   std::vector<Segment> refused;
   {
     absl::MutexLock lock(&mu_);
-    errors_.Record(cause);
+    contents_.commits().in_flight().small.empty() ? errors_.Record(cause) : RecordLoss(cause);
     contents_.set_inline_forbidden(false);
     intent_.Taint();
     refused = intent_.Refused();
@@ -811,6 +901,18 @@ void FileWriter::FailPromotion(const Status& cause) {
   }
   for (const Segment& frame : refused) OnFrameDone(frame, cause, {});
   Advance();
+  owner_.OnMaybeIdle();
+}
+
+// The timer begins the promotion anew, and the frames go on waiting for it.
+void FileWriter::PostponePromotion(const Status& cause) {
+  LOG_WARN("small file not moved into chunks yet inode={} cause=\"{}\"", id(), cause);
+  {
+    absl::MutexLock lock(&mu_);
+    intent_.CommitAnswered(/*accepted=*/false);
+    RetryCommit();
+    ArmTimer();
+  }
   owner_.OnMaybeIdle();
 }
 
@@ -929,7 +1031,7 @@ UncommittedWrites FileWriter::OnDirectWriteAck(uint64_t offset, const WriteAck& 
   writes.runs.Add(index);
   writes.present[index] = ack.present_blocks;
   contents_.ClipToCutsSince(ack.generation, writes);
-  unsynced_.Add(index, ack.epoch);
+  AddUnsynced(index, ack.epoch);
   last_progress_ = SystemClock().Now();
   return writes;
 }
@@ -958,7 +1060,9 @@ WriteErrors::Cursor FileWriter::ErrorCursorForNewHandle() const {
 
 Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
   absl::MutexLock lock(&mu_);
-  return errors_.Take(cursor);
+  Status error = errors_.Take(cursor);
+  if (!error.ok()) losses().OnToldToProgram(id());
+  return error;
 }
 
 Status FileWriter::TakeUnreportedError() {
@@ -983,11 +1087,29 @@ void FileWriter::RecordError(const Status& error) {
   errors_.Record(error);
 }
 
+void FileWriter::OnPageRefused(const Status& cause) {
+  absl::MutexLock lock(&mu_);
+  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+}
+
+void FileWriter::RecordLoss(const Status& cause) {
+  if (abandoned()) return;
+  errors_.Record(cause);
+  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+}
+
+void FileWriter::RecordPowerLoss(const Status& cause) {
+  LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), cause);
+  errors_.Record(cause);
+  if (!unlinked_) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
+}
+
 // ---- Handles ----
 
 void FileWriter::AddHandle() {
   absl::MutexLock lock(&mu_);
   ++handles_;
+  set_abandoned(false);
 }
 
 void FileWriter::OnCreated(bool committed) {
@@ -1004,6 +1126,7 @@ void FileWriter::InheritTaintedIntent() {
 void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
   absl::MutexLock lock(&mu_);
   unsynced_.AddAll(chunks);
+  ++acknowledgements_;
 }
 
 void FileWriter::OnClose() {
@@ -1015,8 +1138,15 @@ void FileWriter::RemoveHandle() {
   {
     absl::MutexLock lock(&mu_);
     if (--handles_ == 0) rest_of_append_.reset();
+    set_abandoned(unlinked_ && handles_ == 0);
   }
   owner_.OnMaybeIdle();
+}
+
+void FileWriter::OnUnlinked() {
+  absl::MutexLock lock(&mu_);
+  unlinked_ = true;
+  set_abandoned(handles_ == 0);
 }
 
 bool FileWriter::HasHandles() const {

@@ -88,7 +88,7 @@ class FileWriter final : public ChunkFile {
   void EndAppend();
 
   // Flushing. A wait ends when the writes are done or lost, or when the file has made no progress
-  // for the timeout. A loss is not returned here: TakeError reports it.
+  // for the timeout. The writes are kept then. A loss is not returned here: TakeError reports it.
 
   // Starts to send all writes so far, and returns the number of the newest.
   uint64_t StartFlush();
@@ -105,6 +105,24 @@ class FileWriter final : public ChunkFile {
   // Flushes many files side by side, and returns the first failure or loss.
   static Status FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files, Deadline deadline);
 
+  // Returns whether the mount knows of servers that are away, so that close(2) must wait.
+  bool ServersAreAway() const;
+
+  // Syncing many files at once (client/unsynced_files.h).
+
+  // Returns whether writes of this mount are not on disk yet, and the file still has a name.
+  bool NeedsSync() const;
+  // Waits until the writes up to this one are committed or lost, however often a commit fails.
+  Status AwaitCommittedUntil(uint64_t write, Deadline deadline);
+  struct SyncSnapshot {
+    UnsyncedChunks chunks;
+    uint64_t acknowledgements = 0;
+  };
+  // The chunks stay unsynced meanwhile, so that an fsync still answers for itself.
+  Result<SyncSnapshot> SnapshotForSync(Deadline deadline) const;
+  void OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome);
+  UnsyncedChunks Unsynced() const;
+
   // Lost writes (write_errors.h).
 
   WriteErrors::Cursor ErrorCursorForNewHandle() const;
@@ -114,6 +132,8 @@ class FileWriter final : public ChunkFile {
   // Flushes, and also returns a loss that was unreported or happens meanwhile.
   Status FlushAndTakeError();
   void RecordError(const Status& error);
+  // The kernel drops a page that it could not write back.
+  void OnPageRefused(const Status& cause);
 
   // Changes that must be ordered with the writes. `change` runs without the lock.
 
@@ -143,6 +163,8 @@ class FileWriter final : public ChunkFile {
   void OnClose();
   void RemoveHandle();
   bool HasHandles() const;
+  // The file has lost its last name. Its writes are abandoned with its last handle.
+  void OnUnlinked();
 
   struct IdleState {
     v1::Attributes attributes;
@@ -207,7 +229,8 @@ class FileWriter final : public ChunkFile {
 
   // Buffered.
   Status BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data);
-  Status AcquireBudget(uint64_t charge, Deadline deadline);
+  Status AcquireBudget(uint64_t offset, size_t length, Deadline deadline);
+  bool MayOverdraw(uint64_t offset, size_t length, Deadline deadline);
   Status Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Status CheckLease() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -254,7 +277,16 @@ class FileWriter final : public ChunkFile {
   void ContinuePromotion(const std::shared_ptr<Promotion>& promotion);
   void OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack);
   void FailPromotion(const Status& cause);
+  void PostponePromotion(const Status& cause);
   void RebaseInlineWrites(ErrorCode refusal);
+
+  // Tells the handles and the mount's LossLog.
+  void RecordLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordPowerLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  LossLog& losses() const { return context_.metadata->session().losses(); }
+  // The error says what the mount waits for.
+  Status TimedOut(std::string_view what) const;
+  void AddUnsynced(uint32_t index, Epoch epoch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   enum class Origin { kUnknown, kOwnChange, kLease };
   void Update(const v1::EntryResponse& entry, Origin origin = Origin::kUnknown)
@@ -294,12 +326,14 @@ class FileWriter final : public ChunkFile {
 
   UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken its chunks out.
   bool syncing_ ABSL_GUARDED_BY(mu_) = false;
+  uint64_t acknowledgements_ ABSL_GUARDED_BY(mu_) = 0;  // It counts the additions to unsynced_.
 
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // So many callers wait in AwaitProgress.
   // These wait in StoreForSync and call Advance() next, so the last reply need not wake the pool.
   int advancing_waiters_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
+  bool unlinked_ ABSL_GUARDED_BY(mu_) = false;
   bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<Deadline> rest_of_append_ ABSL_GUARDED_BY(mu_);  // It is expected until then.
   bool writes_paused_ ABSL_GUARDED_BY(mu_) = false;

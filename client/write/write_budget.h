@@ -21,6 +21,13 @@ class WriteBudget {
     used_ += bytes;
     return true;
   }
+  // Works like TryAcquire, but may go a quarter beyond the limit.
+  bool TryOverdraw(uint64_t bytes) {
+    absl::MutexLock lock(&mu_);
+    if (used_ + bytes > limit_ + limit_ / 4) return false;
+    used_ += bytes;
+    return true;
+  }
   // Works like TryAcquire, but waits for room. Returns false if the deadline passes first.
   bool Acquire(uint64_t bytes, Deadline deadline) {
     absl::MutexLock lock(&mu_);

@@ -34,10 +34,12 @@ class WriteIntent {
   std::vector<Segment> TakeReady(uint32_t chunk_size, uint64_t committed_size);
 
   // Returns the chunks to reserve for the oldest waiting frame, as many as are reserved already.
-  // Returns nullopt if nothing waits or another request is in flight. Reserved or Refused must
-  // follow.
+  // Returns nullopt if nothing waits or another request is in flight. Reserved, Unanswered or
+  // Refused must follow.
   std::optional<v1::ChunkRun> BeginReserve(uint32_t chunk_size);
   void Reserved();
+  // No metaserver has answered. The frames go on waiting, and BeginReserve asks again.
+  void Unanswered() { requested_.reset(); }
   // Removes and returns all waiting frames, which can never be sent.
   std::vector<Segment> Refused();
 

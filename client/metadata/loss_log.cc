@@ -1,0 +1,147 @@
+#include "client/metadata/loss_log.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "common/logging.h"
+#include "common/printable.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr size_t kMaxLostPathBytes = 1024;
+constexpr size_t kMaxLossListeners = 1U << 16;
+constexpr uint64_t kDirectorySync = UINT64_MAX;  // This listener is no user.
+// The cluster keeps a thousand events, and a full disk can lose writes for hours.
+constexpr Duration kFirstReportPause = std::chrono::seconds(2);
+constexpr Duration kLongestReportPause = std::chrono::minutes(10);
+
+}  // namespace
+
+void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error) {
+  const std::string path = names_->PathOf(file);
+  bool due = false;
+  {
+    absl::MutexLock lock(&mu_);
+    if (!Add(file, error, /*told=*/false)) return;
+    AddToReport(path, cause);
+    due = next_report_.files() == 1 && IsReportDue();
+  }
+  LOG_ERROR("file has lost writes path=\"{}\" inode={} cause=\"{}\"", Printable(path), file, error);
+  if (due) on_report_due_();
+}
+
+void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
+                            const std::vector<std::string>& paths, LossCause cause) {
+  const Status error(ErrorCode::kIoError, "queued changes were lost with the session");
+  {
+    absl::MutexLock lock(&mu_);
+    for (const InodeId inode : inodes) Add(inode, error, /*told=*/true);
+    for (const std::string& path : paths) AddToReport(path, cause);
+  }
+  on_report_due_();
+}
+
+bool LossLog::Add(InodeId inode, const Status& error, bool told) {
+  Loss loss{names_->Ancestry(inode), Printable(names_->PathOf(inode), kMaxLostPathBytes), error,
+            told};
+  if (numbers_.size() >= capacity_ && !numbers_.contains(inode)) {
+    inode = InodeId();
+    loss.ancestry = {inode};
+    loss.path = "further files that only the log names";
+  }
+  const uint64_t earlier = std::exchange(numbers_[inode], ++newest_);
+  if (const auto replaced = losses_.extract(earlier)) loss.told &= replaced.mapped().told;
+  losses_[newest_] = std::move(loss);
+  return earlier <= reported_through_ || inode == InodeId();
+}
+
+void LossLog::AddToReport(const std::string& path, LossCause cause) {
+  next_report_.set_files(next_report_.files() + 1);
+  if (static_cast<size_t>(next_report_.paths_size()) < kMaxPaths) {
+    next_report_.add_paths(Printable(path, kMaxLostPathBytes));
+  }
+  const auto& causes = next_report_.causes();
+  if (std::ranges::find(causes, cause) == causes.end()) next_report_.add_causes(cause);
+}
+
+void LossLog::OnToldToProgram(InodeId file) {
+  absl::MutexLock lock(&mu_);
+  const auto number = numbers_.find(file);
+  if (number != numbers_.end()) losses_.at(number->second).told = true;
+}
+
+void LossLog::OnRemoved(InodeId file) {
+  absl::MutexLock lock(&mu_);
+  if (const auto number = numbers_.extract(file)) losses_.erase(number.mapped());
+}
+
+Status LossLog::UntoldErrorOf(InodeId file) const {
+  absl::MutexLock lock(&mu_);
+  const auto number = numbers_.find(file);
+  if (number == numbers_.end()) return OkStatus();
+  const Loss& loss = losses_.at(number->second);
+  return loss.told ? OkStatus() : loss.error;
+}
+
+// A file counts where it was at the loss and where it is now, and everywhere if that is unknown.
+bool LossLog::IsBelow(const Loss& loss, InodeId inode) const {
+  const auto has_inode = [inode](const std::vector<InodeId>& ancestry) {
+    return std::ranges::find(ancestry, inode) != ancestry.end();
+  };
+  return loss.ancestry.back() != kRootInode || has_inode(loss.ancestry) ||
+         has_inode(names_->Ancestry(loss.ancestry.front()));
+}
+
+uint64_t LossLog::Advance(const Listener& listener) {
+  if (losses_.empty()) return newest_;
+  if (heard_.size() >= kMaxLossListeners) heard_.clear();  // Some will hear of a loss again.
+  return std::exchange(heard_[listener], newest_);
+}
+
+Status LossLog::TakeUntoldBelow(InodeId directory) {
+  absl::MutexLock lock(&mu_);
+  const uint64_t heard = Advance({kDirectorySync, directory});
+  for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
+    if (!it->second.told && IsBelow(it->second, directory)) return it->second.error;
+  }
+  return OkStatus();
+}
+
+LostFiles LossLog::TakeBelow(uint32_t uid, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  LostFiles lost;
+  const uint64_t heard = Advance({uid, inode});
+  for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
+    if (!IsBelow(it->second, inode)) continue;
+    if (lost.count++ == 0) lost.error = it->second.error;
+    if (lost.paths.size() < kMaxPaths) lost.paths.push_back(it->second.path);
+  }
+  return lost;
+}
+
+bool LossLog::IsReportDue() const {
+  return clock_.Now() - last_report_ >= report_pause_;
+}
+
+std::optional<v1::MountLoss> LossLog::NextReport(bool at_once) {
+  absl::MutexLock lock(&mu_);
+  if (unanswered_ || next_report_.files() == 0 || !(at_once || IsReportDue())) return unanswered_;
+  const BootTime now = clock_.Now();
+  const bool was_quiet = now - last_report_ >= 2 * kLongestReportPause;
+  report_pause_ = was_quiet ? kFirstReportPause
+                            : std::clamp(2 * report_pause_, kFirstReportPause, kLongestReportPause);
+  last_report_ = now;
+  reported_through_ = newest_;
+  unanswered_ = std::exchange(next_report_, {});
+  unanswered_->set_number(newest_);
+  return unanswered_;
+}
+
+void LossLog::OnReported(uint64_t number) {
+  absl::MutexLock lock(&mu_);
+  if (unanswered_ && unanswered_->number() == number) unanswered_.reset();
+}
+
+}  // namespace cairn::client

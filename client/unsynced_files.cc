@@ -1,0 +1,80 @@
+#include "client/unsynced_files.h"
+
+#include <utility>
+
+namespace cairn::client {
+
+void UnsyncedFiles::Track(FileWriter& writer) {
+  absl::MutexLock lock(&mu_);
+  const auto listed = files_.find(writer.id());
+  if (listed != files_.end() && listed->second.writer.get() != &writer) {
+    // One of the two belongs to a lost session, and the other syncs for both.
+    FileWriter& other = *listed->second.writer;
+    if (writer.session() != session_->Current()) return other.InheritUnsynced(writer.Unsynced());
+    writer.InheritUnsynced(other.Unsynced());
+  }
+  if (!writer.NeedsSync()) {
+    if (listed != files_.end()) Erase(listed);
+    return;
+  }
+  File file = File::Now(writer);
+  if (listed != files_.end()) {
+    File& known = listed->second;
+    if (known.writer != file.writer || known.writes != file.writes) known = std::move(file);
+    return;
+  }
+  files_.emplace(writer.id(), std::move(file));
+  session_->names().Mark(writer.id());
+  on_added_(files_.size());
+}
+
+bool UnsyncedFiles::HandOver(FileWriter& writer) {
+  absl::MutexLock lock(&mu_);
+  const auto listed = files_.find(writer.id());
+  if (listed == files_.end()) return false;
+  writer.InheritUnsynced(listed->second.writer->Unsynced());
+  listed->second = {writer.Shared(), listed->second.closed, 0};
+  return true;
+}
+
+void UnsyncedFiles::OnSynced(const File& file) {
+  absl::MutexLock lock(&mu_);
+  const auto listed = files_.find(file.writer->id());
+  if (listed == files_.end() || listed->second.writer != file.writer) return;
+  if (listed->second.writes == file.writes || !file.writer->NeedsSync()) Erase(listed);
+}
+
+void UnsyncedFiles::Forget(InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  if (const auto listed = files_.find(inode); listed != files_.end()) Erase(listed);
+}
+
+void UnsyncedFiles::Erase(Files::iterator file) {
+  session_->names().Unmark(file->first);
+  files_.erase(file);
+}
+
+std::vector<UnsyncedFiles::File> UnsyncedFiles::All() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<File> all;
+  all.reserve(files_.size());
+  for (const auto& [inode, file] : files_) all.push_back(file);
+  return all;
+}
+
+std::vector<UnsyncedFiles::File> UnsyncedFiles::Below(InodeId directory) const {
+  absl::MutexLock lock(&mu_);
+  std::vector<File> below;
+  if (files_.empty()) return below;
+  for (const InodeId inode : session_->names().MarkedBelow(directory)) {
+    below.push_back(files_.at(inode));
+  }
+  return below;
+}
+
+size_t UnsyncedFiles::size() const {
+  absl::MutexLock lock(&mu_);
+  return files_.size();
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,60 @@
+// The files that programs have written and closed, until their writes are on disk.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "client/metadata/session.h"
+#include "client/write/file_writer.h"
+
+namespace cairn::client {
+
+using FileWriterPtr = std::shared_ptr<FileWriter>;
+
+// It forgets no file to save memory: WriteBack syncs the oldest instead. Thread-safe. Its lock
+// comes after that of FileTable, and before that of a FileWriter.
+class UnsyncedFiles {
+ public:
+  struct File {
+    FileWriterPtr writer;
+    BootTime closed;      // The first close after its last write was at this time.
+    uint64_t writes = 0;  // The writer had counted so many by then.
+
+    static File Now(FileWriter& writer) {
+      return {writer.Shared(), SystemClock().Now(), writer.WriteCount()};
+    }
+  };
+
+  // `on_added` gets the number of files, and must not block.
+  UnsyncedFiles(Session* session, std::function<void(size_t)> on_added)
+      : session_(session), on_added_(std::move(on_added)) {}
+
+  // The file was closed or has become idle. This lists it if it needs a sync, and else removes it.
+  void Track(FileWriter& writer);
+  // The file was opened again. Returns whether `writer` has taken the place and the unsynced chunks
+  // of an earlier one.
+  bool HandOver(FileWriter& writer);
+  // Removes the file, unless it was written and closed again since it was listed as `file`.
+  void OnSynced(const File& file);
+  void Forget(InodeId inode);
+
+  std::vector<File> All() const;
+  std::vector<File> Below(InodeId directory) const;
+  size_t size() const;
+
+ private:
+  using Files = absl::flat_hash_map<InodeId, File>;
+  void Erase(Files::iterator file) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  Session* const session_;
+  const std::function<void(size_t)> on_added_;
+  mutable absl::Mutex mu_;
+  Files files_ ABSL_GUARDED_BY(mu_);  // KnownNames has marked exactly these.
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,217 @@
+#include "client/write_back.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "common/backoff.h"
+#include "common/logging.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr Duration kBackgroundSyncTimeout = std::chrono::seconds(10);
+constexpr size_t kMaxReopenedFiles = 256;  // So many are open at a time.
+
+void KeepFirstFailure(Status& first, const Status& next) {
+  if (first.ok()) first = next;
+}
+
+}  // namespace
+
+Status WriteBack::WritePages(Deadline deadline) {
+  // Only a descriptor that is open for reading and writing can change a mapped page.
+  std::vector<InodeId> inodes;
+  for (const FileStatePtr& file : mount_.files.All()) {
+    FileWriter& writer = file->writer();
+    if (writer.HasHandles() && writer.tokens().Cover(O_RDWR)) inodes.push_back(file->id());
+  }
+  if (inodes.empty()) return OkStatus();
+  const auto written = std::make_shared<absl::Notification>();
+  pool_.Submit(deadline, [this, inodes, written] {
+    // As before a hole is reported, the kernel writes the dirty pages back and then drops all.
+    for (const InodeId inode : inodes) mount_.kernel.BeforeReportingHole(inode, 0, INT64_MAX);
+    written->Notify();
+  });
+  if (AwaitUntil(*written, deadline)) return OkStatus();
+  return {ErrorCode::kDeadlineExceeded, "the kernel has not written all mapped pages yet"};
+}
+
+Status WriteBack::SyncAll(Deadline deadline) {
+  Status status = WritePages(deadline);
+  // The open files come first, so that one that is closed meanwhile is not missed.
+  absl::flat_hash_map<FileWriter*, File> by_writer;
+  for (const FileStatePtr& file : mount_.files.All()) {
+    FileWriter& writer = file->writer();
+    if (writer.NeedsSync()) by_writer[&writer] = File::Now(writer);
+  }
+  for (const File& file : unsynced_.All()) by_writer[file.writer.get()] = file;
+  std::vector<File> files;
+  files.reserve(by_writer.size());
+  for (auto& [writer, file] : by_writer) files.push_back(std::move(file));
+  KeepFirstFailure(status, SyncFiles(files, deadline));
+  KeepFirstFailure(status, mount_.metadata.delegation().Flush(deadline));
+  return status;
+}
+
+Status WriteBack::SyncBelow(InodeId directory, Deadline deadline) {
+  const std::vector<File> files = unsynced_.Below(directory);
+  return files.empty() ? OkStatus() : SyncFiles(files, deadline);
+}
+
+Status WriteBack::SyncFiles(const std::vector<File>& files, Deadline deadline) {
+  const SessionId session = mount_.session.Current();
+  Status status = TrySyncFiles(files, deadline);
+  const bool lost_session = !status.ok() && mount_.session.Current() != session;
+  return lost_session ? TrySyncFiles(files, deadline) : status;
+}
+
+Status WriteBack::TrySyncFiles(const std::vector<File>& files, Deadline deadline) {
+  std::vector<uint64_t> newest;
+  newest.reserve(files.size());
+  for (const File& file : files) newest.push_back(file.writer->StartFlush());
+  Status status;
+  std::vector<File> usable;
+  std::vector<File> outdated;
+  const auto await = [&](size_t i, Deadline until) -> Status {
+    const File& file = files[i];
+    RETURN_IF_ERROR(file.writer->AwaitCommittedUntil(newest[i], until));
+    // Nobody renews the tokens of a closed file, and those of a lost session are refused.
+    const bool has_token = file.writer->session() == mount_.session.Current() &&
+                           SystemClock().Now() - file.closed < mount_.options.token_renewal;
+    (has_token ? usable : outdated).push_back(file);
+    return OkStatus();
+  };
+  const auto sync = [&] {
+    KeepFirstFailure(status, SyncChunks(std::exchange(usable, {}), deadline));
+    KeepFirstFailure(status, SyncReopened(std::exchange(outdated, {}), deadline));
+  };
+  // Files whose servers are away must not use up the time of the others.
+  const Deadline half_time = Deadline::After(deadline.Left() / 2);
+  std::vector<size_t> slow;
+  for (size_t i = 0; i < files.size(); ++i) {
+    if (!await(i, half_time).ok()) slow.push_back(i);
+  }
+  sync();
+  for (const size_t i : slow) KeepFirstFailure(status, await(i, deadline));
+  sync();
+  return status;
+}
+
+Status WriteBack::SyncChunks(const std::vector<File>& files, Deadline deadline) {
+  Status status;
+  std::vector<FileSync> syncs;
+  std::vector<std::pair<const File*, uint64_t>> snapshots;
+  for (const File& file : files) {
+    Result<FileWriter::SyncSnapshot> snapshot = file.writer->SnapshotForSync(deadline);
+    if (!snapshot) {
+      KeepFirstFailure(status, snapshot.error());
+    } else if (snapshot->chunks.empty()) {
+      unsynced_.OnSynced(file);
+    } else {
+      syncs.push_back({file.writer, {OkStatus(), std::move(snapshot->chunks), OkStatus()}});
+      snapshots.emplace_back(&file, snapshot->acknowledgements);
+    }
+  }
+  mount_.chunks.SyncFiles(syncs, deadline);
+  for (size_t i = 0; i < syncs.size(); ++i) {
+    const auto& [file, acknowledgements] = snapshots[i];
+    SyncOutcome& outcome = syncs[i].outcome;
+    // If the session lives, EIO means that the chunks' group was given up. No retry would help.
+    const bool is_final = outcome.status.code() == ErrorCode::kIoError &&
+                          file->writer->session() == mount_.session.Current();
+    if (is_final) outcome = {OkStatus(), {}, outcome.status};
+    file->writer->OnSnapshotSynced(acknowledgements, outcome);
+    outcome.status.ok() ? unsynced_.OnSynced(*file) : KeepFirstFailure(status, outcome.status);
+  }
+  return status;
+}
+
+Result<OpenFilePtr> WriteBack::Reopen(FileWriter& writer) {
+  const v1::Caller caller = writer.tokens().Writer();
+  const Identity who{caller.uid(), caller.gid(), {caller.groups().begin(), caller.groups().end()}};
+  auto opened = operations_.Open(who, writer.id(), O_RDONLY);
+  if (!opened && opened.error().code() == ErrorCode::kAccessDenied) {
+    opened = operations_.Open(who, writer.id(), O_WRONLY);
+  }
+  RETURN_IF_ERROR(opened);
+  return std::move(opened->file);
+}
+
+Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline) {
+  Status status;
+  std::vector<OpenFilePtr> handles;
+  std::vector<File> reopened;
+  const auto sync = [&] {
+    KeepFirstFailure(status, SyncChunks(std::exchange(reopened, {}), deadline));
+    for (const OpenFilePtr& handle : std::exchange(handles, {})) {
+      operations_.Release(FileHandle::Of(handle));
+    }
+  };
+  for (const File& file : files) {
+    const UnsyncedChunks chunks = file.writer->Unsynced();
+    if (!chunks.HasOwnWrites()) {
+      unsynced_.OnSynced(file);
+      continue;
+    }
+    Result<OpenFilePtr> handle = Fail(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+    if (!deadline.Passed() && mount_.session.Ensure(deadline)) handle = Reopen(*file.writer);
+    if (handle) {
+      FileWriter& writer = FileHandle::Of(handles.emplace_back(*handle)).writer();
+      writer.InheritUnsynced(chunks);
+      reopened.push_back(File::Now(writer));
+    }
+    // A file that nobody may open fails this call, and its servers sync it by themselves.
+    const ErrorCode code = internal::StatusOf(handle).code();
+    const bool is_gone = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
+    if (!is_gone) KeepFirstFailure(status, internal::StatusOf(handle));
+    if (is_gone || code == ErrorCode::kAccessDenied) unsynced_.Forget(file.writer->id());
+    if (handles.size() == kMaxReopenedFiles) sync();
+  }
+  sync();
+  return status;
+}
+
+// ---- In the background ----
+
+void WriteBack::OnFileAdded(size_t unsynced_files) {
+  const BufferLimits& limits = mount_.options.buffers;
+  if (unsynced_files > limits.unsynced_files && !making_room_.exchange(true)) {
+    pool_.Submit([this] {
+      SyncOldFiles();
+      // If the servers are away, the next file must not bring another attempt at once.
+      const bool is_full = unsynced_.size() > mount_.options.buffers.unsynced_files;
+      if (is_full) pool_.Pause(timing::kFlushDelay);
+      making_room_ = false;
+      OnFileAdded(unsynced_.size());  // Files may have come meanwhile.
+    });
+  }
+  if (!timer_armed_.exchange(true)) pool_.RunAfter(limits.unsynced_age, [this] { OnTimer(); });
+}
+
+void WriteBack::OnTimer() {
+  SyncOldFiles();
+  timer_armed_ = false;
+  if (const size_t left = unsynced_.size(); left > 0) OnFileAdded(left);
+}
+
+void WriteBack::SyncOldFiles() {
+  const BufferLimits& limits = mount_.options.buffers;
+  std::vector<File> files = unsynced_.All();
+  const size_t most = files.size() > limits.unsynced_files ? limits.unsynced_files / 2 : SIZE_MAX;
+  std::erase_if(files, [](const File& file) { return !file.writer->IsClean(); });
+  std::ranges::sort(files, {}, &File::closed);
+  const BootTime now = SystemClock().Now();
+  for (size_t young = 0; young < most && !files.empty(); ++young) {
+    if (now - files.back().closed >= limits.unsynced_age) break;
+    files.pop_back();
+  }
+  const Status synced = SyncFiles(files, Deadline::After(kBackgroundSyncTimeout));
+  if (!synced.ok()) LOG_DEBUG("closed files not synced yet cause=\"{}\"", synced);
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,56 @@
+// Brings the writes of many files to disk: for a directory, for the whole mount, and in the
+// background for files that were closed long ago (decision 0028).
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <vector>
+
+#include "client/file_operations.h"
+#include "client/mount_parts.h"
+#include "client/unsynced_files.h"
+#include "common/thread_pool.h"
+
+namespace cairn::client {
+
+// A call succeeds when each write is on disk or lost. LossLog tells the two apart. Thread-safe.
+class WriteBack {
+ public:
+  WriteBack(const MountParts& mount, UnsyncedFiles& unsynced, FileOperations& operations)
+      : mount_(mount), unsynced_(unsynced), operations_(operations) {}
+  void Stop() { pool_.Stop(); }
+
+  // Has the kernel write the pages that programs have changed through mmap(2).
+  Status WritePages(Deadline deadline);
+  // Syncs those pages, all files and the queued changes.
+  Status SyncAll(Deadline deadline);
+  // Syncs the closed files below the directory. It costs no request if there are none.
+  Status SyncBelow(InodeId directory, Deadline deadline);
+
+  // Schedules the background sync. It does not block.
+  void OnFileAdded(size_t unsynced_files);
+
+ private:
+  using File = UnsyncedFiles::File;
+
+  Status SyncFiles(const std::vector<File>& files, Deadline deadline);
+  Status TrySyncFiles(const std::vector<File>& files, Deadline deadline);
+  // REQUIRES: the writes are committed, and the tokens are valid.
+  Status SyncChunks(const std::vector<File>& files, Deadline deadline);
+  // Opens the files again for new tokens, and syncs them.
+  Status SyncReopened(const std::vector<File>& files, Deadline deadline);
+  Result<OpenFilePtr> Reopen(FileWriter& writer);
+  // Syncs the files that were closed long ago, and the oldest of too many.
+  void SyncOldFiles();
+  void OnTimer();
+
+  const MountParts& mount_;
+  UnsyncedFiles& unsynced_;
+  FileOperations& operations_;
+  std::atomic<bool> timer_armed_{false};
+  std::atomic<bool> making_room_{false};
+  // One thread each serves the timer, makes room and waits for the kernel.
+  ThreadPool pool_{"client-sync", 3};
+};
+
+}  // namespace cairn::client

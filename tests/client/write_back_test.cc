@@ -1,0 +1,169 @@
+// Syncing a directory, syncing a whole mount, and the sync in the background.
+#include "client/write_back.h"
+
+#include <chrono>
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "tests/client/fake_kernel.h"
+#include "tests/client/mount_fixture.h"
+
+namespace cairn::testing {
+namespace {
+
+using ::testing::ElementsAre;
+
+class WriteBackTest : public MountTest {
+ protected:
+  static constexpr size_t kBytes = 9000;
+  static constexpr std::chrono::seconds kPatience{20};
+
+  InodeId Directory(InodeId parent, const std::string& name) {
+    return InodeId(ValueOf(mount_->MakeDirectory(who_, parent, name, 0755)).attributes.st_ino);
+  }
+  OpenFilePtr WriteIn(InodeId parent, const std::string& name) {
+    OpenFilePtr file = ValueOf(mount_->Create(who_, parent, name, 0644, O_RDWR)).file;
+    inode_ = file->inode;
+    RequireOk(Write(file, 0, Pattern(kBytes)));
+    return file;
+  }
+  InodeId Copy(InodeId parent, const std::string& name) {
+    Close(WriteIn(parent, name));
+    return inode_;
+  }
+  bool IsOnDisk(InodeId file) {
+    return cluster_.metadata().Inode(file).attributes().size() == kBytes &&
+           cluster_.chunks().AllSynced(file.value);
+  }
+  Status SyncAll() { return mount_->SyncAll(Deadline::After(kPatience)); }
+};
+
+TEST_F(WriteBackTest, ADirectorySyncCoversTheClosedFilesBelowItAndNoOthers) {
+  const InodeId top = Directory(kRootInode, "top");
+  const InodeId beside = Copy(Directory(kRootInode, "other"), "beside");
+  const OpenFilePtr open = WriteIn(top, "open");
+  const InodeId deep = Copy(Directory(top, "sub"), "deep");
+  ASSERT_TRUE(mount_->FsyncDirectory(top).ok());
+  EXPECT_TRUE(IsOnDisk(deep));
+  AwaitCommitted();
+  EXPECT_FALSE(IsOnDisk(beside));
+  EXPECT_FALSE(IsOnDisk(open->inode));
+  cluster_.script().ForgetEvents();
+  ASSERT_TRUE(mount_->FsyncDirectory(top).ok());
+  EXPECT_EQ(cluster_.script().Count(v1::CHUNK_SYNC), 0U);
+  ASSERT_TRUE(mount_->Rename(who_, kRootInode, "other", top, "moved", 0).ok());
+  ASSERT_TRUE(mount_->FsyncDirectory(top).ok());
+  EXPECT_TRUE(IsOnDisk(beside));
+  Close(open);
+}
+
+TEST_F(WriteBackTest, AFileThatWasClosedAtTheServerAndReadSinceIsStillSynced) {
+  const InodeId file = Copy(kRootInode, "a");
+  CloseAtServer();
+  Close(Open(file, O_RDONLY).file);
+  ASSERT_TRUE(mount_->FsyncDirectory(kRootInode).ok());
+  EXPECT_TRUE(IsOnDisk(file));
+}
+
+TEST_F(WriteBackTest, ManyFilesShareTheirSyncRequestsAlsoAfterTheirGroupsHaveMoved) {
+  std::vector<InodeId> files;
+  for (int i = 0; i < 100; ++i) files.push_back(Copy(kRootInode, std::to_string(i)));
+  const OpenFilePtr open = WriteIn(kRootInode, "open");
+  files.push_back(open->inode);
+  AwaitCommitted();
+  cluster_.MoveGroups();
+  cluster_.script().ForgetEvents();
+  ASSERT_TRUE(SyncAll().ok());
+  EXPECT_LE(cluster_.script().Count(v1::CHUNK_SYNC), 6U);  // It tries three primaries twice.
+  for (const InodeId file : files) EXPECT_TRUE(IsOnDisk(file));
+  Close(open);
+}
+
+TEST_F(WriteBackTest, TheKernelsDirtyPagesAreWrittenFirst) {
+  const OpenFilePtr file = WriteIn(kRootInode, "mapped");
+  FakeKernel kernel;
+  kernel.write_back = [&] { RequireOk(WriteWith(kOfPage, file, 0, "stored")); };
+  mount_->SetKernelCache(&kernel);
+  EXPECT_TRUE(SyncAll().ok());
+  mount_->SetKernelCache(nullptr);
+  EXPECT_TRUE(cluster_.chunks().Bytes(inode_.value, 0).starts_with("stored"));
+  EXPECT_TRUE(IsOnDisk(inode_));
+  Close(file);
+}
+
+TEST_F(WriteBackTest, FilesOfALostSessionAreSyncedUnderTheNextOne) {
+  const InodeId file = Copy(kRootInode, "a");
+  AwaitCommitted();
+  cluster_.metadata().DropSessions();
+  Directory(kRootInode, "new session");
+  ASSERT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(IsOnDisk(file));
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+}
+
+TEST_F(WriteBackTest, APowerCutIsReportedOnceToEachWhoAsksAboveTheFile) {
+  const InodeId top = Directory(kRootInode, "top");
+  const InodeId other = Directory(kRootInode, "other");
+  const InodeId file = Copy(top, "a");
+  CloseAtServer();
+  cluster_.LosePower(file.value, 0);
+  EXPECT_TRUE(mount_->FsyncDirectory(other).ok());
+  ExpectCode(mount_->FsyncDirectory(top), ErrorCode::kIoError);
+  EXPECT_TRUE(mount_->FsyncDirectory(top).ok());
+  EXPECT_EQ(mount_->TakeLosses(0, other).count, 0U);
+  EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/top/a"));
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+  const OpenFilePtr again = Open(file).file;
+  ExpectCode(mount_->Fsync(again), ErrorCode::kIoError);
+  EXPECT_TRUE(mount_->Fsync(again).ok());
+  Close(again);
+}
+
+TEST_F(WriteBackTest, ALossThatTheProgramHasHeardOfFailsNoSyncOfItsDirectory) {
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted")});
+  const OpenFilePtr file = WriteIn(kRootInode, "a");
+  ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
+  Close(file);
+  EXPECT_TRUE(mount_->FsyncDirectory(kRootInode).ok());
+  ExpectCode(mount_->TakeLosses(0, kRootInode).error, ErrorCode::kNoSpace);
+}
+
+TEST_F(WriteBackTest, BeyondItsLimitTheMountSyncsTheOldestFilesInsteadOfForgettingThem) {
+  MountOptions options = cluster_.Options();
+  options.buffers.unsynced_files = 8;
+  Mount(options);
+  std::vector<InodeId> files;
+  for (int i = 0; i < 30; ++i) {
+    files.push_back(Copy(kRootInode, std::to_string(i)));
+    AwaitCommitted();
+  }
+  EXPECT_TRUE(Within(kPatience, [&] { return IsOnDisk(files.front()); }));
+  EXPECT_FALSE(IsOnDisk(files.back()));
+  ASSERT_TRUE(mount_->FsyncDirectory(kRootInode).ok());
+  for (const InodeId file : files) EXPECT_TRUE(IsOnDisk(file));
+}
+
+TEST_F(WriteBackTest, AFileThatWasClosedLongAgoIsSyncedSoThatALaterPowerCutIsNoLoss) {
+  MountOptions options = cluster_.Options();
+  options.buffers.unsynced_age = std::chrono::milliseconds(100);
+  Mount(options);
+  const InodeId file = Copy(kRootInode, "a");
+  ASSERT_TRUE(Within(kPatience, [&] { return IsOnDisk(file); }));
+  ASSERT_TRUE(SyncAll().ok());
+  cluster_.LosePower(file.value, 0);
+  const OpenFilePtr again = Open(file).file;
+  EXPECT_TRUE(mount_->Fsync(again).ok());
+  Close(again);
+}
+
+TEST_F(WriteBackTest, TheEndOfAMountCountsWhatItDrops) {
+  cluster_.script().Add(
+      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "away"), false, false, 0});
+  mount_->Release(WriteIn(kRootInode, "a"));
+  mount_->End();
+  EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/a"));
+}
+
+}  // namespace
+}  // namespace cairn::testing
