@@ -24,7 +24,7 @@ cairn_library(cairn_cli
     monitoring/status.cc monitoring/top.cc
     mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
     mounts/mount.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc
-    mounts/session_ls.cc mounts/umount.cc mounts/umount_helper.cc
+    mounts/session_ls.cc mounts/umount.cc mounts/umount_helper.cc mounts/mount_sync.cc mounts/sync.cc
     output/interruption.cc output/output.cc output/progress_line.cc output/progress_report.cc
     output/quantities.cc output/watch.cc
     repair/repair_ls.cc repair/repair_now.cc repair/repair_text.cc repair/repair_throttle.cc

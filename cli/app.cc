@@ -67,6 +67,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddDevFaultVerb(dev, chosen);
   AddMountVerb(app, chosen);
   AddUmountVerb(app, chosen);
+  AddSyncVerb(app, chosen);
   AddConfigVerbs(app, chosen);
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);

@@ -76,6 +76,7 @@ void AddConfigVerbs(CLI::App& app, Action& chosen);  // scaffold, check, show
 void AddTlsVerbs(CLI::App& app, Action& chosen);  // init-ca, issue, status, renew
 void AddMountVerb(CLI::App& app, Action& chosen);
 void AddUmountVerb(CLI::App& app, Action& chosen);
+void AddSyncVerb(CLI::App& app, Action& chosen);
 void AddManualVerb(CLI::App& app, Action& chosen);
 void AddCompletionVerb(CLI::App& app, Action& chosen);
 void AddVersionVerb(CLI::App& app, Action& chosen);

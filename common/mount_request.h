@@ -1,11 +1,35 @@
-// What a mount is asked by ioctl(2) on any directory in it.
+// What `cairn` asks a mount.
 #pragma once
 
 #include <sys/ioctl.h>
 
+#include <array>
+#include <chrono>
+#include <cstdint>
+
+#include "common/clock.h"
+
 namespace cairn {
 
-// Returns when all that is buffered has been written back; fails as fsync(2) does.
+// A mount writes back for its timeout, and at most so long. With the reports and the end of its
+// session that stays within the 90 s that systemd allows for an unmount.
+inline constexpr Duration kLongestWriteBack = std::chrono::seconds(60);
+
+// Reading this extended attribute of any inode has the mount bring all its writes to disk, and
+// yields a SyncAnswer. Unlike an ioctl(2) it needs no open(2), which would wait for a metaserver.
+inline constexpr char kSyncAttribute[] = "system.cairn.sync";
+
+// The texts end at their first NUL. Later releases keep this layout.
+struct SyncAnswer {
+  // This is 0 if all writes are on disk or lost. Otherwise the mount still has some of them.
+  uint64_t unfinished = 0;
+  uint64_t lost_files = 0;  // These lie at or below the inode, and are new to the caller.
+  std::array<char, 1008> cause{};
+  // One line names each of the first lost files, but only for root and the owner of the mount.
+  std::array<char, 3072> paths{};
+};
+
+// Release 0.2 knows only this ioctl(2) on a directory. It fails as fsync(2) does.
 inline constexpr unsigned kWriteBackRequest = _IO(0xCA, 0x41);
 
 }  // namespace cairn

@@ -1,6 +1,7 @@
 #include "fuse_client/end_signals.h"
 
 #include <fcntl.h>
+#include <sys/eventfd.h>
 #include <sys/mount.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@ namespace {
 // A handler reaches nothing but what is here. Written before it is installed.
 std::atomic<fuse_session*> serving{nullptr};  // null: unmounted
 std::atomic<bool> told{false};                // a signal has come
+std::atomic<int> end_event{-1};
 std::array<char, PATH_MAX> mounted_at{};
 std::array<char, 64> abort_file{};
 std::atomic<bool> may_abort{false};  // it is written
@@ -52,17 +54,17 @@ void UnmountBehindUs() {
   _exit(0);
 }
 
+void AskToEnd(fuse_session* session) {
+  if (session == nullptr) return;
+  const int saved = errno;
+  if (eventfd_write(end_event, 1) != 0) fuse_session_exit(session);
+  errno = saved;
+}
+
 void OnEndSignal(int signal) {
   fuse_session* session = serving;
   // systemd sends one right behind SIGTERM when a login session ends: that is no second word.
-  if (signal == SIGHUP) {
-    if (session != nullptr) fuse_session_exit(session);
-    return;
-  }
-  if (!told.exchange(true)) {
-    if (session != nullptr) fuse_session_exit(session);
-    return;
-  }
+  if (signal == SIGHUP || !told.exchange(true)) return AskToEnd(session);
   if (session != nullptr) UnmountBehindUs();
   std::signal(signal, SIG_DFL);
   raise(signal);
@@ -77,7 +79,8 @@ void InstallHandler(int flags) {
 
 }  // namespace
 
-void EndOnSignal(fuse_session* session, const std::string& mount_point) {
+void EndOnSignal(fuse_session* session, const std::string& mount_point, int event_descriptor) {
+  end_event = event_descriptor;
   mounted_at.fill(0);
   mount_point.copy(mounted_at.data(), mounted_at.size() - 1);
   told = false;
@@ -96,6 +99,11 @@ void AbortOnNextSignal(const std::string& file) {
 void EndOnNextSignal() {
   serving = nullptr;
   InstallHandler(SA_RESTART);
+}
+
+void EndProcess(int exit_code) {
+  if (serving != nullptr) UnmountBehindUs();
+  _exit(exit_code);
 }
 
 }  // namespace cairn::fuse

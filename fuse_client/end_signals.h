@@ -12,7 +12,8 @@ namespace cairn::fuse {
 
 // The first signal ends `session`, which serves `mount_point`; the next one ends the process, and
 // the mount is taken away behind it. Called on the thread that serves, one session at a time.
-void EndOnSignal(fuse_session* session, const std::string& mount_point);
+// With an eventfd, the first signal only writes to that, and its reader ends the session.
+void EndOnSignal(fuse_session* session, const std::string& mount_point, int event_descriptor = -1);
 
 // Where the kernel is told to end the connection: the process that ends does that first.
 void AbortOnNextSignal(const std::string& file);
@@ -20,5 +21,8 @@ void AbortOnNextSignal(const std::string& file);
 // The session is over and unmounted. If no signal ended it, one is passed over from now on: whoever
 // unmounts and tells the process to end means no more than that.
 void EndOnNextSignal();
+
+// Ends the process at once, as the next signal would. Any thread may call it.
+[[noreturn]] void EndProcess(int exit_code);
 
 }  // namespace cairn::fuse

@@ -14,6 +14,7 @@ namespace cairn::fuse {
 
 class KernelLink;
 class KernelNames;
+class MountEnd;
 
 // What libfuse hands to every callback.
 struct MountContext {
@@ -21,6 +22,7 @@ struct MountContext {
   std::function<void()> on_answering;
   KernelLink* link = nullptr;
   Duration timeout{};  // for writing back
+  MountEnd* end = nullptr;  // may be null
   HandleOwner handles{};
 };
 
@@ -46,6 +48,8 @@ void ReplyStatus(fuse_req_t request, const Status& status);
 // Only a name that KernelNames tracks may have a timeout.
 void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout = {});
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
+// Answers a getxattr of kSyncAttribute (common/mount_request.h).
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size);
 
 // One function per callback family fills its part of the table.
 void AddNameOperations(fuse_lowlevel_ops& operations);

@@ -1,16 +1,41 @@
 // What `cairn` asks a mount itself.
 #include <unistd.h>
 
+#include <algorithm>
+#include <string>
+
 #include "common/mount_request.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/mount_end.h"
 #include "fuse_client/mount_requests.h"
 
 namespace cairn::fuse {
 
 namespace {
 
-void Ioctl(fuse_req_t request, fuse_ino_t, unsigned command, void*, fuse_file_info*, unsigned,
+struct SyncResult {
+  Status status;
+  LostFiles lost;
+};
+
+// A loss is told once, so it is left for the next caller if this one will not get the answer.
+SyncResult SyncMount(fuse_req_t request, InodeId inode) {
+  const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
+  const Deadline deadline = Deadline::After(std::min(context.timeout, kLongestWriteBack));
+  const Status synced = context.files.SyncAll(deadline);
+  if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
+  if (!synced.ok()) return {synced, {}};
+  if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
+  return {synced, context.files.TakeLosses(fuse_req_ctx(request)->uid, inode)};
+}
+
+Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
+  const SyncResult result = SyncMount(request, inode);
+  return result.status.ok() ? result.lost.error : result.status;
+}
+
+void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info*, unsigned,
            const void*, size_t, size_t) {
   if (command != kWriteBackRequest && command != kDurableNamesRequest) {
     fuse_reply_err(request, ENOTTY);
@@ -25,14 +50,35 @@ void Ioctl(fuse_req_t request, fuse_ino_t, unsigned command, void*, fuse_file_in
     fuse_reply_err(request, EPERM);
     return;
   }
-  const Status status = command == kWriteBackRequest
-                            ? context.files.FlushAll(Deadline::After(context.timeout))
-                            : context.files.StopQueueingChanges();
+  const Status status = command == kWriteBackRequest ? SyncMountOrLoss(request, InodeOf(inode))
+                                                     : context.files.StopQueueingChanges();
   if (!status.ok()) return ReplyStatus(request, status);
   fuse_reply_ioctl(request, 0, nullptr, 0);
 }
 
 }  // namespace
+
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size) {
+  SyncAnswer answer;
+  if (size < sizeof(answer)) {
+    size == 0 ? fuse_reply_xattr(request, sizeof(answer)) : fuse_reply_err(request, ERANGE);
+    return;
+  }
+  const auto [status, lost] = SyncMount(request, inode);
+  answer.unfinished = status.ok() ? 0 : 1;
+  answer.lost_files = lost.count;
+  (status.ok() ? lost.error : status).message().copy(answer.cause.data(), answer.cause.size() - 1);
+  // Other users might learn names in directories that they may not read.
+  const uint32_t caller = fuse_req_ctx(request)->uid;
+  if (caller == 0 || caller == geteuid()) {
+    std::string lines;
+    for (const std::string& path : lost.paths) {
+      if (lines.size() + path.size() + 1 < answer.paths.size()) lines += path + '\n';
+    }
+    lines.copy(answer.paths.data(), lines.size());
+  }
+  fuse_reply_buf(request, reinterpret_cast<const char*>(&answer), sizeof(answer));
+}
 
 void AddIoctlOperations(fuse_lowlevel_ops& operations) {
   operations.ioctl = Ioctl;

@@ -11,6 +11,7 @@
 #include "common/exit_code.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/syslog_sink.h"
 #include "common/thread.h"
 #include "common/utab.h"
 #include "fuse_client/background.h"
@@ -123,7 +124,7 @@ Status Settle(const CommandLine& line, const MountArguments& arguments,
 }
 
 Status Serve(MountedFileSystem& files, const MountArguments& arguments, const CommandLine& line,
-             fuse::BackgroundStart& background, fuse::RequestMeter& meter) {
+             fuse::BackgroundStart& background, fuse::RequestMeter& meter, fuse::MountEnd& end) {
   ASSIGN_OR_RETURN(const InodeId root,
                    fuse::FindSubdirectory(files, fuse::OwnIdentity(), arguments.directory));
   const std::string& mount_point = arguments.mount.mount_point;
@@ -145,8 +146,9 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
     alone = Descriptor();
     background.TellSuccess();
   };
-  RETURN_IF_ERROR(fuse::ServeMount(files, {line.source, place, arguments.kernel, answering, root,
-                                           arguments.squash, arguments.mount.timeout, &meter}));
+  RETURN_IF_ERROR(
+      fuse::ServeMount(files, {line.source, place, arguments.kernel, answering, root,
+                               arguments.squash, arguments.mount.timeout, &meter, &end}));
   return settled;
 }
 
@@ -177,10 +179,13 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
   const Probes probes{[&meter](Scrape& scrape) { meter.Collect(scrape); }, OkStatus};
   auto http = HttpServer::StartIfPossible(arguments.metrics, ProbeRoutes(probes));
-  RETURN_IF_ERROR(Serve(*files, arguments, line, background, meter));
+  fuse::MountEnd end(*files, arguments.mount.timeout);
+  const Status served = Serve(*files, arguments, line, background, meter, end);
   http.reset();  // The next mount may want the port while this one still writes back.
-  LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
-  return files->FlushAll(Deadline::After(arguments.mount.timeout));
+  if (served.ok()) LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
+  const Status finished = end.Finish();
+  files.reset();  // This may wait for calls, so `end` still watches over it.
+  return served.ok() ? finished : served;
 }
 
 Status Mount(const CommandLine& line, MountArguments arguments, fuse::BackgroundStart& background) {
@@ -193,7 +198,7 @@ Status Mount(const CommandLine& line, MountArguments arguments, fuse::Background
   if (!line.foreground) {
     // Who mounts hears through `background` why it failed, and else nothing: cron sends mail about
     // every line.
-    if (arguments.log.file.empty()) arguments.log.file = "/dev/null";
+    arguments.log.syslog = kSyslogSocket;
     RETURN_IF_ERROR(background.Detach());
   }
   return Run(std::move(arguments), line, background);

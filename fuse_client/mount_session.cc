@@ -21,6 +21,7 @@
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_cache.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/signal_watch.h"
 
 namespace cairn::fuse {
 
@@ -191,8 +192,12 @@ void EndMount(fuse_session* session, const std::string& mount_point, const std::
 }
 
 Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& link,
-                   const std::string& mount_point) {
-  EndOnSignal(session, mount_point);
+                   const SessionOptions& options) {
+  const std::string& mount_point = options.mount_point;
+  SignalWatch signals(session, files, [&options] {
+    return options.end != nullptr ? options.end->Begin() : Deadline::After(options.timeout);
+  });
+  EndOnSignal(session, mount_point, signals.descriptor());
   if (fuse_session_mount(session, mount_point.c_str()) != 0) {
     EndOnNextSignal();
     return Status::Error(ErrorCode::kUnavailable, "{} cannot be mounted", mount_point);
@@ -201,6 +206,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   AbortOnNextSignal(AbortFileOf(device));
   Status status = link.Install(session);
   if (status.ok()) status = RunLoop(session);
+  signals.OnLoopEnded();
   files.locks().EndWaits();  // their replies need the session
   link.Stop();
   EndMount(session, mount_point, device);
@@ -215,7 +221,8 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
 Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
   KernelLink link(options.root, options.squash, options.meter);
-  MountContext context{files, [&greeter] { greeter.Start(); }, &link, options.timeout};
+  MountContext context{files, [&greeter] { greeter.Start(); }, &link, options.timeout,
+                       options.end};
   Arguments arguments(options);
   fuse_lowlevel_ops operations = Operations();
   fuse_session* session =
@@ -225,7 +232,7 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   }
   KernelCacheOf kernel(session, link);
   files.SetKernelCache(&kernel);
-  Status status = MountAndRun(session, files, link, options.mount_point);
+  Status status = MountAndRun(session, files, link, options);
   files.SetKernelCache(nullptr);  // unmounted: nothing is kept any more
   fuse_session_destroy(session);
   RETURN_IF_ERROR(status);

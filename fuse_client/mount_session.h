@@ -7,6 +7,7 @@
 
 #include "client/file_system.h"
 #include "common/status.h"
+#include "fuse_client/mount_end.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
@@ -22,6 +23,7 @@ struct SessionOptions {
   Squash squash;
   Duration timeout = std::chrono::seconds(60);  // for writing back, when a program asks for that
   RequestMeter* meter = nullptr;                // may be null
+  MountEnd* end = nullptr;                      // may be null
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

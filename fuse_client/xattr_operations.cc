@@ -1,6 +1,7 @@
 // Callbacks about extended attributes and ACLs.
 #include <string>
 
+#include "common/mount_request.h"
 #include "fuse_client/fuse_bridge.h"
 
 namespace cairn::fuse {
@@ -26,6 +27,9 @@ Identity ReaderOf(fuse_req_t request, std::string_view name) {
 }
 
 void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t size) {
+  if (std::string_view(name) == kSyncAttribute) {
+    return AnswerSyncRequest(request, InodeOf(inode), size);
+  }
   const Result<std::string> value =
       FileSystemOf(request).GetXattr(ReaderOf(request, name), InodeOf(inode), name);
   if (!value.has_value()) return ReplyStatus(request, value.error());

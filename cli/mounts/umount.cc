@@ -5,6 +5,7 @@
 
 #include "cli/dev/process.h"
 #include "cli/mounts/mount_places.h"
+#include "cli/mounts/mount_sync.h"
 #include "cli/verb.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
@@ -13,15 +14,19 @@ namespace cairn {
 
 namespace {
 constexpr Duration kUnmountTime = std::chrono::seconds(60);
-constexpr Duration kWriteBackTime = std::chrono::seconds(90);  // more than a mount's own timeout
-// For a mount that goes on: it will write back whether somebody waits or not.
-constexpr Duration kWriteBackElsewhere = std::chrono::seconds(20);
+// All waits together stay within the 90 s that systemd allows.
+constexpr Duration kWholeUnmountTime = std::chrono::seconds(85);
+constexpr Duration kOldMountWriteBack = std::chrono::seconds(20);
+// Programs may have written more during a sync that took longer than this.
+constexpr Duration kQuickSync = std::chrono::milliseconds(100);
+constexpr int kMostSyncsBeforeUnmount = 3;
 // A program that has just looked at the mount keeps it for a moment.
 constexpr Duration kLetGoTime = std::chrono::seconds(1);
 
 struct UmountOptions {
   std::string mount_point;
   bool lazy = false;
+  bool force = false;
   bool json = false;
 };
 
@@ -62,9 +67,9 @@ Status UnmountOnceFree(const std::string& mount_point, bool lazy) {
 }
 
 // The kernel lets go of a mount whose process is still writing back.
-Status AwaitWriteBack(const std::optional<ProcessIdentity>& server, const Console& console) {
+Status AwaitWriteBack(const std::optional<ProcessIdentity>& server, Deadline deadline,
+                      const Console& console) {
   const auto tell = [&](const std::string& text) { console.err << text << '\n'; };
-  const Deadline deadline = Deadline::After(kWriteBackTime);
   if (!server || AwaitEnd("a mount that writes back", *server, deadline, tell)) return OkStatus();
   return Status::Error(ErrorCode::kDeadlineExceeded,
                        "unmounted, but pid {} is still writing back; it goes on", server->pid);
@@ -78,12 +83,42 @@ std::string TellOfOthers(const MountEntry& mount) {
     if (WaitUntil(Deadline::After(kLetGoTime), ended)) return "";
     return "it is still in use elsewhere, and goes on writing back";
   }
-  const Status written = WriteBackAt(places.front(), kWriteBackElsewhere);
   std::string text = "it is still mounted at ";
   for (const MountPlace& place : places) {
     text += (&place == &places.front() ? "" : ", ") + PlaceText(place);
   }
-  return written.ok() ? text : text + "; not all is written back yet: " + written.message();
+  return text;
+}
+
+// Returns what StatusOfSync does, or kDeadlineExceeded if the mount's process does not answer. A
+// mount that is dead or closed to us cannot be asked, and must go all the same.
+Status SyncBeforeUnmount(const std::string& mount_point) {
+  const Deadline again_until = Deadline::After(kWholeUnmountTime - kSyncAnswerTime);
+  for (int syncs = 1;; ++syncs) {
+    const Deadline quick = Deadline::After(kQuickSync);
+    const auto answer = RequestSync(mount_point, Deadline::After(kSyncAnswerTime));
+    if (!answer && answer.error().code() == ErrorCode::kNotSupported) {
+      const Status written = WriteBackAt({0, mount_point}, kOldMountWriteBack);
+      return written.ok() ? written : Status(ErrorCode::kDeadlineExceeded, written.message());
+    }
+    if (!answer && answer.error().code() == ErrorCode::kDeadlineExceeded) return answer.error();
+    if (!answer) return OkStatus();
+    RETURN_IF_ERROR(StatusOfSync(*answer));
+    const bool again = quick.Passed() && !again_until.Passed() && syncs < kMostSyncsBeforeUnmount;
+    if (!again) return OkStatus();
+  }
+}
+
+Status UnmountAndWait(const MountEntry& mount, const UmountOptions& options, bool after_failure,
+                      Deadline deadline, const Console& console) {
+  const std::optional<ProcessIdentity> server = ServerAt(mount.mount_point);
+  RETURN_IF_ERROR(after_failure ? UnmountOnceFree(mount.mount_point, options.lazy)
+                                : Unmount(mount.mount_point, options.lazy, kUnmountTime));
+  if (options.lazy) return OkStatus();
+  const std::string others = IsInUse(mount) ? TellOfOthers(mount) : "";
+  if (others.empty()) return AwaitWriteBack(server, deadline, console);
+  console.err << options.mount_point << " is unmounted; " << others << '\n';
+  return OkStatus();
 }
 
 Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
@@ -93,16 +128,25 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kNotFound, "{} is not a Cairn mount", options.mount_point);
   }
-  const std::optional<ProcessIdentity> server = ServerAt(mount_point);
-  // That of a bind mount was started for another place, and nobody could be waited for.
-  const bool waits = !server && !options.lazy;
-  const Status written = waits ? WriteBackAt({0, mount_point}, kWriteBackElsewhere) : OkStatus();
-  RETURN_IF_ERROR(written.ok() ? Unmount(mount_point, options.lazy, kUnmountTime)
-                               : UnmountOnceFree(mount_point, options.lazy));
-  if (!options.lazy) {
-    const std::string others = IsInUse(*mount) ? TellOfOthers(*mount) : "";
-    if (others.empty()) RETURN_IF_ERROR(AwaitWriteBack(server, console));
-    if (!others.empty()) console.err << options.mount_point << " is unmounted; " << others << '\n';
+  const Deadline deadline = Deadline::After(kWholeUnmountTime);
+  const Status synced = options.lazy ? OkStatus() : SyncBeforeUnmount(mount_point);
+  const bool keeps_writes = synced.code() == ErrorCode::kUnavailable;
+  if (keeps_writes && !options.force) {
+    return Fail(synced.code(),
+                "{} stays mounted, because {}. Bring the servers back and try again, or give those "
+                "writes up with `cairn umount --force`",
+                options.mount_point, synced.message());
+  }
+  const Status unmounted = UnmountAndWait(*mount, options, !synced.ok(), deadline, console);
+  if (!unmounted.ok() && !synced.ok()) console.err << synced.message() << '\n';
+  RETURN_IF_ERROR(unmounted);
+  if (synced.code() == ErrorCode::kIoError) {
+    return Fail(synced.code(), "{} is unmounted, but {}", options.mount_point, synced.message());
+  }
+  if (!synced.ok()) {
+    return Fail(ErrorCode::kIoError,
+                "{} is unmounted, but writes may be lost, which the mount's log then names: {}",
+                options.mount_point, synced.message());
   }
   if (options.json) PrintJson({{"unmounted", Printable(mount_point)}}, console);
   return ExitCode::kOk;
@@ -115,6 +159,8 @@ void AddUmountVerb(CLI::App& app, Action& chosen) {
   verb.add_option("mount_point", options->mount_point, "Where it is mounted")->required();
   verb.add_flag("--lazy,-l", options->lazy,
                 "Now for new opens, in the end when all files are closed");
+  verb.add_flag("--force", options->force,
+                "Also if writes cannot reach the servers; those writes are lost");
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Umount(*options, console); };

@@ -33,7 +33,6 @@ def umount_8_waits_for_the_write_back_of_a_mount_made_by_cairn():
             "$1" dev pause --dir "$2" chunk 1 > /dev/null
             head -c 8M /dev/zero > "$3/file"
             umount "$3" & umount=$!
-            while mountpoint -q "$3"; do sleep 0.05; done
             timeout 2 tail --pid=$umount -f /dev/null && echo returned || echo waits
             "$1" dev resume --dir "$2" chunk 1 > /dev/null
             wait $umount

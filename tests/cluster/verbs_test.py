@@ -61,6 +61,7 @@ upgrade finalize
 meta ls
 meta hash
 mount {root}/second
+sync {root}/second
 umount {root}/second
 export set laptop --path / --ro
 export ls
