@@ -68,6 +68,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddMountVerb(app, chosen);
   AddUmountVerb(app, chosen);
   AddResumeVerb(app, chosen);
+  AddSyncVerb(app, chosen);
   AddConfigVerbs(app, chosen);
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);

@@ -77,6 +77,7 @@ void AddTlsVerbs(CLI::App& app, Action& chosen);  // init-ca, issue, status, ren
 void AddMountVerb(CLI::App& app, Action& chosen);
 void AddUmountVerb(CLI::App& app, Action& chosen);
 void AddResumeVerb(CLI::App& app, Action& chosen);
+void AddSyncVerb(CLI::App& app, Action& chosen);
 void AddManualVerb(CLI::App& app, Action& chosen);
 void AddCompletionVerb(CLI::App& app, Action& chosen);
 void AddVersionVerb(CLI::App& app, Action& chosen);

@@ -62,6 +62,7 @@ meta ls
 meta hash
 mount {root}/second
 resume {root}/second
+sync {root}/second
 umount {root}/second
 export set laptop --path / --ro
 export ls

@@ -9,4 +9,5 @@ cairn_test(cairn_common_test
           periodic_thread_test.cc thread_pool_test.cc service_notifier_test.cc
           server_command_line_test.cc file_damage.cc leveldb_recovery_test.cc synced_mark_file_test.cc
           mount_id_test.cc
+          syslog_sink_test.cc
   DEPS cairn_common cairn_server_command_line cairn_service_notifier)
