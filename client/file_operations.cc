@@ -8,6 +8,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
+#include "namespace/open_flags.h"
 #include "permissions/access.h"
 
 namespace cairn::client {
@@ -32,7 +33,7 @@ v1::CreateRequest MakeCreateRequest(const Identity& who, InodeId parent, std::st
   request.set_name(std::string(name));
   request.set_mode(mode);
   request.set_umask(who.umask);
-  request.set_flags(static_cast<uint32_t>(flags));
+  request.set_flags(RequestFlagsOf(flags));
   return request;
 }
 
@@ -122,7 +123,7 @@ Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata
   v1::OpenRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
-  request.set_flags(static_cast<uint32_t>(flags));
+  request.set_flags(RequestFlagsOf(flags));
   const FileStatePtr truncated = (flags & O_TRUNC) != 0 ? mount_.files.Find(inode) : nullptr;
   std::pair<v1::EntryResponse, SessionId> reply;
   const auto send = [&]() -> Status {

@@ -2,13 +2,14 @@
 
 #include <fcntl.h>
 
+#include "namespace/open_flags.h"
 #include "namespace/operations/drop_link.h"
 #include "permissions/access.h"
 
 namespace cairn {
 
 bool MakesUnnamed(const v1::CreateRequest& request) {
-  return (request.flags() & O_TMPFILE) == O_TMPFILE;
+  return (request.flags() & kOpenUnnamed) != 0;
 }
 
 Result<v1::InodeRecord> LoadParentOfUnnamed(const MetadataTransaction& txn,
