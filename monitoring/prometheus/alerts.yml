@@ -23,6 +23,21 @@ groups:
         for: 5m
         labels: {code: CLOCK_SKEW, severity: warning}
         annotations: {summary: "A server's clock is more than 30 s from the leader's."}
+      - alert: CairnDiskCloned
+        expr: max by (job) (cairn_health_items{code="DISK_CLONED"}) > 0
+        for: 1m
+        labels: {code: DISK_CLONED, severity: warning}
+        annotations: {summary: "An older copy of a disk is running."}
+      - alert: CairnDiskDamaged
+        expr: max by (job) (cairn_health_items{code="DISK_DAMAGED"}) > 0
+        for: 10s
+        labels: {code: DISK_DAMAGED, severity: warning}
+        annotations: {summary: "A disk has lost synced data."}
+      - alert: CairnDiskOutdated
+        expr: max by (job) (cairn_health_items{code="DISK_OUTDATED"}) > 0
+        for: 1m
+        labels: {code: DISK_OUTDATED, severity: critical}
+        annotations: {summary: "A disk that is needed runs on an older image."}
       - alert: CairnDiskDown
         expr: max by (job) (cairn_health_items{code="DISK_DOWN"}) > 0
         for: 30s
@@ -103,6 +118,11 @@ groups:
         for: 1m
         labels: {code: META_NOT_ASKED, severity: critical}
         annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}
+      - alert: CairnMetaOutdated
+        expr: max by (job) (cairn_health_items{code="META_OUTDATED"}) > 0
+        for: 1m
+        labels: {code: META_OUTDATED, severity: critical}
+        annotations: {summary: "The metaservers run on older images and serve nothing."}
       - alert: CairnMetaUnborn
         expr: max by (job) (cairn_health_items{code="META_UNBORN"}) > 0
         for: 15m
@@ -123,6 +143,11 @@ groups:
         for: 15m
         labels: {code: RESTORE_PENDING, severity: critical}
         annotations: {summary: "A restore is not confirmed, and nothing is served."}
+      - alert: CairnWritesLost
+        expr: max by (job) (cairn_health_items{code="WRITES_LOST"}) > 0
+        for: 1m
+        labels: {code: WRITES_LOST, severity: warning}
+        annotations: {summary: "A mount has lost writes within the last hour."}
       - alert: CairnUnderReplicated
         expr: max by (job) (cairn_health_items{code="UNDER_REPLICATED"}) > 0
         for: 15m

@@ -8,6 +8,8 @@ import {badge, Pager, type Tone, toneOf} from '../widgets';
 // The first code that is present gives the headline.
 const HEADLINES: [string, string][] = [
   ['META_UNBORN', 'This metaserver belongs to no cluster yet.'],
+  ['META_CONFLICT', 'The metaservers have committed different changes.'],
+  ['META_OUTDATED', 'The metaservers run on older images, so all requests wait.'],
   ['META_NO_QUORUM', 'Too few metaservers answer, so all requests wait.'],
   ['META_NO_LEADER', 'No metaserver leads, so all requests wait.'],
   ['RESTORE_PENDING', 'A restore waits to be confirmed.'],
