@@ -25,16 +25,16 @@ void KeepFirstFailure(Status& first, const Status& next) {
 
 Status WriteBack::WritePages(Deadline deadline) {
   // Only a descriptor that is open for reading and writing can change a mapped page.
-  std::vector<InodeId> inodes;
+  std::vector<KernelPagesPtr> mapped;
   for (const FileStatePtr& file : mount_.files.All()) {
     FileWriter& writer = file->writer();
-    if (writer.HasHandles() && writer.tokens().Cover(O_RDWR)) inodes.push_back(file->id());
+    if (writer.HasHandles() && writer.tokens().Cover(O_RDWR)) mapped.push_back(file->pages());
   }
-  if (inodes.empty()) return OkStatus();
+  if (mapped.empty()) return OkStatus();
   const auto written = std::make_shared<absl::Notification>();
-  pool_.Submit(deadline, [this, inodes, written] {
+  pool_.Submit(deadline, [this, mapped, written] {
     // As before a hole is reported, the kernel writes the dirty pages back and then drops all.
-    for (const InodeId inode : inodes) mount_.kernel.BeforeReportingHole(inode, 0, INT64_MAX);
+    for (const auto& pages : mapped) mount_.kernel.BeforeReportingHole(*pages, 0, INT64_MAX);
     written->Notify();
   });
   if (AwaitUntil(*written, deadline)) return OkStatus();

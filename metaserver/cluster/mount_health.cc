@@ -24,7 +24,7 @@ v1::HealthItem Trouble(const std::string& subject, const std::string& text) {
 
 v1::HealthItem LostWritesItem(const std::string& subject, const std::string& text) {
   v1::HealthItem item = Trouble(subject, text);
-  item.set_code(kWritesLostCode);
+  item.set_code("WRITES_LOST");
   return item;
 }
 

@@ -143,13 +143,13 @@ groups:
         for: 15m
         labels: {code: RESTORE_PENDING, severity: critical}
         annotations: {summary: "A restore is not confirmed, and nothing is served."}
-      - alert: CairnWritesLost
-        expr: max by (job) (cairn_health_items{code="WRITES_LOST"}) > 0
-        for: 1m
-        labels: {code: WRITES_LOST, severity: warning}
-        annotations: {summary: "A mount has lost writes within the last hour."}
       - alert: CairnUnderReplicated
         expr: max by (job) (cairn_health_items{code="UNDER_REPLICATED"}) > 0
         for: 15m
         labels: {code: UNDER_REPLICATED, severity: warning}
         annotations: {summary: "Some data has had fewer copies than wanted for a while."}
+      - alert: CairnWritesLost
+        expr: max by (job) (cairn_health_items{code="WRITES_LOST"}) > 0
+        for: 1m
+        labels: {code: WRITES_LOST, severity: warning}
+        annotations: {summary: "A mount has lost writes within the last hour."}

@@ -1,6 +1,7 @@
 # The operations are tested as commands, through the metaserver's ApplyCommand.
 cairn_test(cairn_namespace_test
-  SOURCES names_test.cc operations/access_time_test.cc operations/commit_write_test.cc operations/create_test.cc
+  SOURCES names_test.cc open_flags_test.cc
+          operations/access_time_test.cc operations/commit_write_test.cc operations/create_test.cc
           operations/drop_link_test.cc operations/end_extend_test.cc operations/extend_test.cc
           operations/extenders_busy_test.cc operations/extenders_test.cc operations/file_cuts_test.cc
           operations/finish_trim_test.cc operations/inline_data_test.cc operations/link_test.cc
