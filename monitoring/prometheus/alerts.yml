@@ -33,16 +33,16 @@ groups:
         for: 10s
         labels: {code: DISK_DAMAGED, severity: warning}
         annotations: {summary: "A disk has lost synced data."}
-      - alert: CairnDiskOutdated
-        expr: max by (job) (cairn_health_items{code="DISK_OUTDATED"}) > 0
-        for: 1m
-        labels: {code: DISK_OUTDATED, severity: critical}
-        annotations: {summary: "A disk that is needed runs on an older image."}
       - alert: CairnDiskDown
         expr: max by (job) (cairn_health_items{code="DISK_DOWN"}) > 0
         for: 30s
         labels: {code: DISK_DOWN, severity: warning}
         annotations: {summary: "A disk is silent while its chunkserver runs."}
+      - alert: CairnDiskOutdated
+        expr: max by (job) (cairn_health_items{code="DISK_OUTDATED"}) > 0
+        for: 1m
+        labels: {code: DISK_OUTDATED, severity: critical}
+        annotations: {summary: "A disk that is needed runs on an older image."}
       - alert: CairnDrainStuck
         expr: max by (job) (cairn_health_items{code="DRAIN_STUCK"}) > 0
         for: 15m
