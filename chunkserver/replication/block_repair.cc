@@ -55,7 +55,9 @@ Status CopyIfMatching(ServerId from, std::span<const std::byte> bytes,
 
 Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest& request) {
   const ChunkId id{InodeId(request.inode()), request.index()};
-  if (request.even_if_suspect()) return store.FetchSuspect(id, request.first_block());
+  if (request.even_if_suspect()) {
+    return store.FetchUnverified(id, request.first_block(), request.block_count());
+  }
   return store.FetchBlocks(id, request.first_block(), request.block_count());
 }
 
@@ -106,9 +108,10 @@ Status BlockRepair::Fetch(const Group& group, ChunkId id, ServerId from, uint32_
   return CopyIfMatching(from, read.data.bytes(), crcs, out);
 }
 
-Status BlockRepair::FetchSuspect(const Group& group, ChunkId id, ServerId from, uint32_t block,
-                                 std::span<std::byte> out) {
-  v1::FetchBlocksRequest request = FetchRequest(group, id, block, 1);
+Status BlockRepair::FetchUnverified(const Group& group, ChunkId id, ServerId from, uint32_t first,
+                                    std::span<std::byte> out) {
+  const auto count = static_cast<uint32_t>(out.size() / kBlockSize);
+  v1::FetchBlocksRequest request = FetchRequest(group, id, first, count);
   request.set_even_if_suspect(true);
   ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, request));
   return CopyIfMatching(from, read.data.bytes(), read.crcs, out);

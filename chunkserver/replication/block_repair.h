@@ -55,9 +55,9 @@ class BlockRepair {
   // does not have them so. Any other failure, which says nothing about its blocks: kUnavailable.
   Status Fetch(const Group& group, ChunkId id, ServerId from, uint32_t first,
                std::span<const uint32_t> crcs, std::span<std::byte> out);
-  // The same for the present bytes of one suspect block.
-  Status FetchSuspect(const Group& group, ChunkId id, ServerId from, uint32_t block,
-                      std::span<std::byte> out);
+  // The same for whatever the blocks hold, be they suspect or not.
+  Status FetchUnverified(const Group& group, ChunkId id, ServerId from, uint32_t first,
+                         std::span<std::byte> out);
 
  private:
   struct Copy {

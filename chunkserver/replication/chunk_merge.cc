@@ -11,6 +11,8 @@ namespace cairn {
 namespace {
 
 constexpr uint32_t kBlocksPerRun = kMaxTransferBytes / kBlockSize;
+constexpr uint32_t kBlocksFetchedAhead = 64;
+constexpr size_t kTornSectorBytes = 512;  // A power cut leaves each of these old or new.
 
 bool FoundNoCopy(const Status& status) {
   return status.code() == ErrorCode::kCorruption;
@@ -133,13 +135,55 @@ Status ChunkMerge::TakeAsListed(const ChunkCopy& donor, uint32_t block) {
 
 Status ChunkMerge::TakeSuspect(const ChunkCopy& donor, uint32_t block) {
   const std::span<std::byte> bytes = BytesAt({block, block + 1});
-  RETURN_IF_ERROR(repair_.FetchSuspect(group_, install_.info.id, donor.server, block, bytes));
+  ASSIGN_OR_RETURN(const std::span<const std::byte> torn, FetchUnverified(donor, block));
+  std::copy(torn.begin(), torn.end(), bytes.begin());
+  RETURN_IF_ERROR(OutvoteSectors(donor, block));
   crcs_[block - span_.first] = Crc32c(bytes);
   NoteOlderBlock(donor);
   install_.info.last_session = SessionId();
   install_.info.last_sequence = 0;
   ++install_.adopted_blocks;
   return OkStatus();
+}
+
+// The donor's file may be damaged as well as torn. Of two copies that agree, one is sound, and two
+// sound ones agree on every sector that no unsynced write has touched.
+Status ChunkMerge::OutvoteSectors(const ChunkCopy& donor, uint32_t block) {
+  std::vector<const ChunkCopy*> voters;
+  for (const ChunkCopy& copy : copies_) {
+    if (&copy != &donor && copy.complete && copy.Has(block)) voters.push_back(&copy);
+  }
+  if (voters.size() < 2) return OkStatus();
+  std::array<std::span<const std::byte>, 2> votes;
+  for (size_t i = 0; i < votes.size(); ++i) {
+    const auto fetched = FetchUnverified(*voters[i], block);
+    if (!fetched.has_value()) return FoundNoCopy(fetched.error()) ? OkStatus() : fetched.error();
+    votes.at(i) = *fetched;
+  }
+  const bool first_is_later =
+      voters[0]->blocks.info.generation >= voters[1]->blocks.info.generation;
+  for (size_t at = 0; at < kBlockSize; at += kTornSectorBytes) {
+    const auto sector = votes[0].subspan(at, kTornSectorBytes);
+    if (!std::equal(sector.begin(), sector.end(), votes[1].subspan(at).begin())) continue;
+    std::copy(sector.begin(), sector.end(), BytesAt({block, block + 1}).subspan(at).begin());
+    NoteOlderBlock(*voters[first_is_later ? 0 : 1]);
+  }
+  return OkStatus();
+}
+
+Result<std::span<const std::byte>> ChunkMerge::FetchUnverified(const ChunkCopy& from,
+                                                               uint32_t block) {
+  Unverified& held = unverified_[from.server];
+  if (!held.blocks.Overlaps({block, block + 1})) {
+    const BlockRange ahead{block, std::min(block + kBlocksFetchedAhead, span_.end)};
+    held.blocks = {};
+    held.bytes.resize(size_t{ahead.count()} * kBlockSize);
+    RETURN_IF_ERROR(
+        repair_.FetchUnverified(group_, install_.info.id, from.server, block, held.bytes));
+    held.blocks = ahead;
+  }
+  return std::span<const std::byte>(held.bytes)
+      .subspan(size_t{block - held.blocks.first} * kBlockSize, kBlockSize);
 }
 
 Status ChunkMerge::Fetch(const ChunkCopy& from, BlockRange blocks) {

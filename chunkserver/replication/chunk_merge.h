@@ -2,12 +2,14 @@
 // that the newest copy cannot deliver comes from the first of these that has it:
 //  1. a copy with the CRC that the newest one expects;
 //  2. an older copy for which another vouches;
-//  3. the suspect bytes of the newest or of such a copy, which are thereby adopted;
+//  3. the suspect bytes of the newest or of such a copy, which are thereby adopted, except for
+//     sectors on which two other copies agree;
 //  4. this server's own copy.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <vector>
 
@@ -29,6 +31,12 @@ class ChunkMerge {
   Result<bool> Run();
 
  private:
+  // Torn blocks come in runs, so their bytes are fetched ahead.
+  struct Unverified {
+    BlockRange blocks;
+    std::vector<std::byte> bytes;
+  };
+
   const ChunkCopy& newest() const { return copies_.front(); }
   // From the first to the last block that has to be fetched or verified.
   BlockRange Span() const;
@@ -39,6 +47,9 @@ class ChunkMerge {
   // Takes the block as `donor` lists it, from any copy that has it so. kCorruption: none has.
   Status TakeAsListed(const ChunkCopy& donor, uint32_t block);
   Status TakeSuspect(const ChunkCopy& donor, uint32_t block);
+  Status OutvoteSectors(const ChunkCopy& donor, uint32_t block);
+  // The bytes stay valid until the next call for the same copy.
+  Result<std::span<const std::byte>> FetchUnverified(const ChunkCopy& from, uint32_t block);
   Status Fetch(const ChunkCopy& from, BlockRange blocks);
   // The result now has a block that the newest copy's last request may have overwritten.
   void NoteOlderBlock(const ChunkCopy& donor);
@@ -55,6 +66,7 @@ class ChunkMerge {
   BlockRange span_{0, 0};
   std::vector<std::byte> data_;  // of span_
   std::vector<uint32_t> crcs_;   // of span_
+  std::map<ServerId, Unverified> unverified_;
   BlockInstall install_;
   bool own_block_is_bad_ = false;
 };

@@ -111,7 +111,7 @@ class LocalChunkStore final : public ChunkStore {
   }
   Result<SharedChunk> Share(ChunkId id, const FileState& file) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
-  Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) override;
+  Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
   Status InstallBlocks(const BlockInstall& install) override {
     RETURN_IF_ERROR(CheckInstall(install));
     return ChangeMakingRoom(
@@ -331,16 +331,20 @@ Result<ChunkRead> LocalChunkStore::FetchBlocks(ChunkId id, uint32_t first_block,
   return Noted(FetchLocked(*chunk, first_block, count, /*settle=*/true));
 }
 
-Result<ChunkRead> LocalChunkStore::FetchSuspect(ChunkId id, uint32_t block) {
+Result<ChunkRead> LocalChunkStore::FetchUnverified(ChunkId id, uint32_t first_block,
+                                                   uint32_t count) {
   RETURN_IF_ERROR(parts_.health.Check());
   std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
-  absl::WriterMutexLock lock(&chunk->mu);
-  if (!parts_.doubts.IsSuspect(id, block)) return Noted(FetchLocked(*chunk, block, 1, true));
+  absl::ReaderMutexLock lock(&chunk->mu);
+  ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, Noted(chunk->Row()));
+  if (!row) return Fail(ErrorCode::kChunkMissing, "no chunk {} here", id);
   ChunkRead read;
-  read.data = Payload::Allocate(kBlockSize);
-  RETURN_IF_ERROR(
-      parts_.health.Note(chunk->ReadBytes(uint64_t{block} * kBlockSize, read.data.writable())));
-  read.crcs = {Crc32c(read.data.bytes())};
+  read.data = Payload::Allocate(size_t{count} * kBlockSize);
+  const uint64_t offset = uint64_t{first_block} * kBlockSize;
+  RETURN_IF_ERROR(parts_.health.Note(chunk->ReadBytes(offset, read.data.writable())));
+  for (size_t at = 0; at < read.data.size(); at += kBlockSize) {
+    read.crcs.push_back(Crc32c(read.data.bytes().subspan(at, kBlockSize)));
+  }
   return read;
 }
 

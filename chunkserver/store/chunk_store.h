@@ -221,9 +221,9 @@ class ChunkStore {
   }
   // Whole blocks, verified; kCorruption if one is suspect or does not match, kChunkMissing.
   virtual Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) = 0;
-  // One block as FetchBlocks has it, or a suspect one as it is, with the CRC of its present bytes.
-  virtual Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) {
-    return FetchBlocks(id, block, 1);
+  // What the data file holds there, unverified and with CRCs of these very bytes. kChunkMissing.
+  virtual Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) {
+    return FetchBlocks(id, first_block, count);
   }
   // Reads blocks of [first_block, first_block + count) from the disk, not from the page cache where
   // that can be had, and compares them with their CRCs. Bad ones are counted as Read does (rule

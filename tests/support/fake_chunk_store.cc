@@ -279,12 +279,17 @@ void FakeChunkStore::FailInstalls(Status status) {
   install_failure_ = std::move(status);
 }
 
-Result<ChunkRead> FakeChunkStore::FetchSuspect(ChunkId id, uint32_t block) {
-  absl::MutexLock lock(&mu_);
-  Chunk& chunk = chunks_.at(id);
-  const Block& found = chunk.blocks.at(block);
-  if (!found.suspect) return ReadBlocks(chunk, block, 1);
-  return ChunkRead{.data = Payload::CopyOf(found.bytes), .crcs = {CrcOf(found.bytes)}};
+Result<ChunkRead> FakeChunkStore::FetchUnverified(ChunkId id, uint32_t first_block,
+                                                  uint32_t count) {
+  std::string bytes = Bytes(id);
+  bytes.resize(size_t{first_block + count} * kBlockSize);
+  bytes.erase(0, size_t{first_block} * kBlockSize);
+  ChunkRead read;
+  read.data = Payload::CopyOf(bytes);
+  for (size_t at = 0; at < bytes.size(); at += kBlockSize) {
+    read.crcs.push_back(CrcOf(bytes.substr(at, kBlockSize)));
+  }
+  return read;
 }
 
 Result<bool> FakeChunkStore::SetAside(ChunkId id, PgId group) {

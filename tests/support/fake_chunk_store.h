@@ -60,7 +60,7 @@ class FakeChunkStore final : public ChunkStore {
   Status Drop(ChunkId id) override;
   Status DropAside(ChunkId id) override;
   Status CopyAside(ChunkId id) override;
-  Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) override;
+  Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
   // What was set aside is gone for good here.
   Result<bool> SetAside(ChunkId id, PgId group) override;
   Result<std::optional<ChunkInfo>> Info(ChunkId id) override;

@@ -36,6 +36,15 @@ TEST_F(ChunkMergeTest, ABlockThatIsTornOnBothNewerCopiesIsAdoptedAndCounted) {
   EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 1U);
 }
 
+TEST_F(ChunkMergeTest, TwoTornCopiesThatAgreeOutvoteTheSources) {
+  for (const ServerId server : {kA, kB, kC}) {
+    Put(server, "w", 6);
+    cluster_.store(server).MakeSuspect(kChunk, 0, server == kA ? 'x' : 't');
+  }
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("t");
+}
+
 TEST_F(ChunkMergeTest, ADamagedBlockThatOnlyTheSourceHadIsReplacedByTheOneBefore) {
   Put(kA, "w", 6);
   for (const ServerId server : {kB, kC}) Put(server, "n", 5);

@@ -89,16 +89,15 @@ TEST_F(OverruledChunksTest, TheyGiveWayAtOnceToAWriteThatFindsNoRoom) {
   EXPECT_THAT(Kept(), testing::IsEmpty());
 }
 
-TEST_F(OverruledChunksTest, ASuspectBlockCanBeFetchedAsItIsAndADamagedOneCannot) {
+TEST_F(OverruledChunksTest, ASuspectBlockCanBeFetchedAsItIs) {
   ASSERT_OK(Fill(0, size_t{2} * kBlockSize, 'a'));
   FlipByte(0);
   KillAndOpen();
-  FlipByte(kBlockSize);
-  const Result<ChunkRead> read = store_->FetchSuspect(kChunk, 0);
+  const Result<ChunkRead> read = store_->FetchUnverified(kChunk, 0, 2);
   ASSERT_OK(read);
-  EXPECT_EQ(Text(read->data.bytes()), RawText(0, kBlockSize));
+  EXPECT_EQ(Text(read->data.bytes()), RawText(0, size_t{2} * kBlockSize));
   EXPECT_EQ(read->crcs, PieceCrcs(0, read->data.bytes()));
-  EXPECT_EQ(CodeOf(store_->FetchSuspect(kChunk, 1)), ErrorCode::kCorruption);
+  EXPECT_EQ(CodeOf(store_->FetchBlocks(kChunk, 0, 1)), ErrorCode::kCorruption);
 }
 
 }  // namespace

@@ -54,7 +54,12 @@ std::optional<std::string> BlockTruth::See(uint64_t tag, Time from, Time to) {
     seen->settled = std::min(seen->settled, to);
     Bury(seen->tag, from, to, false);
   }
-  if (seen != nullptr) return std::nullopt;
+  const auto allows_any = [from](const Value& value) {
+    return value.tag == kAnyTag && value.dead > from;
+  };
+  if (seen != nullptr || std::any_of(values_.begin(), values_.end(), allows_any)) {
+    return std::nullopt;
+  }
   if (dead == nullptr) return fmt::format("{:x} was never written there", tag);
   return fmt::format("{:x} had been overwritten at {:.6f}, read began at {:.6f};{}", tag,
                      Seconds(dead->dead), Seconds(from), List());
@@ -67,6 +72,12 @@ void BlockTruth::Lose() {
     const bool cut = (value.tag & kZeroTag) != 0 && value.session == SessionId();
     if (value.settled > synced_ && !cut) value.settled = kNever;
   }
+}
+
+void BlockTruth::AllowDamageIfTorn(Time now) {
+  const auto may_be_there = [](const Value& value) { return value.dead == kNever; };
+  if (std::count_if(values_.begin(), values_.end(), may_be_there) < 2) return;
+  values_.push_back({.tag = kAnyTag, .settled = now});
 }
 
 std::string BlockTruth::List() const {

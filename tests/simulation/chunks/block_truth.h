@@ -18,6 +18,9 @@ inline constexpr Time kNever = Time::max();
 // Zeros have many sources (never written, cut off): tags that are zeros when read.
 inline constexpr uint64_t kZeroTag = uint64_t{1} << 63;
 
+// Stands for whatever a read may see, garbage included.
+inline constexpr uint64_t kAnyTag = kZeroTag - 1;
+
 // Thread-compatible.
 class BlockTruth {
  public:
@@ -40,6 +43,8 @@ class BlockTruth {
   void Sync(Time from) { synced_ = std::max(synced_, from); }
   // All copies may have lost what was not synced. What a cut took before stays away.
   void Lose();
+  // After Lose(): if the sound copies may differ here, they cannot outvote a damaged one.
+  void AllowDamageIfTorn(Time now);
 
  private:
   struct Value {  // one run of a write

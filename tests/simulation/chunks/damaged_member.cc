@@ -146,6 +146,7 @@ void DamagedMember::Stop() {
 void DamagedMember::CutAllPower() {
   for (const auto& machine : machines_) machine->LosePower(random_);
   rules_.PowerLost();
+  if (chunk_.has_value()) truth_.AllowDamageWhereTorn(chunk_->info.id);
 }
 
 void DamagedMember::DamageWhenStopped() {

@@ -100,6 +100,7 @@ void FileTruth::Read(ChunkId id, uint32_t offset, uint32_t length, std::string_v
     const uint32_t sector = (offset + at) / kSectorBytes;
     std::optional<std::string> wrong = "bytes nobody wrote";
     if (tag.has_value()) wrong = At(id, sector).See(*tag, from, world_.now());
+    if (!tag.has_value() && !At(id, sector).See(kAnyTag, from, world_.now())) continue;
     if (!wrong.has_value()) continue;
     const bool may_be_bad =
         flipped_.contains({id, sector / kSectorsPerBlock}) && was_lost(GroupOf(id));

@@ -86,6 +86,10 @@ class FileTruth {
   void NoteFlip(ChunkId id, uint32_t block) { flipped_.insert({id, block}); }
   // All members of the group that counted lost their power.
   void Lose(PgId group);
+  // A file of the chunk is damaged, and all copies have just lost their power.
+  void AllowDamageWhereTorn(ChunkId id) {
+    for (auto& [sector, truth] : sectors_[id]) truth.AllowDamageIfTorn(world_.now());
+  }
   bool was_lost(PgId group) const { return lost_.contains(group); }
   // Since then; what was answered before it says nothing about what is there now.
   bool WasLostSince(ChunkId id, Time when) const;

@@ -85,8 +85,8 @@ Status SlowStore::CopyAside(ChunkId id) {
   return Slowly(10, [&] { return below_.CopyAside(id); });
 }
 
-Result<ChunkRead> SlowStore::FetchSuspect(ChunkId id, uint32_t block) {
-  return Slowly(1, [&] { return below_.FetchSuspect(id, block); });
+Result<ChunkRead> SlowStore::FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) {
+  return Slowly(1, [&] { return below_.FetchUnverified(id, first_block, count); });
 }
 
 Result<std::optional<ChunkInfo>> SlowStore::Info(ChunkId id) {

@@ -35,7 +35,7 @@ class SlowStore final : public ChunkStore {
   Status Drop(ChunkId id) override;
   Status DropAside(ChunkId id) override;
   Status CopyAside(ChunkId id) override;
-  Result<ChunkRead> FetchSuspect(ChunkId id, uint32_t block) override;
+  Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<std::optional<ChunkInfo>> Info(ChunkId id) override;
   Result<uint32_t> PresentBlocks(ChunkId id) override { return below_.PresentBlocks(id); }
   Result<std::vector<ChunkInfo>> List(PgId group, std::optional<ChunkId> after,
