@@ -81,7 +81,13 @@ BlindSpot BlindSpotOf(const DamageCase& damage) {
   const bool is_bit = damage.contents == FileDamage::kBitAtStart ||
                       damage.contents == FileDamage::kBitInMiddle ||
                       damage.contents == FileDamage::kBitAtEnd;
-  if (!is_older && is_bit) return BlindSpot::kNone;
+  if (!is_older && is_bit) {
+    // A record with a sector of zeros looks torn, unless a later sync or the mark knows better.
+    const bool may_look_torn =
+        damage.moment == DamageMoment::kAfterPowerCut ||
+        (damage.moment == DamageMoment::kAfterIdlePowerCut && !damage.fault_records);
+    return may_look_torn ? BlindSpot::kLastSync : BlindSpot::kNone;
+  }
   // A log that has lost its end looks like one that never had it, unless the mark knows better.
   if (!damage.fault_records) return BlindSpot::kAnyTime;
   const bool mark_lags =

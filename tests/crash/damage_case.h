@@ -49,6 +49,7 @@ std::string Describe(const DamageCase& damage);
 // What a store by itself may be unable to notice.
 enum class BlindSpot {
   kNone,
+  kLastSync,     // It may lose what only its last sync has promised.
   kLastSeconds,  // It may lose what was written after its synced mark last reached the disk.
   kAnyTime,      // It may go back to any earlier state.
 };

@@ -218,20 +218,33 @@ class DamageRun {
     return OkStatus();
   }
 
+  size_t OldestAllowed(BlindSpot blind, uint32_t chunk) const {
+    switch (blind) {
+      case BlindSpot::kNone:
+        return promised_[chunk];
+      case BlindSpot::kLastSync:
+        return work_.synced_before_last_sync()[chunk];
+      case BlindSpot::kLastSeconds:
+        return marked_[chunk];
+      case BlindSpot::kAnyTime:
+        break;
+    }
+    return 0;
+  }
+
   // Of a store that has said nothing.
   Status Judge(uint32_t chunk, const DamageWorkload::Sight& sight) {
     const ChunkId id = DamageWorkload::IdOf(chunk);
     const BlindSpot blind = BlindSpotOf(damage_);
     const bool is_target = PathPartOf(damage_.file) == DamageMachine::PathOf(id);
-    if (sight.state < promised_[chunk]) {
-      if (blind == BlindSpot::kNone ||
-          (blind == BlindSpot::kLastSeconds && sight.state < marked_[chunk])) {
-        return Status::Error(ErrorCode::kInternal, "chunk {} went back in silence", id);
-      }
-      Note(DamageOutcome::kEarlierState);
+    if (sight.state < std::min(promised_[chunk], OldestAllowed(blind, chunk))) {
+      return Status::Error(ErrorCode::kInternal, "chunk {} went back in silence", id);
     }
+    if (sight.state < promised_[chunk]) Note(DamageOutcome::kEarlierState);
     if (!sight.has_damaged_block && !sight.has_synced_suspect) return OkStatus();
-    if (blind == BlindSpot::kNone && !is_target) {
+    const bool may_have_lost_rows =
+        blind != BlindSpot::kNone && OldestAllowed(blind, chunk) < work_.Now()[chunk];
+    if (!may_have_lost_rows && !is_target) {
       return Status::Error(ErrorCode::kInternal, "the sound chunk {} does not read", id);
     }
     if (sight.has_synced_suspect && damage_.file == DamagedFile::kSealedChunk) {

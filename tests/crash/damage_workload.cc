@@ -48,13 +48,14 @@ Status DamageWorkload::Write(uint32_t chunk) {
 Status DamageWorkload::Sync(uint32_t chunk) {
   const ChunkId id = IdOf(chunk);
   RETURN_IF_ERROR(machine_.store().Sync({&id, 1}));
+  synced_before_ = synced_;
   synced_[chunk] = states_[chunk].size() - 1;
   return OkStatus();
 }
 
 Status DamageWorkload::SyncAll() {
   RETURN_IF_ERROR(machine_.store().SyncAll());
-  synced_ = Now();
+  synced_before_ = std::exchange(synced_, Now());
   return OkStatus();
 }
 

@@ -44,6 +44,7 @@ class DamageWorkload {
 
   Moment Now() const;
   const Moment& synced() const { return synced_; }
+  const Moment& synced_before_last_sync() const { return synced_before_; }
 
   // Reads every block. kInternal: the store shows what the chunk never was. Other errors are the
   // store's.
@@ -64,6 +65,7 @@ class DamageWorkload {
   uint64_t last_version_ = 0;
   std::vector<std::vector<State>> states_{kChunks, std::vector<State>(1)};
   Moment synced_ = Moment(kChunks, 0);
+  Moment synced_before_ = synced_;
 };
 
 }  // namespace cairn::crash
