@@ -142,6 +142,7 @@ def a_change_reaches_running_mounts_and_their_open_files():
         assert change("set", "web", "--path", "/srv/web", "--ro") == 1
         wait_until(lambda: errno_of(os.pwrite, file, BYTES, 0) == errno.EIO, 60, "writes to fail")
         errno_of(os.close, file)
+        run(binaries() / "cairn", "resume", place)  # The last write may have been buffered.
         assert errno_of((place / "new").mkdir) == errno.EROFS
         assert (place / "sub/page").read_bytes() == BYTES
         assert change("remove", "web") == 1
