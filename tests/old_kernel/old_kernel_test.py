@@ -16,15 +16,17 @@ import user_mode_linux
 SKIPPED = 77
 SECONDS = 2300  # CTest ends the suite a little later.
 FIRST_NEW_KERNEL = (6, 16)
+SMALL = "tests/old_kernel/on_small_cluster.py"
 
 
 def suite(seed):
     return [["python3", *line.split()] for line in (
         "tests/coherence/late_pages_test.py",
-        f"tests/coherence/coherence_test.py --seed {seed} --seconds 90",
-        f"tests/coherence/model_test.py --seed {seed} --seconds 90",
-        f"tests/coherence/one_file_test.py --seed {seed} --seconds 60",
-        "tests/posix/posix_test.py")]
+        f"{SMALL} tests/coherence/coherence_test.py --seed {seed} --seconds 90",
+        f"{SMALL} tests/coherence/model_test.py --seed {seed} --seconds 90",
+        f"{SMALL} tests/coherence/one_file_test.py --seed {seed} --seconds 60",
+        # Linux asks a FUSE server for the time of birth only from 6.6 on.
+        "tests/posix/posix_test.py --without system.the_time_of_birth_is_told_and_stays")]
 
 
 def skip(reason):

@@ -5,6 +5,7 @@
   tests/posix/posix_test.py rename 'open.a*'   a family, or cases by pattern
   --mount DIR   on this directory of a mount   --local DIR   against this directory on ext4
   --list        names the cases                --transcript  prints what each case told
+  --without PREFIX   leaves out the cases whose names begin so
 Needs root: cases act as several users. README.md says how to add one.
 """
 
@@ -33,6 +34,7 @@ def parse_arguments():
     parser.add_argument("patterns", nargs="*")
     parser.add_argument("--mount", type=pathlib.Path)
     parser.add_argument("--local", type=pathlib.Path)
+    parser.add_argument("--without", action="append", default=[], metavar="PREFIX")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--transcript", action="store_true")
     return parser.parse_args()
@@ -84,7 +86,8 @@ def tell(case, verdict, found):
 
 def main():
     arguments = parse_arguments()
-    cases = wanted_cases(arguments.patterns)
+    cases = [case for case in wanted_cases(arguments.patterns)
+             if not case.full_name.startswith(tuple(arguments.without))]
     if arguments.list:
         print(*[case.full_name for case in cases], sep="\n")
         return 0
