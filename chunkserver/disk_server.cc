@@ -8,6 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_joiner.h"
+#include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
 #include "chunkserver/replication/peers.h"
@@ -82,6 +83,7 @@ class LocalDisk final : public DiskServer {
   ActivityCounter activity_{*around_.clock};
   std::atomic<bool> refused_{false};
   std::atomic<bool> format_warned_{false};
+  std::atomic<bool> spare_tried_{false};
   absl::Mutex failure_mu_;  // a leaf
   std::optional<Status> unrecorded_ ABSL_GUARDED_BY(failure_mu_);  // why the disk is not trusted
   mutable absl::Mutex restore_mu_;  // a leaf
@@ -312,6 +314,11 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
     LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
   }
   if (!answer.provisional() && !HandOverToRestore()) return false;
+  if (!answer.provisional() && directory_->format() >= kFaultRecordsClusterVersion &&
+      !spare_tried_.exchange(true)) {
+    const Status kept = KeepSpareIdentity(*around_.files, path_);
+    if (!kept.ok()) LOG_WARN("a disk has no spare identity directory={} reason={}", path_, kept);
+  }
   joiner_->Heard(answer);
   gate_->Hear(answer);
   return replica_->context().fences.Take(answer);

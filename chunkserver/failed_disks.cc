@@ -14,11 +14,29 @@ constexpr Duration kFailureReportWait = std::chrono::seconds(2);
 constexpr Duration kFailureReportRetry = std::chrono::seconds(1);
 constexpr Duration kFailureReportPeriod = std::chrono::seconds(10);
 
+std::string SpareDirectory(const std::string& directory) {
+  return directory + "/spare";
+}
+
 }  // namespace
+
+Status KeepSpareIdentity(FileSystem& files, const std::string& directory) {
+  const std::string spare = SpareDirectory(directory);
+  ASSIGN_OR_RETURN(const IdentityFile own, LoadIdentityFile(files, directory));
+  const Result<IdentityFile> kept = LoadIdentityFile(files, spare);
+  if (kept.has_value() && kept->disk_uuid == own.disk_uuid &&
+      kept->identity.cluster_id == own.identity.cluster_id) {
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::string text, LoadFile(files, directory + "/identity"));
+  RETURN_IF_ERROR(files.MakeDirectory(spare));
+  return ReplaceFile(files, spare + "/identity", text);
+}
 
 void FailedDisks::Add(FileSystem& files, const std::string& directory, const Status& cause,
                       const v1::Endpoint& frames) {
-  const Result<IdentityFile> file = LoadIdentityFile(files, directory);
+  Result<IdentityFile> file = LoadIdentityFile(files, directory);
+  if (!file.has_value()) file = LoadIdentityFile(files, SpareDirectory(directory));
   if (cause.code() == ErrorCode::kBusy || !file.has_value() || file->role != kChunkserverRole ||
       file->format < kFaultRecordsClusterVersion) {
     return;

@@ -13,12 +13,17 @@
 
 namespace cairn {
 
+// Copies `identity` to `spare/identity` unless that names the same disk already. The copy serves
+// only to say which disk has failed when `identity` itself is damaged. REQUIRES: the format is 3 or
+// later.
+Status KeepSpareIdentity(FileSystem& files, const std::string& directory);
+
 // Thread-compatible. `metaserver` must outlive it.
 class FailedDisks {
  public:
   explicit FailedDisks(MetaserverCaller& metaserver) : metaserver_(metaserver) {}
 
-  // Ignores a directory that another process uses, or whose identity cannot be read. It also
+  // Ignores a directory that another process uses, or that has no readable identity. It also
   // ignores one below format 3, because an older metaserver would take the report for a join.
   // `frames` is where this process listens. REQUIRES: Start() was not called.
   void Add(FileSystem& files, const std::string& directory, const Status& cause,

@@ -154,7 +154,7 @@ std::vector<LostLock> HeldLocks::HeldOutside(SessionId session) const {
   absl::MutexLock lock(&mu_);
   std::vector<LostLock> locks;
   // The holdings are sorted by session, so the others lie at the two ends.
-  const auto collect = [&](auto holding, auto end) {
+  const auto collect = [&](auto holding, const auto& end) {
     for (; holding != end && holding->first.session != session; ++holding) {
       if (holding->second.ranges.empty()) continue;
       locks.push_back({holding->first.session, holding->first.inode, holding->second.pid});

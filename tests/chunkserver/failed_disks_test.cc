@@ -36,6 +36,16 @@ TEST_F(FailedDisksTest, AFailedDiskIsReportedWithItsCause) {
   EXPECT_THAT(metaserver_.joins().back().failure(), ::testing::HasSubstr("sync failed"));
 }
 
+TEST_F(FailedDisksTest, OneWhoseIdentityIsDamagedIsKnownByItsSpare) {
+  AddDisk(4, 3, ErrorCode::kBusy);
+  RequireOk(KeepSpareIdentity(PosixFiles(), place_ / "4"));
+  RequireOk(ReplaceFile(PosixFiles(), place_ / "4/identity", "noise"));
+  disks_.Add(PosixFiles(), place_ / "4", Status(ErrorCode::kCorruption, "noise"), {});
+  EXPECT_TRUE(disks_.Report());
+  ASSERT_EQ(metaserver_.joins().size(), 1U);
+  EXPECT_EQ(metaserver_.joins().back().server(), 4U);
+}
+
 TEST_F(FailedDisksTest, OneThatIsInUseOrOldOrUnknownIsNot) {
   AddDisk(4, 3, ErrorCode::kBusy);
   AddDisk(5, 2, ErrorCode::kDiskFailed);

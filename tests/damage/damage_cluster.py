@@ -73,7 +73,7 @@ class DamageCluster(HandMadeCluster):
     def has_ended(self, kind, number):
         return self.processes[f"{kind}{number}"].poll() is not None
 
-    def attach(self, timeout=60):
+    def attach(self, timeout=30):
         self.cairn("mount", self.mount, "-o", f"log={self.root}/log/mount.log,timeout={timeout}")
 
     def detach(self):

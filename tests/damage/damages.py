@@ -12,9 +12,10 @@ FILES = {
         "current": "state/CURRENT",
     },
     "chunk": {
-        "identity": "identity", "lock": "lock", "chunk": "chunks/**/*",
+        "identity": "identity", "spare": "spare/identity", "lock": "lock",
+        "chunk": "chunks/**/*",
         "wal": "index/*.log", "table": "index/*.ldb", "manifest": "index/MANIFEST-*",
-        "current": "index/CURRENT",
+        "current": "index/CURRENT", "mark": "index/SYNCED",
     },
 }
 

@@ -10,6 +10,7 @@ CAIRN_SEED chooses the member and the moment of each pair, and the sample.
 
 import functools
 import itertools
+import json
 import os
 import random
 import re
@@ -49,6 +50,9 @@ def harm(cluster, victim, pattern, damage, moment):
     for server in SERVERS:
         if moment == "power" or (moment == "stopped" and server == victim):
             cluster.start(*server)
+    cluster.leader(60)
+    if cluster.has_ended(*victim):  # systemd would try again, and now there is a leader to tell.
+        cluster.start(*victim)
 
 
 def chunk_copies(cluster, number):
@@ -129,7 +133,8 @@ def survives(kind, file, damage, moment, number, cluster):
     cluster.assert_files_whole()
     settle(cluster, victim, said)
     assert_full_copies(cluster)
-    print(" ".join(sorted(said & (RECORDS | ABSENT | {"replaced"}))) or "unnoticed")
+    said.update(event["code"] for event in json.loads(cluster.cairn("events", "--json").stdout))
+    print(" ".join(sorted(said & (RECORDS | ABSENT | {"DISK_DAMAGED", "replaced"}))) or "unnoticed")
 
 
 def is_back(cluster, victim):

@@ -9,7 +9,7 @@
 namespace cairn {
 namespace {
 
-class ChunkLookupTest : public testing::Test {
+class ChunkLookupTest : public ::testing::Test {
  protected:
   // The file has generation 7 and lists the chunks 2 and 3.
   void PutFile(uint64_t inode, uint32_t links) {

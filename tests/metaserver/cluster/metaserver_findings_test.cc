@@ -17,11 +17,11 @@ std::vector<std::string> CodesOfFindings(const RaftNodeStatus& status) {
 
 TEST(MetaserverFindingsTest, LostEntriesAreReportedOnceTheyAreBack) {
   RaftNodeStatus status;
-  EXPECT_THAT(CodesOfFindings(status), testing::IsEmpty());
+  EXPECT_THAT(CodesOfFindings(status), ::testing::IsEmpty());
   status.core.has_lost_entries = status.core.recovering = true;
-  EXPECT_THAT(CodesOfFindings(status), testing::IsEmpty());
+  EXPECT_THAT(CodesOfFindings(status), ::testing::IsEmpty());
   status.core.recovering = false;
-  EXPECT_THAT(CodesOfFindings(status), testing::ElementsAre("META_DAMAGED"));
+  EXPECT_THAT(CodesOfFindings(status), ::testing::ElementsAre("META_DAMAGED"));
 }
 
 TEST(MetaserverFindingsTest, AConflictIsAnErrorThatSaysWhy) {
@@ -37,7 +37,7 @@ TEST(MetaserverFindingsTest, AConflictIsAnErrorThatSaysWhy) {
 TEST(MetaserverFindingsTest, TheOriginalReportsItsClone) {
   RaftNodeStatus status;
   status.hears_clone = true;
-  EXPECT_THAT(CodesOfFindings(status), testing::ElementsAre("META_CLONED"));
+  EXPECT_THAT(CodesOfFindings(status), ::testing::ElementsAre("META_CLONED"));
 }
 
 }  // namespace
