@@ -92,8 +92,20 @@ Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId
   ASSIGN_OR_RETURN(MetadataClient metadata,
                    changes ? mount_.Admit(who) : Result<MetadataClient>(mount_.metadata));
   const SessionId current = changes ? metadata.admitted_under() : mount_.session.Current();
+  return OpenThrough(metadata, current, who, inode, flags);
+}
+
+Result<FileOperations::Opened> FileOperations::OpenToSync(const Identity& who, InodeId inode,
+                                                          int flags, Deadline deadline) {
+  MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
+  return OpenThrough(metadata, mount_.session.Current(), who, inode, flags);
+}
+
+Result<FileOperations::Opened> FileOperations::OpenThrough(MetadataClient& metadata,
+                                                           SessionId current, const Identity& who,
+                                                           InodeId inode, int flags) {
   if (auto opened = OpenCached(current, who, inode, flags)) return *std::move(opened);
-  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  const Deadline deadline = Deadline::After(metadata.timeout());
   ASSIGN_OR_RETURN(const SessionId session, mount_.session.Ensure(deadline));
   // This hold keeps a Close of the same inode from crossing the request.
   RETURN_IF_ERROR(mount_.session.opens().Begin(inode, deadline));
@@ -228,10 +240,18 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
 
 // ---- Writing and closing ----
 
+// A writer notices the loss only when its request ends. An open under the next session may have
+// taken its place by then, and no sync would wait for it.
 void FileOperations::BeforeSessionLoss(SessionId session) {
+  const Status dropped(ErrorCode::kIoError, "buffered writes were lost with the session");
+  bool loses_writes = false;
   for (const std::shared_ptr<FileWriter>& file : mount_.files.Dirty()) {
-    if (file->session() == session) return mount_.metadata.delegation().OnWritesLost(session);
+    if (file->session() != session) continue;
+    loses_writes = true;
+    if (file->IsUnlinked()) continue;
+    mount_.session.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_SESSION_LOST, dropped);
   }
+  if (loses_writes) mount_.metadata.delegation().OnWritesLost(session);
 }
 
 Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
@@ -250,10 +270,11 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
 
 Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
                               std::span<const std::byte> data, int flags) {
-  RETURN_IF_ERROR(handle.TakeError());
+  // The kernel drops a page that is refused, so an earlier error is left for the program's calls.
+  const bool writeback = flags == kOfPage;
+  if (!writeback) RETURN_IF_ERROR(handle.TakeError());
   FileWriter& writer = handle.writer();
   // A page has its own offset, whatever the flags of the descriptor are.
-  const bool writeback = flags == kOfPage;
   if (writeback) flags = 0;
   const bool append = (flags & O_APPEND) != 0;
   const WriteKind kind{.append = append,
@@ -271,8 +292,8 @@ Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
   if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);
   if ((flags & O_DSYNC) != 0) return Fsync(handle, SyncScope::kData);
   // Near a full disk, each write waits for the chunkservers, so that it gets its own ENOSPC.
-  if (mount_.near_full.Now()) return LossOr(handle, writer.AwaitStored(writer.StartFlush()));
-  return OkStatus();
+  if (writeback || !mount_.near_full.Now()) return OkStatus();
+  return LossOr(handle, writer.AwaitStored(writer.StartFlush()));
 }
 
 Status FileOperations::Flush(FileHandle& handle) {

@@ -22,6 +22,8 @@ class FileOperations {
                         int flags);
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode, int flags);
   Result<Opened> Open(const Identity& who, InodeId inode, int flags);
+  // Opens a file for the mount itself, which changes nothing. A halted mount may do that too.
+  Result<Opened> OpenToSync(const Identity& who, InodeId inode, int flags, Deadline deadline);
   Result<std::vector<Payload>> Read(FileHandle& handle, uint64_t offset, size_t length);
   Status Write(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
                int flags);
@@ -29,7 +31,7 @@ class FileOperations {
   Status Fsync(FileHandle& handle, SyncScope scope);
   void Release(FileHandle& handle);
 
-  // Halts the mount if the session takes writes with it (rule L13).
+  // Records the writes that the session takes with it, and halts the mount if any (rule L13).
   void BeforeSessionLoss(SessionId session);
 
   // Acquires the read lease, so that what other mounts wrote is committed and known here. A read
@@ -39,6 +41,9 @@ class FileOperations {
   void NoteRead(FileHandle& handle);
 
  private:
+  // Waits as long as the timeout of `metadata`.
+  Result<Opened> OpenThrough(MetadataClient& metadata, SessionId current, const Identity& who,
+                             InodeId inode, int flags);
   // Opens a file without a round trip, if it is open already and its cached attributes allow it.
   std::optional<Opened> OpenCached(SessionId session, const Identity& who, InodeId inode,
                                    int flags);

@@ -194,10 +194,13 @@ class Mount final : public MountedFileSystem {
 
   Status FsyncDirectory(InodeId inode) override;
   Status FlushAll(Deadline deadline) override;
-  Status WriteBackPages(Deadline deadline) override { return write_back_.WritePages(deadline); }
+  Status WriteBackPages(Deadline deadline) override { return write_back_.WriteLastPages(deadline); }
   Status SyncAll(Deadline deadline) override { return write_back_.SyncAll(deadline); }
   LostFiles TakeLosses(uint32_t uid, InodeId inode) override {
     return session_.losses().TakeBelow(uid, inode);
+  }
+  LostFiles PeekLosses(uint32_t uid, InodeId inode) override {
+    return session_.losses().PeekBelow(uid, inode);
   }
   void End() override {
     std::call_once(end_once_, [this] { EndSession(); });
@@ -206,6 +209,7 @@ class Mount final : public MountedFileSystem {
     return delegation_.Disable(Deadline::After(options_.timeout));
   }
   bool ResumeChanges() override { return delegation_.Resume(); }
+  bool IsHalted() override { return !delegation_.CheckNotHalted().ok(); }
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
   FileLocks& locks() override { return locks_; }
   std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }

@@ -269,13 +269,16 @@ class MountedFileSystem {
   virtual Result<FileSystemSpace> Space() = 0;
   // Flushes the buffers of every open file, and the queued changes. It syncs no chunk.
   virtual Status FlushAll(Deadline deadline) = 0;
-  // Has the kernel write back the pages that programs have changed through mmap(2).
+  // Has the kernel write back the pages that programs have changed through mmap(2), before the
+  // mount ends. A failure counts as a loss of every file that may be mapped.
   virtual Status WriteBackPages(Deadline /*deadline*/) { return OkStatus(); }
   // Waits until all that was written so far, those pages included, is on disk or lost. After a
   // failure the mount still has the rest. TakeLosses() must follow.
   virtual Status SyncAll(Deadline deadline) { return FlushAll(deadline); }
   // Returns what was lost at or below the inode since this user last asked about it.
   virtual LostFiles TakeLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
+  // Returns the same, and leaves it for the next call.
+  virtual LostFiles PeekLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
   // Reports what is not written by now as lost, and closes the session. It takes some seconds at
   // most, even while other calls wait, and every later call fails.
   virtual void End() {}
@@ -284,6 +287,7 @@ class MountedFileSystem {
   // Once a lost session has dropped changes or writes, every change and fsync fails with kIoError
   // until this is called (rule L13). Returns whether they did.
   virtual bool ResumeChanges() { return false; }
+  virtual bool IsHalted() { return false; }
 };
 
 }  // namespace cairn

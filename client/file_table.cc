@@ -111,6 +111,14 @@ std::vector<FileStatePtr> FileTable::All() const {
   return all;
 }
 
+std::vector<FileStatePtr> FileTable::Active() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<FileStatePtr> active;
+  active.reserve(active_.size());
+  for (const auto& [inode, file] : active_) active.push_back(file);
+  return active;
+}
+
 std::vector<std::shared_ptr<FileWriter>> FileTable::Dirty() const {
   absl::MutexLock lock(&mu_);
   std::vector<std::shared_ptr<FileWriter>> dirty;
@@ -256,14 +264,15 @@ Status FileTable::TakeUnreportedError(InodeId inode) {
   return std::exchange(closed->second.state.unreported_error, OkStatus());
 }
 
-// A loss is recorded before its file becomes clean, so the order of the two checks misses none.
+// A loss is recorded before its file becomes clean, so the order of the checks misses none.
 bool FileTable::IsSettled() const {
   absl::MutexLock lock(&mu_);
   const auto settled = [](const auto& entry) {
     const FileWriter& writer = entry.second->writer();
     return writer.IsClean() && !writer.HasUnreportedError();
   };
-  return closed_with_error_ == 0 && std::all_of(active_.begin(), active_.end(), settled);
+  return closed_with_error_ == 0 && std::all_of(active_.begin(), active_.end(), settled) &&
+         !session_->losses().HasUntold();
 }
 
 FileWriter::Reconciled FileTable::Reconcile(v1::EntryResponse& entry) const {

@@ -30,6 +30,7 @@ class FileTable {
   // Returns null unless the file is active or idle.
   FileStatePtr Find(InodeId inode) const;
   std::vector<FileStatePtr> All() const;
+  std::vector<FileStatePtr> Active() const;
   std::vector<std::shared_ptr<FileWriter>> Dirty() const;
 
   // Returns whether it closed the file. With `by_caller` no Close is sent, because the caller's

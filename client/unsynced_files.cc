@@ -1,5 +1,7 @@
 #include "client/unsynced_files.h"
 
+#include <fcntl.h>
+
 #include <utility>
 
 namespace cairn::client {
@@ -20,6 +22,7 @@ void UnsyncedFiles::Track(FileWriter& writer) {
   File file = File::Now(writer);
   if (listed != files_.end()) {
     File& known = listed->second;
+    if (!writer.tokens().Cover(O_WRONLY)) file.written_by = known.written_by;
     if (known.writer != file.writer || known.writes != file.writes) known = std::move(file);
     return;
   }
@@ -33,7 +36,8 @@ bool UnsyncedFiles::HandOver(FileWriter& writer) {
   const auto listed = files_.find(writer.id());
   if (listed == files_.end()) return false;
   writer.InheritUnsynced(listed->second.writer->Unsynced());
-  listed->second = {writer.Shared(), listed->second.closed, 0};
+  listed->second.writer = writer.Shared();
+  listed->second.writes = 0;
   return true;
 }
 

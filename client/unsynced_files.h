@@ -22,11 +22,12 @@ class UnsyncedFiles {
  public:
   struct File {
     FileWriterPtr writer;
-    BootTime closed;      // The first close after its last write was at this time.
-    uint64_t writes = 0;  // The writer had counted so many by then.
+    BootTime closed;        // The first close after its last write was at this time.
+    uint64_t writes = 0;    // The writer had counted so many by then.
+    v1::Caller written_by;  // The file is opened as this caller to sync it.
 
     static File Now(FileWriter& writer) {
-      return {writer.Shared(), SystemClock().Now(), writer.WriteCount()};
+      return {writer.Shared(), SystemClock().Now(), writer.WriteCount(), writer.tokens().Writer()};
     }
   };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "common/backoff.h"
@@ -21,31 +22,69 @@ void KeepFirstFailure(Status& first, const Status& next) {
   if (first.ok()) first = next;
 }
 
+Deadline HalfwayTo(Deadline deadline) {
+  return Deadline::After(deadline.Left() / 2);
+}
+
+// The server answers kPermission if an ordinary user's mount may not speak for the caller.
+bool IsRefusedOpen(ErrorCode code) {
+  return code == ErrorCode::kAccessDenied || code == ErrorCode::kPermission;
+}
+
 }  // namespace
 
-Status WriteBack::WritePages(Deadline deadline) {
-  // Only a descriptor that is open for reading and writing can change a mapped page.
-  std::vector<KernelPagesPtr> mapped;
-  for (const FileStatePtr& file : mount_.files.All()) {
-    FileWriter& writer = file->writer();
-    if (writer.HasHandles() && writer.tokens().Cover(O_RDWR)) mapped.push_back(file->pages());
-  }
-  if (mapped.empty()) return OkStatus();
-  const auto written = std::make_shared<absl::Notification>();
-  pool_.Submit(deadline, [this, mapped, written] {
-    // As before a hole is reported, the kernel writes the dirty pages back and then drops all.
-    for (const auto& pages : mapped) mount_.kernel.BeforeReportingHole(*pages, 0, INT64_MAX);
-    written->Notify();
+// Only a descriptor that is open for reading and writing can change a mapped page.
+std::vector<FileStatePtr> WriteBack::MappableFiles() const {
+  std::vector<FileStatePtr> files = mount_.files.Active();
+  std::erase_if(files, [](const FileStatePtr& file) {
+    return !file->writer().HasHandles() || !file->writer().tokens().Cover(O_RDWR);
   });
-  if (AwaitUntil(*written, deadline)) return OkStatus();
+  return files;
+}
+
+Status WriteBack::WritePages(Deadline deadline) {
+  std::vector<KernelPagesPtr> mapped;
+  for (const FileStatePtr& file : MappableFiles()) mapped.push_back(file->pages());
+  if (mapped.empty()) return OkStatus();
+  struct Outcome {
+    bool written = false;
+    absl::Notification known;
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  pool_.Submit(deadline, [this, mapped, outcome, deadline] {
+    outcome->written = mount_.kernel.BeforeSync(mapped, deadline);
+    outcome->known.Notify();
+  });
+  if (AwaitUntil(outcome->known, deadline) && outcome->written) return OkStatus();
   return {ErrorCode::kDeadlineExceeded, "the kernel has not written all mapped pages yet"};
 }
 
+Status WriteBack::WriteLastPages(Deadline deadline) {
+  Status written = WritePages(deadline);
+  if (written.ok()) return written;
+  const Status dropped(ErrorCode::kIoError,
+                       "the mount ended while the kernel may still have had changed pages");
+  for (const FileStatePtr& file : MappableFiles()) {
+    if (file->writer().IsUnlinked()) continue;
+    mount_.session.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_UNMOUNTED, dropped);
+  }
+  return written;
+}
+
 Status WriteBack::SyncAll(Deadline deadline) {
-  Status status = WritePages(deadline);
-  // The open files come first, so that one that is closed meanwhile is not missed.
+  if (!WritePages(HalfwayTo(deadline)).ok()) {
+    // Pages that are stuck must not use up the time of the other files.
+    std::ignore = SyncAccepted(HalfwayTo(deadline));
+    RETURN_IF_ERROR(WritePages(deadline));
+  }
+  return SyncAccepted(deadline);
+}
+
+Status WriteBack::SyncAccepted(Deadline deadline) {
+  // The active files come first, so that one that is closed meanwhile is not missed. Idle ones are
+  // listed as unsynced, unless they were given up.
   absl::flat_hash_map<FileWriter*, File> by_writer;
-  for (const FileStatePtr& file : mount_.files.All()) {
+  for (const FileStatePtr& file : mount_.files.Active()) {
     FileWriter& writer = file->writer();
     if (writer.NeedsSync()) by_writer[&writer] = File::Now(writer);
   }
@@ -53,7 +92,7 @@ Status WriteBack::SyncAll(Deadline deadline) {
   std::vector<File> files;
   files.reserve(by_writer.size());
   for (auto& [writer, file] : by_writer) files.push_back(std::move(file));
-  KeepFirstFailure(status, SyncFiles(files, deadline));
+  Status status = SyncFiles(files, deadline);
   KeepFirstFailure(status, mount_.metadata.delegation().Flush(deadline));
   return status;
 }
@@ -91,7 +130,7 @@ Status WriteBack::TrySyncFiles(const std::vector<File>& files, Deadline deadline
     KeepFirstFailure(status, SyncReopened(std::exchange(outdated, {}), deadline));
   };
   // Files whose servers are away must not use up the time of the others.
-  const Deadline half_time = Deadline::After(deadline.Left() / 2);
+  const Deadline half_time = HalfwayTo(deadline);
   std::vector<size_t> slow;
   for (size_t i = 0; i < files.size(); ++i) {
     if (!await(i, half_time).ok()) slow.push_back(i);
@@ -131,12 +170,12 @@ Status WriteBack::SyncChunks(const std::vector<File>& files, Deadline deadline) 
   return status;
 }
 
-Result<OpenFilePtr> WriteBack::Reopen(FileWriter& writer) {
-  const v1::Caller caller = writer.tokens().Writer();
+Result<OpenFilePtr> WriteBack::Reopen(const File& file, Deadline deadline) {
+  const v1::Caller& caller = file.written_by;
   const Identity who{caller.uid(), caller.gid(), {caller.groups().begin(), caller.groups().end()}};
-  auto opened = operations_.Open(who, writer.id(), O_RDONLY);
+  auto opened = operations_.OpenToSync(who, file.writer->id(), O_RDONLY, deadline);
   if (!opened && opened.error().code() == ErrorCode::kAccessDenied) {
-    opened = operations_.Open(who, writer.id(), O_WRONLY);
+    opened = operations_.OpenToSync(who, file.writer->id(), O_WRONLY, deadline);
   }
   RETURN_IF_ERROR(opened);
   return std::move(opened->file);
@@ -159,7 +198,7 @@ Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline
       continue;
     }
     Result<OpenFilePtr> handle = Fail(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
-    if (!deadline.Passed() && mount_.session.Ensure(deadline)) handle = Reopen(*file.writer);
+    if (!deadline.Passed() && mount_.session.Ensure(deadline)) handle = Reopen(file, deadline);
     if (handle) {
       FileWriter& writer = FileHandle::Of(handles.emplace_back(*handle)).writer();
       writer.InheritUnsynced(chunks);
@@ -169,7 +208,7 @@ Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline
     const ErrorCode code = internal::StatusOf(handle).code();
     const bool is_gone = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
     if (!is_gone) KeepFirstFailure(status, internal::StatusOf(handle));
-    if (is_gone || code == ErrorCode::kAccessDenied) unsynced_.Forget(file.writer->id());
+    if (is_gone || IsRefusedOpen(code)) unsynced_.Forget(file.writer->id());
     if (handles.size() == kMaxReopenedFiles) sync();
   }
   sync();

@@ -20,8 +20,9 @@ class WriteBack {
       : mount_(mount), unsynced_(unsynced), operations_(operations) {}
   void Stop() { pool_.Stop(); }
 
-  // Has the kernel write the pages that programs have changed through mmap(2).
-  Status WritePages(Deadline deadline);
+  // Has the kernel write the pages that programs have changed through mmap(2), for the last time.
+  // If it does not finish, every file that may be mapped counts as having lost writes.
+  Status WriteLastPages(Deadline deadline);
   // Syncs those pages, all files and the queued changes.
   Status SyncAll(Deadline deadline);
   // Syncs the closed files below the directory. It costs no request if there are none.
@@ -33,13 +34,17 @@ class WriteBack {
  private:
   using File = UnsyncedFiles::File;
 
+  std::vector<FileStatePtr> MappableFiles() const;
+  Status WritePages(Deadline deadline);
+  // Syncs all files and the queued changes, but leaves the kernel's pages alone.
+  Status SyncAccepted(Deadline deadline);
   Status SyncFiles(const std::vector<File>& files, Deadline deadline);
   Status TrySyncFiles(const std::vector<File>& files, Deadline deadline);
   // REQUIRES: the writes are committed, and the tokens are valid.
   Status SyncChunks(const std::vector<File>& files, Deadline deadline);
   // Opens the files again for new tokens, and syncs them.
   Status SyncReopened(const std::vector<File>& files, Deadline deadline);
-  Result<OpenFilePtr> Reopen(FileWriter& writer);
+  Result<OpenFilePtr> Reopen(const File& file, Deadline deadline);
   // Syncs the files that were closed long ago, and the oldest of too many.
   void SyncOldFiles();
   void OnTimer();

@@ -229,6 +229,15 @@ void KernelInvalidator::BeforeReportingHole(KernelPages& pages, uint64_t begin, 
   AwaitPageWrites(pages, Deadline::After(kMaxPageStall));
 }
 
+bool KernelInvalidator::BeforeSync(const std::vector<KernelPagesPtr>& files, Deadline deadline) {
+  for (const KernelPagesPtr& pages : files) {
+    absl::ReaderMutexLock lock(&kernel_mu_);
+    if (kernel_ != nullptr) kernel_->ForgetPages(pages->inode_);
+  }
+  return std::ranges::all_of(
+      files, [&](const KernelPagesPtr& pages) { return AwaitPageWrites(*pages, deadline); });
+}
+
 bool KernelInvalidator::AwaitPageWrites(KernelPages& pages, Deadline deadline) {
   {
     absl::MutexLock lock(&pages.mu_);

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
@@ -122,6 +123,9 @@ class KernelInvalidator {
   void BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size);
   // Bytes [begin, end) look like a hole, but programs may have stored into them through mmap(2).
   void BeforeReportingHole(KernelPages& pages, uint64_t begin, uint64_t end);
+  // The files are about to be synced. Returns false if some changed pages may not have arrived by
+  // the deadline. The kernel can hold the call up beyond it.
+  bool BeforeSync(const std::vector<KernelPagesPtr>& files, Deadline deadline);
 
  private:
   void DropAttributes(InodeId inode);

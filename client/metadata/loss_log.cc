@@ -44,15 +44,15 @@ void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
 }
 
 bool LossLog::Add(InodeId inode, const Status& error, bool told) {
-  Loss loss{names_->Ancestry(inode), Printable(names_->PathOf(inode), kMaxLostPathBytes), error,
-            told};
+  Loss loss{names_->Ancestry(inode), Printable(names_->PathOf(inode), kMaxLostPathBytes), error};
   if (numbers_.size() >= capacity_ && !numbers_.contains(inode)) {
     inode = InodeId();
     loss.ancestry = {inode};
     loss.path = "further files that only the log names";
   }
   const uint64_t earlier = std::exchange(numbers_[inode], ++newest_);
-  if (const auto replaced = losses_.extract(earlier)) loss.told &= replaced.mapped().told;
+  losses_.erase(earlier);
+  if (!told) untold_.insert(inode);
   losses_[newest_] = std::move(loss);
   return earlier <= reported_through_ || inode == InodeId();
 }
@@ -68,21 +68,23 @@ void LossLog::AddToReport(const std::string& path, LossCause cause) {
 
 void LossLog::OnToldToProgram(InodeId file) {
   absl::MutexLock lock(&mu_);
-  const auto number = numbers_.find(file);
-  if (number != numbers_.end()) losses_.at(number->second).told = true;
+  untold_.erase(file);
 }
 
 void LossLog::OnRemoved(InodeId file) {
   absl::MutexLock lock(&mu_);
   if (const auto number = numbers_.extract(file)) losses_.erase(number.mapped());
+  untold_.erase(file);
 }
 
 Status LossLog::UntoldErrorOf(InodeId file) const {
   absl::MutexLock lock(&mu_);
-  const auto number = numbers_.find(file);
-  if (number == numbers_.end()) return OkStatus();
-  const Loss& loss = losses_.at(number->second);
-  return loss.told ? OkStatus() : loss.error;
+  return untold_.contains(file) ? losses_.at(numbers_.at(file)).error : OkStatus();
+}
+
+bool LossLog::HasUntold() const {
+  absl::MutexLock lock(&mu_);
+  return !untold_.empty();
 }
 
 // A file counts where it was at the loss and where it is now, and everywhere if that is unknown.
@@ -104,16 +106,26 @@ Status LossLog::TakeUntoldBelow(InodeId directory) {
   absl::MutexLock lock(&mu_);
   const uint64_t heard = Advance({kDirectorySync, directory});
   for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
-    if (!it->second.told && IsBelow(it->second, directory)) return it->second.error;
+    const Loss& loss = it->second;
+    if (untold_.contains(loss.ancestry.front()) && IsBelow(loss, directory)) return loss.error;
   }
   return OkStatus();
 }
 
 LostFiles LossLog::TakeBelow(uint32_t uid, InodeId inode) {
   absl::MutexLock lock(&mu_);
+  return ListBelow(inode, Advance({uid, inode}));
+}
+
+LostFiles LossLog::PeekBelow(uint32_t uid, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto heard = heard_.find({uid, inode});
+  return ListBelow(inode, heard == heard_.end() ? 0 : heard->second);
+}
+
+LostFiles LossLog::ListBelow(InodeId inode, uint64_t after) const {
   LostFiles lost;
-  const uint64_t heard = Advance({uid, inode});
-  for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
+  for (auto it = losses_.upper_bound(after); it != losses_.end(); ++it) {
     if (!IsBelow(it->second, inode)) continue;
     if (lost.count++ == 0) lost.error = it->second.error;
     if (lost.paths.size() < kMaxPaths) lost.paths.push_back(it->second.path);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
 #include "client/file_system.h"
@@ -45,10 +46,13 @@ class LossLog {
 
   // Returns the error of a lost write that no call on the file has returned.
   Status UntoldErrorOf(InodeId file) const;
+  bool HasUntold() const;
   // Returns such an error for the files below the directory, once for each directory.
   Status TakeUntoldBelow(InodeId directory);
   // Returns all losses at or below the inode, once for each user and inode.
   LostFiles TakeBelow(uint32_t uid, InodeId inode);
+  // Returns the same, and leaves it for the next call.
+  LostFiles PeekBelow(uint32_t uid, InodeId inode) const;
 
   // Returns the report for the cluster, and the same one until OnReported(). Reports follow each
   // other ever more slowly while losses go on, unless the caller wants one `at_once`.
@@ -60,7 +64,6 @@ class LossLog {
     std::vector<InodeId> ancestry;  // It begins with the file itself.
     std::string path;
     Status error;
-    bool told = false;
   };
   using Listener = std::pair<uint64_t, InodeId>;
 
@@ -69,6 +72,7 @@ class LossLog {
   void AddToReport(const std::string& path, LossCause cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsReportDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsBelow(const Loss& loss, InodeId inode) const;
+  LostFiles ListBelow(InodeId inode, uint64_t after) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   // Returns the number of the last loss that the listener knew, and moves it to the newest.
   uint64_t Advance(const Listener& listener) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -81,6 +85,7 @@ class LossLog {
   uint64_t newest_ ABSL_GUARDED_BY(mu_) = 0;              // Losses are numbered from 1.
   std::map<uint64_t, Loss> losses_ ABSL_GUARDED_BY(mu_);  // A file has only its latest here.
   absl::flat_hash_map<InodeId, uint64_t> numbers_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> untold_ ABSL_GUARDED_BY(mu_);  // No call has returned their loss.
   std::map<Listener, uint64_t> heard_ ABSL_GUARDED_BY(mu_);
 
   v1::MountLoss next_report_ ABSL_GUARDED_BY(mu_);

@@ -1149,6 +1149,11 @@ void FileWriter::OnUnlinked() {
   set_abandoned(handles_ == 0);
 }
 
+bool FileWriter::IsUnlinked() const {
+  absl::MutexLock lock(&mu_);
+  return unlinked_;
+}
+
 bool FileWriter::HasHandles() const {
   absl::MutexLock lock(&mu_);
   return handles_ > 0;

@@ -165,6 +165,7 @@ class FileWriter final : public ChunkFile {
   bool HasHandles() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.
   void OnUnlinked();
+  bool IsUnlinked() const;
 
   struct IdleState {
     v1::Attributes attributes;

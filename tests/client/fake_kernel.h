@@ -25,12 +25,15 @@ class FakeKernel final : public KernelCache {
     ++pages_;
   }
   void ForgetPages(InodeId inode, uint64_t, uint64_t) override { ForgetPages(inode); }
-  bool AwaitPageWrites(InodeId, Deadline) override {
+  bool AwaitPageWrites(InodeId, Deadline deadline) override {
+    page_patience = deadline.Left();
     ++page_waits;
     if (late_write_back) std::thread(late_write_back).join();
-    return true;
+    return !keeps_pages;
   }
+  std::atomic<bool> keeps_pages{false};  // Their write-back does not end.
   std::atomic<int> page_waits{0};
+  std::atomic<Duration> page_patience{};  // The last wait was allowed so long.
   // The pages whose write-back had begun before they were forgotten.
   std::function<void()> late_write_back;
   void RaiseSize(InodeId, uint64_t size) override {

@@ -36,6 +36,15 @@ class WriteBackTest : public MountTest {
     return cluster_.metadata().Inode(file).attributes().size() == kBytes &&
            cluster_.chunks().AllSynced(file.value);
   }
+  void TakeAway(v1::Method method) {
+    cluster_.script().Add({method, Status(ErrorCode::kUnavailable, "away"), false, false, 0});
+  }
+  // Nothing is lost, but the tokens of all files are useless afterwards.
+  void ReplaceSession() {
+    AwaitCommitted();
+    cluster_.metadata().DropSessions();
+    Directory(kRootInode, "new session");
+  }
   Status SyncAll() { return mount_->SyncAll(Deadline::After(kPatience)); }
 };
 
@@ -92,11 +101,103 @@ TEST_F(WriteBackTest, TheKernelsDirtyPagesAreWrittenFirst) {
   Close(file);
 }
 
+TEST_F(WriteBackTest, PagesThatDoNotArriveFailASyncAndAreALossAtTheEnd) {
+  const InodeId other = Copy(kRootInode, "other");
+  const OpenFilePtr file = WriteIn(kRootInode, "mapped");
+  FakeKernel kernel;
+  kernel.keeps_pages = true;
+  mount_->SetKernelCache(&kernel);
+  ExpectCode(SyncAll(), ErrorCode::kDeadlineExceeded);
+  EXPECT_GT(kernel.page_patience.load(), std::chrono::seconds(1));
+  EXPECT_TRUE(IsOnDisk(other));
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+  ExpectCode(mount_->WriteBackPages(Deadline::After(kPatience)), ErrorCode::kDeadlineExceeded);
+  EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/mapped"));
+  mount_->SetKernelCache(nullptr);
+  Close(file);
+}
+
+TEST_F(WriteBackTest, ACommitThatTimedOutCostsNoMappedPage) {
+  MountOptions options = cluster_.Options();
+  options.timeout = kShortTimeout;
+  Mount(options);
+  TakeAway(v1::METADATA_COMMIT_WRITE);
+  const OpenFilePtr file = WriteIn(kRootInode, "mapped");
+  ASSERT_FALSE(mount_->FlushAll(Deadline::After(kPatience)).ok());
+  cluster_.script().Clear();
+  ExpectCode(WriteWith(kOfPage, file, 0, "stored"), ErrorCode::kOk);
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(cluster_.chunks().Bytes(inode_.value, 0).starts_with("stored"));
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+  mount_->Release(file);
+}
+
+TEST_F(WriteBackTest, ASyncThatMustOpenAFileAgainKeepsItsDeadline) {
+  MountOptions options = cluster_.Options();
+  options.timeout = 2 * kPatience;
+  Mount(options);
+  const InodeId file = Copy(kRootInode, "a");
+  ReplaceSession();
+  TakeAway(v1::METADATA_OPEN);
+  const Deadline patience = Deadline::After(kPatience);
+  EXPECT_FALSE(mount_->SyncAll(Deadline::After(std::chrono::milliseconds(200))).ok());
+  EXPECT_FALSE(patience.Passed());
+  cluster_.script().Clear();
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(IsOnDisk(file));
+}
+
+TEST_F(WriteBackTest, AFileThatWasReadSinceIsOpenedAgainAsItsWriterAndNotAsRoot) {
+  const Identity ann{1000, 1000, {}};
+  const InodeId home(
+      ValueOf(mount_->MakeDirectory(who_, kRootInode, "home", 0777)).attributes.st_ino);
+  const OpenFilePtr file = ValueOf(mount_->Create(ann, home, "a", 0, O_WRONLY)).file;
+  inode_ = file->inode;
+  RequireOk(Write(file, 0, Pattern(kBytes)));
+  Close(file);
+  CloseAtServer();
+  Close(Open(inode_, O_RDONLY).file);
+  ReplaceSession();
+  ExpectCode(SyncAll(), ErrorCode::kAccessDenied);  // The mode lets only root in.
+}
+
+TEST_F(WriteBackTest, AFileWhoseWriterTheMountMayNotSpeakForFailsOnlyOneSync) {
+  Copy(kRootInode, "a");
+  ReplaceSession();
+  cluster_.script().Add(
+      {v1::METADATA_OPEN, Status(ErrorCode::kPermission, "scripted"), false, false, 0});
+  ExpectCode(SyncAll(), ErrorCode::kPermission);
+  EXPECT_TRUE(SyncAll().ok());
+}
+
+TEST_F(WriteBackTest, AWriteInFlightIsLostWithItsSessionAlsoIfTheFileIsOpenedAgain) {
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "late"), false, true, 0});
+  Copy(kRootInode, "a");
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  cluster_.metadata().DropSessions();
+  ASSERT_FALSE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+  const OpenFilePtr reader = Open(inode_, O_RDONLY).file;
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/a"));
+  EXPECT_TRUE(mount_->IsHalted());
+  EXPECT_TRUE(mount_->ResumeChanges());
+  EXPECT_FALSE(mount_->IsHalted());
+  Close(reader);
+}
+
+TEST_F(WriteBackTest, AFileWhoseLossWasFoundAfterItsCloseReplacesNoOtherUnnoticed) {
+  Copy(kRootInode, "old");
+  const InodeId file = Copy(kRootInode, "new");
+  CloseAtServer();
+  cluster_.LosePower(file.value, 0);
+  ASSERT_TRUE(SyncAll().ok());
+  ExpectCode(mount_->Rename(who_, kRootInode, "new", kRootInode, "old", 0), ErrorCode::kIoError);
+  EXPECT_TRUE(mount_->Rename(who_, kRootInode, "new", kRootInode, "old", 0).ok());
+}
+
 TEST_F(WriteBackTest, FilesOfALostSessionAreSyncedUnderTheNextOne) {
   const InodeId file = Copy(kRootInode, "a");
-  AwaitCommitted();
-  cluster_.metadata().DropSessions();
-  Directory(kRootInode, "new session");
+  ReplaceSession();
   ASSERT_TRUE(SyncAll().ok());
   EXPECT_TRUE(IsOnDisk(file));
   EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
@@ -158,8 +259,7 @@ TEST_F(WriteBackTest, AFileThatWasClosedLongAgoIsSyncedSoThatALaterPowerCutIsNoL
 }
 
 TEST_F(WriteBackTest, TheEndOfAMountCountsWhatItDrops) {
-  cluster_.script().Add(
-      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "away"), false, false, 0});
+  TakeAway(v1::CHUNK_WRITE);
   mount_->Release(WriteIn(kRootInode, "a"));
   mount_->End();
   EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/a"));

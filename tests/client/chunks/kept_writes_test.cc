@@ -160,7 +160,8 @@ TEST_F(KeptWritesTest, ALostSessionDropsKeptBytesAndReportsThem) {
   for (int i = 0; i < 30; ++i) WriteAndClose(std::to_string(i));
   AwaitKept();
   cluster_.metadata().DropSessions();
-  ASSERT_TRUE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+  ASSERT_FALSE(mount_->MakeDirectory(who_, kRootInode, "new session", 0755).has_value());
+  EXPECT_TRUE(mount_->IsHalted());
   ExpectCode(mount_->SyncAll(Deadline::After(kPatience)), ErrorCode::kOk);
   EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 30U);
 }

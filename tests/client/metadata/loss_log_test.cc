@@ -45,6 +45,23 @@ TEST_F(LossLogTest, NobodyUsesUpTheLossOfAnotherUserOrDirectory) {
   EXPECT_EQ(log_.TakeBelow(1000, kHome).count, 1U);
 }
 
+TEST_F(LossLogTest, APeekUsesNoLossUp) {
+  Lose(20, "a");
+  EXPECT_EQ(log_.PeekBelow(0, kHome).count, 1U);
+  EXPECT_EQ(log_.PeekBelow(0, kHome).count, 1U);
+  EXPECT_EQ(log_.TakeBelow(0, kHome).count, 1U);
+  EXPECT_EQ(log_.PeekBelow(0, kHome).count, 0U);
+}
+
+TEST_F(LossLogTest, ALossIsUntoldUntilItsFileHasReturnedItOrIsRemoved) {
+  Lose(20, "a");
+  Lose(21, "b");
+  log_.OnToldToProgram(InodeId(20));
+  EXPECT_TRUE(log_.HasUntold());
+  log_.OnRemoved(InodeId(21));
+  EXPECT_FALSE(log_.HasUntold());
+}
+
 TEST_F(LossLogTest, ALossFollowsItsFileAndEndsWithIt) {
   Lose(20, "a");
   names_.NoteRename(kHome, "a", kElsewhere, "b", /*exchange=*/false);
