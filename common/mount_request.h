@@ -18,13 +18,16 @@ inline constexpr Duration kLongestWriteBack = std::chrono::seconds(60);
 // Reading this extended attribute of any inode has the mount bring all its writes to disk, and
 // yields a SyncAnswer. Unlike an ioctl(2) it needs no open(2), which would wait for a metaserver.
 inline constexpr char kSyncAttribute[] = "system.cairn.sync";
+// This one does the same, but the losses stay new to the caller, whose unmount may yet be refused.
+inline constexpr char kSyncBeforeUnmountAttribute[] = "system.cairn.sync_before_unmount";
 
 // The texts end at their first NUL. Later releases keep this layout.
 struct SyncAnswer {
   // This is 0 if all writes are on disk or lost. Otherwise the mount still has some of them.
   uint64_t unfinished = 0;
   uint64_t lost_files = 0;  // These lie at or below the inode, and are new to the caller.
-  std::array<char, 1008> cause{};
+  uint64_t halted = 0;      // This is 1 from a loss that halts the mount until it is resumed.
+  std::array<char, 1000> cause{};
   // One line names each of the first lost files, but only for root and the owner of the mount.
   std::array<char, 3072> paths{};
 };

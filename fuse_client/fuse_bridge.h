@@ -51,8 +51,8 @@ void ReplyStatus(fuse_req_t request, const Status& status);
 // Only a name that KernelNames tracks may have a timeout.
 void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout = {});
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
-// Answers a getxattr of kSyncAttribute (common/mount_request.h).
-void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size);
+// Answers a getxattr of kSyncAttribute or kSyncBeforeUnmountAttribute (common/mount_request.h).
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount);
 
 // One function per callback family fills its part of the table.
 void AddNameOperations(fuse_lowlevel_ops& operations);

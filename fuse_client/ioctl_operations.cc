@@ -19,20 +19,29 @@ struct SyncResult {
   LostFiles lost;
 };
 
+bool IsFromRootOrOwner() {
+  return KernelLink::CallingUser() == 0 || KernelLink::CallingUser() == geteuid();
+}
+
 // A loss is told once, so it is left for the next caller if this one will not get the answer.
-SyncResult SyncMount(fuse_req_t request, InodeId inode) {
+SyncResult SyncMount(fuse_req_t request, InodeId inode, bool before_unmount) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   const Deadline deadline = Deadline::After(std::min(context.timeout, kLongestWriteBack));
   const Status synced = context.files.SyncAll(deadline);
   if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
-  return {synced, context.files.TakeLosses(fuse_req_ctx(request)->uid, inode)};
+  const uint32_t user = KernelLink::CallingUser();
+  if (before_unmount) return {synced, context.files.PeekLosses(user, inode)};
+  return {synced, context.files.TakeLosses(user, inode)};
 }
 
 Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
-  const SyncResult result = SyncMount(request, inode);
-  return result.status.ok() ? result.lost.error : result.status;
+  const SyncResult result = SyncMount(request, inode, /*before_unmount=*/false);
+  RETURN_IF_ERROR(result.status);
+  RETURN_IF_ERROR(result.lost.error);
+  if (!FileSystemOf(request).IsHalted()) return OkStatus();
+  return {ErrorCode::kIoError, "the mount has halted"};
 }
 
 void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info*, unsigned,
@@ -43,11 +52,7 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
     return;
   }
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const uint32_t caller = fuse_req_ctx(request)->uid;
-  const Squash& squash = context.link->squash();
-  const bool may_remount =
-      caller == 0 || caller == geteuid() || (squash.IsOn() && caller == squash.uid);
-  if ((command == kDurableNamesRequest || command == kResumeRequest) && !may_remount) {
+  if ((command == kDurableNamesRequest || command == kResumeRequest) && !IsFromRootOrOwner()) {
     fuse_reply_err(request, EPERM);
     return;
   }
@@ -63,19 +68,19 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
 
 }  // namespace
 
-void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size) {
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount) {
   SyncAnswer answer;
   if (size < sizeof(answer)) {
     size == 0 ? fuse_reply_xattr(request, sizeof(answer)) : fuse_reply_err(request, ERANGE);
     return;
   }
-  const auto [status, lost] = SyncMount(request, inode);
+  const auto [status, lost] = SyncMount(request, inode, before_unmount);
   answer.unfinished = status.ok() ? 0 : 1;
   answer.lost_files = lost.count;
+  answer.halted = FileSystemOf(request).IsHalted() ? 1 : 0;
   (status.ok() ? lost.error : status).message().copy(answer.cause.data(), answer.cause.size() - 1);
   // Other users might learn names in directories that they may not read.
-  const uint32_t caller = fuse_req_ctx(request)->uid;
-  if (caller == 0 || caller == geteuid()) {
+  if (IsFromRootOrOwner()) {
     std::string lines;
     for (const std::string& path : lost.paths) {
       if (lines.size() + path.size() + 1 < answer.paths.size()) lines += path + '\n';

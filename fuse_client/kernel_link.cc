@@ -27,6 +27,7 @@ constexpr uint64_t kWanted = uint64_t{FUSE_PARALLEL_DIROPS} | uint64_t{FUSE_HAND
 
 // libfuse serves a request on the thread that has read it.
 thread_local uint32_t calling_thread = 0;
+thread_local uint32_t calling_user = Squash::kNobody;
 
 // The part of a message behind its header; null: it is shorter than that.
 template <typename Body>
@@ -65,6 +66,10 @@ KernelLink& LinkOf(void* user_data) {
 
 uint32_t KernelLink::CallingThread() {
   return calling_thread;
+}
+
+uint32_t KernelLink::CallingUser() {
+  return calling_user;
 }
 
 Status KernelLink::Install(fuse_session* session, const std::string& device) {
@@ -146,6 +151,7 @@ void KernelLink::AdaptRequest(std::span<std::byte> message) {
   }
   if (header.nodeid == kKernelRoot) header.nodeid = root_.value;
   known_.Asked(header.nodeid);
+  calling_user = header.uid;
   // Groups are looked up by the process: one that is squashed has none.
   if (squash_.AppliesTo(header.uid)) {
     header.uid = squash_.uid;

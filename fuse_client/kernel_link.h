@@ -53,6 +53,8 @@ class KernelLink {
   // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller
   // that is squashed. It is 0 for one outside our pid namespace.
   static uint32_t CallingThread();
+  // Returns the user who made that request, as it was before any squashing.
+  static uint32_t CallingUser();
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.

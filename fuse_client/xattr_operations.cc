@@ -27,8 +27,9 @@ Identity ReaderOf(fuse_req_t request, std::string_view name) {
 }
 
 void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t size) {
-  if (std::string_view(name) == kSyncAttribute) {
-    return AnswerSyncRequest(request, InodeOf(inode), size);
+  const bool before_unmount = std::string_view(name) == kSyncBeforeUnmountAttribute;
+  if (before_unmount || std::string_view(name) == kSyncAttribute) {
+    return AnswerSyncRequest(request, InodeOf(inode), size, before_unmount);
   }
   const Result<std::string> value =
       FileSystemOf(request).GetXattr(ReaderOf(request, name), InodeOf(inode), name);

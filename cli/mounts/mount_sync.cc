@@ -1,16 +1,22 @@
 #include "cli/mounts/mount_sync.h"
 
+#include <grp.h>
 #include <sys/mman.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "common/mount_table.h"
 #include "common/printable.h"
+#include "common/proc_file.h"
 #include "common/run_apart.h"
 
 namespace cairn {
@@ -21,18 +27,57 @@ std::string TextBeforeNul(std::span<const char> field) {
   return {field.data(), ::strnlen(field.data(), field.size())};
 }
 
+// Finds `key` among the last words of a line of mountinfo, which the kernel writes by itself.
+std::optional<uint32_t> NumberAfter(absl::string_view line, absl::string_view key) {
+  const size_t found = line.rfind(key);
+  if (found == absl::string_view::npos) return std::nullopt;
+  line.remove_prefix(found + key.size());
+  uint32_t number = 0;
+  if (!absl::SimpleAtoi(line.substr(0, line.find(',')), &number)) return std::nullopt;
+  return number;
+}
+
+// Runs in a child process, and returns an errno. Without a buffer it asks only for the size.
+int ReadSyncAttribute(const MountSyncRequest& request, void* buffer) {
+  if (const std::optional<MountOwner>& owner = request.as_owner) {
+    if (::setgroups(0, nullptr) != 0 || ::setresgid(owner->gid, owner->gid, owner->gid) != 0 ||
+        ::setresuid(owner->uid, owner->uid, owner->uid) != 0) {
+      return errno;
+    }
+  }
+  const char* name = request.before_unmount ? kSyncBeforeUnmountAttribute : kSyncAttribute;
+  const ssize_t size =
+      ::getxattr(request.path.c_str(), name, buffer, buffer == nullptr ? 0 : sizeof(SyncAnswer));
+  if (size < 0) return errno;
+  return static_cast<size_t>(size) == sizeof(SyncAnswer) ? 0 : EOPNOTSUPP;
+}
+
 }  // namespace
 
-Result<SyncAnswer> RequestSync(const std::string& path, Deadline deadline) {
+std::optional<MountOwner> OwnerOfMount(const std::string& device) {
+  const std::string table = ReadProcFile("/proc/self/mountinfo");
+  for (const absl::string_view line : absl::StrSplit(table, '\n')) {
+    const std::vector<MountEntry> mounts = ParseMountInfo(std::string(line));
+    if (mounts.empty() || mounts.front().device != device) continue;
+    const std::optional<uint32_t> uid = NumberAfter(line, ",user_id=");
+    const std::optional<uint32_t> gid = NumberAfter(line, ",group_id=");
+    if (uid && gid) return MountOwner{*uid, *gid};
+  }
+  return std::nullopt;
+}
+
+bool TakesSyncRequests(const MountSyncRequest& request, Deadline deadline) {
+  const auto error = RunApart([&] { return ReadSyncAttribute(request, nullptr); }, deadline.Left());
+  return error.has_value() && *error == 0;
+}
+
+Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadline) {
+  const std::string& path = request.path;
   void* shared = ::mmap(nullptr, sizeof(SyncAnswer), PROT_READ | PROT_WRITE,
                         MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (shared == MAP_FAILED) return Fail(Status::FromErrno(errno, "mmap"));
   const absl::Cleanup unmap = [shared] { ::munmap(shared, sizeof(SyncAnswer)); };
-  const auto ask = [&] {
-    const ssize_t size = ::getxattr(path.c_str(), kSyncAttribute, shared, sizeof(SyncAnswer));
-    if (size < 0) return errno;
-    return static_cast<size_t>(size) == sizeof(SyncAnswer) ? 0 : EOPNOTSUPP;
-  };
+  const auto ask = [&] { return ReadSyncAttribute(request, shared); };
   ASSIGN_OR_RETURN(const int error, RunApart(ask, deadline.Left()));
   if (error == EOPNOTSUPP || error == ENODATA) {
     return Fail(ErrorCode::kNotSupported, "{} is not on a Cairn mount of release 0.3 or later",
@@ -49,7 +94,11 @@ Status StatusOfSync(const SyncAnswer& answer) {
   if (answer.unfinished != 0) {
     return Status::Error(ErrorCode::kUnavailable, "not all writes are on disk yet: {}", cause);
   }
-  if (answer.lost_files == 0) return OkStatus();
+  if (answer.lost_files == 0) {
+    if (answer.halted == 0) return OkStatus();
+    return {ErrorCode::kIoError,
+            "the mount has lost changes with a session, and no `cairn resume` has followed"};
+  }
   std::string text = fmt::format("writes or changes of {} {} were lost: {}", answer.lost_files,
                                  answer.lost_files == 1 ? "file" : "files", cause);
   const std::string paths = TextBeforeNul(answer.paths);

@@ -1,6 +1,9 @@
 // Asks a mount to bring all its writes to disk, and words its answer.
 #pragma once
 
+#include <sys/types.h>
+
+#include <optional>
 #include <string>
 
 #include "common/clock.h"
@@ -9,12 +12,29 @@
 
 namespace cairn {
 
+struct MountOwner {
+  uid_t uid = 0;
+  gid_t gid = 0;
+};
+// Returns the user who has made the FUSE mount with this device number, such as "0:57".
+std::optional<MountOwner> OwnerOfMount(const std::string& device);
+
+struct MountSyncRequest {
+  std::string path;
+  bool before_unmount = false;
+  // Without `allow_other` the kernel lets only this user ask. Only root can act as another user.
+  std::optional<MountOwner> as_owner;
+};
+
 // Waits a little longer than the mount itself does, and never hangs. An error means that no mount
 // has answered: kNotSupported says that `path` is on another file system or on a mount of 0.2.
-Result<SyncAnswer> RequestSync(const std::string& path, Deadline deadline);
+Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadline);
 inline constexpr Duration kSyncAnswerTime = kLongestWriteBack + std::chrono::seconds(5);
+// Returns whether a mount of release 0.3 or later is there and serves calls. It syncs nothing.
+bool TakesSyncRequests(const MountSyncRequest& request, Deadline deadline);
 
-// Returns kUnavailable if the mount still has writes, and kIoError if it has lost some.
+// Returns kUnavailable if the mount still has writes, and kIoError if it has lost some or has
+// halted.
 Status StatusOfSync(const SyncAnswer& answer);
 
 }  // namespace cairn

@@ -14,8 +14,8 @@ struct SyncVerbOptions {
 };
 
 Result<ExitCode> SyncPathOnMount(const SyncVerbOptions& options, const Console& console) {
-  ASSIGN_OR_RETURN(const SyncAnswer answer,
-                   RequestSync(options.path, Deadline::After(kSyncAnswerTime)));
+  const MountSyncRequest request{options.path, /*before_unmount=*/false, std::nullopt};
+  ASSIGN_OR_RETURN(const SyncAnswer answer, RequestSync(request, Deadline::After(kSyncAnswerTime)));
   RETURN_IF_ERROR(StatusOfSync(answer));
   if (options.json) PrintJson({{"synced", Printable(options.path)}}, console);
   return ExitCode::kOk;

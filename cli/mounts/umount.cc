@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -20,6 +22,7 @@ constexpr Duration kOldMountWriteBack = std::chrono::seconds(20);
 // Programs may have written more during a sync that took longer than this.
 constexpr Duration kQuickSync = std::chrono::milliseconds(100);
 constexpr int kMostSyncsBeforeUnmount = 3;
+constexpr Duration kSignOfLifeTime = std::chrono::seconds(2);
 // A program that has just looked at the mount keeps it for a moment.
 constexpr Duration kLetGoTime = std::chrono::seconds(1);
 
@@ -90,19 +93,36 @@ std::string TellOfOthers(const MountEntry& mount) {
   return text;
 }
 
-// Returns what StatusOfSync does, or kDeadlineExceeded if the mount's process does not answer. A
-// mount that is dead or closed to us cannot be asked, and must go all the same.
-Status SyncBeforeUnmount(const std::string& mount_point) {
+// Returns kUnavailable if the mount may keep writes, and kDeadlineExceeded if it is frozen or of
+// release 0.2 and has not written back. One that is dead or closed to us must go all the same.
+Status StatusOfUnansweredSync(const MountSyncRequest& request, const Status& error,
+                              const Console& console) {
+  if (error.code() == ErrorCode::kNotSupported && !request.as_owner) {
+    const Status written = WriteBackAt({0, request.path}, kOldMountWriteBack);
+    return written.ok() ? written : Status(ErrorCode::kDeadlineExceeded, written.message());
+  }
+  if (error.code() == ErrorCode::kDeadlineExceeded) {
+    if (!TakesSyncRequests(request, Deadline::After(kSignOfLifeTime))) return error;
+    return Status::Error(ErrorCode::kUnavailable, "it is still syncing: {}", error.message());
+  }
+  console.err << "the mount cannot be asked, so nothing proves that its writes are on disk: "
+              << error.message() << '\n';
+  return OkStatus();
+}
+
+// Returns what StatusOfSync or StatusOfUnansweredSync does.
+Status SyncBeforeUnmount(const MountEntry& mount, const Console& console) {
   const Deadline again_until = Deadline::After(kWholeUnmountTime - kSyncAnswerTime);
+  MountSyncRequest request{mount.mount_point, /*before_unmount=*/true, std::nullopt};
   for (int syncs = 1;; ++syncs) {
     const Deadline quick = Deadline::After(kQuickSync);
-    const auto answer = RequestSync(mount_point, Deadline::After(kSyncAnswerTime));
-    if (!answer && answer.error().code() == ErrorCode::kNotSupported) {
-      const Status written = WriteBackAt({0, mount_point}, kOldMountWriteBack);
-      return written.ok() ? written : Status(ErrorCode::kDeadlineExceeded, written.message());
+    const Deadline deadline = Deadline::After(kSyncAnswerTime);
+    Result<SyncAnswer> answer = RequestSync(request, deadline);
+    if (!answer && answer.error().code() == ErrorCode::kAccessDenied && ::geteuid() == 0) {
+      request.as_owner = OwnerOfMount(mount.device);
+      answer = RequestSync(request, deadline);
     }
-    if (!answer && answer.error().code() == ErrorCode::kDeadlineExceeded) return answer.error();
-    if (!answer) return OkStatus();
+    if (!answer) return StatusOfUnansweredSync(request, answer.error(), console);
     RETURN_IF_ERROR(StatusOfSync(*answer));
     const bool again = quick.Passed() && !again_until.Passed() && syncs < kMostSyncsBeforeUnmount;
     if (!again) return OkStatus();
@@ -129,7 +149,7 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
     return Fail(ErrorCode::kNotFound, "{} is not a Cairn mount", options.mount_point);
   }
   const Deadline deadline = Deadline::After(kWholeUnmountTime);
-  const Status synced = options.lazy ? OkStatus() : SyncBeforeUnmount(mount_point);
+  const Status synced = options.lazy ? OkStatus() : SyncBeforeUnmount(*mount, console);
   const bool keeps_writes = synced.code() == ErrorCode::kUnavailable;
   if (keeps_writes && !options.force) {
     return Fail(synced.code(),

@@ -190,9 +190,50 @@ def what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount():
         assert "session" in told and "kept" not in told, told
         failed = run(CAIRN, "sync", point / "d", check=False)
         assert failed.returncode == 1 and "/d/kept" in failed.stderr, failed
+        halted = run(CAIRN, "sync", point / "d", check=False)
+        assert halted.returncode == 1 and "cairn resume" in halted.stderr, halted
+        run(CAIRN, "resume", point)
         run(CAIRN, "sync", point / "d")
+        with open(point / "d" / "warm", "rb"):
+            busy = run(CAIRN, "umount", point, check=False)
+        assert busy.returncode != 0 and is_mounted(point), busy
         unmounted = run(CAIRN, "umount", point, check=False)
         assert unmounted.returncode == 1 and "/d/kept" in unmounted.stderr, unmounted
+        assert not is_mounted(point)
+
+
+def root_syncs_a_mount_that_is_closed_to_it_before_it_unmounts():
+    owner = ("setpriv", "--regid=1000", "--clear-groups")  # The kernel compares the group too.
+    with cluster(**SMALL) as c, extra_mount(c, "timeout=2s,no_allow_other", *owner) as (point, _):
+        c.wait_healthy()
+        assert error_of_writing(point / "file") == errno.EACCES
+        (c.root / "source").write_bytes(DATA)
+        run(*owner, "cp", c.root / "source", point / "warm")
+        run(*owner, "sync", point / "warm")
+        c.kill("chunk", 1)
+        run(*owner, "cp", c.root / "source", point / "file", check=False)
+        refused = run(CAIRN, "umount", point, check=False)
+        assert refused.returncode == 5 and "--force" in refused.stderr, refused
+        c.start("chunk", 1)
+        wait_until(lambda: run(CAIRN, "umount", point, check=False).returncode == 0, 60,
+                   "the mount to store what it has kept")
+        assert (c.mount / "file").read_bytes() == DATA
+
+
+def squashing_lets_no_other_user_resume_a_mount():
+    resume = ("import fcntl, os, sys; root = os.open(sys.argv[1], os.O_RDONLY); os.setuid(1000); "
+              "fcntl.ioctl(root, 0xCA48)")
+    with cluster(**SMALL) as c, extra_mount(c, "all_squash") as (point, _):
+        refused = run(sys.executable, "-c", resume, point, check=False)
+        assert f"[Errno {errno.EPERM}]" in refused.stderr, refused
+        run(CAIRN, "resume", point)
+
+
+def a_dead_mount_is_unmounted_with_a_warning():
+    with cluster(**SMALL) as c, extra_mount(c, "rw") as (point, pid):
+        os.kill(pid, signal.SIGKILL)
+        wait_until(lambda: not is_running(pid), 10, "the mount process to die")
+        assert "nothing proves" in run(CAIRN, "umount", point).stderr
         assert not is_mounted(point)
 
 
@@ -231,5 +272,8 @@ if __name__ == "__main__":
          each_way_to_sync_a_tree_survives_a_power_cut,
          a_forced_unmount_reports_its_loss_to_syslog_events_and_health,
          what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount,
+         root_syncs_a_mount_that_is_closed_to_it_before_it_unmounts,
+         squashing_lets_no_other_user_resume_a_mount,
+         a_dead_mount_is_unmounted_with_a_warning,
          a_mount_without_writes_goes_at_once_although_no_server_answers,
          a_signal_ends_a_mount_in_time_although_a_call_goes_on_waiting)

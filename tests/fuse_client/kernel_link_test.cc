@@ -133,6 +133,7 @@ TEST(KernelLinkSquashTest, RootIsSomebodyWithoutGroupsAndOthersAreThemselves) {
   EXPECT_EQ(root.header.uid, 99u);
   EXPECT_EQ(root.header.gid, 98u);
   EXPECT_EQ(root.header.pid, 0u);
+  EXPECT_EQ(KernelLink::CallingUser(), 0u);
 
   Message<uint64_t> ann(FUSE_LOOKUP, 1);
   ann.header.gid = 0;
@@ -140,6 +141,7 @@ TEST(KernelLinkSquashTest, RootIsSomebodyWithoutGroupsAndOthersAreThemselves) {
   EXPECT_EQ(ann.header.uid, 1000u);
   EXPECT_EQ(ann.header.gid, 98u);
   EXPECT_EQ(ann.header.pid, 5u);
+  EXPECT_EQ(KernelLink::CallingUser(), 1000u);
 }
 
 TEST(StatxTest, TellsTheTimeOfBirthBesideTheOtherAttributes) {
