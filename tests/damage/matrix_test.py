@@ -10,7 +10,6 @@ CAIRN_SEED chooses the member and the moment of each pair, and the sample.
 
 import functools
 import itertools
-import json
 import os
 import random
 import re
@@ -133,7 +132,7 @@ def survives(kind, file, damage, moment, number, cluster):
     cluster.assert_files_whole()
     settle(cluster, victim, said)
     assert_full_copies(cluster)
-    said.update(event["code"] for event in json.loads(cluster.cairn("events", "--json").stdout))
+    said.update(cluster.cairn("events", "--limit", 1000).stdout.split())
     print(" ".join(sorted(said & (RECORDS | ABSENT | {"DISK_DAMAGED", "replaced"}))) or "unnoticed")
 
 
