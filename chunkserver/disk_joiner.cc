@@ -11,6 +11,8 @@ namespace {
 
 constexpr Duration kJoinWait = std::chrono::seconds(1);
 constexpr Duration kRenewalRetry = std::chrono::seconds(2);
+constexpr Duration kHeldBackRetry = std::chrono::seconds(1);
+constexpr Duration kRenewalWarningPeriod = std::chrono::minutes(1);
 
 v1::DiskStamp StampMessage(const DiskStamp& stamp) {
   v1::DiskStamp message;
@@ -50,7 +52,11 @@ Status DiskJoiner::RaiseIncarnation(Incarnation at_least, v1::JoinRequest& reque
 }
 
 Status DiskJoiner::Join(v1::JoinRequest& request, v1::JoinResponse& response) {
-  RETURN_IF_ERROR(Exchange(request, response));
+  if (!held_back_.ok() && clock_.Now() < next_join_) return held_back_;
+  const Status answer = Exchange(request, response);
+  held_back_ = answer.code() == ErrorCode::kWouldBlock ? answer : OkStatus();
+  next_join_ = clock_.Now() + kHeldBackRetry;
+  RETURN_IF_ERROR(answer);
   if (response.required_incarnation() != 0) {
     return RaiseIncarnation(Incarnation(response.required_incarnation()), request);
   }
@@ -90,7 +96,9 @@ void DiskJoiner::Heard(const v1::HeartbeatResponse& answer) {
   const BootTime now = clock_.Now();
   absl::MutexLock lock(&mu_);
   if (!joined_ || renewals_ > 0 || (renewal_failed_ && now - last_attempt_ < kRenewalRetry)) return;
-  const bool unfinished = stamp.token == 0 || stamp.offer != 0 || renewal_failed_;
+  // Metaservers that have just started take an offer only later, an inherited one too.
+  const bool unfinished =
+      stamp.token == 0 || stamp.token == inherited_offer_ || stamp.offer != 0 || renewal_failed_;
   const bool aged = changed_ && now - last_attempt_ >= kStampPeriod;
   if (unfinished || aged || answer.renew_stamp()) BeginRenewal();
 }
@@ -120,9 +128,12 @@ void DiskJoiner::BeginRenewal() {
 void DiskJoiner::RenewInBackground(const v1::JoinRequest& joined) {
   const Status renewed = Renew(joined);
   absl::MutexLock lock(&mu_);
-  if (!renewed.ok() && !renewal_failed_ && joined_) {
-    LOG_WARN("the stamp of a disk cannot be replaced yet directory={} reason={}", directory_.path(),
-             renewed);
+  if (!renewed.ok() && joined_ && (!renewal_failed_ || last_attempt_ >= next_warning_)) {
+    LOG_WARN(
+        "the stamp of a disk cannot be replaced yet, so an older image of it may go unnoticed "
+        "directory={} reason={}",
+        directory_.path(), renewed);
+    next_warning_ = last_attempt_ + kRenewalWarningPeriod;
   }
   renewal_failed_ = !renewed.ok();
   --renewals_;

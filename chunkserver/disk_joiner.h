@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -27,7 +28,11 @@ class DiskJoiner final : public ChunkChanges {
  public:
   DiskJoiner(DataDirectory& directory, MetaserverCaller& metaserver, const Clock& clock,
              ChunkChanges& next)
-      : directory_(directory), metaserver_(metaserver), clock_(clock), next_(next) {}
+      : directory_(directory),
+        metaserver_(metaserver),
+        clock_(clock),
+        next_(next),
+        inherited_offer_(directory.inherited_offer() ? directory.stamp().offer : 0) {}
   ~DiskJoiner() override { Stop(); }
 
   void Begin(ChunkId id) override { next_.Begin(id); }
@@ -35,6 +40,7 @@ class DiskJoiner final : public ChunkChanges {
 
   // Makes one attempt, and may raise the incarnation in `request` and in the directory. Blocks.
   // kWouldBlock: the cluster holds the disk back; kBusy: try again. One thread calls it.
+  // For a second after the disk was held back, it repeats that answer without asking.
   Status Join(v1::JoinRequest& request, v1::JoinResponse& response);
 
   void AddStamp(v1::HeartbeatRequest& request) const;
@@ -56,10 +62,14 @@ class DiskJoiner final : public ChunkChanges {
   MetaserverCaller& metaserver_;
   const Clock& clock_;
   ChunkChanges& next_;
+  const uint64_t inherited_offer_;  // 0 if this start has drawn the offer
+  Status held_back_;                // These two are confined to the thread that calls Join().
+  BootTime next_join_;
   std::atomic<bool> changed_{false};  // since the last offer was drawn
   absl::Mutex mu_;
   std::optional<v1::JoinRequest> joined_ ABSL_GUARDED_BY(mu_);  // empty again after Leave()
   BootTime last_attempt_ ABSL_GUARDED_BY(mu_);
+  BootTime next_warning_ ABSL_GUARDED_BY(mu_);
   int renewals_ ABSL_GUARDED_BY(mu_) = 0;  // queued or running
   bool renewal_failed_ ABSL_GUARDED_BY(mu_) = false;
   ThreadPool renewer_{"disk-stamp"};

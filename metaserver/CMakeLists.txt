@@ -42,7 +42,7 @@ cairn_library(cairn_metacluster
           service/cluster_service.cc cluster/chunkserver_disks.cc
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
           cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
-          cluster/stamp_check.cc
+          cluster/stamp_check.cc session_ticker.cc
   DEPS cairn_metadata absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
@@ -63,7 +63,7 @@ cairn_library(cairn_metadashboard
   DEPS cairn_metacluster cairn_monitoring)
 # Wiring: configuration, ports, threads.
 cairn_library(cairn_metaserver_wiring
-  SOURCES server.cc service_report.cc session_ticker.cc
+  SOURCES server.cc service_report.cc
   DEPS cairn_metabackup cairn_metadashboard cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc

@@ -288,7 +288,7 @@ void RunningMetaserver::MakeServices() {
   lock_release_ = std::make_unique<LockRelease>(*state_, passed_fences, tell_woken);
   ticker_ = std::make_unique<SessionTicker>(
       SessionTicker::Parts{metadata_.get(), notices_.get(), leases_.get(), tokens_.get(),
-                           lock_release_.get(), passed_fences});
+                           lock_release_.get(), &membership_->metadata_guard(), passed_fences});
   remover_ = MakeChunkRemover(*channels_);
   reaper_ = std::make_unique<Reaper>(*state_, *maps_, *registry_, *remover_, clock_);
   inspector_ = MakeChunkInspector(*channels_);
@@ -313,7 +313,8 @@ void RunningMetaserver::MakeServices() {
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});
   checks_->Register(services_);
   backups_ = std::make_unique<BackupService>(
-      BackupParts{state_.get(), maps_.get(), registry_.get(), inspector_.get(), &clock_},
+      BackupParts{state_.get(), maps_.get(), registry_.get(), inspector_.get(), &clock_,
+                  &membership_->metadata_guard()},
       [this] { return BackupService::Group{group_->List().cluster_id(), group_->membership()}; });
   backups_->Register(services_);
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });

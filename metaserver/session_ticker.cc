@@ -32,7 +32,9 @@ void SessionTicker::Tick() {
   }
   if (!next_session_look_.Passed()) return;
   next_session_look_ = Deadline::After(kLookAtSessionsEvery);
-  service.ExpireSilentSessions();
+  // No mount can renew its session while the metadata is outdated. That lasts so long that the
+  // session table takes it for a pause, after which every session gets a full life.
+  if (parts_.guard->CheckCurrent().ok()) service.ExpireSilentSessions();
 }
 
 Duration SessionTicker::Pause() const {

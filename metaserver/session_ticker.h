@@ -7,6 +7,7 @@
 
 #include "common/periodic_thread.h"
 #include "metaserver/cluster/lock_release.h"
+#include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/service/metadata_service.h"
 #include "metaserver/service/token_issuer.h"
 #include "metaserver/sessions/lease_table.h"
@@ -24,6 +25,7 @@ class SessionTicker {
     const LeaseTable* leases;
     TokenIssuer* tokens;
     LockRelease* locks;
+    const MetadataGuard* guard;
     // Returns up to which fence all have passed (cluster/fence_watch.h).
     std::function<uint64_t()> passed_fences;
   };
@@ -35,9 +37,10 @@ class SessionTicker {
   void Stop();
   // The state or the leadership has changed, so there may be work. Does not block.
   void NoteChange();
+  // Run by the thread, or by a test instead of it.
+  void Tick();
 
  private:
-  void Tick();
   Duration Pause() const;
 
   const Parts parts_;

@@ -65,8 +65,8 @@ Result<Page> BackupService::ServePage(std::map<std::string, Job<Source, Page>>& 
 
 Result<v1::SaveSnapshotResponse> BackupService::Save(const v1::SaveSnapshotRequest& request) {
   return ServePage(saves_, request.id(), request.position(), [&] {
-    return std::make_unique<SnapshotSource>(*parts_.state, *parts_.maps, *parts_.clock,
-                                            request.id());
+    return std::make_unique<SnapshotSource>(*parts_.state, *parts_.maps, *parts_.guard,
+                                            *parts_.clock, request.id());
   });
 }
 

@@ -11,6 +11,7 @@
 #include "cairn/v1/backup.pb.h"
 #include "metaserver/backup/disk_inventory.h"
 #include "metaserver/cluster/map_cache.h"
+#include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
 
@@ -23,6 +24,7 @@ struct BackupParts {
   ServerRegistry* registry = nullptr;
   ChunkInspector* inspector = nullptr;
   const Clock* clock = nullptr;
+  const MetadataGuard* guard = nullptr;
 };
 
 // Thread-compatible. Calls block on the log and on chunkservers.

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <vector>
 
+#include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/operations/restore.h"
 #include "metaserver/placement/group_row.h"
@@ -23,7 +24,7 @@ Status SnapshotSource::Begin() {
   if (map->cluster_id.empty()) return Status(ErrorCode::kNotFound, "there is no cluster to save");
   // The disks may have been written in any epoch of outdated rows. Without epochs in the snapshot,
   // a restore takes no chunk for unchanged.
-  if (!map->newer_disk.empty()) return OkStatus();
+  if (!map->newer_disk.empty() || !guard_.CheckCurrent().ok()) return OkStatus();
   std::vector<v1::Command> commands(1);
   for (const auto& [id, group] : map->groups) {
     epochs_[id] = group.epoch() + 1;
@@ -44,12 +45,28 @@ Status SnapshotSource::Begin() {
   return OkStatus();
 }
 
+// The rows may be outdated although no newer disk runs now. This is decided after the wait for the
+// leases, in which a new leader has heard the disks.
+Status SnapshotSource::DropUnconfirmedEpochs() {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  size_t dropped = 0;
+  for (const auto& [id, group] : map->groups) {
+    if (!guard_.IsConfirmed(group, *map)) dropped += epochs_.erase(id);
+  }
+  if (dropped > 0) {
+    LOG_WARN("no disk confirms some groups, a restore will list their files as changed groups={}",
+             dropped);
+  }
+  return OkStatus();
+}
+
 Status SnapshotSource::ReadHeader(v1::SnapshotHeader& header) {
   const Term term = state_.ServingTerm();
   std::unique_ptr<ReadView> view = state_.View();
   if (term == Term() || !state_.LeaseHolds(term)) {
     return Status(ErrorCode::kNotLeader, "this metaserver is not sure that it leads");
   }
+  RETURN_IF_ERROR(DropUnconfirmedEpochs());
   ASSIGN_OR_RETURN(*header.mutable_state(), LoadState(*view));
   header.set_id(id_);
   *header.mutable_time() = state_.Now();

@@ -13,6 +13,7 @@
 #include "cairn/v1/backup.pb.h"
 #include "common/clock.h"
 #include "metaserver/cluster/map_cache.h"
+#include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/store/view_rows.h"
 
@@ -21,8 +22,9 @@ namespace cairn {
 // Thread-compatible. Everything given to it must outlive it.
 class SnapshotSource {
  public:
-  SnapshotSource(ReplicatedState& state, MapCache& maps, const Clock& clock, std::string id)
-      : state_(state), maps_(maps), clock_(clock), id_(std::move(id)) {}
+  SnapshotSource(ReplicatedState& state, MapCache& maps, const MetadataGuard& guard,
+                 const Clock& clock, std::string id)
+      : state_(state), maps_(maps), guard_(guard), clock_(clock), id_(std::move(id)) {}
 
   // Advances the epochs; blocks on the log. kReadOnly: the cluster is being restored.
   Status Begin();
@@ -30,11 +32,13 @@ class SnapshotSource {
   Result<v1::SaveSnapshotResponse> Next();
 
  private:
+  Status DropUnconfirmedEpochs();
   Status ReadHeader(v1::SnapshotHeader& header);
   Status ReadBlock(v1::SnapshotBlock& block);
 
   ReplicatedState& state_;
   MapCache& maps_;
+  const MetadataGuard& guard_;
   const Clock& clock_;
   const std::string id_;
   std::map<PgId, uint64_t> epochs_;

@@ -4,7 +4,6 @@
 
 #include "common/cluster_version.h"
 #include "common/printable.h"
-#include "metaserver/cluster/stamp_check.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -47,6 +46,7 @@ void DiskGuard::BeginTerm() {
   absl::MutexLock lock(&mu_);
   tokens_.clear();
   contested_.clear();
+  deferred_.clear();
 }
 
 Result<v1::ServerRecord> DiskGuard::LoadDiskRow(ServerId disk) {
@@ -81,12 +81,39 @@ Status DiskGuard::HoldBack(const v1::JoinRequest& request, const v1::ServerRecor
 }
 
 // If the holder lives, it replaces its stamp, and the other copy is an older one from then on.
+// Otherwise this is the ordinary start after a power cut, and the disk's chunkserver waits for it.
 Status DiskGuard::AwaitHolder(const v1::ServerRecord& row) {
   absl::MutexLock lock(&mu_);
-  contested_.insert(ServerId(row.id()));
-  return Status::Error(ErrorCode::kWouldBlock,
+  const bool holder_lives = contested_[ServerId(row.id())];
+  return Status::Error(holder_lives ? ErrorCode::kWouldBlock : ErrorCode::kBusy,
                        "disk {} may still run on {}; this start waits until that lease has ended",
                        row.id(), PlaceOf(row.frames()));
+}
+
+// A clean stop says nothing about a process that has joined since and has kept the stamp.
+JoinVerdict DiskGuard::Judge(v1::JoinRequest request, const v1::ServerRecord& row,
+                             const MapSnapshot& map) {
+  const ServerId disk(row.id());
+  {
+    absl::MutexLock lock(&mu_);
+    if (deferred_.contains(disk)) request.set_clean_stop(false);
+  }
+  return JudgeJoin(request, row, registry_.Silence(disk), map);
+}
+
+// An idle disk matches outdated rows too, and a stamp from them would lock the right ones out. So
+// the disk joins with the stamp that it has, and repeats its offer after each heartbeat.
+void DiskGuard::DeferEarlyStamp(ServerId disk, JoinPermit& permit) {
+  if (permit.stamp_token == 0) return;
+  metadata_.NoteMatchingDisk(disk);
+  const bool early = !metadata_.CheckServesMounts().ok();
+  absl::MutexLock lock(&mu_);
+  if (early) {
+    permit.stamp_token = permit.replaced_token = 0;
+    deferred_.insert(disk);
+  } else {
+    deferred_.erase(disk);
+  }
 }
 
 Result<JoinPermit> DiskGuard::CheckJoin(const v1::JoinRequest& request, ServerId known,
@@ -96,9 +123,8 @@ Result<JoinPermit> DiskGuard::CheckJoin(const v1::JoinRequest& request, ServerId
   if (known != ServerId()) {
     ASSIGN_OR_RETURN(row, LoadDiskRow(known));
   }
-  const JoinVerdict verdict = known == ServerId() || map.restoring
-                                  ? JoinVerdict::kAdmit
-                                  : JudgeJoin(request, row, registry_.Silence(known), map);
+  const JoinVerdict verdict =
+      known == ServerId() || map.restoring ? JoinVerdict::kAdmit : Judge(request, row, map);
   if (verdict == JoinVerdict::kNewer) {
     return Fail(HoldBack(request, row, Refusal::Kind::kNewer, term));
   }
@@ -121,6 +147,7 @@ Result<JoinPermit> DiskGuard::CheckJoin(const v1::JoinRequest& request, ServerId
       break;
     case JoinVerdict::kAdmit:
     case JoinVerdict::kNewer:
+      if (row.has_stamp()) DeferEarlyStamp(known, permit);
       if (!row.has_stamp()) RETURN_IF_ERROR(CheckLatestStart(request, row));
       break;
   }
@@ -152,7 +179,10 @@ Result<bool> DiskGuard::CheckHeartbeat(const v1::HeartbeatRequest& request,
     absl::MutexLock lock(&mu_);
     const auto read = tokens_.find(disk);
     if (read != tokens_.end() && read->second == request.stamp().token()) {
-      return contested_.contains(disk);
+      const auto contest = contested_.find(disk);
+      if (contest == contested_.end()) return false;
+      contest->second = true;
+      return true;
     }
   }
   ASSIGN_OR_RETURN(const v1::ServerRecord row, LoadDiskRow(disk));

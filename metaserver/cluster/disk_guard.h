@@ -13,6 +13,7 @@
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/cluster/stamp_check.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {
@@ -36,7 +37,8 @@ class DiskGuard {
   void BeginTerm();
 
   // `known` is the id of the disk with the request's uuid, or 0. kWouldBlock: the disk is held back
-  // and may ask again; kStaleRequest: a disk without a stamp has been started again since.
+  // and may ask again; kBusy: it only waits for the lease of its last process to end;
+  // kStaleRequest: a disk without a stamp has been started again since.
   Result<JoinPermit> CheckJoin(const v1::JoinRequest& request, ServerId known,
                                const MapSnapshot& map);
   // Fails with kWouldBlock if the disk has a stamp of this cluster, and an id that these rows have
@@ -53,6 +55,8 @@ class DiskGuard {
   Result<v1::ServerRecord> LoadDiskRow(ServerId disk);
   Status HoldBack(const v1::JoinRequest& request, const v1::ServerRecord& row, Refusal::Kind kind,
                   Term term);
+  JoinVerdict Judge(v1::JoinRequest request, const v1::ServerRecord& row, const MapSnapshot& map);
+  void DeferEarlyStamp(ServerId disk, JoinPermit& permit);
   Status AwaitHolder(const v1::ServerRecord& row);
   void NoteMatch(ServerId disk, uint64_t token);
 
@@ -61,7 +65,9 @@ class DiskGuard {
   MetadataGuard& metadata_;
   absl::Mutex mu_;
   std::map<ServerId, uint64_t> tokens_ ABSL_GUARDED_BY(mu_);  // as read from the rows in this term
-  std::set<ServerId> contested_ ABSL_GUARDED_BY(mu_);         // another copy has the same stamp
+  // Another start waits with the same stamp. The value is true if the holder was heard since.
+  std::map<ServerId, bool> contested_ ABSL_GUARDED_BY(mu_);
+  std::set<ServerId> deferred_ ABSL_GUARDED_BY(mu_);  // They have joined and kept their stamp.
 };
 
 }  // namespace cairn

@@ -50,9 +50,11 @@ Status CheckChunkserverVersion(uint32_t max_cluster_version, const MapSnapshot& 
                        map.cluster_version, supported);
 }
 
-const v1::ServerRecord* FindDisk(const MapSnapshot& map, const std::string& disk_uuid) {
+const v1::ServerRecord* FindDisk(const MapSnapshot& map, const v1::JoinRequest& request) {
+  const v1::ServerRecord* named = map.FindServer(ServerId(request.server()));
+  if (named != nullptr && named->disk_uuid() == request.disk_uuid()) return named;
   for (const auto& [id, record] : map.servers) {
-    if (record.disk_uuid() == disk_uuid) return &record;
+    if (record.disk_uuid() == request.disk_uuid()) return &record;
   }
   return nullptr;
 }
@@ -110,7 +112,7 @@ Membership::Membership(ReplicatedState& state, MapCache& maps, ServerRegistry& r
       wake_monitor_(std::move(wake_monitor)),
       reach_(std::move(reach)),
       admission_(admission),
-      metadata_guard_(state, maps, clock),
+      metadata_guard_(state, maps, registry, clock),
       disk_guard_(state, registry, metadata_guard_) {}
 
 void Membership::BeginTerm() {
@@ -123,7 +125,7 @@ Result<const v1::ServerRecord*> Membership::IdentifyDisk(const v1::JoinRequest& 
                                                          const MapSnapshot& map) {
   RETURN_IF_ERROR(CheckJoinShape(request));
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), map));
-  const v1::ServerRecord* record = FindDisk(map, request.disk_uuid());
+  const v1::ServerRecord* record = FindDisk(map, request);
   RETURN_IF_ERROR(disk_guard_.CheckIsNoStranger(request, IdOfRow(record), map));
   RETURN_IF_ERROR(CheckDiskBelongs(request, record, map));
   return record;

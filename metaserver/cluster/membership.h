@@ -37,7 +37,7 @@ class Membership {
 
   // Commits who the server is. kWrongCluster: it belongs to another cluster, or carries an id this
   // one never gave its disk; kStaleRequest: the disk has been started again since; kUnavailable: it
-  // is shunned; kWouldBlock: its stamp holds it back.
+  // is shunned; kWouldBlock: its stamp holds it back; kBusy: it has to wait a moment.
   void Join(const v1::JoinRequest& request, std::function<void(Result<v1::JoinResponse>)> done);
 
   // An answer is a lease (rule C1) and carries what changed in the map, and whom to shut out (L1).

@@ -18,6 +18,7 @@ void MetadataGuard::SetNewerDisk(std::string disk) {
   if (disk.empty() || newer_disk_.empty()) newer_disk_ = std::move(disk);
   newer_disk_heard_ = clock_.Now();
   outdated_ = !newer_disk_.empty();
+  if (outdated_) was_outdated_ = true;
 }
 
 void MetadataGuard::BeginTerm() {
@@ -73,12 +74,30 @@ Status MetadataGuard::CheckServesMounts() {
                 "the metaservers have just started and wait for the disks");
 }
 
+bool MetadataGuard::IsConfirmed(const v1::PlacementGroup& group, const MapSnapshot& map) const {
+  absl::MutexLock lock(&mu_);
+  if (was_outdated_) return false;
+  bool stamped = false;
+  for (const auto* members : {&group.members(), &group.activated()}) {
+    for (const v1::Member& member : *members) {
+      const ServerId disk(member.server());
+      const v1::ServerRecord* row = map.FindServer(disk);
+      if (member.state() != v1::MEMBER_ACTIVE || row == nullptr) continue;
+      if (matching_.contains(disk)) return true;
+      stamped = stamped || row->has_stamp();
+    }
+  }
+  return !stamped;
+}
+
 Status MetadataGuard::Tick() {
   const Term term = state_.ServingTerm();
   if (term == Term()) return OkStatus();
   std::string disk;
   {
     absl::MutexLock lock(&mu_);
+    // No heartbeat is taken meanwhile, so the silence of the disks means nothing.
+    if (!newer_disk_.empty()) registry_.RenewPatience();
     if (!newer_disk_.empty() && clock_.Now() - newer_disk_heard_ > kNewerDiskMemory) {
       LOG_WARN("no newer disk is heard any more, the metaservers serve again");
       SetNewerDisk("");

@@ -13,6 +13,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "metaserver/cluster/map_cache.h"
+#include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {
@@ -23,8 +24,9 @@ inline constexpr Duration kNewerDiskMemory = std::chrono::seconds(30);
 // Thread-safe. Only Tick() blocks on the log.
 class MetadataGuard {
  public:
-  MetadataGuard(ReplicatedState& state, MapCache& maps, const Clock& clock)
-      : state_(state), maps_(maps), clock_(clock) {}
+  MetadataGuard(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
+                const Clock& clock)
+      : state_(state), maps_(maps), registry_(registry), clock_(clock) {}
 
   // This metaserver is about to lead. It takes over what its predecessor has recorded.
   void BeginTerm();
@@ -40,6 +42,9 @@ class MetadataGuard {
   // The same, and also while most disks have not been heard and the group has had a leader for less
   // than timing::kMemberRemoved since this process started. It takes no lock in a working cluster.
   Status CheckServesMounts();
+  // Whether the disks bear out the group's row: this process has never known of a newer disk, and a
+  // member that has the group's data has shown a matching stamp, or no such member has a stamp.
+  bool IsConfirmed(const v1::PlacementGroup& group, const MapSnapshot& map) const;
 
   // Commits what has changed, for the next leader. The leader runs it every second.
   Status Tick();
@@ -50,12 +55,14 @@ class MetadataGuard {
 
   ReplicatedState& state_;
   MapCache& maps_;
+  ServerRegistry& registry_;
   const Clock& clock_;
   std::atomic<bool> heard_enough_{false};  // It never becomes false again.
   std::atomic<bool> outdated_{false};
-  mutable absl::Mutex mu_;  // acquired before the lock of `maps_`
+  mutable absl::Mutex mu_;  // acquired before the locks of `maps_` and `registry_`
   std::optional<BootTime> first_leader_seen_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> matching_ ABSL_GUARDED_BY(mu_);
+  bool was_outdated_ ABSL_GUARDED_BY(mu_) = false;
   std::string newer_disk_ ABSL_GUARDED_BY(mu_);
   BootTime newer_disk_heard_ ABSL_GUARDED_BY(mu_);
 };

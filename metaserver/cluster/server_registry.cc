@@ -36,6 +36,11 @@ void ServerRegistry::NoteLook(Duration rested) {
   last_look_ = now;
 }
 
+void ServerRegistry::RenewPatience() {
+  absl::MutexLock lock(&mu_);
+  patient_since_ = clock_.Now();
+}
+
 const ServerRegistry::Entry* ServerRegistry::Find(ServerId server) const {
   const auto found = entries_.find(server);
   return found == entries_.end() ? nullptr : &found->second;

@@ -86,6 +86,8 @@ class ServerRegistry {
   // stopped, or its host suspended, silence means nothing: it counts anew, as after a start.
   // `rested` is the part of the gap that the monitor spent idle on purpose.
   void NoteLook(Duration rested = Duration::zero());
+  // Silence counts anew in the same way, because this metaserver has refused all heartbeats.
+  void RenewPatience();
   // To be called once a gone server has been taken out of its groups.
   void ReleaseShunned(ServerId server);
 

@@ -43,7 +43,10 @@ JoinVerdict JudgeJoin(const v1::JoinRequest& request, const v1::ServerRecord& ro
   if (!row.has_stamp()) return JoinVerdict::kAdmit;
   const bool is_holder = order == StampOrder::kSame && ListensAsBefore(request, row) &&
                          request.incarnation() == row.incarnation();
-  if (!request.first_of_process()) return is_holder ? JoinVerdict::kAdmit : JoinVerdict::kClone;
+  // The process may have joined other metaservers, which left its stamp alone. It is new to these.
+  const bool is_new = request.first_of_process() ||
+                      (order == StampOrder::kSame && request.incarnation() > row.incarnation());
+  if (!is_new) return is_holder ? JoinVerdict::kAdmit : JoinVerdict::kClone;
   if (order == StampOrder::kOlder) return JudgeOlderCopy(request, row, silence, map);
   // The answer to this very join was lost.
   if (is_holder && IsOfferTaken(request.stamp(), row.stamp())) return JoinVerdict::kAdmit;

@@ -1,9 +1,12 @@
 #include "chunkserver/disk_joiner.h"
 
 #include <gtest/gtest.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
 
 #include <memory>
+#include <thread>
 
+#include "common/logging.h"
 #include "tests/chunkserver/scripted_metaserver.h"
 #include "tests/common/require.h"
 #include "tests/common/status_matchers.h"
@@ -37,6 +40,17 @@ class DiskJoinerTest : public ::testing::Test {
   uint64_t FinalNumber() {
     joiner_->Stop();
     return directory_->stamp().number;
+  }
+
+  // Passes on answers to heartbeats until the joiner has sent one more join.
+  void HearUntilItAsks() {
+    const size_t before = metaserver_.joins().size();
+    const Deadline deadline = Deadline::After(std::chrono::seconds(30));
+    while (metaserver_.joins().size() == before) {
+      ASSERT_FALSE(deadline.Passed());
+      joiner_->Heard(answer_);
+      std::this_thread::yield();
+    }
   }
 
   TemporaryDirectory place_;
@@ -119,6 +133,49 @@ TEST_F(DiskJoinerTest, ABusyDiskReplacesItsStampWhenItLeaves) {
   ChangeChunk();
   joiner_->Leave();
   EXPECT_EQ(FinalNumber(), 2u);
+}
+
+TEST_F(DiskJoinerTest, AnInheritedOfferThatIsTakenLateIsReplacedToo) {
+  const uint64_t shared = directory_->stamp().offer;
+  Start();
+  metaserver_.KeepStampsFor(1);
+  ASSERT_THAT(Join(), IsOk());
+  ASSERT_EQ(directory_->stamp().token, 0u);
+  HearUntilItAsks();
+  HearUntilItAsks();
+  EXPECT_EQ(FinalNumber(), 2u);
+  EXPECT_NE(directory_->stamp().token, shared);
+}
+
+TEST_F(DiskJoinerTest, ADiskThatIsHeldBackAsksOnceASecond) {
+  metaserver_.RefuseWith(Status(ErrorCode::kWouldBlock, "a copy"));
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    EXPECT_THAT(Join(), StatusIs(ErrorCode::kWouldBlock));
+    clock_.Advance(std::chrono::milliseconds(200));
+  }
+  EXPECT_EQ(metaserver_.joins().size(), 2u);
+}
+
+TEST_F(DiskJoinerTest, ADiskThatOnlyWaitsAsksAgainAtOnce) {
+  metaserver_.RefuseWith(Status(ErrorCode::kBusy, "the lease has not ended"));
+  EXPECT_THAT(Join(), StatusIs(ErrorCode::kBusy));
+  metaserver_.RefuseWith(OkStatus());
+  EXPECT_THAT(Join(), IsOk());
+}
+
+TEST_F(DiskJoinerTest, ItWarnsEveryMinuteWhileItCannotReplaceItsStamp) {
+  ASSERT_THAT(Join(), IsOk());
+  metaserver_.RefuseWith(Status(ErrorCode::kUnavailable, "no leader"));
+  answer_.set_renew_stamp(true);
+  const auto lines = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(10);
+  spdlog::default_logger()->sinks().push_back(lines);
+  for (int attempt = 0; attempt < 5; ++attempt) {
+    clock_.Advance(std::chrono::seconds(30));
+    HearUntilItAsks();
+  }
+  joiner_->Stop();
+  spdlog::default_logger()->sinks().pop_back();
+  EXPECT_EQ(lines->last_raw().size(), 3u);
 }
 
 }  // namespace

@@ -26,6 +26,7 @@ class ScriptedMetaserver final : public MetaserverCaller {
     answer.set_cluster_id("c1");
     answer.set_server(9);
     answer.set_damage_recorded(!join.damage().empty());
+    if (joins_.size() <= keeps_stamps_until_) return OkStatus();
     answer.mutable_stamp()->set_number(join.stamp().number() + 1);
     answer.mutable_stamp()->set_token(join.stamp().offer());
     return OkStatus();
@@ -39,6 +40,11 @@ class ScriptedMetaserver final : public MetaserverCaller {
     absl::MutexLock lock(&mu_);
     required_incarnation_ = incarnation;
   }
+  // The next `joins` joins are admitted without a new stamp.
+  void KeepStampsFor(size_t joins) {
+    absl::MutexLock lock(&mu_);
+    keeps_stamps_until_ = joins_.size() + joins;
+  }
   std::vector<v1::JoinRequest> joins() {
     absl::MutexLock lock(&mu_);
     return joins_;
@@ -48,6 +54,7 @@ class ScriptedMetaserver final : public MetaserverCaller {
   absl::Mutex mu_;
   Status refusal_ ABSL_GUARDED_BY(mu_);
   uint64_t required_incarnation_ ABSL_GUARDED_BY(mu_) = 0;
+  size_t keeps_stamps_until_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<v1::JoinRequest> joins_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -32,6 +32,7 @@ cairn_test(cairn_metaguard_test
   SOURCES ${tests}/cluster/damaged_disks_test.cc ${tests}/cluster/disk_guard_test.cc ${tests}/cluster/fake_state.cc
           ${tests}/cluster/fault_health_test.cc ${tests}/cluster/metadata_guard_test.cc
           ${tests}/cluster/stamp_check_test.cc ${tests}/operations/note_fault_test.cc
+          ${tests}/session_ticker_test.cc
   DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test

@@ -44,7 +44,8 @@ class BackupFixture : public ClusterFixture {
   }
   void StartService(const std::string& cluster_id) {
     service_ = std::make_unique<BackupService>(
-        BackupParts{&state_, maps_.get(), registry_.get(), &disks_, &clock_},
+        BackupParts{&state_, maps_.get(), registry_.get(), &disks_, &clock_,
+                    &membership_->metadata_guard()},
         [cluster_id] { return BackupService::Group{cluster_id, {}}; });
   }
 

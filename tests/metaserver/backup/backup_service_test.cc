@@ -185,5 +185,52 @@ TEST_F(BackupTest, ListsLongerThanAPageLoseNoFile) {
   for (const auto& file : report.affected_files()) ASSERT_EQ(file.changed(), 1u);
 }
 
+class UnconfirmedBackupTest : public BackupFixture {
+ protected:
+  UnconfirmedBackupTest() { MakeFile(10); }
+  // The disks get stamps, and the metaserver starts again without having heard any of them.
+  void StartWithStamps() {
+    const auto map = Map();
+    for (const auto& [id, record] : map->servers) {
+      v1::ServerRecord row = record;
+      row.mutable_stamp()->set_token(id.value);
+      state_.Put(schema::ServerKey(id), row);
+    }
+    RestartMetaserver();
+    StartService("c1");
+  }
+  int CountChangedFiles() {
+    SaveAll();
+    RestoreWith({1, 2, 3});
+    return Compare(false).value().affected_files_size();
+  }
+  MetadataGuard& guard() { return membership_->metadata_guard(); }
+};
+
+TEST_F(UnconfirmedBackupTest, ANewerDiskCountsBeforeItIsCommitted) {
+  guard().NoteNewerDisk(state_.ServingTerm(), "disk 1");
+  EXPECT_EQ(CountChangedFiles(), 1);
+}
+
+TEST_F(UnconfirmedBackupTest, ANewerDiskCountsAfterItWasStopped) {
+  guard().NoteNewerDisk(state_.ServingTerm(), "disk 1");
+  clock_.Advance(kNewerDiskMemory + 1s);
+  RequireOk(guard().Tick());
+  ASSERT_THAT(guard().CheckCurrent(), IsOk());
+  EXPECT_EQ(CountChangedFiles(), 1);
+}
+
+TEST_F(UnconfirmedBackupTest, WithoutAWordFromItsDisksNoChunkOfAGroupCountsAsUnchanged) {
+  StartWithStamps();
+  EXPECT_EQ(CountChangedFiles(), 1);
+}
+
+TEST_F(UnconfirmedBackupTest, OneMemberThatIsHeardDuringTheSaveConfirmsItsGroup) {
+  StartWithStamps();
+  RequireOk(FetchRecord(0));
+  guard().NoteMatchingDisk(ServerId(2));
+  EXPECT_EQ(CountChangedFiles(), 0);
+}
+
 }  // namespace
 }  // namespace cairn

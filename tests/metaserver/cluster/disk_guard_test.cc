@@ -37,8 +37,9 @@ TEST_F(DiskGuardTest, ACrashBetweenTheCommitAndTheDisksRecordOfItIsForgiven) {
 TEST_F(DiskGuardTest, ACloneOfARunningDiskNeverTakesOverHoweverOftenItStarts) {
   BuildStamped(1);
   Disk clone = CloneOf(disks_[1]);
-  EXPECT_THAT(Start(clone), StatusIs(ErrorCode::kWouldBlock));
+  EXPECT_THAT(Start(clone), StatusIs(ErrorCode::kBusy));
   ASSERT_TRUE(Heartbeat(disks_[1])->renew_stamp());
+  EXPECT_THAT(Ask(clone), StatusIs(ErrorCode::kWouldBlock)) << "the holder lives";
   ASSERT_THAT(Renew(disks_[1]), IsOk());
   EXPECT_FALSE(Heartbeat(disks_[1])->renew_stamp());
   clone.set_clean_stop(true);
@@ -67,13 +68,25 @@ TEST_F(DiskGuardTest, ADiskMovesToAnotherMachineOnceItsLeaseHasEnded) {
   BuildStamped(3);
   Disk original = SwitchOff(1);
   Disk moved = CloneOf(original);
-  EXPECT_THAT(Start(moved), StatusIs(ErrorCode::kWouldBlock));
+  EXPECT_THAT(Start(moved), StatusIs(ErrorCode::kBusy));
   Run(4s);
   EXPECT_THAT(Ask(moved), IsOk());
   EXPECT_THAT(Heartbeat(original), StatusIs(ErrorCode::kNotFound));
   const Status refused = Ask(original);
   EXPECT_THAT(refused, StatusIs(ErrorCode::kWouldBlock));
   EXPECT_THAT(refused.message(), Not(HasSubstr("empty")));
+}
+
+// The other disks of a chunkserver would join without one that is held back.
+TEST_F(DiskGuardTest, AfterAPowerCutOfAllADiskWaitsWithoutBeingHeldBack) {
+  BuildStamped(3);
+  CutPower();
+  EXPECT_THAT(Ask(disks_[1]), StatusIs(ErrorCode::kBusy));
+  Run(3s);
+  EXPECT_THAT(Ask(disks_[1]), StatusIs(ErrorCode::kBusy));
+  Run(600ms);
+  EXPECT_THAT(Heartbeat(disks_[1]), IsOk());
+  EXPECT_EQ(disks_[1].stamp().number(), 2u);
 }
 
 TEST_F(DiskGuardTest, AfterACleanStopADiskMovesAtOnce) {

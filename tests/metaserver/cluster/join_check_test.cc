@@ -26,7 +26,7 @@ TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
 
 TEST_F(JoinCheckTest, ACloneOfADirectoryCannotJoinBesideTheOriginal) {
   servers_[1].boot = "boot-of-the-clone";
-  EXPECT_THAT(Join(1).message(), HasSubstr("cloned machine"));
+  EXPECT_THAT(Join(1).message(), HasSubstr("its directory exists twice"));
 }
 
 TEST_F(JoinCheckTest, ARestoreTakesNeitherOldProcessesNorNewDisks) {

@@ -121,5 +121,49 @@ TEST_F(MetadataGuardTest, ALeaderThatWasReplacedIsOnlyBehind) {
   EXPECT_THAT(membership_->metadata_guard().CheckCurrent(), IsOk());
 }
 
+TEST_F(MetadataGuardTest, NoCopyIsDroppedForTheSilenceThatTheGuardHasCaused) {
+  membership_->metadata_guard().NoteNewerDisk(state_.ServingTerm(), "a stray disk");
+  const Disk late = SwitchOff(3);  // It asks again a second after the others.
+  Run(kNewerDiskMemory + 1s);
+  ASSERT_THAT(Serves(), IsOk());
+  disks_[3] = late;
+  Run(10s);
+  for (const auto& [number, disk] : disks_) EXPECT_EQ(CountActive(number), Groups()) << number;
+}
+
+TEST_F(MetadataGuardTest, AnIdleDiskThatRestartsBesideOldMetaserversDoesNotLockOutTheRightOnes) {
+  ASSERT_THAT(Renew(disks_[2]), IsOk());
+  const Rows right = ImageOfMetadata();
+  StartMetaserverOn(image_);
+  ASSERT_THAT(Start(disks_[1]), IsOk());
+  EXPECT_THAT(Heartbeat(disks_[1]), IsOk());
+  ASSERT_THAT(Renew(disks_[1]), IsOk());
+  Run(5s);
+  ASSERT_THAT(Serves(), StatusIs(ErrorCode::kUnavailable));
+  StartMetaserverOn(right);
+  Run(1s);
+  EXPECT_THAT(Serves(), IsOk());
+  EXPECT_THAT(Heartbeat(disks_[1]), IsOk());
+}
+
+TEST_F(MetadataGuardTest, StampsAreReplacedOnceMostDisksAgree) {
+  StartMetaserver();
+  ASSERT_THAT(Start(disks_[1]), IsOk());
+  EXPECT_EQ(disks_[1].stamp().number(), 1u);
+  ASSERT_THAT(Start(disks_[2]), IsOk());
+  EXPECT_EQ(disks_[2].stamp().number(), 2u);
+  ASSERT_THAT(Renew(disks_[1]), IsOk());
+  EXPECT_EQ(disks_[1].stamp().number(), 2u);
+}
+
+TEST_F(MetadataGuardTest, ACloneDoesNotDisplaceADiskWhoseStampIsYetToBeReplaced) {
+  disks_[1].set_clean_stop(true);
+  Disk clone = CloneOf(disks_[1]);
+  StartMetaserver();
+  ASSERT_THAT(Start(disks_[1]), IsOk());
+  EXPECT_THAT(Start(clone), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(Heartbeat(disks_[1]), IsOk());
+}
+
 }  // namespace
 }  // namespace cairn
