@@ -33,8 +33,11 @@ std::optional<uint64_t> NumberOf(std::string_view name) {
 
 class LevelDbHome final : public StateHome {
  public:
-  LevelDbHome(std::string directory, FileSystem& files, bool unclean_boot)
-      : directory_(std::move(directory)), files_(files), unclean_boot_(unclean_boot) {}
+  LevelDbHome(std::string directory, FileSystem& files, bool unclean_boot, StoreOpener open)
+      : directory_(std::move(directory)),
+        files_(files),
+        unclean_boot_(unclean_boot),
+        open_(std::move(open)) {}
 
   Result<std::unique_ptr<KvStore>> Open() override {
     RETURN_IF_ERROR(LoadCurrent());
@@ -49,9 +52,11 @@ class LevelDbHome final : public StateHome {
       return Fail(ErrorCode::kCorruption, "{} holds no state, but {} exists: {}/{} may be damaged",
                   PathOf(current_), PathOf(others.back()), directory_, kCurrent);
     }
-    ASSIGN_OR_RETURN(std::unique_ptr<KvStore> store,
-                     OpenLevelDbStore(PathOf(current_), unclean_boot_));
+    Result<std::unique_ptr<KvStore>> store = open_(PathOf(current_), unclean_boot_);
+    // A store is examined before it is written to, so one that only lacks room is there and usable.
+    if (!store && store.error().code() != ErrorCode::kNoSpace) return store;
     for (const uint64_t number : others) RETURN_IF_ERROR(Remove(number));
+    if (!store && !others.empty()) return open_(PathOf(current_), unclean_boot_);
     return store;
   }
 
@@ -59,7 +64,7 @@ class LevelDbHome final : public StateHome {
     // A number that is free: stores that were discarded may still be open.
     another_ = std::max(another_, current_) + 1;
     RETURN_IF_ERROR(Remove(another_));
-    return OpenLevelDbStore(PathOf(another_), false);
+    return open_(PathOf(another_), false);
   }
 
   Status Switch() override {
@@ -102,6 +107,7 @@ class LevelDbHome final : public StateHome {
   const std::string directory_;
   FileSystem& files_;
   const bool unclean_boot_;
+  const StoreOpener open_;
   uint64_t current_ = 0;
   uint64_t another_ = 0;
 };
@@ -113,8 +119,8 @@ std::unique_ptr<StateHome> MakeMemoryHome() {
 }
 
 std::unique_ptr<StateHome> MakeLevelDbHome(std::string directory, FileSystem& files,
-                                           bool unclean_boot) {
-  return std::make_unique<LevelDbHome>(std::move(directory), files, unclean_boot);
+                                           bool unclean_boot, StoreOpener open) {
+  return std::make_unique<LevelDbHome>(std::move(directory), files, unclean_boot, std::move(open));
 }
 
 }  // namespace cairn

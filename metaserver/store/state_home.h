@@ -2,6 +2,7 @@
 // built beside the state and becomes it in one step (docs/formats/metadata_rows.md).
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -15,7 +16,8 @@ namespace cairn {
 class StateHome {
  public:
   virtual ~StateHome() = default;
-  // The current store. Anything left of others is removed once it has opened.
+  // The current store. Anything left of others is removed once it has opened, or if only a lack
+  // of room keeps it from opening.
   virtual Result<std::unique_ptr<KvStore>> Open() = 0;
   // An empty store beside it, instead of one that an earlier call began.
   virtual Result<std::unique_ptr<KvStore>> BeginAnother() = 0;
@@ -25,10 +27,11 @@ class StateHome {
 };
 
 std::unique_ptr<StateHome> MakeMemoryHome();
+using StoreOpener = std::function<Result<std::unique_ptr<KvStore>>(const std::string&, bool)>;
 // In `directory`: one LevelDB per store, and the file state-current that names the current one.
 // `unclean_boot`: the machine booted since it was closed cleanly (rule M2). `files` must outlive
-// it.
+// it. `open` is a parameter for tests.
 std::unique_ptr<StateHome> MakeLevelDbHome(std::string directory, FileSystem& files,
-                                           bool unclean_boot);
+                                           bool unclean_boot, StoreOpener open = OpenLevelDbStore);
 
 }  // namespace cairn

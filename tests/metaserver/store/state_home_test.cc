@@ -82,5 +82,24 @@ TEST_F(StateHomeTest, AFileThatNamesNoStoreIsDamage) {
   EXPECT_EQ(Home()->Open().error().code(), ErrorCode::kCorruption);
 }
 
+TEST_F(StateHomeTest, LeftoversGiveWayToAStateThatFindsNoRoomAndNotToADamagedOne) {
+  {
+    auto home = Home();
+    Put(**home->Open(), "old");
+    Put(**home->BeginAnother(), "half a snapshot");
+  }
+  ErrorCode failure = ErrorCode::kCorruption;
+  const auto open = [&](const std::string& path, bool unclean) -> Result<std::unique_ptr<KvStore>> {
+    if (Exists("state-1")) return Fail(failure, "it does not open");
+    return OpenLevelDbStore(path, unclean);
+  };
+  EXPECT_FALSE(MakeLevelDbHome(place_.path(), PosixFiles(), false, open)->Open().has_value());
+  EXPECT_TRUE(Exists("state-1"));
+  failure = ErrorCode::kNoSpace;
+  const auto store = MakeLevelDbHome(place_.path(), PosixFiles(), false, open)->Open();
+  ASSERT_TRUE(store.has_value());
+  EXPECT_EQ(ValueIn(**store), "old");
+}
+
 }  // namespace
 }  // namespace cairn::testing
