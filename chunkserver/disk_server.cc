@@ -146,6 +146,11 @@ Status LocalDisk::FollowDirectoryFormat() {
 
 Status LocalDisk::RememberDamage(const Status& cause) {
   LOG_ERROR("a disk has lost synced data directory={} server={} cause=\"{}\"", path_, id(), cause);
+  // An older format cannot record the damage. Unless a loss of power counts against this disk
+  // anyway, its next start would pass for a whole copy.
+  if (directory_->format() < kFaultRecordsClusterVersion && !directory_->unclean_boot()) {
+    return cause;
+  }
   return directory_->MarkDamaged(cause);
 }
 

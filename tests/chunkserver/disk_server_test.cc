@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <optional>
 
 #include "absl/synchronization/mutex.h"
@@ -172,6 +173,21 @@ TEST_F(DiskServerTest, ADiskThatFailedOnceIsNotOpenedAgain) {
     ASSERT_THAT((*data)->MarkDiskFailed(Status(ErrorCode::kIoError, "bad sector")), IsOk());
   }
   EXPECT_THAT(Open(), StatusIs(ErrorCode::kDiskFailed));
+}
+
+TEST_F(DiskServerTest, ADamagedIndexOpensOnlyWhereTheDamageCanBeRecorded) {
+  const std::string path = config_.directories[0];
+  ASSERT_THAT(Stop(*Open().value()), IsOk());
+  std::filesystem::remove_all(path + "/index");
+  EXPECT_THAT(Open(), StatusIs(ErrorCode::kCorruption));
+  EXPECT_THAT(Open(), StatusIs(ErrorCode::kCorruption));
+  {
+    auto data = DataDirectory::Open(PosixFiles(), path, kChunkserverRole);
+    ASSERT_THAT(data, IsOk());
+    ASSERT_THAT((*data)->RaiseFormat(kFaultRecordsClusterVersion), IsOk());
+  }
+  ASSERT_THAT(Open(), IsOk());
+  EXPECT_NE(LoadIdentityFile(PosixFiles(), path).value().damage, "");
 }
 
 }  // namespace
