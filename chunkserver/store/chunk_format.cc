@@ -333,7 +333,8 @@ std::optional<ChunkId> ParseChunkFileName(std::string_view name) {
 }
 
 std::string AsideFileName(const AsideFile& file) {
-  return fmt::format("{}-{}", ChunkFileName(file.id), file.seconds);
+  return fmt::format("{}-{}{}", ChunkFileName(file.id), file.seconds,
+                     file.by_recovery ? "-recovery" : "");
 }
 
 std::optional<AsideFile> ParseAsideFileName(std::string_view name) {
@@ -343,7 +344,7 @@ std::optional<AsideFile> ParseAsideFileName(std::string_view name) {
   if (!id) return {};
   AsideFile file{*id, 0};
   const char* end = name.data() + name.size();
-  if (std::from_chars(name.data() + dash + 1, end, file.seconds).ptr != end) return {};
+  file.by_recovery = std::from_chars(name.data() + dash + 1, end, file.seconds).ptr != end;
   if (file.seconds < 0 || AsideFileName(file) != name) return {};
   return file;
 }

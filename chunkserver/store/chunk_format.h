@@ -117,6 +117,8 @@ inline constexpr char kAsideFolder[] = "aside";
 struct AsideFile {
   ChunkId id;
   int64_t seconds = 0;  // wall clock, when it was set aside; not negative
+  // Recovery has put it there, so it may be deleted early. Its name ends in "-recovery".
+  bool by_recovery = false;
 };
 std::string AsideFileName(const AsideFile& file);  // "00000000000003e9-00000000-1790000000"
 std::optional<AsideFile> ParseAsideFileName(std::string_view name);

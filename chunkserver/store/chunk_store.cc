@@ -399,9 +399,7 @@ Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options, 
   });
 }
 
-}  // namespace
-
-Result<std::unique_ptr<ChunkStore>> ChunkStore::Open(const ChunkStoreOptions& options) {
+Result<std::unique_ptr<ChunkStore>> OpenAndRecover(const ChunkStoreOptions& options) {
   RETURN_IF_ERROR(options.files->MakeDirectory(options.directory));
   Salvage salvage(options);
   ASSIGN_OR_RETURN(std::unique_ptr<ChunkIndex> index, OpenIndex(options, salvage));
@@ -409,6 +407,17 @@ Result<std::unique_ptr<ChunkStore>> ChunkStore::Open(const ChunkStoreOptions& op
   RETURN_IF_ERROR(store->Prepare());
   RETURN_IF_ERROR(store->Recover(options.clean_stop, salvage));
   return std::unique_ptr<ChunkStore>(std::move(store));
+}
+
+}  // namespace
+
+Result<std::unique_ptr<ChunkStore>> ChunkStore::Open(const ChunkStoreOptions& options) {
+  ChunkFiles files(*options.files, options.directory);
+  while (true) {
+    Result<std::unique_ptr<ChunkStore>> store = OpenAndRecover(options);
+    if (store.has_value() || store.error().code() != ErrorCode::kNoSpace) return store;
+    if (FreeAsideIfShort(files).value_or(0) == 0) return store;
+  }
 }
 
 }  // namespace cairn

@@ -12,14 +12,15 @@ namespace {
 
 constexpr size_t kAsideCopyBytes = size_t{256} << 10;
 
-// This holds a little before the disk is nearly full, so that aside/ is never the cause of that.
-Result<bool> IsShortOfRoom(StoreParts& parts) {
-  ASSIGN_OR_RETURN(const DiskSpace space, parts.files.Space());
-  return space.available_bytes < (space.total_bytes / 16) + (2 * kLargestAdmissionReserve);
+// This holds a little before the disk is 90 % full and gets no more groups, so that what recovery
+// keeps never holds up a repair.
+Result<bool> IsShortOfRoom(ChunkFiles& files) {
+  ASSIGN_OR_RETURN(const DiskSpace space, files.Space());
+  return space.available_bytes < (space.total_bytes / 10) + (2 * kLargestAdmissionReserve);
 }
 
 AsideFile AsideFileOfNow(const StoreParts& parts, ChunkId id) {
-  return {id, std::max<int64_t>(0, parts.clock.WallNow().seconds)};
+  return {id, std::max<int64_t>(0, parts.clock.WallNow().seconds), /*by_recovery=*/true};
 }
 
 // Pieces of zeros are left out, so that the copy of a sparse chunk is sparse.
@@ -37,7 +38,7 @@ Status CopyBytesTo(Chunk& chunk, File& copy) {
 }
 
 Status WriteAsideCopy(StoreParts& parts, Chunk& chunk, const AsideFile& aside) {
-  ASSIGN_OR_RETURN(const bool is_short, IsShortOfRoom(parts));
+  ASSIGN_OR_RETURN(const bool is_short, IsShortOfRoom(parts.files));
   if (is_short) return {ErrorCode::kNoSpace, "the disk is nearly full"};
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, parts.files.CreateAside(aside));
   parts.aside_may_hold_files = true;
@@ -78,20 +79,28 @@ Status CopyChunkAside(StoreParts& parts, Chunk& chunk) {
 }
 
 Result<size_t> FreeAsideIfShort(StoreParts& parts) {
-  size_t deleted = 0;
-  if (!parts.aside_may_hold_files) return deleted;
-  ASSIGN_OR_RETURN(bool is_short, IsShortOfRoom(parts));
-  if (!is_short) return deleted;
+  if (!parts.aside_may_hold_files) return size_t{0};
+  ASSIGN_OR_RETURN(const bool is_short, IsShortOfRoom(parts.files));
+  if (!is_short) return size_t{0};
   parts.aside_may_hold_files = false;
-  ASSIGN_OR_RETURN(std::vector<AsideFile> files, parts.files.ListAside());
-  std::stable_sort(files.begin(), files.end(),
+  ASSIGN_OR_RETURN(const size_t deleted, FreeAsideIfShort(parts.files));
+  ASSIGN_OR_RETURN(const bool is_still_short, IsShortOfRoom(parts.files));
+  if (deleted > 0 || !is_still_short) parts.aside_may_hold_files = true;
+  return deleted;
+}
+
+Result<size_t> FreeAsideIfShort(ChunkFiles& files) {
+  ASSIGN_OR_RETURN(std::vector<AsideFile> kept, files.ListAside());
+  std::erase_if(kept, [](const AsideFile& file) { return !file.by_recovery; });
+  std::stable_sort(kept.begin(), kept.end(),
                    [](const AsideFile& a, const AsideFile& b) { return a.seconds < b.seconds; });
-  for (; is_short && deleted < files.size(); ++deleted) {
-    const Status removed = parts.files.RemoveAside(files[deleted]);
+  size_t deleted = 0;
+  for (; deleted < kept.size(); ++deleted) {
+    ASSIGN_OR_RETURN(const bool is_short, IsShortOfRoom(files));
+    if (!is_short) break;
+    const Status removed = files.RemoveAside(kept[deleted]);
     if (removed.code() != ErrorCode::kNotFound) RETURN_IF_ERROR(removed);
-    ASSIGN_OR_RETURN(is_short, IsShortOfRoom(parts));
   }
-  if (deleted < files.size()) parts.aside_may_hold_files = true;
   if (deleted > 0) LOG_WARN("chunks that were set aside deleted to make room count={}", deleted);
   return deleted;
 }

@@ -1,6 +1,6 @@
 // What recovery removes or overwrites on the word of another member is kept in aside/, because that
 // member may be the damaged one (decision 0026). A returning disk may have many such chunks, so
-// nothing here is flushed, and the files give way before the disk is nearly full.
+// nothing here is flushed, and the files give way before they keep groups off the disk.
 #pragma once
 
 #include "chunkserver/store/store_parts.h"
@@ -11,7 +11,10 @@ namespace cairn {
 Status DropChunkAside(StoreParts& parts, Chunk& chunk);
 Status CopyChunkAside(StoreParts& parts, Chunk& chunk);
 
-// Deletes files of aside/, the oldest first, while the disk is short of room. Returns how many.
+// Deletes what recovery has put into aside/, the oldest first, while the disk is short of room.
+// Returns how many files. Those of fsck and of a restore may be the only copies, and stay.
 Result<size_t> FreeAsideIfShort(StoreParts& parts);
+// The same for a store that is not open.
+Result<size_t> FreeAsideIfShort(ChunkFiles& files);
 
 }  // namespace cairn

@@ -24,6 +24,20 @@ Status CopySparsely(File& from, File& to) {
   return to.Truncate(size_bytes);
 }
 
+Result<bool> HaveSameBytes(File& one, File& other) {
+  ASSIGN_OR_RETURN(const uint64_t size_bytes, one.Size());
+  ASSIGN_OR_RETURN(const uint64_t other_size_bytes, other.Size());
+  if (size_bytes != other_size_bytes) return false;
+  std::vector<std::byte> ours(size_t{16} * kBlockSize);
+  std::vector<std::byte> theirs(ours.size());
+  for (uint64_t offset = 0; offset < size_bytes; offset += ours.size()) {
+    RETURN_IF_ERROR(one.Read(offset, ours));
+    RETURN_IF_ERROR(other.Read(offset, theirs));
+    if (ours != theirs) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 Salvage::Salvage(const ChunkStoreOptions& options)
@@ -53,6 +67,25 @@ std::string Salvage::FreePath(ChunkId id) const {
   return folder_ + "/" + AsideFileName(name);
 }
 
+// A name proves nothing: its file may be of an earlier salvage, or a crash may have cut it short.
+Result<bool> Salvage::IsSaved(ChunkId id, File& file) {
+  if (!saved_paths_) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(folder_));
+    saved_paths_.emplace();
+    for (const std::string& name : names) {
+      const std::optional<AsideFile> saved = ParseAsideFileName(name);
+      if (saved) saved_paths_->emplace(saved->id, folder_ + "/" + name);
+    }
+  }
+  const auto [first, end] = saved_paths_->equal_range(id);
+  for (auto path = first; path != end; ++path) {
+    ASSIGN_OR_RETURN(const std::unique_ptr<File> saved, files_.Open(path->second, OpenMode::kRead));
+    ASSIGN_OR_RETURN(const bool is_same, HaveSameBytes(file, *saved));
+    if (is_same) return true;
+  }
+  return false;
+}
+
 Status Salvage::Move(ChunkId id, const std::string& path) {
   ++file_count_;
   return files_.Rename(path, FreePath(id));
@@ -62,6 +95,11 @@ Status Salvage::Copy(ChunkId id, const std::string& path) {
   const Result<std::unique_ptr<File>> from = files_.Open(path, OpenMode::kRead);
   if (!from.has_value() && from.error().code() == ErrorCode::kNotFound) return OkStatus();
   RETURN_IF_ERROR(from);
+  ASSIGN_OR_RETURN(const bool is_saved, IsSaved(id, **from));
+  if (is_saved) {
+    ++file_count_;
+    return OkStatus();
+  }
   const std::string copy_path = FreePath(id);
   ASSIGN_OR_RETURN(const std::unique_ptr<File> to, files_.Open(copy_path, OpenMode::kCreate));
   const Status copied = CopySparsely(**from, *to);

@@ -3,6 +3,8 @@
 // deletes anything (decision 0025).
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 
 #include "chunkserver/store/chunk_store.h"
@@ -21,7 +23,8 @@ class Salvage {
   // Begin has succeeded, in this start or in one that was interrupted.
   bool is_under_way() const { return is_under_way_; }
 
-  // Both take the path of the chunk's file. Nothing of them is on disk on return.
+  // Both take the path of the chunk's file. Nothing of them is on disk on return. Copy does
+  // nothing if an earlier start has saved the same bytes.
   Status Move(ChunkId id, const std::string& path);
   Status Copy(ChunkId id, const std::string& path);
 
@@ -30,6 +33,7 @@ class Salvage {
 
  private:
   std::string FreePath(ChunkId id) const;
+  Result<bool> IsSaved(ChunkId id, File& file);
 
   const ChunkStoreOptions& options_;
   FileSystem& files_;
@@ -38,6 +42,7 @@ class Salvage {
   bool is_under_way_;
   bool was_reported_ = false;
   size_t file_count_ = 0;
+  std::optional<std::multimap<ChunkId, std::string>> saved_paths_;  // listed when first needed
 };
 
 }  // namespace cairn

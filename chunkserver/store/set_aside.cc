@@ -18,8 +18,8 @@ Status CheckUntouched(const StoreParts& parts, ChunkId id, const ChunkRow& row) 
 }
 
 // A file that was set aside earlier in the same second is not replaced.
-AsideFile FreeAsideName(StoreParts& parts, ChunkId id) {
-  AsideFile aside{id, std::max<int64_t>(0, parts.clock.WallNow().seconds)};
+AsideFile FreeAsideName(StoreParts& parts, ChunkId id, bool by_recovery) {
+  AsideFile aside{id, std::max<int64_t>(0, parts.clock.WallNow().seconds), by_recovery};
   while (parts.files.Exists(aside)) ++aside.seconds;
   return aside;
 }
@@ -32,7 +32,7 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   if (only_idle) RETURN_IF_ERROR(CheckUntouched(parts, chunk.id(), *row));
   // The file first: a start looks in aside/ for the file of a row that has none. What is sealed is
   // on disk already.
-  const AsideFile aside = FreeAsideName(parts, chunk.id());
+  const AsideFile aside = FreeAsideName(parts, chunk.id(), /*by_recovery=*/false);
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Sync()));  // that it is sealed, too
   if (!row->sealed) RETURN_IF_ERROR(SyncBytes(parts, chunk));  // Its journal rows will go.
   ASSIGN_OR_RETURN(const bool moved, parts.files.MoveAside(aside));
@@ -49,7 +49,8 @@ Status SetFileAside(StoreParts& parts, ChunkId id) {
   if (!file) return OkStatus();
   ASSIGN_OR_RETURN(const uint64_t size_bytes, file->Size());
   if (size_bytes == 0) return parts.files.Remove(id);
-  const Status moved = internal::StatusOf(parts.files.MoveAside(FreeAsideName(parts, id)));
+  const AsideFile aside = FreeAsideName(parts, id, /*by_recovery=*/true);
+  const Status moved = internal::StatusOf(parts.files.MoveAside(aside));
   if (moved.code() != ErrorCode::kNoSpace) return moved;
   // It must not stay where a new chunk would find it, and a full disk must be able to start.
   LOG_WARN("no room to set a file without a row aside, it is deleted chunk={}", id);

@@ -60,6 +60,9 @@ TEST(ChunkFormat, TheNameOfAFileSetAsideTellsChunkAndTime) {
   ASSERT_TRUE(file);
   EXPECT_EQ(file->id, kOddChunk);
   EXPECT_EQ(file->seconds, 1790000000);
+  EXPECT_FALSE(file->by_recovery);
+  EXPECT_EQ(AsideFileName({kOddChunk, 1790000000, true}), name + "-recovery");
+  EXPECT_TRUE(ParseAsideFileName(name + "-recovery").value_or(AsideFile()).by_recovery);
   for (const char* other : {"", "1122334455667788-99aabbcc", "1122334455667788-99aabbcc-",
                             "1122334455667788-99aabbcc-017", "1122334455667788-99aabbcc-1x",
                             "1122334455667788-99aabbcc--1", "x-99aabbcc-1",

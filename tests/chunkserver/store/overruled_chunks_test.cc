@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "common/disk_room.h"
 #include "tests/chunkserver/store/store_fixture.h"
 
 namespace cairn {
@@ -98,6 +99,25 @@ TEST_F(OverruledChunksTest, ASuspectBlockCanBeFetchedAsItIs) {
   EXPECT_EQ(Text(read->data.bytes()), RawText(0, size_t{2} * kBlockSize));
   EXPECT_EQ(read->crcs, PieceCrcs(0, read->data.bytes()));
   EXPECT_EQ(CodeOf(store_->FetchBlocks(kChunk, 0, 1)), ErrorCode::kCorruption);
+}
+
+TEST_F(OverruledChunksTest, TheyGiveWayBeforeTheDiskGetsNoMoreGroups) {
+  ASSERT_OK(Fill(0, 1, 'o'));
+  ASSERT_OK(store_->DropAside(kChunk));
+  LeaveUntilOneIsDeleted((kTotalBytes / 10) + kLargestAdmissionReserve);
+  ASSERT_OK(store_->SealIdle());
+  EXPECT_THAT(Kept(), testing::IsEmpty());
+}
+
+TEST_F(OverruledChunksTest, RuleC11WhatARestoreSetAsideDoesNotGiveWay) {
+  const ChunkId other{InodeId(2002), 0};
+  ASSERT_OK(Fill(0, 1, 'r'));
+  ASSERT_OK(Fill(0, 1, 'o', other));
+  ASSERT_OK(store_->SetAsideNow(kChunk, kGroup));
+  ASSERT_OK(store_->DropAside(other));
+  space_ = DiskSpace{kTotalBytes, kTotalBytes / 100};
+  ASSERT_OK(store_->SealIdle());
+  EXPECT_THAT(Kept(), testing::ElementsAre("r"));
 }
 
 }  // namespace

@@ -119,5 +119,22 @@ TEST_F(SalvageTest, AFileWithoutARowIsKeptForADayEvenIfNoDamageShows) {
   EXPECT_THAT(ContentsOf("aside"), testing::ElementsAre("aaa", "bbb"));
 }
 
+TEST_F(SalvageTest, AStartThatFindsNoRoomFreesWhatRecoveryKeptAndSavesNothingTwice) {
+  const ChunkId dropped{InodeId(1003), 0};
+  ASSERT_OK(Fill(0, 1, 'd', dropped));
+  ASSERT_OK(store_->DropAside(dropped));
+  for (const ChunkId id : {kChunk, kOther}) ASSERT_OK(Fill(0, 4096, 'a', id));
+  BeginLog();
+  for (const ChunkId id : {kChunk, kOther}) ASSERT_OK(Fill(4096, 3, 'b', id));
+  DamageLog(FileDamage::kBitAtStart);
+  space_ = DiskSpace{uint64_t{100} << 30, uint64_t{1} << 30};
+  plan_.Set(
+      {{.kind = FaultKind::kNoSpace, .where = "/salvaged/" + ChunkFileName(kOther), .times = 1}});
+  ASSERT_OK(OpenAndListen());
+  EXPECT_THAT(ContentsOf("aside"), testing::IsEmpty());
+  const std::string bytes = std::string(4096, 'a') + "bbb";
+  EXPECT_THAT(ContentsOf("salvaged"), testing::ElementsAre(bytes, bytes));
+}
+
 }  // namespace
 }  // namespace cairn
