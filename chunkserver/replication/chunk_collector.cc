@@ -30,6 +30,7 @@ Result<std::set<ChunkId>> ChunkCollector::FindDisputed(MemberComparer::Scope sco
   const std::vector<ChunkId> listed_suspects = context_.store.Suspects(group_.id);
   const std::set<ChunkId> suspects(listed_suspects.begin(), listed_suspects.end());
   std::set<ChunkId> disputed;
+  std::vector<ChunkId> only_lacking;
   for (const Witness& witness : witnesses_) {
     for (const auto& [id, summary] : witness.member->listed()) {
       NoteVersion(InfoOf(summary).version);
@@ -40,12 +41,38 @@ Result<std::set<ChunkId>> ChunkCollector::FindDisputed(MemberComparer::Scope sco
     NoteVersion(own.version);
     if (IsDisputed(own, suspects.contains(own.id))) {
       disputed.insert(own.id);
+      if (!suspects.contains(own.id) && IsOnlyLacking(own)) only_lacking.push_back(own.id);
     } else {
       disputed.erase(own.id);
     }
     return OkStatus();
   }));
+  RETURN_IF_ERROR(DismissListed(only_lacking, disputed));
   return disputed;
+}
+
+bool ChunkCollector::IsOnlyLacking(const ChunkInfo& own) const {
+  if (IsHalfCopy(own)) return false;
+  return std::all_of(witnesses_.begin(), witnesses_.end(), [&](const Witness& witness) {
+    const auto found = witness.member->listed().find(own.id);
+    if (found == witness.member->listed().end()) return true;
+    return !found->second.suspect() && AreTwins(own, InfoOf(found->second));
+  });
+}
+
+// A witness that has lost its index lacks every chunk, and the group does not serve meanwhile.
+Status ChunkCollector::DismissListed(std::span<const ChunkId> ids, std::set<ChunkId>& disputed) {
+  constexpr size_t kChunksPerLookUp = 1000;
+  for (size_t first = 0; first < ids.size(); first += kChunksPerLookUp) {
+    const auto page = ids.subspan(first, std::min(kChunksPerLookUp, ids.size() - first));
+    const Result<std::vector<v1::ChunkUse>> uses = context_.reports.LookUpChunks(page);
+    if (!uses.has_value() && uses.error().code() == ErrorCode::kUnimplemented) break;
+    RETURN_IF_ERROR(uses);
+    for (size_t i = 0; i < page.size(); ++i) {
+      if ((*uses)[i].file_exists() && (*uses)[i].listed()) disputed.erase(page[i]);
+    }
+  }
+  return OkStatus();
 }
 
 // A server that has been active all along has every acknowledged write, so only a member that is
@@ -78,10 +105,10 @@ Status ChunkCollector::CollectOne(ChunkId id) {
   }
   ASSIGN_OR_RETURN(const std::vector<ChunkCopy> copies, LoadCopies(id));
   if (copies.empty() || (!restarted_ && OwnOf(copies) == &copies.front())) return OkStatus();
-  const ChunkVotes votes = VotesOf(copies);
-  if (restarted_ && votes.lacking > 0 && !ReplicationBugIs(ReplicationBug::kRemovedComesBack)) {
+  const bool some_lack_it = copies.size() <= witnesses_.size();
+  if (restarted_ && some_lack_it && !ReplicationBugIs(ReplicationBug::kRemovedComesBack)) {
     ASSIGN_OR_RETURN(const v1::ChunkUse use, FetchUse(copies));
-    if (!BelongsToFile(use, votes)) return SetAside(copies);
+    if (!BelongsToFile(use, VotesOf(copies))) return SetAside(copies);
   }
   return Merge(copies);
 }
@@ -108,13 +135,19 @@ Result<std::vector<ChunkCopy>> ChunkCollector::LoadCopies(ChunkId id) {
 }
 
 Status ChunkCollector::Merge(const std::vector<ChunkCopy>& copies) {
-  const Result<bool> changed = ChunkMerge(context_, repair_, group_, copies).Run();
+  ChunkMerge merge(context_, repair_, group_, copies);
+  if (patient_) merge.RefuseUnvouchedBlocks();
+  const Result<bool> changed = merge.Run();
   if (changed.has_value()) {
     taken_chunks_ += *changed && OwnOf(copies) != &copies.front() ? 1 : 0;
     return OkStatus();
   }
   if (changed.error().code() == ErrorCode::kNoSpace) return DoWithoutRoom(copies, changed.error());
   if (changed.error().code() != ErrorCode::kCorruption) return changed.error();
+  if (patient_) {
+    return Status::Error(ErrorCode::kUnavailable, "chunk {} waits for another member: {}",
+                         copies.front().blocks.info.id, changed.error().message());
+  }
   // The other chunks of the group must not wait for this one. Its copies stay where they are.
   LOG_ERROR("chunk cannot be copied from the members that have it chunk={} reason={}",
             copies.front().blocks.info.id, changed.error());
@@ -176,10 +209,18 @@ const ChunkCopy* ChunkCollector::OwnOf(const std::vector<ChunkCopy>& copies) con
   return own == copies.end() ? nullptr : &*own;
 }
 
+// A member that has lost its page cache may lack a chunk that was acknowledged, so its lack is no
+// vote.
 ChunkVotes ChunkCollector::VotesOf(const std::vector<ChunkCopy>& copies) const {
-  return {.having = copies.size(),
-          .lacking = witnesses_.size() + 1 - copies.size(),
-          .stamp = copies.front().blocks.info.generation};
+  size_t lacking = OwnOf(copies) == nullptr ? 1 : 0;
+  for (const Witness& witness : witnesses_) {
+    const bool has_it = std::any_of(copies.begin(), copies.end(), [&](const ChunkCopy& copy) {
+      return copy.server == witness.member->member();
+    });
+    if (witness.complete && !has_it) ++lacking;
+  }
+  return {
+      .having = copies.size(), .lacking = lacking, .stamp = copies.front().blocks.info.generation};
 }
 
 }  // namespace cairn

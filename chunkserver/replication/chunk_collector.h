@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -24,14 +25,16 @@ struct Witness {
 class ChunkCollector {
  public:
   // `restarted`: this server has been started since it was last active, so its disk may have gone
-  // back in time.
+  // back in time. `patient`: a further witness may still answer, and is worth waiting for if these
+  // cannot deliver a block.
   ChunkCollector(ReplicaContext& context, BlockRepair& repair, const Group& group,
-                 std::vector<Witness> witnesses, bool restarted)
+                 std::vector<Witness> witnesses, bool restarted, bool patient)
       : context_(context),
         repair_(repair),
         group_(group),
         witnesses_(std::move(witnesses)),
-        restarted_(restarted) {}
+        restarted_(restarted),
+        patient_(patient) {}
 
   // kNoSpace: the group must not serve without some chunk for which this disk has no room. All
   // others have been collected. REQUIRES: each witness has listed `scope`, and nothing is written.
@@ -43,6 +46,10 @@ class ChunkCollector {
  private:
   Result<std::set<ChunkId>> FindDisputed(MemberComparer::Scope scope);
   bool IsDisputed(const ChunkInfo& own, bool own_is_suspect) const;
+  // Returns whether each witness either has an intact twin of `own` or lacks the chunk.
+  bool IsOnlyLacking(const ChunkInfo& own) const;
+  // Removes those of `ids` from `disputed` that their inodes list.
+  Status DismissListed(std::span<const ChunkId> ids, std::set<ChunkId>& disputed);
   void NoteVersion(ChunkVersion version);
   Status CollectOne(ChunkId id);
   Result<std::vector<ChunkCopy>> LoadCopies(ChunkId id);
@@ -60,6 +67,7 @@ class ChunkCollector {
   const Group& group_;
   const std::vector<Witness> witnesses_;
   const bool restarted_;
+  const bool patient_;
   uint64_t highest_counter_ = 0;
   uint64_t taken_chunks_ = 0;
   uint64_t aside_chunks_ = 0;

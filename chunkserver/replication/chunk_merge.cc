@@ -111,9 +111,11 @@ Status ChunkMerge::TakeBlock(uint32_t block) {
   if (least_torn != nullptr) {
     if (Status taken = TakeSuspect(*least_torn, block); !FoundNoCopy(taken)) return taken;
   }
-  if (own_ == nullptr) {
+  const bool is_vouched = std::find(donors_.begin(), donors_.end(), own_) != donors_.end();
+  if (own_ == nullptr || (!is_vouched && !takes_unvouched_)) {
     return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
   }
+  if (!is_vouched) ++unvouched_blocks_;
   return own_->IsSuspect(block) ? TakeSuspect(*own_, block) : TakeAsListed(*own_, block);
 }
 
@@ -238,6 +240,10 @@ Status ChunkMerge::Install() {
   context_.HeardStore(installed);
   if (!installed.ok()) return installed;
   context_.damage.Remove(id);
+  if (unvouched_blocks_ > 0) {
+    LOG_WARN("no member has the newest blocks whole, older ones are kept chunk={} pg={} blocks={}",
+             id, group_.id, unvouched_blocks_);
+  }
   if (install_.adopted_blocks > 0) {
     LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
              group_.id);

@@ -4,7 +4,7 @@
 //  2. an older copy for which another vouches;
 //  3. the suspect bytes of the newest or of such a copy, which are thereby adopted, except for
 //     sectors on which two other copies agree;
-//  4. this server's own copy.
+//  4. this server's own copy, although nobody vouches for it. That is logged.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +25,9 @@ class ChunkMerge {
   // REQUIRES: `copies` is ranked and not empty, and outlives this. The chunk is held.
   ChunkMerge(ReplicaContext& context, BlockRepair& repair, const Group& group,
              const std::vector<ChunkCopy>& copies);
+
+  // Leaves out step 4, so that Run() fails instead.
+  void RefuseUnvouchedBlocks() { takes_unvouched_ = false; }
 
   // Changes the chunk in one step or not at all, and returns whether it did. Nothing is synced.
   // kCorruption: some block can be had from nobody. kNoSpace. kUnavailable: a member is silent.
@@ -69,6 +72,8 @@ class ChunkMerge {
   std::map<ServerId, Unverified> unverified_;
   BlockInstall install_;
   bool own_block_is_bad_ = false;
+  bool takes_unvouched_ = true;
+  size_t unvouched_blocks_ = 0;
 };
 
 }  // namespace cairn

@@ -98,6 +98,7 @@ Status GroupJobs::CatchUp(const Standing& standing, ServerId member) {
   const std::shared_ptr<Attachment> attachment = context_.primaries.Attach(*standing.group, member);
   if (attachment == nullptr) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   MemberComparer attached(context_, repair_, standing.group, member, attachment);
+  if (takeover_.ServedWithout(standing.group->id, member)) attached.KeepAllThatIsOverwritten();
   Status status = attached.Compare(MemberComparer::Scope::kAll);
   if (status.ok()) status = FinishCatchUp(*standing.group, attached, *attachment, incarnation);
   if (!status.ok()) {
@@ -106,6 +107,7 @@ Status GroupJobs::CatchUp(const Standing& standing, ServerId member) {
     writes_.GroupChanged(standing.group->id);
     return status;
   }
+  takeover_.CaughtUp(standing.group->id, member);
   LOG_INFO("member is up to date pg={} server={} copied_bytes={}", standing.group->id, member,
            attached.copied_bytes());
   return OkStatus();

@@ -319,6 +319,7 @@ Result<uint64_t> MemberComparer::CopyAhead(const ChunkInfo& info) {
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, context_.store.Blocks(info.id));
   if (!own.has_value()) return copied;
   ASSIGN_OR_RETURN(const auto theirs, ListBlocksThere(info.id));
+  RETURN_IF_ERROR(KeepThereIfOverruled(own->info, theirs));
   const std::vector<bool> copy = Difference(*own, theirs).copy;
   for (const BlockRange piece : PiecesOf(copy, kBlocksPerPacedTransfer)) {
     const uint64_t bytes = uint64_t{piece.count()} * kBlockSize;
@@ -440,8 +441,29 @@ Result<v1::ListBlocksResponse> MemberComparer::ListBlocksThere(ChunkId id) {
   return Ask<v1::ListBlocksResponse>(v1::CHUNK_LIST_BLOCKS, request, kCallWait);
 }
 
+// The member sees by itself that it is ahead. It cannot see the other cases, because the pieces of
+// an ordinary catch-up also carry its own version. A mend without blocks makes it keep a copy and
+// changes nothing.
+Status MemberComparer::KeepThereIfOverruled(const ChunkInfo& own,
+                                            const v1::ListBlocksResponse& theirs) {
+  if (theirs.absent() || group_->IsActive(member_) || kept_.contains(own.id)) return OkStatus();
+  const ChunkInfo other = InfoOf(theirs.summary());
+  if (IsHalfCopy(other) || other.digest == own.digest || other.version > own.version) {
+    return OkStatus();
+  }
+  if (!keeps_all_ && !Covers(other, own)) return OkStatus();
+  auto request = ForGroup<v1::InstallBlocksRequest>();
+  *request.mutable_summary() = theirs.summary();
+  request.set_chunk_size(own.chunk_size);
+  request.set_only_mend(true);
+  RETURN_IF_ERROR(Ask<v1::InstallBlocksResponse>(v1::CHUNK_INSTALL_BLOCKS, request, kCallWait));
+  kept_.insert(own.id);
+  return OkStatus();
+}
+
 Status MemberComparer::CopyDifferences(const ChunkBlocks& own,
                                        const v1::ListBlocksResponse& theirs) {
+  RETURN_IF_ERROR(KeepThereIfOverruled(own.info, theirs));
   const BlockDifference difference = Difference(own, theirs);
   // Blocks to be emptied travel with the first install; there is always one, for version and stamp.
   std::string absent_blocks = PackBits(difference.absent);

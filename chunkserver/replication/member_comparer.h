@@ -58,6 +58,8 @@ class MemberComparer {
   // are made equal to what most active members have, or else to this server's copy. Whatever else
   // differs is left alone: it may be on its way. Returns how many.
   Result<uint64_t> MendDigests();
+  // From now on the member, which is syncing, keeps a copy aside of each chunk whose blocks change.
+  void KeepAllThatIsOverwritten() { keeps_all_ = true; }
   // One chunk, whatever was listed.
   Status CompareNow(ChunkId id);
 
@@ -90,6 +92,8 @@ class MemberComparer {
   Result<bool> MendDigest(ChunkId id);
   // The copies of all active members that have the version and stamp of `own`, ranked.
   Result<std::vector<ChunkCopy>> LoadSameVersion(const ChunkBlocks& own);
+  // Has a syncing member keep its copy aside if that may hold writes which `own` never had.
+  Status KeepThereIfOverruled(const ChunkInfo& own, const v1::ListBlocksResponse& theirs);
   Status CopyDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
   // The member records `row` together with the blocks.
   Status CopyRun(const ChunkInfo& row, uint32_t first, uint32_t count,
@@ -104,6 +108,8 @@ class MemberComparer {
   const ServerId member_;
   const std::shared_ptr<Attachment> attachment_;
   bool only_mend_ = false;
+  bool keeps_all_ = false;
+  std::set<ChunkId> kept_;  // by the member, at this comparer's request
   std::optional<Summaries> theirs_;
   std::optional<CopyBoard::Entry> board_;
   std::set<ChunkId> missing_here_;  // The member has them and their inodes list them.

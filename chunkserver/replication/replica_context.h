@@ -47,6 +47,16 @@ class OwnSpace {
   Room room_ ABSL_GUARDED_BY(mu_);
 };
 
+// How long a restarted primary waits for its witnesses (decision 0026).
+struct WitnessPatience {
+  // For all of them. They may be starting too, after all servers were killed at once.
+  Duration all = std::chrono::seconds(3);
+  // For the first one. After that it serves alone, because the others may be gone for good.
+  Duration first = std::chrono::seconds(10);
+  // After a loss of power they were all back a moment ago (rule C3).
+  Duration first_after_power_loss = std::chrono::seconds(60);
+};
+
 struct ReplicaContext {
   ReplicaContext(ChunkStore& the_store, GroupTable& the_table, Peers& the_peers,
                  ClusterReports& the_reports, ChunkChanges& changes = NoChunkChanges());
@@ -77,6 +87,7 @@ struct ReplicaContext {
   CopyBoard copies;
   SystemClock clock;
   CopyPace pace{clock};
+  WitnessPatience witness_patience;  // constant once a group is known
   std::atomic<bool> disk_failed{false};
   // Work that only waits for the disk; what others copy here, apart from what clients wait for;
   // work that waits for peers in the path of an operation; what has to end before a group serves;

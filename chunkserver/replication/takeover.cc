@@ -15,10 +15,19 @@ using Scope = MemberComparer::Scope;
 // How long other members are waited for before a block is adopted that one of them may have: they
 // may be starting too, after all servers were killed at once.
 constexpr Duration kHealPatience = std::chrono::seconds(3);
-// How long a restarted server waits for a first witness. After that it serves alone, because the
-// others may be gone for good. After a loss of power they were all back a moment ago (rule C3).
-constexpr Duration kWitnessPatience = std::chrono::seconds(10);
-constexpr Duration kWitnessPatienceAfterPowerLoss = std::chrono::seconds(60);
+
+bool HasLostPower(const Group& group) {
+  return group.power_lost > group.last_activated;
+}
+
+Duration LongestWait(const WitnessPatience& patience, const Group& group) {
+  return HasLostPower(group) ? patience.first_after_power_loss : patience.first;
+}
+
+Status SilenceOf(ServerId member, const Status& cause) {
+  return Status::Error(ErrorCode::kUnavailable, "server {} has not been compared: {}", member,
+                       cause);
+}
 
 // Its map is behind or ahead, or it is still busy with something older: no fault.
 bool IsOnlyLate(ErrorCode code) {
@@ -54,7 +63,7 @@ Status Takeover::Equalize(const Standing& standing) {
   }
   const bool restarted = WasRestarted(group);
   if (restarted) RETURN_IF_ERROR(HearReturning(standing.group, members));
-  ChunkCollector collector(context_, repair_, group, members.witnesses, restarted);
+  ChunkCollector collector(context_, repair_, group, members.witnesses, restarted, members.patient);
   // Neither seals nor sums show that a disk has gone back to a time before a cut.
   bool equal = false;
   if (!restarted) {
@@ -92,32 +101,60 @@ bool Takeover::WasRestarted(const Group& group) const {
 // Of this server and any one witness, at least one is sound if only one disk is damaged.
 Status Takeover::HearReturning(const GroupPtr& group, Members& members) {
   if (ReplicationBugIs(ReplicationBug::kWitnessesIgnored)) return OkStatus();
-  const Duration waited = TimeWaited(*group);
-  const bool power_lost = group->power_lost > group->last_activated;
+  TimeWaited(*group);  // The wait begins before the first call.
   const std::vector<ServerId> syncing = group->Syncing();
+  std::vector<ServerId> silent;
+  std::vector<Witness> begun;
   Status silence;
   for (const ActivatedMember& member : group->last_active) {
     if (std::find(syncing.begin(), syncing.end(), member.server) == syncing.end()) continue;
     MemberComparer& comparer =
         members.returning.emplace_back(context_, repair_, group, member.server, nullptr);
-    Status heard = internal::StatusOf(probes_.Begin(comparer));
-    if (heard.ok()) heard = comparer.ListMember(Scope::kAll);
-    if (heard.ok()) {
-      context_.faults.Answered(group->id, member.server);
-      const bool same_boot = !member.boot_id.empty() && comparer.boot_id() == member.boot_id;
-      members.witnesses.push_back({&comparer, power_lost || same_boot});
-    } else {
-      silence = Status::Error(ErrorCode::kUnavailable, "server {} has not been compared: {}",
-                              member.server, heard);
-      members.returning.pop_back();
+    if (const Status heard = internal::StatusOf(probes_.Begin(comparer)); !heard.ok()) {
+      silence = SilenceOf(member.server, heard);
+      silent.push_back(member.server);
+      continue;
     }
+    const bool same_boot = !member.boot_id.empty() && comparer.boot_id() == member.boot_id;
+    begun.push_back({&comparer, HasLostPower(*group) || same_boot});
+  }
+  // Listings are long, so none is fetched for an attempt that has to be repeated anyway.
+  RETURN_IF_ERROR(AwaitWitnesses(*group, !members.witnesses.empty() || !begun.empty(), silence));
+  for (const Witness& witness : begun) {
+    const ServerId server = witness.member->member();
+    if (const Status listed = witness.member->ListMember(Scope::kAll); !listed.ok()) {
+      silence = SilenceOf(server, listed);
+      silent.push_back(server);
+      continue;
+    }
+    context_.faults.Answered(group->id, server);
+    members.witnesses.push_back(witness);
   }
   if (silence.ok()) return silence;
-  const Duration alone = power_lost ? kWitnessPatienceAfterPowerLoss : kWitnessPatience;
-  if (waited < (members.witnesses.empty() ? alone : kHealPatience)) return silence;
+  RETURN_IF_ERROR(AwaitWitnesses(*group, !members.witnesses.empty(), silence));
+  members.patient = TimeWaited(*group) < LongestWait(context_.witness_patience, *group);
   LOG_WARN("the group goes on without comparing every member pg={} compared={} reason={}",
            group->id, members.witnesses.size(), silence.message());
+  if (!members.witnesses.empty()) return OkStatus();
+  absl::MutexLock lock(&mu_);
+  for (const ServerId server : silent) unheard_.emplace(group->id, server);
   return OkStatus();
+}
+
+Status Takeover::AwaitWitnesses(const Group& group, bool has_witness, const Status& silence) {
+  const WitnessPatience& patience = context_.witness_patience;
+  const Duration limit = has_witness ? patience.all : LongestWait(patience, group);
+  return TimeWaited(group) < limit ? silence : OkStatus();
+}
+
+bool Takeover::ServedWithout(PgId group, ServerId member) {
+  absl::MutexLock lock(&mu_);
+  return unheard_.contains({group, member});
+}
+
+void Takeover::CaughtUp(PgId group, ServerId member) {
+  absl::MutexLock lock(&mu_);
+  unheard_.erase({group, member});
 }
 
 Result<bool> Takeover::EqualizeScope(const Group& group, Members& members,

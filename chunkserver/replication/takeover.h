@@ -3,6 +3,7 @@
 #pragma once
 
 #include <list>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -26,12 +27,18 @@ class Takeover {
   // Ok: the group is ready. To be called again after any failure while this server is the primary.
   Status Run(const Standing& standing);
 
+  // Returns whether this process has served the group without any witness and without hearing
+  // `member`, until CaughtUp(). That member's copies may hold writes that this disk has lost.
+  bool ServedWithout(PgId group, ServerId member);
+  void CaughtUp(PgId group, ServerId member);
+
  private:
   // The members that take part in one attempt.
   struct Members {
     std::list<MemberComparer> active;
     std::list<MemberComparer> returning;  // They were active in the last activated epoch.
     std::vector<Witness> witnesses;       // of both kinds
+    bool patient = false;                 // as in ChunkCollector
   };
 
   // Collects what the witnesses have and heals what an unclean stop left in doubt here. Then makes
@@ -41,6 +48,8 @@ class Takeover {
   bool WasRestarted(const Group& group) const;
   // Adds the returning members that answer. kUnavailable: the group has to wait for another one.
   Status HearReturning(const GroupPtr& group, Members& members);
+  // Returns `silence` as long as the group waits for a silent member.
+  Status AwaitWitnesses(const Group& group, bool has_witness, const Status& silence);
   // Of the chunks whose last writes may not be everywhere; then whether that was enough.
   Result<bool> EqualizeScope(const Group& group, Members& members, ChunkCollector& collector,
                              MemberComparer::Scope scope);
@@ -61,6 +70,7 @@ class Takeover {
   SystemClock clock_;
   absl::Mutex mu_;
   absl::flat_hash_map<PgId, std::pair<Epoch, BootTime>> waiting_since_ ABSL_GUARDED_BY(mu_);
+  std::set<std::pair<PgId, ServerId>> unheard_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

@@ -51,6 +51,56 @@ TEST_F(RuleC3Witnesses, OneOfThemIsEnoughIfTheOtherStaysAway) {
   EXPECT_EQ(LetterOf(ReadAtA()), 'n');
 }
 
+TEST_F(RuleC3Witnesses, ThoseThatLostPowerDoNotOutvoteAChunkThatAwaitsItsCommit) {
+  cluster_.SetUse(kChunk, UseOfChunk(false));
+  Put(kA, "x", 5);
+  cluster_.RestartAll();
+  StartFromA();
+  ExpectAllEndWith("x");
+}
+
+TEST_F(RuleC3Witnesses, TheChunkOfNoFileGoesEvenIfOnlyThoseThatLostPowerLackIt) {
+  cluster_.SetUse(kChunk, {});
+  Put(kA, "x", 5);
+  cluster_.RestartAll();
+  StartFromA();
+  ExpectAllEndWith("");
+}
+
+TEST_F(RuleC3Witnesses, OneThatHasLostEverythingCostsOneLookUp) {
+  for (uint32_t index = 0; index < 5; ++index) {
+    const ChunkId id{kChunk.inode, index};
+    cluster_.SetUse(id, UseOfChunk(true));
+    for (const ServerId server : {kA, kB}) Put(server, "x", 5, 1, id);
+  }
+  cluster_.CutPowerAndStartFrom(kA);
+  ExpectAllEndWith("x");
+  EXPECT_EQ(cluster_.look_ups(), 1);
+}
+
+TEST_F(RuleC3Witnesses, NoneIsListedWhileAnotherIsWaitedFor) {
+  cluster_.RestartAll({kC});
+  const int lists = cluster_.store(kB).list_count();
+  cluster_.network().Hold(kA, kB, v1::CHUNK_INSTALL_BLOCKS);
+  Put(kA, "x", 5);
+  StartFromA({.all = std::chrono::milliseconds(200)});
+  ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
+  EXPECT_EQ(cluster_.store(kB).list_count(), lists + 2);  // The catch-up has listed it too.
+}
+
+TEST_F(RuleC3Witnesses, TheirCopiesAreKeptIfTheSourceServedAloneAndWasWrittenTo) {
+  Put(kA, "oo", 2);
+  for (const ServerId server : {kB, kC}) Put(server, "nn", 5);
+  cluster_.RestartAll({kB, kC});
+  StartFromA({.first = Duration::zero()});
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('w'), 1)->code(), ErrorCode::kOk);
+  for (const ServerId server : {kB, kC}) LetReturn(server);
+  ExpectAllEndWith("wo");
+  for (const ServerId server : {kB, kC}) {
+    EXPECT_TRUE(cluster_.store(server).AsideBytes(kChunk) == BlocksOfLetters("nn"));
+  }
+}
+
 using RuleC9Witnesses = RecoveryTest;
 
 TEST_F(RuleC9Witnesses, ACutThatTheSourceHasForgottenStays) {

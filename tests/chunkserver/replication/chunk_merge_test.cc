@@ -70,5 +70,35 @@ TEST_F(ChunkMergeTest, ASourceThatDiffersFromTwoTwinsIsKeptAsideAndReplaced) {
   EXPECT_EQ(cluster_.store(kA).AsideBytes(kChunk), Block('x'));
 }
 
+// A is behind, the newest copy that answers has a bad block, and C is away.
+class MergeWithoutAGoodBlock : public RecoveryTest {
+ protected:
+  MergeWithoutAGoodBlock() {
+    Put(kA, "oo", 2);
+    for (const ServerId server : {kB, kC}) Put(server, "nn", 5);
+    cluster_.store(kB).Corrupt(kChunk, 0);
+    cluster_.RestartAll({kC});
+  }
+};
+
+TEST_F(MergeWithoutAGoodBlock, ItWaitsForTheSilentMember) {
+  const int lists = cluster_.store(kB).list_count();
+  StartFromA({.all = Duration::zero()});
+  ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).list_count() >= lists + 3; }));
+  LetReturn(kC);
+  ASSERT_TRUE(AllBecomeActive());
+  for (const ServerId server : {kA, kC}) {  // B's bad block is left to a scrub.
+    EXPECT_TRUE(cluster_.store(server).Bytes(kChunk) == BlocksOfLetters("nn"));
+  }
+}
+
+TEST_F(MergeWithoutAGoodBlock, AMemberThatComesTooLateKeepsItsCopyAside) {
+  StartFromA({.all = Duration::zero(), .first = Duration::zero()});
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kB); }));
+  LetReturn(kC);
+  ASSERT_TRUE(AllBecomeActive());
+  EXPECT_TRUE(cluster_.store(kC).AsideBytes(kChunk) == BlocksOfLetters("nn"));
+}
+
 }  // namespace
 }  // namespace cairn

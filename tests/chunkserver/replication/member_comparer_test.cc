@@ -184,5 +184,13 @@ TEST_F(CatchUpOfAnAbsentMember, ANewerCopyIsKeptAsideBeforeItIsOverwrittenAndAnO
   EXPECT_EQ(cluster_.store(kC).AsideBytes(other), "");
 }
 
+TEST_F(CatchUpOfAnAbsentMember, AnOlderCopyIsNotKeptAsideWhenItIsReplacedInPieces) {
+  for (const ServerId server : {kA, kB}) Put(server, "nxn", 5);
+  Put(kC, "oxo", 2);
+  LetCReturn();
+  ExpectAllEndWith("nxn");
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), "");
+}
+
 }  // namespace
 }  // namespace cairn

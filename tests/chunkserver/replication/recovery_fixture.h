@@ -51,6 +51,15 @@ class RecoveryTest : public testing::Test {
     ASSERT_TRUE(cluster_.store(server).InstallBlocks(install).ok());
     cluster_.store(server).SealAll();
   }
+  // The group starts again from A, which has kept its page cache. REQUIRES: RestartAll().
+  void StartFromA(const WitnessPatience& patience = {}) {
+    cluster_.replica(kA).context().witness_patience = patience;
+    cluster_.SetGroup({{kA}, {kB, false}, {kC, false}});
+  }
+  void LetReturn(ServerId server) {
+    cluster_.Start(server);
+    cluster_.Publish();
+  }
   bool AllBecomeActive() {
     return Eventually(
         [this] { return cluster_.IsActive(kA) && cluster_.IsActive(kB) && cluster_.IsActive(kC); });

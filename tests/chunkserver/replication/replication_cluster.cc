@@ -210,20 +210,23 @@ uint64_t ReplicationCluster::SetGroupAfterPowerLoss(const std::vector<Row>& rows
   return lost;
 }
 
+void ReplicationCluster::RestartAll(const std::set<ServerId>& away) {
+  for (const ServerId id : {kA, kB, kC}) Kill(id);
+  for (const ServerId id : {kA, kB, kC}) {
+    if (!away.contains(id)) Start(id);
+  }
+  absl::MutexLock lock(&mu_);
+  *group_.mutable_activated() = group_.members();
+}
+
 void ReplicationCluster::CutPowerAndStartFrom(ServerId source, std::optional<ServerId> away) {
-  std::vector<Row> rows;
-  for (const ServerId id : {kA, kB, kC}) {
-    Kill(id);
-    rows.push_back({id, id == source});
-  }
-  for (const ServerId id : {kA, kB, kC}) {
-    if (id != away) Start(id);
-  }
-  {
-    absl::MutexLock lock(&mu_);
-    *group_.mutable_activated() = group_.members();
-  }
-  SetGroupAfterPowerLoss(rows);
+  RestartAll(away ? std::set<ServerId>{*away} : std::set<ServerId>());
+  SetGroupAfterPowerLoss({{kA, source == kA}, {kB, source == kB}, {kC, source == kC}});
+}
+
+int ReplicationCluster::look_ups() {
+  absl::MutexLock lock(&mu_);
+  return look_ups_;
 }
 
 void ReplicationCluster::SetUse(ChunkId id, const v1::ChunkUse& use) {
@@ -233,6 +236,7 @@ void ReplicationCluster::SetUse(ChunkId id, const v1::ChunkUse& use) {
 
 Result<std::vector<v1::ChunkUse>> ReplicationCluster::LookUpChunks(std::span<const ChunkId> ids) {
   absl::MutexLock lock(&mu_);
+  ++look_ups_;
   if (uses_.empty()) return Fail(ErrorCode::kUnimplemented, "no such method");
   std::vector<v1::ChunkUse> uses;
   for (const ChunkId id : ids) uses.push_back(uses_[id]);

@@ -63,6 +63,8 @@ class ReplicationCluster {
   void SetGroup(const std::vector<Row>& rows, uint32_t min_active = 1);
   // The same, begun again from copies that had lost power; in which epoch.
   uint64_t SetGroupAfterPowerLoss(const std::vector<Row>& rows);
+  // All three were active, and stop. Those that are not `away` run again, and count as rebooted.
+  void RestartAll(const std::set<ServerId>& away = {});
   // All three lose power, and the group starts again from `source` alone. `away` stays off.
   void CutPowerAndStartFrom(ServerId source, std::optional<ServerId> away = std::nullopt);
   // The metaserver answers this for the chunk. Once any is set, other chunks have no file. Until
@@ -92,6 +94,7 @@ class ReplicationCluster {
   // Those that said they knew the epoch when it was activated last.
   std::vector<ServerId> heard();
   int activations_asked();  // how often, held or not
+  int look_ups();  // calls of LookUpChunks
   std::vector<v1::ReportMemberRequest> reports();
   // Called before a member is made active.
   void OnSynced(std::function<void(ServerId)> hook) { on_synced_ = std::move(hook); }
@@ -145,6 +148,7 @@ class ReplicationCluster {
   bool hold_activations_ ABSL_GUARDED_BY(mu_) = false;
   std::vector<ServerId> heard_ ABSL_GUARDED_BY(mu_);
   int activations_asked_ ABSL_GUARDED_BY(mu_) = 0;
+  int look_ups_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<ChunkId, v1::ChunkUse> uses_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> running_ ABSL_GUARDED_BY(mu_);
   std::vector<v1::ReportMemberRequest> reported_ ABSL_GUARDED_BY(mu_);
