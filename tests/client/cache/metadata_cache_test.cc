@@ -11,7 +11,7 @@ namespace {
 constexpr InodeId kDirectory{2};
 constexpr InodeId kFile{3};
 
-v1::EntryResponse Entry(InodeId inode, uint64_t version, v1::LeaseMode lease = v1::LEASE_READ) {
+v1::EntryResponse EntryOf(InodeId inode, uint64_t version, v1::LeaseMode lease = v1::LEASE_READ) {
   v1::EntryResponse entry;
   entry.mutable_attributes()->set_inode(inode.value);
   entry.mutable_attributes()->set_version(version);
@@ -26,7 +26,7 @@ class MetadataCacheTest : public ::testing::Test {
     cache_.Renew(clock_.Now(), 1);
   }
   void Learn(InodeId inode, uint64_t version, v1::LeaseMode lease = v1::LEASE_READ) {
-    cache_.Learn(cache_.Ticket(), Entry(inode, version, lease));
+    cache_.Learn(cache_.Ticket(), EntryOf(inode, version, lease));
   }
 
   cairn::ManualClock clock_;
@@ -54,9 +54,9 @@ TEST_F(MetadataCacheTest, AnAnswerWithoutALeaseIsNotKept) {
 TEST_F(MetadataCacheTest, ALeaseThatWasRecalledBeforeItsAnswerCameIsNone) {
   const uint64_t asked = cache_.Ticket();
   cache_.Downgrade(kFile, v1::LEASE_NONE);
-  cache_.Learn(asked, Entry(kFile, 5));
+  cache_.Learn(asked, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.MayRead(kFile));
-  cache_.Learn(cache_.Ticket(), Entry(kFile, 6));
+  cache_.Learn(cache_.Ticket(), EntryOf(kFile, 6));
   EXPECT_TRUE(cache_.MayRead(kFile));
 }
 
@@ -65,7 +65,7 @@ TEST_F(MetadataCacheTest, AnOldAnswerDoesNotMakeAWriterOfAReader) {
   Learn(kFile, 5, v1::LEASE_WRITE);
   EXPECT_TRUE(cache_.MayWrite(kFile));
   cache_.Downgrade(kFile, v1::LEASE_READ);
-  cache_.Learn(asked, Entry(kFile, 6, v1::LEASE_WRITE));
+  cache_.Learn(asked, EntryOf(kFile, 6, v1::LEASE_WRITE));
   EXPECT_TRUE(cache_.MayRead(kFile));
   EXPECT_FALSE(cache_.MayWrite(kFile));
 }
@@ -74,7 +74,7 @@ TEST_F(MetadataCacheTest, TheEndOfWritingDoesNotHideARecallThatCameBefore) {
   const uint64_t asked = cache_.Ticket();
   cache_.Downgrade(kFile, v1::LEASE_NONE);
   cache_.Downgrade(kFile, v1::LEASE_READ);
-  cache_.Learn(asked, Entry(kFile, 5));
+  cache_.Learn(asked, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.MayRead(kFile));
 }
 
@@ -85,7 +85,7 @@ TEST_F(MetadataCacheTest, AQuestionFromBeforeAllWasForgottenStaysOne) {
   const uint64_t asked = cache_.Ticket();
   cache_.DropEntries();
   cache_.Downgrade(kDirectory, v1::LEASE_NONE);
-  cache_.Learn(asked, Entry(kFile, 5));
+  cache_.Learn(asked, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.MayRead(kFile));
 }
 
@@ -94,7 +94,7 @@ TEST_F(MetadataCacheTest, WhatWasForgottenOfRecallsCountsAgainstOldQuestions) {
   for (uint64_t inode = 10; inode < 10 + (1u << 13) + 1; ++inode) {
     cache_.Downgrade(InodeId(inode), v1::LEASE_NONE);
   }
-  cache_.Learn(asked, Entry(kFile, 5));
+  cache_.Learn(asked, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.MayRead(kFile));
 }
 
@@ -140,28 +140,28 @@ TEST_F(MetadataCacheTest, ALateReplyDoesNotBringBackWhatAnOwnChangeReplaced) {
   const uint64_t change = cache_.Ticket();
   cache_.Downgrade(kFile, v1::LEASE_NONE);
   const uint64_t query = cache_.Ticket();
-  cache_.LearnOwnChange(change, v1::METADATA_SET_ATTRIBUTES, Entry(kFile, 6));
-  cache_.Learn(query, Entry(kFile, 5));
+  cache_.LearnOwnChange(change, v1::METADATA_SET_ATTRIBUTES, EntryOf(kFile, 6));
+  cache_.Learn(query, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.Find(kFile).has_value());
-  cache_.Learn(query, Entry(kFile, 6));
+  cache_.Learn(query, EntryOf(kFile, 6));
   EXPECT_TRUE(cache_.Find(kFile).has_value());
 }
 
 TEST_F(MetadataCacheTest, ALateReplyDoesNotBringBackADirectoryThatAnOwnChangeReplaced) {
   const uint64_t query = cache_.Ticket();
   v1::RemovedResponse removed;
-  *removed.add_also()->mutable_attributes() = Entry(kDirectory, 6).attributes();
+  *removed.add_also()->mutable_attributes() = EntryOf(kDirectory, 6).attributes();
   cache_.LearnOwnChange(cache_.Ticket(), v1::METADATA_UNLINK, removed);
-  cache_.Learn(query, Entry(kDirectory, 5));
+  cache_.Learn(query, EntryOf(kDirectory, 5));
   cache_.LearnName(kDirectory, 5, "removed", kFile);
   EXPECT_EQ(cache_.FindName(kDirectory, "removed"), std::nullopt);
 }
 
 TEST_F(MetadataCacheTest, AReplyWithoutALeaseDoesNotClearTheWayForALateOne) {
   const uint64_t query = cache_.Ticket();
-  cache_.LearnOwnChange(cache_.Ticket(), v1::METADATA_SET_ATTRIBUTES, Entry(kFile, 6));
-  cache_.Learn(query, Entry(kFile, 4, v1::LEASE_NONE));
-  cache_.Learn(query, Entry(kFile, 5));
+  cache_.LearnOwnChange(cache_.Ticket(), v1::METADATA_SET_ATTRIBUTES, EntryOf(kFile, 6));
+  cache_.Learn(query, EntryOf(kFile, 4, v1::LEASE_NONE));
+  cache_.Learn(query, EntryOf(kFile, 5));
   EXPECT_FALSE(cache_.Find(kFile).has_value());
 }
 
@@ -203,7 +203,7 @@ TEST_F(MetadataCacheTest, AttributesAreAskedForAgainAfterAnHourForOthersMayHaveR
 
 // A file was written and renamed, and the answer to the rename came first.
 TEST_F(MetadataCacheTest, AnAnswerWithoutTheFilesMapDoesNotKeepAnOlderOne) {
-  v1::EntryResponse made = Entry(kFile, 5);
+  v1::EntryResponse made = EntryOf(kFile, 5);
   made.mutable_attributes()->set_mode(S_IFREG);
   made.mutable_file()->set_generation(1);
   cache_.Learn(cache_.Ticket(), made);
