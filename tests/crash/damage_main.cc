@@ -56,6 +56,7 @@ int DamageMain(int count, char** words) {
 }  // namespace
 }  // namespace cairn::crash
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only a mistake in the options above would throw.
 int main(int count, char** words) {
   return cairn::crash::DamageMain(count, words);
 }

@@ -88,7 +88,10 @@ void DamagedMember::Strike() {
   if (!case_.is_of_one_file() && ImageHasDiscardedWrite()) return;
   world_.scheduler.After(random_.Between(Time(0), Time(2s)), [this] {
     if (!IsClusterSound()) return;
-    if (case_.is_of_one_file() && !(chunk_ = ChooseChunk()).has_value()) return;
+    if (case_.is_of_one_file()) {
+      chunk_ = ChooseChunk();
+      if (!chunk_.has_value()) return;
+    }
     Stop();
     DamageWhenStopped();
   });
