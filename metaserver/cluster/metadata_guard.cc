@@ -96,10 +96,11 @@ Status MetadataGuard::Tick() {
   std::string disk;
   {
     absl::MutexLock lock(&mu_);
-    // No heartbeat is taken meanwhile, so the silence of the disks means nothing.
-    if (!newer_disk_.empty()) registry_.RenewPatience();
     if (!newer_disk_.empty() && clock_.Now() - newer_disk_heard_ > kNewerDiskMemory) {
       LOG_WARN("no newer disk is heard any more, the metaservers serve again");
+      // No heartbeat was taken, so the disks get time to return. Until now they had to count as
+      // gone, or no fence would have passed and no snapshot could have been saved.
+      registry_.RenewPatience();
       SetNewerDisk("");
     }
     disk = newer_disk_;

@@ -96,8 +96,13 @@ def damage(c, number, image):
 def old_metaservers_serve_nothing_and_the_right_ones_find_all_files():
     with hand_made_cluster(metaservers=3, chunkservers=3, copies=3, mount_timeout=5) as c:
         files = write_files(c.mount / "yesterday")
+        # Images of different moments could end in META_CONFLICT first, which has tests of its own.
         for number in c.grpc:
-            take_image(c, "meta", number, c.directory / f"meta{number}/image")
+            c.pause("meta", number)
+        for number in c.grpc:
+            run("cp", "-a", data_of(c, f"meta{number}"), c.directory / f"meta{number}/image")
+        for number in c.grpc:
+            c.resume("meta", number)
         files |= write_files(c.mount / "today")
         run("umount", c.mount)
         # No server is started between the image and the mistake, and the disks keep running.
