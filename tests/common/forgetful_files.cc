@@ -6,7 +6,7 @@
 namespace cairn {
 
 namespace {
-constexpr size_t kSectorBytes = 512;
+constexpr size_t kTornBytes = 512;
 
 std::string FolderOf(const std::string& path) {
   return path.substr(0, path.rfind('/'));
@@ -38,9 +38,9 @@ std::string ForgetfulFiles::Contents::AfterPowerCut(std::mt19937_64& random) con
   // The size is metadata of its own: the old or the new one.
   std::string after = random() % 2 == 0 ? synced : now;
   const size_t end = std::min(unsynced_to, after.size());
-  for (size_t at = unsynced_from / kSectorBytes * kSectorBytes; at < end; at += kSectorBytes) {
+  for (size_t at = unsynced_from / kTornBytes * kTornBytes; at < end; at += kTornBytes) {
     const std::string& source = random() % 2 == 0 ? synced : now;
-    size_t length = std::min(kSectorBytes, after.size() - at);
+    size_t length = std::min(kTornBytes, after.size() - at);
     std::string sector = at < source.size() ? source.substr(at, length) : std::string();
     sector.resize(length, '\0');
     after.replace(at, length, sector);
