@@ -4,6 +4,8 @@ import os
 import random
 import shutil
 import sqlite3
+import subprocess
+import sys
 import threading
 import time
 
@@ -176,20 +178,13 @@ def a_flipped_byte_is_never_read():
 
 def the_metaserver_dies_and_is_waited_for():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
-        done = threading.Event()
-
-        def write():
-            for number in range(300):
-                (c.mount / f"f{number}").write_bytes(b"%d" % number)
-            done.set()
-
-        writer = threading.Thread(target=write)
-        writer.start()
+        # Not a thread: `cairn dev start` would inherit its file, and wait in close for the server.
+        writer = subprocess.Popen([sys.executable, "-c", "import pathlib\nfor n in range(300): "
+                                   "pathlib.Path(f'f{n}').write_text(str(n))"], cwd=c.mount)
         wait_until(lambda: (c.mount / "f20").exists(), 30, "some files")
         c.kill("meta", 1)
         c.start("meta", 1)
-        writer.join(120)
-        assert done.is_set(), "the writer failed"
+        assert writer.wait(120) == 0, "the writer failed"
         for number in range(300):
             assert (c.mount / f"f{number}").read_bytes() == b"%d" % number
 
