@@ -31,7 +31,11 @@ std::string TroubleOf(const raft::CoreStatus& core) {
         "manual",
         core.conflict->other);
   }
-  if (core.recovering) return "its log was damaged; lost entries are being fetched";
+  // A member that cannot tell how much it has lost is whole again only under a later leader.
+  if (core.recovering) {
+    return "its log was damaged; lost entries are being fetched. If that does not end, run 'cairn "
+           "meta transfer-leader'";
+  }
   if (core.lacks_committed) return "it lacks changes that another metaserver has committed";
   return "";
 }

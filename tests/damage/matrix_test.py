@@ -94,6 +94,8 @@ def settle(cluster, victim, said):
     def has_settled():
         codes = cluster.health_codes() - {"MOUNT_TROUBLE"}  # It outlasts its cause by a minute.
         said.update(codes)
+        if "META_BEHIND" in codes and "transfer-leader" in cluster.cairn("health").stdout:
+            cluster.cairn("meta", "transfer-leader", "--wait", check=False)
         if codes & ABSENT and "META_NO_LEADER" not in codes and has_given_up(cluster, victim):
             said.add("replaced")
             replace(cluster, *victim)

@@ -84,8 +84,10 @@ TEST_F(RuleC3Witnesses, NoneIsListedWhileAnotherIsWaitedFor) {
   cluster_.network().Hold(kA, kB, v1::CHUNK_INSTALL_BLOCKS);
   Put(kA, "x", 5);
   StartFromA({.all = std::chrono::milliseconds(200)});
-  ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
-  EXPECT_EQ(cluster_.store(kB).list_count(), lists + 2);  // The catch-up has listed it too.
+  // The catch-up lists it a second time, and then waits for the call that is held.
+  EXPECT_EQ(LetterOf(ReadAtA()), 'x');
+  ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).list_count() >= lists + 2; }));
+  EXPECT_EQ(cluster_.store(kB).list_count(), lists + 2);
 }
 
 TEST_F(RuleC3Witnesses, TheirCopiesAreKeptIfTheSourceServedAloneAndWasWrittenTo) {

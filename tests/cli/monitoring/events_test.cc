@@ -59,7 +59,8 @@ TEST_F(EventsTest, FollowTellsEachOnceUntilItIsInterrupted) {
   out_.When("third", [] { std::raise(SIGINT); });
   EXPECT_EQ(Ask({"events", "--follow", "--limit", "1", "--json"}), 130) << err_.str();
   EXPECT_THAT(out_.str(), Not(HasSubstr("first")));
-  EXPECT_THAT(out_.str(), testing::MatchesRegex("\\{[^\n]*\"second\"\\}\n\\{[^\n]*\"third\"\\}\n"));
+  EXPECT_THAT(out_.str(), testing::MatchesRegex("\\{[^\n]*\"second\",\"paths\":\\[]\\}\n"
+                                                "\\{[^\n]*\"third\",\"paths\":\\[]\\}\n"));
 }
 
 }  // namespace
