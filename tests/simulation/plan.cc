@@ -25,9 +25,8 @@ constexpr Dose kDoses[] = {
     {Fault::kBitFlip, 350, 3s, 15s},
     {Fault::kLostDirectory, 200, 8s, 25s},
     {Fault::kClockChange, 400, 2s, 20s},
-    {Fault::kOldImage, 600, 1s, 8s},
 };
-static_assert(std::size(kDoses) == kFaultKinds);
+static_assert(std::size(kDoses) == kFaultKinds - 1);  // DrawOldImages() draws the last kind.
 
 void DrawNetwork(Plan& plan, Random& random) {
   plan.loss = random.Chance(600) ? random.Between(0, 300) : 0;
@@ -59,6 +58,12 @@ void DrawIdleness(Plan& plan, Random& random) {
   if (random.Chance(600)) plan.idle_think_time = random.Between(5s, 14s);
   plan.rocks = plan.transfers != Time(0) && random.Chance(400);
   if (plan.rocks) plan.transfers = random.Between(800ms, 2500ms);
+}
+
+// This is drawn last, so that the seeds in regressions.txt keep their other faults.
+void DrawOldImages(Plan& plan, Random& random) {
+  if (!random.Chance(600)) return;
+  plan.faults[static_cast<size_t>(Fault::kOldImage)] = random.Between(1s, 8s);
 }
 
 void DrawLimits(raft::CoreOptions& core, Random& random) {
@@ -125,6 +130,7 @@ Plan DrawPlan(uint64_t seed, Time length) {
   plan.grows = random.Chance(350);
   DrawSegments(plan, random);
   DrawIdleness(plan, random);
+  DrawOldImages(plan, random);
   return plan;
 }
 
