@@ -117,10 +117,16 @@ void Machine::RestoreImage() {
   world_.trace.Add(15, id_.value);
   world_.trace.Line([&] { return fmt::format("{} goes back to an old image", id_); });
   forgot_through_ = std::max(forgot_through_, disk_->hard_state().term);
+  had_before_image_ = disk_->last_index();
   disk_ = std::move(image_->disk);
   CAIRN_CHECK(state_.Replace(image_->applied, image_->rows));
   compacted_to_ = image_->compacted_to;
   image_.reset();
+}
+
+bool Machine::is_being_refilled() const {
+  if (had_before_image_ > std::max(disk_->synced(), state_.durable())) return true;
+  return running() && process_->core().Describe().recovering;
 }
 
 void Machine::RunOrKeep(uint64_t life, const Action& action) {

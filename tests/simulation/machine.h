@@ -55,6 +55,8 @@ class Machine final : public Clock {
   const raft::Membership* membership_of_image() const;
   // The process ends, and the directory is replaced by that copy, which is then used up.
   void RestoreImage();
+  // It went back, and does not have all its entries again, or does not know that yet.
+  bool is_being_refilled() const;
   // It cannot remember what it promised in the terms up to this one; 0: it never went back.
   Term forgot_through() const { return forgot_through_; }
 
@@ -120,6 +122,7 @@ class Machine final : public Clock {
   LogIndex compacted_to_;
   std::optional<Image> image_;
   Term forgot_through_;
+  LogIndex had_before_image_;
 
   std::unique_ptr<Process> process_;
   uint64_t life_ = 0;

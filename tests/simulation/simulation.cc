@@ -90,6 +90,7 @@ bool Simulation::SomebodyIsImpaired() {
   for (const auto& [id, machine] : machines_) {
     if (machine->retired()) continue;
     if (machine->disk().has_hidden_damage() || machine->disk().lost().value != 0) return true;
+    if (machine->is_being_refilled()) return true;
   }
   return false;
 }
