@@ -49,11 +49,14 @@ After=remote-fs.target
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=sh -c 'echo started >>/mnt/history'
-ExecStop=sh -c 'sleep 2; echo stopped >>/mnt/history'
+ExecStop=sh -c 'echo stopped >>/mnt/history'
 [Install]
 WantedBy=multi-user.target
 END
                 systemctl enable --now user-of-mount""")
+    # Without this order the service could still win the race at the shutdown below.
+    before = host.run("systemctl show --value --property Before mnt.mount").stdout
+    assert "remote-fs.target" in before.split(), before
     host.shut_down()
     hosts.power_on(host.name)
     wait_for_service(host)
