@@ -32,6 +32,8 @@ class MetadataGuard {
   void BeginTerm();
   // The group has a leader, which the disks can reach from now on.
   void NoteLeader();
+  // The leader has led since before this process started, so the disks have had their time.
+  void NoteEstablishedLeader() { heard_enough_ = true; }
   void NoteMatchingDisk(ServerId disk);
   // `disk` names a disk whose stamp is newer than the rows of `term`. It is ignored if another
   // metaserver leads by now, because these rows are then only behind.

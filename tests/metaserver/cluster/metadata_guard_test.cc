@@ -44,6 +44,13 @@ TEST_F(MetadataGuardTest, AFollowerThatTakesOverServesAtOnce) {
   EXPECT_EQ(state_.proposals(), proposals);
 }
 
+TEST_F(MetadataGuardTest, OneThatHasRejoinedARunningGroupServesAtOnce) {
+  RestartMetaserver();
+  membership_->metadata_guard().NoteEstablishedLeader();
+  membership_->BeginTerm();
+  EXPECT_THAT(Serves(), IsOk());
+}
+
 TEST_F(MetadataGuardTest, OneNewerDiskStopsMountsAndAllLeases) {
   ASSERT_THAT(Renew(disks_[3]), IsOk());
   StartMetaserverOn(image_);
