@@ -186,7 +186,8 @@ Status BlockRepair::RepairBlock(const Group& group, ChunkBlocks& own, uint32_t b
   if (mended.ok()) {
     LOG_WARN("damaged block replaced by a copy chunk={} block={} pg={}", id, block, group.id);
   }
-  if (mended.code() == ErrorCode::kCorruption && copies->active_silent) {
+  const bool may_be_mended = copies->active_silent || context_.AwaitsOtherMember(group, id);
+  if (mended.code() == ErrorCode::kCorruption && may_be_mended) {
     return Status::Error(ErrorCode::kUnavailable,
                          "block {} of chunk {} is damaged and a member does not answer", block, id);
   }
@@ -323,6 +324,11 @@ Status BlockRepair::HealSuspects(const Group& group, ChunkId id, bool patient,
   if (patient && copies.silent) {
     return Status::Error(ErrorCode::kUnavailable,
                          "chunk {} is in doubt and a member that may have it was not heard", id);
+  }
+  if (copies.silent && copies.found.empty()) {
+    LOG_WARN("blocks in doubt are not served until another member answers chunk={} pg={}", id,
+             group.id);
+    return OkStatus();
   }
   LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
            group.id);

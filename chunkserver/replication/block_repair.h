@@ -44,7 +44,8 @@ class BlockRepair {
   Status CopyMissing(const Group& group, ChunkId id, ServerId from);
 
   // After an unclean stop: each suspect block is copied from a member that certainly has it as it
-  // was or newer; what matches nowhere is adopted as it is. kUnavailable: a block
+  // was or newer; what matches nowhere is adopted as it is. It may have decayed, so it stays
+  // suspect if there are other members and none of them answers. kUnavailable: a block
   // would have to be adopted while `patient` and a member has not been heard: its map may be
   // behind, or it may be starting as this server is; or a copy could not be fetched or put in
   // place.

@@ -71,7 +71,7 @@ Status GroupJobs::Work(PgId group, Phase phase) {
   RETURN_IF_ERROR(context_.table.CheckLease());
   const bool ready = context_.primaries.IsReady(group);
   if (phase == Phase::kTakeOver && !ready) {
-    RETURN_IF_ERROR(takeover_.Run(standing));
+    RETURN_IF_ERROR(TakeOver(standing));
     if (!context_.primaries.IsReady(group)) {
       return Status::Error(ErrorCode::kBusy, "the map of group {} is on its way", group);
     }
@@ -80,6 +80,8 @@ Status GroupJobs::Work(PgId group, Phase phase) {
     RunAgain(group);  // on the threads for what comes next
     return OkStatus();
   }
+  // The members for which suspect blocks have waited may have been given up.
+  if (standing.group->members.size() == 1) return takeover_.Heal(*standing.group);
   Status result;
   for (const ServerId member : standing.group->Syncing()) {
     const Status status = CatchUp(standing, member);
@@ -90,11 +92,25 @@ Status GroupJobs::Work(PgId group, Phase phase) {
   return result;
 }
 
+Status GroupJobs::TakeOver(const Standing& standing) {
+  const Group& group = *standing.group;
+  if (!context_.primaries.IsEqual(group.id)) RETURN_IF_ERROR(takeover_.Equalize(standing));
+  if (group.activated) return OkStatus();
+  while (const std::optional<ServerId> partner = takeover_.NextPartner(group)) {
+    // Success is a new epoch, and that one is activated.
+    if (CatchUp(standing, *partner).ok()) return OkStatus();
+  }
+  // This disk may have failed in those catch-ups.
+  RETURN_IF_ERROR(context_.table.CheckLease());
+  return takeover_.Activate(standing.group);
+}
+
 Status GroupJobs::CatchUp(const Standing& standing, ServerId member) {
   MemberComparer comparer(context_, repair_, standing.group, member, nullptr);
   ASSIGN_OR_RETURN(const Incarnation incarnation, probes_.Begin(comparer));
   // It is back: writes need not take the detour for servers that cannot be reached.
   context_.faults.Answered(standing.group->id, member);
+  if (standing.group->active_count() == 1) RETURN_IF_ERROR(takeover_.Heal(*standing.group));
   const std::shared_ptr<Attachment> attachment = context_.primaries.Attach(*standing.group, member);
   if (attachment == nullptr) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   MemberComparer attached(context_, repair_, standing.group, member, attachment);

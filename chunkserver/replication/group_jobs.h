@@ -36,6 +36,7 @@ class GroupJobs {
   void Run(PgId group, Phase phase);
   Status Work(PgId group, Phase phase);
   void RunAgain(PgId group);
+  Status TakeOver(const Standing& standing);
   Status CatchUp(const Standing& standing, ServerId member);
   Status FinishCatchUp(const Group& group, MemberComparer& comparer, Attachment& attachment,
                        Incarnation incarnation);

@@ -271,6 +271,15 @@ bool MemberComparer::IsKnownEqual(const ChunkInfo& info) const {
   return found != theirs_->end() && Equal(info, found->second);
 }
 
+Result<uint64_t> MemberComparer::CountLackingBytes() {
+  uint64_t bytes = 0;
+  RETURN_IF_ERROR(ForEachHere(Scope::kAll, [&](const ChunkInfo& info) {
+    if (!theirs_->contains(info.id)) bytes += BytesOf(info);
+    return OkStatus();
+  }));
+  return bytes;
+}
+
 Status MemberComparer::CountDifferences() {
   board_.emplace(context_.copies, CopyBoard::Key{group_->id, member_});
   CopyCount count;
@@ -300,13 +309,15 @@ Status MemberComparer::CompareListed(const ChunkInfo& info) {
       return OkStatus();
     }
   }
+  // Before the epoch is activated, clients only wait for this copy.
+  const bool paced = board_.has_value() && group_->activated;
   uint64_t ahead = 0;
-  if (board_.has_value() && context_.pace.ClientsAreHere()) {
+  if (paced && context_.pace.ClientsAreHere()) {
     ASSIGN_OR_RETURN(ahead, CopyAhead(info));
   }
   // Before the chunk is held: a write to it must not wait for the throttle.
   const uint64_t left = BytesOf(info) - std::min(ahead, BytesOf(info));
-  if (board_.has_value() && left > 0) RETURN_IF_ERROR(AwaitPace(left));
+  if (paced && left > 0) RETURN_IF_ERROR(AwaitPace(left));
   RETURN_IF_ERROR(CompareNow(info.id));
   if (board_.has_value()) board_->Add({0, left});
   return OkStatus();

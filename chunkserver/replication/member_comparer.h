@@ -46,6 +46,8 @@ class MemberComparer {
   // Lists the member's chunks of the scope, for listed() and for the next Compare().
   Status ListMember(Scope scope);
   const Summaries& listed() const { return *theirs_; }
+  // Sums up the chunks that the member does not have at all. REQUIRES: all of its are listed.
+  Result<uint64_t> CountLackingBytes();
   Result<v1::ListBlocksResponse> ListBlocksThere(ChunkId id);
   Status SetAsideThere(ChunkId id);
   // All chunks of the scope, here or there, are copied to the member. Those it has and this server

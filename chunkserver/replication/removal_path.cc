@@ -74,6 +74,10 @@ Status RemovalPath::RemoveOne(const v1::ChunkAddress& chunk, bool whole) {
   if (standing.role == OwnRole::kPrimary && !context_.primaries.IsReady(group) && !makes_room) {
     return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
   }
+  if (!whole && standing.role == OwnRole::kPrimary &&
+      context_.AwaitsOtherMember(*standing.group, id)) {
+    return Status::Error(ErrorCode::kBusy, "chunk {} waits for another member", id);
+  }
   return RemoveHere(context_, *context_.gates.Get(id), id, group, FileOf(chunk), whole);
 }
 

@@ -59,6 +59,12 @@ bool ReplicaContext::LacksChunk(ChunkId id) {
   return info.has_value() && !info->has_value();
 }
 
+bool ReplicaContext::AwaitsOtherMember(const Group& group, ChunkId id) {
+  if (group.active_count() > 1 || group.members.size() == 1) return false;
+  const std::vector<ChunkId> suspects = store.Suspects(group.id);
+  return std::find(suspects.begin(), suspects.end(), id) != suspects.end();
+}
+
 Status ReplicaContext::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
   // A sync of no chunks syncs the index.
   const Status status =

@@ -69,6 +69,9 @@ struct ReplicaContext {
   void HeardStore(const Status& status);
   // Returns false also if the store fails, because the next use of the chunk reports that.
   bool LacksChunk(ChunkId id);
+  // Returns whether the chunk has suspect blocks that stay as they are until another member
+  // answers, because this server is the only active one. A change could adopt them.
+  bool AwaitsOtherMember(const Group& group, ChunkId id);
   Status SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync);
   // What a write is answered with. Writers are told before a disk of the group is full, so that the
   // write that meets it waits for its own answer.
@@ -88,6 +91,8 @@ struct ReplicaContext {
   SystemClock clock;
   CopyPace pace{clock};
   WitnessPatience witness_patience;  // constant once a group is known
+  // A group does not wait for the catch-up of a witness that lacks more. Also constant.
+  uint64_t most_lacking_bytes = uint64_t{256} << 20;
   std::atomic<bool> disk_failed{false};
   // Work that only waits for the disk; what others copy here, apart from what clients wait for;
   // work that waits for peers in the path of an operation; what has to end before a group serves;

@@ -19,6 +19,7 @@ enum class ReplicationBug {
   kMissingIsHole,         // C10: a chunk that is absent here is a hole
   kDamageKept,            // C12: a bad block counts as mended as it is
   kWitnessesIgnored,      // C3: a restarted source serves without comparing the other members
+  kSourceActivatedAlone,  // C3: a restarted source is activated before a witness has caught up
   kRemovedComesBack,      // C9: a chunk that any member has is kept, whatever the inode says
   kAnyCopyHeals,          // C3: a torn block is taken from a copy that may have gone back in time
   kServesWithoutRoom,     // C6: a primary with a full disk serves without what does not fit

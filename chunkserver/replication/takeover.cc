@@ -37,13 +37,6 @@ bool IsOnlyLate(ErrorCode code) {
 
 }  // namespace
 
-Status Takeover::Run(const Standing& standing) {
-  const GroupPtr& group = standing.group;
-  if (!context_.primaries.IsEqual(group->id)) RETURN_IF_ERROR(Equalize(standing));
-  if (!group->activated) RETURN_IF_ERROR(Activate(group));
-  return OkStatus();
-}
-
 Status Takeover::Equalize(const Standing& standing) {
   const Group& group = *standing.group;
   if (ReplicationBugIs(ReplicationBug::kTakeOverWithoutLook)) {
@@ -70,12 +63,13 @@ Status Takeover::Equalize(const Standing& standing) {
     ASSIGN_OR_RETURN(equal, EqualizeScope(group, members, collector, Scope::kUnsealed));
   }
   if (!equal) RETURN_IF_ERROR(EqualizeScope(group, members, collector, Scope::kAll));
-  // The activation makes this disk the only source, so what it took must be on it (rule C4).
+  // The activation ends the witnesses' part as sources, so what it took must be on it (rule C4).
   if (restarted && !group.activated && context_.store.Usage(group.id).chunks > 0) {
     const Status synced = context_.store.SyncAll();
     context_.HeardStore(synced);
     RETURN_IF_ERROR(synced);
   }
+  RETURN_IF_ERROR(ChoosePartners(group, members));
   uint64_t copied = 0;
   for (const MemberComparer& comparer : members.active) {
     context_.faults.Answered(group.id, comparer.member());
@@ -87,15 +81,42 @@ Status Takeover::Equalize(const Standing& standing) {
   return OkStatus();
 }
 
+// A disk that has lost its index lacks everything, and the group must not wait for its refill.
+Status Takeover::ChoosePartners(const Group& group, const Members& members) {
+  std::multimap<uint64_t, ServerId> partners;
+  if (!group.activated && members.active.empty()) {
+    for (const Witness& witness : members.witnesses) {
+      ASSIGN_OR_RETURN(const uint64_t lacking, witness.member->CountLackingBytes());
+      if (lacking > context_.most_lacking_bytes) continue;
+      partners.emplace(lacking, witness.member->member());
+    }
+  }
+  absl::MutexLock lock(&mu_);
+  partners_[group.id] = std::move(partners);
+  return OkStatus();
+}
+
+std::optional<ServerId> Takeover::NextPartner(const Group& group) {
+  absl::MutexLock lock(&mu_);
+  auto& partners = partners_[group.id];
+  if (!partners.empty() && group.active_count() == 1 &&
+      !ReplicationBugIs(ReplicationBug::kSourceActivatedAlone)) {
+    return partners.extract(partners.begin()).mapped();
+  }
+  partners_.erase(group.id);
+  return std::nullopt;
+}
+
 // An epoch that is activated before its takeover is either a new group's first, or another process
-// has served in it under this incarnation, which only an old image of the disk brings about.
+// has served in it under this incarnation, which only an old image of the disk brings about. Two
+// restarted members are active together only after one has heard the witnesses for both.
 bool Takeover::WasRestarted(const Group& group) const {
   const auto is_earlier_self = [this](const ActivatedMember& member) {
     return member.server == context_.table.self() &&
            member.incarnation != context_.table.incarnation();
   };
-  return group.activated ||
-         std::any_of(group.last_active.begin(), group.last_active.end(), is_earlier_self);
+  if (group.activated) return true;
+  return group.active_count() == 1 && std::ranges::any_of(group.last_active, is_earlier_self);
 }
 
 // Of this server and any one witness, at least one is sound if only one disk is damaged.

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <list>
+#include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -24,8 +26,21 @@ class Takeover {
   Takeover(ReplicaContext& context, BlockRepair& repair, MemberProbes& probes)
       : context_(context), repair_(repair), probes_(probes) {}
 
-  // Ok: the group is ready. To be called again after any failure while this server is the primary.
-  Status Run(const Standing& standing);
+  // The steps follow in their order. Each is repeated after a failure, while this server is the
+  // primary.
+
+  // Collects what the witnesses have and heals what an unclean stop left in doubt here. Then makes
+  // every active member equal this one, so that no acknowledged read can be undone by the next
+  // change of primary (rules C6, C8).
+  Status Equalize(const Standing& standing);
+  // Returns a witness that is to catch up before the activation, which would otherwise make this
+  // disk the group's only source (rule C3). Each is returned once, the nearest to this disk first.
+  std::optional<ServerId> NextPartner(const Group& group);
+  // Rules C1 and C3: leaving members serve no older epoch, and the epoch counts from now on.
+  Status Activate(const GroupPtr& group);
+
+  // Replaces or adopts the group's suspect blocks. Some stay if no other member answers.
+  Status Heal(const Group& group);
 
   // Returns whether this process has served the group without any witness and without hearing
   // `member`, until CaughtUp(). That member's copies may hold writes that this disk has lost.
@@ -41,10 +56,6 @@ class Takeover {
     bool patient = false;                 // as in ChunkCollector
   };
 
-  // Collects what the witnesses have and heals what an unclean stop left in doubt here. Then makes
-  // every active member equal this one, so that no acknowledged read can be undone by the next
-  // change of primary (rules C6, C8).
-  Status Equalize(const Standing& standing);
   bool WasRestarted(const Group& group) const;
   // Adds the returning members that answer. kUnavailable: the group has to wait for another one.
   Status HearReturning(const GroupPtr& group, Members& members);
@@ -55,11 +66,9 @@ class Takeover {
                              MemberComparer::Scope scope);
   Status Collect(const Group& group, Members& members, ChunkCollector& collector,
                  MemberComparer::Scope scope);
-  Status Heal(const Group& group);
+  Status ChoosePartners(const Group& group, const Members& members);
   // Since the first attempt in this epoch.
   Duration TimeWaited(const Group& group);
-  // Rules C1 and C3: leaving members serve no older epoch, and the epoch counts from now on.
-  Status Activate(const GroupPtr& group);
   // Passes the status on. A member that heartbeats but does not do what a takeover asks would keep
   // the group without a primary for ever: it is reported.
   Status Judged(const Group& group, const MemberComparer& comparer, Status status);
@@ -70,6 +79,8 @@ class Takeover {
   SystemClock clock_;
   absl::Mutex mu_;
   absl::flat_hash_map<PgId, std::pair<Epoch, BootTime>> waiting_since_ ABSL_GUARDED_BY(mu_);
+  // By the bytes that they lack.
+  absl::flat_hash_map<PgId, std::multimap<uint64_t, ServerId>> partners_ ABSL_GUARDED_BY(mu_);
   std::set<std::pair<PgId, ServerId>> unheard_ ABSL_GUARDED_BY(mu_);
 };
 

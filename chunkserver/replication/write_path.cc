@@ -51,6 +51,15 @@ void AnswerIfDue(PendingWrite& write) {
   for (const WriteCall& call : calls) call.Reply(answer);
 }
 
+// Nobody was told of the write, so it was never ordered.
+void Withdraw(PendingWrite& write) {
+  absl::MutexLock lock(&write.mu);
+  write.finished = true;
+  for (PendingWrite::Target& target : write.targets) {
+    if (target.counted != nullptr) target.counted->SendEnded(true);
+  }
+}
+
 }  // namespace
 
 void WritePath::Write(const WriteCall& call) {
@@ -78,6 +87,11 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   const EpochBarrier::Pass pass(context_.barrier, group, epoch);
   const Result<Standing> standing = context_.table.Stand(group, epoch);
   if (!standing.has_value()) return call.Fail(standing.error());
+  // Not even a retry is answered, because its row may have survived without its bytes.
+  if (context_.AwaitsOtherMember(*standing->group, IdOf(chunk))) {
+    return call.Fail(Status::Error(ErrorCode::kUnavailable, "chunk {} waits for another member",
+                                   IdOf(chunk)));
+  }
   if (AnswerRetry(call, *gate)) return;
   if (call.deadline().Passed()) {
     return call.Fail(Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up"));
@@ -106,13 +120,7 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int tries)
   // Before the bytes change, so that no read takes them for settled (rule C8).
   gate->AddWrite(write);
   if (const Status written = WriteHere(*write); !written.ok()) {
-    // Nobody was told: it was never ordered.
-    absl::ReleasableMutexLock lock(&write->mu);
-    write->finished = true;
-    for (PendingWrite::Target& target : write->targets) {
-      if (target.counted != nullptr) target.counted->SendEnded(true);
-    }
-    lock.Release();
+    Withdraw(*write);
     gate->EndWrite(*write, false);
     return LocalFailed(call, gate, tries, written);
   }

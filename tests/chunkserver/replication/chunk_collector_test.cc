@@ -10,18 +10,16 @@ using RuleC3Witnesses = RecoveryTest;
 TEST_F(RuleC3Witnesses, AChunkThatTheSourceHasLostIsTakenFromThem) {
   for (const ServerId server : {kB, kC}) Put(server, "ab", 5);
   cluster_.CutPowerAndStartFrom(kA);
-  EXPECT_EQ(LetterOf(ReadAtA()), 'a');
+  EXPECT_EQ(LetterAtA(), 'a');
   ExpectAllEndWith("ab");
 }
 
 TEST_F(RuleC3Witnesses, AnOlderVersionOfTheSourceIsNeverShown) {
   Put(kA, "ob", 2);
   for (const ServerId server : {kB, kC}) Put(server, "nbc", 5);
-  cluster_.HoldSynced(true);
+  cluster_.OnSynced([this](ServerId) { EXPECT_TRUE(cluster_.store(kA).IsDurable(kChunk)); });
   cluster_.CutPowerAndStartFrom(kA);
-  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
-  EXPECT_TRUE(cluster_.store(kA).IsDurable(kChunk));
-  cluster_.HoldSynced(false);
+  EXPECT_EQ(LetterAtA(), 'n');
   ExpectAllEndWith("nbc");
 }
 
@@ -41,14 +39,14 @@ TEST_F(RuleC3Witnesses, TheGroupWaitsUntilTheyAreCompared) {
   ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
   EXPECT_FALSE(read->done());
   cluster_.network().ReleaseAll();
-  EXPECT_EQ(LetterOf(read), 'n');
+  EXPECT_EQ(LetterAtA(read), 'n');
 }
 
 TEST_F(RuleC3Witnesses, OneOfThemIsEnoughIfTheOtherStaysAway) {
   Put(kA, "o", 2);
   for (const ServerId server : {kB, kC}) Put(server, "n", 5);
   cluster_.CutPowerAndStartFrom(kA, kB);
-  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
+  EXPECT_EQ(LetterAtA(), 'n');
 }
 
 TEST_F(RuleC3Witnesses, ThoseThatLostPowerDoNotOutvoteAChunkThatAwaitsItsCommit) {
@@ -85,8 +83,7 @@ TEST_F(RuleC3Witnesses, NoneIsListedWhileAnotherIsWaitedFor) {
   Put(kA, "x", 5);
   StartFromA({.all = std::chrono::milliseconds(200)});
   // The catch-up lists it a second time, and then waits for the call that is held.
-  EXPECT_EQ(LetterOf(ReadAtA()), 'x');
-  ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).list_count() >= lists + 2; }));
+  ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
   EXPECT_EQ(cluster_.store(kB).list_count(), lists + 2);
 }
 
@@ -101,6 +98,93 @@ TEST_F(RuleC3Witnesses, TheirCopiesAreKeptIfTheSourceServedAloneAndWasWrittenTo)
   for (const ServerId server : {kB, kC}) {
     EXPECT_TRUE(cluster_.store(server).AsideBytes(kChunk) == BlocksOfLetters("nn"));
   }
+}
+
+using RuleC3Partner = RecoveryTest;
+
+TEST_F(RuleC3Partner, NoEpochIsActivatedWithTheSourceAlone) {
+  for (const ServerId server : {kA, kB, kC}) Put(server, "x", 5);
+  const int asked_before = cluster_.activations_asked();
+  cluster_.HoldActivations(true);
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(Eventually([&] { return cluster_.activations_asked() > asked_before; }));
+  EXPECT_TRUE(cluster_.IsActive(kB));
+  EXPECT_FALSE(cluster_.IsActive(kC));
+  cluster_.HoldActivations(false);
+  ExpectAllEndWith("x");
+}
+
+TEST_F(RuleC3Partner, ItIsTheWitnessThatLacksTheLeast) {
+  for (const ServerId server : {kA, kC}) Put(server, "x", 5);
+  const int asked_before = cluster_.activations_asked();
+  cluster_.HoldActivations(true);
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(Eventually([&] { return cluster_.activations_asked() > asked_before; }));
+  EXPECT_TRUE(cluster_.IsActive(kC));
+}
+
+TEST_F(RuleC3Partner, TheGroupDoesNotWaitForOneThatLacksMuch) {
+  Put(kA, "xx", 5);
+  cluster_.RestartAll();
+  cluster_.HoldSynced(true);
+  cluster_.replica(kA).context().most_lacking_bytes = kBlockSize;
+  StartFromA();
+  EXPECT_EQ(LetterAtA(), 'x');
+}
+
+TEST_F(RuleC3Partner, TheThrottleDoesNotHoldUpItsCopy) {
+  Put(kA, "xx", 5);
+  cluster_.ThrottleCopies(1);
+  cluster_.RestartAll({kC});
+  cluster_.replica(kA).context().pace.NoteClient();
+  StartFromA({.all = Duration::zero()});
+  EXPECT_EQ(LetterAtA(), 'x');
+  EXPECT_TRUE(cluster_.IsActive(kB));
+}
+
+TEST_F(RuleC3Partner, OneThatBecomesThePrimaryWaitsForNoWitnessAgain) {
+  for (const ServerId server : {kA, kB, kC}) Put(server, "x", 5);
+  cluster_.RestartAll({kC});
+  cluster_.replica(kA).context().witness_patience.all = std::chrono::hours(1);
+  cluster_.replica(kB).context().witness_patience.all = Duration::zero();
+  cluster_.SetGroup({{kA, false}, {kB}, {kC, false}});
+  EXPECT_TRUE(Eventually([&] { return cluster_.replica(kA).context().primaries.IsReady(kGroup); }));
+}
+
+// The first block of A has decayed, or was torn. A serves without having heard anybody.
+class RuleC12LoneSource : public RecoveryTest {
+ protected:
+  RuleC12LoneSource() {
+    for (const ServerId server : {kA, kB, kC}) Put(server, "xy", 5);
+    cluster_.RestartAll({kB, kC});
+    cluster_.store(kA).MakeSuspect(kChunk, 0, 'z');
+    StartFromA({.first = Duration::zero()});
+    cluster_.WaitReady(kA);
+  }
+};
+
+TEST_F(RuleC12LoneSource, ASuspectBlockIsNeitherShownNorChangedUntilAMemberReturns) {
+  EXPECT_EQ(ReadAtA()->code(), ErrorCode::kUnavailable);
+  EXPECT_EQ(LetterOf(cluster_.Read(kA, kChunk, kBlockSize, kBlockSize, true)), 'y');
+  EXPECT_EQ(cluster_.Write(kA, kChunk, 7, "w", 1)->code(), ErrorCode::kUnavailable);
+  for (const ServerId server : {kB, kC}) LetReturn(server);
+  ExpectAllEndWith("xy");
+  EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 0u);
+}
+
+TEST_F(RuleC12LoneSource, ItIsAdoptedIfTheMemberThatReturnsHasNoBetterOne) {
+  cluster_.store(kB).MakeSuspect(kChunk, 0, 'z');
+  LetReturn(kB);
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kB); }));
+  EXPECT_EQ(LetterAtA(), 'z');
+  EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 1u);
+}
+
+TEST_F(RuleC12LoneSource, ItIsAdoptedOnceTheOthersAreGivenUp) {
+  EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 0u);
+  cluster_.SetGroup({{kA}});
+  ASSERT_TRUE(Eventually([&] { return cluster_.store(kA).Suspects(kGroup).empty(); }));
+  EXPECT_EQ(LetterAtA(), 'z');
 }
 
 using RuleC9Witnesses = RecoveryTest;
@@ -150,7 +234,7 @@ TEST_F(RuleC6Versions, APrimaryThatStartsAgainInItsEpochIssuesNoneTwice) {
   cluster_.Start(kA);
   cluster_.table(kA).SetSelf(kA, Incarnation(incarnation));
   cluster_.Publish();
-  EXPECT_EQ(LetterOf(ReadAtA()), 'n');
+  EXPECT_EQ(LetterAtA(), 'n');
   ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('w'), 1)->code(), ErrorCode::kOk);
   ExpectAllEndWith("w");
 }

@@ -323,17 +323,15 @@ TEST(HealTest, ACopyThatCouldNotBeFetchedIsNoReasonToAdopt) {
   EXPECT_EQ(cluster.store(kA).Counters().adopted_blocks, 0u);
 }
 
-TEST(HealTest, ASuspectBlockThatMatchesNowhereIsAdoptedAndCounted) {
+TEST(HealTest, ASuspectBlockOfTheOnlyCopyIsAdoptedAndCounted) {
   ReplicationCluster cluster;
-  cluster.HoldSynced(true);
-  cluster.SetGroup({{kA}, {kB}});
+  cluster.SetGroup({{kA}});
   cluster.WaitReady(kA);
   ASSERT_EQ(cluster.Write(kA, Chunk(1), 0, Block('a'), 1)->code(), ErrorCode::kOk);
   cluster.Kill(kA);
-  cluster.Kill(kB);
   cluster.store(kA).MakeSuspect(Chunk(1), 0, 'z');
   cluster.Start(kA);
-  cluster.SetGroup({{kA}, {kB, false}});
+  cluster.SetGroup({{kA}});
   const Result<RawReply> read = cluster.Read(kA, Chunk(1), 0, kBlockSize)->Get();
   ASSERT_TRUE(read.has_value()) << read.error().ToString();
   EXPECT_EQ(read->payload.view(), Block('z'));

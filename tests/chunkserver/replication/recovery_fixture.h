@@ -77,6 +77,14 @@ class RecoveryTest : public testing::Test {
     return reply.has_value() && reply->payload.size() > 0 ? reply->payload.view().front() : '?';
   }
   AnswerPtr ReadAtA() { return cluster_.Read(kA, kChunk, 0, kBlockSize, true); }
+  // A member that catches up while the read waits begins a new epoch, so a client sends it again.
+  char LetterAtA(AnswerPtr read = nullptr) {
+    if (read == nullptr) read = ReadAtA();
+    for (int epochs = 0; epochs < 2 && read->code() == ErrorCode::kStaleEpoch; ++epochs) {
+      read = ReadAtA();
+    }
+    return LetterOf(read);
+  }
 
   ReplicationCluster cluster_;
 };

@@ -26,7 +26,7 @@ class ChunkDisk::HandleFile final : public File {
       : disk_(disk), alive_(std::move(alive)), path_(std::move(path)), below_(std::move(below)) {}
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     if (!*alive_) return Fail(Dead());
-    if (disk_.FailsReads(path_) && disk_.fail_read_()) {
+    if (disk_.FailsReads(path_)) {
       disk_.failed_ = true;
       return Fail(ErrorCode::kIoError, "read {}: input/output error", path_);
     }
@@ -197,9 +197,8 @@ void ChunkDisk::Remove(const std::string& path) {
   CAIRN_CHECK(files_.SyncDirectory(path.substr(0, path.rfind('/'))).ok());
 }
 
-void ChunkDisk::FailReads(std::string path, std::function<bool()> now) {
+void ChunkDisk::FailReads(std::string path) {
   unreadable_ = std::move(path);
-  fail_read_ = std::move(now);
 }
 
 }  // namespace cairn::simulation::chunks

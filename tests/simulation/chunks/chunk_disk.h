@@ -52,8 +52,8 @@ class ChunkDisk {
   std::string Contents(const std::string& path);  // empty if there is no such file
   void Replace(const std::string& path, const std::string& bytes);
   void Remove(const std::string& path);
-  // Reads of the file fail whenever `now` holds, until the file is removed.
-  void FailReads(std::string path, std::function<bool()> now);
+  // Reads of the file fail until it is removed.
+  void FailReads(std::string path);
   bool FailsReads(const std::string& path) const { return path == unreadable_; }
 
   uint64_t incarnation = 0;  // of the latest start, durable
@@ -72,7 +72,6 @@ class ChunkDisk {
   int spoilt_reads_ = 0;
   std::function<bool()> fail_sync_;
   std::string unreadable_;
-  std::function<bool()> fail_read_;
   bool failed_ = false;
   std::shared_ptr<bool> attached_;  // false: the process is dead
   std::vector<std::unique_ptr<FileSystem>> handles_;

@@ -223,19 +223,9 @@ void DamagedMember::DamageFile() {
       break;
     }
     default:
-      disk.FailReads(path, [this] { return !IsOnlyActiveMember(); });
+      disk.FailReads(path);
       ReplaceIfFailed();
   }
-}
-
-// A read error fails the whole disk, and no group outlives its only active member (rule C3).
-bool DamagedMember::IsOnlyActiveMember() const {
-  return std::any_of(keeper_.groups().begin(), keeper_.groups().end(), [this](const auto& entry) {
-    const auto& members = entry.second.members();
-    return std::none_of(members.begin(), members.end(), [this](const v1::Member& member) {
-      return member.state() == v1::MEMBER_ACTIVE && member.server() != victim_->server().value;
-    });
-  });
 }
 
 void DamagedMember::StartSoon(ChunkMachine& machine) {

@@ -43,7 +43,6 @@ class DamagedMember {
   void DamageWhenStopped();
   void Damage();
   void DamageFile();
-  bool IsOnlyActiveMember() const;
   void StartSoon(ChunkMachine& machine);
   void CutAllPower();
   void ReplaceIfFailed();

@@ -28,7 +28,8 @@ enum class Runs {
   kNewChunks,  // sessions end all the time, and many writes are the first of their chunk
   kCutServers,  // servers are cut off for longer than their leases, and nothing else happens
   kOlderDisk,   // after a power cut of all, the source's disk is an older image
-  kOlderFullDisk
+  kOlderFullDisk,
+  kUnreadableFile  // after a power cut of all, the source cannot read one of its files
 };
 
 struct Bug {
@@ -59,6 +60,9 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
     const bool full = bug.runs == Runs::kOlderFullDisk;
     return PlanDamage(seed, {.kind = full ? DamageKind::kOlderFullDisk : DamageKind::kOlderDisk,
                              .moment = DamageMoment::kPowerCut});
+  }
+  if (bug.runs == Runs::kUnreadableFile) {
+    return PlanDamage(seed, {.kind = DamageKind::kReadError, .moment = DamageMoment::kPowerCut});
   }
   ChunkPlan plan = DrawPlan(seed, 60s);
   const auto every = [&plan](ChunkFault fault, Time time) {
@@ -137,6 +141,8 @@ const Bug kBugs[] = {
      Runs::kOlderDisk},
     {"C3AnyCopyHeals", ReplicationBug::kAnyCopyHeals, ChunkBug::kNone, kRareBudget,
      Runs::kOlderDisk},
+    {"C3SourceActivatedAlone", ReplicationBug::kSourceActivatedAlone, ChunkBug::kNone, kRareBudget,
+     Runs::kUnreadableFile},
     {"C6ServesWithoutRoom", ReplicationBug::kServesWithoutRoom, ChunkBug::kNone, kBudget,
      Runs::kOlderFullDisk},
     {"C9RemovedComesBack", ReplicationBug::kRemovedComesBack, ChunkBug::kNone, kBudget,
