@@ -4,30 +4,22 @@
 #include <utility>
 
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/health_item.h"
 #include "metaserver/cluster/stamp_check.h"
 
 namespace cairn {
 namespace {
 
-v1::HealthItem FaultItem(const char* code, const char* severity, std::string subject,
-                         std::string text) {
-  v1::HealthItem item;
-  item.set_code(code);
-  item.set_severity(severity);
-  item.set_subject(std::move(subject));
-  item.set_text(std::move(text));
-  return item;
-}
-
 v1::HealthItem DamageItem(const v1::ServerRecord& record, const std::string& name) {
   const v1::DiskDamage& damage = record.damage();
   if (damage.only_copy_groups() == 0) {
-    return FaultItem("DISK_DAMAGED", "warning", name,
-                     fmt::format("on {}: {}. It is made equal to the other copies, so keep their "
-                                 "servers running or bring them back",
-                                 record.host(), damage.cause()));
+    return MakeHealthItem(
+        "DISK_DAMAGED", "warning", name,
+        fmt::format("on {}: {}. It is made equal to the other copies, so keep their "
+                    "servers running or bring them back",
+                    record.host(), damage.cause()));
   }
-  return FaultItem(
+  return MakeHealthItem(
       "DISK_DAMAGED", "error", name,
       fmt::format("on {}: {}. {} placement groups had no other copy and may have lost "
                   "synced data. 'cairn fsck' lists files with missing chunks; check "
@@ -38,7 +30,7 @@ v1::HealthItem DamageItem(const v1::ServerRecord& record, const std::string& nam
 
 v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refusal& refusal,
                              const std::string& name) {
-  return FaultItem(
+  return MakeHealthItem(
       "DISK_OUTDATED", "error", name,
       fmt::format("its directory on {} is an older copy, and serves nothing. It is refilled as "
                   "soon as all its placement groups run on other copies; {} do not. If they have "
@@ -49,7 +41,7 @@ v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refu
 
 v1::HealthItem CloneItem(const v1::ServerRecord& record, const Refusal& refusal,
                          const std::string& name) {
-  return FaultItem(
+  return MakeHealthItem(
       "DISK_CLONED", "warning", name,
       fmt::format("the disk last joined from {}, and an older copy of its directory on {} is "
                   "refused. Stop the chunkserver of the copy, or give it a new directory. Keep "
@@ -68,7 +60,7 @@ std::optional<v1::HealthItem> DiagnoseOutdatedMetadata(const MapSnapshot& map,
     }
   }
   if (disk.empty()) return std::nullopt;
-  return FaultItem("META_OUTDATED", "error", "metaservers", OutdatedMetadataText(disk));
+  return MakeHealthItem("META_OUTDATED", "error", "metaservers", OutdatedMetadataText(disk));
 }
 
 void DiagnoseDiskFaults(const MapSnapshot& map, const ServersHealth& servers,

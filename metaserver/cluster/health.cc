@@ -10,6 +10,7 @@
 #include "common/disk_room.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/fault_health.h"
+#include "metaserver/cluster/health_item.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -17,16 +18,6 @@ namespace cairn {
 namespace {
 
 using Presence = ServerView::Presence;
-
-v1::HealthItem MakeItem(const char* code, const char* severity, std::string subject,
-                        std::string text) {
-  v1::HealthItem item;
-  item.set_code(code);
-  item.set_severity(severity);
-  item.set_subject(std::move(subject));
-  item.set_text(std::move(text));
-  return item;
-}
 
 ServerHealth HealthOf(const ServersHealth& servers, ServerId server) {
   const auto found = servers.find(server);
@@ -111,28 +102,28 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   const GroupCounts counts = CountGroups(map, servers);
   if (counts.lost > 0) {
     items.push_back(
-        MakeItem("LOST", "error", fmt::format("{} placement groups", counts.lost),
-                 "given up with a server that was removed: 'cairn fsck' lists the files"));
+        MakeHealthItem("LOST", "error", fmt::format("{} placement groups", counts.lost),
+                       "given up with a server that was removed: 'cairn fsck' lists the files"));
   }
   if (counts.unavailable.groups > 0) {
-    items.push_back(MakeItem(
-        "LOST", "error", fmt::format("{} placement groups", counts.unavailable.groups),
-        fmt::format("data cannot be reached now: no copy is up: {}",
-                    Reasons(counts.unavailable, disks))));
+    items.push_back(MakeHealthItem("LOST", "error",
+                                   fmt::format("{} placement groups", counts.unavailable.groups),
+                                   fmt::format("data cannot be reached now: no copy is up: {}",
+                                               Reasons(counts.unavailable, disks))));
   }
   if (counts.last_copy > 0) {
-    items.push_back(MakeItem("LAST_COPY", "error",
-                             fmt::format("{} placement groups", counts.last_copy),
-                             "one copy is left: one more failure and data cannot be reached"));
+    items.push_back(
+        MakeHealthItem("LAST_COPY", "error", fmt::format("{} placement groups", counts.last_copy),
+                       "one copy is left: one more failure and data cannot be reached"));
   }
   if (counts.reduced.groups > 0) {
     std::vector<std::string> why = Waits(map, servers, shape);
     // Nobody is to blame where a member was let go of and no other was found yet.
     const std::string blamed = Reasons(counts.reduced, disks);
     if (!blamed.empty()) why.insert(why.begin(), blamed);
-    items.push_back(MakeItem("UNDER_REPLICATED", "warning",
-                             fmt::format("{} placement groups", counts.reduced.groups),
-                             "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
+    items.push_back(MakeHealthItem("UNDER_REPLICATED", "warning",
+                                   fmt::format("{} placement groups", counts.reduced.groups),
+                                   "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
   }
 }
 
@@ -145,9 +136,9 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
     }
   }
   for (const auto& [chunk, server] : damaged) {
-    items.push_back(MakeItem("LOST", "error",
-                             fmt::format("inode {} chunk {}", chunk.first, chunk.second),
-                             fmt::format("no good copy found, says {}", disks.NameOf(server))));
+    items.push_back(
+        MakeHealthItem("LOST", "error", fmt::format("inode {} chunk {}", chunk.first, chunk.second),
+                       fmt::format("no good copy found, says {}", disks.NameOf(server))));
   }
 }
 
@@ -158,11 +149,11 @@ void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
   if (!IsNearFull(total, available)) return;
   const std::string used = fmt::format("{} MiB of the disk are left", available >> 20);
   if (IsFull(total, available)) {
-    items.push_back(MakeItem("FULL", "error", name,
-                             used + ": writes to its placement groups answer ENOSPC"));
+    items.push_back(MakeHealthItem("FULL", "error", name,
+                                   used + ": writes to its placement groups answer ENOSPC"));
   } else {
-    items.push_back(MakeItem("NEAR_FULL", "warning", name,
-                             used + ": mounts write through, which is slow"));
+    items.push_back(MakeHealthItem("NEAR_FULL", "warning", name,
+                                   used + ": mounts write through, which is slow"));
   }
 }
 
@@ -191,14 +182,14 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
     }
     if (gone.size() == members.size()) {
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
-      items.push_back(MakeItem(
+      items.push_back(MakeHealthItem(
           "CHUNKSERVER_DOWN", "warning", fmt::format("chunkserver {}", chunkserver),
           fmt::format("on {}: {}silent for {} s{}", map.servers.at(gone.front()).host(), with,
                       SecondsOf(silence), FailureOf(servers, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
-      items.push_back(MakeItem(
+      items.push_back(MakeHealthItem(
           "DISK_DOWN", "warning", disks.NameOf(disk),
           fmt::format("on {}: silent for {} s, while others of its process are there{}",
                       map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
@@ -210,9 +201,10 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
 void DiagnoseDisk(const std::string& name, const ServerCounters& counters,
                   std::vector<v1::HealthItem>& items) {
   if (counters.checksum_errors > 0) {
-    items.push_back(MakeItem("CHECKSUM_ERROR", "warning", name,
-                             fmt::format("{} blocks did not match their checksum since its start",
-                                         counters.checksum_errors)));
+    items.push_back(
+        MakeHealthItem("CHECKSUM_ERROR", "warning", name,
+                       fmt::format("{} blocks did not match their checksum since its start",
+                                   counters.checksum_errors)));
   }
   DiagnoseRoom(name, counters, items);
 }

@@ -7,21 +7,12 @@
 
 #include "common/clock_skew.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/health_item.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/explain_wait.h"
 
 namespace cairn {
 namespace {
-
-v1::HealthItem SetupItem(const char* code, const char* severity, std::string subject,
-                         std::string text) {
-  v1::HealthItem item;
-  item.set_code(code);
-  item.set_severity(severity);
-  item.set_subject(std::move(subject));
-  item.set_text(std::move(text));
-  return item;
-}
 
 // One disk that is up for each chunkserver that has one, by chunkserver.
 using LiveProcesses = std::map<ServerId, const v1::ServerRecord*>;
@@ -45,7 +36,7 @@ void DiagnoseHostNames(const LiveProcesses& live, std::vector<v1::HealthItem>& i
     for (const v1::ServerRecord* other : others) {
       const bool same_port = other->frames().port() == record->frames().port();
       if (!same_port && other->frames().boot_id() == record->frames().boot_id()) continue;
-      items.push_back(SetupItem(
+      items.push_back(MakeHealthItem(
           "HOST_CLASH", "error", fmt::format("chunkserver {}", chunkserver),
           fmt::format("it calls itself {}, as does chunkserver {} on another machine: give each "
                       "its own 'host' in chunkserver.toml and restart it",
@@ -61,8 +52,9 @@ void DiagnoseChunkserverClocks(const LiveProcesses& live, const ServersHealth& s
   for (const auto& [chunkserver, record] : live) {
     const int64_t ahead = servers.at(ServerId(record->id())).counters.clock_ahead_seconds;
     if (!IsClockSkewed(ahead)) continue;
-    items.push_back(SetupItem("CLOCK_SKEW", "warning", fmt::format("chunkserver {}", chunkserver),
-                              fmt::format("on {}: {}", record->host(), ClockSkewText(ahead))));
+    items.push_back(MakeHealthItem("CLOCK_SKEW", "warning",
+                                   fmt::format("chunkserver {}", chunkserver),
+                                   fmt::format("on {}: {}", record->host(), ClockSkewText(ahead))));
   }
 }
 
@@ -91,7 +83,7 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
       if (reason.empty()) reason = ExplainWait(shape, group, MovePolicy());
     }
     if (stuck == 0) continue;
-    items.push_back(SetupItem(
+    items.push_back(MakeHealthItem(
         "DRAIN_STUCK", "warning", disks.NameOf(server),
         fmt::format("{} placement groups have nowhere to go{}{}; add a chunkserver, or undrain it",
                     stuck, reason.empty() ? "" : ": ", reason)));
@@ -103,7 +95,7 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
 void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
                    std::vector<v1::HealthItem>& items) {
   if (map.restoring) {
-    items.push_back(SetupItem(
+    items.push_back(MakeHealthItem(
         "RESTORE_PENDING", "error", "snapshot of cluster " + map.restore.source_cluster(),
         map.restore.phase() == v1::RestoreState::LOADING
             ? "it is not fully loaded; if 'cairn meta snapshot restore' has ended, run it again"
