@@ -91,6 +91,7 @@ class LocalDisk final : public DiskServer {
   std::string provisional_cluster_ ABSL_GUARDED_BY(restore_mu_);
   std::atomic<bool> hand_over_warned_{false};
   std::unique_ptr<DataDirectory> directory_;
+  uint64_t damaged_side_files_ = 0;  // constant once the disk is open
   std::unique_ptr<LocalPage> page_;  // null: clients do not read by themselves
   std::unique_ptr<DiskJoiner> joiner_;
   std::string held_back_reason_;  // confined to the thread of `link_`
@@ -123,6 +124,7 @@ void LocalDisk::OpenPage() {
 Status LocalDisk::OpenStore() {
   ASSIGN_OR_RETURN(directory_, DataDirectory::Open(*around_.files, path_, kChunkserverRole));
   OpenPage();
+  damaged_side_files_ = CountDamagedSideFiles(*around_.files, path_);
   joiner_ = std::make_unique<DiskJoiner>(*directory_, *around_.metaserver, *around_.clock,
                                          page_ != nullptr ? *page_ : NoChunkChanges());
   ChunkStoreOptions options;
@@ -276,7 +278,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
     vitals.set_available_bytes(replica_->context().space.available_bytes());
   }
   const ChunkStoreCounters counters = store_->Counters();
-  vitals.set_checksum_errors(counters.checksum_errors);
+  vitals.set_checksum_errors(counters.checksum_errors + damaged_side_files_);
   vitals.set_adopted_blocks(counters.adopted_blocks);
   // First how far it is, then what was found: who sees the end sees all of that.
   *vitals.mutable_scrub() = scrubber_->Progress();
@@ -306,7 +308,7 @@ void LocalDisk::Collect(Scrape& scrape) const {
   count("cairn_disk_written_bytes_total", "Bytes that the disk has received.",
         activity.written_bytes());
   count("cairn_disk_checksum_errors_total", "Blocks that did not match their checksum.",
-        store_->Counters().checksum_errors);
+        store_->Counters().checksum_errors + damaged_side_files_);
 }
 
 bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {

@@ -5,7 +5,10 @@
 #include "common/backoff.h"
 #include "common/cluster_version.h"
 #include "common/data_directory.h"
+#include "common/leveldb_log.h"
+#include "common/logging.h"
 #include "common/printable.h"
+#include "common/synced_mark_file.h"
 
 namespace cairn {
 namespace {
@@ -31,6 +34,18 @@ Status KeepSpareIdentity(FileSystem& files, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::string text, LoadFile(files, directory + "/identity"));
   RETURN_IF_ERROR(files.MakeDirectory(spare));
   return ReplaceFile(files, spare + "/identity", text);
+}
+
+uint64_t CountDamagedSideFiles(FileSystem& files, const std::string& directory) {
+  uint64_t count = 0;
+  const Result<IdentityFile> spare = LoadIdentityFile(files, SpareDirectory(directory));
+  if (!spare.has_value() && spare.error().code() != ErrorCode::kNotFound) {
+    LOG_WARN("a damaged spare identity will be replaced reason={}", spare.error());
+    ++count;
+  }
+  const auto mark = LoadFile(files, fmt::format("{}/index/{}", directory, kSyncedMarkName));
+  if (mark.has_value() && !DecodeSyncedMark(*mark)) ++count;
+  return count;
 }
 
 void FailedDisks::Add(FileSystem& files, const std::string& directory, const Status& cause,

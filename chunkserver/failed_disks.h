@@ -2,6 +2,7 @@
 // group waits for them after a power cut (decision 0027).
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,10 @@ namespace cairn {
 // only to say which disk has failed when `identity` itself is damaged. REQUIRES: the format is 3 or
 // later.
 Status KeepSpareIdentity(FileSystem& files, const std::string& directory);
+
+// Counts `spare/identity` and the synced mark of the index if they are there and cannot be read. A
+// start replaces both and loses nothing, but the disk has shown a fault.
+uint64_t CountDamagedSideFiles(FileSystem& files, const std::string& directory);
 
 // Thread-compatible. `metaserver` must outlive it.
 class FailedDisks {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/data_directory.h"
+#include "common/leveldb_log.h"
 #include "tests/chunkserver/scripted_metaserver.h"
 #include "tests/common/require.h"
 #include "tests/common/status_matchers.h"
@@ -44,6 +45,20 @@ TEST_F(FailedDisksTest, OneWhoseIdentityIsDamagedIsKnownByItsSpare) {
   EXPECT_TRUE(disks_.Report());
   ASSERT_EQ(metaserver_.joins().size(), 1U);
   EXPECT_EQ(metaserver_.joins().back().server(), 4U);
+}
+
+TEST_F(FailedDisksTest, ADamagedSpareOrSyncedMarkIsCountedAndAnAbsentOneIsNot) {
+  const std::string disk = place_ / "4";
+  AddDisk(4, 3, ErrorCode::kBusy);
+  EXPECT_EQ(CountDamagedSideFiles(PosixFiles(), disk), 0U);
+  RequireOk(KeepSpareIdentity(PosixFiles(), disk));
+  RequireOk(PosixFiles().MakeDirectory(disk + "/index"));
+  RequireOk(ReplaceFile(PosixFiles(), disk + "/index/SYNCED", EncodeSyncedMark({})));
+  EXPECT_EQ(CountDamagedSideFiles(PosixFiles(), disk), 0U);
+  RequireOk(ReplaceFile(PosixFiles(), disk + "/spare/identity", "noise"));
+  EXPECT_EQ(CountDamagedSideFiles(PosixFiles(), disk), 1U);
+  RequireOk(ReplaceFile(PosixFiles(), disk + "/index/SYNCED", "noise"));
+  EXPECT_EQ(CountDamagedSideFiles(PosixFiles(), disk), 2U);
 }
 
 TEST_F(FailedDisksTest, OneThatIsInUseOrOldOrUnknownIsNot) {
