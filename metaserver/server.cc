@@ -47,6 +47,7 @@
 #include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
+#include "metaserver/store/found_damage.h"
 #include "monitoring/diagnostics.h"
 #include "monitoring/metered_dispatcher.h"
 #include "raft/frame_transport.h"
@@ -104,6 +105,7 @@ class RunningMetaserver final : public Metaserver {
   const std::function<void(const Status&)> failed_;
   SystemClock clock_;
   FaultPlan faults_;
+  FoundDamage damage_;
   const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
   std::string http_host_;
   std::atomic<uint16_t> http_port_{0};  // It is 0 until the port is open.
@@ -234,6 +236,7 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   options.files = &files();
   options.clock = &clock_;
   options.storage.segment_bytes = config.log_segment_bytes;
+  options.storage.damaged = [this] { damage_.lost_records = true; };
   options.kept_segments = std::max<size_t>(1, config.kept_log_bytes / config.log_segment_bytes);
   options.on_failed = [this](const Status& cause) {
     RememberDiskFailure(cause);
@@ -250,10 +253,13 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   auto reserve = std::make_unique<DiskReserve>(
       [this, directory = config.directory] { return files().Space(directory); }, ballast_.get());
   reserve_ = reserve.get();
+  auto home = MakeLevelDbHome(config.directory, files(), directory_->unclean_boot(),
+                              [this](const std::string& path, bool unclean_boot) {
+                                return OpenWatchedLevelDbStore(path, unclean_boot, &damage_);
+                              });
   ASSIGN_OR_RETURN(
       state_,
-      OpenReplicatedState(MakeLevelDbHome(config.directory, files(), directory_->unclean_boot()),
-                          open_log, clock_, std::move(reserve),
+      OpenReplicatedState(std::move(home), open_log, clock_, std::move(reserve),
                           [this](const Status& cause) { RememberDiskFailure(cause); }));
   transport_->SetNode(node_);
   RETURN_IF_ERROR(directory_->MarkRecovered());
@@ -299,7 +305,7 @@ void RunningMetaserver::MakeServices() {
   group_ = std::make_unique<MetaserverGroup>(
       MetaserverGroupParts{node_, state_.get(), directory_.get(), channels_.get(),
                            [this] { TakePart(); }, [this] { return reserve_->Writable(); },
-                           [this] { return HttpListen(); }});
+                           [this] { return HttpListen(); }, &damage_});
   Observe();
   metadata_->Register(services_);
   RegisterClusterService(services_, *membership_, *activation_,

@@ -1,33 +1,31 @@
 #include "metaserver/cluster/metaserver_findings.h"
 
 #include <string>
-#include <utility>
+
+#include "metaserver/cluster/health_item.h"
 
 namespace cairn {
-namespace {
 
-v1::HealthItem Finding(const char* code, const char* severity, std::string text) {
-  v1::HealthItem item;
-  item.set_code(code);
-  item.set_severity(severity);
-  item.set_text(std::move(text));
-  return item;
-}
-
-}  // namespace
-
-std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status) {
+std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status, const FoundDamage* found) {
   std::vector<v1::HealthItem> items;
-  if (status.core.conflict) items.push_back(Finding("META_CONFLICT", "error", status.trouble));
+  const auto add = [&](const char* code, const char* severity, const std::string& text) {
+    items.push_back(MakeHealthItem(code, severity, "", text));
+  };
+  if (status.core.conflict) add("META_CONFLICT", "error", status.trouble);
   if (status.hears_clone) {
-    items.push_back(Finding("META_CLONED", "warning",
-                            "a copy of its directory runs at another address, which its log names. "
-                            "The copy takes no part: stop it"));
+    add("META_CLONED", "warning",
+        "a copy of its directory runs at another address, which its log names. The copy takes no "
+        "part: stop it");
   }
-  if (status.core.has_lost_entries && !status.core.recovering) {
-    items.push_back(Finding("META_DAMAGED", "warning",
-                            "its log was damaged or came from an old image, and was refilled from "
-                            "the leader: check its disk. A restart clears this warning"));
+  const bool has_lost = status.core.has_lost_entries || (found != nullptr && found->lost_records);
+  if (found != nullptr && found->unreadable_rows) {
+    add("META_DAMAGED", "warning",
+        "a part of its metadata cannot be read, and its log names the file: check its disk, and "
+        "replace this metaserver");
+  } else if (has_lost && !status.core.recovering) {
+    add("META_DAMAGED", "warning",
+        "its log or its state was damaged or came from an old image, and was refilled: check its "
+        "disk. A restart clears this warning");
   }
   return items;
 }

@@ -4,11 +4,14 @@
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
+#include "metaserver/store/found_damage.h"
 #include "raft/raft_node.h"
 
 namespace cairn {
 
 // The items have no subject, because each reader has its own name for a metaserver.
-std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status);
+// `found` is null if nobody watches its files.
+std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status,
+                                       const FoundDamage* found = nullptr);
 
 }  // namespace cairn

@@ -128,7 +128,9 @@ v1::ListMetaserversResponse MetaserverGroup::List() const {
   response.set_changing(status.core.changing);
   response.set_max_cluster_version(kMaxClusterVersion);
   response.set_trouble(status.trouble);
-  for (v1::HealthItem& item : FindingsOf(status)) *response.add_findings() = std::move(item);
+  for (v1::HealthItem& item : FindingsOf(status, parts_.damage)) {
+    *response.add_findings() = std::move(item);
+  }
   response.set_leader_silent_ms(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(status.leader_silence).count()));
   const DiskSpace disk = parts_.disk ? parts_.disk() : DiskSpace();

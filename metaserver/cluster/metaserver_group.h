@@ -18,6 +18,7 @@
 #include "common/status.h"
 #include "common/thread_pool.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/store/found_damage.h"
 #include "raft/raft_node.h"
 #include "rpc/channel_pool.h"
 
@@ -31,6 +32,7 @@ struct MetaserverGroupParts {
   std::function<void()> on_adopted;  // this metaserver has an identity from now on
   std::function<DiskSpace()> disk = nullptr;  // what the state may grow by; null: not known
   std::function<std::string()> http_listen = nullptr;
+  const FoundDamage* damage = nullptr;
 };
 
 // Thread-safe. Its parts must outlive it.

@@ -6,6 +6,7 @@
 
 #include "common/durable_leveldb.h"
 #include "common/logging.h"
+#include "metaserver/store/found_damage.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn {
@@ -21,8 +22,8 @@ std::string_view FromSlice(const leveldb::Slice& slice) {
 
 class LevelDbView final : public ReadView {
  public:
-  explicit LevelDbView(std::shared_ptr<DurableLevelDb> database)
-      : database_(std::move(database)), snapshot_(database_->db().GetSnapshot()) {
+  LevelDbView(std::shared_ptr<DurableLevelDb> database, FoundDamage* found)
+      : database_(std::move(database)), found_(found), snapshot_(database_->db().GetSnapshot()) {
     options_.snapshot = snapshot_;
     options_.verify_checksums = true;
   }
@@ -34,7 +35,7 @@ class LevelDbView final : public ReadView {
     std::string value;
     leveldb::Status status = database_->db().Get(options_, ToSlice(key), &value);
     if (status.IsNotFound()) return std::optional<std::string>();
-    RETURN_IF_ERROR(FromLevelDb(status, "read a metadata row"));
+    RETURN_IF_ERROR(Noted(status, "read a metadata row"));
     return std::optional<std::string>(std::move(value));
   }
 
@@ -45,21 +46,33 @@ class LevelDbView final : public ReadView {
       if (!row->key().starts_with(ToSlice(prefix))) break;
       if (!visit(FromSlice(row->key()), FromSlice(row->value()))) break;
     }
-    return FromLevelDb(row->status(), "scan metadata rows");
+    return Noted(row->status(), "scan metadata rows");
   }
 
  private:
+  // A lack of descriptors (kUnavailable) says nothing about the disk.
+  Status Noted(const leveldb::Status& read, std::string_view what) const {
+    Status status = FromLevelDb(read, what);
+    if (!status.ok() && status.code() != ErrorCode::kUnavailable && found_ != nullptr) {
+      found_->unreadable_rows = true;
+    }
+    return status;
+  }
+
   std::shared_ptr<DurableLevelDb> database_;
+  FoundDamage* found_;
   const leveldb::Snapshot* snapshot_;
   leveldb::ReadOptions options_;
 };
 
 class LevelDbStore final : public KvStore {
  public:
-  explicit LevelDbStore(std::shared_ptr<DurableLevelDb> database)
-      : database_(std::move(database)) {}
+  LevelDbStore(std::shared_ptr<DurableLevelDb> database, FoundDamage* found)
+      : database_(std::move(database)), found_(found) {}
 
-  std::unique_ptr<ReadView> View() override { return std::make_unique<LevelDbView>(database_); }
+  std::unique_ptr<ReadView> View() override {
+    return std::make_unique<LevelDbView>(database_, found_);
+  }
 
   Status Write(const RowChanges& changes, bool sync) override {
     leveldb::WriteBatch batch;
@@ -73,22 +86,29 @@ class LevelDbStore final : public KvStore {
 
  private:
   std::shared_ptr<DurableLevelDb> database_;  // outlives its views
+  FoundDamage* found_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, bool unclean_boot) {
+  return OpenWatchedLevelDbStore(directory, unclean_boot, nullptr);
+}
+
+Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& directory,
+                                                         bool unclean_boot, FoundDamage* found) {
   DurableLevelDbOptions options;
   options.unclean_boot = unclean_boot;
   // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices
   // that it does not reach down to it (raft/storage/log_recovery.h).
-  options.damaged = [](const Status& cause) {
+  options.damaged = [found](const Status& cause) {
     LOG_ERROR("the state is damaged and goes back to an earlier entry cause=\"{}\"", cause);
+    if (found != nullptr) found->lost_records = true;
     return OkStatus();
   };
   ASSIGN_OR_RETURN(std::unique_ptr<DurableLevelDb> database,
                    DurableLevelDb::Open(directory, options));
-  return std::unique_ptr<KvStore>(std::make_unique<LevelDbStore>(std::move(database)));
+  return std::unique_ptr<KvStore>(std::make_unique<LevelDbStore>(std::move(database), found));
 }
 
 }  // namespace cairn

@@ -30,7 +30,7 @@ std::unique_ptr<StateHome> MakeMemoryHome();
 using StoreOpener = std::function<Result<std::unique_ptr<KvStore>>(const std::string&, bool)>;
 // In `directory`: one LevelDB per store, and the file state-current that names the current one.
 // `unclean_boot`: the machine booted since it was closed cleanly (rule M2). `files` must outlive
-// it. `open` is a parameter for tests.
+// it. `open` opens one store.
 std::unique_ptr<StateHome> MakeLevelDbHome(std::string directory, FileSystem& files,
                                            bool unclean_boot, StoreOpener open = OpenLevelDbStore);
 

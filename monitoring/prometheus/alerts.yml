@@ -87,7 +87,7 @@ groups:
         expr: max by (job) (cairn_health_items{code="META_DAMAGED"}) > 0
         for: 1m
         labels: {code: META_DAMAGED, severity: warning}
-        annotations: {summary: "A metaserver has lost log entries and was refilled."}
+        annotations: {summary: "A metaserver has found damage in its log or its state."}
       - alert: CairnMetaDown
         expr: max by (job) (cairn_health_items{code="META_DOWN"}) > 0
         for: 1m

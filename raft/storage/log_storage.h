@@ -8,6 +8,7 @@
 // ReadEntries is thread-safe; everything else is confined to one thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -31,6 +32,8 @@ struct LogStorageOptions {
   // The state has everything up to here. REQUIRES: durably (rule M2).
   LogIndex applied;
   DamagePolicy on_damage = DamagePolicy::kRefuse;
+  // Open calls it if it goes on with a log that no crash explains, even if nothing is lost.
+  std::function<void()> damaged = nullptr;
 };
 
 class LogStorage final : public raft::LogReader {

@@ -20,6 +20,8 @@ void Tell(const LogFindings& found, const RecoveryPlan& plan, const std::string&
   } else if (!found.damage.ok()) {
     LOG_WARN("damaged log entries are forgotten, the state has them directory={} first={} cause={}",
              directory, found.first, found.damage);
+  } else if (found.is_harmed) {
+    LOG_WARN("the facts of the log are older than its entries directory={}", directory);
   }
 }
 
@@ -47,6 +49,7 @@ Status LogStorage::Recover() {
     return Status::Error(plan.error().code(), "log {}: {}", directory_, plan.error().message());
   }
   Tell(found, *plan, directory_);
+  if (found.is_harmed && options_.damaged) options_.damaged();
   if (!found.facts) RETURN_IF_ERROR(SyncDirectoryOrFail(files_, DirectoryOf(directory_)));
   outline_ = std::move(survey.outline);
   spare_ = std::move(survey.spare);

@@ -53,6 +53,9 @@ class Surveyor {
     }
     std::sort(survey_.leftovers.begin(), survey_.leftovers.end());
     found().highest = std::max({found().highest, found().last, facts().synced});
+    // A term is on disk before its entries are, so these facts are older than the log.
+    const std::vector<LogOutline::TermStart>& terms = survey_.outline.terms();
+    if (!terms.empty() && terms.back().term > facts().hard_state.term) found().is_harmed = true;
     return std::move(survey_);
   }
 
@@ -132,6 +135,7 @@ class Surveyor {
   Status TakeDamaged(const Candidate& candidate, std::optional<LogIndex> next,
                      const Status& damage) {
     if (found().damage.ok()) found().damage = damage;
+    found().is_harmed = true;
     const bool all_applied = next && next->value <= applied_.value + 1;
     if (all_applied) {
       SkipTo(candidate, *next);

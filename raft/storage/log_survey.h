@@ -28,6 +28,8 @@ struct LogFindings {
   // Of all entries that are or ever were here, as far as it can be known; never too low unless
   // damage has left no trace.
   LogIndex highest;
+  // No crash leaves such files. A log that only ends before the state does is not among them.
+  bool is_harmed = false;
 };
 
 struct LogSurvey {

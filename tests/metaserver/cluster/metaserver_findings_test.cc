@@ -24,6 +24,19 @@ TEST(MetaserverFindingsTest, LostEntriesAreReportedOnceTheyAreBack) {
   EXPECT_THAT(CodesOfFindings(status), ::testing::ElementsAre("META_DAMAGED"));
 }
 
+TEST(MetaserverFindingsTest, DamagedFilesAreReportedAndUnreadableRowsAskForAReplacement) {
+  FoundDamage found;
+  EXPECT_THAT(FindingsOf({}, &found), ::testing::IsEmpty());
+  const auto said = [&] {
+    const std::vector<v1::HealthItem> items = FindingsOf({}, &found);
+    return items.size() == 1 ? items[0].code() + " " + items[0].text() : "";
+  };
+  found.lost_records = true;
+  EXPECT_THAT(said(), ::testing::ContainsRegex("META_DAMAGED .*was refilled"));
+  found.unreadable_rows = true;
+  EXPECT_THAT(said(), ::testing::ContainsRegex("META_DAMAGED .*replace this metaserver"));
+}
+
 TEST(MetaserverFindingsTest, AConflictIsAnErrorThatSaysWhy) {
   RaftNodeStatus status;
   status.core.conflict = raft::Conflict{raft::Conflict::Kind::kDiverged, ServerId(2)};

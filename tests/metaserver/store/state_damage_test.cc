@@ -6,6 +6,7 @@
 #include <map>
 
 #include "common/logging.h"
+#include "metaserver/store/found_damage.h"
 #include "metaserver/store/state_home.h"
 #include "tests/common/file_damage.h"
 #include "tests/common/require.h"
@@ -33,7 +34,11 @@ class StateDamageTest : public ::testing::Test {
   ~StateDamageTest() override { spdlog::set_level(spdlog::level::info); }
 
   Result<std::unique_ptr<KvStore>> Open(bool unclean_boot) {
-    return MakeLevelDbHome(place_.path(), PosixFiles(), unclean_boot)->Open();
+    found_.lost_records = found_.unreadable_rows = false;
+    const auto open = [this](const std::string& path, bool unclean) {
+      return OpenWatchedLevelDbStore(path, unclean, &found_);
+    };
+    return MakeLevelDbHome(place_.path(), PosixFiles(), unclean_boot, open)->Open();
   }
   void Work(KvStore& store) {
     for (int batch = 0; batch < kBatchesPerStart; ++batch) {
@@ -88,6 +93,7 @@ class StateDamageTest : public ::testing::Test {
   }
 
   TemporaryDirectory place_;
+  FoundDamage found_;
   std::vector<AllRows> states_;
   FileImage older_;
   FileImage sound_;
@@ -104,12 +110,26 @@ TEST_F(StateDamageTest, RuleM2ADamagedStateIsAnEarlierOneOrAnError) {
       const std::string outcome = OutcomeOfStart(/*unclean_boot=*/harm % 2 == 0);
       EXPECT_THAT(outcome, ::testing::AnyOf("whole", "earlier", "read fails", "refused"))
           << path << ": " << (is_older ? "older" : NameOf(kFileDamages.at(harm / 2)));
+      EXPECT_EQ(found_.unreadable_rows, outcome == "read fails") << path;
       ++counts[outcome];
     }
   }
   for (const auto& [outcome, count] : counts) fmt::print("{}: {}\n", outcome, count);
   EXPECT_GT(counts["earlier"], 0);
   EXPECT_GT(counts["refused"], 0);
+}
+
+TEST_F(StateDamageTest, AWrongBitInTheLogIsFoundAndASoundStateShowsNoDamage) {
+  EXPECT_EQ(OutcomeOfStart(/*unclean_boot=*/true), "whole");
+  EXPECT_FALSE(found_.lost_records);
+  Restore();
+  for (auto [path, bytes] : sound_) {
+    if (!path.ends_with(".log")) continue;
+    bytes[bytes.size() / 2] ^= 1;
+    RequireOk(OverwriteFile(PosixFiles(), path, bytes));
+  }
+  EXPECT_EQ(OutcomeOfStart(/*unclean_boot=*/true), "earlier");
+  EXPECT_TRUE(found_.lost_records);
 }
 
 }  // namespace

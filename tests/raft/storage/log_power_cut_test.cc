@@ -16,8 +16,10 @@ constexpr uint64_t kLast = 100;  // of the log that each test begins with
 
 Result<std::unique_ptr<LogStorage>> OpenLog(FileSystem& files, uint64_t applied = 0,
                                             DamagePolicy policy = DamagePolicy::kRefuse) {
+  // The tests that damage the log are those that let it be fetched again.
+  const auto damaged = [policy] { EXPECT_EQ(policy, DamagePolicy::kRefetch) << "a false alarm"; };
   return LogStorage::Open("/log", files, {.segment_bytes = 4096, .applied = LogIndex(applied),
-                                          .on_damage = policy});
+                                          .on_damage = policy, .damaged = damaged});
 }
 
 // Entries 1..kLast of term 1, tag "old", in segments that begin at 1, 47 and 92: most of them of an

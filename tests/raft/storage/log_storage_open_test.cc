@@ -15,7 +15,8 @@ class LogStorageOpenTest : public ::testing::Test {
  protected:
   Result<std::unique_ptr<LogStorage>> Open(DamagePolicy policy, uint64_t applied = 0) {
     return LogStorage::Open("/log", files_, {.segment_bytes = 4096, .applied = LogIndex(applied),
-                                             .on_damage = policy});
+                                             .on_damage = policy,
+                                             .damaged = [this] { ++damage_reports_; }});
   }
   std::unique_ptr<LogStorage> OpenWhole(uint64_t applied = 0) {
     auto log = Open(DamagePolicy::kRefuse, applied);
@@ -71,6 +72,7 @@ class LogStorageOpenTest : public ::testing::Test {
   }
 
   ForgetfulFiles files_;
+  int damage_reports_ = 0;
 };
 
 using RuleM5Open = LogStorageOpenTest;
@@ -212,12 +214,31 @@ TEST_F(RuleM5Open, ADamagedHeaderOfAnAppliedSegmentCostsOnlyTheSegmentsUpToIt) {
   ExpectCut(Refetch(100), SegmentOf(60) + kPerSegment, 200, 0, 100);
 }
 
+TEST_F(RuleM5Open, DamageIsReportedOnceEvenIfTheStateHasAllEntries) {
+  MakeLog(200);
+  ASSERT_THAT(OpenWhole()->Close(), IsOk());
+  EXPECT_EQ(damage_reports_, 0);
+  DamageEntry(200);
+  ExpectCut(Refetch(200), 201, 200, 0, 200);
+  EXPECT_EQ(damage_reports_, 1);
+}
+
+TEST_F(RuleM5Open, FactsOfAnEarlierTermThanTheEntriesAreReported) {
+  MakeLog(10);
+  const std::string facts = *LoadFile(files_, "/log/facts");
+  WriteEntries(*OpenWhole(), 11, 20, 2);
+  ASSERT_THAT(ReplaceFile(files_, "/log/facts", facts), IsOk());
+  EXPECT_NE(Refetch(), nullptr);
+  EXPECT_EQ(damage_reports_, 1);
+}
+
 using RuleM2Open = LogStorageOpenTest;
 
 // After a snapshot was installed and before the log was reset.
 TEST_F(RuleM2Open, AStateAheadOfTheLogCountsAsASnapshotAndLosesNothing) {
   MakeLog(100);
   ExpectCut(Refetch(500), 501, 500, 0, 500);
+  EXPECT_EQ(damage_reports_, 0);
 }
 
 // Behind the last record lies what a recycled file held: entries that were replaced long ago.
