@@ -9,6 +9,7 @@ import fcntl
 import json
 import os
 import pathlib
+import pickle
 import random
 import struct
 import sys
@@ -27,10 +28,13 @@ FILES_PER_ROUND = 12
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 
+def is_inline(name):
+    """About every fourth file is small enough for the metaservers to keep it."""
+    return name.endswith(("0", "4", "8"))
+
+
 def contents(name, version):
-    """Every fourth file is small enough for the metaservers to keep it."""
-    size = 700 if name.endswith(("0", "4", "8")) else 30000
-    return random.Random(f"{name} {version}").randbytes(size)
+    return random.Random(f"{name} {version}").randbytes(700 if is_inline(name) else 30000)
 
 
 class DamageCluster(HandMadeCluster):
@@ -56,6 +60,21 @@ class DamageCluster(HandMadeCluster):
 
     def data(self, kind, number):
         return self.directory / f"{kind}{number}" / "data"
+
+    def image_of(self, kind, number):
+        """The contents of each file of a server but the ballast, which is large and means nothing.
+        A running server may remove a file meanwhile."""
+        data, image = self.data(kind, number), {}
+        for path in data.rglob("*"):
+            with contextlib.suppress(FileNotFoundError):
+                if path.is_file() and path.name != "ballast":
+                    image[path.relative_to(data)] = path.read_bytes()
+        return image
+
+    def images_of_template(self, kind, number):
+        """What the server had at each stop of the template, the latest first."""
+        paths = (self.root.parent / "template").glob(f"{kind}{number}-round*")
+        return [pickle.loads(path.read_bytes()) for path in sorted(paths, reverse=True)]
 
     def boot(self):
         (self.root / "boot_id").write_text(f"{uuid.uuid4()}\n")
@@ -171,6 +190,9 @@ def make_template(workspace):
             cluster.detach()
             for server in reversed(SERVERS):
                 cluster.stop(*server)
+            for kind, number in SERVERS:
+                path = cluster.root / f"{kind}{number}-round{cluster.rounds}"
+                path.write_bytes(pickle.dumps(cluster.image_of(kind, number)))
         run("umount", cluster.directory)
 
 

@@ -1,5 +1,7 @@
-"""The kinds of files that servers keep, and the ways in which each can be damaged."""
+"""The kinds of files that servers keep, the ways in which each can be damaged, and which of that
+health need not name."""
 
+import fnmatch
 import os
 import stat
 
@@ -7,24 +9,110 @@ import stat
 FILES = {
     "meta": {
         "identity": "identity", "lock": "lock", "ballast": "reserve/ballast",
-        "facts": "log/facts", "segment": "log/*.log",
-        "wal": "state/*.log", "table": "state/*.ldb", "manifest": "state/MANIFEST-*",
-        "current": "state/CURRENT",
+        "facts": "log/facts", "segment": "log/*.log", "pointer": "state-current",
+        "wal": "state*/*.log", "table": "state*/*.ldb", "manifest": "state*/MANIFEST-*",
+        "current": "state*/CURRENT",
     },
     "chunk": {
         "identity": "identity", "spare": "spare/identity", "lock": "lock",
-        "chunk": "chunks/**/*",
+        "chunk": "chunks/*/*", "sealed": "chunks/*/*",
         "wal": "index/*.log", "table": "index/*.ldb", "manifest": "index/MANIFEST-*",
         "current": "index/CURRENT", "mark": "index/SYNCED",
     },
 }
 
+# The other files that a directory may hold.
+EXEMPT = (
+    "*/LOCK", "*/LOG", "*/LOG.old",  # LevelDB never reads them.
+    "*.tmp", "*.dbtmp",  # They are overwritten before they get a name that counts.
+    "log/snapshot",  # It exists only until it is installed, and a damaged one is fetched again.
+    "disk-failed",  # It exists only on a disk that is out of use already.
+    "aside/*", "salvaged/*",  # They are kept for the operator, and are no copies that count.
+)
 
-def newest(directory, pattern):
-    """The file of this kind that was written last, which is the one with the most to lose."""
-    paths = [path for path in directory.glob(pattern) if path.is_file()]
-    assert paths, f"{directory} has no {pattern}"
-    return max(paths, key=lambda path: (path.stat().st_mtime_ns, path.name))
+# The pairs of file and damage that do not exist.
+IMPOSSIBLE = {
+    ("ballast", "zeros"), ("ballast", "older"),  # It has never been anything but zeros.
+    ("spare", "older"), ("sealed", "older"),  # They were written once.
+}
+
+# The cases in which health may say nothing, as patterns of SERVER-FILE-DAMAGE-MOMENT.
+UNNOTICED = {
+    "Nobody reads its contents, and a start makes a missing one.":
+        ["*-lock-*", "meta-ballast-*"],
+    "The server replaces the whole file when it stops, before anybody has read it.":
+        ["*-identity-*-running", "meta-facts-*-running"],
+    "The server overwrites the mark at its stop, which mends the file if it is still there.":
+        ["chunk-mark-*-bit-running", "chunk-mark-zeros-running", "chunk-mark-cut-running"],
+    "LevelDB has the table open and cached, and may merge it into a new one before the stop.":
+        ["*-table-*-running"],
+    "A disk of an earlier release has no such file either, and the mark may lag.":
+        ["chunk-spare-missing-*", "chunk-mark-missing-*", "chunk-mark-older-*"],
+    "It differs only in how the last start ended, and in a count of starts that no vote needs.":
+        ["meta-identity-older-*"],
+    "These are the facts that a kill would have left, unless the term has changed.":
+        ["meta-facts-older-stopped"],
+    "The state's log has no synced mark, so it looks unsynced. The Raft log replays all of it.":
+        ["meta-wal-zeros-*", "meta-wal-cut-*", "meta-wal-missing-*", "meta-wal-older-running",
+         "meta-wal-older-stopped"],
+    "It looks like a tail that was never synced. The other members bring it back.":
+        ["meta-segment-last-bit-power", "meta-segment-cut-power", "meta-segment-missing-power",
+         "meta-segment-older-power", "chunk-wal-last-bit-power", "chunk-wal-cut-power"],
+    "A power cut may leave anything in an unsealed chunk. The journal or a member brings it back.":
+        ["chunk-chunk-*-bit-power", "chunk-chunk-zeros-power", "chunk-chunk-cut-power",
+         "chunk-chunk-missing-power", "chunk-chunk-older-power"],
+}
+
+
+def matches(name, patterns):
+    return any(fnmatch.fnmatchcase(str(name), pattern) for pattern in patterns)
+
+
+def may_be_unnoticed(case):
+    return any(matches(case, patterns) for patterns in UNNOTICED.values())
+
+
+def assert_kinds_are_known(kind, directory):
+    names = [path.relative_to(directory) for path in directory.rglob("*") if path.is_file()]
+    unknown = [name for name in names if not matches(name, [*FILES[kind].values(), *EXEMPT])]
+    assert not unknown, f"{directory} has files that are in neither FILES nor EXEMPT: {unknown}"
+
+
+def older_version(directory, name, pattern, images):
+    """The latest other contents of a file in `images`, or None. A log, a table or a manifest takes
+    the place of one with another number, whose contents count if it has no earlier ones itself."""
+    versions = [image[name] for image in images if name in image]
+    if name.parts[0] != "chunks":
+        versions += [image[other] for image in images for other in sorted(image, reverse=True)
+                     if matches(other, [pattern])]
+    present = (directory / name).read_bytes()
+    return next((version for version in versions if version and version != present), None)
+
+
+def choose_file(directory, file, paths):
+    """The one that was written last has the most to lose, unless it has hardly begun. The oldest
+    chunk was sealed by a clean stop."""
+    assert paths, f"{directory} has no {file} that can be damaged in this way"
+    if file == "sealed":
+        return min(paths, key=lambda path: path.stat().st_mtime_ns)
+    return max(paths, key=lambda path: (used_bytes(path) > 1024, path.stat().st_mtime_ns, path))
+
+
+def state_of(path):
+    return path.exists() and (path.stat().st_mode, path.read_bytes())
+
+
+def damage_file(directory, kind, file, damage, images):
+    """`images` are earlier contents of the directory, the latest first."""
+    pattern = FILES[kind][file]
+    older = dict.fromkeys(directory.glob(pattern))
+    if damage == "older":
+        older = {path: version for path in older if (
+            version := older_version(directory, path.relative_to(directory), pattern, images))}
+    path = choose_file(directory, file, list(older))
+    before = state_of(path)
+    DAMAGES[damage](path, older[path])
+    assert state_of(path) != before, f"{damage} has not changed {path}"
 
 
 def used_bytes(path):
@@ -46,14 +134,12 @@ def flip_at(share):
     return flip
 
 
-def go_back(path, earlier_versions):
-    present = path.read_bytes()
-    older = next((version for version in earlier_versions if version != present), present)
+def go_back(path, older):
     overwrite(path, 0, older)
     os.truncate(path, len(older))
 
 
-# Each gets the file, and earlier contents of it or of its predecessor, the latest first.
+# Each gets the file, and `older` also gets its older version.
 DAMAGES = {
     "first-bit": flip_at(0),
     "middle-bit": flip_at(0.5),

@@ -10,13 +10,16 @@ CAIRN_SEED chooses the member and the moment of each pair, and the sample.
 
 import functools
 import itertools
+import json
 import os
+import pathlib
 import random
 import re
 import sys
 
-from damage_cluster import SERVERS, wait_until
-from damages import DAMAGES, FILES, newest
+from damage_cluster import SERVERS, contents, is_inline, run, wait_until
+from damages import (DAMAGES, FILES, IMPOSSIBLE, assert_kinds_are_known, damage_file,
+                     may_be_unnoticed)
 from isolated_cases import main
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
@@ -24,28 +27,70 @@ MOMENTS = ("running", "stopped", "power")
 # These stay after the repair, until the server is restarted.
 RECORDS = {"CHECKSUM_ERROR", "META_DAMAGED"}
 ABSENT = {"META_DOWN", "CHUNKSERVER_DOWN", "DISK_DOWN"}
+DAMAGE_CODES = RECORDS | {"DISK_DAMAGED", "DISK_OUTDATED"}
 
 
-def harm(cluster, victim, pattern, damage, moment):
-    """Writes two more rounds and damages the file. All servers have been started on return."""
-    def read():
-        return newest(cluster.data(*victim), pattern).read_bytes()
+class Reports:
+    """Collects the codes by which health and the events name the damaged member."""
 
-    versions = [read()]
+    def __init__(self, cluster, victim):
+        self.codes = set()
+        if victim[0] == "meta":
+            self.subject = f"metaserver .* at {cluster.frames[victim[1]]}"
+        else:
+            self.disk = disk_id(cluster, victim[1])
+            self.subject = f"(chunkserver|disk) {self.disk}"
+
+    def of_victim(self, items):
+        return {item["code"] for item in items if re.fullmatch(self.subject, item["subject"])}
+
+    def add(self, items):
+        """That a server is absent does not count here, because any restart shows that."""
+        for item in items:
+            if item["code"] in DAMAGE_CODES:
+                assert self.of_victim([item]), f"a sound member is blamed: {item}"
+                self.codes.add(item["code"])
+
+
+def disk_id(cluster, number):
+    identity = (cluster.data("chunk", number) / "identity").read_text()
+    return re.search(r"^server (\d+)$", identity, re.M).group(1)
+
+
+def pretend_snapshots(data):
+    """Gives the state the names that it has after two snapshots. Returns the image after one."""
+    (data / "state").rename(data / "state-2")
+    (data / "state-current").write_text("2\n")
+    run("sync", "--file-system", data)
+    return {pathlib.Path("state-current"): b"1\n"}
+
+
+def prepare(cluster, victim, file, moment):
+    """Writes two more rounds, up to the moment of the damage. Returns the victim's earlier images,
+    the latest first."""
+    images = cluster.images_of_template(*victim)
+    if file == "pointer":
+        images.insert(0, pretend_snapshots(cluster.data(*victim)))
     cluster.start_all()
     cluster.wait_full()
     cluster.attach()
     cluster.write_round()
-    versions.insert(0, read())
+    if moment != "power":  # A power cut may leave less than this image has.
+        images.insert(0, cluster.image_of(*victim))
     cluster.write_round()
     cluster.meta_hash()
     cluster.detach()
+    if file == "lock":  # Nobody else syncs it, and an empty file has nothing to damage.
+        run("sync", cluster.data(*victim) / "lock")
     if moment == "power":
         cluster.cut_power()
         cluster.boot()
     if moment == "stopped":
         cluster.stop(*victim)
-    damage(newest(cluster.data(*victim), pattern), versions)
+    return images
+
+
+def start_again(cluster, victim, moment):
     for server in SERVERS:
         if moment == "power" or (moment == "stopped" and server == victim):
             cluster.start(*server)
@@ -54,13 +99,41 @@ def harm(cluster, victim, pattern, damage, moment):
         cluster.start(*victim)
 
 
+def chunk_files(cluster, number):
+    return list((cluster.data("chunk", number) / "chunks").glob("*/*"))
+
+
 def chunk_copies(cluster, number):
     """A block that came from the journal or from another member is padded with zeros."""
-    paths = (cluster.data("chunk", number) / "chunks").rglob("*")
-    return {path.name: path.read_bytes().rstrip(b"\0") for path in paths if path.is_file()}
+    return {path.name: path.read_bytes().rstrip(b"\0") for path in chunk_files(cluster, number)}
 
 
-def replace(cluster, kind, number):
+def chunk_marks(cluster, numbers, moment):
+    """They change when a chunk file is replaced or written. After a power cut the journal is
+    written back into the files, so there only a replacement shows."""
+    return {(path, path.stat().st_ino, moment == "power" or path.stat().st_mtime_ns)
+            for number in numbers for path in chunk_files(cluster, number)}
+
+
+def assert_sound_copies_stay(cluster, numbers, moment, marks):
+    changed = marks - chunk_marks(cluster, numbers, moment)
+    assert not changed, f"sound copies were written, replaced or removed: {changed}"
+    written = sorted(contents(name, version).rstrip(b"\0")
+                     for name, version in cluster.expected().items() if not is_inline(name))
+    for number in numbers:
+        copies = sorted(chunk_copies(cluster, number).values())
+        assert copies == written, f"chunk{number} does not hold what was written"
+
+
+def assert_sound_members_stay(cluster, victim):
+    for server in set(SERVERS) - {victim}:
+        assert not has_given_up(cluster, server), f"{server} has given up"
+        data = cluster.data(*server)
+        moved = [*data.glob("aside/*"), *data.glob("salvaged/*")]
+        assert not moved, f"sound copies were set aside: {moved}"
+
+
+def replace(cluster, kind, number, reports):
     """The steps of the manual for a server that does not come back."""
     cluster.stop(kind, number)
     data = cluster.data(kind, number)
@@ -76,29 +149,26 @@ def replace(cluster, kind, number):
         return
     wait_until(lambda: len(cluster.status()["chunkservers"]) == 4, 60, "the new disk")
     cluster.cairn("repair", "now")
-    old = replaced_disk(cluster)
+    old = reports.disk
     wait_until(lambda: cluster.cairn("server", "remove", old, check=False).returncode == 0, 120,
                "the old disk to be removed without giving anything up")
 
 
-def replaced_disk(cluster):
-    """Its own identity may be the damaged file, so it is the number that no other has."""
-    texts = [(cluster.data("chunk", number) / "identity").read_text() for number in (1, 2, 3)]
-    numbers = {int(re.search(r"^server (\d+)$", text, re.M).group(1)) for text in texts}
-    return ({1, 2, 3} - numbers).pop()
-
-
-def settle(cluster, victim, said):
-    """Waits for full copies. A server that health names as down, and that has given up, is
-    replaced. The codes that health shows are added to `said`."""
+def settle(cluster, victim, reports):
+    """Waits for full copies. The victim is replaced if health says so, or if it has given up and
+    health names it as down."""
     def has_settled():
-        codes = cluster.health_codes() - {"MOUNT_TROUBLE"}  # It outlasts its cause by a minute.
-        said.update(codes)
+        items = cluster.health()
+        reports.add(items)
+        # MOUNT_TROUBLE outlasts its cause by a minute.
+        codes = {item["code"] for item in items} - {"MOUNT_TROUBLE"}
         if "META_BEHIND" in codes and "transfer-leader" in cluster.cairn("health").stdout:
             cluster.cairn("meta", "transfer-leader", "--wait", check=False)
-        if codes & ABSENT and "META_NO_LEADER" not in codes and has_given_up(cluster, victim):
-            said.add("replaced")
-            replace(cluster, *victim)
+        down = reports.of_victim(items) & ABSENT if has_given_up(cluster, victim) else set()
+        is_condemned = any("replace this metaserver" in item["text"] for item in items)
+        if (down or is_condemned) and "META_NO_LEADER" not in codes:
+            reports.codes |= down | {"replaced"}
+            replace(cluster, *victim, reports)
             return False
         return not codes - RECORDS and not has_given_up(cluster, victim)
     try:
@@ -112,30 +182,49 @@ def has_given_up(cluster, victim):
     return cluster.has_ended(*victim) or (cluster.data(*victim) / "disk-failed").exists()
 
 
+def read_everything(cluster, victim, file, reports):
+    """Chunks and tables show damage only where they are read."""
+    settle(cluster, victim, reports)
+    if victim[0] == "chunk":
+        cluster.cairn("scrub", "start", "--wait", check=False)
+    elif file == "table":  # Only a leader reads all rows, and only to save or send a snapshot.
+        if cluster.leader() != victim[1]:
+            server = cluster.server_id(victim[1])
+            cluster.cairn("meta", "transfer-leader", server, "--wait", check=False)
+        cluster.cairn("meta", "snapshot", "save", cluster.root / "snapshot", check=False)
+    settle(cluster, victim, reports)
+
+
 def survives(kind, file, damage, moment, number, cluster):
-    victim, said = (kind, number), set()
-    harm(cluster, victim, FILES[kind][file], DAMAGES[damage], moment)
+    victim = (kind, number)
+    reports = Reports(cluster, victim)
     sound = [other for other in (1, 2, 3) if ("chunk", other) != victim]
+    images = prepare(cluster, victim, file, moment)
+    marks = chunk_marks(cluster, sound, moment)
+    damage_file(cluster.data(*victim), kind, file, damage, images)
+    start_again(cluster, victim, moment)
     cluster.attach()
     cluster.assert_files_whole()
-    kept = [chunk_copies(cluster, other) for other in sound]
-    settle(cluster, victim, said)
-    cluster.cairn("scrub", "start", "--wait", check=False)
-    settle(cluster, victim, said)
+    read_everything(cluster, victim, file, reports)
     if moment == "running":  # Most files are read only at a start.
         cluster.stop(*victim)
         cluster.start(*victim)
         wait_until(lambda: has_given_up(cluster, victim) or is_back(cluster, victim), 60, "a start")
-        settle(cluster, victim, said)
-    assert kept == [chunk_copies(cluster, other) for other in sound], "a sound copy has changed"
+        read_everything(cluster, victim, file, reports)
+    assert_sound_copies_stay(cluster, sound, moment, marks)
     cluster.write_round()
     cluster.detach()
     cluster.attach()
     cluster.assert_files_whole()
-    settle(cluster, victim, said)
+    settle(cluster, victim, reports)
     assert_full_copies(cluster)
-    said.update(cluster.cairn("events", "--limit", 1000).stdout.split())
-    print(" ".join(sorted(said & (RECORDS | ABSENT | {"DISK_DAMAGED", "replaced"}))) or "unnoticed")
+    assert_sound_members_stay(cluster, victim)
+    for server in SERVERS:
+        assert_kinds_are_known(server[0], cluster.data(*server))
+    reports.add(json.loads(cluster.cairn("events", "--json", "--limit", 1000).stdout))
+    assert reports.codes or may_be_unnoticed(name_of(kind, file, damage, moment)), \
+        "neither health nor an event has named the damage"
+    print(" ".join(sorted(reports.codes)) or "unnoticed")
 
 
 def is_back(cluster, victim):
@@ -158,13 +247,16 @@ def name_of(*parts):
     return "-".join(map(str, parts))
 
 
+def pairs_of(kind):
+    return [pair for pair in itertools.product(FILES[kind], DAMAGES) if pair not in IMPOSSIBLE]
+
+
 def choose(_):
     print(f"CAIRN_SEED={SEED}")
     chance, names = random.Random(SEED), []
-    for kind, files in FILES.items():
-        pairs = list(itertools.product(files, DAMAGES))
+    for kind in FILES:
         chosen = [name_of(kind, *pair, chance.choice(MOMENTS), chance.randint(1, 3))
-                  for pair in pairs]
+                  for pair in pairs_of(kind)]
         if "--sample" in sys.argv:
             names.append(chance.choice(chosen))
         elif f"--{kind}" in sys.argv:
@@ -174,6 +266,6 @@ def choose(_):
 
 
 if __name__ == "__main__":
-    main({name_of(kind, *case): functools.partial(survives, kind, *case)
-          for kind, files in FILES.items()
-          for case in itertools.product(files, DAMAGES, MOMENTS, (1, 2, 3))}, choose)
+    main({name_of(kind, *pair, *case): functools.partial(survives, kind, *pair, *case)
+          for kind in FILES for pair in pairs_of(kind)
+          for case in itertools.product(MOMENTS, (1, 2, 3))}, choose)
