@@ -1,8 +1,6 @@
 #include "client/chunks/chunk_client.h"
 
 #include <algorithm>
-#include <deque>
-#include <map>
 #include <utility>
 
 #include "client/chunks/token_renewal.h"
@@ -18,19 +16,10 @@ namespace {
 constexpr Duration kLongestRead = timing::kMemberRemoved + std::chrono::milliseconds(500);
 // A primary finishes its writes once a silent member is removed.
 constexpr Duration kLongestWrite = timing::kMemberRemoved * 2;
-// This is longer than a primary waits for its members, because its reply names the cause.
-constexpr Duration kLongestSync = std::chrono::seconds(15);
 constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 constexpr int kReadsOfDamage = 2;
-constexpr size_t kMostChunksInSync = 256;  // A try must end in time however much is unsynced.
 // A write that has not got through after this time counts as kept.
 constexpr Duration kAwayAfter = std::chrono::seconds(1);
-
-bool IsRetryable(const Status& status) {
-  const ErrorCode code = status.code();
-  return IsOutage(status) || code == ErrorCode::kStaleGeneration ||
-         code == ErrorCode::kTokenRefused || code == ErrorCode::kFenced;
-}
 
 Payload Zeros(size_t length) {
   Payload zeros = Payload::Allocate(length);
@@ -61,77 +50,6 @@ std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
     present[block] = (byte >> block % 8 & 1) != 0;
   }
   return present;
-}
-
-// Collects the replies to sync requests that are in flight in parallel.
-struct SyncReplies {
-  absl::Mutex mu;
-  size_t missing ABSL_GUARDED_BY(mu) = 0;
-  UnsyncedChunks failed ABSL_GUARDED_BY(mu);
-  Status first_failure ABSL_GUARDED_BY(mu);
-  Status lost ABSL_GUARDED_BY(mu);
-
-  void Add(const UnsyncedChunks& chunks, const Status& status) {
-    absl::MutexLock lock(&mu);
-    --missing;
-    if (status.ok()) return;
-    if (status.code() == ErrorCode::kIoError && chunks.HasOwnWrites()) {
-      // The servers lost power after these writes. The batch must still be synced, because its
-      // other chunks lost nothing.
-      failed.AddAll(chunks.WithoutOwnWrites());
-      if (lost.ok()) lost = status;
-      return;
-    }
-    failed.AddAll(chunks);
-    if (first_failure.ok()) first_failure = status;
-  }
-};
-
-struct SyncBatch {
-  std::shared_ptr<Channel> channel;
-  v1::SyncChunksRequest request;
-  UnsyncedChunks chunks;
-
-  void Add(v1::ChunkAddress address, Epoch oldest) {
-    chunks.Add(address.index(), oldest);
-    // A chunk with no unsynced write by this mount reports the current epoch.
-    request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
-    if (request.chunks_size() > 0) address.clear_token();  // Only the first chunk's token is used.
-    *request.add_chunks() = std::move(address);
-  }
-};
-
-// A sync request with the chunks of several files.
-struct SharedSync {
-  std::shared_ptr<Channel> channel;
-  v1::SyncChunksRequest request;
-  std::vector<FileSync*> files;
-  absl::Notification answered;
-  Status status;  // It is valid once the request is answered.
-
-  void Add(FileSync* file, v1::ChunkAddress address, Epoch oldest) {
-    request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
-    if (files.empty() || files.back() != file) {
-      files.push_back(file);
-    } else {
-      address.clear_token();  // The token of the chunk before it applies.
-    }
-    *request.add_chunks() = std::move(address);
-  }
-};
-
-// Takes the first files, as long as they share a session and their chunks fit into one request.
-std::vector<FileSync*> TakeFilesToSync(std::deque<FileSync*>& waiting) {
-  std::vector<FileSync*> taken;
-  for (uint64_t chunks = 0; !waiting.empty(); waiting.pop_front()) {
-    chunks += waiting.front()->outcome.left.count();
-    const bool fits =
-        taken.empty() || (chunks <= kMostChunksInSync &&
-                          waiting.front()->file->session() == taken.front()->file->session());
-    if (!fits) break;
-    taken.push_back(waiting.front());
-  }
-  return taken;
 }
 
 }  // namespace
@@ -173,6 +91,12 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
   // A mount that restarts and resumes its session must not reuse earlier sequence numbers.
   WallTime now = SystemClock().WallNow();
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
+}
+
+bool ChunkClient::IsRetryable(const Status& status) {
+  const ErrorCode code = status.code();
+  return IsOutage(status) || code == ErrorCode::kStaleGeneration ||
+         code == ErrorCode::kTokenRefused || code == ErrorCode::kFenced;
 }
 
 Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
@@ -508,145 +432,6 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done) {
   std::make_shared<PendingWrite>(this, std::move(file), std::move(write), deadline, std::move(done))
       ->Send();
-}
-
-// Syncs the first of the remaining chunks. Chunks that are still unsynced stay in `outcome`.
-Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline) {
-  std::vector<SyncBatch> batches;
-  absl::flat_hash_map<const Channel*, size_t> batch_of;
-  UnsyncedChunks later;
-  size_t taken = 0;
-  for (const auto& [first, run] : outcome.left.runs()) {
-    for (uint64_t index = first; index < run.end; ++index) {
-      if (taken++ >= kMostChunksInSync) {
-        later.AddRange(index, run.end, run.oldest);
-        break;
-      }
-      ASSIGN_OR_RETURN(Target target,
-                       FindTarget(file, static_cast<uint32_t>(index), TokenUse::kSync, deadline));
-      auto [it, added] = batch_of.try_emplace(target.channel.get(), batches.size());
-      if (added) batches.push_back({target.channel, {}, {}});
-      batches[it->second].Add(std::move(target.address), run.oldest);
-    }
-  }
-  auto replies = std::make_shared<SyncReplies>();
-  {
-    absl::MutexLock lock(&replies->mu);
-    replies->missing = batches.size();
-  }
-  for (SyncBatch& batch : batches) {
-    batch.channel->CallAsync(v1::CHUNK_SYNC, batch.request, {}, Earlier(deadline, kLongestSync),
-                             [replies, chunks = batch.chunks](const Result<RawReply>& reply) {
-                               replies->Add(chunks, internal::StatusOf(reply));
-                             });
-  }
-  absl::MutexLock lock(&replies->mu);
-  auto all = [&]() ABSL_SHARED_LOCKS_REQUIRED(replies->mu) { return replies->missing == 0; };
-  if (!AwaitUntil(replies->mu, all, Deadline::After(kLongestSync * 2))) {
-    return Status::Error(ErrorCode::kDeadlineExceeded, "syncing inode {} is not answered",
-                         file.id());
-  }
-  outcome.left = std::move(later);
-  outcome.left.AddAll(replies->failed);
-  if (outcome.lost.ok()) outcome.lost = replies->lost;
-  return replies->first_failure;
-}
-
-SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration timeout,
-                              std::optional<Deadline> limit) {
-  const auto from_now = [&] { return limit ? Earlier(*limit, timeout) : Deadline::After(timeout); };
-  Deadline deadline = from_now();
-  Backoff backoff;
-  SyncOutcome outcome;
-  outcome.left = std::move(chunks);
-  while (!outcome.left.empty()) {
-    uint64_t before = outcome.left.count();
-    const BootTime began = SystemClock().Now();
-    outcome.status = SyncOnce(file, outcome, deadline);
-    BootTime now = SystemClock().Now();
-    if (outcome.left.count() < before) {
-      deadline = from_now();
-      backoff = Backoff();
-      file.NoteProgress();
-    }
-    if (outcome.status.ok()) continue;
-    if (!IsRetryable(outcome.status) || !backoff.Sleep(deadline)) return outcome;
-    PrepareRetry(file, {outcome.status, began, now}, deadline);
-  }
-  return outcome;
-}
-
-std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& files,
-                                                 Deadline deadline) {
-  std::map<ServerId, std::shared_ptr<SharedSync>> by_primary;
-  const auto add = [&](FileSync* sync) -> Status {
-    for (const auto& [first, run] : sync->outcome.left.runs()) {
-      for (auto index = static_cast<uint32_t>(first); index < run.end; ++index) {
-        ASSIGN_OR_RETURN(Target target, FindTarget(*sync->file, index, TokenUse::kSync, deadline));
-        std::shared_ptr<SharedSync>& shared = by_primary[target.route.primary];
-        if (shared == nullptr) shared = std::make_shared<SharedSync>();
-        shared->channel = target.channel;
-        shared->Add(sync, std::move(target.address), run.oldest);
-      }
-    }
-    return OkStatus();
-  };
-  for (FileSync* sync : files) sync->outcome.status = add(sync);
-  for (const auto& entry : by_primary) {
-    const std::shared_ptr<SharedSync> shared = entry.second;
-    std::exchange(shared->channel, nullptr)
-        ->CallAsync(v1::CHUNK_SYNC, shared->request, {}, Earlier(deadline, kLongestSync),
-                    [shared](const Result<RawReply>& reply) {
-                      shared->status = internal::StatusOf(reply);
-                      shared->answered.Notify();
-                    });
-  }
-  const Deadline overdue = Deadline::After(kLongestSync * 2);
-  for (const auto& [primary, shared] : by_primary) {
-    const Status status = AwaitUntil(shared->answered, overdue)
-                              ? shared->status
-                              : Status(ErrorCode::kDeadlineExceeded, "a sync is not answered");
-    for (FileSync* sync : shared->files) {
-      if (sync->outcome.status.ok()) sync->outcome.status = status;
-    }
-  }
-  std::vector<FileSync*> failed;
-  for (FileSync* sync : files) {
-    if (sync->outcome.status.ok()) sync->outcome.left = {};
-    if (!sync->outcome.status.ok()) failed.push_back(sync);
-  }
-  return failed;
-}
-
-void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
-  std::deque<FileSync*> waiting;
-  std::vector<FileSync*> alone;  // These are large, or a refusal may be about any of them.
-  for (FileSync& sync : files) {
-    const bool is_large = sync.outcome.left.count() > kMostChunksInSync;
-    is_large ? alone.push_back(&sync) : waiting.push_back(&sync);
-    sync.outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
-  }
-  for (Backoff backoff; !waiting.empty() && !deadline.Passed();) {
-    const BootTime began = SystemClock().Now();
-    const std::vector<FileSync*> taken = TakeFilesToSync(waiting);
-    const std::vector<FileSync*> failed = SyncTogether(taken, deadline);
-    if (failed.size() < taken.size()) backoff = Backoff();
-    const FileSync* away = nullptr;
-    for (FileSync* sync : failed) {
-      if (IsOutage(sync->outcome.status)) away = sync;
-      away == sync ? waiting.push_back(sync) : alone.push_back(sync);
-    }
-    if (away == nullptr) continue;
-    if (!backoff.Sleep(deadline)) break;
-    PrepareRetry(*away->file, {away->outcome.status, began, SystemClock().Now()}, deadline);
-  }
-  for (FileSync* sync : alone) {
-    if (deadline.Passed()) {
-      sync->outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
-    } else {
-      sync->outcome = Sync(*sync->file, std::move(sync->outcome.left), deadline.Left(), deadline);
-    }
-  }
 }
 
 bool ChunkClient::IsAway(const ChunkFile& file, uint32_t index) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <span>
@@ -121,6 +122,10 @@ class ChunkClient {
     BootTime failed;
   };
 
+  // This is longer than a primary waits for its members, because its reply names the cause.
+  static constexpr Duration kLongestSync = std::chrono::seconds(15);
+
+  static bool IsRetryable(const Status& status);
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
   // Returns whether the leader has answered. It blocks.
   bool RefetchFile(ChunkFile& file, Deadline deadline);

@@ -270,10 +270,12 @@ class FileWriter final : public ChunkFile {
   void RetryCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
 
-  // Small files. A promotion moves inline data into chunk 0 (rule L6).
+  // Promotes the inline data and waits for that.
+  Status ForcePromotion();
+
+  // Small files (file_writer_promotion.cc). A promotion moves inline data into chunk 0 (rule L6).
   void AttachInlineData(v1::CommitWriteRequest& request) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool PromotionIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  Status ForcePromotion();
   void BeginPromotion(const v1::CommitWriteRequest& commit);
   void ContinuePromotion(const std::shared_ptr<Promotion>& promotion);
   void OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack);
