@@ -1,7 +1,6 @@
 #include "client/file_operations.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <utility>
 
@@ -40,8 +39,7 @@ v1::CreateRequest MakeCreateRequest(const Identity& who, InodeId parent, std::st
 // If a write(2) begins inside a page that the kernel has not cached, the kernel sends the part in
 // that page by itself. Nothing tells it from a write that happens to end with the page.
 bool MayBeFirstPart(uint64_t offset, size_t length) {
-  static const auto kPageBytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  return offset % kPageBytes != 0 && offset % kPageBytes + length == kPageBytes;
+  return offset % PageBytes() != 0 && offset % PageBytes() + length == PageBytes();
 }
 
 // A lost write is the more important error, so it goes before the status of a wait.
@@ -187,7 +185,9 @@ Result<std::vector<Payload>> FileOperations::Read(FileHandle& handle, uint64_t o
   if (length == 0) return std::vector<Payload>{};
   FileState& file = handle.file();
   RETURN_IF_ERROR(mount_.session.CheckAlive(file.session(), file.id()));
-  RETURN_IF_ERROR(PrepareRead(file));
+  const ByteRange wanted{offset, offset + length};
+  RETURN_IF_ERROR(PrepareRead(file, wanted));
+  file.pages()->stale().OnFilled(wanted);
   const bool leased = mount_.cache.MayRead(file.id());
   NoteRead(handle);
   Result<std::vector<Payload>> bytes = file.reader().Read(handle.readahead(), offset, length);
@@ -201,14 +201,14 @@ void FileOperations::NoteRead(FileHandle& handle) {
   mount_.access_times.NoteRead(handle.inode, handle.writer().Times());
 }
 
-Status FileOperations::PrepareRead(FileState& file) {
+Status FileOperations::PrepareRead(FileState& file, ByteRange locked) {
   // With an outdated size the read would be short, and the kernel would cut its pages there.
   if (mount_.cache.MayRead(file.id(), file.writer().ContentsVersion())) return OkStatus();
   if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
     return OkStatus();
   }
   Backoff backoff;
-  const KernelPages::LeaseWait wait(*file.pages());
+  const KernelPages::LeaseWait wait(*file.pages(), locked);
   for (int tries = 1;; ++tries) {
     ASSIGN_OR_RETURN(const bool answered, RequestReadLease(file));
     const bool refused = answered && !mount_.cache.MayRead(file.id());
@@ -286,7 +286,11 @@ Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
     if (append) writer.EndAppend();
   };
   const auto write = [&] { return writer.Write(offset, kind, data); };
-  RETURN_IF_ERROR(handle.file().WithWriteLease(std::cref(write), writeback));
+  FileState& file = handle.file();
+  const ByteRange bytes{offset, offset + data.size()};
+  RETURN_IF_ERROR(writeback ? file.WithWritebackLease(std::cref(write), bytes)
+                            : file.WithWriteLease(std::cref(write), bytes));
+  if (!writeback) file.pages()->stale().OnFilled(bytes);
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
   if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);

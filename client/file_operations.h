@@ -35,8 +35,9 @@ class FileOperations {
   void BeforeSessionLoss(SessionId session);
 
   // Acquires the read lease, so that what other mounts wrote is committed and known here. A read
-  // goes on without the lease if that is refused or no metaserver answers.
-  Status PrepareRead(FileState& file);
+  // goes on without the lease if that is refused or no metaserver answers. The kernel may have the
+  // pages of `locked` locked meanwhile.
+  Status PrepareRead(FileState& file, ByteRange locked = {});
   // Updates the access time.
   void NoteRead(FileHandle& handle);
 

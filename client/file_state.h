@@ -36,8 +36,10 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   const KernelPagesPtr& pages() const { return pages_; }
 
   // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
-  // as often as it must.
-  Status WithWriteLease(const std::function<Status()>& change, bool for_writeback = false);
+  // as often as it must. The kernel may have the pages of `locked` locked meanwhile.
+  Status WithWriteLease(const std::function<Status()>& change, ByteRange locked = {});
+  // The same for a `write` of the mapped pages that hold `bytes`.
+  Status WithWritebackLease(const std::function<Status()>& write, ByteRange bytes);
 
   std::optional<v1::Attributes> DirtyAttributes() const override {
     return writer_.DirtyAttributes();
@@ -45,7 +47,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void AwaitRestOfAppend() override { writer_.AwaitRestOfAppend(); }
   Status Flush() override { return writer_.Flush(); }
   bool HasKeptWrites() const override { return writer_.HasKeptWrites(); }
-  void DropContents() override;
+  bool DropContents() override;
 
  private:
   friend class FileTable;
@@ -54,6 +56,8 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
   void OnForeignResize() override { pages_->OnForeignResize(); }
   void OnForeignRights() override { pages_->OnForeignRights(); }
+  void OnForeignWrite() override;
+  Status CheckPages(uint64_t begin, uint64_t end) const override;
   // The kernel has cached the bytes at the end that it knew, and its size is too small.
   void OnAppendMoved() override {
     pages_->OnForeignResize();

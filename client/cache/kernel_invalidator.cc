@@ -15,23 +15,33 @@ constexpr int kInvalidationThreads = 8;
 constexpr Duration kProgressInterval = std::chrono::milliseconds(50);
 constexpr Duration kMaxPageStall = std::chrono::seconds(1);
 constexpr Duration kMaxWritebackTime = std::chrono::seconds(20);
+// Each try that meets a locked page keeps a thread until the lease has passed on.
+constexpr int kMaxDropTries = kInvalidationThreads / 2;
+constexpr uint64_t kEndOfAnyFile = INT64_MAX;
 constexpr Duration kNamePollInterval = std::chrono::milliseconds(2);
 
 // Repeats `wait` until it succeeds. It gives up at the limit, and when `write_count` has not grown
 // for long, or for a moment if `is_blocked`.
-void AwaitWhileWritesArrive(const std::function<uint64_t()>& write_count, Deadline limit,
+bool AwaitWhileWritesArrive(const std::function<uint64_t()>& write_count, Deadline limit,
                             absl::FunctionRef<bool(Deadline)> wait,
                             absl::FunctionRef<bool()> is_blocked) {
   Deadline stall = Deadline::After(kMaxPageStall);
   uint64_t writes = write_count();
-  while (!wait(Deadline::After(kProgressInterval)) && !limit.Passed()) {
+  while (!wait(Deadline::After(kProgressInterval))) {
+    if (limit.Passed()) return false;
     const uint64_t before = std::exchange(writes, write_count());
     if (writes != before) {
       stall = Deadline::After(kMaxPageStall);
     } else if (is_blocked() || stall.Passed()) {
-      return;
+      return false;
     }
   }
+  return true;
+}
+
+ByteRange WholePagesOf(ByteRange bytes) {
+  const uint64_t page = PageBytes();
+  return {bytes.begin / page * page, (bytes.end + page - 1) / page * page};
 }
 
 }  // namespace
@@ -72,14 +82,26 @@ uint64_t KernelPages::version() const {
   return version_;
 }
 
-KernelPages::LeaseWait::LeaseWait(KernelPages& pages) : pages_(pages) {
+bool KernelPages::MayBeMapped() const {
+  absl::MutexLock lock(&mu_);
+  return may_be_mapped_;
+}
+
+std::vector<ByteRange> KernelPages::Locked() const {
+  absl::MutexLock lock(&mu_);
+  return locked_;
+}
+
+KernelPages::LeaseWait::LeaseWait(KernelPages& pages, ByteRange bytes)
+    : pages_(pages), locked_(WholePagesOf(bytes)) {
   absl::MutexLock lock(&pages_.mu_);
-  ++pages_.lease_waits_;
+  std::vector<ByteRange>& all = pages_.locked_;
+  all.insert(std::ranges::upper_bound(all, locked_.begin, {}, &ByteRange::begin), locked_);
 }
 
 KernelPages::LeaseWait::~LeaseWait() {
   absl::MutexLock lock(&pages_.mu_);
-  --pages_.lease_waits_;
+  pages_.locked_.erase(std::ranges::find(pages_.locked_, locked_));
 }
 
 KernelInvalidator::KernelInvalidator(const Clock& clock)
@@ -159,31 +181,65 @@ bool KernelInvalidator::AwaitNamesExpired(InodeId directory, Deadline deadline) 
   return true;
 }
 
-void KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
+bool KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
                                  const std::function<uint64_t()>& write_count) {
+  pages->stale_.OnRecall();
   {
     absl::MutexLock lock(&pages->mu_);
     pages->version_ = 0;
     ++pages->requested_;
   }
   DropAttributes(pages->inode_);  // From now on every read(2) passes BeforeGetAttributes.
-  auto dropped = std::make_shared<absl::Notification>();
-  pool_.Submit([this, pages, dropped] {
-    DropStalePages(*pages);
-    dropped->Notify();
-  });
-
   const Deadline limit = Deadline::After(kMaxWritebackTime);
-  AwaitWhileWritesArrive(
-      write_count, limit, [&](Deadline next) { return AwaitUntil(*dropped, next); },
-      [&] {
-        absl::MutexLock lock(&pages->mu_);
-        return pages->lease_waits_ > 0;
-      });
+  const bool dropped = DropUnlockedPages(pages, write_count, limit);
   // These pages are not locked, so a call that waits for a lease does not hold them up.
-  AwaitWhileWritesArrive(
+  const bool arrived = AwaitWhileWritesArrive(
       write_count, limit, [&](Deadline next) { return AwaitPageWrites(*pages, next); },
       [] { return false; });
+  const bool complete = (dropped && arrived) || !pages->MayBeMapped();
+  if (!complete) pages->stale_.OnBlindHandover();
+  pages->stale_.OnHandover();
+  return complete;
+}
+
+// The kernel drops pages in order, and stops at one that a waiting call has locked. Changed pages
+// may lie behind it, so the next try leaves out the pages of those calls.
+bool KernelInvalidator::DropUnlockedPages(const KernelPagesPtr& pages,
+                                          const std::function<uint64_t()>& write_count,
+                                          Deadline limit) {
+  std::vector<ByteRange> locked;
+  for (int tries = 0; tries < kMaxDropTries; ++tries) {
+    const std::vector<ByteRange> left_out = locked;
+    auto dropped = std::make_shared<absl::Notification>();
+    pool_.Submit([this, pages, left_out, dropped] {
+      left_out.empty() ? DropStalePages(*pages) : DropPagesAround(*pages, left_out);
+      dropped->Notify();
+    });
+    const auto wait = [&](Deadline next) { return AwaitUntil(*dropped, next); };
+    const auto is_blocked = [&] {
+      locked = pages->Locked();
+      return locked != left_out;
+    };
+    if (AwaitWhileWritesArrive(write_count, limit, wait, is_blocked)) return true;
+    if (locked == left_out || !pages->MayBeMapped()) break;
+  }
+  return false;
+}
+
+void KernelInvalidator::DropPagesAround(KernelPages& pages, const std::vector<ByteRange>& locked) {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  if (kernel_ == nullptr) return;
+  uint64_t next = 0;
+  for (const ByteRange& range : locked) {
+    if (next < range.begin) kernel_->ForgetPages(pages.inode_, next, range.begin);
+    next = std::max(next, range.end);
+  }
+  if (next < kEndOfAnyFile) kernel_->ForgetPages(pages.inode_, next, kEndOfAnyFile);
+}
+
+void KernelInvalidator::OnMissedRecalls(const KernelPagesPtr& pages) {
+  pages->stale_.OnBlindHandover();
+  OnPagesWithoutLease(pages);
 }
 
 void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
@@ -239,10 +295,7 @@ bool KernelInvalidator::BeforeSync(const std::vector<KernelPagesPtr>& files, Dea
 }
 
 bool KernelInvalidator::AwaitPageWrites(KernelPages& pages, Deadline deadline) {
-  {
-    absl::MutexLock lock(&pages.mu_);
-    if (!pages.may_be_mapped_) return true;
-  }
+  if (!pages.MayBeMapped()) return true;
   absl::ReaderMutexLock lock(&kernel_mu_);
   return kernel_ == nullptr || kernel_->AwaitPageWrites(pages.inode_, deadline);
 }

@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
+#include "client/cache/stale_pages.h"
 #include "client/file_system.h"
 #include "common/thread_pool.h"
 
@@ -36,24 +37,30 @@ class KernelPages {
   void AwaitRaisedSize();
   // Returns the version of the file for which the pages are valid, or 0.
   uint64_t version() const;
+  StalePages& stale() { return stale_; }
 
-  // Exists while a call waits for a lease. That call may have pages locked, so a recall must not
-  // wait for the kernel meanwhile: two mounts would wait for each other (rule L4).
+  // Exists while a call waits for a lease. That call may have the pages of `bytes` locked, so a
+  // recall must not wait for those: two mounts would wait for each other (rule L4).
   class LeaseWait {
    public:
-    explicit LeaseWait(KernelPages& pages);
+    LeaseWait(KernelPages& pages, ByteRange bytes);
     ~LeaseWait();
     LeaseWait(const LeaseWait&) = delete;
     LeaseWait& operator=(const LeaseWait&) = delete;
 
    private:
     KernelPages& pages_;
+    const ByteRange locked_;
   };
 
  private:
   friend class KernelInvalidator;
 
+  bool MayBeMapped() const;
+  std::vector<ByteRange> Locked() const;
+
   const InodeId inode_;
+  StalePages stale_;
   mutable absl::Mutex mu_;
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   // The pages are stale while fewer invalidations are done than were requested.
@@ -65,7 +72,7 @@ class KernelPages {
   int raising_ ABSL_GUARDED_BY(mu_) = 0;
   bool may_be_mapped_ ABSL_GUARDED_BY(mu_) = false;
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
-  int lease_waits_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<ByteRange> locked_ ABSL_GUARDED_BY(mu_);  // One for each LeaseWait, by their begin.
 };
 using KernelPagesPtr = std::shared_ptr<KernelPages>;
 
@@ -112,7 +119,10 @@ class KernelInvalidator {
 
   // Another mount is about to write. Waits for the pages to go as long as the kernel makes
   // progress, which shows as a growing `write_count`. BeforeGetAttributes finishes the rest.
-  void OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
+  // Returns false if changed pages may still arrive.
+  bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
+  // The lease may have passed on without a recall.
+  void OnMissedRecalls(const KernelPagesPtr& pages);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
   // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.
@@ -129,6 +139,9 @@ class KernelInvalidator {
 
  private:
   void DropAttributes(InodeId inode);
+  bool DropUnlockedPages(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count,
+                         Deadline limit);
+  void DropPagesAround(KernelPages& pages, const std::vector<ByteRange>& locked);
   void DropStalePages(KernelPages& pages);
   bool AwaitPageWrites(KernelPages& pages, Deadline deadline);
   bool PollNames(InodeId directory);

@@ -10,6 +10,8 @@ namespace cairn::client {
 namespace {
 
 constexpr int kRecallThreads = 8;
+// No drop of pages begins later than this, so that the last ends before the leader's patience.
+constexpr Duration kMaxRedropTime = std::chrono::seconds(20);
 
 bool IsDirty(const RecallableFile& file) {
   return file.DirtyAttributes().has_value();
@@ -56,7 +58,7 @@ void RecallHandler::Handle(const v1::Recall& recall) {
   if (file == nullptr || closed) return Answer(recall);
   if (!Enqueue(recall)) return;
   ThreadPool& pool = IsDirty(*file) ? dirty_pool_ : clean_pool_;
-  pool.Submit([this, inode, file] { GiveBack(inode, file); });
+  pool.Submit([this, inode, file] { GiveBack(inode, file, Deadline::After(kMaxRedropTime)); });
 }
 
 bool RecallHandler::Enqueue(const v1::Recall& recall) {
@@ -68,14 +70,18 @@ bool RecallHandler::Enqueue(const v1::Recall& recall) {
   return pending.size() == 1;
 }
 
-void RecallHandler::GiveBack(InodeId inode, const FilePtr& file) {
+void RecallHandler::GiveBack(InodeId inode, const FilePtr& file, Deadline last_drop) {
   file->AwaitRestOfAppend();
   FlushUntilClean(*file);
   const v1::LeaseMode kept = LowestRequested(inode);
-  if (kept == v1::LEASE_NONE) file->DropContents();
+  const bool has_pages_left = kept == v1::LEASE_NONE && !file->DropContents();
   if (!IsDirty(*file)) return AnswerPending(inode, *file, kept);
-  dirty_pool_.Submit([this, inode, file, kept] {
+  dirty_pool_.Submit([this, inode, file, kept, has_pages_left, last_drop] {
     FlushUntilClean(*file);
+    // Those pages may have waited for room in the buffer, and it is empty now.
+    if (has_pages_left && !file->HasKeptWrites() && !last_drop.Passed()) {
+      return GiveBack(inode, file, last_drop);
+    }
     AnswerPending(inode, *file, kept);
   });
 }

@@ -27,8 +27,9 @@ class RecallableFile {
   virtual Status Flush() = 0;
   // Returns whether writes wait for servers that are away, so that a flush would take long.
   virtual bool HasKeptWrites() const { return false; }
-  // Drops the readahead and the kernel's pages. Dirty pages become buffered writes.
-  virtual void DropContents() = 0;
+  // Drops the readahead and the kernel's pages. Dirty pages become buffered writes. Returns false
+  // if some may still arrive.
+  virtual bool DropContents() = 0;
 };
 
 // Thread-safe.
@@ -53,7 +54,7 @@ class RecallHandler {
  private:
   // Returns whether this is the inode's only pending recall.
   bool Enqueue(const v1::Recall& recall);
-  void GiveBack(InodeId inode, const FilePtr& file);
+  void GiveBack(InodeId inode, const FilePtr& file, Deadline last_drop);
   v1::LeaseMode LowestRequested(InodeId inode);
   void AnswerPending(InodeId inode, RecallableFile& file, v1::LeaseMode kept);
   void Answer(const v1::Recall& recall,

@@ -109,6 +109,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
     absl::MutexLock lock(&mu_);
     missed = missed_;
   }
+  missed = missed || !leases_->IsRenewed();  // The leader takes the leases of a silent reader.
   if (missed && handlers_.missed_recalls) handlers_.missed_recalls();
   // A metaserver that asks for a reclaim must first learn which files this mount holds open.
   const bool renewed = !response->reclaim() && leases_->Renew(sent.at, response->term());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/metadata/access_times.h"
 #include "common/block_range.h"
 #include "namespace/pools.h"
 
@@ -25,6 +26,12 @@ bool FileContents::Update(const v1::EntryResponse& entry) {
 bool FileContents::IsResizedBy(const v1::Attributes& attributes) const {
   if (attributes_.version() == 0 || attributes.version() < attributes_.version()) return false;
   return attributes.size() < attributes_.size() || attributes.size() > Size();
+}
+
+bool FileContents::IsWrittenBy(const v1::Attributes& attributes) const {
+  if (attributes_.version() == 0 || attributes.version() <= attributes_.version()) return false;
+  return TimesOf(attributes).modify != TimesOf(attributes_).modify ||
+         attributes.size() != attributes_.size();
 }
 
 bool FileContents::HasOtherRights(const v1::Attributes& attributes) const {

@@ -55,6 +55,8 @@ class FileContents {
   bool Update(const v1::EntryResponse& entry);
   // Returns whether the attributes bring a new size that no commit of these writes explains.
   bool IsResizedBy(const v1::Attributes& attributes) const;
+  // Returns whether they are newer and bring another size or modify time.
+  bool IsWrittenBy(const v1::Attributes& attributes) const;
   // Returns whether they bring a new mode, owner or link count.
   bool HasOtherRights(const v1::Attributes& attributes) const;
   // Applies the cuts after `generation` to writes that were sent under it.

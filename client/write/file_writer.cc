@@ -163,6 +163,7 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
            (buffer.empty() || buffer.charge() + MaxChargeOf(length) <= context_.file_buffer_bytes);
   };
   if (!AwaitUntil(mu_, has_room, deadline)) return TimedOut("the file's write buffer is full");
+  if (kind.writeback) RETURN_IF_ERROR(owner_.CheckPages(offset, offset + length));
   const bool continues = kind.append && rest_of_append_.has_value();
   if (!continues && !(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
   if (kind.append) offset = contents_.Size();
@@ -1030,6 +1031,8 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   const bool is_own = origin == Origin::kOwnChange && version == expected;
   if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
   if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
+  const bool is_written = !is_own && Clean() && contents_.IsWrittenBy(entry.attributes());
+  if (is_written && !CheckLease().ok()) owner_.OnForeignWrite();
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;
   if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {

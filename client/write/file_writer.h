@@ -54,11 +54,13 @@ class FileWriter final : public ChunkFile {
   class Owner : public std::enable_shared_from_this<Owner> {
    public:
     virtual ~Owner() = default;
-    // These four run under the writer's lock.
+    // These six run under the writer's lock. The last may refuse the pages of a writeback.
     virtual void OnContentsChanged(uint64_t begin, uint64_t end) = 0;
     virtual void OnOwnChange(uint64_t version) = 0;
     virtual void OnForeignResize() = 0;
     virtual void OnForeignRights() = 0;
+    virtual void OnForeignWrite() = 0;
+    virtual Status CheckPages(uint64_t begin, uint64_t end) const = 0;
     // These two run without the lock. An append went to another offset than the kernel named, and
     // the file may have become idle.
     virtual void OnAppendMoved() = 0;

@@ -6,7 +6,7 @@ cairn_library(cairn_fake_cluster
 cairn_test(cairn_client_test
   SOURCES file_operations_test.cc file_system_test.cc metadata_operations_test.cc range_operations_test.cc
           unnamed_files_test.cc xattr_operations_test.cc cache/kernel_invalidator_test.cc cache/leases_test.cc
-          cache/metadata_cache_test.cc chunks/cluster_map_test.cc chunks/file_tokens_test.cc
+          cache/metadata_cache_test.cc cache/stale_pages_test.cc chunks/cluster_map_test.cc chunks/file_tokens_test.cc
           chunks/token_renewal_test.cc chunks/unsynced_chunks_test.cc local_read/local_connection_test.cc
           locks/held_locks_test.cc locks/lock_manager_test.cc metadata/access_times_test.cc
           metadata/connect_failures_test.cc metadata/leader_channel_test.cc metadata/metadata_client_test.cc

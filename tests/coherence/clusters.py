@@ -11,7 +11,7 @@ import threading
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from harness import SOURCE, binaries, cluster, main, run  # noqa: E402, F401
+from harness import SOURCE, binaries, cluster, main, run, wait_until  # noqa: E402, F401
 
 FAULT_EVERY = 10.0  # seconds
 

@@ -1,0 +1,206 @@
+// A mapped page never undoes what another mount has written since a handover (rule L4).
+#include "client/cache/stale_pages.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/synchronization/notification.h"
+#include "client/cache/kernel_invalidator.h"
+#include "client/cache/recall_handler.h"
+#include "tests/client/fake_kernel.h"
+#include "tests/client/mount_fixture.h"
+
+namespace cairn::testing {
+
+namespace {
+
+using client::ByteRange;
+using client::PageBytes;
+using ::testing::ElementsAre;
+
+ByteRange Pages(uint64_t first, uint64_t count = 1) {
+  return {first * PageBytes(), (first + count) * PageBytes()};
+}
+
+class StalePagesTest : public ::testing::Test {
+ protected:
+  void HandOver() {
+    pages_.OnRecall();
+    pages_.OnHandover();
+  }
+
+  client::StalePages pages_;
+};
+
+TEST_F(StalePagesTest, APageIsStaleOnlyAfterAHandoverAndAWrite) {
+  pages_.OnForeignWrite();
+  EXPECT_FALSE(pages_.IsInDoubt(Pages(0)));
+  HandOver();
+  EXPECT_TRUE(pages_.IsInDoubt(Pages(0)));
+  EXPECT_FALSE(pages_.IsStale(Pages(0)));
+  pages_.OnForeignWrite();
+  EXPECT_TRUE(pages_.IsStale(Pages(0)));
+  HandOver();
+  EXPECT_TRUE(pages_.IsStale(Pages(0)));
+}
+
+TEST_F(StalePagesTest, OnlyAPageThatIsFilledWholeIsNew) {
+  HandOver();
+  pages_.OnForeignWrite();
+  pages_.OnFilled({Pages(62).begin + 1, Pages(65).end - 1});
+  EXPECT_FALSE(pages_.IsStale(Pages(63, 2)));
+  EXPECT_TRUE(pages_.IsStale(Pages(62, 2)));
+  EXPECT_TRUE(pages_.IsStale({Pages(64).begin, Pages(65).begin + 1}));
+}
+
+TEST_F(StalePagesTest, APageFromDuringARecallIsNewUnlessTheRecallGaveUp) {
+  for (const bool gives_up : {false, true}) {
+    pages_.OnRecall();
+    pages_.OnFilled(Pages(0));
+    if (gives_up) pages_.OnBlindHandover();
+    pages_.OnHandover();
+    pages_.OnForeignWrite();
+    EXPECT_EQ(pages_.IsStale(Pages(0)), gives_up);
+  }
+}
+
+// A kernel whose drop of all pages waits for one that is locked.
+class LockedKernel final : public KernelCache {
+ public:
+  void ForgetAttributes(InodeId) override {}
+  void ForgetPages(InodeId) override { unlocked.WaitForNotification(); }
+  void ForgetPages(InodeId, uint64_t begin, uint64_t end) override {
+    dropped.push_back({begin, end});
+  }
+  void RaiseSize(InodeId, uint64_t) override {}
+  bool RecallNames(InodeId) override { return true; }
+  bool PollNames(InodeId) override { return true; }
+
+  absl::Notification unlocked;
+  std::vector<ByteRange> dropped;
+};
+
+TEST(LockedPagesTest, RuleL4ARecallDropsThePagesAroundThoseOfWaitingCalls) {
+  LockedKernel kernel;
+  client::KernelInvalidator invalidator{SystemClock()};
+  invalidator.SetKernel(&kernel);
+  const auto pages = std::make_shared<client::KernelPages>(InodeId(5));
+  pages->OnOpenForMapping();
+  const client::KernelPages::LeaseWait write(*pages, {Pages(7).begin + 1, Pages(7).begin + 2});
+  const client::KernelPages::LeaseWait read(*pages, Pages(0, 2));
+  EXPECT_TRUE(invalidator.OnRecall(pages, [] { return uint64_t{0}; }));
+  EXPECT_THAT(kernel.dropped, ElementsAre(Pages(2, 5), ByteRange{Pages(8).begin, INT64_MAX}));
+  kernel.unlocked.Notify();
+  invalidator.Stop();
+}
+
+class LatePageTest : public MountTest {
+ protected:
+  void SetUp() override {
+    MountTest::SetUp();
+    file_ = Create("mapped");
+    RequireOk(Write(file_, 0, Pattern(2 * PageBytes())));
+    RequireOk(mount_->Fsync(file_));
+    mount_->SetKernelCache(&kernel_);
+  }
+  void TearDown() override {
+    mount_->SetKernelCache(nullptr);
+    Close(std::move(file_));
+    MountTest::TearDown();
+  }
+
+  void WriteByOther() {
+    const auto other = MountAnother();
+    const OpenFilePtr file = ValueOf(other->Open(who_, inode_, O_WRONLY)).file;
+    RequireOk(other->Write(0, file, 0, std::as_bytes(std::span("new", 3)), O_WRONLY));
+    RequireOk(other->Fsync(file));
+    other->Release(file);
+  }
+  Status WriteBack(uint64_t page) {
+    return WriteWith(kOfPage, file_, Pages(page).begin, std::string(PageBytes(), 'm'));
+  }
+
+  FakeKernel kernel_;
+  OpenFilePtr file_;
+};
+
+TEST_F(LatePageTest, RuleL4IsRefusedAndReportedAfterAWriteOfAnotherMount) {
+  WriteByOther();
+  ExpectCode(WriteBack(0), ErrorCode::kIoError);
+  EXPECT_EQ(Read(file_, 0, 3), "new");
+  EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/mapped"));
+}
+
+TEST_F(LatePageTest, RuleL4IsRefusedAlsoDuringTheNextRecall) {
+  WriteByOther();
+  EXPECT_TRUE(mount_->GetAttributes(inode_).has_value());
+  kernel_.late_write_back = [&] { ExpectCode(WriteBack(0), ErrorCode::kIoError); };
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  EXPECT_EQ(Read(file_, 0, 3), "new");
+}
+
+TEST_F(LatePageTest, IsTakenIfItWasReadOrWrittenWholeSince) {
+  WriteByOther();
+  Read(file_, 0, PageBytes());
+  ExpectCode(WriteBack(0), ErrorCode::kOk);
+  ExpectCode(WriteBack(1), ErrorCode::kIoError);
+  RequireOk(Write(file_, PageBytes(), Pattern(PageBytes())));
+  ExpectCode(WriteBack(1), ErrorCode::kOk);
+}
+
+TEST_F(LatePageTest, IsTakenIfNobodyElseHasWritten) {
+  ASSERT_TRUE(MountAnother()->Rename(who_, kRootInode, "mapped", kRootInode, "moved", 0).ok());
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  ExpectCode(WriteBack(0), ErrorCode::kOk);
+  RequireOk(mount_->Fsync(file_));
+  ExpectCode(WriteBack(1), ErrorCode::kOk);
+}
+
+TEST_F(LatePageTest, IsTakenAfterAChangeOfTheLeader) {
+  cluster_.metadata().BeginNewTerm();
+  ASSERT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel_.pages() > 0; }));
+  ExpectCode(WriteBack(0), ErrorCode::kOk);
+  RequireOk(mount_->Fsync(file_));
+  ExpectCode(WriteBack(1), ErrorCode::kOk);
+}
+
+// A file whose first drop of pages fills the buffer and leaves some behind.
+class CongestedFile final : public client::RecallableFile {
+ public:
+  std::optional<v1::Attributes> DirtyAttributes() const override {
+    return is_dirty_ ? std::optional(v1::Attributes()) : std::nullopt;
+  }
+  void AwaitRestOfAppend() override {}
+  Status Flush() override {
+    is_dirty_ = false;
+    return OkStatus();
+  }
+  bool DropContents() override {
+    is_dirty_ = true;
+    return ++drops > 1;
+  }
+
+  std::atomic<int> drops{0};
+
+ private:
+  std::atomic<bool> is_dirty_{false};
+};
+
+TEST(CongestedPagesTest, RuleL4ARecallAsksForThemAgainWhenTheBufferIsEmpty) {
+  const auto file = std::make_shared<CongestedFile>();
+  client::MetadataCache cache(SystemClock(), nullptr);
+  absl::Notification answered;
+  client::RecallHandler handler(&cache,
+                                {[&](InodeId) { return file; }, [](InodeId) { return false; },
+                                 [&](const v1::RecallAnswer&) { answered.Notify(); }});
+  v1::Recall recall;
+  recall.set_inode(5);
+  recall.set_keep(v1::LEASE_NONE);
+  handler.Handle(recall);
+  ASSERT_TRUE(answered.WaitForNotificationWithTimeout(absl::Seconds(20)));
+  EXPECT_EQ(file->drops, 2);
+}
+
+}  // namespace
+
+}  // namespace cairn::testing
