@@ -16,9 +16,10 @@ namespace {
 
 constexpr size_t kMostTokens = 1000;  // One request carries at most this many.
 
-// Returns the new tokens in the order of `old`. A token that was not renewed is empty.
-std::vector<std::string> AskForNew(MetadataClient& metadata, SessionId session,
-                                   const std::vector<std::string>& old, Deadline deadline) {
+// Returns the new tokens in the order of `old`. A token that was not renewed is empty. Fails
+// only if no metaserver has answered.
+Result<std::vector<std::string>> AskForNew(MetadataClient& metadata, SessionId session,
+                                           const std::vector<std::string>& old, Deadline deadline) {
   v1::RenewTokensRequest request;
   request.set_session(session.value);
   for (const std::string& token : old) request.add_tokens(token);
@@ -30,6 +31,7 @@ std::vector<std::string> AskForNew(MetadataClient& metadata, SessionId session,
       metadata.session().Lost(session);
     }
     LOG_DEBUG("tokens not renewed count={} cause=\"{}\"", old.size(), response.error());
+    if (IsTransient(response.error().code())) return Fail(response.error());
     return renewed;
   }
   for (size_t i = 0; i < old.size() && static_cast<int>(i) < response->tokens_size(); ++i) {
@@ -62,7 +64,9 @@ struct Batch {
 
 void RenewBatch(MetadataClient& metadata, SessionId session, const Batch& batch,
                 Deadline deadline) {
-  const std::vector<std::string> renewed = AskForNew(metadata, session, batch.old, deadline);
+  const auto answer = AskForNew(metadata, session, batch.old, deadline);
+  if (!answer) return;
+  const std::vector<std::string>& renewed = *answer;
   for (size_t i = 0; i < renewed.size(); ++i) {
     const auto& [file, use] = batch.owners[i];
     if (!renewed[i].empty()) file->tokens().Replace(use, batch.old[i], renewed[i]);
@@ -94,7 +98,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
   if (!old) return;
   FileTokens::Rights tokens = *std::move(old);
   const bool deferred = tokens.read.token == kDeferredToken || tokens.write.token == kDeferredToken;
-  const std::vector<std::string> renewed =
+  const Result<std::vector<std::string>> renewed =
       deferred
           ? std::vector<std::string>(2)
           : AskForNew(metadata, file.session(), {tokens.read.token, tokens.write.token}, deadline);
@@ -103,8 +107,10 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
     if (!right.wanted || lost) return;
     right.token = token.empty() ? OpenAgain(metadata, file, flags, right.opener, deadline) : token;
   };
-  renew(tokens.read, renewed[0], O_RDONLY);
-  renew(tokens.write, renewed[1], O_WRONLY);
+  if (renewed) {  // Otherwise an open would wait for the metaservers beyond the deadline.
+    renew(tokens.read, (*renewed)[0], O_RDONLY);
+    renew(tokens.write, (*renewed)[1], O_WRONLY);
+  }
   file.tokens().EndRenewal(std::move(tokens));
 }
 

@@ -10,9 +10,9 @@
 namespace cairn::client {
 
 // Renews the tokens once for all requests that were refused together: it sends nothing if new
-// tokens have arrived since the refused attempt `began`. If a token cannot be renewed, it reopens
-// the file as the original opener. It blocks at most until the deadline, and keeps the old tokens
-// on failure.
+// tokens have arrived since the refused attempt `began`. If the leader does not renew a token, it
+// reopens the file as the original opener, which may take the mount's timeout. Otherwise it blocks
+// at most until the deadline. It keeps the old tokens on failure.
 void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Deadline deadline);
 
 // Renews the tokens of `files` in batches. A token that cannot be renewed now stays unchanged.

@@ -688,14 +688,15 @@ Status FileWriter::Sync() {
   UnsyncedChunks chunks;
   {
     absl::MutexLock lock(&mu_);
-    RETURN_IF_ERROR(AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncing_; }));
+    RETURN_IF_ERROR(
+        AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return syncing_.empty(); }));
     if (unsynced_.empty()) return OkStatus();
     std::swap(chunks, unsynced_);
-    syncing_ = true;
+    syncing_ = chunks;
   }
   const SyncOutcome outcome = context_.chunks->Sync(*this, std::move(chunks), context_.timeout);
   absl::MutexLock lock(&mu_);
-  syncing_ = false;
+  syncing_ = {};
   unsynced_.AddAll(outcome.left);
   if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
   return outcome.status;
@@ -703,7 +704,7 @@ Status FileWriter::Sync() {
 
 bool FileWriter::NeedsSync() const {
   absl::MutexLock lock(&mu_);
-  return !unlinked_ && (!Clean() || syncing_ || unsynced_.HasOwnWrites());
+  return !unlinked_ && (!Clean() || !syncing_.empty() || unsynced_.HasOwnWrites());
 }
 
 Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
@@ -721,7 +722,7 @@ Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
 
 Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) const {
   absl::MutexLock lock(&mu_);
-  const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncing_; };
+  const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return syncing_.empty(); };
   if (!no_fsync() && !AwaitUntil(mu_, no_fsync, deadline)) {
     return Fail(TimedOut("its fsync has not ended"));
   }
@@ -731,13 +732,15 @@ Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) 
 
 void FileWriter::OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome) {
   absl::MutexLock lock(&mu_);
-  if (acknowledgements == acknowledgements_ && !syncing_) unsynced_ = outcome.left;
+  if (acknowledgements == acknowledgements_ && syncing_.empty()) unsynced_ = outcome.left;
   if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
 }
 
 UnsyncedChunks FileWriter::Unsynced() const {
   absl::MutexLock lock(&mu_);
-  return unsynced_;
+  UnsyncedChunks chunks = unsynced_;
+  chunks.AddAll(syncing_);
+  return chunks;
 }
 
 Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files,

@@ -123,6 +123,7 @@ class FileWriter final : public ChunkFile {
   // The chunks stay unsynced meanwhile, so that an fsync still answers for itself.
   Result<SyncSnapshot> SnapshotForSync(Deadline deadline) const;
   void OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome);
+  // The chunks of a running fsync are among these, because it may yet fail.
   UnsyncedChunks Unsynced() const;
 
   // Lost writes (write_errors.h).
@@ -329,8 +330,8 @@ class FileWriter final : public ChunkFile {
   Status commit_error_ ABSL_GUARDED_BY(mu_);  // The last commit failed so and will be retried.
   uint64_t failed_commits_ ABSL_GUARDED_BY(mu_) = 0;
 
-  UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken its chunks out.
-  bool syncing_ ABSL_GUARDED_BY(mu_) = false;
+  UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);
+  UnsyncedChunks syncing_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken these out of unsynced_.
   uint64_t acknowledgements_ ABSL_GUARDED_BY(mu_) = 0;  // It counts the additions to unsynced_.
 
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // So many callers wait in AwaitProgress.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "tests/client/fake_kernel.h"
@@ -147,6 +148,19 @@ TEST_F(WriteBackTest, ASyncThatMustOpenAFileAgainKeepsItsDeadline) {
   EXPECT_TRUE(IsOnDisk(file));
 }
 
+// An open would wait for the mount's timeout, whatever the deadline of the sync is.
+TEST_F(WriteBackTest, ASyncOpensNoFileWhileNoMetaserverAnswersForItsTokens) {
+  const InodeId file = Copy(kRootInode, "a");
+  AwaitCommitted();
+  cluster_.chunks().RefuseTokensBefore(cluster_.metadata().RotateTokenKey());
+  TakeAway(v1::METADATA_RENEW_TOKENS);
+  EXPECT_FALSE(mount_->SyncAll(Deadline::After(kShortTimeout)).ok());
+  EXPECT_EQ(cluster_.script().Count(v1::METADATA_OPEN), 0U);
+  cluster_.script().Clear();
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(IsOnDisk(file));
+}
+
 TEST_F(WriteBackTest, AFileThatWasReadSinceIsOpenedAgainAsItsWriterAndNotAsRoot) {
   const Identity ann{1000, 1000, {}};
   const InodeId home(
@@ -201,6 +215,30 @@ TEST_F(WriteBackTest, FilesOfALostSessionAreSyncedUnderTheNextOne) {
   ASSERT_TRUE(SyncAll().ok());
   EXPECT_TRUE(IsOnDisk(file));
   EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+}
+
+TEST_F(WriteBackTest, AnOpenFileOfALostSessionIsSyncedAlsoIfAnotherProgramHasOpenedItSince) {
+  const OpenFilePtr file = WriteIn(kRootInode, "a");
+  ReplaceSession();
+  Close(Open(inode_, O_RDONLY).file);
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(IsOnDisk(inode_));
+  mount_->Release(file);
+}
+
+TEST_F(WriteBackTest, ASyncDoesNotRelyOnAnFsyncThatMayYetFail) {
+  const OpenFilePtr file = WriteIn(kRootInode, "a");
+  AwaitCommitted();
+  cluster_.MoveGroups();  // The first try is refused, and its answer is held.
+  cluster_.script().Add({v1::CHUNK_SYNC, OkStatus(), false, true});
+  std::thread program([&] { EXPECT_FALSE(mount_->Fsync(file).ok()); });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  ReplaceSession();
+  EXPECT_TRUE(SyncAll().ok());
+  EXPECT_TRUE(IsOnDisk(inode_));
+  cluster_.script().LetGo();
+  program.join();
+  mount_->Release(file);
 }
 
 TEST_F(WriteBackTest, APowerCutIsReportedOnceToEachWhoAsksAboveTheFile) {
