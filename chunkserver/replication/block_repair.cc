@@ -11,6 +11,10 @@
 namespace cairn {
 namespace {
 
+// How long other members are waited for before a block is adopted that one of them may have: they
+// may be starting too, after all servers were killed at once.
+constexpr Duration kHealPatience = std::chrono::seconds(3);
+
 constexpr Duration kPeerWait = std::chrono::seconds(2);
 constexpr uint32_t kBlocksPerFetch = kMaxTransferBytes / kBlockSize;
 
@@ -298,7 +302,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
   return Status::Error(ErrorCode::kIoError, "chunk {} is missing inside the written runs", id);
 }
 
-Status BlockRepair::HealSuspects(const Group& group, ChunkId id, bool patient,
+Status BlockRepair::HealSuspects(const Group& group, ChunkId id, Duration waited,
                                  std::set<ServerId>& hung) {
   HeldChunk held(context_.gates.Get(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
@@ -321,11 +325,14 @@ Status BlockRepair::HealSuspects(const Group& group, ChunkId id, bool patient,
     left = left || !healed.ok();
   }
   if (!left) return OkStatus();
-  if (patient && copies.silent) {
+  if (copies.silent && waited < kHealPatience) {
     return Status::Error(ErrorCode::kUnavailable,
                          "chunk {} is in doubt and a member that may have it was not heard", id);
   }
-  if (copies.silent && copies.found.empty()) {
+  // A replacement knows nothing of the block, but the group cannot do without one for ever.
+  const auto is_absent = [](const Copy& copy) { return copy.blocks.absent(); };
+  const bool holds_up_copy = !copies.found.empty() && waited >= context_.witness_patience.holder;
+  if (copies.silent && std::ranges::all_of(copies.found, is_absent) && !holds_up_copy) {
     LOG_WARN("blocks in doubt are not served until another member answers chunk={} pg={}", id,
              group.id);
     return OkStatus();

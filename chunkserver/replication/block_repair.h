@@ -45,12 +45,11 @@ class BlockRepair {
 
   // After an unclean stop: each suspect block is copied from a member that certainly has it as it
   // was or newer; what matches nowhere is adopted as it is. It may have decayed, so it stays
-  // suspect if there are other members and none of them answers. kUnavailable: a block
-  // would have to be adopted while `patient` and a member has not been heard: its map may be
-  // behind, or it may be starting as this server is; or a copy could not be fetched or put in
-  // place.
+  // suspect while the members that may have the chunk are silent. kUnavailable: the group has
+  // `waited` only briefly and a member has not been heard: its map may be behind, or it may be
+  // starting as this server is; or a copy could not be fetched or put in place.
   // Members in `hung` are not asked; one that lets its deadline pass is added.
-  Status HealSuspects(const Group& group, ChunkId id, bool patient, std::set<ServerId>& hung);
+  Status HealSuspects(const Group& group, ChunkId id, Duration waited, std::set<ServerId>& hung);
 
   // The blocks from `first` that have `crcs` at `from`, which may be this server. kCorruption: it
   // does not have them so. Any other failure, which says nothing about its blocks: kUnavailable.

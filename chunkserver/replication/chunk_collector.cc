@@ -10,7 +10,7 @@
 namespace cairn {
 
 Status ChunkCollector::Collect(MemberComparer::Scope scope) {
-  if (witnesses_.empty() && !group_.activated) return OkStatus();
+  if (witnesses_.empty() && !restarted_) return OkStatus();
   ASSIGN_OR_RETURN(const std::set<ChunkId> disputed, FindDisputed(scope));
   Status result;
   for (const ChunkId id : disputed) {
@@ -78,7 +78,7 @@ Status ChunkCollector::DismissListed(std::span<const ChunkId> ids, std::set<Chun
 // A server that has been active all along has every acknowledged write, so only a member that is
 // ahead of it matters.
 bool ChunkCollector::IsDisputed(const ChunkInfo& own, bool own_is_suspect) const {
-  if (IsHalfCopy(own)) return !witnesses_.empty();
+  if (IsHalfCopy(own)) return restarted_ || !witnesses_.empty();
   return std::any_of(witnesses_.begin(), witnesses_.end(), [&](const Witness& witness) {
     const auto found = witness.member->listed().find(own.id);
     if (found == witness.member->listed().end()) return restarted_;

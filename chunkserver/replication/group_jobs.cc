@@ -96,24 +96,30 @@ Status GroupJobs::TakeOver(const Standing& standing) {
   const Group& group = *standing.group;
   if (!context_.primaries.IsEqual(group.id)) RETURN_IF_ERROR(takeover_.Equalize(standing));
   if (group.activated) return OkStatus();
-  while (const std::optional<ServerId> partner = takeover_.NextPartner(group)) {
-    // Success is a new epoch, and that one is activated.
-    if (CatchUp(standing, *partner).ok()) return OkStatus();
-  }
-  // This disk may have failed in those catch-ups.
-  RETURN_IF_ERROR(context_.table.CheckLease());
-  return takeover_.Activate(standing.group);
+  const auto catch_up = [&](ServerId member, Deadline limit) {
+    return CatchUp(standing, member, limit);
+  };
+  ASSIGN_OR_RETURN(const bool has_new_epoch, takeover_.CatchUpPartner(group, catch_up));
+  return has_new_epoch ? OkStatus() : takeover_.Activate(standing.group);
 }
 
-Status GroupJobs::CatchUp(const Standing& standing, ServerId member) {
+Status GroupJobs::CatchUp(const Standing& standing, ServerId member,
+                          std::optional<Deadline> limit) {
   MemberComparer comparer(context_, repair_, standing.group, member, nullptr);
   ASSIGN_OR_RETURN(const Incarnation incarnation, probes_.Begin(comparer));
   // It is back: writes need not take the detour for servers that cannot be reached.
   context_.faults.Answered(standing.group->id, member);
-  if (standing.group->active_count() == 1) RETURN_IF_ERROR(takeover_.Heal(*standing.group));
+  if (standing.group->active_count() == 1) {
+    RETURN_IF_ERROR(takeover_.Heal(*standing.group));
+    // With a second active member, a write could adopt them.
+    if (!context_.store.Suspects(standing.group->id).empty()) {
+      return Status::Error(ErrorCode::kUnavailable, "blocks in doubt wait for another member");
+    }
+  }
   const std::shared_ptr<Attachment> attachment = context_.primaries.Attach(*standing.group, member);
   if (attachment == nullptr) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   MemberComparer attached(context_, repair_, standing.group, member, attachment);
+  if (limit) attached.EndCallsAt(*limit);
   if (takeover_.ServedWithout(standing.group->id, member)) attached.KeepAllThatIsOverwritten();
   Status status = attached.Compare(MemberComparer::Scope::kAll);
   if (status.ok()) status = FinishCatchUp(*standing.group, attached, *attachment, incarnation);
@@ -152,17 +158,19 @@ Status GroupJobs::Announce(const Group& group, ServerId member, Incarnation inca
   const auto moved_on = [&] {
     return context_.table.Current(group.id).group->epoch != group.epoch;
   };
+  // Only the pool that runs this job says when it has to end.
+  ThreadPool& pool = group.activated ? context_.background : context_.takeovers;
   Status status;
   do {
     status = context_.reports.MemberSynced(group.id, group.epoch, member, incarnation);
     if (status.ok()) return status;
-  } while (OutcomeIsUnknown(status) && !moved_on() && context_.background.Pause(kAnnounceRetry));
+  } while (OutcomeIsUnknown(status) && !moved_on() && pool.Pause(kAnnounceRetry));
   // An attempt whose answer was lost may have made the member active in an epoch not known here.
   // Until the map says what became of it, every write waits for the member.
   const uint64_t refreshes = context_.table.refreshes();
   while (!moved_on() && context_.table.refreshes() < refreshes + 2) {
     context_.table.WantRefresh();
-    if (!context_.background.Pause(kAnnounceRetry)) break;
+    if (!pool.Pause(kAnnounceRetry)) break;
   }
   return status;
 }

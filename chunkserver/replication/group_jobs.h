@@ -37,7 +37,8 @@ class GroupJobs {
   Status Work(PgId group, Phase phase);
   void RunAgain(PgId group);
   Status TakeOver(const Standing& standing);
-  Status CatchUp(const Standing& standing, ServerId member);
+  Status CatchUp(const Standing& standing, ServerId member,
+                 std::optional<Deadline> limit = std::nullopt);
   Status FinishCatchUp(const Group& group, MemberComparer& comparer, Attachment& attachment,
                        Incarnation incarnation);
   Status Announce(const Group& group, ServerId member, Incarnation incarnation);

@@ -101,10 +101,16 @@ Request MemberComparer::ForGroup() const {
   return request;
 }
 
+Result<Deadline> MemberComparer::DeadlineOfCall(Duration wait) const {
+  if (!limit_) return Deadline::After(wait);
+  if (!limit_->Passed()) return Deadline::After(std::min(wait, limit_->Left()));
+  return Fail(ErrorCode::kDeadlineExceeded, "server {} has not caught up in time", member_);
+}
+
 template <typename Response, typename Request>
 Result<Response> MemberComparer::Ask(v1::Method method, const Request& request, Duration wait) {
-  Result<Response> response =
-      context_.peers.Call<Response>(member_, method, request, Deadline::After(wait));
+  ASSIGN_OR_RETURN(const Deadline deadline, DeadlineOfCall(wait));
+  Result<Response> response = context_.peers.Call<Response>(member_, method, request, deadline);
   member_answer_ = internal::StatusOf(response);
   return response;
 }
@@ -507,9 +513,10 @@ Status MemberComparer::CopyRun(const ChunkInfo& row, uint32_t first, uint32_t co
     request.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
     data = std::move(read->data);
   }
+  ASSIGN_OR_RETURN(const Deadline deadline, DeadlineOfCall(kCallWait));
   copied_bytes_ += data.size();
-  member_answer_ = internal::StatusOf(context_.peers.CallRaw(
-      member_, v1::CHUNK_INSTALL_BLOCKS, request, std::move(data), Deadline::After(kCallWait)));
+  member_answer_ = internal::StatusOf(context_.peers.CallRaw(member_, v1::CHUNK_INSTALL_BLOCKS,
+                                                             request, std::move(data), deadline));
   return member_answer_;
 }
 

@@ -62,6 +62,8 @@ class MemberComparer {
   Result<uint64_t> MendDigests();
   // From now on the member, which is syncing, keeps a copy aside of each chunk whose blocks change.
   void KeepAllThatIsOverwritten() { keeps_all_ = true; }
+  // No call to the member lasts beyond this.
+  void EndCallsAt(Deadline limit) { limit_ = limit; }
   // One chunk, whatever was listed.
   Status CompareNow(ChunkId id);
 
@@ -73,6 +75,7 @@ class MemberComparer {
   uint64_t copied_bytes() const { return copied_bytes_; }
 
  private:
+  Result<Deadline> DeadlineOfCall(Duration wait) const;
   template <typename Response, typename Request>
   Result<Response> Ask(v1::Method method, const Request& request, Duration wait);
   Status ForEachHere(Scope scope, const std::function<Status(const ChunkInfo&)>& visit);
@@ -111,6 +114,7 @@ class MemberComparer {
   const std::shared_ptr<Attachment> attachment_;
   bool only_mend_ = false;
   bool keeps_all_ = false;
+  std::optional<Deadline> limit_;
   std::set<ChunkId> kept_;  // by the member, at this comparer's request
   std::optional<Summaries> theirs_;
   std::optional<CopyBoard::Entry> board_;

@@ -55,6 +55,11 @@ struct WitnessPatience {
   Duration first = std::chrono::seconds(10);
   // After a loss of power they were all back a moment ago (rule C3).
   Duration first_after_power_loss = std::chrono::seconds(60);
+  // For the catch-up of a partner, in one group and summed over all groups of this process.
+  Duration partner = std::chrono::seconds(5);
+  Duration all_partners = std::chrono::seconds(40);
+  // For a member that has the chunk of a suspect block, while an empty one waits for its copy.
+  Duration holder = std::chrono::minutes(10);
 };
 
 struct ReplicaContext {

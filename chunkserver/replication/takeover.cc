@@ -12,10 +12,6 @@ namespace {
 
 using Scope = MemberComparer::Scope;
 
-// How long other members are waited for before a block is adopted that one of them may have: they
-// may be starting too, after all servers were killed at once.
-constexpr Duration kHealPatience = std::chrono::seconds(3);
-
 bool HasLostPower(const Group& group) {
   return group.power_lost > group.last_activated;
 }
@@ -92,19 +88,48 @@ Status Takeover::ChoosePartners(const Group& group, const Members& members) {
     }
   }
   absl::MutexLock lock(&mu_);
-  partners_[group.id] = std::move(partners);
+  partners_.erase(group.id);
+  if (partners.empty() || ReplicationBugIs(ReplicationBug::kSourceActivatedAlone)) {
+    return OkStatus();
+  }
+  partners_[group.id] = {std::move(partners), clock_.Now()};
   return OkStatus();
 }
 
-std::optional<ServerId> Takeover::NextPartner(const Group& group) {
+std::optional<Takeover::Partners> Takeover::PartnersOf(const Group& group) {
   absl::MutexLock lock(&mu_);
-  auto& partners = partners_[group.id];
-  if (!partners.empty() && group.active_count() == 1 &&
-      !ReplicationBugIs(ReplicationBug::kSourceActivatedAlone)) {
-    return partners.extract(partners.begin()).mapped();
+  const auto found = partners_.find(group.id);
+  if (found == partners_.end() || group.active_count() > 1) return std::nullopt;
+  return found->second;
+}
+
+// The threads are few, so one stalled member must not cost each of a thousand groups its wait.
+Duration Takeover::SpendOnPartners(Duration spent) {
+  absl::MutexLock lock(&mu_);
+  spent_on_partners_ += spent;
+  return context_.witness_patience.all_partners - spent_on_partners_;
+}
+
+Result<bool> Takeover::CatchUpPartner(const Group& group, CatchUp catch_up) {
+  const std::optional<Partners> partners = PartnersOf(group);
+  if (!partners) return false;
+  const Duration patience = context_.witness_patience.partner;
+  Status status(ErrorCode::kDeadlineExceeded, "other groups have used up the time");
+  Duration left = SpendOnPartners(Duration::zero());
+  for (const auto& [lacking, server] : partners->by_lacking_bytes) {
+    if (left <= Duration::zero()) break;
+    const BootTime began = clock_.Now();
+    status = catch_up(server, Deadline::After(std::min(left, patience)));
+    left = SpendOnPartners(clock_.Now() - began);
+    if (status.ok()) return true;
   }
+  // This disk may have failed meanwhile.
+  RETURN_IF_ERROR(context_.table.CheckLease());
+  if (left > Duration::zero() && clock_.Now() - partners->chosen < patience) return Fail(status);
+  LOG_WARN("the group goes on from this disk alone pg={} reason={}", group.id, status.message());
+  absl::MutexLock lock(&mu_);
   partners_.erase(group.id);
-  return std::nullopt;
+  return false;
 }
 
 // An epoch that is activated before its takeover is either a new group's first, or another process
@@ -226,7 +251,7 @@ Status Takeover::Heal(const Group& group) {
   const std::vector<ChunkId> suspects = context_.store.Suspects(group.id);
   std::set<ServerId> hung;
   for (const ChunkId id : suspects) {
-    RETURN_IF_ERROR(repair_.HealSuspects(group, id, TimeWaited(group) < kHealPatience, hung));
+    RETURN_IF_ERROR(repair_.HealSuspects(group, id, TimeWaited(group), hung));
   }
   return OkStatus();
 }

@@ -11,6 +11,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/block_repair.h"
 #include "chunkserver/replication/chunk_collector.h"
@@ -33,9 +34,10 @@ class Takeover {
   // every active member equal this one, so that no acknowledged read can be undone by the next
   // change of primary (rules C6, C8).
   Status Equalize(const Standing& standing);
-  // Returns a witness that is to catch up before the activation, which would otherwise make this
-  // disk the group's only source (rule C3). Each is returned once, the nearest to this disk first.
-  std::optional<ServerId> NextPartner(const Group& group);
+  // Has a witness catch up before the activation, which would otherwise make this disk the group's
+  // only source (rule C3). Returns true if one has, which begins a new epoch.
+  using CatchUp = absl::FunctionRef<Status(ServerId, Deadline)>;
+  Result<bool> CatchUpPartner(const Group& group, CatchUp catch_up);
   // Rules C1 and C3: leaving members serve no older epoch, and the epoch counts from now on.
   Status Activate(const GroupPtr& group);
 
@@ -56,6 +58,11 @@ class Takeover {
     bool patient = false;                 // as in ChunkCollector
   };
 
+  struct Partners {
+    std::multimap<uint64_t, ServerId> by_lacking_bytes;
+    BootTime chosen;
+  };
+
   bool WasRestarted(const Group& group) const;
   // Adds the returning members that answer. kUnavailable: the group has to wait for another one.
   Status HearReturning(const GroupPtr& group, Members& members);
@@ -67,6 +74,8 @@ class Takeover {
   Status Collect(const Group& group, Members& members, ChunkCollector& collector,
                  MemberComparer::Scope scope);
   Status ChoosePartners(const Group& group, const Members& members);
+  std::optional<Partners> PartnersOf(const Group& group);
+  Duration SpendOnPartners(Duration spent);  // Returns the time that is left for them.
   // Since the first attempt in this epoch.
   Duration TimeWaited(const Group& group);
   // Passes the status on. A member that heartbeats but does not do what a takeover asks would keep
@@ -79,8 +88,8 @@ class Takeover {
   SystemClock clock_;
   absl::Mutex mu_;
   absl::flat_hash_map<PgId, std::pair<Epoch, BootTime>> waiting_since_ ABSL_GUARDED_BY(mu_);
-  // By the bytes that they lack.
-  absl::flat_hash_map<PgId, std::multimap<uint64_t, ServerId>> partners_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<PgId, Partners> partners_ ABSL_GUARDED_BY(mu_);
+  Duration spent_on_partners_ ABSL_GUARDED_BY(mu_){};
   std::set<std::pair<PgId, ServerId>> unheard_ ABSL_GUARDED_BY(mu_);
 };
 

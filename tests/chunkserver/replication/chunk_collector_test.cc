@@ -132,6 +132,53 @@ TEST_F(RuleC3Partner, TheGroupDoesNotWaitForOneThatLacksMuch) {
   EXPECT_EQ(LetterAtA(), 'x');
 }
 
+TEST_F(RuleC3Partner, OneThatFailsOnceIsTriedAgain) {
+  Put(kA, "x", 5);
+  cluster_.RestartAll({kC});
+  cluster_.network().LoseAnswers(kA, kB, v1::CHUNK_INSTALL_BLOCKS, 1);
+  const int asked_before = cluster_.activations_asked();
+  cluster_.HoldActivations(true);
+  StartFromA({.all = Duration::zero(), .partner = std::chrono::hours(1)});
+  ASSERT_TRUE(Eventually([&] { return cluster_.activations_asked() > asked_before; }));
+  EXPECT_TRUE(cluster_.IsActive(kB));
+}
+
+TEST_F(RuleC3Partner, TheGroupGoesOnWithoutThoseThatStall) {
+  Put(kA, "x", 5);
+  cluster_.RestartAll();
+  for (const ServerId server : {kB, kC}) {
+    cluster_.network().Hold(kA, server, v1::CHUNK_INSTALL_BLOCKS);
+  }
+  StartFromA({.partner = std::chrono::hours(1), .all_partners = std::chrono::milliseconds(100)});
+  EXPECT_EQ(LetterAtA(), 'x');
+  EXPECT_FALSE(cluster_.IsActive(kB) || cluster_.IsActive(kC));
+}
+
+TEST_F(RuleC3Partner, TheSourceCanStopWhileNoMetaserverHearsOfIt) {
+  const auto announced = std::make_shared<std::atomic<bool>>(false);
+  cluster_.OnSynced([announced](ServerId) { *announced = true; });
+  cluster_.HoldSynced(true);
+  cluster_.CutPowerAndStartFrom(kA);
+  ASSERT_TRUE(Eventually([&] { return announced->load(); }));
+  cluster_.Kill(kA);
+}
+
+TEST_F(RuleC3Partner, OneThatGoesOnAloneShowsNoZerosForWhatItHasNotGot) {
+  BlockInstall piece;
+  piece.info.id = kChunk;  // A piece of a new chunk has no version.
+  piece.group = kGroup;
+  piece.chunk_size = kTestChunkSize;
+  const std::string block = Block('x');
+  const std::vector<uint32_t> crcs = {Crc32c(block.data(), kBlockSize)};
+  piece.data = std::as_bytes(std::span(block));
+  piece.crcs = crcs;
+  ASSERT_TRUE(cluster_.store(kA).InstallBlocks(piece).ok());
+  cluster_.RestartAll({kB, kC});
+  StartFromA({.first = Duration::zero()});
+  cluster_.WaitReady(kA);
+  EXPECT_NE(cluster_.Read(kA, kChunk, kBlockSize, kBlockSize, true)->code(), ErrorCode::kOk);
+}
+
 TEST_F(RuleC3Partner, TheThrottleDoesNotHoldUpItsCopy) {
   Put(kA, "xx", 5);
   cluster_.ThrottleCopies(1);
@@ -178,6 +225,17 @@ TEST_F(RuleC12LoneSource, ItIsAdoptedIfTheMemberThatReturnsHasNoBetterOne) {
   ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kB); }));
   EXPECT_EQ(LetterAtA(), 'z');
   EXPECT_EQ(cluster_.store(kA).Counters().adopted_blocks, 1u);
+}
+
+TEST_F(RuleC12LoneSource, AnEmptyMemberDoesNotEndTheWaitForTheOthers) {
+  ASSERT_TRUE(cluster_.store(kB).DropAside(kChunk).ok());
+  const uint64_t epoch = cluster_.epoch();
+  LetReturn(kB);
+  const Duration two_tries = std::chrono::seconds(2);
+  EXPECT_FALSE(cluster_.Read(kA, kChunk, 0, kBlockSize, true, two_tries)->Get().has_value());
+  EXPECT_EQ(cluster_.epoch(), epoch);
+  LetReturn(kC);
+  ExpectAllEndWith("xy");
 }
 
 TEST_F(RuleC12LoneSource, ItIsAdoptedOnceTheOthersAreGivenUp) {
