@@ -37,6 +37,9 @@ bool IsSuperseded(const Candidate& old, const std::vector<Candidate>& all) {
   });
 }
 
+// No member has this number, so nobody gets a second vote in that term (rule M4).
+constexpr ServerId kForgottenVote(UINT32_MAX);
+
 class Surveyor {
  public:
   Surveyor(FileSystem& files, std::string directory, LogIndex applied, size_t segment_bytes)
@@ -55,7 +58,10 @@ class Surveyor {
     found().highest = std::max({found().highest, found().last, facts().synced});
     // A term is on disk before its entries are, so these facts are older than the log.
     const std::vector<LogOutline::TermStart>& terms = survey_.outline.terms();
-    if (!terms.empty() && terms.back().term > facts().hard_state.term) found().is_harmed = true;
+    if (found().facts && !terms.empty() && terms.back().term > facts().hard_state.term) {
+      found().is_harmed = true;
+      found().facts->hard_state = {terms.back().term, kForgottenVote};
+    }
     return std::move(survey_);
   }
 

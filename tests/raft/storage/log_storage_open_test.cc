@@ -223,12 +223,14 @@ TEST_F(RuleM5Open, DamageIsReportedOnceEvenIfTheStateHasAllEntries) {
   EXPECT_EQ(damage_reports_, 1);
 }
 
-TEST_F(RuleM5Open, FactsOfAnEarlierTermThanTheEntriesAreReported) {
+TEST_F(RuleM5Open, FactsOfAnEarlierTermThanTheEntriesAreReportedAndGiveNoSecondVote) {
   MakeLog(10);
   const std::string facts = *LoadFile(files_, "/log/facts");
   WriteEntries(*OpenWhole(), 11, 20, 2);
   ASSERT_THAT(ReplaceFile(files_, "/log/facts", facts), IsOk());
-  EXPECT_NE(Refetch(), nullptr);
+  const raft::HardState state = Refetch()->hard_state();
+  EXPECT_EQ(state.term, Term(2));
+  EXPECT_NE(state.vote, ServerId());
   EXPECT_EQ(damage_reports_, 1);
 }
 
