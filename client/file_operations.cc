@@ -170,7 +170,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
 FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
-  if ((flags & O_ACCMODE) == O_RDWR) file->pages()->OnOpenForMapping();
+  if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
   const bool keep_cache = file->pages()->OnOpen(response.attributes().version());
   if (!keep_cache) file->reader().Invalidate();
   Entry entry = names_.ToEntry(std::move(response));
@@ -187,7 +187,7 @@ Result<std::vector<Payload>> FileOperations::Read(FileHandle& handle, uint64_t o
   RETURN_IF_ERROR(mount_.session.CheckAlive(file.session(), file.id()));
   const ByteRange wanted{offset, offset + length};
   RETURN_IF_ERROR(PrepareRead(file, wanted));
-  file.pages()->stale().OnFilled(wanted);
+  file.OnFilled(wanted);
   const bool leased = mount_.cache.MayRead(file.id());
   NoteRead(handle);
   Result<std::vector<Payload>> bytes = file.reader().Read(handle.readahead(), offset, length);
@@ -290,7 +290,7 @@ Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
   const ByteRange bytes{offset, offset + data.size()};
   RETURN_IF_ERROR(writeback ? file.WithWritebackLease(std::cref(write), bytes)
                             : file.WithWriteLease(std::cref(write), bytes));
-  if (!writeback) file.pages()->stale().OnFilled(bytes);
+  if (!writeback) file.OnFilled(bytes);
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
   if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);

@@ -8,6 +8,11 @@ FileState::FileState(const FileContext& context, InodeId id, SessionId session)
       writer_(context.write, *this, id, session),
       reader_(context.read, writer_) {}
 
+void FileState::OnOpenForMapping() {
+  pages_->OnOpenForMapping();
+  stale_.OnOpenForMapping(lapses().Latest());
+}
+
 Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRange locked) {
   for (;;) {
     Status status = change();
@@ -19,20 +24,27 @@ Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRang
 
 // A recall does wait for a writeback, which never queues behind other mounts.
 Status FileState::WithWritebackLease(const std::function<Status()>& write, ByteRange bytes) {
-  // A recall takes pages without a lease. If it may have passed on since these were filled, only
-  // the metaserver knows whether another mount has written.
-  const MetadataCache& leases = context_.write.metadata->leases();
-  if ((!leases.IsRenewed() || pages_->stale().IsInDoubt(bytes)) && !leases.MayWrite(id())) {
-    RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
+  // A recall takes pages without a lease. After a lapse, only the metaserver knows whether another
+  // mount has written.
+  if (const uint64_t lapse = lapses().Latest(); stale_.IsInDoubt(lapse, bytes)) {
+    if (!writer_.HasLease()) RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
+    stale_.Settle(lapse);
   }
   for (;;) {
     Status status = write();
-    // The kernel keeps a page that was refused, and the next store must find a new one.
-    if (!status.ok() && pages_->stale().IsStale(bytes)) {
-      context_.write.kernel->OnPagesWithoutLease(pages_);
+    if (status.ok()) return status;
+    const uint64_t lapse = lapses().Latest();
+    const bool is_stale = stale_.IsStale(lapse, bytes);
+    if (status.code() != ErrorCode::kWouldBlock) {
+      // The kernel keeps a page that was refused, and the next store must find a new one.
+      if (is_stale) context_.write.kernel->OnPagesWithoutLease(pages_);
+      return status;
     }
-    if (status.code() != ErrorCode::kWouldBlock) return status;
-    RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
+    if (!is_stale) {
+      RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
+    } else if (!lapses().AwaitEnd(lapse, Deadline::After(context_.write.timeout))) {
+      return {ErrorCode::kDeadlineExceeded, "no metaserver renews the leases"};
+    }
   }
 }
 
@@ -43,17 +55,17 @@ bool FileState::DropContents() {
   const bool complete =
       context_.write.kernel->OnRecall(pages_, [this] { return writer_.WriteCount(); });
   writer_.AcceptWriteback(false);
+  stale_.Settle(lapses().Latest());
   return complete;
 }
 
-void FileState::OnForeignWrite() {
-  // The listener reports missed recalls, and has the pages dropped, only with its next reply.
-  if (!context_.write.metadata->leases().IsRenewed()) pages_->stale().OnBlindHandover();
-  pages_->stale().OnForeignWrite();
-}
-
 Status FileState::CheckPages(uint64_t begin, uint64_t end) const {
-  if (!pages_->stale().IsStale({begin, end})) return OkStatus();
+  const uint64_t lapse = lapses().Latest();
+  if (!stale_.IsStale(lapse, {begin, end})) return OkStatus();
+  // The write may be known before the listener's next reply tells whether the leader is the same.
+  if (!lapses().AwaitEnd(lapse, Deadline::After(Duration::zero())) || lapses().Latest() != lapse) {
+    return {ErrorCode::kWouldBlock, "the leases have lapsed"};
+  }
   return {ErrorCode::kIoError, "a mapped page arrived after another mount had written to the file"};
 }
 

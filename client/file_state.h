@@ -35,6 +35,10 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   FileReader& reader() { return reader_; }
   const KernelPagesPtr& pages() const { return pages_; }
 
+  void OnOpenForMapping();
+  // The kernel gets these bytes from a read, or has them from a write.
+  void OnFilled(ByteRange bytes) { stale_.OnFilled(lapses().Latest(), bytes); }
+
   // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
   // as often as it must. The kernel may have the pages of `locked` locked meanwhile.
   Status WithWriteLease(const std::function<Status()>& change, ByteRange locked = {});
@@ -52,11 +56,13 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
  private:
   friend class FileTable;
 
+  const Lapses& lapses() const { return context_.write.metadata->leases().lapses(); }
+
   void OnContentsChanged(uint64_t begin, uint64_t end) override { reader_.Invalidate(begin, end); }
   void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
   void OnForeignResize() override { pages_->OnForeignResize(); }
   void OnForeignRights() override { pages_->OnForeignRights(); }
-  void OnForeignWrite() override;
+  void OnForeignWrite() override { stale_.OnForeignWrite(lapses().Latest()); }
   Status CheckPages(uint64_t begin, uint64_t end) const override;
   // The kernel has cached the bytes at the end that it knew, and its size is too small.
   void OnAppendMoved() override {
@@ -67,6 +73,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
 
   const FileContext& context_;
   const KernelPagesPtr pages_;
+  StalePages stale_;
   FileWriter writer_;
   FileReader reader_;
   bool closed_ = false;  // It has left the FileTable, whose lock guards this flag.

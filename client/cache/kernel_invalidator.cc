@@ -183,7 +183,6 @@ bool KernelInvalidator::AwaitNamesExpired(InodeId directory, Deadline deadline) 
 
 bool KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
                                  const std::function<uint64_t()>& write_count) {
-  pages->stale_.OnRecall();
   {
     absl::MutexLock lock(&pages->mu_);
     pages->version_ = 0;
@@ -196,10 +195,7 @@ bool KernelInvalidator::OnRecall(const KernelPagesPtr& pages,
   const bool arrived = AwaitWhileWritesArrive(
       write_count, limit, [&](Deadline next) { return AwaitPageWrites(*pages, next); },
       [] { return false; });
-  const bool complete = (dropped && arrived) || !pages->MayBeMapped();
-  if (!complete) pages->stale_.OnBlindHandover();
-  pages->stale_.OnHandover();
-  return complete;
+  return (dropped && arrived) || !pages->MayBeMapped();
 }
 
 // The kernel drops pages in order, and stops at one that a waiting call has locked. Changed pages
@@ -235,11 +231,6 @@ void KernelInvalidator::DropPagesAround(KernelPages& pages, const std::vector<By
     next = std::max(next, range.end);
   }
   if (next < kEndOfAnyFile) kernel_->ForgetPages(pages.inode_, next, kEndOfAnyFile);
-}
-
-void KernelInvalidator::OnMissedRecalls(const KernelPagesPtr& pages) {
-  pages->stale_.OnBlindHandover();
-  OnPagesWithoutLease(pages);
 }
 
 void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {

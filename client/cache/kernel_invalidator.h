@@ -37,7 +37,6 @@ class KernelPages {
   void AwaitRaisedSize();
   // Returns the version of the file for which the pages are valid, or 0.
   uint64_t version() const;
-  StalePages& stale() { return stale_; }
 
   // Exists while a call waits for a lease. That call may have the pages of `bytes` locked, so a
   // recall must not wait for those: two mounts would wait for each other (rule L4).
@@ -60,7 +59,6 @@ class KernelPages {
   std::vector<ByteRange> Locked() const;
 
   const InodeId inode_;
-  StalePages stale_;
   mutable absl::Mutex mu_;
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   // The pages are stale while fewer invalidations are done than were requested.
@@ -121,8 +119,6 @@ class KernelInvalidator {
   // progress, which shows as a growing `write_count`. BeforeGetAttributes finishes the rest.
   // Returns false if changed pages may still arrive.
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
-  // The lease may have passed on without a recall.
-  void OnMissedRecalls(const KernelPagesPtr& pages);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
   // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.

@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
 #include "client/cache/kernel_invalidator.h"
+#include "client/cache/stale_pages.h"
 #include "common/clock.h"
 #include "common/ids.h"
 
@@ -28,7 +29,7 @@ class MetadataCache {
   // The cache notifies `kernel` when a lease no longer covers what the kernel has cached. `kernel`
   // may be null.
   explicit MetadataCache(const Clock& clock, KernelInvalidator* kernel = nullptr)
-      : clock_(clock), kernel_(kernel) {}
+      : clock_(clock), kernel_(kernel), lapses_(clock) {}
 
   enum class ReplyTo { kQuery, kOwnChange };
 
@@ -96,6 +97,8 @@ class MetadataCache {
 
   // Returns null if no kernel caches anything for this mount.
   KernelInvalidator* kernel() const { return kernel_; }
+  Lapses& lapses() { return lapses_; }
+  const Lapses& lapses() const { return lapses_; }
 
  private:
   struct Node {
@@ -137,6 +140,7 @@ class MetadataCache {
 
   const Clock& clock_;
   KernelInvalidator* const kernel_;
+  Lapses lapses_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, Node> nodes_ ABSL_GUARDED_BY(mu_);
   std::list<InodeId> ages_ ABSL_GUARDED_BY(mu_);  // The oldest comes first.

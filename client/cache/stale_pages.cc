@@ -2,7 +2,9 @@
 
 #include <unistd.h>
 
-#include <utility>
+#include <algorithm>
+
+#include "common/await.h"
 
 namespace cairn::client {
 
@@ -21,52 +23,72 @@ uint64_t PageBytes() {
   return kPageBytes;
 }
 
-void StalePages::OnFilled(ByteRange bytes) {
+void Lapses::OnReply(BootTime sent, uint64_t term) {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  if (now - sent >= timing::kMountLease) return;  // The reply is from before the lapse.
+  if (now - heard_ >= timing::kMountLease) {
+    ++ended_;
+    last_counts_ = true;
+  }
+  if (term != term_) last_counts_ = false;
+  term_ = term;
+  heard_ = std::max(heard_, sent);
+}
+
+uint64_t Lapses::Latest() const {
+  absl::MutexLock lock(&mu_);
+  if (clock_.Now() - heard_ >= timing::kMountLease) return ended_ + 1;
+  return last_counts_ ? ended_ : 0;
+}
+
+bool Lapses::AwaitEnd(uint64_t lapse, Deadline deadline) const {
+  absl::MutexLock lock(&mu_);
+  const auto has_ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return ended_ >= lapse; };
+  return AwaitUntil(mu_, has_ended, deadline);
+}
+
+void StalePages::OnOpenForMapping(uint64_t lapse) {
+  absl::MutexLock lock(&mu_);
+  if (settled_ == kNotMapped) settled_ = lapse;
+}
+
+void StalePages::OnFilled(uint64_t lapse, ByteRange bytes) {
   const uint64_t first = (bytes.begin + PageBytes() - 1) / PageBytes();
   const uint64_t end = bytes.end / PageBytes();
   absl::MutexLock lock(&mu_);
-  for (std::optional<PageSet>* pages : {&since_recall_, &since_handover_, &current_}) {
-    if (!pages->has_value()) continue;
-    for (uint64_t page = first; page < end; ++page) (**pages)[page / kPagesPerEntry] |= BitOf(page);
-  }
+  if (lapse <= settled_ || lapse < filled_since_) return;
+  if (lapse > filled_since_) filled_.clear();
+  filled_since_ = lapse;
+  for (uint64_t page = first; page < end; ++page) filled_[page / kPagesPerEntry] |= BitOf(page);
 }
 
-void StalePages::OnRecall() {
+void StalePages::OnForeignWrite(uint64_t lapse) {
   absl::MutexLock lock(&mu_);
-  since_recall_.emplace();
+  if (lapse > settled_) written_ = std::max(written_, lapse);
 }
 
-void StalePages::OnHandover() {
+void StalePages::Settle(uint64_t lapse) {
   absl::MutexLock lock(&mu_);
-  if (since_recall_) since_handover_ = std::exchange(since_recall_, std::nullopt);
+  if (lapse > written_) settled_ = std::max(settled_, lapse);
 }
 
-void StalePages::OnBlindHandover() {
+bool StalePages::IsInDoubt(uint64_t lapse, ByteRange bytes) const {
   absl::MutexLock lock(&mu_);
-  if (since_recall_) since_recall_->clear();
-  since_handover_.emplace();
+  return lapse != written_ && HasOldPage(lapse, bytes);
 }
 
-void StalePages::OnForeignWrite() {
+bool StalePages::IsStale(uint64_t lapse, ByteRange bytes) const {
   absl::MutexLock lock(&mu_);
-  if (since_handover_) current_ = std::exchange(since_handover_, std::nullopt);
+  return lapse == written_ && HasOldPage(lapse, bytes);
 }
 
-bool StalePages::IsInDoubt(ByteRange bytes) const {
-  absl::MutexLock lock(&mu_);
-  return Lacks(since_handover_, bytes);
-}
-
-bool StalePages::IsStale(ByteRange bytes) const {
-  absl::MutexLock lock(&mu_);
-  return Lacks(current_, bytes);
-}
-
-bool StalePages::Lacks(const std::optional<PageSet>& pages, ByteRange bytes) {
-  if (!pages) return false;
+bool StalePages::HasOldPage(uint64_t lapse, ByteRange bytes) const {
+  if (lapse <= settled_) return false;
+  if (lapse > filled_since_) return true;
   for (uint64_t page = bytes.begin / PageBytes(); page * PageBytes() < bytes.end; ++page) {
-    const auto entry = pages->find(page / kPagesPerEntry);
-    if (entry == pages->end() || (entry->second & BitOf(page)) == 0) return true;
+    const auto entry = filled_.find(page / kPagesPerEntry);
+    if (entry == filled_.end() || (entry->second & BitOf(page)) == 0) return true;
   }
   return false;
 }

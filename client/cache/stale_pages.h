@@ -1,16 +1,17 @@
-// Knows which of the kernel's pages of one file are older than a write of another mount.
+// Knows which of the kernel's pages of one file are from before a lapse of this mount's leases,
+// during which the leader lets other mounts write without an answer to its recall.
 //
-// The kernel writes a mapped page back whole, so such a page would undo that write (rule L4). It
+// The kernel writes a mapped page back whole, so such a page would undo their writes (rule L4). It
 // does not say how old a page is. But it gets a page only from a read or a write of all of it, and
 // it sends neither while an earlier copy of that page is still on its way. A page is therefore from
-// before a handover of the lease unless it has been filled since.
+// before the lapse unless it has been filled since.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "common/clock.h"
 
 namespace cairn::client {
 
@@ -23,37 +24,55 @@ struct ByteRange {
 
 uint64_t PageBytes();
 
-// It keeps up to three bits for each page that is filled, and nothing before the first handover.
-// Thread-safe. Its lock is a leaf.
-class StalePages {
+// Numbers the times in which no leader answered this mount for as long as a lease lasts. Such a
+// time counts as a lapse until another leader answers. Thread-safe. Its lock is a leaf.
+class Lapses {
  public:
-  // The kernel gets these bytes. That renews the pages that they cover whole.
-  void OnFilled(ByteRange bytes);
-  // A recall begins to drop the pages.
-  void OnRecall();
-  // It has ended, and another mount may write from now on.
-  void OnHandover();
-  // Another mount may write although the pages are not gone, so all of them are from before. The
-  // caller has them dropped, so that programs store into new ones.
-  void OnBlindHandover();
-  // Another mount has written. The pages from before the last handover are stale from now on.
-  void OnForeignWrite();
+  explicit Lapses(const Clock& clock) : clock_(clock) {}
 
-  // Returns whether one of the pages is from before a handover, and no write is known since.
-  bool IsInDoubt(ByteRange bytes) const;
-  bool IsStale(ByteRange bytes) const;
+  // The leader of `term` has replied to the Listen request that was sent at `sent`.
+  void OnReply(BootTime sent, uint64_t term);
+  // Returns the number of the running lapse or else of the last one, or 0 if that does not count.
+  uint64_t Latest() const;
+  // Returns whether the lapse has ended. Only then is it known whether the leader is the same.
+  bool AwaitEnd(uint64_t lapse, Deadline deadline) const;
 
  private:
-  using PageSet = absl::flat_hash_map<uint64_t, uint64_t>;  // Each entry has the bits of 64 pages.
+  const Clock& clock_;
+  mutable absl::Mutex mu_;
+  BootTime heard_ ABSL_GUARDED_BY(mu_){};
+  uint64_t term_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t ended_ ABSL_GUARDED_BY(mu_) = 0;
+  bool last_counts_ ABSL_GUARDED_BY(mu_) = false;
+};
 
-  static bool Lacks(const std::optional<PageSet>& pages, ByteRange bytes);
+// It keeps one bit for each page that is filled after a lapse, and only if the file may have been
+// mapped before that. `lapse` is always Lapses::Latest. Thread-safe. Its lock is a leaf.
+class StalePages {
+ public:
+  void OnOpenForMapping(uint64_t lapse);
+  // The kernel gets these bytes. That renews the pages that they cover whole.
+  void OnFilled(uint64_t lapse, ByteRange bytes);
+  // Another mount has written. The pages that are in doubt are stale from now on.
+  void OnForeignWrite(uint64_t lapse);
+  // Any write that is not known yet is not due to this lapse, so no page is in doubt any more.
+  void Settle(uint64_t lapse);
+
+  // Returns whether one of the pages is from before the lapse, and no write is known since.
+  bool IsInDoubt(uint64_t lapse, ByteRange bytes) const;
+  bool IsStale(uint64_t lapse, ByteRange bytes) const;
+
+ private:
+  static constexpr uint64_t kNotMapped = UINT64_MAX;
+
+  bool HasOldPage(uint64_t lapse, ByteRange bytes) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   mutable absl::Mutex mu_;
-  // The pages that were filled since the running recall began, since the last handover, and since
-  // the last handover after which another mount wrote. A set is absent without such an event.
-  std::optional<PageSet> since_recall_ ABSL_GUARDED_BY(mu_);
-  std::optional<PageSet> since_handover_ ABSL_GUARDED_BY(mu_);
-  std::optional<PageSet> current_ ABSL_GUARDED_BY(mu_);
+  uint64_t settled_ ABSL_GUARDED_BY(mu_) = kNotMapped;  // Lapses up to this one do not matter.
+  uint64_t written_ ABSL_GUARDED_BY(mu_) = 0;           // Another mount wrote after this lapse.
+  // The pages that were filled since this lapse began. Each entry has the bits of 64 pages.
+  uint64_t filled_since_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::flat_hash_map<uint64_t, uint64_t> filled_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -103,6 +103,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
       reply.has_value() ? reply->Parse<v1::ListenResponse>() : Fail(reply.error());
   if (!response.has_value()) return OnFailure(sent, response.error());
   session_->delegation().OnListenReply(sent.session, response->may_delegate());
+  leases_->lapses().OnReply(sent.at, response->term());
   DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.
   bool missed = false;
   {

@@ -179,6 +179,11 @@ Status FileWriter::CheckLease() const {
   return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id());
 }
 
+bool FileWriter::HasLease() const {
+  absl::MutexLock lock(&mu_);
+  return CheckLease().ok();
+}
+
 Status FileWriter::AcquireLease(bool for_writeback) {
   const Deadline deadline = Deadline::After(context_.timeout);
   // A dirty page was written already, so it must not queue behind mounts that wait for the lease
@@ -1034,7 +1039,8 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   const bool is_own = origin == Origin::kOwnChange && version == expected;
   if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
   if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
-  const bool is_written = !is_own && Clean() && contents_.IsWrittenBy(entry.attributes());
+  const bool is_written =
+      origin != Origin::kOwnChange && Clean() && contents_.IsWrittenBy(entry.attributes());
   if (is_written && !CheckLease().ok()) owner_.OnForeignWrite();
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;

@@ -79,6 +79,7 @@ class FileWriter final : public ChunkFile {
   Status Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data);
   // Asks the metaserver for the write lease, which also brings the true size.
   Status AcquireLease(bool for_writeback);
+  bool HasLease() const;
   // While the lease is being given back, the kernel's dirty pages are accepted without it (rule
   // L4).
   void AcceptWriteback(bool accept);

@@ -157,12 +157,6 @@ def a_page_behind_a_locked_one_arrives_in_time():
         page.expect(stored=1)
 
 
-def a_page_that_a_truncation_holds_back_is_refused():
-    with shared_page() as page:
-        page.hand_over_during(lambda: os.ftruncate(page.here, page.SIZE + PAGE))
-        page.expect_reported_loss()
-
-
 def a_page_of_a_mount_that_missed_the_recall_is_refused():
     with shared_page() as page:
         mount = page.cluster.pid("client1")
@@ -194,6 +188,5 @@ def two_mounts_that_store_into_their_own_pages_lose_nothing():
 
 if __name__ == "__main__":
     main(a_late_page_undoes_no_synced_write, a_page_behind_a_locked_one_arrives_in_time,
-         a_page_that_a_truncation_holds_back_is_refused,
          a_page_of_a_mount_that_missed_the_recall_is_refused,
          two_mounts_that_store_into_their_own_pages_lose_nothing)

@@ -108,12 +108,12 @@ void ScriptedMetadata::Register(Dispatcher& dispatcher) {
 }
 
 void ScriptedMetadata::Serve(v1::Method method, std::shared_ptr<ServerCall> call) {
-  if (method == v1::METADATA_LISTEN) return Dispatch(method, std::move(call));
   const std::optional<Fault> fault = script_->Take(method);
   if (fault && !fault->run_first && !fault->hold) {
     script_->Saw(method);
     return call->Fail(fault->status);
   }
+  if (method == v1::METADATA_LISTEN) return Dispatch(method, std::move(call));
   const bool gets_attributes = method == v1::METADATA_GET_ATTRIBUTES;
   if (gets_attributes && RequestOf<v1::GetAttributesRequest>(*call).to_read()) ++requests_to_read_;
   const auto done = [=, this](const Status& status, const Message* response) {

@@ -1,8 +1,10 @@
-// A mapped page never undoes what another mount has written since a handover (rule L4).
+// A mapped page is refused only after a lapse of the leases and a foreign write (rule L4).
 #include "client/cache/stale_pages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include <future>
 
 #include "absl/synchronization/notification.h"
 #include "client/cache/kernel_invalidator.h"
@@ -22,46 +24,40 @@ ByteRange Pages(uint64_t first, uint64_t count = 1) {
   return {first * PageBytes(), (first + count) * PageBytes()};
 }
 
-class StalePagesTest : public ::testing::Test {
- protected:
-  void HandOver() {
-    pages_.OnRecall();
-    pages_.OnHandover();
-  }
-
-  client::StalePages pages_;
-};
-
-TEST_F(StalePagesTest, APageIsStaleOnlyAfterAHandoverAndAWrite) {
-  pages_.OnForeignWrite();
-  EXPECT_FALSE(pages_.IsInDoubt(Pages(0)));
-  HandOver();
-  EXPECT_TRUE(pages_.IsInDoubt(Pages(0)));
-  EXPECT_FALSE(pages_.IsStale(Pages(0)));
-  pages_.OnForeignWrite();
-  EXPECT_TRUE(pages_.IsStale(Pages(0)));
-  HandOver();
-  EXPECT_TRUE(pages_.IsStale(Pages(0)));
+TEST(StalePagesTest, APageIsStaleOnlyAfterALapseAndAWrite) {
+  client::StalePages pages;
+  pages.OnOpenForMapping(0);
+  pages.OnForeignWrite(0);
+  EXPECT_FALSE(pages.IsStale(0, Pages(0)));
+  EXPECT_TRUE(pages.IsInDoubt(1, Pages(0)));
+  EXPECT_FALSE(pages.IsStale(1, Pages(0)));
+  pages.OnForeignWrite(1);
+  pages.Settle(1);
+  EXPECT_TRUE(pages.IsStale(1, Pages(0)));
 }
 
-TEST_F(StalePagesTest, OnlyAPageThatIsFilledWholeIsNew) {
-  HandOver();
-  pages_.OnForeignWrite();
-  pages_.OnFilled({Pages(62).begin + 1, Pages(65).end - 1});
-  EXPECT_FALSE(pages_.IsStale(Pages(63, 2)));
-  EXPECT_TRUE(pages_.IsStale(Pages(62, 2)));
-  EXPECT_TRUE(pages_.IsStale({Pages(64).begin, Pages(65).begin + 1}));
+TEST(StalePagesTest, ALapseIsHarmlessIfItIsSettledOrTheFileWasNotMappedBefore) {
+  client::StalePages settled;
+  client::StalePages unmapped;
+  client::StalePages mapped_later;
+  settled.OnOpenForMapping(0);
+  settled.Settle(1);
+  mapped_later.OnOpenForMapping(1);
+  for (client::StalePages* pages : {&settled, &unmapped, &mapped_later}) {
+    EXPECT_FALSE(pages->IsInDoubt(1, Pages(0)));
+    pages->OnForeignWrite(1);
+    EXPECT_FALSE(pages->IsStale(1, Pages(0)));
+  }
 }
 
-TEST_F(StalePagesTest, APageFromDuringARecallIsNewUnlessTheRecallGaveUp) {
-  for (const bool gives_up : {false, true}) {
-    pages_.OnRecall();
-    pages_.OnFilled(Pages(0));
-    if (gives_up) pages_.OnBlindHandover();
-    pages_.OnHandover();
-    pages_.OnForeignWrite();
-    EXPECT_EQ(pages_.IsStale(Pages(0)), gives_up);
-  }
+TEST(StalePagesTest, OnlyAPageThatIsFilledWholeIsNew) {
+  client::StalePages pages;
+  pages.OnOpenForMapping(0);
+  pages.OnForeignWrite(1);
+  pages.OnFilled(1, {Pages(62).begin + 1, Pages(65).end - 1});
+  EXPECT_FALSE(pages.IsStale(1, Pages(63, 2)));
+  EXPECT_TRUE(pages.IsStale(1, Pages(62, 2)));
+  EXPECT_TRUE(pages.IsStale(1, {Pages(64).begin, Pages(65).begin + 1}));
 }
 
 // A kernel whose drop of all pages waits for one that is locked.
@@ -119,33 +115,50 @@ class LatePageTest : public MountTest {
   Status WriteBack(uint64_t page) {
     return WriteWith(kOfPage, file_, Pages(page).begin, std::string(PageBytes(), 'm'));
   }
+  // Another mount writes, and then no Listen request is answered for as long as a lease lasts.
+  void WriteByOtherAndLapse() {
+    WriteByOther();
+    cluster_.script().Add(
+        {v1::METADATA_LISTEN, Status(ErrorCode::kUnavailable, "cut off"), false, false, 0});
+    absl::SleepFor(absl::FromChrono(timing::kMountLease));
+  }
+  // The reply to the page's Extend arrives before the next one to a Listen request.
+  Status WriteBackBeforeTheListenerHears() {
+    const uint64_t extends = cluster_.script().Count(v1::METADATA_EXTEND);
+    auto status = std::async(std::launch::async, [&] { return WriteBack(0); });
+    EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_EXTEND, extends + 1));
+    const uint64_t listens = cluster_.script().Count(v1::METADATA_LISTEN);
+    EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_LISTEN, listens + 2));
+    cluster_.script().Clear();
+    return status.get();
+  }
 
   FakeKernel kernel_;
   OpenFilePtr file_;
 };
 
-TEST_F(LatePageTest, RuleL4IsRefusedAndReportedAfterAWriteOfAnotherMount) {
-  WriteByOther();
-  ExpectCode(WriteBack(0), ErrorCode::kIoError);
+TEST_F(LatePageTest, RuleL4IsRefusedAndReportedAfterALapseUnlessItWasFilledSince) {
+  WriteByOtherAndLapse();
+  ExpectCode(WriteBackBeforeTheListenerHears(), ErrorCode::kIoError);
   EXPECT_EQ(Read(file_, 0, 3), "new");
   EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/mapped"));
-}
-
-TEST_F(LatePageTest, RuleL4IsRefusedAlsoDuringTheNextRecall) {
-  WriteByOther();
-  EXPECT_TRUE(mount_->GetAttributes(inode_).has_value());
-  kernel_.late_write_back = [&] { ExpectCode(WriteBack(0), ErrorCode::kIoError); };
-  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
-  EXPECT_EQ(Read(file_, 0, 3), "new");
-}
-
-TEST_F(LatePageTest, IsTakenIfItWasReadOrWrittenWholeSince) {
-  WriteByOther();
   Read(file_, 0, PageBytes());
   ExpectCode(WriteBack(0), ErrorCode::kOk);
   ExpectCode(WriteBack(1), ErrorCode::kIoError);
   RequireOk(Write(file_, PageBytes(), Pattern(PageBytes())));
   ExpectCode(WriteBack(1), ErrorCode::kOk);
+}
+
+TEST_F(LatePageTest, IsTakenIfAnotherLeaderEndsTheLapse) {
+  WriteByOtherAndLapse();
+  cluster_.metadata().BeginNewTerm();
+  ExpectCode(WriteBackBeforeTheListenerHears(), ErrorCode::kOk);
+}
+
+TEST_F(LatePageTest, IsTakenAfterAnAnsweredRecallAndAWriteOfAnotherMount) {
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  WriteByOther();
+  ExpectCode(WriteBack(0), ErrorCode::kOk);
 }
 
 TEST_F(LatePageTest, IsTakenIfNobodyElseHasWritten) {
@@ -156,9 +169,10 @@ TEST_F(LatePageTest, IsTakenIfNobodyElseHasWritten) {
   ExpectCode(WriteBack(1), ErrorCode::kOk);
 }
 
-TEST_F(LatePageTest, IsTakenAfterAChangeOfTheLeader) {
+TEST_F(LatePageTest, IsTakenAfterAChangeOfTheLeaderAndAWriteOfAnotherMount) {
   cluster_.metadata().BeginNewTerm();
   ASSERT_TRUE(Within(std::chrono::seconds(10), [&] { return kernel_.pages() > 0; }));
+  WriteByOther();
   ExpectCode(WriteBack(0), ErrorCode::kOk);
   RequireOk(mount_->Fsync(file_));
   ExpectCode(WriteBack(1), ErrorCode::kOk);
