@@ -394,6 +394,12 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   }
 
   void OnFailure(const Status& status) {
+    // Only a metaserver can renew a token or tell of a truncation.
+    const bool needs_metaserver = IsRetryable(status) || status.code() == ErrorCode::kChunkMissing;
+    if (write_.keep && needs_metaserver && status.code() != ErrorCode::kFenced &&
+        !client_->metadata_->leases().IsRenewed()) {
+      return OnOutage(status);
+    }
     if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
     if (write_.keep && IsOutage(status)) return OnOutage(status);

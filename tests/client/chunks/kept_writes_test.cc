@@ -73,6 +73,20 @@ TEST_F(KeptWritesTest, ClosedFilesOutlastTheTimeoutAndTheirTokensWithoutBusyRese
   for (const InodeId file : files) ExpectStored(file, Pattern(kFileBytes));
 }
 
+TEST_F(KeptWritesTest, BytesWhoseTokenIsRefusedWaitForTheMetaservers) {
+  TakeAway(v1::CHUNK_WRITE);
+  const InodeId file = WriteAndClose("a");
+  AwaitKept();
+  cluster_.StopMetaserver();
+  OutlastTimeout();
+  cluster_.chunks().RefuseTokensBefore(cluster_.metadata().RotateTokenKey());
+  cluster_.script().Clear();
+  ExpectCode(mount_->SyncAll(Deadline::After(2 * kShortTimeout)), ErrorCode::kDeadlineExceeded);
+  cluster_.StartMetaserver();
+  ExpectNoLoss();
+  ExpectStored(file, Pattern(kFileBytes));
+}
+
 TEST_F(KeptWritesTest, CloseAndTruncateFailWhileServersAreKnownToBeAwayAndTheBytesStay) {
   TakeAway(v1::CHUNK_WRITE);
   const OpenFilePtr file = Create("a");
