@@ -9,6 +9,7 @@
 #include "absl/synchronization/notification.h"
 #include "client/cache/kernel_invalidator.h"
 #include "client/cache/recall_handler.h"
+#include "common/clock.h"
 #include "tests/client/fake_kernel.h"
 #include "tests/client/mount_fixture.h"
 
@@ -58,6 +59,27 @@ TEST(StalePagesTest, OnlyAPageThatIsFilledWholeIsNew) {
   EXPECT_FALSE(pages.IsStale(1, Pages(63, 2)));
   EXPECT_TRUE(pages.IsStale(1, Pages(62, 2)));
   EXPECT_TRUE(pages.IsStale(1, {Pages(64).begin, Pages(65).begin + 1}));
+}
+
+TEST(StalePagesTest, OnlyALongSilenceOfTheSameLeaderIsALapse) {
+  ManualClock clock;
+  client::Lapses lapses(clock);
+  clock.Advance(timing::kMountLease);
+  lapses.OnReply(clock.Now(), 1);
+  clock.Advance(timing::kMountLease / 2);
+  const BootTime before = clock.Now();
+  lapses.OnReply(before, 1);
+  EXPECT_EQ(lapses.Latest(), 0u);
+  clock.Advance(timing::kMountLease);
+  const uint64_t lapse = lapses.Latest();
+  lapses.OnReply(before, 1);
+  EXPECT_FALSE(lapses.AwaitEnd(lapse, Deadline::After(Duration::zero())));
+  lapses.OnReply(clock.Now(), 1);
+  EXPECT_TRUE(lapses.AwaitEnd(lapse, Deadline::After(Duration::zero())));
+  EXPECT_EQ(lapses.Latest(), lapse);
+  clock.Advance(timing::kMountLease);
+  lapses.OnReply(clock.Now(), 2);
+  EXPECT_EQ(lapses.Latest(), 0u);
 }
 
 // A kernel whose drop of all pages waits for one that is locked.
@@ -147,12 +169,6 @@ TEST_F(LatePageTest, RuleL4IsRefusedAndReportedAfterALapseUnlessItWasFilledSince
   ExpectCode(WriteBack(1), ErrorCode::kIoError);
   RequireOk(Write(file_, PageBytes(), Pattern(PageBytes())));
   ExpectCode(WriteBack(1), ErrorCode::kOk);
-}
-
-TEST_F(LatePageTest, IsTakenIfAnotherLeaderEndsTheLapse) {
-  WriteByOtherAndLapse();
-  cluster_.metadata().BeginNewTerm();
-  ExpectCode(WriteBackBeforeTheListenerHears(), ErrorCode::kOk);
 }
 
 TEST_F(LatePageTest, IsTakenAfterAnAnsweredRecallAndAWriteOfAnotherMount) {
