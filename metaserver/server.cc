@@ -119,7 +119,6 @@ class RunningMetaserver final : public Metaserver {
   DiskReserve* reserve_ = nullptr;  // state_'s
   std::unique_ptr<ReplicatedState> state_;
   RaftNode* node_ = nullptr;  // state_'s log
-  Term term_at_start_;
   std::unique_ptr<MapCache> maps_;
   std::unique_ptr<ServerRegistry> registry_;
   std::unique_ptr<ClusterResources> resources_;
@@ -178,7 +177,6 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
     listening_ = true;
   }
   TakePart();
-  term_at_start_ = node_->Describe().core.term;
   monitor_->Start();
   reaper_->Start();
   checks_->Start();
@@ -369,6 +367,7 @@ void RunningMetaserver::Observe() {
   state_->OnLeadership([this](Term term) {
     if (term != Term()) {
       registry_->Restart();
+      if (node_->Describe().has_rejoined) membership_->metadata_guard().NoteEstablishedLeader();
       membership_->BeginTerm();
     }
     metadata_->OnLeadership(term);
@@ -381,13 +380,7 @@ void RunningMetaserver::Observe() {
 // A follower's wait for the disks runs out while another leads, so a new leader need not wait.
 void RunningMetaserver::GuardMetadata() {
   MetadataGuard& guard = membership_->metadata_guard();
-  const RaftNodeStatus node = node_->Describe();
-  if (node.core.leader != ServerId()) {
-    guard.NoteLeader();
-    // No leader keeps its term across a restart, so this one has led since before this start.
-    const bool rejoined = node.core.term == term_at_start_ && node.core.leader != node.self;
-    if (rejoined) guard.NoteEstablishedLeader();
-  }
+  if (node_->Describe().core.leader != ServerId()) guard.NoteLeader();
   (void)guard.Tick().ok();  // The next tick tries again.
 }
 

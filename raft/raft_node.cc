@@ -294,6 +294,9 @@ void RaftNode::NoteLeadership(Work& work) {
     work.members = members_;
     LOG_INFO("metaserver group is now {}", ToString(members_));
   }
+  if (!has_rejoined_.has_value() && core_->leader() != ServerId()) {
+    has_rejoined_ = core_->leader() != self_ && core_->Describe().term == term_at_start_;
+  }
   const Term leading = core_->LeadingTerm();
   if (leading == leading_term_) return;
   if (leading != Term()) LOG_INFO("elected leader term={}", leading);
@@ -354,6 +357,7 @@ RaftNodeStatus RaftNode::Describe() const {
   if (core_ == nullptr) return status;
   status.core = core_->Describe();
   status.leader_silence = core_->LeaderSilence(Now());
+  status.has_rejoined = has_rejoined_.value_or(false);
   status.hears_clone = core_->HearsClone(Now());
   status.trouble = TroubleOf(status.core);
   if (stranger_since_ && Now() - *stranger_since_ < kStrangerFor) {

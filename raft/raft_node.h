@@ -60,6 +60,8 @@ struct RaftNodeStatus {
   Duration leader_silence{0};  // since a leader last spoke; 0 on the leader
   std::string trouble;         // why this member does not vote; empty: it does
   bool hears_clone = false;    // A copy of this member runs at another address (rule M9).
+  // Its first leader had the term in which it had stopped, and so has led since before its start.
+  bool has_rejoined = false;
 };
 
 // Thread-safe.
@@ -214,6 +216,8 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   raft::Membership members_ ABSL_GUARDED_BY(mu_);
   raft::Time leader_heard_ ABSL_GUARDED_BY(mu_){};
   std::optional<raft::Time> stranger_since_ ABSL_GUARDED_BY(mu_);
+  Term term_at_start_ ABSL_GUARDED_BY(mu_);
+  std::optional<bool> has_rejoined_ ABSL_GUARDED_BY(mu_);  // It is set when a leader is known.
   bool conflict_logged_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   Status failure_ ABSL_GUARDED_BY(mu_);

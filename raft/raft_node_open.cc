@@ -76,6 +76,7 @@ void RaftNode::MakeCore() {
     }
     applied.membership = *std::move(founders);
   }
+  term_at_start_ = storage_->hard_state().term;
   raft::CoreOptions core;
   core.self = self_;
   core.incarnation = storage_->incarnation();
