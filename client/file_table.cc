@@ -43,9 +43,9 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   const bool is_new = file == nullptr || file->session() != session;
   // A late reply from a lost session must not displace the state of the current one.
   if (is_new && file != nullptr) RETURN_IF_ERROR(session_->CheckAlive(session, inode));
-  const bool was_closed = file == nullptr;
+  const bool was_closed = file == nullptr || (is_new && idle_.contains(inode));
   // No sync finds the displaced state here any more, so its chunks go to the new one in Restore.
-  if (is_new && !was_closed) unsynced_->Track(file->writer());
+  if (is_new && file != nullptr) unsynced_->Track(file->writer());
   if (is_new) file = std::make_shared<FileState>(context_, inode, session);
   file->writer().Learn(entry);
   if (file->writer().chunk_size() == 0) {

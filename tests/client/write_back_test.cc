@@ -259,6 +259,18 @@ TEST_F(WriteBackTest, APowerCutIsReportedOnceToEachWhoAsksAboveTheFile) {
   Close(again);
 }
 
+TEST_F(WriteBackTest, ThePowerCutOfAFileThatStayedOpenIdleIsReportedUnderTheNextSession) {
+  const InodeId file = Copy(kRootInode, "a");
+  AwaitCommitted();
+  Close(Open(file, O_RDONLY).file);
+  cluster_.LosePower(file.value, 0);
+  EXPECT_TRUE(SyncAll().ok());
+  ReplaceSession();
+  const OpenFilePtr again = Open(file).file;
+  ExpectCode(mount_->Fsync(again), ErrorCode::kIoError);
+  Close(again);
+}
+
 TEST_F(WriteBackTest, ALossThatTheProgramHasHeardOfFailsNoSyncOfItsDirectory) {
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted")});
   const OpenFilePtr file = WriteIn(kRootInode, "a");
