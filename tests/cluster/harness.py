@@ -64,9 +64,12 @@ def run(*command, timeout=300, check=True, **options):
 
 
 def apply_delegation_choice(mount):
-    """With CAIRN_DELEGATION=off the mount takes no delegation, as after a remount with `sync`."""
-    if os.environ.get("CAIRN_DELEGATION") != "off":
-        return
+    if os.environ.get("CAIRN_DELEGATION") == "off":
+        end_delegations(mount)
+
+
+def end_delegations(mount):
+    """The mount takes no delegation from now on, as after a remount with `sync`."""
     descriptor = os.open(mount, os.O_RDONLY)
     try:
         fcntl.ioctl(descriptor, 0xCA42)  # kDurableNamesRequest in fuse_client/mount_requests.h

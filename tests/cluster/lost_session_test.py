@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from harness import binaries, cluster, main, run, wait_until
+from harness import binaries, cluster, end_delegations, main, run, wait_until
 
 # Each holder takes the lock of the file $1 and then runs $JOB, which waits for a line and counts.
 JOB = 'echo locked; read line; echo stale >"$1.counter" && echo changed || echo refused'
@@ -98,6 +98,8 @@ def start_holder(script, lock):
 
 
 def expect_holders_to_be_refused(c):
+    # An early change would else be queued at times. It is lost then, which halts the whole mount.
+    end_delegations(c.mount)
     for name in HOLDERS:
         assert shell(c, f"touch {name} {name}.counter && sync .").returncode == 0
     holders = {name: start_holder(script, c.mount / name) for name, script in HOLDERS.items()}
@@ -106,7 +108,10 @@ def expect_holders_to_be_refused(c):
     with asleep(c):
         for name in early:
             print(file=holders[name].stdin, flush=True)
-    # A successor on the same mount has a descriptor of the same file.
+    # A successor on the same mount has a descriptor of the same file. If it opened the file before
+    # the mount knows, that descriptor would be one of the lost session too (decision 0029).
+    log = c.directory / "log/client1.log"
+    wait_until(lambda: "session lost" in log.read_text(), 30, "the mount to learn of the loss")
     successor = shell(c, "flock shell sh -c 'echo new >shell.counter && sync shell.counter'")
     answers = {name: holder.communicate(None if name in early else "\n", timeout=60)[0].strip()
                for name, holder in holders.items()}
