@@ -171,11 +171,14 @@ def a_chunkserver_that_reaches_only_the_grpc_port_keeps_its_lease():
 def a_mount_that_ends_leaves_no_warning():
     with hand_made_cluster() as c:
         (c.mount / "file").write_bytes(os.urandom(8192))
+        # On a busy host the servers may have given up a handshake with each other at their start.
+        logs = [c.directory / "log" / f"{name}.log" for name in c.server_names()]
+        before = {log: len(log.read_text()) for log in logs}
+        assert before
         run(binaries() / "cairn", "umount", c.mount)
         c.down()
-        for name in c.server_names():
-            log = (c.directory / "log" / f"{name}.log").read_text()
-            assert "connection refused" not in log, log
+        for log, length in before.items():
+            assert "connection refused" not in log.read_text()[length:], log.read_text()
 
 
 if __name__ == "__main__":
