@@ -17,6 +17,11 @@ SKIPPED = 77
 SECONDS = 2300  # CTest ends the suite a little later.
 FIRST_NEW_KERNEL = (6, 16)
 SMALL = "tests/old_kernel/on_small_cluster.py"
+# Only from 6.6 on does Linux ask a FUSE server for the time of birth, and allow O_DIRECT on tmpfs,
+# with which the other two cases compare the mount.
+NEED_NEWER_KERNEL = ("system.the_time_of_birth_is_told_and_stays",
+                     "direct.buffers_of_any_alignment_arrive",
+                     "direct.places_and_sizes_need_no_alignment")
 
 
 def suite(seed):
@@ -25,8 +30,7 @@ def suite(seed):
         f"{SMALL} tests/coherence/coherence_test.py --seed {seed} --seconds 90",
         f"{SMALL} tests/coherence/model_test.py --seed {seed} --seconds 90",
         f"{SMALL} tests/coherence/one_file_test.py --seed {seed} --seconds 60",
-        # Linux asks a FUSE server for the time of birth only from 6.6 on.
-        "tests/posix/posix_test.py --without system.the_time_of_birth_is_told_and_stays")]
+        f"tests/posix/posix_test.py --without {' --without '.join(NEED_NEWER_KERNEL)}")]
 
 
 def skip(reason):
