@@ -98,7 +98,8 @@ def start_holder(script, lock):
 
 
 def expect_holders_to_be_refused(c):
-    # An early change would else be queued at times. It is lost then, which halts the whole mount.
+    # With a delegation, a change that begins before the mount knows of the loss may be queued.
+    # The mount would then lose it and halt, and refuse the successor too.
     end_delegations(c.mount)
     for name in HOLDERS:
         assert shell(c, f"touch {name} {name}.counter && sync .").returncode == 0
