@@ -17,6 +17,8 @@ void LogRules::Add(const Machine& machine) {
 }
 
 void LogRules::Started(const Machine& machine, const raft::StartState& start) {
+  // Nobody has heard this life yet, although one from before an old image may have had its number.
+  for (const auto& [id, other] : machines_) heard_.erase({id, machine.id()});
   // What the log no longer had when it was read must be in a durable state (rule M2).
   if (machine.log_was_compacted_to() > start.applied.index) {
     violations_.Add("M2",
