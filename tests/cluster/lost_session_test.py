@@ -4,6 +4,7 @@ nothing (rules L13, L14)."""
 import contextlib
 import json
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -128,6 +129,28 @@ def the_holder_of_a_lost_lock_changes_nothing():
         expect_holders_to_be_refused(c)
 
 
+def a_queued_change_of_the_holder_never_reaches_the_cluster():
+    """Its change races with the news of the loss. It is refused, or it is lost and reported."""
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        outcomes = []
+        for number in range(6):
+            assert shell(c, f"mkdir {number} && cd {number} && touch lock lock.counter && sync ."
+                         ).returncode == 0
+            holder = start_holder(HOLDERS["command"], c.mount / f"{number}/lock")
+            with asleep(c):
+                c.pause("meta", 1)  # The mount cannot ask what has become of its session.
+                print(file=holder.stdin, flush=True)
+            select.select([holder.stdout], [], [], 2)
+            c.resume("meta", 1)
+            outcome = holder.communicate(timeout=60)[0].strip()
+            synced = shell(c, "sync .").returncode == 0
+            halted = resume(c)
+            assert outcome == "refused" or (halted and not synced), (outcome, halted, synced)
+            assert (c.mounts[1] / f"{number}/lock.counter").read_text() == ""
+            outcomes.append((outcome, halted))
+        print(f"     answer of the holder, and whether the mount halted: {outcomes}")
+
+
 def a_squashed_holder_is_refused_and_others_are_not():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         c.mount.chmod(0o777)
@@ -147,4 +170,5 @@ def a_squashed_holder_is_refused_and_others_are_not():
 if __name__ == "__main__":
     main(no_command_destroys_the_source_of_a_lost_copy, a_mount_that_lost_nothing_goes_on,
          the_holder_of_a_lost_lock_changes_nothing,
+         a_queued_change_of_the_holder_never_reaches_the_cluster,
          a_squashed_holder_is_refused_and_others_are_not)
