@@ -20,7 +20,7 @@
   vars:
     cairn_own_names:
       metaserver: log reserve state state-current state-[0-9]*
-      chunkserver: aside chunks index
+      chunkserver: aside chunks index salvaged spare
   loop: "{{ cairn_directories }}"
   when: item not in cairn_empty_directories
   changed_when: true
