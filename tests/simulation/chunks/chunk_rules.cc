@@ -28,6 +28,7 @@ void ChunkRules::Written(ServerId server, const ChunkWrite& write) {
                        write.offset, write.length());
   });
   CheckPassed(server, write);
+  if (world_.plan.stalls > 0) CheckNotLate(server, write);
   // A retry may have run the write again: any of its runs will do.
   versions_.try_emplace({write.session.value, write.sequence}, write.version);
 }
@@ -47,6 +48,20 @@ void ChunkRules::CheckPassed(ServerId server, const ChunkWrite& write) {
       fmt::format("server {} carries out write {}.{} to chunk {} of session "
                   "{}, whose fence has passed",
                   server, write.version.epoch, write.version.counter, write.id, write.session));
+}
+
+// A new primary has found the copies equal. A write of its predecessor that lands afterwards makes
+// them differ, though the next write may hide that again. Its own writes may outlast their epoch.
+void ChunkRules::CheckNotLate(ServerId server, const ChunkWrite& write) {
+  const v1::Member* member = FindMember(keeper_.group(write.group), server);
+  const uint64_t since = tenures_[write.group].since;
+  if (member == nullptr || StoreOf(*member) == nullptr || write.version.epoch.value >= since) {
+    return;
+  }
+  world_.violations.Add(
+      "C6",
+      fmt::format("server {} carries out write {}.{} to chunk {} after the takeover in epoch {}",
+                  server, write.version.epoch, write.version.counter, write.id, since));
 }
 
 void ChunkRules::Acknowledged(const v1::WriteChunkRequest& request, Time sent) {
@@ -95,6 +110,15 @@ void ChunkRules::Activated(PgId id) {
   truth_.Lose(id);
   std::erase_if(acknowledged_,
                 [&](const auto& entry) { return truth_.GroupOf(entry.first) == id; });
+}
+
+void ChunkRules::Compared(PgId group) {
+  const v1::Member& primary = *PrimaryOf(keeper_.group(group));
+  Tenure& tenure = tenures_[group];
+  if (tenure.server != primary.server() || tenure.incarnation != primary.incarnation()) {
+    tenure = {primary.server(), primary.incarnation(), keeper_.group(group).epoch()};
+  }
+  CheckPrimaryLacksNothing(group);
 }
 
 void ChunkRules::CheckPrimaryLacksNothing(PgId group) {

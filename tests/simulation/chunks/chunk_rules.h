@@ -28,15 +28,25 @@ class ChunkRules {
   // From now on others count: those that had said so may have lost their power since (rule C3).
   void Activated(PgId group);
 
-  // The group is about to serve: its primary has every chunk that an inode lists (rule C6).
-  void CheckPrimaryLacksNothing(PgId group);
+  // The group is about to serve: its primary has every chunk that an inode lists, and no write of
+  // an earlier primary is still to land (rule C6).
+  void Compared(PgId group);
 
   // Every group has all its members, active, up and equal; what was removed is gone.
   bool IsWhole() const;
   void CheckAtTheEnd();
 
  private:
+  // The process that has activated a group last, and the first epoch in which it did.
+  struct Tenure {
+    uint32_t server = 0;
+    uint64_t incarnation = 0;
+    uint64_t since = 0;
+  };
+
   void CheckPassed(ServerId server, const ChunkWrite& write);
+  void CheckNotLate(ServerId server, const ChunkWrite& write);
+  void CheckPrimaryLacksNothing(PgId group);
   ChunkMachine* Find(ServerId server) const;
   ChunkStore* StoreOf(const v1::Member& member) const;  // null: not up as it became active
   std::vector<ChunkInfo> FilledChunks(PgId group, ChunkStore& store) const;
@@ -50,6 +60,7 @@ class ChunkRules {
   Machines& machines_;
   std::map<std::pair<uint64_t, uint64_t>, ChunkVersion> versions_;  // by session and sequence
   std::map<ChunkId, ChunkVersion> acknowledged_;                    // the latest
+  std::map<PgId, Tenure> tenures_;
 };
 
 }  // namespace cairn::simulation::chunks

@@ -56,10 +56,11 @@ void ChunkSimulation::Found() {
       member.set_boot_id(machines_[at]->Record().boot_id());
     }
     keeper_.AddGroup(group);
+    rules_.Compared(PgId(group.id()));
   }
   keeper_.OnActivated([this](PgId group) {
     rules_.Activated(group);
-    rules_.CheckPrimaryLacksNothing(group);
+    rules_.Compared(group);
   });
   keeper_.OnLookUp([this](ChunkId id) { return truth_.UseOf(id); });
   for (int i = 0; i < plan.files; ++i) truth_.MakeFile();
