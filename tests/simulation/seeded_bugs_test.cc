@@ -25,6 +25,24 @@ struct Bug {
   uint64_t budget = kBudget;
 };
 
+// An image repeats an incarnation only if its member has started exactly once since it was taken,
+// and any later start or election hides the bug. So that one is looked for without other faults.
+Plan PlanFor(const Bug& bug, uint64_t seed) {
+  Plan plan = DrawPlan(seed, 60s);
+  if (bug.in_core != SeededBug::kOldImageUnnoticed) return plan;
+  plan.length = 20s;
+  plan.members = 3;
+  plan.grows = plan.rocks = false;
+  plan.transfers = Time(0);
+  // The leader then answers each refusal at once, so duplicated messages would multiply for ever.
+  plan.loss = plan.duplicates = plan.long_delays = 0;
+  plan.max_delay = 20ms;
+  plan.faults = {};
+  plan.faults[static_cast<size_t>(Fault::kCrash)] = 6s;
+  plan.faults[static_cast<size_t>(Fault::kOldImage)] = 1s;
+  return plan;
+}
+
 // Runs seeds until one fails. A bug may also break a promise that the core checks by itself, and
 // then ends the process: that counts, and must not end this one.
 bool IsFound(const Bug& bug, uint64_t seeds) {
@@ -36,7 +54,7 @@ bool IsFound(const Bug& bug, uint64_t seeds) {
     active_harness_bug = bug.outside;
     bool found = false;
     for (uint64_t seed = 1; seed <= seeds && !found; ++seed) {
-      const RunResult result = Simulation(DrawPlan(seed, 60s)).Run();
+      const RunResult result = Simulation(PlanFor(bug, seed)).Run();
       found = result.violation.has_value();
       if (found) std::printf("%s: %s\n", bug.name, Describe(seed, result).c_str());
     }
