@@ -103,7 +103,17 @@ leveldb::Status DurableEnv::NewRandomAccessFile(const std::string& path,
 
 leveldb::Status DurableEnv::RenameFile(const std::string& from, const std::string& to) {
   if (leveldb::Status status = target()->RenameFile(from, to); !status.ok()) return status;
-  return SyncNames(to);
+  leveldb::Status synced = SyncNames(to);
+  if (!synced.ok()) has_unsynced_rename_ = true;
+  return synced;
+}
+
+// LevelDB takes that failure for a rename that did not happen, and removes its new manifest.
+leveldb::Status DurableEnv::RemoveFile(const std::string& path) {
+  if (has_unsynced_rename_ && path.find("/MANIFEST-", path.rfind('/')) != std::string::npos) {
+    return leveldb::Status::IOError(path, "CURRENT may name it");
+  }
+  return target()->RemoveFile(path);
 }
 
 leveldb::Status DurableEnv::SyncNames(const std::string& path) {

@@ -11,6 +11,7 @@
 
 #include <leveldb/env.h>
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -36,6 +37,8 @@ class DurableEnv final : public leveldb::EnvWrapper {
                                       leveldb::RandomAccessFile** out) override;
 
   leveldb::Status RenameFile(const std::string& from, const std::string& to) override;
+  // Keeps every manifest once a rename could not be synced, because CURRENT may name any of them.
+  leveldb::Status RemoveFile(const std::string& path) override;
 
   // Syncs all that was written to any log. REQUIRES: no write is under way.
   leveldb::Status SyncLog();
@@ -60,6 +63,7 @@ class DurableEnv final : public leveldb::EnvWrapper {
 
   FileSystem& files_;
   SyncedMarkFile synced_mark_;
+  std::atomic<bool> has_unsynced_rename_{false};
   absl::Mutex mu_;
   LogFile* current_ ABSL_GUARDED_BY(mu_) = nullptr;
   // Those that LevelDB has closed, until they are on disk.

@@ -9,6 +9,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "common/durable_leveldb.h"
+#include "common/faulty_file.h"
 #include "tests/common/forwarding_files.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"
@@ -164,6 +165,29 @@ TEST_F(FailingDiskDatabaseTest, ReadsDoNotWaitForTheSyncOfALog) {
   end.Notify();
   reader.join();
   writer.join();
+}
+
+// LevelDB takes a failed rename of CURRENT for one that did not happen.
+TEST(DatabaseOpeningTest, OneThatFailsAtAnySyncLeavesAllRows) {
+  FaultPlan plan;
+  const std::unique_ptr<FileSystem> files = MakeFaultyFileSystem(PosixFiles(), plan);
+  FileEnv env(*files);
+  bool has_failed = true;
+  for (uint32_t sync = 0; has_failed; ++sync) {
+    const TemporaryDirectory place;
+    const auto open = [&] { return DurableLevelDb::Open(place / "db", {.env = &env}); };
+    leveldb::WriteBatch batch;
+    batch.Put("key", "value");
+    ASSERT_THAT(open().value()->Write(&batch, /*sync=*/true), IsOk());
+    plan.Set({{.operation = FaultOperation::kSync, .skip = sync, .times = 1}});
+    has_failed = !open().has_value();
+    plan.Clear();
+    const auto again = open();
+    ASSERT_THAT(again, IsOk()) << "after sync " << sync;
+    std::string value;
+    EXPECT_TRUE((*again)->db().Get({}, "key", &value).ok()) << "after sync " << sync;
+    ASSERT_TRUE(has_failed || sync > 0);
+  }
 }
 
 }  // namespace
