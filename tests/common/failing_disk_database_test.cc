@@ -167,7 +167,7 @@ TEST_F(FailingDiskDatabaseTest, ReadsDoNotWaitForTheSyncOfALog) {
   writer.join();
 }
 
-// LevelDB takes a failed rename of CURRENT for one that did not happen.
+// If the sync after the rename of CURRENT fails, LevelDB believes that nothing was renamed.
 TEST(DatabaseOpeningTest, OneThatFailsAtAnySyncLeavesAllRows) {
   FaultPlan plan;
   const std::unique_ptr<FileSystem> files = MakeFaultyFileSystem(PosixFiles(), plan);

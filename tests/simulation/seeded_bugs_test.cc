@@ -23,18 +23,19 @@ struct Bug {
   SeededBug in_core = SeededBug::kNone;
   HarnessBug outside = HarnessBug::kNone;
   uint64_t budget = kBudget;
+  bool needs_old_images = false;  // It is looked for in runs that are made for it.
 };
 
 // An image repeats an incarnation only if its member has started exactly once since it was taken,
 // and any later start or election hides the bug. So that one is looked for without other faults.
 Plan PlanFor(const Bug& bug, uint64_t seed) {
   Plan plan = DrawPlan(seed, 60s);
-  if (bug.in_core != SeededBug::kOldImageUnnoticed) return plan;
+  if (!bug.needs_old_images) return plan;
   plan.length = 20s;
   plan.members = 3;
   plan.grows = plan.rocks = false;
   plan.transfers = Time(0);
-  // The leader then answers each refusal at once, so duplicated messages would multiply for ever.
+  // With the bug the leader answers each refusal at once, so duplicated messages would multiply.
   plan.loss = plan.duplicates = plan.long_delays = 0;
   plan.max_delay = 20ms;
   plan.faults = {};
@@ -86,7 +87,7 @@ const Bug kBugs[] = {
     {"OldIncarnationHeard", SeededBug::kOldIncarnationHeard},
     {"SingleMajorityInJoint", SeededBug::kSingleMajorityInJoint, HarnessBug::kNone, kPatience},
     {"ConflictKept", SeededBug::kConflictKept},
-    {"OldImageUnnoticed", SeededBug::kOldImageUnnoticed, HarnessBug::kNone, kPatience},
+    {"OldImageUnnoticed", SeededBug::kOldImageUnnoticed, HarnessBug::kNone, kPatience, true},
     {"RetryAppliedTwice", SeededBug::kNone, HarnessBug::kRetryAppliedTwice},
     {"LogCompactedTooEarly", SeededBug::kNone, HarnessBug::kLogCompactedTooEarly},
     {"HoleInStateWal", SeededBug::kNone, HarnessBug::kHoleInStateWal},
@@ -105,6 +106,10 @@ INSTANTIATE_TEST_SUITE_P(All, SeededBugTest, ::testing::ValuesIn(kBugs),
 
 TEST(NoSeededBugTest, NothingIsFound) {
   EXPECT_FALSE(IsFound({"no bug"}, kBudget / 6));
+}
+
+TEST(NoSeededBugTest, NothingIsFoundWhereOldImagesAreFrequent) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .needs_old_images = true}, kBudget));
 }
 
 }  // namespace
