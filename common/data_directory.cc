@@ -75,6 +75,8 @@ std::string FailureFile(const std::string& directory) {
 
 Status ParseFaultRecords(const Fields& fields, const std::string& path, IdentityFile& file) {
   file.mount_id = TextOf(fields, "mount");
+  file.cache_boot = TextOf(fields, "cache");
+  if (file.cache_boot.empty()) file.cache_boot = file.boot_id;
   file.damage = TextOf(fields, "damage").substr(0, kMaxDamageBytes);
   for (const auto& [key, value] :
        {std::pair("losses", &file.cache_losses), std::pair("stamp", &file.stamp.number),
@@ -91,7 +93,8 @@ std::string IdentityText(const IdentityFile& file) {
       kTitle, file.format, file.role, file.identity.cluster_id, file.identity.server,
       file.disk_uuid, file.incarnation, file.boot_id, file.clean ? 1 : 0);
   if (file.format >= kFaultRecordsClusterVersion) {
-    text += fmt::format("mount {}\nlosses {}\n", file.mount_id, file.cache_losses);
+    text += fmt::format("mount {}\ncache {}\nlosses {}\n", file.mount_id, file.cache_boot,
+                        file.cache_losses);
     if (file.role == kChunkserverRole) {
       text += fmt::format("stamp {}\ntoken {}\noffer {}\ndamage {}\n", file.stamp.number,
                           file.stamp.token, file.stamp.offer, file.damage);
@@ -196,6 +199,8 @@ Result<IdentityFile> DataDirectory::Load() {
   clean_stop_ = file.clean;
   unclean_boot_ = !clean_stop_ && (rebooted || remounted);
   if (unclean_boot_ && !rebooted) ++file.cache_losses;
+  // An older format would forget the earlier boot at its next start, as if it had lost power.
+  if (unclean_boot_ || !names_mount) file.cache_boot = boot_id_;
   // A clean stop left everything durable: what is lost from here on is lost in this boot.
   if (clean_stop_) file.boot_id = boot_id_;
   if (!unclean_boot_) file.mount_id = mount_id_;
@@ -216,6 +221,7 @@ Result<IdentityFile> DataDirectory::StartNewDirectory() {
   file.role = role_;
   file.disk_uuid = RandomHex(kDiskUuidBytes);
   file.boot_id = boot_id_;
+  file.cache_boot = boot_id_;
   file.mount_id = mount_id_;
   return file;
 }
@@ -234,7 +240,8 @@ Status DataDirectory::Save(IdentityFile next) {
 
 std::string DataDirectory::cache_id() const {
   absl::MutexLock lock(&mu_);
-  return file_.cache_losses == 0 ? boot_id_ : fmt::format("{}/{}", boot_id_, file_.cache_losses);
+  if (file_.cache_losses == 0) return file_.cache_boot;
+  return fmt::format("{}/{}", file_.cache_boot, file_.cache_losses);
 }
 
 Incarnation DataDirectory::incarnation() const {

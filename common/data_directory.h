@@ -51,6 +51,7 @@ struct IdentityFile {
   bool clean = true;
   // The rest is stored from format 3 on.
   std::string mount_id;       // the mount in which the stores were last whole
+  std::string cache_boot;     // the boot since which no write was lost, but for `cache_losses`
   uint64_t cache_losses = 0;  // how often unsynced writes may have been lost without a reboot
   DiskStamp stamp;
   std::string damage;
@@ -75,8 +76,8 @@ class DataDirectory {
 
   const std::string& path() const { return path_; }
   const std::string& boot_id() const { return boot_id_; }
-  // The same value at two starts shows that no write was lost in between (rule C2). It is the boot
-  // id until writes are lost within a boot.
+  // The same value at two starts shows that no write was lost in between (rule C2). From format 3
+  // on it outlives a reboot after a clean stop, which leaves nothing in the page cache to lose.
   std::string cache_id() const;
   const std::string& disk_uuid() const { return disk_uuid_; }
   // Of this start: durable, and higher than that of the start before.

@@ -6,6 +6,7 @@ boot id tells the servers of it. It needs root, and runs in a mount namespace of
 
 import contextlib
 import fcntl
+import itertools
 import os
 import pathlib
 import random
@@ -18,7 +19,7 @@ import uuid
 
 from durable_writers import Appender, Overwriter, PostgresWriter, Sqlite, SqliteWithWal
 from full_test import assert_undamaged
-from harness import Cluster, is_running, main, run, wait_until
+from harness import Cluster, binaries, is_running, main, run, wait_until
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
 ROUNDS = int(os.environ.get("CAIRN_ROUNDS", 6))
@@ -42,8 +43,11 @@ class Machine:
         self.cluster = Cluster(local)
         self.cluster.directory = self._disk / "dev"
 
-    def boot(self):
+    def change_boot_id(self):
         self._boot_id.write_text(f"{uuid.uuid4()}\n")
+
+    def boot(self):
+        self.change_boot_id()
         run("mount", "-o", "loop", self._image, self._disk)
         self.cluster.up().wait_healthy()
         run("sync", "-f", self._disk)  # The files of `cairn dev` are not what is tested.
@@ -131,6 +135,30 @@ def a_new_chunk_that_was_never_synced_is_no_error():
         assert_undamaged(c)
 
 
+def two_hosts_of_three_are_enough_after_a_clean_shutdown():
+    """The cluster is turned off in the order that the manual gives."""
+    with booted_machine() as machine:
+        c = machine.cluster
+        files = {c.mount / str(number): os.urandom(1 << 16) for number in range(40)}
+        for path, data in files.items():
+            path.write_bytes(data)
+        run(binaries() / "cairn", "umount", c.mount)
+        for kind, number in itertools.product(("meta", "chunk"), (1, 2, 3)):
+            c.stop(kind, number)
+        machine.change_boot_id()
+        for kind, number in itertools.product(("meta", "chunk"), (2, 3)):
+            c.start(kind, number)
+        wait_until(lambda: c.cairn("mount", ":/", c.mount, check=False).returncode == 0, 60,
+                   "a mount")
+        wait_until(lambda: "UNDER_REPLICATED" in (codes := c.health_codes())
+                   and not codes & {"LOST", "LAST_COPY"}, 60, "two copies of all groups")
+        assert all(path.read_bytes() == data for path, data in files.items())
+        with open(c.mount / "new", "wb") as new:
+            new.write(UNSYNCED_BYTES)
+            os.fsync(new)
+        run(binaries() / "cairn", "umount", c.mount)
+
+
 def sqlite_alone_comes_back_whole():
     """No other writer flushes the index for it."""
     chance = random.Random(SEED)
@@ -166,4 +194,5 @@ if __name__ == "__main__":
                    dict(os.environ, CAIRN_OWN_MOUNTS="1"))
     print(f"CAIRN_SEED={SEED}")
     main(a_new_chunk_that_was_never_synced_is_no_error, sqlite_alone_comes_back_whole,
+         two_hosts_of_three_are_enough_after_a_clean_shutdown,
          nothing_that_was_synced_is_missing_after_kills_and_power_cuts)

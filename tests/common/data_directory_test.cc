@@ -177,8 +177,9 @@ TEST(RuleM2, WhatIsWrittenAfterACleanStopBelongsToTheNewBoot) {
 class DataDirectoryOfFormat3 : public DataDirectoryTest {
  protected:
   DataDirectoryOfFormat3() { EXPECT_THAT(Start()->RaiseFormat(3), IsOk()); }
-  std::unique_ptr<DataDirectory> Start(const std::string& mount = "first") {
-    return *DataDirectory::Open(PosixFiles(), path_, kChunkserverRole, "boot",
+  std::unique_ptr<DataDirectory> Start(const std::string& mount = "first",
+                                       const std::string& boot = "boot") {
+    return *DataDirectory::Open(PosixFiles(), path_, kChunkserverRole, boot,
                                 [&](const std::string&) { return mount; });
   }
 };
@@ -208,6 +209,33 @@ TEST_F(RuleC2DataDirectory, ACleanStopForgivesANewMount) {
   ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
   EXPECT_EQ(Start("second")->cache_id(), "boot");
   EXPECT_FALSE(Start("second")->unclean_boot());
+}
+
+TEST_F(RuleC2DataDirectory, ACleanStopForgivesARebootAlsoIfTheNextStartIsKilled) {
+  ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
+  EXPECT_EQ(Start("second", "boot-2")->cache_id(), "boot");
+  EXPECT_EQ(Start("second", "boot-2")->cache_id(), "boot");
+  ASSERT_THAT(Start("second", "boot-2")->MarkCleanStop(), IsOk());
+  EXPECT_EQ(Start("third", "boot-3")->cache_id(), "boot");
+  EXPECT_EQ(Start("third", "boot-3")->boot_id(), "boot-3");
+}
+
+TEST_F(RuleC2DataDirectory, ACleanStopDoesNotForgiveAnEarlierLossOfPower) {
+  ASSERT_THAT(Start()->MarkCleanStop(), IsOk());
+  Start("second", "boot-2");
+  auto directory = Start("third", "boot-3");
+  const std::string cache = directory->cache_id();
+  EXPECT_NE(cache, "boot");
+  ASSERT_THAT(directory->MarkRecovered(), IsOk());
+  ASSERT_THAT(directory->MarkCleanStop(), IsOk());
+  directory.reset();
+  EXPECT_EQ(Start("fourth", "boot-4")->cache_id(), cache);
+}
+
+TEST_F(DataDirectoryTest, BelowFormat3ARebootChangesTheCacheIdAndAKillDoesNot) {
+  ASSERT_THAT((*Open())->MarkCleanStop(), IsOk());
+  EXPECT_EQ((*Open(kChunkserverRole, "boot-b"))->cache_id(), "boot-b");
+  EXPECT_EQ((*Open(kChunkserverRole, "boot-b"))->cache_id(), "boot-b");
 }
 
 TEST_F(RuleC2DataDirectory, WithoutProofOfTheMountOnlyACleanStopLosesNothing) {

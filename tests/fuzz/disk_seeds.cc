@@ -92,7 +92,7 @@ std::string Identity(const std::string& cluster, int server, int format = 1) {
       "disk 0f3a5b7c9d1e2f40718293a4b5c6d7e8\nincarnation 2\nboot boot\nclean 0\n"
       "{}crc32c 00000000\n",
       format, cluster, server,
-      format < 3 ? "" : "mount ext4-7\nlosses 1\nstamp 4\ntoken 77\noffer 79\ndamage bad log\n");
+      format < 3 ? "" : "mount ext4-7\ncache b\nlosses 1\nstamp 4\ntoken 7\noffer 9\ndamage log\n");
 }
 
 std::vector<std::string> ChunkRows() {
