@@ -1,5 +1,5 @@
 # One alert for each health code. `cairn health` has the details, and docs/operations/health.md says
-# what to do. Give each cluster a job of its own.
+# what to do. Give each cluster one job of its own, with a name that begins with "cairn".
 groups:
   - name: cairn
     rules:
@@ -114,7 +114,9 @@ groups:
         labels: {code: META_NO_QUORUM, severity: critical}
         annotations: {summary: "Fewer than a majority of the metaservers answer."}
       - alert: CairnMetaNotAsked
-        expr: max by (job) (max_over_time(cairn_raft_is_leader[1d])) unless on (job) cairn_raft_is_leader == 1
+        expr: >-
+          (max by (job) (max_over_time(cairn_raft_is_leader[1d])) or max by (job) (up{job=~"cairn.*"} == 0))
+          unless on (job) cairn_raft_is_leader == 1
         for: 1m
         labels: {code: META_NOT_ASKED, severity: critical}
         annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}

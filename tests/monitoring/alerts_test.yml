@@ -36,3 +36,16 @@ tests:
         exp_alerts:
           - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
             exp_annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}
+  - name: metaservers that were never scraped, or not for a day, fire too, and a foreign job does not
+    interval: 10s
+    input_series:
+      - {series: 'up{job="cairn", instance="a"}', values: 0+0x10}
+      - {series: 'up{job="cairn-lab", instance="b"}', values: 0+0x10}
+      - {series: 'cairn_raft_is_leader{job="cairn-lab", instance="c"}', values: 1+0x10}
+      - {series: 'up{job="node", instance="d"}', values: 0+0x10}
+    alert_rule_test:
+      - alertname: CairnMetaNotAsked
+        eval_time: 80s
+        exp_alerts:
+          - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
+            exp_annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}
