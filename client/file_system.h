@@ -33,6 +33,7 @@ struct Identity {
   // If set, it may refuse a change or an open for writing. It is asked again if the session is lost
   // before the change has run (rule L14).
   std::function<Status()> check_change = nullptr;
+  bool keeps_access_time = false;  // It lists a directory that it has opened with O_NOATIME.
 };
 
 // Decides when a read updates st_atime.

@@ -456,7 +456,9 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   // A reply without attributes means that the directory was removed.
   if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
   mount_.cache.Learn(ticket, response, inode);
-  mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
+  if (!who.keeps_access_time) {
+    mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
+  }
   std::vector<DirectoryItem> items;
   items.reserve(static_cast<size_t>(response.entries_size()));
   for (v1::DirectoryEntry& entry : *response.mutable_entries()) {

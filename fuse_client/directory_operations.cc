@@ -1,4 +1,6 @@
 // Callbacks of open directories.
+#include <fcntl.h>
+
 #include <memory>
 #include <vector>
 
@@ -21,8 +23,8 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Status allowed = FileSystemOf(request).CheckAccess(CallerOf(request), InodeOf(inode), kRead);
   if (!allowed.ok()) return ReplyStatus(request, allowed);
   HandleOwner& handles = HandlesOf(request);
-  file->fh =
-      handles.Add(std::make_shared<StreamPtr>(std::make_shared<DirectoryStream>(InodeOf(inode))));
+  const auto stream = std::make_shared<DirectoryStream>(InodeOf(inode), file->flags);
+  file->fh = handles.Add(std::make_shared<StreamPtr>(stream));
   if (fuse_reply_open(request, file) != 0) handles.Remove(file->fh);  // nobody will release it
 }
 
@@ -58,8 +60,10 @@ void FillReply(fuse_req_t request, fuse_ino_t, size_t size, off_t offset, fuse_f
   std::vector<char> buffer(size);
   size_t used = 0;
   const StreamPtr stream = *StreamOf(file);  // a copy, as FileOf() (open_handle.h)
+  Identity caller = CallerOf(request);
+  caller.keeps_access_time = (stream->open_flags() & O_NOATIME) != 0;
   Status status =
-      stream->ReadFrom(FileSystemOf(request), CallerOf(request), static_cast<uint64_t>(offset),
+      stream->ReadFrom(FileSystemOf(request), caller, static_cast<uint64_t>(offset),
                        attributes, [&](const DirectoryItem& item) {
                          size_t needed = append(request, buffer.data() + used, size - used, item);
                          if (needed > size - used) return false;

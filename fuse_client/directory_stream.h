@@ -20,7 +20,10 @@ namespace cairn::fuse {
 // answered while its call is still under way.
 class DirectoryStream {
  public:
-  explicit DirectoryStream(InodeId inode) : inode_(inode) {}
+  explicit DirectoryStream(InodeId inode, int open_flags = 0)
+      : inode_(inode), open_flags_(open_flags) {}
+
+  int open_flags() const { return open_flags_; }
 
   // Gets an entry with its name, inode number and type; `cookie` is the offset to go on behind it.
   // Answers false when it has no room for the entry, which is then offered again next time.
@@ -72,6 +75,7 @@ class DirectoryStream {
   std::optional<WallTime> ChangeTime(MountedFileSystem& files) const;
 
   const InodeId inode_;
+  const int open_flags_;
   absl::Mutex mu_;  // never held during a call
   DirectoryPlaces places_ ABSL_GUARDED_BY(mu_);
   std::deque<BatchPtr> held_ ABSL_GUARDED_BY(mu_);  // oldest first

@@ -133,6 +133,16 @@ def listing_a_directory_changes_its_atime(fs):
 
 
 @case
+def listing_without_atime_changes_nothing(fs):
+    fs.mkdir("d")
+    fs.put("d/f")
+    with fs.times("d"):
+        fs.open("d", "RDONLY DIRECTORY NOATIME").ls()
+    with fs.times("d"):
+        fs.open("d", "RDONLY DIRECTORY").ls()
+
+
+@case
 def following_a_link_changes_its_atime(fs):
     fs.put("f")
     fs.symlink("f", "l")
