@@ -283,6 +283,9 @@ Mount::Mount(MountOptions options, ActivitySource activity)
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
   connect_failures_.OnChange([this] { session_.CheckSoon(); });
+  const auto forget = [this](const Address& address) { connect_failures_.Forget(address); };
+  leader_.OnReached(forget);
+  map_.OnAddressReplaced(forget);
   session_.BeforeLoss([this](SessionId lost) { file_operations_.BeforeSessionLoss(lost); });
 }
 

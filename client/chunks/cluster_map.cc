@@ -96,14 +96,21 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
   for (const v1::ServerAddress& server : map.servers()) {
     addresses.emplace_back(server.server(), ChooseAddress(server.frames(), allow_unix_));
   }
-  absl::MutexLock lock(&mu_);
+  absl::ReleasableMutexLock lock(&mu_);
   for (const v1::Pool& pool : map.pools()) pools_[pool.id()] = pool;
   for (const v1::PlacementGroup& group : map.groups()) {
     v1::PlacementGroup& known = groups_[group.id()];
     if (group.epoch() >= known.epoch()) known = group;
   }
-  for (auto& [server, address] : addresses) servers_[server] = std::move(address);
+  std::vector<Address> replaced;
+  for (const auto& [server, address] : addresses) {
+    Address& known = servers_.try_emplace(server, address).first->second;
+    if (known != address) replaced.push_back(std::exchange(known, address));
+  }
   version_ = std::max(version_, map.version());
+  lock.Release();
+  if (!on_address_replaced_) return;
+  for (const Address& address : replaced) on_address_replaced_(address);
 }
 
 }  // namespace cairn::client

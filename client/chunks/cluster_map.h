@@ -1,7 +1,9 @@
 // The mount's copy of the cluster map: which server is primary of a chunk's placement group.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
@@ -24,6 +26,12 @@ class ClusterMapCache {
   ClusterMapCache(MetadataClient* metadata, bool allow_unix)
       : metadata_(metadata), allow_unix_(allow_unix) {}
 
+  // The observer gets the old address of a server that has moved, or has changed between its port
+  // and its socket. It must not block. Set it before the first call.
+  void OnAddressReplaced(std::function<void(const Address&)> observer) {
+    on_address_replaced_ = std::move(observer);
+  }
+
   // Returns the route from the cached map. Returns kUnavailable if the route is unknown or the
   // group has no active member, and kIoError if the group's data was declared lost.
   Result<Route> Get(const v1::Layout& layout, uint32_t index) const;
@@ -42,6 +50,7 @@ class ClusterMapCache {
 
   MetadataClient* const metadata_;
   const bool allow_unix_;
+  std::function<void(const Address&)> on_address_replaced_;
   mutable absl::Mutex mu_;
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   bool fetching_ ABSL_GUARDED_BY(mu_) = false;

@@ -22,6 +22,16 @@ void ConnectFailures::Note(const Address& address, const Status& outcome, BootTi
   if (changed && changed_) changed_();
 }
 
+void ConnectFailures::Forget(const Address& address) {
+  bool lasted = false;
+  {
+    absl::MutexLock lock(&mu_);
+    const auto ended = failures_.extract(address.ToString());
+    lasted = !ended.empty() && ended.mapped().lasts;
+  }
+  if (lasted && changed_) changed_();
+}
+
 // Returns true if the result of Lasting() has changed.
 bool ConnectFailures::NoteLocked(const std::string& server, const Status& outcome, BootTime began) {
   if (outcome.ok()) {
@@ -33,6 +43,7 @@ bool ConnectFailures::NoteLocked(const std::string& server, const Status& outcom
     return lasted;
   }
   const BootTime now = clock_.Now();
+  std::erase_if(failures_, [&](const auto& old) { return began - old.second.last > kForgotten; });
   const auto [entry, fresh] = failures_.try_emplace(server);
   FailureRecord& record = entry->second;
   record.last = now;

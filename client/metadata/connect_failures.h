@@ -24,7 +24,7 @@ class ConnectFailures {
   // replaced sooner: an attempt to connect may take 5 s, and a second one may begin before the
   // mount learns of the change.
   static constexpr Duration kLasts = std::chrono::seconds(12);
-  // A failure is no longer reported after this long without an attempt: the server may be gone.
+  // A failure ends after this long without an attempt: the server may be gone, or may be back.
   static constexpr Duration kForgotten = std::chrono::minutes(1);
 
   explicit ConnectFailures(const Clock& clock) : clock_(clock) {}
@@ -35,6 +35,8 @@ class ConnectFailures {
 
   // Records the outcome of an attempt to connect that started at `began`.
   void Note(const Address& address, const Status& outcome, BootTime began);
+  // Ends the failure of an address that nobody will try again, because its server has another one.
+  void Forget(const Address& address);
   // Returns one sentence for operators about each server with a lasting failure.
   std::vector<std::string> Lasting() const;
 

@@ -197,6 +197,7 @@ LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Ro
                                               Deadline deadline) {
   const auto answer = channel.Call<v1::FindLeaderResponse>(
       v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(), Earlier(deadline, kFindLeaderTimeout));
+  if (answer.has_value() && on_reached_) ReportReached(*answer);
   absl::MutexLock lock(&mu_);
   if (!answer.has_value()) {
     const ErrorCode code = answer.error().code();
@@ -213,6 +214,15 @@ LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Ro
   if (answer->leader() != 0) round.named = ServerId(answer->leader());
   const bool leads = answer->leader() != 0 && answer->leader() == answer->server();
   return leads ? ProbeResult::kLeads : ProbeResult::kFollows;
+}
+
+void LeaderChannel::ReportReached(const v1::FindLeaderResponse& answer) const {
+  for (const v1::MetaserverMember& member : answer.members()) {
+    if (member.server() != answer.server()) continue;
+    for (const bool allow_unix : {false, true}) {
+      on_reached_(ChooseAddress(member.address().frames(), allow_unix));
+    }
+  }
 }
 
 void LeaderChannel::LearnMembers(Deadline deadline) {

@@ -27,6 +27,11 @@ class LeaderChannel {
   // The observer runs on any thread when a metaserver does not reply or does not lead, and must not
   // block. Set it before the first call.
   void OnTrouble(std::function<void()> observer) { on_trouble_ = std::move(observer); }
+  // The same holds for this observer. It gets the listed addresses of each metaserver that answers
+  // the question who leads, by whichever address.
+  void OnReached(std::function<void(const Address&)> observer) {
+    on_reached_ = std::move(observer);
+  }
 
   struct Answer {
     Result<RawReply> reply;
@@ -80,9 +85,11 @@ class LeaderChannel {
     kRefuses
   };  // kRefuses: it rejects the query.
   ProbeResult Ask(Channel& channel, LeaderFinder::Round& round, Deadline deadline);
+  void ReportReached(const v1::FindLeaderResponse& answer) const;
 
   ChannelPool* const channels_;
   std::function<void()> on_trouble_;
+  std::function<void(const Address&)> on_reached_;
   std::atomic<bool> learned_{false};
   absl::Mutex mu_;
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);

@@ -45,6 +45,16 @@ class ClusterMapTest : public ::testing::Test {
   ClusterMapCache map_{nullptr, true};
 };
 
+TEST_F(ClusterMapTest, TheOldAddressOfAServerThatHasMovedIsReported) {
+  std::vector<std::string> replaced;
+  map_.OnAddressReplaced([&](const Address& address) { replaced.push_back(address.ToString()); });
+  map_.Apply(Map(1, 1, 1));
+  v1::ClusterMap moved = Map(2, 1, 1);
+  moved.mutable_servers(1)->mutable_frames()->set_host("other");
+  map_.Apply(moved);
+  EXPECT_EQ(replaced, std::vector<std::string>{"host:7412"});
+}
+
 TEST_F(ClusterMapTest, ChunksOfAFileGoRoundTheGroupsOfItsPool) {
   v1::Pool pool;
   pool.set_generation(1);

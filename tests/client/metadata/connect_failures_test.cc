@@ -65,5 +65,29 @@ TEST_F(ConnectTroublesTest, AServerThatNobodyAsksForAnyMoreIsForgotten) {
   EXPECT_THAT(troubles_.Lasting(), IsEmpty());
 }
 
+TEST_F(ConnectTroublesTest, AFailureLongAfterTheLastOneBeginsAnew) {
+  Fail();
+  clock_.Advance(25min);
+  Fail();
+  EXPECT_THAT(troubles_.Lasting(), IsEmpty());
+  clock_.Advance(ConnectFailures::kLasts);
+  Fail();
+  EXPECT_THAT(troubles_.Lasting(), ElementsAre("it cannot reach storage3:7410: unknown"));
+  clock_.Advance(25min);
+  Fail();
+  EXPECT_THAT(troubles_.Lasting(), IsEmpty());
+}
+
+TEST_F(ConnectTroublesTest, AFailureEndsWhenItsServerIsUsedByAnotherAddress) {
+  Fail();
+  clock_.Advance(ConnectFailures::kLasts);
+  Fail();
+  troubles_.Forget(server_);
+  EXPECT_THAT(troubles_.Lasting(), IsEmpty());
+  EXPECT_EQ(changes_, 2);
+  Fail();
+  EXPECT_THAT(troubles_.Lasting(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace cairn::client

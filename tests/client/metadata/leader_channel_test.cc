@@ -69,6 +69,16 @@ TEST_F(LeaderChannelTest, GoesWhereTheFollowerPoints) {
   EXPECT_GE(troubles_, 1);
 }
 
+TEST_F(LeaderChannelTest, AMetaserverThatAnswersAtItsSocketCountsAsReachedAtItsPort) {
+  std::vector<Address> reached;
+  Link({2}).OnReached([&](const Address& address) { reached.push_back(address); });
+  ASSERT_TRUE(Until([&] {
+    leader_->LearnMembers(Deadline::After(20s));
+    return !reached.empty();
+  }));
+  EXPECT_THAT(reached, ::testing::Each(metas().Tcp(2)));
+}
+
 TEST_F(LeaderChannelTest, StaysWithTheLeaderWithoutAskingAgain) {
   metas().Lead(2);
   Link({1, 2, 3});
