@@ -37,7 +37,7 @@ struct LostLock {
 };
 
 // Thread-safe. A lock is released when its owner closes the file or the mount's session ends. Calls
-// fail with kIoError if the session that opened the file is lost, and its locks with it (rule L1).
+// fail with kIoError on a file that has stayed with a lost session, as locked ones do (rule L1).
 class FileLocks {
  public:
   // Delivers the result and returns whether the calling process received it. If not, the process

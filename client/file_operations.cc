@@ -19,6 +19,8 @@ constexpr int kReadLeaseTries = 3;
 // Without a metaserver, an open file is read from the chunkservers after this time.
 constexpr Duration kReadLeaseTimeout = std::chrono::seconds(2);
 constexpr Duration kReadLeasePause = std::chrono::seconds(5);
+// This marks the opens of OpenForMount. No flag of open(2) has this bit, and no request carries it.
+constexpr int kOpenForMount = 1 << 30;
 
 bool Writes(int flags) {
   return (flags & O_ACCMODE) != O_RDONLY;
@@ -93,10 +95,10 @@ Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId
   return OpenThrough(metadata, current, who, inode, flags);
 }
 
-Result<FileOperations::Opened> FileOperations::OpenToSync(const Identity& who, InodeId inode,
-                                                          int flags, Deadline deadline) {
+Result<FileOperations::Opened> FileOperations::OpenForMount(const Identity& who, InodeId inode,
+                                                            int flags, Deadline deadline) {
   MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
-  return OpenThrough(metadata, mount_.session.Current(), who, inode, flags);
+  return OpenThrough(metadata, mount_.session.Current(), who, inode, flags | kOpenForMount);
 }
 
 Result<FileOperations::Opened> FileOperations::OpenThrough(MetadataClient& metadata,
@@ -171,7 +173,8 @@ FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
   if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
-  const bool keep_cache = file->pages()->OnOpen(response.attributes().version());
+  const bool keep_cache =
+      (flags & kOpenForMount) == 0 && file->pages()->OnOpen(response.attributes().version());
   if (!keep_cache) file->reader().Invalidate();
   Entry entry = names_.ToEntry(std::move(response));
   entry.keep_cache = keep_cache;
@@ -254,24 +257,19 @@ void FileOperations::BeforeSessionLoss(SessionId session) {
   if (loses_writes) mount_.metadata.delegation().OnWritesLost(session);
 }
 
-Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
-                             std::span<const std::byte> data, int flags) {
-  if (flags != kOfPage) {
-    RETURN_IF_ERROR(mount_.CheckWritable());
-    return Buffer(uid, handle, offset, data, flags);
-  }
-  // The program has stored into this page already, so even a halted mount takes it if it can.
-  Status status = Buffer(uid, handle, offset, data, flags);
-  if (!status.ok() && handle.session != mount_.session.Current()) {
+void FileOperations::OnPageRefused(FileHandle& handle, const Status& cause) {
+  if (handle.session != mount_.session.Current()) {
     mount_.metadata.delegation().OnWritesLost(handle.session);
   }
-  return status;
+  handle.writer().OnPageRefused(cause);
 }
 
-Status FileOperations::Buffer(uint32_t uid, FileHandle& handle, uint64_t offset,
-                              std::span<const std::byte> data, int flags) {
-  // The kernel drops a page that is refused, so an earlier error is left for the program's calls.
+Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
+                             std::span<const std::byte> data, int flags) {
   const bool writeback = flags == kOfPage;
+  // The program has stored into a page already, so even a halted mount takes it if it can.
+  if (!writeback) RETURN_IF_ERROR(mount_.CheckWritable());
+  // The kernel drops a page that is refused, so an earlier error is left for the program's calls.
   if (!writeback) RETURN_IF_ERROR(handle.TakeError());
   FileWriter& writer = handle.writer();
   // A page has its own offset, whatever the flags of the descriptor are.

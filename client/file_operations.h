@@ -22,11 +22,15 @@ class FileOperations {
                         int flags);
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode, int flags);
   Result<Opened> Open(const Identity& who, InodeId inode, int flags);
-  // Opens a file for the mount itself, which changes nothing. A halted mount may do that too.
-  Result<Opened> OpenToSync(const Identity& who, InodeId inode, int flags, Deadline deadline);
+  // Opens a file for the mount itself, which changes nothing. A halted mount may do that too. The
+  // kernel hears nothing of it, so its pages do not count as checked.
+  Result<Opened> OpenForMount(const Identity& who, InodeId inode, int flags, Deadline deadline);
   Result<std::vector<Payload>> Read(FileHandle& handle, uint64_t offset, size_t length);
   Status Write(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
                int flags);
+  // The kernel drops a page that it could not write back. If that page is of a lost session, the
+  // mount halts (rule L13).
+  void OnPageRefused(FileHandle& handle, const Status& cause);
   Status Flush(FileHandle& handle);
   Status Fsync(FileHandle& handle, SyncScope scope);
   void Release(FileHandle& handle);
@@ -49,8 +53,6 @@ class FileOperations {
   std::optional<Opened> OpenCached(SessionId session, const Identity& who, InodeId inode,
                                    int flags);
   Result<Opened> SendOpen(MetadataClient& metadata, const Identity& who, InodeId inode, int flags);
-  Status Buffer(uint32_t uid, FileHandle& handle, uint64_t offset, std::span<const std::byte> data,
-                int flags);
   Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
                             int flags);
   Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);

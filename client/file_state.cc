@@ -1,6 +1,20 @@
 #include "client/file_state.h"
 
+#include <fcntl.h>
+
+#include "client/metadata/conversions.h"
+
 namespace cairn::client {
+
+namespace {
+
+constexpr uint64_t kSessionLapse = 1;  // This is the only lapse that `inherited_` hears of.
+
+Status StalePageError() {
+  return {ErrorCode::kIoError, "a mapped page arrived after another mount had written to the file"};
+}
+
+}  // namespace
 
 FileState::FileState(const FileContext& context, InodeId id, SessionId session)
     : context_(context),
@@ -11,6 +25,43 @@ FileState::FileState(const FileContext& context, InodeId id, SessionId session)
 void FileState::OnOpenForMapping() {
   pages_->OnOpenForMapping();
   stale_.OnOpenForMapping(lapses().Latest());
+}
+
+void FileState::OnFilled(ByteRange bytes) {
+  stale_.OnFilled(lapses().Latest(), bytes);
+  inherited_.OnFilled(kSessionLapse, bytes);
+}
+
+void FileState::OnForeignWrite() {
+  stale_.OnForeignWrite(lapses().Latest());
+  inherited_.OnForeignWrite(kSessionLapse);
+}
+
+bool FileState::IsSameFileAs(const FileState& lost) const {
+  return FromTime(writer_.CommittedAttributes().birth_time()) ==
+         FromTime(lost.writer_.CommittedAttributes().birth_time());
+}
+
+// A reply may have told `lost` of such a write before the mount knew that the session was gone.
+bool FileState::IsWrittenSince(const FileState& lost, BootTime heard) const {
+  return !writer_.IsClean() || writer_.Size() != lost.writer_.Size() ||
+         writer_.Times().modify != lost.writer_.Times().modify ||
+         lost.writer_.ForeignWriteSeen() > heard;
+}
+
+void FileState::DropPagesOf(const FileState& lost, BootTime heard) {
+  if (IsWrittenSince(lost, heard)) pages_->OnForeignResize();
+  if (HaveOtherRights(writer_.CommittedAttributes(), lost.writer_.CommittedAttributes())) {
+    pages_->OnForeignRights();
+  }
+  context_.write.kernel->OnPagesWithoutLease(pages_);
+}
+
+void FileState::TakeOver(const FileState& lost, BootTime heard, int open_flags) {
+  writer_.InheritUnsynced(lost.writer_.Unsynced());
+  if ((open_flags & O_ACCMODE) != O_RDWR) return;
+  inherited_.OnOpenForMapping(kSessionLapse - 1);  // From now on it hears of foreign writes.
+  if (IsWrittenSince(lost, heard)) inherited_.OnForeignWrite(kSessionLapse);
 }
 
 Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRange locked) {
@@ -26,9 +77,11 @@ Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRang
 Status FileState::WithWritebackLease(const std::function<Status()>& write, ByteRange bytes) {
   // A recall takes pages without a lease. After a lapse, only the metaserver knows whether another
   // mount has written.
-  if (const uint64_t lapse = lapses().Latest(); stale_.IsInDoubt(lapse, bytes)) {
+  if (const uint64_t lapse = lapses().Latest();
+      stale_.IsInDoubt(lapse, bytes) || inherited_.IsInDoubt(kSessionLapse, bytes)) {
     if (!writer_.HasLease()) RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
     stale_.Settle(lapse);
+    inherited_.Settle(kSessionLapse);
   }
   for (;;) {
     Status status = write();
@@ -37,7 +90,9 @@ Status FileState::WithWritebackLease(const std::function<Status()>& write, ByteR
     const bool is_stale = stale_.IsStale(lapse, bytes);
     if (status.code() != ErrorCode::kWouldBlock) {
       // The kernel keeps a page that was refused, and the next store must find a new one.
-      if (is_stale) context_.write.kernel->OnPagesWithoutLease(pages_);
+      if (is_stale || inherited_.IsStale(kSessionLapse, bytes)) {
+        context_.write.kernel->OnPagesWithoutLease(pages_);
+      }
       return status;
     }
     if (!is_stale) {
@@ -56,17 +111,19 @@ bool FileState::DropContents() {
       context_.write.kernel->OnRecall(pages_, [this] { return writer_.WriteCount(); });
   writer_.AcceptWriteback(false);
   stale_.Settle(lapses().Latest());
+  if (complete) inherited_.Settle(kSessionLapse);
   return complete;
 }
 
 Status FileState::CheckPages(uint64_t begin, uint64_t end) const {
+  if (inherited_.IsStale(kSessionLapse, {begin, end})) return StalePageError();
   const uint64_t lapse = lapses().Latest();
   if (!stale_.IsStale(lapse, {begin, end})) return OkStatus();
   // The write may be known before the listener's next reply tells whether the leader is the same.
   if (!lapses().AwaitEnd(lapse, Deadline::After(Duration::zero())) || lapses().Latest() != lapse) {
     return {ErrorCode::kWouldBlock, "the leases have lapsed"};
   }
-  return {ErrorCode::kIoError, "a mapped page arrived after another mount had written to the file"};
+  return StalePageError();
 }
 
 }  // namespace cairn::client

@@ -37,7 +37,18 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
 
   void OnOpenForMapping();
   // The kernel gets these bytes from a read, or has them from a write.
-  void OnFilled(ByteRange bytes) { stale_.OnFilled(lapses().Latest(), bytes); }
+  void OnFilled(ByteRange bytes);
+
+  // `lost` is the state that the inode had under a lost session, which was last heard at `heard`.
+
+  // An inode id names another file only if the metadata has gone back in time.
+  bool IsSameFileAs(const FileState& lost) const;
+  // Returns whether the size or the modify time differs from what `lost` knew then.
+  bool IsWrittenSince(const FileState& lost, BootTime heard) const;
+  // Has the kernel drop the pages that it has cached through `lost`.
+  void DropPagesOf(const FileState& lost, BootTime heard);
+  // A handle with these flags moves here. Its unsynced chunks and changed pages come with it.
+  void TakeOver(const FileState& lost, BootTime heard, int open_flags);
 
   // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
   // as often as it must. The kernel may have the pages of `locked` locked meanwhile.
@@ -62,7 +73,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void OnOwnChange(uint64_t version) override { pages_->OnOwnChange(version); }
   void OnForeignResize() override { pages_->OnForeignResize(); }
   void OnForeignRights() override { pages_->OnForeignRights(); }
-  void OnForeignWrite() override { stale_.OnForeignWrite(lapses().Latest()); }
+  void OnForeignWrite() override;
   Status CheckPages(uint64_t begin, uint64_t end) const override;
   // The kernel has cached the bytes at the end that it knew, and its size is too small.
   void OnAppendMoved() override {
@@ -74,6 +85,9 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   const FileContext& context_;
   const KernelPagesPtr pages_;
   StalePages stale_;
+  // This knows the pages from lost sessions. For it the time between them and this one is a lapse,
+  // whether or not the leader has changed.
+  StalePages inherited_;
   FileWriter writer_;
   FileReader reader_;
   bool closed_ = false;  // It has left the FileTable, whose lock guards this flag.
@@ -85,7 +99,8 @@ class FileHandle final : public OpenFile {
   FileHandle(FileStatePtr file, int open_flags)
       : OpenFile(file->id(), file->session(), open_flags),
         file_(std::move(file)),
-        errors_seen_(file_->writer().ErrorCursorForNewHandle()) {}
+        errors_at_open_(file_->writer().ErrorCursorForNewHandle()),
+        errors_seen_(errors_at_open_) {}
   // Every OpenFile that a mount hands out is a FileHandle.
   static FileHandle& Of(const OpenFilePtr& file) { return static_cast<FileHandle&>(*file); }
 
@@ -94,9 +109,12 @@ class FileHandle final : public OpenFile {
   ReadaheadPolicy& readahead() { return readahead_; }
   // Returns the error of a lost write, once (write/write_errors.h).
   Status TakeError() { return writer().TakeError(errors_seen_); }
+  // Returns whether it has had such an error, taken or not.
+  bool HasLostWrites() { return writer().HasErrorSince(errors_at_open_); }
 
  private:
   const FileStatePtr file_;
+  const WriteErrors::Cursor errors_at_open_;
   WriteErrors::Cursor errors_seen_;
   ReadaheadPolicy readahead_;
 };

@@ -11,6 +11,7 @@
 
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
+#include "client/file_reopener.h"
 #include "client/locks/lock_manager.h"
 #include "client/metadata/event_listener.h"
 #include "client/metadata_operations.h"
@@ -57,6 +58,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
   session.near_full = near_full;
+  session.silence_clock = options.silence_clock;
   session.client_id = options.client_id;
   session.host = HostName();
   session.mount_point = options.mount_point;
@@ -78,11 +80,15 @@ class Mount final : public MountedFileSystem {
     return cache_.FindName(parent, name) == child && cache_.IsRenewedFor(kMinLeaseLeft);
   }
   Result<Entry> GetAttributes(InodeId inode) override {
+    RETURN_IF_ERROR(reopener_.BeforeGetAttributes(inode));
     return metadata_operations_.GetAttributes(inode);
   }
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                 const AttributeChanges& change) override {
-    return metadata_operations_.SetAttributesOf(who, inode, change);
+    if (change.handle == nullptr) return metadata_operations_.SetAttributesOf(who, inode, change);
+    return reopener_.Run(change.handle, [&](FileHandle& handle) {
+      return SetAttributesThrough(who, handle, change);
+    });
   }
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask) override {
     return metadata_operations_.CheckAccess(who, inode, mask);
@@ -142,54 +148,63 @@ class Mount final : public MountedFileSystem {
                         int flags) override {
     Result<Opened> opened = file_operations_.Create(who, parent, name, mode, flags);
     if (opened) NoteName(parent, name, opened->entry.attributes);
-    return opened;
+    return Added(who, std::move(opened));
   }
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
                                int flags) override {
-    return file_operations_.CreateUnnamed(who, directory, mode, flags);
+    return Added(who, file_operations_.CreateUnnamed(who, directory, mode, flags));
   }
   Result<Opened> Open(const Identity& who, InodeId inode, int flags) override {
-    return file_operations_.Open(who, inode, flags);
+    return Added(who, file_operations_.Open(who, inode, flags));
   }
   Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset,
                                     size_t length) override {
-    return file_operations_.Read(FileHandle::Of(file), offset, length);
+    return reopener_.Run(
+        file, [&](FileHandle& handle) { return file_operations_.Read(handle, offset, length); });
   }
   Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
                std::span<const std::byte> data, int flags) override {
-    Status written = file_operations_.Write(uid, FileHandle::Of(file), offset, data, flags);
-    if (flags == kOfPage && !written.ok()) FileHandle::Of(file).writer().OnPageRefused(written);
+    Status written = reopener_.Run(file, [&](FileHandle& handle) {
+      return file_operations_.Write(uid, handle, offset, data, flags);
+    });
+    if (flags == kOfPage && !written.ok()) {
+      file_operations_.OnPageRefused(FileHandle::Of(reopener_.Newest(file)), written);
+    }
     return written;
   }
   Status Flush(const OpenFilePtr& file) override {
-    Status flushed = file_operations_.Flush(FileHandle::Of(file));
+    const OpenFilePtr handle = reopener_.Newest(file);
+    Status flushed = file_operations_.Flush(FileHandle::Of(handle));
     // The kernel releases the handle only after close(2) has returned.
-    if ((file->flags & O_ACCMODE) != O_RDONLY) unsynced_.Track(FileHandle::Of(file).writer());
+    if ((file->flags & O_ACCMODE) != O_RDONLY) unsynced_.Track(FileHandle::Of(handle).writer());
     return flushed;
   }
-  Status Fsync(const OpenFilePtr& file) override {
-    return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kDataAndTimes);
-  }
-  Status Fdatasync(const OpenFilePtr& file) override {
-    return file_operations_.Fsync(FileHandle::Of(file), SyncScope::kData);
-  }
+  Status Fsync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kDataAndTimes); }
+  Status Fdatasync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kData); }
   void Release(OpenFilePtr file) override {
+    const OpenFilePtr handle = reopener_.Remove(file);
     // A mapping may have been written after the close.
-    if ((file->flags & O_ACCMODE) == O_RDWR) unsynced_.Track(FileHandle::Of(file).writer());
-    file_operations_.Release(FileHandle::Of(file));
+    if ((file->flags & O_ACCMODE) == O_RDWR) unsynced_.Track(FileHandle::Of(handle).writer());
+    file_operations_.Release(FileHandle::Of(handle));
   }
 
   Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
                   uint64_t length) override {
-    return range_operations_.Allocate(uid, FileHandle::Of(file), mode, offset, length);
+    return reopener_.Run(file, [&](FileHandle& handle) {
+      return range_operations_.Allocate(uid, handle, mode, offset, length);
+    });
   }
   Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) override {
-    return range_operations_.Seek(FileHandle::Of(file), offset, whence);
+    return reopener_.Run(
+        file, [&](FileHandle& handle) { return range_operations_.Seek(handle, offset, whence); });
   }
   Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                              uint64_t offset) override {
-    return range_operations_.CopyRange(uid, {FileHandle::Of(from.file), from.offset, from.length},
-                                       FileHandle::Of(to), offset);
+    return reopener_.Run(from.file, [&](FileHandle& source) {
+      return reopener_.Run(to, [&](FileHandle& target) {
+        return range_operations_.CopyRange(uid, {source, from.offset, from.length}, target, offset);
+      });
+    });
   }
 
   Status FsyncDirectory(InodeId inode) override;
@@ -220,7 +235,15 @@ class Mount final : public MountedFileSystem {
     if (entry) NoteName(parent, name, entry->attributes);
     return entry;
   }
+  Result<Opened> Added(const Identity& who, Result<Opened> opened) {
+    if (opened) reopener_.Add(who, opened->file);
+    return opened;
+  }
+  Result<Entry> SetAttributesThrough(const Identity& who, const FileHandle& handle,
+                                     const AttributeChanges& change);
+  Status Sync(const OpenFilePtr& file, SyncScope scope);
   void EndSession();
+  LockManager::Handles LockHandles();
   WriteContext MakeWriteContext();
   RecallHandler::Hooks RecallHooks();
   EventListener::Handlers EventHandlers();
@@ -253,7 +276,7 @@ class Mount final : public MountedFileSystem {
                          {options_.buffers.batch_delay, options_.buffers.idle_delegation}};
   MetadataClient metadata_{&leader_, &session_, options_.timeout, &cache_};
   AccessTimes access_times_;
-  LockManager locks_{&metadata_};
+  LockManager locks_{&metadata_, LockHandles()};
 
   ClusterMapCache map_{&metadata_, options_.transport.allow_unix};
   LocalReads local_{options_.transport.allow_unix && options_.transport.local_reads, clock_};
@@ -273,6 +296,7 @@ class Mount final : public MountedFileSystem {
   FileOperations file_operations_{parts_, metadata_operations_};
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
+  FileReopener reopener_{parts_, file_operations_, locks_};
   std::once_flag end_once_;
 };
 
@@ -286,7 +310,21 @@ Mount::Mount(MountOptions options, ActivitySource activity)
   const auto forget = [this](const Address& address) { connect_failures_.Forget(address); };
   leader_.OnReached(forget);
   map_.OnAddressReplaced(forget);
-  session_.BeforeLoss([this](SessionId lost) { file_operations_.BeforeSessionLoss(lost); });
+  session_.BeforeLoss([this](SessionId lost) {
+    reopener_.BeforeSessionLoss(lost);
+    file_operations_.BeforeSessionLoss(lost);
+  });
+  session_.AfterLoss([this] { reopener_.AfterSessionLoss(); });
+}
+
+LockManager::Handles Mount::LockHandles() {
+  LockManager::Handles handles;
+  handles.for_close = [this](const OpenFilePtr& file) { return reopener_.Newest(file); };
+  handles.for_request = [this](const OpenFilePtr& file) {
+    const Result<OpenFilePtr> handle = reopener_.Resolve(file);
+    return handle ? *handle : reopener_.Newest(file);
+  };
+  return handles;
 }
 
 WriteContext Mount::MakeWriteContext() {
@@ -354,6 +392,22 @@ void Mount::NoteName(InodeId parent, std::string_view name, const struct stat& a
                         S_ISDIR(attributes.st_mode) ? kDirectory : file);
 }
 
+Result<Entry> Mount::SetAttributesThrough(const Identity& who, const FileHandle& handle,
+                                          const AttributeChanges& change) {
+  Identity bound = who;
+  bound.check_change = [&]() -> Status {
+    RETURN_IF_ERROR(session_.CheckAlive(handle.session, handle.inode));
+    return who.check_change ? who.check_change() : OkStatus();
+  };
+  return metadata_operations_.SetAttributesOf(bound, handle.inode, change);
+}
+
+Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
+  RETURN_IF_ERROR(reopener_.Run(
+      file, [&](FileHandle& handle) { return file_operations_.Fsync(handle, scope); }));
+  return reopener_.CheckNothingLost(file);
+}
+
 Status Mount::FsyncDirectory(InodeId inode) {
   RETURN_IF_ERROR(write_back_.SyncBelow(inode, Deadline::After(options_.timeout)));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
@@ -385,6 +439,7 @@ void Mount::CloseUnusedFiles() {
 }
 
 void Mount::EndSession() {
+  reopener_.Stop();
   const Status dropped(ErrorCode::kIoError, "the mount ended before the servers took the writes");
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
     if (!file->NeedsSync()) continue;

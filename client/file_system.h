@@ -83,6 +83,8 @@ struct MountOptions {
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
   // and can be renewed for two more.
   Duration token_renewal = std::chrono::minutes(20);
+  // This measures for how long no metaserver has heard the mount. Null means the system's clock.
+  const Clock* silence_clock = nullptr;
 };
 
 // A mount calls this every second, and tells the leader if anything has happened.
@@ -97,12 +99,18 @@ struct Entry {
   Duration valid{};
 };
 
+// One open file. Released by MountedFileSystem::Release. It outlasts a session that ended because
+// the mount was silent, unless something that it relies on was lost (rule L1).
+class OpenFile;
+using OpenFilePtr = std::shared_ptr<OpenFile>;
+
 struct AttributeChanges {
   std::optional<uint32_t> mode, uid, gid;
   std::optional<uint64_t> size;
   std::optional<WallTime> access_time, modify_time;
   bool access_time_now = false, modify_time_now = false;
-  bool by_open_handle = false;  // An open handle proves the right to change the size.
+  bool by_open_handle = false;   // An open handle proves the right to change the size.
+  OpenFilePtr handle = nullptr;  // If set, the change fails when writes through it would.
 };
 
 struct DirectoryItem {
@@ -129,10 +137,6 @@ struct LostFiles {
   Status error;                    // This is the cause of the first loss.
   std::vector<std::string> paths;  // These name the first few, and are printable.
 };
-
-// One open file. Released by MountedFileSystem::Release.
-class OpenFile;
-using OpenFilePtr = std::shared_ptr<OpenFile>;
 
 class FileLocks;
 

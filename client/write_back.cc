@@ -173,9 +173,9 @@ Status WriteBack::SyncChunks(const std::vector<File>& files, Deadline deadline) 
 Result<OpenFilePtr> WriteBack::Reopen(const File& file, Deadline deadline) {
   const v1::Caller& caller = file.written_by;
   const Identity who{caller.uid(), caller.gid(), {caller.groups().begin(), caller.groups().end()}};
-  auto opened = operations_.OpenToSync(who, file.writer->id(), O_RDONLY, deadline);
+  auto opened = operations_.OpenForMount(who, file.writer->id(), O_RDONLY, deadline);
   if (!opened && opened.error().code() == ErrorCode::kAccessDenied) {
-    opened = operations_.OpenToSync(who, file.writer->id(), O_WRONLY, deadline);
+    opened = operations_.OpenForMount(who, file.writer->id(), O_WRONLY, deadline);
   }
   RETURN_IF_ERROR(opened);
   return std::move(opened->file);

@@ -3,6 +3,7 @@
 
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/open_handle.h"
 #include "fuse_client/statx.h"
 
 namespace cairn::fuse {
@@ -36,6 +37,7 @@ AttributeChanges ChangeFrom(const struct stat& attributes, int to_set, const fus
     change.modify_time = ToWallTime(attributes.st_mtim);
   }
   change.by_open_handle = file != nullptr;
+  if (file != nullptr && change.size) change.handle = FileOf(file);
   return change;
 }
 

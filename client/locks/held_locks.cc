@@ -166,4 +166,13 @@ std::vector<LostLock> HeldLocks::HeldOutside(SessionId session) const {
   return locks;
 }
 
+std::vector<InodeId> HeldLocks::InodesOf(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  std::vector<InodeId> inodes;
+  for (const auto& [owner, holding] : holdings_) {
+    if (owner.session == session) inodes.push_back(owner.inode);
+  }
+  return inodes;
+}
+
 }  // namespace cairn::client

@@ -62,6 +62,8 @@ class HeldLocks {
   uint64_t LastRequest(const LockOwner& owner) const;
   // Returns one entry for each owner that may hold something under another session.
   std::vector<LostLock> HeldOutside(SessionId session) const;
+  // Returns the inode of each owner that may hold a lock under the session, or is asking for one.
+  std::vector<InodeId> InodesOf(SessionId session) const;
 
  private:
   struct Holding {

@@ -58,9 +58,10 @@ LockManager::Cancel::Cancel(RequestNumbers& numbers, const v1::RequestId& waitin
   request.set_waiting(waiting.sequence());
 }
 
-LockManager::LockManager(MetadataClient* metadata, Timing timing)
+LockManager::LockManager(MetadataClient* metadata, Handles handles, Timing timing)
     : metadata_(metadata),
       background_metadata_(metadata->WithTimeout(timing.background_timeout)),
+      handles_(std::move(handles)),
       timing_(timing),
       pool_("client-locks", 1) {}
 
@@ -70,18 +71,19 @@ LockManager::~LockManager() {
 
 void LockManager::Set(const std::shared_ptr<OpenFile>& file, const FileLock& lock,
                       const Decided& decided) {
+  const std::shared_ptr<OpenFile> handle = handles_.for_request(file);
   if (lock.type == FileLock::Type::kNone) {
-    const LockOwner owner = OwnerOf(*file, lock.owner, lock.flock);
+    const LockOwner owner = OwnerOf(*handle, lock.owner, lock.flock);
     (void)decided(Release(*metadata_, owner, lock.first, lock.last));
     return;
   }
   const uint64_t ended = ReleasesEnded();
-  Attempt attempt = Begin(*file, lock);
+  Attempt attempt = Begin(*handle, lock);
   Status status = SendLock(attempt, lock);
   // The kernel reports the last close asynchronously, so the conflicting lock may belong to a file
   // that is already closed.
   if (status.code() == ErrorCode::kWouldBlock && AwaitReleases(ended)) {
-    attempt = Begin(*file, lock);
+    attempt = Begin(*handle, lock);
     status = SendLock(attempt, lock);
   }
   if (!decided(status) && status.ok()) UndoGrant(attempt);
@@ -116,7 +118,7 @@ void LockManager::UndoGrant(const Attempt& attempt) {
 }
 
 Result<FileLock> LockManager::Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) {
-  const SessionId session = file->session;
+  const SessionId session = handles_.for_request(file)->session;
   if (metadata_->session().Current() != session) return Fail(SessionLost(session));
   v1::TestLockRequest request;
   request.set_session(session.value);
@@ -156,7 +158,7 @@ uint64_t LockManager::NumberWait() {
 
 void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, const FileLock& lock,
                         Decided decided) {
-  const Attempt attempt = Begin(*file, lock);
+  const Attempt attempt = Begin(*handles_.for_request(file), lock);
   v1::LockRequest request = RequestOf(attempt.owner, lock);
   request.set_wait(true);
   const Result<v1::LockResponse> reply = metadata_->Lock(request, attempt.owner.session);
@@ -372,14 +374,16 @@ void LockManager::ReleaseLater(const LockOwner& owner) {
 }
 
 void LockManager::ReleaseOwner(const std::shared_ptr<OpenFile>& file, uint64_t owner) {
-  const LockOwner fcntl_owner = OwnerOf(*file, owner, /*flock=*/false);
+  const LockOwner fcntl_owner = OwnerOf(*handles_.for_close(file), owner, /*flock=*/false);
   if (held_.BeginRelease(fcntl_owner)) ReleaseWithRetry(*metadata_, fcntl_owner);
 }
 
 // Locks owned by a process were released when it closed its descriptor. Only flock(2) locks and
 // fcntl(2) F_OFD_SETLK locks remain.
 void LockManager::ReleaseFile(const std::shared_ptr<OpenFile>& file) {
-  const std::vector<LockOwner> owners = held_.BeginReleases(file.get(), file->session, file->inode);
+  const std::shared_ptr<OpenFile> handle = handles_.for_close(file);
+  const std::vector<LockOwner> owners =
+      held_.BeginReleases(handle.get(), handle->session, handle->inode);
   if (owners.empty()) return;
   {
     absl::MutexLock lock(&mu_);

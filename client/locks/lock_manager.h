@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -28,8 +30,15 @@ class LockManager final : public FileLocks {
     // The timeout of background requests to the metaserver, and of AwaitReleases().
     Duration background_timeout = std::chrono::seconds(2);
   };
-  explicit LockManager(MetadataClient* metadata) : LockManager(metadata, Timing()) {}
-  LockManager(MetadataClient* metadata, Timing timing);
+  // These map a caller's file to the handle that has replaced it after a lost session.
+  struct Handles {
+    using Map = std::function<std::shared_ptr<OpenFile>(const std::shared_ptr<OpenFile>&)>;
+    Map for_request;  // It may open the file again.
+    Map for_close;
+  };
+  LockManager(MetadataClient* metadata, Handles handles)
+      : LockManager(metadata, std::move(handles), Timing()) {}
+  LockManager(MetadataClient* metadata, Handles handles, Timing timing);
   ~LockManager() override;  // It calls EndWaits().
 
   void Set(const std::shared_ptr<OpenFile>& file, const FileLock& lock,
@@ -44,6 +53,8 @@ class LockManager final : public FileLocks {
   void ReleaseFile(const std::shared_ptr<OpenFile>& file) override;
   std::vector<LostLock> LostLocks() const override;
 
+  // Returns the files in which the session holds or awaits a lock. A file may come several times.
+  std::vector<InodeId> LockedFiles(SessionId session) const { return held_.InodesOf(session); }
   // Reports that the metaserver has decided these queued requests (ListenResponse.locks).
   void OnDecided(const std::vector<uint64_t>& sequences);
 
@@ -119,6 +130,7 @@ class LockManager final : public FileLocks {
 
   MetadataClient* const metadata_;
   MetadataClient background_metadata_;
+  const Handles handles_;
   const Timing timing_;
   HeldLocks held_;
   mutable absl::Mutex mu_;

@@ -49,4 +49,9 @@ WallTime FromTime(const v1::Time& time) {
   return {time.seconds(), time.nanoseconds()};
 }
 
+bool HaveOtherRights(const v1::Attributes& one, const v1::Attributes& other) {
+  return one.mode() != other.mode() || one.uid() != other.uid() || one.gid() != other.gid() ||
+         one.links() != other.links();
+}
+
 }  // namespace cairn::client

@@ -15,4 +15,7 @@ v1::Caller ToCaller(const Identity& who);
 v1::Time ToTime(const WallTime& time);
 WallTime FromTime(const v1::Time& time);
 
+// Returns whether the two differ in what the kernel judges calls by: mode, owner or link count.
+bool HaveOtherRights(const v1::Attributes& one, const v1::Attributes& other);
+
 }  // namespace cairn::client

@@ -64,6 +64,7 @@ void Delegation::Reset(SessionId session) {
   ++losses_;
   cache_->DropAllLeases();
   lost_inodes_.insert(lost.inodes.begin(), lost.inodes.end());
+  for (const InodeId inode : lost.inodes) ever_lost_.emplace(old, inode);
   for (const std::string& path : lost.paths) {
     LOG_ERROR("queued change may be lost session={} path=\"{}\"", old, Printable(path));
   }
@@ -134,6 +135,18 @@ bool Delegation::Resume() {
   state_.Resume();
   PublishHalt();
   return was_halted;
+}
+
+bool Delegation::HasLostChanges(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  FollowSession();
+  return state_.HasLostChanges(session);
+}
+
+bool Delegation::HasLostChangesOf(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  FollowSession();
+  return ever_lost_.contains(std::pair(session, inode));
 }
 
 // ---- Waiting ----

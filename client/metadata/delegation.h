@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
@@ -62,6 +63,10 @@ class Delegation {
   bool halted() const { return halted_; }
   // Accepts changes again. Returns whether the mount was halted.
   bool Resume();
+  // These two ask whether a session has lost anything, and queued changes of this inode. Neither a
+  // report nor Resume() changes the answer.
+  bool HasLostChanges(SessionId session);
+  bool HasLostChangesOf(SessionId session, InodeId inode);
 
   // Changes.
 
@@ -145,7 +150,8 @@ class Delegation {
   DelegationState::Callbacks callbacks_ ABSL_GUARDED_BY(mu_);
   uint64_t epoch_ ABSL_GUARDED_BY(mu_) = 0;  // It grows with every change of the session.
   uint64_t losses_ ABSL_GUARDED_BY(mu_) = 0;
-  absl::flat_hash_set<InodeId> lost_inodes_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> lost_inodes_ ABSL_GUARDED_BY(mu_);  // No call has reported these.
+  absl::flat_hash_set<std::pair<SessionId, InodeId>> ever_lost_ ABSL_GUARDED_BY(mu_);
   Status batch_error_ ABSL_GUARDED_BY(mu_);  // The batch in flight last failed so.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::atomic<bool> halted_ = false;  // It follows that of `state_`.

@@ -89,6 +89,7 @@ void EventListener::Send(Sent sent, Duration wait) {
       static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(wait).count()));
   for (const v1::RecallAnswer& answer : sent.answers) *request.add_answers() = answer;
   sent.at = SystemClock().Now();
+  sent.at_by_silence_clock = session_->SilenceClockNow();
   channels_->Get(leader_->LeaderAddress())
       ->CallAsync(v1::METADATA_LISTEN, request, {}, Deadline::After(wait + kAnswerTime),
                   [this, sent = std::move(sent)](const Result<RawReply>& reply) {
@@ -102,6 +103,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
   Result<v1::ListenResponse> response =
       reply.has_value() ? reply->Parse<v1::ListenResponse>() : Fail(reply.error());
   if (!response.has_value()) return OnFailure(sent, response.error());
+  session_->OnHeard(sent.session, sent.at_by_silence_clock);
   session_->delegation().OnListenReply(sent.session, response->may_delegate());
   leases_->lapses().OnReply(sent.at, response->term());
   DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.

@@ -45,6 +45,7 @@ class EventListener {
     uint64_t serial = 0;
     SessionId session;
     BootTime at{};
+    BootTime at_by_silence_clock{};
     std::vector<v1::RecallAnswer> answers;
   };
 

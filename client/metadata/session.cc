@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -141,6 +142,7 @@ Status Session::SendOpen(Deadline deadline) {
     RETURN_IF_ERROR(delegation_->Return(deadline));
     for (InodeId inode : opens_.Held()) request.add_open_inodes(inode.value);
   }
+  const BootTime sent = SilenceClockNow();
   ASSIGN_OR_RETURN(
       v1::OpenSessionResponse response,
       FetchAndSyncClock<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, deadline));
@@ -160,6 +162,8 @@ Status Session::SendOpen(Deadline deadline) {
   if (closed_) return OkStatus();
   if (current_ != opened) LOG_INFO("session opened session={}", opened);
   current_ = opened;
+  heard_ = std::max(heard_, sent);
+  silence_wait_.reset();
   cluster_id_ = response.cluster_id();
   export_rule_.reset();
   if (response.has_export_rule()) export_rule_ = response.export_rule();
@@ -174,11 +178,45 @@ void Session::Lost(SessionId session) {
     absl::MutexLock lock(&mu_);
     if (current_ != session) return;
     current_ = SessionId{};
+    silence_wait_.reset();
     check_soon_ = true;
   }
   leases_->DropAllLeases();
   delegation_->OnSessionLost();
-  LOG_WARN("session lost, files open under it answer EIO until closed session={}", session);
+  LOG_WARN("session lost session={}", session);
+  if (after_loss_) after_loss_();
+}
+
+void Session::OnHeard(SessionId session, BootTime sent) {
+  absl::MutexLock lock(&mu_);
+  if (session != current_) return;
+  heard_ = std::max(heard_, sent);
+  if (!IsSilentLocked()) silence_wait_.reset();
+}
+
+BootTime Session::LastHeard() const {
+  absl::MutexLock lock(&mu_);
+  return heard_;
+}
+
+bool Session::IsSilentLocked() const {
+  return SilenceClockNow() - heard_ >= timing::kRecall;
+}
+
+bool Session::IsSilent() const {
+  absl::MutexLock lock(&mu_);
+  return IsSilentLocked();
+}
+
+SessionId Session::CurrentAfterSilence(Duration patience) {
+  absl::MutexLock lock(&mu_);
+  if (current_ == SessionId{} || !IsSilentLocked()) return current_;
+  if (!silence_wait_) check_soon_ = true;
+  const Deadline deadline = silence_wait_.value_or(Deadline::After(patience));
+  silence_wait_ = deadline;
+  const auto ended = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !silence_wait_; };
+  AwaitUntil(mu_, ended, deadline);
+  return current_;
 }
 
 void Session::CheckSoon() {
@@ -277,12 +315,14 @@ bool Session::Renew() {
   }
   request.set_keeps_writes(options_.keeps_writes && options_.keeps_writes());
   if (auto loss = losses_.NextReport(/*at_once=*/false)) *request.mutable_loss() = *std::move(loss);
+  const BootTime sent = SilenceClockNow();
   auto response = FetchAndSyncClock<v1::RenewSessionResponse>(
       v1::METADATA_RENEW_SESSION, request, Deadline::After(kSessionRequestTimeout));
   if (!response.has_value()) {
     if (response.error().code() == ErrorCode::kUnknownSession) Lost(session);
     return false;
   }
+  OnHeard(session, sent);
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
   if (response->loss_recorded()) losses_.OnReported(request.loss().number());
   if (response->reclaim()) {

@@ -35,10 +35,11 @@ struct SessionOptions {
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
   std::function<bool()> keeps_writes = nullptr;  // Every renewal reports it. It may be null.
+  const Clock* silence_clock = nullptr;          // Null means the system's clock.
 };
 
-// A session that the metaserver no longer knows is lost permanently. Files opened under it return
-// kIoError, and new work gets a new session (rule L1). Thread-safe.
+// A session that the metaserver no longer knows is lost permanently. Its handles return kIoError,
+// and new work gets a new session (rule L1). Thread-safe.
 class Session {
  public:
   Session(LeaderChannel* leader, MetadataCache* leases, Delegation* delegation,
@@ -59,8 +60,22 @@ class Session {
   // Sets what runs when a session is found lost, before its writes are dropped and before the next
   // session can begin. Several threads may run it for one session. REQUIRES: not started.
   void BeforeLoss(std::function<void(SessionId)> hook) { before_loss_ = std::move(hook); }
+  // Sets what runs once when the session is no longer the current one. REQUIRES: not started.
+  void AfterLoss(std::function<void()> hook) { after_loss_ = std::move(hook); }
   // Schedules an early renewal, which checks that the metaserver still knows the session.
   void CheckSoon();
+
+  // Silence. The mount is silent if no metaserver is known to have heard it for the recall timeout,
+  // after which the cluster may end its session unasked.
+
+  BootTime SilenceClockNow() const { return silence_clock_.Now(); }
+  // The leader has accepted a request of the session that was sent at this time of that clock.
+  void OnHeard(SessionId session, BootTime sent);
+  BootTime LastHeard() const;
+  bool IsSilent() const;
+  // Works like Current(), but a silent mount first waits to hear whether its session lives. All
+  // waits during one silence end `patience` after the first has begun.
+  SessionId CurrentAfterSilence(Duration patience);
 
   // Releases a hold on the inode. The Close is sent later, in a batch.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
@@ -84,6 +99,7 @@ class Session {
   // Does nothing if the current session differs from `known`.
   Status OpenAgain(Deadline deadline, SessionId known);
   Status SendOpen(Deadline deadline);
+  bool IsSilentLocked() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void RunRenewalLoop();
   // Returns whether the leader should hear `activity_`, which this brings up to date.
   bool UpdateActivity();
@@ -101,15 +117,21 @@ class Session {
   Delegation* const delegation_;
   const SessionOptions options_;
   std::function<void(SessionId)> before_loss_;
+  std::function<void()> after_loss_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
   OpenRegistry opens_;
   RequestNumbers numbers_;
   const SystemClock clock_;
+  const Clock& silence_clock_ = options_.silence_clock != nullptr
+                                    ? *options_.silence_clock
+                                    : static_cast<const Clock&>(clock_);
   RisingClock file_clock_{clock_};
   KnownNames names_;
   LossLog losses_{clock_, &names_, [this] { CheckSoon(); }};
   mutable absl::Mutex mu_;
   SessionId current_ ABSL_GUARDED_BY(mu_);
+  BootTime heard_ ABSL_GUARDED_BY(mu_){};
+  std::optional<Deadline> silence_wait_ ABSL_GUARDED_BY(mu_);  // The end of the silence resets it.
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
   std::optional<v1::Export> export_rule_ ABSL_GUARDED_BY(mu_);
   bool opening_ ABSL_GUARDED_BY(mu_) = false;  // At most one OpenSession is in flight.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/metadata/access_times.h"
+#include "client/metadata/conversions.h"
 #include "common/block_range.h"
 #include "namespace/pools.h"
 
@@ -36,8 +37,7 @@ bool FileContents::IsWrittenBy(const v1::Attributes& attributes) const {
 
 bool FileContents::HasOtherRights(const v1::Attributes& attributes) const {
   if (attributes_.version() == 0 || attributes.version() < attributes_.version()) return false;
-  return attributes.mode() != attributes_.mode() || attributes.uid() != attributes_.uid() ||
-         attributes.gid() != attributes_.gid() || attributes.links() != attributes_.links();
+  return HaveOtherRights(attributes, attributes_);
 }
 
 void FileContents::ClipToCutsSince(uint64_t generation, UncommittedWrites& writes) const {

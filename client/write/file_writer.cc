@@ -928,6 +928,11 @@ Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
   return error;
 }
 
+bool FileWriter::HasErrorSince(WriteErrors::Cursor cursor) const {
+  absl::MutexLock lock(&mu_);
+  return errors_.count() != cursor;
+}
+
 Status FileWriter::TakeUnreportedError() {
   absl::MutexLock lock(&mu_);
   return errors_.TakeUnreported();
@@ -1039,9 +1044,10 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   const bool is_own = origin == Origin::kOwnChange && version == expected;
   if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
   if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
-  const bool is_written =
-      origin != Origin::kOwnChange && Clean() && contents_.IsWrittenBy(entry.attributes());
-  if (is_written && !CheckLease().ok()) owner_.OnForeignWrite();
+  if (!is_own && Clean() && contents_.IsWrittenBy(entry.attributes())) {
+    foreign_write_seen_ = context_.metadata->session().SilenceClockNow();
+    if (origin != Origin::kOwnChange && !CheckLease().ok()) owner_.OnForeignWrite();
+  }
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;
   if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {
@@ -1149,6 +1155,11 @@ InodeTimes FileWriter::Times() const {
   InodeTimes times = TimesOf(contents_.attributes());
   if (next_effects_.set_modify_time) times.modify = modify_time_;
   return times;
+}
+
+BootTime FileWriter::ForeignWriteSeen() const {
+  absl::MutexLock lock(&mu_);
+  return foreign_write_seen_;
 }
 
 uint64_t FileWriter::ContentsVersion() const {

@@ -132,6 +132,7 @@ class FileWriter final : public ChunkFile {
   WriteErrors::Cursor ErrorCursorForNewHandle() const;
   // The writer's lock guards the cursor.
   Status TakeError(WriteErrors::Cursor& cursor);
+  bool HasErrorSince(WriteErrors::Cursor cursor) const;
   Status TakeUnreportedError();
   // Flushes, and also returns a loss that was unreported or happens meanwhile.
   Status FlushAndTakeError();
@@ -212,6 +213,8 @@ class FileWriter final : public ChunkFile {
   uint64_t WriteCount() const;
   IntentState intent_state() const;
   InodeTimes Times() const;
+  // Returns when a reply last showed another mount's write, by the session's silence clock.
+  BootTime ForeignWriteSeen() const;
   // Returns the version of the known contents, or 0 if a listing has shown a newer one.
   uint64_t ContentsVersion() const;
   v1::Attributes CommittedAttributes() const;
@@ -312,6 +315,7 @@ class FileWriter final : public ChunkFile {
   mutable absl::Mutex mu_;
   FileContents contents_ ABSL_GUARDED_BY(mu_);
   bool contents_outdated_ ABSL_GUARDED_BY(mu_) = false;
+  BootTime foreign_write_seen_ ABSL_GUARDED_BY(mu_){};
   WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
 

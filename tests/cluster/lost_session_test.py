@@ -1,5 +1,5 @@
 """After a lost session, no change overtakes what was lost, and the holders of lost locks change
-nothing (rules L13, L14)."""
+nothing (rules L13, L14). A mount that slept gets its other files back (rule L1)."""
 
 import contextlib
 import json
@@ -32,6 +32,18 @@ HOLDERS = {
     "open_file": '"$PYTHON" -c "$IN_PYTHON" "$1" "fcntl.fcntl(file, fcntl.F_OFD_SETLK, whole)"',
 }
 
+PROGRAM = """
+import errno, fcntl, mmap, os, resource, sys
+resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+def at(name, flags=os.O_RDONLY):
+    return os.open(f"{sys.argv[1]}/{name}", flags)
+for line in sys.stdin:
+    try:
+        print(eval(line))
+    except OSError as error:
+        print(errno.errorcode[error.errno])
+"""
+
 
 def evict(c, point):
     session, = (each for each in c.status()["sessions"] if each["mount_point"] == str(point))
@@ -48,6 +60,45 @@ def asleep(c):
         yield
     finally:
         os.kill(mount, signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def silent_until_its_session_ends(c):
+    mount = c.pid("client1")
+    os.kill(mount, signal.SIGSTOP)
+    try:
+        wait_until(lambda: "SESSION_SHUT_OUT" in c.cairn("events").stdout, 90, "the session to end")
+        yield
+    finally:
+        os.kill(mount, signal.SIGCONT)
+
+
+class Program:
+    """Runs Python in a process of its own. A child of the test would close the descriptors that it
+    inherits, and so wait for a mount that stands still."""
+
+    def __init__(self, directory):
+        self._process = subprocess.Popen([sys.executable, "-u", "-c", PROGRAM, directory],
+                                         text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+    def begin(self, expression):
+        print(expression, file=self._process.stdin, flush=True)
+
+    def end(self):
+        return self._process.stdout.readline().strip()
+
+    def ask(self, expression):
+        self.begin(expression)
+        return self.end()
+
+    def do(self, *expressions):
+        for expression in expressions:
+            answer = self.ask(expression)
+            assert answer and not answer.startswith("E"), (expression, answer)
+
+    def close(self):
+        self._process.kill()
+        self._process.wait()
 
 
 def shell(c, script):
@@ -86,6 +137,67 @@ def a_mount_that_lost_nothing_goes_on():
         result = shell(c, "cp a b && sync b . && rm a")
         assert result.returncode == 0, result
         assert not resume(c)
+
+
+def a_mount_that_slept_gets_its_open_files_back():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, \
+            contextlib.closing(Program(c.mount)) as program:
+        there = c.mounts[1]
+        for name in ("grown", "mapped", "stored", "taken", "replaced", "renamed", "log"):
+            (there / name).write_bytes(b"old" * 4096)
+        (there / "many").mkdir()
+        for number in range(1000):
+            (there / "many" / str(number)).write_text(str(number))
+        run("sync", there)
+        program.do(
+            "(grown := at('grown')), os.pread(grown, 1 << 20, 0)[:3]",
+            "(mapped := mmap.mmap(at('mapped'), 0, prot=mmap.PROT_READ))[:3]",
+            "(stored := mmap.mmap(at('stored', os.O_RDWR), 0))[:3]",
+            "(taken := at('taken', os.O_RDWR)), (replaced := at('replaced'))",
+            "(renamed := at('renamed', os.O_RDWR)), (log := at('log', os.O_WRONLY | os.O_APPEND))",
+            "(made := at('made', os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_TRUNC))",
+            "os.write(made, b'a' * 9000), os.fsync(made), (directory := at('many'))",
+            "len(many := [at(f'many/{number}') for number in range(1000)])",
+            "stored.write(b'own')")
+        with silent_until_its_session_ends(c):
+            for name in ("mapped", "taken"):
+                with open(there / name, "r+b") as file:
+                    file.write(b"new")
+            for name in ("grown", "log"):
+                with open(there / name, "ab") as file:
+                    file.write(b"more")
+            (there / "successor").write_bytes(b"new")
+            (there / "successor").rename(there / "replaced")
+            (there / "renamed").rename(there / "elsewhere")
+            run("sync", there)
+            program.begin("os.write(made, b'b'), os.fsync(made)")  # It meets the mount as it wakes.
+        assert program.end() == "(1, None)"
+        assert program.ask("os.pread(grown, 1 << 20, 0)[-7:]") == "b'oldmore'"
+        wait_until(lambda: program.ask("mapped[:3]") == "b'new'", 20, "the mapping to follow")
+        program.do("stored.flush()", "os.write(log, b'last'), os.fsync(log)",
+                   "fcntl.flock(renamed, fcntl.LOCK_EX), os.ftruncate(renamed, 3)")
+        assert program.ask("os.pwrite(taken, b'late', 0)") == "EIO"
+        assert program.ask("os.ftruncate(taken, 0)") == "EIO"
+        assert program.ask("os.pread(replaced, 3, 0)") in ("EIO", "ESTALE")
+        assert program.ask("len(os.listdir(directory))") == "1000"
+        assert program.ask("[int(os.read(file, 9)) for file in many] == [*range(1000)]") == "True"
+        assert not resume(c)
+        assert (there / "made").read_bytes() == b"a" * 9000 + b"b"
+        assert (there / "stored").read_bytes() == b"own" + b"old" * 4095
+        assert (there / "taken").read_bytes() == b"new" + b"old" * 4095
+        assert (there / "log").read_bytes() == b"old" * 4096 + b"morelast"
+        assert (there / "elsewhere").read_bytes() == b"old"
+
+
+def a_running_mount_that_is_evicted_gets_no_file_back():
+    with cluster(meta=1, chunkservers=1, copies=1) as c, \
+            contextlib.closing(Program(c.mount)) as program:
+        assert shell(c, "seq 9999 >a && sync a").returncode == 0
+        program.do("(file := at('a', os.O_RDWR))")
+        evict(c, c.mount)
+        assert shell(c, "mkdir later").returncode == 0
+        for call in ("os.pread(file, 1, 0)", "os.pwrite(file, b'x', 0)", "os.ftruncate(file, 0)"):
+            assert program.ask(call) == "EIO", call
 
 
 def start_holder(script, lock):
@@ -140,5 +252,7 @@ def a_squashed_holder_is_refused_and_others_are_not():
 
 if __name__ == "__main__":
     main(no_command_destroys_the_source_of_a_lost_copy, a_mount_that_lost_nothing_goes_on,
+         a_mount_that_slept_gets_its_open_files_back,
+         a_running_mount_that_is_evicted_gets_no_file_back,
          the_holder_of_a_lost_lock_changes_nothing,
          a_squashed_holder_is_refused_and_others_are_not)

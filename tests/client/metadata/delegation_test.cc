@@ -59,6 +59,7 @@ class DelegationTest : public ::testing::Test {
   void Serve(v1::Method method, std::shared_ptr<ServerCall> call) {
     const bool is_periodic = method == v1::METADATA_LISTEN || method == v1::METADATA_FIND_LEADER ||
                              method == v1::METADATA_RENEW_SESSION;
+    if (is_away_) return call->Fail(Status(ErrorCode::kUnavailable, "away for the test"));
     if (!is_periodic) ++round_trips_;
     if (method == v1::METADATA_COMMIT_WRITE) ++write_commits_;
     if (method == v1::METADATA_COMMIT_CHANGES) {
@@ -76,6 +77,7 @@ class DelegationTest : public ::testing::Test {
     options.access_times = AccessTimeRule::kNever;
     options.buffers.batch_delay = 1h;
     options.buffers.idle_delegation = 1h;
+    options.silence_clock = &silence_clock_;
     adjust(options);
     return MountedFileSystem::Mount(std::move(options)).value();
   }
@@ -143,7 +145,16 @@ class DelegationTest : public ::testing::Test {
     return done.get_future().get();
   }
 
+  void SleepUntilItIsLost(SessionId session) {
+    is_away_ = true;
+    silence_clock_.Advance(45s);
+    EXPECT_THAT(Evict(session), IsOk());
+    is_away_ = false;
+  }
+
   const Identity root_{};
+  ManualClock silence_clock_;
+  std::atomic<bool> is_away_{false};
   TemporaryDirectory place_;
   const SystemClock clock_{};
   std::atomic<uint64_t> free_bytes_{kDiskBytes};
@@ -414,6 +425,34 @@ TEST_F(DelegationTest, AMountThatIsShutOutReportsWhatItLostAndNeverSendsIt) {
   mount_.reset();
   EXPECT_FALSE(IsCommitted(top_, "d"));
   EXPECT_TRUE(IsCommitted(top_, "later"));
+}
+
+TEST_F(DelegationTest, RuleL1AFileThatWasMadeUnderADelegationComesBackAfterASleep) {
+  OpenFilePtr file = Create(*mount_, top_, "f", "kept");
+  ASSERT_THAT(mount_->Fsync(file), IsOk());
+  SleepUntilItIsLost(file->session);
+  // The end of the session has cut the file, so a write would need a chunkserver.
+  const Result<std::vector<Payload>> slices = mount_->Read(file, 0, 100);
+  ASSERT_THAT(slices, IsOk());
+  EXPECT_EQ(slices->at(0).view(), "kept");
+  EXPECT_THAT(mount_->Fsync(file), IsOk());
+  mount_->Release(std::move(file));
+}
+
+TEST_F(DelegationTest, RuleL1AFileWhoseQueuedContentsWereLostDoesNotComeBack) {
+  OpenFilePtr untouched = Create(*mount_, top_, "untouched", "kept");
+  OpenFilePtr file = Create(*mount_, top_, "f", "good");
+  ASSERT_THAT(mount_->Fsync(untouched), IsOk());
+  ASSERT_THAT(mount_->Fsync(file), IsOk());
+  OpenFilePtr reader = mount_->Open(root_, file->inode, O_RDONLY).value().file;
+  OpenFilePtr bystander = mount_->Open(root_, untouched->inode, O_RDONLY).value().file;
+  ASSERT_THAT(mount_->Write(0, file, 0, std::as_bytes(std::span("lost", 4)), O_RDWR), IsOk());
+  ASSERT_THAT(mount_->Flush(file), IsOk());
+  SleepUntilItIsLost(file->session);
+  EXPECT_THAT(mount_->Read(reader, 0, 4), StatusIs(ErrorCode::kIoError));
+  EXPECT_THAT(mount_->Read(bystander, 0, 4), IsOk());
+  EXPECT_THAT(mount_->Read(untouched, 0, 4), StatusIs(ErrorCode::kIoError));
+  for (const OpenFilePtr& open : {untouched, file, reader, bystander}) mount_->Release(open);
 }
 
 TEST_F(DelegationTest, AFileWhoseContentsWereLostReplacesNoOtherAndShowsWhatIsCommitted) {
