@@ -1,6 +1,6 @@
 cairn_library(cairn_cli
   SOURCES
-    app.cc command_tree.cc completion.cc manual.cc usage.cc version.cc
+    app.cc command_tree.cc completion.cc help.cc manual.cc usage.cc version.cc
     backup/snapshot_file.cc backup/snapshot_format.cc backup/snapshot_restore.cc
     backup/snapshot_save.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
@@ -15,7 +15,7 @@ cairn_library(cairn_cli
     dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
-    files/pool_ls.cc files/pool_set.cc files/where.cc
+    files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     metaservers/metaserver_health.cc
@@ -30,8 +30,8 @@ cairn_library(cairn_cli
     output/quantities.cc output/watch.cc
     repair/repair_ls.cc repair/repair_now.cc repair/repair_text.cc repair/repair_throttle.cc
     repair/scrub_set.cc repair/scrub_start.cc repair/scrub_status.cc repair/scrub_text.cc
-    setup/cluster_birth.cc setup/cluster_init.cc setup/config_texts.cc setup/config_verbs.cc
-    setup/upgrade_state.cc setup/upgrade_verbs.cc
+    setup/cluster_birth.cc setup/cluster_init.cc setup/config_mistakes.cc setup/config_texts.cc
+    setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
   DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto

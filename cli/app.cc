@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/help.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -105,7 +106,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   pool.require_subcommand(1);
   AddPoolLsVerb(pool, chosen);
   AddPoolSetVerb(pool, chosen);
-  CLI::App& cluster = *app.add_subcommand("cluster", "The birth of a cluster");
+  CLI::App& cluster = *app.add_subcommand("cluster", "Creating a cluster on real machines");
   cluster.require_subcommand(1);
   AddClusterInitVerb(cluster, chosen);
   AddDiagnosisVerbs(app, chosen);
@@ -145,6 +146,10 @@ class ObservedOutput final : public std::streambuf {
 
 Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& console) {
   CLI::App app("Cairn, a distributed file system.", "cairn");
+  // Verbs take over the formatter when they are added.
+  app.formatter_fn([](const CLI::App* verb, const std::string&, CLI::AppFormatMode) {
+    return HelpText(DescribeCommand(*verb));
+  });
   app.set_version_flag("--version", "cairn " CAIRN_VERSION);
   Action chosen;
   AddVerbs(app, chosen);
@@ -175,10 +180,25 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
 }  // namespace
 
 void AddClusterOptions(CLI::App& verb, ClusterOptions& options) {
-  verb.add_option("--dir", options.directory, "Directory of a dev cluster");
+  verb.add_option("--dir", options.directory,
+                  "Directory of a dev cluster; that of 'cairn dev up' is taken if neither "
+                  "--cluster, $CAIRN_CLUSTER nor /etc/cairn/client.toml names a cluster");
   verb.add_option("--cluster", options.cluster, "Metaservers: HOST[:PORT],... (gRPC)");
   verb.add_option("--tls-dir", options.tls_directory, "Holds ca.crt, admin.crt and admin.key");
   verb.add_flag("--json", options.json, "Answer in JSON");
+}
+
+void AddDevDirectoryOption(CLI::App& verb, std::string& directory) {
+  verb.add_option("--dir", directory,
+                  "Where the dev cluster keeps everything (default ~/.local/state/cairn/dev, or "
+                  "cairn/dev in $XDG_STATE_HOME if that is set)");
+}
+
+void AddHumanReadableFlag(CLI::App& verb) {
+  // This is a copy, because the old flag is destroyed before the new one is made.
+  const std::string description = verb.get_help_ptr()->get_description();
+  verb.set_help_flag("--help", description);
+  verb.add_flag("-h,--human-readable")->description("Changes nothing: sizes always have units");
 }
 
 void AddServerArgument(CLI::App& verb, DiskTarget& server) {

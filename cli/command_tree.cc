@@ -7,16 +7,37 @@ namespace cairn {
 namespace {
 
 std::string DescriptionWithDefault(const CLI::Option& option) {
-  if (option.get_default_str().empty()) return option.get_description();
-  return option.get_description() + " (default " + option.get_default_str() + ")";
+  std::string text = option.get_description();
+  if (!option.get_default_str().empty()) text += " (default " + option.get_default_str() + ")";
+  for (const CLI::Option* needed : option.get_needs()) text += "; needs " + needed->get_name();
+  return text;
+}
+
+// An option of one name takes the same kind of value in every verb.
+std::string NameOfValue(const std::string& option, bool is_number) {
+  if (is_number) {
+    const bool is_time = option == "--timeout" || option == "--every" || option == "--seconds";
+    return is_time ? "SECONDS" : "NUMBER";
+  }
+  if (option.ends_with("-dir") || option == "--mount" || option == "--path" ||
+      option == "--local" || option == "--out") {
+    return "DIRECTORY";
+  }
+  if (option == "--for" || option == "--every") return "DURATION";
+  if (option == "--cluster" || option == "--meta" || option == "--metaservers") return "HOSTS";
+  if (option == "--grpc") return "HOST[:PORT]";
+  if (option == "--chunk-size") return "SIZE";
+  if (option == "-o") return "OPTIONS";
+  return option == "--file" ? "FILE" : "VALUE";
 }
 
 // CLI11 names a value by its type, followed by a colon and its checks.
 std::string PlaceholderOf(const CLI::Option& option) {
   if (option.get_expected_min() == 0) return "";
   const std::string type = option.get_type_name().substr(0, option.get_type_name().find(':'));
-  if (type == "INT" || type == "UINT") return "NUMBER";
-  return type == "TEXT" || type.empty() ? "VALUE" : type;
+  const bool is_number = type == "INT" || type == "UINT";
+  if (!is_number && type != "TEXT" && !type.empty()) return type;
+  return NameOfValue(option.get_name(), is_number);
 }
 
 CommandOption DescribeOption(const CLI::Option& option) {

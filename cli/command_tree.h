@@ -1,5 +1,5 @@
-// The verbs and options of `cairn` as plain data. Man pages and shell completion are written from
-// it, so they cannot differ from what the parser accepts.
+// The verbs and options of `cairn` as plain data. Help, man pages and shell completion are written
+// from it, so they cannot differ from what the parser accepts.
 #pragma once
 
 #include <CLI/CLI.hpp>

@@ -20,6 +20,12 @@ using Action = std::function<Result<ExitCode>(const Console&)>;
 // --dir, --cluster, --tls-dir and --json.
 void AddClusterOptions(CLI::App& verb, ClusterOptions& options);
 
+// --dir, for the verbs of `cairn dev`.
+void AddDevDirectoryOption(CLI::App& verb, std::string& directory);
+
+// Accepts -h as du(1) and df(1) do. It changes nothing, and only --help gives the verb's help.
+void AddHumanReadableFlag(CLI::App& verb);
+
 // A chunkserver's or a disk's id as the verb's argument.
 void AddServerArgument(CLI::App& verb, DiskTarget& server);
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk);

@@ -49,6 +49,8 @@ struct CommandLine {
   bool from_mount = false;
 
   bool IsForOthers() const { return !mount_namespace.empty(); }
+  // What df shows. For mount(8) it stays as it was given: `mount -a` compares it with fstab.
+  std::string ListedSource() const { return helper ? source : fuse::ShortSource(source); }
 };
 
 bool IsMountHelper(const char* program) {
@@ -95,7 +97,6 @@ void Describe(CLI::App& app, CommandLine& line) {
 Result<MountArguments> Prepare(const CommandLine& line) {
   std::string joined;
   for (const std::string& word : line.options) joined += (joined.empty() ? "" : ",") + word;
-  // The mount table keeps the source as it was given: `mount -a` compares it with fstab.
   ASSIGN_OR_RETURN(const std::string source, CompleteMountSource(line.source));
   ASSIGN_OR_RETURN(MountArguments arguments, ParseMountArguments(source, joined, line.sloppy));
   if (arguments.remount) {
@@ -119,7 +120,7 @@ Status Settle(const CommandLine& line, const MountArguments& arguments,
   const std::string& mount_point = arguments.mount.mount_point;
   if (line.IsForOthers()) return staging.MoveMount(line.mount_namespace, mount_point);
   const bool mount8_does = line.helper && arguments.netdev;
-  if (!mount8_does) AddToUtab(line.source, mount_point);
+  if (!mount8_does) AddToUtab(line.ListedSource(), mount_point);
   return OkStatus();
 }
 
@@ -147,7 +148,7 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
     background.TellSuccess();
   };
   RETURN_IF_ERROR(
-      fuse::ServeMount(files, {line.source, place, arguments.kernel, answering, root,
+      fuse::ServeMount(files, {line.ListedSource(), place, arguments.kernel, answering, root,
                                arguments.squash, arguments.mount.timeout, &meter, &end}));
   return settled;
 }

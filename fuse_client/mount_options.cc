@@ -228,6 +228,10 @@ bool UsersMayAllowOthers(const std::string& fuse_conf) {
 
 Result<MountArguments> ParseMountArguments(std::string_view source, std::string_view options,
                                            bool sloppy) {
+  if (source.starts_with('/')) {
+    return Fail(ErrorCode::kInvalidArgument, "'{0}' names no metaserver; did you mean ':{0}'?",
+                source);
+  }
   MountArguments arguments;
   MountSource what = SplitMountSource(source);
   for (const std::string& server : what.servers) {

@@ -45,7 +45,7 @@ Status CheckPlace(const std::string& place, std::string_view source) {
   const std::vector<MountEntry> mounts = ListMounts();
   const MountEntry* mount = MountAt(mounts, place);
   if (mount == nullptr || mount->type != kCairnMountType) return CheckDirectory(place);
-  if (mount->source != source) return OkStatus();
+  if (ShortSource(mount->source) != ShortSource(source)) return OkStatus();
   return Status::Error(ErrorCode::kBusy, "{} is mounted on {} already", source, place);
 }
 
@@ -69,6 +69,17 @@ Status TakeAway(const std::string& place) {
 }
 
 }  // namespace
+
+std::string ShortSource(std::string_view source) {
+  const MountSource parts = SplitMountSource(source);
+  const auto is_socket = [](const std::string& server) { return server.starts_with("unix:/"); };
+  if (!std::all_of(parts.servers.begin(), parts.servers.end(), is_socket)) {
+    return std::string(source);
+  }
+  const std::string_view scheme = "unix:";
+  return std::string(scheme) + EscapeMountWord(parts.servers.front().substr(scheme.size())) +
+         (parts.directory.empty() ? "" : ":" + EscapeMountWord(parts.directory));
+}
 
 Result<std::string> FindMountPoint(const std::string& path, std::string_view source) {
   ASSIGN_OR_RETURN(std::string place, ResolveMountPoint(path));

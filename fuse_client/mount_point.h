@@ -10,6 +10,11 @@
 
 namespace cairn::fuse {
 
+// Cuts a list of UNIX sockets, as a dev cluster has, down to the first, and keeps other sources as
+// they are. The result is still a source of the same cluster and directory, because `cairn` finds
+// the cluster of a mount by it, and a remount parses it.
+std::string ShortSource(std::string_view source);
+
 // The directory at `path`, without symbolic links, if `source` can be mounted there. Never waits
 // for what is mounted there. Errors say what to do: kNotFound, kNotDirectory; kBusy: the same is
 // mounted there already.

@@ -1,5 +1,6 @@
 #include "fuse_client/mount_session.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/mount.h>
@@ -14,6 +15,7 @@
 #include <thread>
 
 #include "client/file_locks.h"
+#include "common/descriptor.h"
 #include "common/logging.h"
 #include "common/mount_table.h"
 #include "common/utab.h"
@@ -191,6 +193,16 @@ void EndMount(fuse_session* session, const std::string& mount_point, const std::
   std::ofstream(AbortFileOf(device)) << "1" << std::flush;
 }
 
+// libfuse does not return the cause, so the usual one is looked for.
+Status ExplainFailedMount(const std::string& mount_point) {
+  const Descriptor device(open("/dev/fuse", O_RDWR | O_CLOEXEC));
+  const int error = device.is_open() ? 0 : errno;
+  const std::string failure = mount_point + " cannot be mounted";
+  if (error == 0) return Status(ErrorCode::kUnavailable, failure);
+  if (error != EACCES && error != EPERM) return Status::FromErrno(error, failure + ": /dev/fuse");
+  return Status(ErrorCode::kAccessDenied, failure + ": you may not open /dev/fuse");
+}
+
 Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& link,
                    const SessionOptions& options) {
   const std::string& mount_point = options.mount_point;
@@ -200,7 +212,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   EndOnSignal(session, mount_point, signals.descriptor());
   if (fuse_session_mount(session, mount_point.c_str()) != 0) {
     EndOnNextSignal();
-    return Status::Error(ErrorCode::kUnavailable, "{} cannot be mounted", mount_point);
+    return ExplainFailedMount(mount_point);
   }
   const std::string device = DeviceAt(mount_point);
   AbortOnNextSignal(AbortFileOf(device));

@@ -185,11 +185,21 @@ class TlsStream final : public Stream {
         return {IoState::kClosed, 0, true};
       case SSL_ERROR_SYSCALL:
         // Once the connection has ended, OpenSSL fails without a system call.
-        error_ = Status::FromErrno(saved_errno == 0 ? ECONNRESET : saved_errno, "TLS socket");
+        error_ = SocketError(saved_errno == 0 ? ECONNRESET : saved_errno);
         return {IoState::kFailed, 0, false};
       default:
         return ExplainProtocol();
     }
+  }
+
+  static Status ClosedDuringHandshake() {
+    return Status(ErrorCode::kUnavailable, "the peer closed during the handshake");
+  }
+
+  Status SocketError(int error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const bool closed = error == ECONNRESET || error == EPIPE;
+    if (closed && !shook_hands_ && SSL_is_init_finished(ssl_) == 0) return ClosedDuringHandshake();
+    return Status::FromErrno(error, "TLS socket");
   }
 
   IoResult ExplainProtocol() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -208,6 +218,7 @@ class TlsStream final : public Stream {
     const char* text = ERR_reason_error_string(error);
     if (text == nullptr) text = "unknown failure";
     if (IsCertificateAlert(reason)) return credentials_->ExplainRefusal(text);
+    if (reason == SSL_R_UNEXPECTED_EOF_WHILE_READING) return ClosedDuringHandshake();
     if (reason == SSL_R_NO_APPLICATION_PROTOCOL) {
       return Status::Error(ErrorCode::kWrongPort, "the peer speaks gRPC: {}", kPortsExplained);
     }

@@ -55,9 +55,9 @@ Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Consol
 std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary) {
   const v1::StateRecord& state = summary.header.state();
   const int64_t seconds = summary.header.time().seconds();
-  return fmt::format("{}: snapshot of cluster {} at {}, {} inodes, {}", path,
-                     Printable(state.cluster_id()), LocalTime(seconds), state.inode_count(),
-                     FormatBytes(summary.size_bytes));
+  return fmt::format("{}: snapshot of cluster {} at {}, {}, {}", path,
+                     Printable(state.cluster_id()), LocalTime(seconds),
+                     CountText(state.inode_count(), "inode"), FormatBytes(summary.size_bytes));
 }
 
 Json SnapshotJson(const std::string& path, const SnapshotSummary& summary) {

@@ -14,6 +14,7 @@ void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
   whole.set_silent_ms(std::min(whole.silent_ms(), disk.silent_ms()));
   whole.set_total_bytes(whole.total_bytes() + disk.total_bytes());
   whole.set_available_bytes(whole.available_bytes() + disk.available_bytes());
+  whole.set_stored_bytes(whole.stored_bytes() + disk.stored_bytes());
   whole.set_checksum_errors(whole.checksum_errors() + disk.checksum_errors());
   whole.set_adopted_blocks(whole.adopted_blocks() + disk.adopted_blocks());
   whole.set_active_groups(whole.active_groups() + disk.active_groups());

@@ -52,6 +52,10 @@ std::string FramesText(const v1::ChunkserverStatus& server) {
   return fmt::format("{}:{}", server.frames().host(), server.frames().port());
 }
 
+std::string StoredText(const v1::ChunkserverStatus& server) {
+  return server.up() ? FormatBytes(server.stored_bytes()) : "-";
+}
+
 uint64_t UsedBytes(const v1::ChunkserverStatus& server) {
   return server.total_bytes() - std::min(server.total_bytes(), server.available_bytes());
 }

@@ -33,6 +33,9 @@ bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now);
 Colour ServerColour(const v1::ChunkserverStatus& server, WallTime now);
 // "HOST:PORT", of its frames.
 std::string FramesText(const v1::ChunkserverStatus& server);
+// The room that its chunks take, or "-" if it is not up.
+std::string StoredText(const v1::ChunkserverStatus& server);
+// Of the whole file system under its directory.
 uint64_t UsedBytes(const v1::ChunkserverStatus& server);
 // Rounded down; REQUIRES: its size is known.
 uint64_t UsedPercent(const v1::ChunkserverStatus& server);

@@ -58,7 +58,8 @@ Result<DrainLook> LookAtDrain(AdminClient& client, const DiskIds& disks) {
 
 std::string DrainText(const DiskTarget& target, const DrainLook& look) {
   if (!look.known) return target.name() + ": no leader answers";
-  std::string text = fmt::format("{}: {} groups left on it", target.name(), look.groups);
+  std::string text =
+      fmt::format("{}: {} left on it", target.name(), CountText(look.groups, "group"));
   const v1::RepairRecord& repair = look.repair.repair();
   if (IsUnderWay(repair)) text += "; " + ProgressBar(repair) + ", " + PaceText(repair);
   const std::string why = WhyNothingMoves(look.repair);

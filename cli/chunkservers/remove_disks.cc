@@ -7,6 +7,11 @@
 namespace cairn {
 
 namespace {
+std::string DrainAdvice(const DiskTarget& target) {
+  return fmt::format("'cairn {} drain {} --wait' moves the copies",
+                     target.one_disk ? "disk" : "server", target.id);
+}
+
 // The cluster looks at each disk as its turn comes: with several, none shall go before all can. One
 // that is away may be let go of by groups that have other copies, which the cluster decides.
 Status CheckAllEmpty(const std::vector<v1::ChunkserverStatus>& disks, const DiskTarget& target) {
@@ -14,9 +19,9 @@ Status CheckAllEmpty(const std::vector<v1::ChunkserverStatus>& disks, const Disk
   for (const v1::ChunkserverStatus& disk : disks) {
     const uint32_t groups = disk.active_groups() + disk.syncing_groups();
     if (!disk.up() || groups == 0) continue;
-    return Status::Error(ErrorCode::kNotEmpty,
-                         "disk {} of {} holds copies of {} placement groups: drain it first",
-                         disk.server(), target.name(), groups);
+    return Status::Error(ErrorCode::kNotEmpty, "disk {} of {} holds copies of {}; {}",
+                         disk.server(), target.name(), CountText(groups, "placement group"),
+                         DrainAdvice(target));
   }
   return OkStatus();
 }
@@ -29,13 +34,18 @@ Status CheckGivenUp(const std::vector<v1::ChunkserverStatus>& disks, const Remov
                        removal.target.name(), disks.size());
 }
 
-Result<v1::RemoveServerResponse> RemoveOne(AdminClient& client, uint32_t disk, uint32_t give_up) {
+Result<v1::RemoveServerResponse> RemoveOne(AdminClient& client, const v1::ChunkserverStatus& disk,
+                                           const Removal& removal) {
   v1::RemoveServerRequest request;
-  request.set_server(disk);
-  request.set_give_up_groups(give_up);
+  request.set_server(disk.server());
+  request.set_give_up_groups(removal.give_up_groups);
   v1::RemoveServerResponse response;
   const Status status =
       client.CallLeader("RemoveServer", request, response, Deadline::After(kChangeTime));
+  // A disk that is away cannot be drained, and the cluster says what is left to do with it.
+  if (status.code() == ErrorCode::kNotEmpty && disk.up()) {
+    return Fail(status.code(), "{}; {}", status.message(), DrainAdvice(removal.target));
+  }
   // An answer was lost: it is gone by our doing.
   const bool done_before = status.code() == ErrorCode::kNotFound && client.repeated();
   if (!done_before) RETURN_IF_ERROR(status);
@@ -44,12 +54,13 @@ Result<v1::RemoveServerResponse> RemoveOne(AdminClient& client, uint32_t disk, u
 
 void PrintLoss(const v1::RemoveServerResponse& removed, const Console& console) {
   if (removed.lost_groups() > 0) {
-    console.out << removed.lost_groups()
-                << " placement groups are lost: 'cairn fsck' lists the files\n";
+    console.out << CountText(removed.lost_groups(), "placement group is", "placement groups are")
+                << " lost: 'cairn fsck' lists the files\n";
   }
   if (removed.doubted_groups() > 0) {
-    console.out << removed.doubted_groups()
-                << " placement groups go on once their other copies are back\n";
+    console.out << CountText(removed.doubted_groups(), "placement group goes on once its",
+                             "placement groups go on once their")
+                << " other copies are back\n";
   }
 }
 }  // namespace
@@ -67,7 +78,7 @@ Result<ExitCode> RemoveDisks(const Removal& removal, const Console& console) {
   RETURN_IF_ERROR(CheckAllEmpty(disks, removal.target));
   v1::RemoveServerResponse removed;
   for (const v1::ChunkserverStatus& disk : disks) {
-    ASSIGN_OR_RETURN(removed, RemoveOne(client, disk.server(), removal.give_up_groups));
+    ASSIGN_OR_RETURN(removed, RemoveOne(client, disk, removal));
     if (!removal.cluster.json) continue;
     PrintJson({{"removed", disk.server()},
                {"lost_groups", removed.lost_groups()},

@@ -9,15 +9,15 @@ namespace cairn {
 namespace {
 void PrintServers(const Fleet& fleet, const Console& console) {
   const WallTime now = SystemClock().WallNow();
-  Table table({"SERVER", "STATE", "DISKS", "HOST", "RACK", "ADDRESS", "DISK USED", "SIZE", "GROUPS",
-               "SYNCING", "LEADS", "BAD BLOCKS"});
+  Table table({"SERVER", "STATE", "DISKS", "HOST", "RACK", "ADDRESS", "CHUNKS", "DISK USED", "SIZE",
+               "GROUPS", "SYNCING", "LEADS", "BAD BLOCKS"});
   const auto heard = [&fleet](std::string text) { return fleet.led ? std::move(text) : "?"; };
   for (const ChunkserverView& view : ViewChunkservers(fleet.status)) {
     const v1::ChunkserverStatus& server = view.whole;
     table.Add(
         {std::to_string(server.server()), heard(StateText(view, now)),
          std::to_string(view.disks.size()), server.host(),
-         server.rack().empty() ? "-" : server.rack(), FramesText(server),
+         server.rack().empty() ? "-" : server.rack(), FramesText(server), heard(StoredText(server)),
          heard(FormatBytes(UsedBytes(server))), heard(FormatBytes(server.total_bytes())),
          std::to_string(server.active_groups()), std::to_string(server.syncing_groups()),
          std::to_string(server.primary_groups()), heard(std::to_string(server.checksum_errors()))},

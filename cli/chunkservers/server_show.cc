@@ -33,6 +33,7 @@ void PrintServer(const ChunkserverView& view, bool led, const Console& console) 
   const bool several = view.disks.size() > 1;
   if (several) row("disks", std::to_string(view.disks.size()));
   row(several ? "room" : "disk", led ? DiskText(server) : "?");
+  row("chunks", led ? StoredText(server) : "?");
   row("groups", fmt::format("{} active, {} syncing, leads {}", server.active_groups(),
                             server.syncing_groups(), server.primary_groups()));
   row("bad blocks", led ? std::to_string(server.checksum_errors()) : "?");

@@ -17,9 +17,21 @@ constexpr Duration kBusyTime = std::chrono::seconds(10);
 
 Result<AdminClient> AdminClient::Open(const ClusterAccess& access) {
   AdminClient client;
-  ASSIGN_OR_RETURN(client.tls_, TlsContext::Load(access.tls));
+  const auto tls = TlsContext::Load(access.tls);
+  if (!tls.has_value()) return Fail(AdviseSudo(tls.error()));
+  client.tls_ = *tls;
   client.configured_ = access.metaservers;
+  client.directory_ = access.directory;
   return client;
+}
+
+Status AdminClient::ExplainSilence(const Survey& survey) const {
+  // Somebody may also have written a client.toml by hand and named its directory.
+  const bool is_dev_cluster = !directory_.empty() && MayExist(directory_ + "/cluster.toml");
+  if (!is_dev_cluster || !NobodyListens(survey)) return NobodyAnswers(survey);
+  return Status::Error(ErrorCode::kUnavailable,
+                       "no metaserver answers: the dev cluster is down; 'cairn dev up{}' starts it",
+                       DirOption(directory_, LookupEnvironment::OfProcess()));
 }
 
 GrpcChannel& AdminClient::ChannelTo(const Address& address) {
@@ -41,7 +53,7 @@ Status AdminClient::FindLeader(Duration patience) {
     const bool slow = std::any_of(survey.begin(), survey.end(), [](const MemberAnswer& answer) {
       return answer.status.code() == ErrorCode::kDeadlineExceeded;
     });
-    Status silent = NobodyAnswers(survey);
+    Status silent = ExplainSilence(survey);
     if (IsHandshakeRefusal(silent.code())) return silent;
     return slow ? Status(ErrorCode::kDeadlineExceeded, silent.message()) : silent;
   }

@@ -47,6 +47,8 @@ class AdminClient {
   Status CallLeader(const std::string& method, const google::protobuf::Message& request,
                     google::protobuf::Message& response, Deadline deadline,
                     Duration longest_try = kLongestTry);
+  // Says why nobody has answered `survey`, and how to start a dev cluster that is down.
+  Status ExplainSilence(const Survey& survey) const;
   // An earlier try of the last CallLeader may have been run without our hearing of it.
   bool repeated() const { return repeated_; }
 
@@ -56,6 +58,7 @@ class AdminClient {
   Status FindLeader(Duration patience);
 
   std::vector<Address> configured_;
+  std::string directory_;  // as in ClusterAccess
   std::shared_ptr<const TlsContext> tls_;
   std::map<std::string, std::unique_ptr<GrpcChannel>> channels_;
   std::optional<Address> leader_;

@@ -1,5 +1,7 @@
 #include "cli/connection/cluster_lookup.h"
 
+#include <unistd.h>
+
 #include <cstdlib>
 #include <filesystem>
 
@@ -43,7 +45,7 @@ Result<ClusterAccess> FromConfig(const std::string& path, CertificateUse use) {
 
 Result<ClusterAccess> FromDirectory(const std::string& directory, CertificateUse use) {
   const std::string config = directory + "/client.toml";
-  if (!PosixFiles().Exists(config)) {
+  if (!MayExist(config)) {
     return Fail(ErrorCode::kNotFound, "{} is not the directory of a dev cluster (no client.toml)",
                 directory);
   }
@@ -131,7 +133,9 @@ Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
 
 Result<ClusterAccess> FindCluster(const ClusterOptions& options,
                                   const LookupEnvironment& environment) {
-  ASSIGN_OR_RETURN(ClusterAccess access, FindAny(options, environment));
+  const Result<ClusterAccess> found = FindAny(options, environment);
+  if (!found && options.use == CertificateUse::kCommand) return Fail(AdviseSudo(found.error()));
+  ASSIGN_OR_RETURN(ClusterAccess access, found);
   if (!options.tls_directory.empty()) {
     ASSIGN_OR_RETURN(access.tls, FindHostCertificates(options, environment));
   }
@@ -142,6 +146,17 @@ Result<ClusterAccess> FindCluster(const ClusterOptions& options,
                 ConfigDirectoryOf(environment.client_config), environment.client_config);
   }
   return access;
+}
+
+bool MayExist(const std::string& file) {
+  std::error_code error;
+  return std::filesystem::exists(file, error) || error == std::errc::permission_denied;
+}
+
+Status AdviseSudo(const Status& failure) {
+  if (failure.code() != ErrorCode::kAccessDenied || ::geteuid() == 0) return failure;
+  return Status::Error(failure.code(), "this needs an administrator's certificate; use sudo ({})",
+                       failure.message());
 }
 
 std::string DirOption(const std::string& directory, const LookupEnvironment& environment) {
@@ -155,6 +170,7 @@ Result<std::string> DevDirectory(const std::string& directory,
   if (chosen.empty()) return Fail(ErrorCode::kInvalidArgument, "no directory: give --dir");
   std::error_code error;
   const auto absolute = std::filesystem::weakly_canonical(std::filesystem::absolute(chosen), error);
+  if (error == std::errc::permission_denied) return Fail(Status::FromErrno(error.value(), chosen));
   if (error) return Fail(ErrorCode::kInvalidArgument, "{}: {}", chosen, error.message());
   std::string path = absolute.string();
   while (path.size() > 1 && path.back() == '/') path.pop_back();

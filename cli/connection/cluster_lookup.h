@@ -51,6 +51,13 @@ Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,
 Result<ClusterAccess> FindCluster(const ClusterOptions& options,
                                   const LookupEnvironment& environment);
 
+// True if `file` exists, or lies in a directory that this user may not search.
+bool MayExist(const std::string& file);
+
+// Puts advice before a `failure` to read this host's configuration or keys, if it is for lack of
+// permission and the user is not root. Any other is returned as it is.
+Status AdviseSudo(const Status& failure);
+
 // " --dir DIRECTORY", as a verb has to be told to mean that dev cluster; empty if it need not.
 std::string DirOption(const std::string& directory, const LookupEnvironment& environment);
 

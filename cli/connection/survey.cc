@@ -1,5 +1,6 @@
 #include "cli/connection/survey.h"
 
+#include <algorithm>
 #include <deque>
 #include <iterator>
 #include <map>
@@ -139,6 +140,12 @@ std::string WhySilent(const Status& status) {
   return status.ToString();
 }
 
+bool NobodyListens(const Survey& survey) {
+  return std::all_of(survey.begin(), survey.end(), [](const MemberAnswer& answer) {
+    return absl::StrContains(answer.status.message(), "Connection refused");
+  });
+}
+
 Status NobodyAnswers(const Survey& survey) {
   // A minority that refuses is not why the cluster does not answer.
   size_t refusals = 0;
@@ -162,7 +169,7 @@ Status NobodyAnswers(const Survey& survey) {
 Result<Answers> AskBest(AdminClient& client, const Question& question, Deadline deadline) {
   Answers answers{TakeSurvey(client, question, deadline)};
   const MemberAnswer* best = BestOf(answers.survey);
-  if (best == nullptr) return Fail(NobodyAnswers(answers.survey));
+  if (best == nullptr) return Fail(client.ExplainSilence(answers.survey));
   RETURN_IF_ERROR(best->answered);
   answers.best_at = static_cast<size_t>(best - answers.survey.data());
   return answers;

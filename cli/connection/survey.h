@@ -57,6 +57,9 @@ const MemberAnswer* BestOf(const Survey& survey);
 // Says in an operator's words why a call to a metaserver got no answer.
 std::string WhySilent(const Status& status);
 
+// True if the connection was refused at every address.
+bool NobodyListens(const Survey& survey);
+
 // "no metaserver answers: ADDRESS, ADDRESS (why); ..."
 Status NobodyAnswers(const Survey& survey);
 

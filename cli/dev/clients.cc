@@ -1,12 +1,16 @@
 #include "cli/dev/clients.h"
 
+#include <fcntl.h>
 #include <signal.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 
 #include "cli/dev/servers.h"
 #include "cli/tls/certificates.h"
+#include "common/descriptor.h"
+#include "common/exit_code.h"
 #include "common/mount_table.h"
 
 namespace cairn {
@@ -56,6 +60,16 @@ Result<std::string> PrepareMountPoint(const DevCluster& cluster, const std::stri
     return Fail(ErrorCode::kBusy, "--mount {}: something else is mounted there", path);
   }
   return absolute;
+}
+
+// A client that cannot open the device only ends, which looks like a cluster that does not answer.
+Status CheckMayMount(const std::string& mount_point) {
+  const Descriptor device(::open("/dev/fuse", O_RDWR | O_CLOEXEC));
+  if (device.is_open()) return OkStatus();
+  const Status cause = Status::FromErrno(errno, "open /dev/fuse");
+  const bool denied = ExitCodeOf(cause) == ExitCode::kDenied;
+  return Status::Error(cause.code(), "the servers run, but {} is not mounted: {}", mount_point,
+                       denied ? "you may not open /dev/fuse" : cause.message());
 }
 
 // The remembered ones and those that somebody started by hand on this cluster.
@@ -126,6 +140,7 @@ Status StartClient(const DevCluster& cluster, const DevMember& client, Deadline 
   const std::string& mount_point = cluster.MountPoint(client);
   ASSIGN_OR_RETURN(const auto running, cluster.Running(client));
   if (!running) {
+    RETURN_IF_ERROR(CheckMayMount(mount_point));
     RETURN_IF_ERROR(UnmountAt(cluster, mount_point, /*lazy=*/false));
     RETURN_IF_ERROR(PrepareMountPoint(cluster, mount_point));
     ASSIGN_OR_RETURN(const std::string program, SiblingProgram(kClientProgram));

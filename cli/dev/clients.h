@@ -21,6 +21,7 @@ Status RememberMounts(DevCluster& cluster, const std::vector<std::string>& mount
 
 // Serves the client's mount point unless it answers already; what a dead client left mounted is
 // taken away first. Returns once the mount answers. kUnavailable quotes the client's log.
+// kAccessDenied: this user may not open /dev/fuse.
 Status StartClient(const DevCluster& cluster, const DevMember& client, Deadline deadline);
 
 // Unmounts everything that this cluster serves here through its socket, also what was mounted by

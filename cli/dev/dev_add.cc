@@ -101,7 +101,7 @@ void AddDevAddVerb(CLI::App& dev, Action& chosen) {
       "add", "Starts one more server, empty; 'cairn meta add' takes a metaserver into the group");
   auto options = std::make_shared<DevAddOptions>();
   verb.add_option("kind", options->kind, "meta or chunk")->required();
-  verb.add_option("--dir", options->directory, "Directory of the dev cluster");
+  AddDevDirectoryOption(verb, options->directory);
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return DevAdd(*options, console); };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "common/data_directory.h"
 #include "common/mount_table.h"
 
 namespace cairn {
@@ -67,7 +68,8 @@ Result<DevCluster> DevCluster::Open(const std::string& directory) {
 Result<DevCluster> DevCluster::OpenOrCreate(const std::string& directory, const ShapeFlags& flags) {
   if (PosixFiles().Exists(directory + kShapeFile)) {
     ASSIGN_OR_RETURN(DevCluster cluster, Open(directory));
-    RETURN_IF_ERROR(CheckSameShape(cluster.shape(), flags));
+    const std::string dir_option = DirOption(directory, LookupEnvironment::OfProcess());
+    RETURN_IF_ERROR(CheckSameShape(cluster.shape(), flags, dir_option));
     return cluster;
   }
   RETURN_IF_ERROR(CheckEmpty(directory));
@@ -176,6 +178,27 @@ Result<std::optional<ProcessIdentity>> DevCluster::Running(const DevMember& memb
 ProcessState DevCluster::State(const DevMember& member) const {
   const auto running = Running(member);
   return running.has_value() && *running ? StateOf(**running) : ProcessState::kDown;
+}
+
+std::optional<uint32_t> DevCluster::LoadServerId(const DevMember& member) const {
+  if (member.role == DevRole::kClient) return std::nullopt;
+  std::vector<std::string> directories = {DataDirectory(member)};
+  if (member.role == DevRole::kChunk) directories = DiskDirectories(member);
+  // A chunkserver is called by the id of the disk that joined first.
+  std::optional<uint32_t> lowest;
+  for (const std::string& directory : directories) {
+    const Result<IdentityFile> file = LoadIdentityFile(PosixFiles(), directory);
+    const uint32_t id = file.has_value() ? file->identity.server.value : 0;
+    if (id == 0) return std::nullopt;
+    lowest = std::min(lowest.value_or(id), id);
+  }
+  return lowest;
+}
+
+std::string DevCluster::Describe(const DevMember& member) const {
+  const std::optional<uint32_t> id = LoadServerId(member);
+  if (!id || *id == static_cast<uint32_t>(member.number)) return member.name();
+  return fmt::format("{} ({}server {})", member.name(), member.kind(), *id);
 }
 
 Result<ClusterAccess> DevCluster::Access() const {

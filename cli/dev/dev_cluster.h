@@ -66,6 +66,11 @@ class DevCluster {
   Result<std::optional<ProcessIdentity>> Running(const DevMember& member) const;
   ProcessState State(const DevMember& member) const;
 
+  // The number by which status and health call the server. Nothing until all its disks have joined.
+  std::optional<uint32_t> LoadServerId(const DevMember& member) const;
+  // "chunk2", or "chunk2 (chunkserver 3)" if the cluster calls it by another number.
+  std::string Describe(const DevMember& member) const;
+
   Result<ClusterAccess> Access() const;
 
  private:

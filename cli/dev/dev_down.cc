@@ -75,7 +75,7 @@ Result<ExitCode> Down(const DownOptions& options, const Console& console) {
 void AddDevDownVerb(CLI::App& dev, Action& chosen) {
   CLI::App& verb = *dev.add_subcommand("down", "Unmounts and ends a cluster; no process is left");
   auto options = std::make_shared<DownOptions>();
-  verb.add_option("--dir", options->directory, "Directory of the dev cluster");
+  AddDevDirectoryOption(verb, options->directory);
   verb.add_flag("--wipe", options->wipe, "Then remove the directory and all data in it");
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {

@@ -60,7 +60,8 @@ Result<ExitCode> SetFaults(const FaultOptions& options, const Console& console) 
   }
   RETURN_IF_ERROR(member.role == DevRole::kMeta ? SetMetaserverFaults(cluster, member, request)
                                                 : SetChunkserverFaults(cluster, member, request));
-  options.member.Tell(member, request.rules().empty() ? "without faults" : "faulty", console);
+  const char* state = request.rules().empty() ? "without faults" : "faulty";
+  options.member.Tell(cluster, member, state, console);
   return ExitCode::kOk;
 }
 }  // namespace

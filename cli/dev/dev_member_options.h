@@ -20,12 +20,12 @@ struct MemberOptions {
 
   void AddTo(CLI::App& verb) {
     verb.add_option("kind", kind, "meta, chunk or client")->required();
-    verb.add_option("number", number, "Which one, from 1; or 'leader', of the metas")
+    verb.add_option("number", number, "Which one, from 1; for meta also 'leader'")
         ->required()
         ->check([](const std::string& text) {
           return text == kLeader ? "" : CLI::Range(1, kMaxDevServers)(text);
         });
-    verb.add_option("--dir", directory, "Directory of the dev cluster");
+    AddDevDirectoryOption(verb, directory);
     verb.add_flag("--json", json, "Answer in JSON");
   }
 
@@ -41,11 +41,12 @@ struct MemberOptions {
     return Fail(ErrorCode::kInvalidArgument, "only a meta is a leader, not a {}", kind);
   }
 
-  void Tell(const DevMember& member, const char* what, const Console& console) const {
+  void Tell(const DevCluster& cluster, const DevMember& member, const char* what,
+            const Console& console) const {
     if (json) {
       PrintJson({{"name", member.name()}, {"state", what}}, console);
     } else {
-      console.out << member.name() << " is " << what << "\n";
+      console.out << cluster.Describe(member) << " is " << what << "\n";
     }
   }
 };

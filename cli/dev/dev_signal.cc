@@ -16,7 +16,7 @@ void AddSignalVerb(CLI::App& dev, Action& chosen, const char* name, const char* 
       ASSIGN_OR_RETURN(const DevCluster cluster, options->OpenCluster());
       ASSIGN_OR_RETURN(const DevMember member, options->Find(cluster));
       RETURN_IF_ERROR(SignalMember(cluster, member, signal));
-      options->Tell(member, outcome, console);
+      options->Tell(cluster, member, outcome, console);
       return ExitCode::kOk;
     };
   });

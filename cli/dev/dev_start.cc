@@ -28,7 +28,7 @@ Result<ExitCode> Start(const MemberOptions& options, const Console& console) {
     RETURN_IF_ERROR(StartServer(cluster, member));
     RETURN_IF_ERROR(CheckStays(cluster, member));
   }
-  options.Tell(member, "running", console);
+  options.Tell(cluster, member, "running", console);
   return ExitCode::kOk;
 }
 }  // namespace

@@ -60,7 +60,6 @@ void PrintEndpoints(const DevCluster& cluster, bool json, const Console& console
 }
 
 Result<ExitCode> Up(const UpOptions& options, const Console& console) {
-  const Deadline deadline = Deadline::After(kUpTime);
   ASSIGN_OR_RETURN(const std::string directory,
                    DevDirectory(options.directory, LookupEnvironment::OfProcess()));
   RETURN_IF_ERROR(PosixFiles().MakeDirectory(directory));
@@ -70,10 +69,13 @@ Result<ExitCode> Up(const UpOptions& options, const Console& console) {
   RETURN_IF_ERROR(AddHttpPorts(shape));
   if (shape.http_ports != cluster.shape().http_ports) RETURN_IF_ERROR(cluster.SaveShape(shape));
   RETURN_IF_ERROR(WriteServerFiles(cluster));
-  for (const DevMember& server : cluster.Servers()) RETURN_IF_ERROR(StartServer(cluster, server));
-  RETURN_IF_ERROR(AwaitCluster(cluster, deadline, [&](const std::string& text) {
+  const auto warn = [&](const std::string& text) {
     console.err << "warning: " << text << std::endl;
-  }));
+  };
+  if (!cluster.shape().founded) RETURN_IF_ERROR(StartInOrder(cluster, kUpTime, warn));
+  const Deadline deadline = Deadline::After(kUpTime);
+  for (const DevMember& server : cluster.Servers()) RETURN_IF_ERROR(StartServer(cluster, server));
+  RETURN_IF_ERROR(AwaitCluster(cluster, deadline, warn));
   RETURN_IF_ERROR(RememberMounts(cluster, options.mounts));
   for (const DevMember& client : cluster.Clients()) {
     RETURN_IF_ERROR(StartClient(cluster, client, deadline));
@@ -86,7 +88,7 @@ Result<ExitCode> Up(const UpOptions& options, const Console& console) {
 void AddDevUpVerb(CLI::App& dev, Action& chosen) {
   CLI::App& verb = *dev.add_subcommand("up", "Makes a cluster, or starts what is down of one");
   auto options = std::make_shared<UpOptions>();
-  verb.add_option("--dir", options->directory, "Where it keeps everything");
+  AddDevDirectoryOption(verb, options->directory);
   verb.add_option("--meta", options->flags.meta, "Metaservers: 1, 3 (the default) or 5");
   verb.add_option("--chunk", options->flags.chunk, "Chunkservers (default 3)");
   verb.add_option("--disks", options->flags.disks, "Disks of each chunkserver (default 1)");

@@ -49,9 +49,14 @@ v1::MetaserverAddress DevMetaserverAddress(const Shape& shape, int number) {
 
 Status AwaitMetaservers(DevCluster& cluster, AdminClient& client, Deadline deadline,
                         const Teller& warn) {
+  return AwaitGroup(cluster, cluster.Servers(), client, deadline, warn);
+}
+
+Status AwaitGroup(DevCluster& cluster, const std::vector<DevMember>& started, AdminClient& client,
+                  Deadline deadline, const Teller& warn) {
   const Birth birth = BirthOf(cluster);
   for (;;) {
-    RETURN_IF_ERROR(CheckServersRun(cluster));
+    for (const DevMember& member : started) RETURN_IF_ERROR(CheckRuns(cluster, member));
     ASSIGN_OR_RETURN(const BirthStep step,
                      TakeBirthStep(client, birth, cluster.shape().founded, deadline));
     if (step.kind == BirthStep::Kind::kBorn) {

@@ -17,6 +17,9 @@ v1::MetaserverAddress DevMetaserverAddress(const Shape& shape, int number);
 // nothing is founded or adopted then. A server that dies meanwhile ends the waiting.
 Status AwaitMetaservers(DevCluster& cluster, AdminClient& client, Deadline deadline,
                         const Teller& warn);
+// The same while only some servers have been `started`: the others may be down.
+Status AwaitGroup(DevCluster& cluster, const std::vector<DevMember>& started, AdminClient& client,
+                  Deadline deadline, const Teller& warn);
 
 // The process that says it leads; waits a while for one. Its number is that of the process, which
 // is not always its id in the group.

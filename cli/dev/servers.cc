@@ -103,6 +103,17 @@ Status AwaitChunkservers(const DevCluster& cluster, AdminClient& client, Deadlin
     std::this_thread::sleep_for(kRest);
   }
 }
+
+Status AwaitJoin(const DevCluster& cluster, const DevMember& member, Deadline deadline) {
+  const bool in_time = WaitUntil(deadline, [&] {
+    return cluster.LoadServerId(member) || cluster.State(member) != ProcessState::kRunning;
+  });
+  RETURN_IF_ERROR(CheckRuns(cluster, member));
+  RETURN_IF_ERROR(CheckNotPaused(cluster, member));
+  if (in_time) return OkStatus();
+  return Status::Error(ErrorCode::kUnavailable, "{} has not joined; the end of {}:{}",
+                       member.name(), cluster.LogFile(member), LogTail(cluster, member));
+}
 }  // namespace
 
 Result<std::string> SiblingProgram(const std::string& name) {
@@ -167,6 +178,21 @@ bool CanWriteBack(const DevCluster& cluster) {
   };
   // The group may have grown since; too much hope costs only time.
   return running(DevRole::kMeta) > cluster.shape().founders / 2 && running(DevRole::kChunk) > 0;
+}
+
+Status StartInOrder(DevCluster& cluster, Duration patience, const Teller& warn) {
+  std::vector<DevMember> metaservers = cluster.Servers();
+  std::erase_if(metaservers, [](const DevMember& member) { return member.role != DevRole::kMeta; });
+  for (const DevMember& member : metaservers) RETURN_IF_ERROR(StartServer(cluster, member));
+  ASSIGN_OR_RETURN(const ClusterAccess access, cluster.Access());
+  ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
+  RETURN_IF_ERROR(AwaitGroup(cluster, metaservers, client, Deadline::After(patience), warn));
+  for (int number = 1; number <= cluster.shape().chunk; ++number) {
+    const DevMember member{DevRole::kChunk, number};
+    RETURN_IF_ERROR(StartServer(cluster, member));
+    RETURN_IF_ERROR(AwaitJoin(cluster, member, Deadline::After(patience)));
+  }
+  return OkStatus();
 }
 
 Status AwaitCluster(DevCluster& cluster, Deadline deadline, const Teller& warn) {

@@ -30,6 +30,10 @@ Status CheckNotPaused(const DevCluster& cluster, const DevMember& member);
 // they were not paused. What one of several chunkservers held goes to the others.
 bool CanWriteBack(const DevCluster& cluster);
 
+// Starts a new cluster. The metaservers found it, and then the chunkservers join one after the
+// other, so that chunk2 becomes chunkserver 2. Each of these steps may take `patience`.
+Status StartInOrder(DevCluster& cluster, Duration patience, const Teller& warn);
+
 // Waits until the cluster is whole: founds it at its first start (AwaitMetaservers, which may have
 // to `warn`), and sees every chunkserver up. A server that dies meanwhile ends the waiting.
 Status AwaitCluster(DevCluster& cluster, Deadline deadline, const Teller& warn);

@@ -41,22 +41,48 @@ Status CheckRange(const char* flag, int value, int least, int most) {
                        most);
 }
 
-Status CheckSame(const char* flag, int kept, const std::optional<int>& asked) {
+// `other_way` says how to get what was asked for without a new cluster, if that is possible.
+Status CheckSame(const char* flag, int kept, const std::optional<int>& asked,
+                 const std::string& other_way) {
   if (!asked || *asked == kept) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "{} {} was asked for, but this cluster was made with {} {}; "
-                       "'cairn dev down --wipe' removes it",
-                       flag, *asked, flag, kept);
+                       "{0} {1} was asked for, but this cluster was made with {0} {2}; leave {0} "
+                       "out to start it, and {3}",
+                       flag, *asked, kept,
+                       other_way.empty() ? "another --dir makes a second cluster" : other_way);
 }
 
-Status CheckShape(const Shape& shape) {
+// Servers that were added since the first `up` may be counted or not.
+Status CheckSameServers(const char* kind, int first, int now, const std::optional<int>& asked,
+                        const std::string& dir_option) {
+  if (!asked || *asked == now) return OkStatus();
+  const std::string add = fmt::format("'cairn dev add {}{}' adds one", kind, dir_option);
+  return CheckSame(fmt::format("--{}", kind).c_str(), first, asked, *asked > now ? add : "");
+}
+
+Status CheckCopies(const Shape& shape, const ShapeFlags& flags) {
+  const int disks = shape.chunk * shape.disks;
+  if (shape.copies <= disks) return CheckRange("--copies", shape.copies, 1, disks);
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "--copies {0}{1} needs {0} {2}, not {3}; {4} --copies {3}", shape.copies,
+                       flags.copies ? "" : " (the default)",
+                       shape.disks == 1 ? "chunkservers" : "disks", disks,
+                       flags.copies ? "raise --chunk, or give" : "add");
+}
+
+Status CheckShape(const Shape& shape, const ShapeFlags& flags) {
   if (shape.meta != 1 && shape.meta != 3 && shape.meta != 5) {
     return Status::Error(ErrorCode::kInvalidArgument,
                          "--meta {}: a group begins with 1, 3 or 5 metaservers", shape.meta);
   }
   RETURN_IF_ERROR(CheckRange("--chunk", shape.chunk, 1, kMaxDevServers));
   RETURN_IF_ERROR(CheckRange("--disks", shape.disks, 1, kMaxDevDisks));
-  RETURN_IF_ERROR(CheckRange("--copies", shape.copies, 1, shape.chunk * shape.disks));
+  RETURN_IF_ERROR(CheckCopies(shape, flags));
+  if (shape.min_active > shape.copies) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "--min-active {} is more than the number of copies, which is {}",
+                         shape.min_active, shape.copies);
+  }
   return CheckRange("--min-active", shape.min_active, 0, shape.copies);
 }
 
@@ -80,7 +106,7 @@ Result<Shape> NewShape(const ShapeFlags& flags) {
   shape.disks = flags.disks.value_or(1);
   shape.copies = flags.copies.value_or(3);
   shape.min_active = flags.min_active.value_or(0);
-  RETURN_IF_ERROR(CheckShape(shape));
+  RETURN_IF_ERROR(CheckShape(shape, flags));
   shape.cluster_id = RandomHex(kClusterIdBytes);
   const auto meta = static_cast<size_t>(shape.meta);
   const auto chunk = static_cast<size_t>(shape.chunk);
@@ -123,12 +149,15 @@ Status AddHttpPorts(Shape& shape) {
   return OkStatus();
 }
 
-Status CheckSameShape(const Shape& shape, const ShapeFlags& flags) {
-  RETURN_IF_ERROR(CheckSame("--meta", shape.founders, flags.meta));
-  RETURN_IF_ERROR(CheckSame("--chunk", shape.chunk - shape.added_chunk, flags.chunk));
-  RETURN_IF_ERROR(CheckSame("--disks", shape.disks, flags.disks));
-  RETURN_IF_ERROR(CheckSame("--copies", shape.copies, flags.copies));
-  return CheckSame("--min-active", shape.min_active, flags.min_active);
+Status CheckSameShape(const Shape& shape, const ShapeFlags& flags, const std::string& dir_option) {
+  RETURN_IF_ERROR(CheckSameServers("meta", shape.founders, shape.meta, flags.meta, dir_option));
+  RETURN_IF_ERROR(CheckSameServers("chunk", shape.chunk - shape.added_chunk, shape.chunk,
+                                   flags.chunk, dir_option));
+  RETURN_IF_ERROR(CheckSame("--disks", shape.disks, flags.disks, ""));
+  RETURN_IF_ERROR(CheckSame("--copies", shape.copies, flags.copies,
+                            "'cairn layout set -R DIRECTORY --copies N' changes it for new files"));
+  return CheckSame("--min-active", shape.min_active, flags.min_active,
+                   fmt::format("'cairn pool set --min-active N{}' changes it", dir_option));
 }
 
 std::string QuoteToml(std::string_view text) {

@@ -54,8 +54,10 @@ Status AddMetaserver(Shape& shape);
 Status AddChunkserver(Shape& shape);
 // Gives each server that has no HTTP port a free one.
 Status AddHttpPorts(Shape& shape);
-// kInvalidArgument names the flag that differs from what it was made with, and both values.
-Status CheckSameShape(const Shape& shape, const ShapeFlags& flags);
+// kInvalidArgument names the flag that differs from what it was made with, both values, and what
+// to do instead. `dir_option` is appended to the commands that it advises.
+Status CheckSameShape(const Shape& shape, const ShapeFlags& flags,
+                      const std::string& dir_option = "");
 
 std::string FormatShape(const Shape& shape);
 Result<Shape> ParseShape(const std::string& name, std::string_view text);

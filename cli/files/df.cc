@@ -79,6 +79,7 @@ void AddDfVerb(CLI::App& app, Action& chosen) {
       "df(1) on a mount tells how many more bytes of files fit.");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
+  AddHumanReadableFlag(verb);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowSpace(*options, console); };
   });

@@ -19,7 +19,7 @@ constexpr Duration kTreePageTime = std::chrono::seconds(60);
 
 struct DuOptions {
   ClusterOptions cluster;
-  std::string path;
+  std::string path = ".";
   bool summarize = false;
 };
 
@@ -120,9 +120,10 @@ void AddDuVerb(CLI::App& app, Action& chosen) {
       "SIZE adds up the sizes of regular files, with their holes and without their copies.\n"
       "A file with several names counts once.");
   auto options = std::make_shared<DuOptions>();
-  verb.add_option("directory", options->path, "A directory below a mount")->required();
+  verb.add_option("directory", options->path, "A directory below a mount")->capture_default_str();
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("-s,--summarize", options->summarize, "Only the total");
+  AddHumanReadableFlag(verb);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunDu(*options, console); };
   });

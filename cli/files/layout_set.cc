@@ -1,7 +1,12 @@
 #include <sys/stat.h>
 
+#include <nlohmann/json.hpp>
+#include <set>
+
 #include "cli/connection/admin_client.h"
 #include "cli/files/local_file.h"
+#include "cli/files/subdirectories.h"
+#include "cli/output/progress_report.h"
 #include "cli/output/quantities.h"
 #include "cli/verb.h"
 #include "common/ids.h"
@@ -9,16 +14,32 @@
 namespace cairn {
 
 namespace {
+// Without -R, subdirectories are only looked at for the answer, which a large tree must not delay.
+constexpr Duration kSubdirectoryLookTime = std::chrono::seconds(2);
+
 struct LayoutSetOptions {
   ClusterOptions cluster;
   std::string path;
   uint32_t copies = 0;
   std::string chunk_size;
   bool inherit = false;
+  bool recursive = false;
+};
+
+// What became of the directories below the one that was named.
+struct SubdirectoryLayouts {
+  uint64_t set = 0;
+  uint64_t differing = 0;
+  std::set<std::string> differences;  // "1 copy"
+  bool all_seen = true;
 };
 
 Result<uint32_t> ParseChunkSize(const std::string& text) {
-  ASSIGN_OR_RETURN(const uint64_t bytes, ParseSize(text));
+  const uint64_t bytes = ParseSize(text).value_or(0);
+  if (bytes == 0) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "--chunk-size: '{}' is no size of a chunk; give 1M, 2M, 4M ... 64M", text);
+  }
   const bool power_of_two = (bytes & (bytes - 1)) == 0;
   if (power_of_two && bytes >= kMinChunkSize && bytes <= kMaxChunkSize) {
     return static_cast<uint32_t>(bytes);
@@ -51,6 +72,101 @@ std::string Told(const LayoutSetOptions& options) {
   return fmt::format("{}: new files get {}; existing ones keep what they have", options.path, what);
 }
 
+std::string ToldOfSubdirectories(const SubdirectoryLayouts& below) {
+  if (below.set > 0) {
+    return fmt::format("the same holds for {}\n",
+                       CountText(below.set, "subdirectory", "subdirectories"));
+  }
+  if (below.differing == 0) return "";
+  return fmt::format("{}{} ({}); -R sets subdirectories too\n", below.all_seen ? "" : "at least ",
+                     CountText(below.differing, "subdirectory keeps its own layout",
+                               "subdirectories keep their own layout"),
+                     fmt::join(below.differences, "; "));
+}
+
+Status SendLayout(AdminClient& client, v1::SetLayoutRequest request, uint64_t inode) {
+  request.set_inode(inode);
+  v1::SetLayoutResponse response;
+  return client.CallLeader("SetLayout", request, response, Deadline::After(kChangeTime));
+}
+
+// Describes those parts of a directory's layout that `change` is about.
+Result<std::string> FetchLayoutText(AdminClient& client, const v1::SetLayoutRequest& change,
+                                    uint64_t inode) {
+  v1::WhereRequest request;
+  request.set_inode(inode);
+  v1::WhereResponse where;
+  RETURN_IF_ERROR(client.CallLeader("Where", request, where, Deadline::After(kAskTime)));
+  std::vector<std::string> parts;
+  if (change.inherit() || change.copies() != 0) parts.push_back(CopiesText(where.copies()));
+  if (change.inherit() || change.chunk_size() != 0) {
+    parts.push_back("chunks of " + FormatBytes(where.layout().chunk_size()));
+  }
+  return fmt::format("{}", fmt::join(parts, ", "));
+}
+
+// The layout has been set, so a failure here only makes the answer less exact.
+SubdirectoryLayouts CompareSubdirectories(AdminClient& client, const v1::SetLayoutRequest& request,
+                                          const std::string& path) {
+  SubdirectoryLayouts below;
+  const Result<std::string> wanted = FetchLayoutText(client, request, request.inode());
+  const auto compare = [&](uint64_t inode) -> Status {
+    RETURN_IF_ERROR(wanted);
+    const Result<std::string> layout = FetchLayoutText(client, request, inode);
+    if (!layout && layout.error().code() == ErrorCode::kNotFound) return OkStatus();
+    RETURN_IF_ERROR(layout);
+    if (*layout == *wanted) return OkStatus();
+    ++below.differing;
+    below.differences.insert(*layout);
+    return OkStatus();
+  };
+  const auto skipped = VisitSubdirectories(path, Deadline::After(kSubdirectoryLookTime), compare);
+  below.all_seen = skipped.has_value() && skipped->empty();
+  return below;
+}
+
+// A directory is set before it is listed, so one that is made meanwhile inherits the new layout.
+Result<SubdirectoryLayouts> SetSubdirectories(AdminClient& client,
+                                              const v1::SetLayoutRequest& request,
+                                              const LayoutSetOptions& options,
+                                              const Console& console) {
+  SubdirectoryLayouts below;
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  const auto set = [&](uint64_t inode) -> Status {
+    const Status sent = SendLayout(client, request, inode);
+    if (sent.code() == ErrorCode::kNotFound) return OkStatus();  // It was removed meanwhile.
+    RETURN_IF_ERROR(sent);
+    progress.Show({"setting", "directories", ++below.set});
+    return OkStatus();
+  };
+  const auto skipped =
+      VisitSubdirectories(options.path, Deadline::After(std::chrono::years(10)), set);
+  progress.Clear();
+  if (!skipped.has_value()) {
+    return Fail(skipped.error().code(), "{}; not all subdirectories are set, so run it again",
+                skipped.error().message());
+  }
+  for (const std::string& cause : *skipped) console.err << "cairn: passed over " << cause << "\n";
+  below.all_seen = skipped->empty();
+  return below;
+}
+
+void PrintLayoutSet(const LayoutSetOptions& options, const v1::SetLayoutRequest& request,
+                    const SubdirectoryLayouts& below, const Console& console) {
+  if (options.cluster.json) {
+    Json answer = ToJson(request);
+    answer["subdirectories"] = {{"set", std::to_string(below.set)},
+                                {"differing", std::to_string(below.differing)},
+                                {"all_seen", below.all_seen}};
+    return PrintJson(answer, console);
+  }
+  console.out << Told(options) << "\n" << ToldOfSubdirectories(below);
+  if (!options.recursive && !below.all_seen && below.differing == 0) {
+    console.out << "subdirectories keep their own layout; -R sets them too\n";
+  }
+}
+
 Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
   ASSIGN_OR_RETURN(v1::SetLayoutRequest request, MakeRequest(options));
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(options.path));
@@ -58,14 +174,15 @@ Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
   UseClusterOf(directory, options.cluster);
   request.set_inode(directory.inode);
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
-  v1::SetLayoutResponse response;
-  RETURN_IF_ERROR(client.CallLeader("SetLayout", request, response, Deadline::After(kChangeTime)));
-  if (options.cluster.json) {
-    PrintJsonOf(request, console);
-  } else {
-    console.out << Told(options) << "\n";
+  RETURN_IF_ERROR(SendLayout(client, request, directory.inode));
+  if (!options.recursive) {
+    PrintLayoutSet(options, request, CompareSubdirectories(client, request, options.path), console);
+    return ExitCode::kOk;
   }
-  return ExitCode::kOk;
+  ASSIGN_OR_RETURN(const SubdirectoryLayouts below,
+                   SetSubdirectories(client, request, options, console));
+  PrintLayoutSet(options, request, below, console);
+  return below.all_seen ? ExitCode::kOk : ExitCode::kPartial;
 }
 }  // namespace
 
@@ -79,6 +196,7 @@ void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
       ->check(NumberOf("number of copies; give 1 or more"));
   verb.add_option("--chunk-size", options->chunk_size, "1M, 2M, 4M ... 64M");
   verb.add_flag("--inherit", options->inherit, "Back to what the cluster gives");
+  verb.add_flag("-R,--recursive", options->recursive, "Also for all directories below it");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return SetLayout(*options, console); };
   });

@@ -7,7 +7,7 @@ namespace cairn {
 namespace {
 struct LayoutShowOptions {
   ClusterOptions cluster;
-  std::string path;
+  std::string path = ".";
 };
 
 Result<ExitCode> ShowLayout(LayoutShowOptions options, const Console& console) {
@@ -34,7 +34,7 @@ void AddLayoutShowVerb(CLI::App& layout, Action& chosen) {
   CLI::App& verb = *layout.add_subcommand("show", "What new files of a directory get");
   auto options = std::make_shared<LayoutShowOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("directory", options->path, "A local path below a mount")->required();
+  verb.add_option("directory", options->path, "A local path below a mount")->capture_default_str();
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowLayout(*options, console); };
   });

@@ -37,7 +37,8 @@ std::string DevDirectoryOfMount(const std::string& source) {
   if (!source.starts_with(kScheme)) return "";
   const std::filesystem::path socket = SplitMountSource(source).servers[0].substr(kScheme.size());
   const std::string directory = socket.parent_path().parent_path().string();
-  return std::filesystem::exists(directory + "/client.toml") ? directory : "";
+  // If this user may not look there, the verb is to say so, and not to ask another cluster.
+  return MayExist(directory + "/client.toml") ? directory : "";
 }
 }  // namespace
 

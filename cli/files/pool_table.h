@@ -8,12 +8,19 @@
 
 namespace cairn {
 
+// When a cluster grows, new files get a new generation of groups. Older files stay in theirs.
+inline uint64_t CountGroupsOfPool(const v1::Pool& pool) {
+  uint64_t groups = pool.group_count();
+  for (const v1::PoolGeneration& earlier : pool.earlier()) groups += earlier.group_count();
+  return groups;
+}
+
 inline Table PoolTable(const v1::GetStatusResponse& status) {
   Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS"});
   for (const auto& pool : status.pools()) {
     table.Add({std::to_string(pool.id()), std::to_string(pool.copies()),
                std::to_string(pool.min_active()), FormatBytes(pool.chunk_size()),
-               std::to_string(pool.group_count())});
+               std::to_string(CountGroupsOfPool(pool))});
   }
   return table;
 }

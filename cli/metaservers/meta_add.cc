@@ -70,8 +70,8 @@ Result<v1::AddMetaserverResponse> AddStepByStep(AdminClient& client,
     std::this_thread::sleep_for(kRest);
   }
   return Fail(ErrorCode::kDeadlineExceeded,
-              "metaserver {} does not vote yet ({}, {} entries behind); ask again to wait on",
-              step.server(), step.part(), step.entries_behind());
+              "metaserver {} does not vote yet ({}, {} behind); ask again to wait on",
+              step.server(), step.part(), CountText(step.entries_behind(), "entry", "entries"));
 }
 
 Result<ExitCode> Add(const AddOptions& options, const Console& console) {
@@ -101,8 +101,10 @@ void AddMetaAddVerb(CLI::App& meta, Action& chosen) {
       "add", "Takes an empty metaserver in: first to learn the log, then as a voter");
   auto options = std::make_shared<AddOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("address", options->frames, "Its frames: HOST[:PORT]")->required();
-  verb.add_option("--grpc", options->grpc, "Its gRPC: HOST[:PORT]; the same host unless given");
+  verb.add_option("address", options->frames, "Its address, as in its key listen: HOST[:PORT]")
+      ->required();
+  verb.add_option("--grpc", options->grpc,
+                  "Its address as in its key grpc_listen; the same host unless given");
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it votes")
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

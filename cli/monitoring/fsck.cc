@@ -35,7 +35,7 @@ bool IsWrong(const v1::ChunkFinding& finding) {
 }
 
 std::string Seen(const v1::CheckChunksResponse& all) {
-  return fmt::format("{} stored chunks looked at", all.chunks_seen());
+  return CountText(all.chunks_seen(), "stored chunk") + " looked at";
 }
 
 // "2 ORPHAN (8.0 KiB, 1 set aside), 1 MISSING"

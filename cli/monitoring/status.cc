@@ -16,15 +16,16 @@ namespace {
 // Only a leader hears the chunkservers: what they say is "?" if it is not `led`.
 void PrintChunkservers(const v1::GetStatusResponse& status, bool led, const Console& console) {
   const WallTime now = SystemClock().WallNow();
-  Table table({"CHUNKSERVER", "HOST", "ADDRESS", "STATE", "DISK USED", "SIZE", "GROUPS",
+  Table table({"CHUNKSERVER", "HOST", "ADDRESS", "STATE", "CHUNKS", "DISK USED", "SIZE", "GROUPS",
                "SYNCING", "BAD BLOCKS"});
   for (const auto& server : status.chunkservers()) {
     const auto heard = [led](std::string text) { return led ? std::move(text) : "?"; };
     table.Add(
         {std::to_string(server.server()), server.host(), FramesText(server),
-         heard(ServerStateText(server, now)), heard(FormatBytes(UsedBytes(server))),
-         heard(FormatBytes(server.total_bytes())), std::to_string(server.active_groups()),
-         std::to_string(server.syncing_groups()), heard(std::to_string(server.checksum_errors()))},
+         heard(ServerStateText(server, now)), heard(StoredText(server)),
+         heard(FormatBytes(UsedBytes(server))), heard(FormatBytes(server.total_bytes())),
+         std::to_string(server.active_groups()), std::to_string(server.syncing_groups()),
+         heard(std::to_string(server.checksum_errors()))},
         led ? ServerColour(server, now) : Colour::kNone);
   }
   table.Print(console);
@@ -57,7 +58,7 @@ std::string Source(const v1::MetaserverStatus& meta) {
 
 std::string GroupsText(const v1::GetStatusResponse& status, bool led) {
   if (!led) return "not known without a leader";
-  return fmt::format("{} full, {} reduced, {} unavailable", status.full_groups(),
+  return fmt::format("{} complete, {} reduced, {} unavailable", status.full_groups(),
                      status.reduced_groups(), status.unavailable_groups());
 }
 
@@ -72,11 +73,12 @@ void PrintStatus(const v1::GetStatusResponse& status, bool led, const GroupView&
                  const Console& console) {
   const auto& meta = status.metaserver();
   console.out << fmt::format(
-      "cluster {}  version {}{}\nmetaserver {} is {}, term {}, applied {}\n{} inodes, {} in files\n"
+      "cluster {}  version {}{}\nmetaserver {} is {}, term {}, applied {}\n{}, {} in files\n"
       "disks: {}\ngroups: {}\n\n",
       status.cluster_id().empty() ? "unborn" : status.cluster_id(), status.version(), Source(meta),
-      meta.server(), meta.role(), meta.term(), meta.applied_index(), status.inodes(),
-      FormatBytes(status.file_bytes()), SpaceText(status, led), GroupsText(status, led));
+      meta.server(), meta.role(), meta.term(), meta.applied_index(),
+      CountText(status.inodes(), "inode"), FormatBytes(status.file_bytes()), SpaceText(status, led),
+      GroupsText(status, led));
   if (IsUnderWay(status.repair())) console.out << RepairParagraph(status.repair()) << "\n";
   if (status.has_rebalance()) console.out << RebalanceText(status.rebalance()) << "\n";
   if (!group.members.empty()) {

@@ -173,7 +173,7 @@ void AddExportSetOptions(CLI::App& verb, ExportOptions& options) {
   verb.add_option("--path", options.path, "The directory, counted from the root of the cluster")
       ->required();
   verb.add_flag("--ro", options.read_only, "Allow reading only");
-  verb.add_option("--squash", options.squash, "Which users count as anonymous (default: none)")
+  verb.add_option("--squash", options.squash, "Anonymous users: none (the default), root or all")
       ->check(CLI::IsMember({"none", "root", "all"}));
   const CLI::Range ids(uint32_t{0}, UINT32_MAX - 1);
   verb.add_option("--anonuid", options.anonymous_uid, "The anonymous user (default: 65534)")

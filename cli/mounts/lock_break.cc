@@ -74,7 +74,7 @@ Result<ExitCode> Break(BreakOptions options, const Console& console) {
 
 void AddLockBreakVerb(CLI::App& lock, Action& chosen) {
   CLI::App& verb = *lock.add_subcommand(
-      "break", "Takes the locks of a file from their holder, who believes that he has them still");
+      "break", "Takes the locks of a file from their holder, which is not told");
   auto options = std::make_shared<BreakOptions>();
   AddClusterOptions(verb, options->target.cluster);
   AddLockedFile(verb, options->target);

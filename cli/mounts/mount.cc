@@ -105,10 +105,18 @@ Status CheckMountPointGiven(const MountOptionsGiven& given) {
                        "say where to mount it: cairn mount {} MOUNTPOINT", given.first);
 }
 
+// A directory of the cluster is written with a colon before it.
+Status CheckSourceIsNoPath(const MountOptionsGiven& given) {
+  if (given.second.empty() || !given.first.starts_with('/')) return OkStatus();
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "'{0}' names no metaserver; did you mean ':{0}'?", given.first);
+}
+
 // Source, mount point and options, as cairn-fuse takes them. The mount point is as the kernel names
 // it, so that the process can be told by it from wherever one looks.
 Result<std::vector<std::string>> ArgumentsFor(const MountOptionsGiven& given) {
   RETURN_IF_ERROR(CheckMountPointGiven(given));
+  RETURN_IF_ERROR(CheckSourceIsNoPath(given));
   ASSIGN_OR_RETURN(const ClusterAccess access, AccessFor(given));
   const bool own_files = given.options.find("ca=") != std::string::npos;
   const std::string& place = given.second.empty() ? given.first : given.second;

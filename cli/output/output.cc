@@ -30,8 +30,14 @@ std::string FormatBytes(uint64_t bytes) {
   return fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
 
+std::string CountText(uint64_t count, std::string_view singular, std::string_view plural) {
+  if (count == 1) return fmt::format("1 {}", singular);
+  if (plural.empty()) return fmt::format("{} {}s", count, singular);
+  return fmt::format("{} {}", count, plural);
+}
+
 std::string CopiesText(uint32_t copies) {
-  return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
+  return CountText(copies, "copy", "copies");
 }
 
 namespace {

@@ -22,12 +22,13 @@ void PrintRecord(const v1::RepairRecord& repair, const Console& console) {
                                FormatBytes(repair.total_bytes()));
   } else if (repair.has_ended()) {
     console.out << fmt::format(
-        "no repair is under way; the last: {} to {}, {} groups, "
-        "{} brought up to date\n",
+        "no repair is under way; the last: {} to {}, {}, "
+        "{} compared, and copied where it differed\n",
         LocalTime(repair.started().seconds()), LocalTime(repair.ended().seconds()),
-        repair.groups_total(), FormatBytes(repair.done_bytes()));
+        CountText(repair.groups_total(), "group"), FormatBytes(repair.done_bytes()));
   } else {
-    console.out << "no repair is under way, and there was none\n";
+    console.out << "no repair is under way, and there was none; "
+                   "it takes a few seconds to notice a server that has failed\n";
   }
 }
 

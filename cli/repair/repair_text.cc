@@ -78,8 +78,8 @@ std::string PaceText(const v1::RepairRecord& repair) {
 
 std::string RepairParagraph(const v1::RepairRecord& repair) {
   return Headline(repair) +
-         fmt::format("{}, {}, {} of {} groups left\n", ProgressBar(repair), PaceText(repair),
-                     repair.groups_left(), repair.groups_total()) +
+         fmt::format("{}, {}, {} of {} left\n", ProgressBar(repair), PaceText(repair),
+                     repair.groups_left(), CountText(repair.groups_total(), "group")) +
          RiskText(repair);
 }
 

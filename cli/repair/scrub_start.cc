@@ -2,6 +2,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <vector>
 
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/connection/admin_client.h"
@@ -29,23 +30,31 @@ using ScrubOrders = google::protobuf::Map<uint32_t, uint64_t>;
 struct ScrubLook {
   bool known = false;  // a leader told
   bool done = true;    // but for servers that are not up
-  bool silent = false;
+  uint64_t up_servers = 0;
+  uint64_t silent_servers = 0;
   uint64_t damaged_chunks = 0;
+  bool has_findings = false;  // A server has met bad blocks or differing copies since its start.
   std::string text;
   ProgressStep step{"scrubbing", "bytes"};
+
+  bool IsWell() const { return silent_servers == 0 && damaged_chunks == 0; }
 };
 
 void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& look) {
   const bool scrubbed = IsScrubbed(server, order);
-  look.silent = look.silent || !server.up();
+  ++(server.up() ? look.up_servers : look.silent_servers);
   look.done = look.done && (scrubbed || !server.up());
   look.damaged_chunks += server.damaged_chunks();
+  v1::ScrubProgress pass = server.scrub();
+  // A server that has done the order reports the paced pass that follows it, which begins at 0.
+  if (scrubbed) pass.set_done_bytes(pass.total_bytes());
+  look.has_findings = look.has_findings || pass.found_blocks() + pass.differing_chunks() > 0;
   if (server.up()) {
-    const bool has_begun = scrubbed || server.scrub().running();
-    look.step.total += has_begun ? server.scrub().total_bytes() : server.stored_bytes();
-    look.step.done += has_begun ? server.scrub().done_bytes() : 0;
+    const bool has_begun = scrubbed || pass.running();
+    look.step.total += has_begun ? pass.total_bytes() : server.stored_bytes();
+    look.step.done += has_begun ? pass.done_bytes() : 0;
   }
-  std::string how = ScrubPassText(server.scrub());
+  std::string how = ScrubPassText(pass);
   if (!scrubbed && !server.scrub().running()) how = "waits";
   if (!server.up()) how = "not up, it reads all when it is back";
   look.text += fmt::format("{}server {}: {}", look.text.empty() ? "" : "; ", server.server(), how);
@@ -67,14 +76,30 @@ Result<ScrubLook> LookAtScrub(const ScrubStartOptions& options, const ScrubOrder
   return look;
 }
 
+std::string ScrubVerdict(const ScrubLook& look) {
+  std::vector<std::string> troubles;
+  if (look.silent_servers > 0) {
+    troubles.push_back(CountText(look.silent_servers, "server is", "servers are") + " not up");
+  }
+  if (look.damaged_chunks > 0) {
+    troubles.push_back(CountText(look.damaged_chunks, "stored chunk is", "stored chunks are") +
+                       " still damaged; 'cairn fsck' lists the files");
+  }
+  if (troubles.empty()) troubles.emplace_back("all is well");
+  return fmt::format("read {} on {}: {}", FormatBytes(look.step.done),
+                     CountText(look.up_servers, "server"), fmt::join(troubles, ", and "));
+}
+
 ExitCode TellScrubbed(const ScrubStartOptions& options, const ScrubLook& look,
                       const Console& console) {
   if (options.cluster.json) {
-    PrintJson({{"done", !look.silent}, {"damaged_chunks", look.damaged_chunks}}, console);
+    PrintJson({{"done", look.silent_servers == 0}, {"damaged_chunks", look.damaged_chunks}},
+              console);
   } else {
-    console.out << look.text << "\n";
+    if (look.has_findings || !look.IsWell()) console.out << look.text << "\n";
+    console.out << ScrubVerdict(look) << "\n";
   }
-  return look.silent || look.damaged_chunks > 0 ? ExitCode::kPartial : ExitCode::kOk;
+  return look.IsWell() ? ExitCode::kOk : ExitCode::kPartial;
 }
 
 Result<ExitCode> AwaitScrub(const ScrubStartOptions& options, const ScrubOrders& orders,

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "cli/output/output.h"
+
 namespace cairn {
 
 std::string ScrubPassText(const v1::ScrubProgress& scrub) {
@@ -16,7 +18,7 @@ std::string ScrubPassText(const v1::ScrubProgress& scrub) {
     text += fmt::format(", {} found, {} mended", scrub.found_blocks(), scrub.mended_blocks());
   }
   if (scrub.differing_chunks() > 0) {
-    text += fmt::format(", {} chunks made equal", scrub.differing_chunks());
+    text += fmt::format(", {} made equal", CountText(scrub.differing_chunks(), "chunk"));
   }
   return text;
 }

@@ -147,7 +147,7 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
 }  // namespace
 
 void AddClusterInitVerb(CLI::App& cluster, Action& chosen) {
-  CLI::App& verb = *cluster.add_subcommand("init", "Births a cluster on empty metaservers, once");
+  CLI::App& verb = *cluster.add_subcommand("init", "Creates a cluster on empty metaservers, once");
   auto options = std::make_shared<InitOptions>();
   verb.add_option("--meta", options->meta,
                   "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...; of a single one HOST:PORT "

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "cli/setup/config_mistakes.h"
 #include "cli/setup/config_texts.h"
 #include "cli/verb.h"
 
@@ -58,7 +59,7 @@ Result<ExitCode> ScaffoldConfig(const ConfigVerbOptions& options, const Console&
 Status CheckConfigFile(ConfigKind kind, const std::string& file) {
   ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Load(kind, file));
   if (kind != ConfigKind::kMetaserver) RETURN_IF_ERROR(config.Metaservers());
-  return OkStatus();
+  return CheckForMistakes(kind, config);
 }
 
 Result<ExitCode> CheckConfig(const ConfigVerbOptions& options, const Console& console) {

@@ -152,9 +152,10 @@ v1::NoteRepairCommand RepairTracker::Begin(const RepairLook& look, BootTime now,
   event.set_severity(look.last_copy_bytes > 0 ? "error" : only_moves_ ? "info" : "warning");
   event.set_code(only_moves_ ? "COPIES_MOVE" : "COPIES_MISSING");
   event.set_subject(ServersText(record_.servers()));
-  event.set_text(fmt::format("{} placement groups {}, {} to be copied", record_.groups_left(),
+  // A server that returns is sent only what it has missed, and nobody knows yet how much that is.
+  event.set_text(fmt::format("{} placement groups {}, {}{} to be copied", record_.groups_left(),
                              only_moves_ ? "move a copy" : "lack a copy",
-                             BytesText(look.left_bytes())));
+                             only_moves_ ? "" : "at most ", BytesText(look.left_bytes())));
   return note;
 }
 
@@ -171,7 +172,7 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   const int64_t seconds =
       std::max<int64_t>(0, record_.ended().seconds() - record_.started().seconds());
   event.set_text(
-      fmt::format("{}: {} placement groups, {} brought up to date in {} s",
+      fmt::format("{}: {} placement groups, {} compared, and copied where it differed, in {} s",
                   only_moves_ ? "all copies are where they should be" : "all copies are back",
                   record_.groups_total(), BytesText(record_.done_bytes()), seconds));
   return note;

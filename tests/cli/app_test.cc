@@ -162,6 +162,16 @@ TEST_F(AppTest, StatusTellsServersInWordsAndInJson) {
   EXPECT_THAT(out_.str(), HasSubstr("\"total_bytes\":\"2147483648\""));
 }
 
+TEST_F(AppTest, APoolHasTheGroupsOfAllItsGenerations) {
+  v1::Pool& pool = *status_->add_pools();
+  pool.add_earlier()->set_group_count(64);
+  EXPECT_EQ(Ask({"pool", "ls"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 64\n"));
+  pool.set_group_count(128);
+  EXPECT_EQ(Ask({"pool", "ls"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 192\n"));
+}
+
 TEST_F(AppTest, HealthIsExactlyAnArray) {
   EXPECT_EQ(Ask({"health", "--json"}), 0);
   EXPECT_EQ(out_.str(), "[]\n");

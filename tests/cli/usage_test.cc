@@ -26,6 +26,37 @@ TEST_F(UsageTest, CairnAlonePrintsItsHelp) {
   EXPECT_THAT(out_.str(), testing::HasSubstr("--wait"));
 }
 
+TEST_F(UsageTest, TheHelpListsTheVerbsInGroups) {
+  EXPECT_EQ(Type({"--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("\nServers and disks:\n  server [^\n]*\n  disk "));
+  // A new verb needs a group in cli/help.cc.
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("\nOther verbs:\n  version [^\n]*\n  manual "
+                                                 "[^\n]*\n  completion [^\n]*\n\n"));
+}
+
+TEST_F(UsageTest, TheHelpNamesValuesAndDefaultsInPlainWords) {
+  EXPECT_EQ(Type({"status", "--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("--every SECONDS +Seconds between two pictures "
+                                                 ".default 1.; needs --watch\n"));
+  EXPECT_EQ(Type({"dev", "up", "--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::HasSubstr("(default ~/.local/state/cairn/dev"));
+  EXPECT_EQ(Type({"pool", "set", "--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::HasSubstr("Usage: cairn pool set --min-active NUMBER [OPTION]"));
+}
+
+TEST_F(UsageTest, ASnapshotOfFilesIsNotPromised) {
+  EXPECT_EQ(Refusal({"snapshot"}),
+            "cairn: Cairn has no snapshots of files; 'cairn meta snapshot' saves metadata only\n");
+}
+
+TEST_F(UsageTest, DfTakesTheFlagForUnitsAndNotForHelp) {
+  AddServer(1);
+  EXPECT_EQ(Ask({"df", "-h"}), 0);
+  EXPECT_THAT(out_.str(), testing::StartsWith("DISK "));
+  EXPECT_EQ(Type({"df", "--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("\n  --help +Print this help"));
+}
+
 TEST_F(UsageTest, TheVersionIsAVerbAndAnOption) {
   EXPECT_EQ(Type({"version"}), 0);
   const std::string version = out_.str();

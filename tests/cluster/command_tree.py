@@ -12,8 +12,7 @@ def help_of(verb):
 
 
 def verbs_below(verb):
-    listing = help_of(verb).partition("\nSubcommands:\n")[2]
-    return re.findall(r"^  ([a-z][a-z-]*)", listing, re.MULTILINE)
+    return re.findall(r"^  ([a-z][a-z-]*)", help_of(verb), re.MULTILINE)
 
 
 def options_of(verb):

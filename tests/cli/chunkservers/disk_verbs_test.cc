@@ -76,9 +76,12 @@ TEST_F(DiskVerbsTest, LsInJsonTellsAllOfIt) {
 }
 
 TEST_F(DiskVerbsTest, AChunkserverIsOneLineWithTheSumOfItsDisks) {
+  for (const uint32_t id : {3u, 4u}) {
+    ChangeServerOf(id, [](auto& disk) { disk.set_stored_bytes(1 << 20); });
+  }
   EXPECT_EQ(Ask({"server", "ls"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), HasSubstr("3       up     2      stone  -     10.0.0.3:7410  8.0 GiB    "
-                                    "20.0 GiB  8       0        0      0\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("3       up     2      stone  -     10.0.0.3:7410  2.0 MiB  "
+                                    "8.0 GiB    20.0 GiB  8       0        0      0\n"));
   EXPECT_EQ(Word(out_.str(), 2, 0), "5");
   ChangeServerOf(4, [](auto& disk) {
     disk.set_up(false);
@@ -144,7 +147,8 @@ TEST_F(DiskVerbsTest, NoDiskOfAServerIsRemovedWhileOneIsInUse) {
   ChangeServerOf(3, [](auto& disk) { disk.set_active_groups(0); });
   EXPECT_EQ(Ask({"server", "remove", "3"}), 6);
   EXPECT_EQ(err_.str(),
-            "cairn: disk 4 of server 3 holds copies of 4 placement groups: drain it first\n");
+            "cairn: disk 4 of server 3 holds copies of 4 placement groups; 'cairn server drain 3 "
+            "--wait' moves the copies\n");
   EXPECT_THAT(removed_, ElementsAre());
   ChangeServerOf(4, [](auto& disk) { disk.set_active_groups(0); });
   EXPECT_EQ(Ask({"server", "remove", "3"}), 0) << err_.str();

@@ -43,7 +43,7 @@ TEST_F(ServerDrainTest, AMemberThatSyncsIsStillOnIt) {
     server.set_syncing_groups(1);
   });
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait", "--timeout", "1"}), 5);
-  EXPECT_THAT(out_.str(), HasSubstr("1 groups left"));
+  EXPECT_THAT(out_.str(), HasSubstr("1 group left"));
 }
 
 TEST_F(ServerDrainTest, TheLineTellsBytesAndTimeLeft) {
@@ -75,7 +75,7 @@ TEST_F(ServerDrainTest, ATerminalGetsOneLineThatIsRewritten) {
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}, true), 0) << err_.str();
   EXPECT_EQ(out_.str(),
             "\r\x1b[Kserver 3: 3 groups left on it\r\x1b[Kserver 3: 2 groups left on it"
-            "\r\x1b[Kserver 3: 1 groups left on it\r\x1b[Kserver 3 is empty\n");
+            "\r\x1b[Kserver 3: 1 group left on it\r\x1b[Kserver 3 is empty\n");
 }
 
 TEST_F(ServerDrainTest, JsonIsOneObjectPerLineEvenOnATerminal) {

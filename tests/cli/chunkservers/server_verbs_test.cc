@@ -36,6 +36,7 @@ TEST_F(ServerVerbsTest, WrongUsageExitsWithTwo) {
 
 TEST_F(ServerVerbsTest, LsHasOneRowForEachServer) {
   AddServer(3);
+  ChangeServerOf(3, [](auto& server) { server.set_stored_bytes(1 << 20); });
   AddServer(4);
   ChangeServerOf(4, [](auto& server) {
     server.set_rack("r1");
@@ -48,9 +49,9 @@ TEST_F(ServerVerbsTest, LsHasOneRowForEachServer) {
   EXPECT_EQ(Ask({"server", "ls"}), 0) << err_.str();
   EXPECT_THAT(out_.str(), StartsWith("SERVER  STATE"));
   EXPECT_THAT(out_.str(), HasSubstr("3       up            1      stone3  -     10.0.0.3:7410  "
-                                    "4.0 GiB    10.0 GiB  4       0        0      0\n"));
+                                    "1.0 MiB  4.0 GiB    10.0 GiB  4       0        0      0\n"));
   EXPECT_THAT(out_.str(), HasSubstr("4       silent 3.2 s  1      stone4  r1    10.0.0.4:7410  "
-                                    "4.0 GiB    10.0 GiB  4       2        1      5\n"));
+                                    "-        4.0 GiB    10.0 GiB  4       2        1      5\n"));
   EXPECT_EQ(Ask({"server", "ls", "--json"}), 0);
   EXPECT_THAT(out_.str(), StartsWith("{\"from_leader\":true,\"servers\":[{\"server\":3,"));
 }
@@ -154,8 +155,14 @@ TEST_F(ServerVerbsTest, RemoveTellsTheRefusalOfTheServerAndExitsWithSix) {
     return Status(ErrorCode::kNotEmpty, "server 3 keeps copies of 4 placement groups");
   };
   EXPECT_EQ(Ask({"server", "remove", "3"}), 6);
-  EXPECT_EQ(err_.str(), "cairn: server 3 keeps copies of 4 placement groups\n");
+  EXPECT_EQ(err_.str(),
+            "cairn: server 3 keeps copies of 4 placement groups; 'cairn server drain 3 --wait' "
+            "moves the copies\n");
   EXPECT_EQ(out_.str(), "");
+  // One that is away cannot be drained.
+  ChangeServerOf(3, [](auto& server) { server.set_up(false); });
+  EXPECT_EQ(Ask({"server", "remove", "3"}), 6);
+  EXPECT_EQ(err_.str(), "cairn: server 3 keeps copies of 4 placement groups\n");
 }
 
 TEST_F(ServerVerbsTest, RemoveSaysThatItIsGone) {

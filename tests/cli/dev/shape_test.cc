@@ -117,5 +117,34 @@ TEST(ShapeTest, ADifferingFlagIsNamedWithBothValues) {
   EXPECT_THAT(status.message(), HasSubstr("--copies 2"));
 }
 
+TEST(ShapeTest, TooFewChunkserversForTheDefaultCopiesAreToldTheFlag) {
+  ShapeFlags flags;
+  flags.chunk = 2;
+  EXPECT_EQ(NewShape(flags).error().message(),
+            "--copies 3 (the default) needs 3 chunkservers, not 2; add --copies 2");
+}
+
+TEST(ShapeTest, MoreServersAreAddedAndMayThenBeAskedFor) {
+  Shape shape = Sample();
+  ShapeFlags flags;
+  flags.chunk = 3;
+  EXPECT_THAT(CheckSameShape(shape, flags, " --dir /d").message(),
+              HasSubstr("'cairn dev add chunk --dir /d' adds one"));
+  ASSERT_TRUE(AddChunkserver(shape).ok());
+  EXPECT_TRUE(CheckSameShape(shape, flags).ok());
+  flags.meta = 3;
+  EXPECT_THAT(CheckSameShape(shape, flags).message(), HasSubstr("'cairn dev add meta' adds one"));
+}
+
+TEST(ShapeTest, NoDifferingFlagIsAnsweredWithAWipe) {
+  for (const auto flag : {&ShapeFlags::meta, &ShapeFlags::chunk, &ShapeFlags::disks,
+                          &ShapeFlags::copies, &ShapeFlags::min_active}) {
+    ShapeFlags flags;
+    flags.*flag = 5;
+    EXPECT_THAT(CheckSameShape(Sample(), flags).message(),
+                testing::AllOf(HasSubstr("out to start it"), testing::Not(HasSubstr("wipe"))));
+  }
+}
+
 }  // namespace
 }  // namespace cairn

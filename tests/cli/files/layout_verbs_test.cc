@@ -22,6 +22,8 @@ TEST_F(LayoutVerbsTest, AChunkSizeIsAPowerOfTwoFrom1To64MiB) {
   }
   EXPECT_EQ(Set({"--chunk-size", "16"}), 2);
   EXPECT_THAT(err_.str(), HasSubstr("'16' is no size"));
+  EXPECT_EQ(Set({"--chunk-size", "64MB"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("give 1M, 2M, 4M ... 64M"));
 }
 
 TEST_F(LayoutVerbsTest, SomethingIsSetOrAllIsInherited) {

@@ -281,7 +281,7 @@ TEST_F(MetaVerbsTest, StatusHasTheMetaserversAndStaysBelowTwoSeconds) {
   }
   EXPECT_EQ(Ask({"status"}), 0);
   EXPECT_THAT(out_.str(), Not(HasSubstr("as seen by")));
-  EXPECT_THAT(out_.str(), HasSubstr("groups: 0 full"));
+  EXPECT_THAT(out_.str(), HasSubstr("groups: 0 complete"));
   EXPECT_THAT(out_.str(), HasSubstr("silent 0.0 s"));
   EXPECT_THAT(out_.str(), HasSubstr("METASERVER"));
   group_.Change(3, [](FakeMember& member) {

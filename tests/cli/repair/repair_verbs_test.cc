@@ -73,7 +73,9 @@ TEST_F(RepairVerbsTest, LsShowsTwentyGroupsAndAllWhenAsked) {
 
 TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
-  EXPECT_EQ(out_.str(), "no repair is under way, and there was none\n");
+  EXPECT_EQ(out_.str(),
+            "no repair is under way, and there was none; it takes a few seconds to notice a server "
+            "that has failed\n");
   group_.Change(kLeader, [&](FakeMember& member) {
     SetUnderWay(*member.repair.mutable_repair());
     member.repair.mutable_repair()->mutable_ended()->set_seconds(1000000300);
@@ -81,7 +83,8 @@ TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   });
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
   EXPECT_THAT(out_.str(), StartsWith("no repair is under way; the last: 2001-09-"));
-  EXPECT_THAT(out_.str(), HasSubstr(", 40 groups, 3.0 MiB brought up to date\n"));
+  EXPECT_THAT(out_.str(),
+              HasSubstr(", 40 groups, 3.0 MiB compared, and copied where it differed\n"));
 }
 
 TEST_F(RepairVerbsTest, LsWithoutALeaderTellsTheRecordWithinTwoSeconds) {

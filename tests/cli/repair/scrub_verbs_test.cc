@@ -74,6 +74,20 @@ TEST_F(ScrubVerbsTest, StartSaysByItsExitCodeThatSomethingIsLost) {
     return Orders({{4, 1}});
   };
   EXPECT_EQ(Ask({"scrub", "start", "--server", "4", "--wait"}), 7);
+  EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 stored chunk is still "
+                                            "damaged; 'cairn fsck' lists the files\n"));
+}
+
+TEST_F(ScrubVerbsTest, StartEndsWithAVerdictAlthoughTheNextPassHasBegun) {
+  group_.on_start_scrub = [&](const v1::StartScrubRequest&) {
+    for (const uint32_t server : {1u, 4u}) {
+      SetScrub(group_.Peek(kLeader), server, 1, false, 0, 0);
+      ServerOf(group_.Peek(kLeader), server).mutable_scrub()->set_done_bytes(0);
+    }
+    return Orders({{1, 1}, {4, 1}});
+  };
+  EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 0) << err_.str();
+  EXPECT_EQ(out_.str(), "read 2.0 KiB on 2 servers: all is well\n");
 }
 
 TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
@@ -84,6 +98,7 @@ TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 7);
   EXPECT_THAT(out_.str(), HasSubstr("server 4: not up, it reads all when it is back"));
+  EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 server is not up\n"));
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 7);
   EXPECT_EQ(out_.str(), "{\"done\":false,\"damaged_chunks\":0}\n");
 }

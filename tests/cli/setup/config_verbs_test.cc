@@ -77,6 +77,30 @@ TEST_F(ConfigVerbsTest, CheckAcceptsAGoodFileAndNamesThePlaceOfAnError) {
               testing::StartsWith("3 cairn: "));
 }
 
+TEST_F(ConfigVerbsTest, CheckRefusesValuesThatCannotBeMeant) {
+  const auto check = [&](const std::string& kind, const std::string& line) {
+    const std::string file = scratch_.Write(kind + ".toml", "metaservers = ['a']\n" + line);
+    return Cairn({"config", "check", "--file", file});
+  };
+  for (const char* line : {"host = 'node1:7410'", "host = '[::1]'", "host = ''", "host = '0.0.0.0'",
+                           "directory = '~/cairn'", "directories = ['/a', '~/b']",
+                           "log.file = '~/log'", "unix_socket = '~/s'", "tls.ca = '~/ca.crt'"}) {
+    EXPECT_THAT(check("chunkserver", line), testing::ContainsRegex("^2 cairn: .*toml:2: ")) << line;
+  }
+  for (const char* line : {"tls.key = ''", "tls.ca = ''", "mount_source = 'a:x'"}) {
+    EXPECT_THAT(check("client", line), testing::ContainsRegex("^2 cairn: .*toml:2: ")) << line;
+  }
+  for (const char* line : {"host = 'node1'", "host = '10.0.0.1'", "host = 'fd00::1'",
+                           "directory = 'data~'", "log.file = ''", "rack = '~'"}) {
+    EXPECT_THAT(check("chunkserver", line), testing::EndsWith(": ok\n")) << line;
+  }
+}
+
+TEST_F(ConfigVerbsTest, ADirectoryAsTheSourceOfAMountIsToldItsColon) {
+  EXPECT_EQ(Cairn({"mount", "--print-fstab", "/scratch", "/mnt"}),
+            "2 cairn: '/scratch' names no metaserver; did you mean ':/scratch'?\n");
+}
+
 TEST_F(ConfigVerbsTest, WrongUsageEndsWithCodeTwo) {
   const std::vector<std::vector<std::string>> lines = {
       {"config", "show"},

@@ -62,7 +62,8 @@ TEST_F(RepairStateTest, ALossBeginsAnIncidentWithOneEvent) {
   EXPECT_EQ(note->events(0).severity(), "warning");
   EXPECT_EQ(note->events(0).code(), "COPIES_MISSING");
   EXPECT_EQ(note->events(0).subject(), "chunkserver 3");
-  EXPECT_EQ(note->events(0).text(), "2 placement groups lack a copy, 200.0 MiB to be copied");
+  EXPECT_EQ(note->events(0).text(),
+            "2 placement groups lack a copy, at most 200.0 MiB to be copied");
   EXPECT_FALSE(Look(10s).has_value());  // nothing new
 }
 
@@ -102,7 +103,8 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   EXPECT_EQ(note->events(0).code(), "REPAIRED");
   EXPECT_EQ(note->events(0).subject(), "chunkserver 3");
   EXPECT_EQ(note->events(0).text(),
-            "all copies are back: 2 placement groups, 200.0 MiB brought up to date in 22 s");
+            "all copies are back: 2 placement groups, 200.0 MiB compared, and copied where it "
+            "differed, in 22 s");
   EXPECT_FALSE(Look(10s).has_value());
 }
 
