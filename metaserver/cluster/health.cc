@@ -51,7 +51,7 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
 std::string Reasons(const Shortage& shortage, const ChunkserverDisks& disks) {
   std::vector<std::string> reasons;
   for (const auto& [server, groups] : shortage.down) {
-    reasons.push_back(fmt::format("{} is away ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(fmt::format("{} is down ({} groups)", disks.NameOf(server), groups));
   }
   for (const auto& [server, groups] : shortage.syncing) {
     reasons.push_back(fmt::format("{} is catching up ({} groups)", disks.NameOf(server), groups));
@@ -184,14 +184,14 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
       items.push_back(MakeHealthItem(
           "CHUNKSERVER_DOWN", "warning", fmt::format("chunkserver {}", chunkserver),
-          fmt::format("on {}: {}silent for {} s{}", map.servers.at(gone.front()).host(), with,
+          fmt::format("on {}: {}down for {} s{}", map.servers.at(gone.front()).host(), with,
                       SecondsOf(silence), FailureOf(servers, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
       items.push_back(MakeHealthItem(
           "DISK_DOWN", "warning", disks.NameOf(disk),
-          fmt::format("on {}: silent for {} s, while others of its process are there{}",
+          fmt::format("on {}: down for {} s, while other disks of its chunkserver are up{}",
                       map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
                       FailureOf(servers, disk))));
     }

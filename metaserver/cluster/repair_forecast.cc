@@ -20,7 +20,7 @@ uint64_t Sum(const BytesBySource& bytes) {
 }  // namespace
 
 void RepairForecast::Note(BootTime now, const BytesBySource& left,
-                          const std::set<ServerId>& throttled) {
+                          const std::set<ServerId>& throttled, const BytesBySource& not_copied) {
   throttled_ = throttled;
   Look look{now, left, {}, true};
   if (!looks_.empty()) {
@@ -34,7 +34,7 @@ void RepairForecast::Note(BootTime now, const BytesBySource& left,
       // The groups of a source that has failed pass to others, and that copies nothing.
       const uint64_t passed_on = left.contains(source) ? 0 : std::min(less, gained);
       gained -= passed_on;
-      look.copied[source] += less - passed_on;
+      look.copied[source] += less - std::clamp(At(not_copied, source), passed_on, less);
     }
     look.rested = Sum(look.copied) == Sum(looks_.back().copied);
   }

@@ -21,8 +21,9 @@ class RepairForecast {
   static constexpr Duration kRateWindow = std::chrono::seconds(10);
 
   // What is left at this moment; time grows from call to call. What a source has less than at the
-  // call before it has copied.
-  void Note(BootTime now, const BytesBySource& left, const std::set<ServerId>& throttled = {});
+  // call before it has copied, except for the bytes of `not_copied`.
+  void Note(BootTime now, const BytesBySource& left, const std::set<ServerId>& throttled = {},
+            const BytesBySource& not_copied = {});
   void Forget() { looks_.clear(); }
 
   uint64_t bytes_per_second() const;  // of all sources; 0: nothing has been copied of late

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_join.h"
 #include "metaserver/placement/explain_wait.h"
@@ -15,13 +16,6 @@ v1::Time TimeOf(WallTime wall) {
   time.set_seconds(wall.seconds);
   time.set_nanoseconds(wall.nanoseconds);
   return time;
-}
-
-std::string BytesText(uint64_t bytes) {
-  constexpr double kMebi = 1024.0 * 1024.0;
-  const double mebibytes = static_cast<double>(bytes) / kMebi;
-  return mebibytes < 1024 ? fmt::format("{:.1f} MiB", mebibytes)
-                          : fmt::format("{:.1f} GiB", mebibytes / 1024);
 }
 
 std::string ServersText(const google::protobuf::RepeatedField<uint32_t>& servers) {
@@ -52,6 +46,22 @@ bool IsThrottled(const ClusterShape& shape, const v1::PlacementGroup& group) {
   });
 }
 
+GroupLook LookAtGroup(const ClusterShape& shape, const GroupCopies& copies) {
+  GroupLook look;
+  const v1::Member* primary = PrimaryOf(*copies.group);
+  look.source = ServerId(primary == nullptr ? 0 : primary->server());
+  look.bytes = copies.bytes;
+  look.left_bytes = LeftBytes(shape, copies);
+  for (const v1::Member& member : copies.group->members()) {
+    const ServerId server(member.server());
+    look.members.insert(server);
+    const auto target = shape.targets.find(server);
+    if (target == shape.targets.end() || MayServe(member, target->second.view)) continue;
+    if (!shape.copies.contains({PgId(copies.group->id()), server})) look.unmeasured.insert(server);
+  }
+  return look;
+}
+
 void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
                std::set<ServerId>& missed) {
   for (const v1::Member& member : group.members()) {
@@ -64,6 +74,13 @@ void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
 }
 
 }  // namespace
+
+std::string BytesText(uint64_t bytes) {
+  constexpr double kMebi = 1024.0 * 1024.0;
+  const double mebibytes = static_cast<double>(bytes) / kMebi;
+  return mebibytes < 1024 ? fmt::format("{:.1f} MiB", mebibytes)
+                          : fmt::format("{:.1f} GiB", mebibytes / 1024);
+}
 
 uint64_t RepairLook::left_bytes() const {
   uint64_t sum = 0;
@@ -78,10 +95,9 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
     const GroupCopies copies = CountCopies(shape, group);
     if (copies.staying >= copies.wanted) continue;
     ++look.groups_left;
-    const v1::Member* primary = PrimaryOf(group);
-    const ServerId source(primary == nullptr ? 0 : primary->server());
-    look.left[source] += LeftBytes(shape, copies);
-    if (IsThrottled(shape, group)) look.throttled.insert(source);
+    const GroupLook& seen = look.groups[id] = LookAtGroup(shape, copies);
+    look.left[seen.source] += seen.left_bytes;
+    if (IsThrottled(shape, group)) look.throttled.insert(seen.source);
     if (copies.serving < copies.wanted) {
       ++look.groups_reduced;
       look.reduced_bytes += copies.bytes;
@@ -92,6 +108,10 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
     AddMissed(shape, group, missed);
   }
   look.missed.assign(missed.begin(), missed.end());
+  if (look.groups.empty()) return look;
+  for (const auto& [id, target] : shape.targets) {
+    if (target.view.presence == ServerView::Presence::kAlive) look.alive.insert(id);
+  }
   return look;
 }
 
@@ -126,6 +146,7 @@ void RepairTracker::Load(const std::optional<v1::RepairRecord>& record) {
   left_bytes_ = record_.total_bytes() - std::min(record_.total_bytes(), record_.done_bytes());
   only_moves_ = false;
   forecast_.Forget();
+  groups_.clear();
 }
 
 std::optional<v1::NoteRepairCommand> RepairTracker::Next(const RepairLook& look, BootTime now,
@@ -167,7 +188,10 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   v1::EventRecord& event = *note.add_events();
   event.set_severity("info");
   event.set_code(only_moves_ ? "COPIES_MOVED" : "REPAIRED");
-  event.set_subject(ServersText(record_.servers()));
+  const std::string servers = ServersText(record_.servers());
+  // The servers themselves may still be down.
+  const bool names_copies = !only_moves_ && !record_.servers().empty();
+  event.set_subject(names_copies ? fmt::format("the copies that {} held", servers) : servers);
   const int64_t seconds =
       std::max<int64_t>(0, record_.ended().seconds() - record_.started().seconds());
   event.set_text(
@@ -197,9 +221,38 @@ void RepairTracker::CountBytes(const RepairLook& look, BootTime now) {
   record_.set_done_bytes(record_.total_bytes() - std::min(record_.total_bytes(), left_bytes_));
   record_.set_reduced_bytes(look.reduced_bytes);
   record_.set_last_copy_bytes(look.last_copy_bytes);
-  forecast_.Note(now, look.left, look.throttled);
+  forecast_.Note(now, look.left, look.throttled, NotCopied(look));
+  RememberGroups(look);
   record_.set_bytes_per_second(forecast_.bytes_per_second());
   record_.set_seconds_left(forecast_.seconds_left());
+}
+
+BytesBySource RepairTracker::NotCopied(const RepairLook& look) const {
+  BytesBySource bytes;
+  for (const auto& [id, before] : groups_) {
+    const auto now = look.groups.find(id);
+    const bool is_done = now == look.groups.end();
+    if (!is_done && now->second.source != before.source) {
+      bytes[before.source] += before.left_bytes;
+      continue;
+    }
+    // A member that has returned still has its chunks. Only what its primary reports is copied.
+    for (const ServerId server : before.unmeasured) {
+      const bool has_returned = before.members.contains(server) && look.alive.contains(server);
+      const bool is_measured = is_done || !now->second.unmeasured.contains(server);
+      if (has_returned && is_measured) bytes[before.source] += before.bytes;
+    }
+  }
+  return bytes;
+}
+
+void RepairTracker::RememberGroups(const RepairLook& look) {
+  std::map<PgId, GroupLook> groups = look.groups;
+  for (auto& [id, group] : groups) {
+    const auto before = groups_.find(id);
+    if (before != groups_.end()) group.members = std::move(before->second.members);
+  }
+  groups_ = std::move(groups);
 }
 
 }  // namespace cairn

@@ -2,8 +2,10 @@
 // will take. Pure but for the tracker's memory of what it saw before.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
@@ -13,6 +15,18 @@
 #include "metaserver/placement/plan_moves.h"
 
 namespace cairn {
+
+// Returns a size as events give it, such as "1.3 GiB".
+std::string BytesText(uint64_t bytes);
+
+// A group that lacks a copy.
+struct GroupLook {
+  ServerId source;
+  uint64_t bytes = 0;       // The size of one copy.
+  uint64_t left_bytes = 0;  // An unmeasured member is taken to lack a whole copy.
+  std::set<ServerId> members;
+  std::set<ServerId> unmeasured;  // They do not serve, and no primary has said what they lack.
+};
 
 // One look at the whole cluster.
 struct RepairLook {
@@ -25,6 +39,8 @@ struct RepairLook {
   std::vector<ServerId> missed;  // servers that should keep a copy and do not
   // Nobody has said yet how large some of these groups are: a new leader has just begun.
   bool sizes_are_known = true;
+  std::map<PgId, GroupLook> groups;
+  std::set<ServerId> alive;  // It is empty while no group lacks a copy.
 
   uint64_t left_bytes() const;
 };
@@ -49,11 +65,16 @@ class RepairTracker {
   v1::NoteRepairCommand End(WallTime wall);
   void Advance(const RepairLook& look, BootTime now);
   void CountBytes(const RepairLook& look, BootTime now);
+  // Returns what sources have less to do since the last look although they have not copied it.
+  BytesBySource NotCopied(const RepairLook& look) const;
+  void RememberGroups(const RepairLook& look);
 
   v1::RepairRecord record_;
   uint64_t left_bytes_ = 0;
   bool only_moves_ = false;  // no group was reduced: copies move from servers that are drained
   RepairForecast forecast_;
+  // As at the last look, but each with the members that it had when it began to lack a copy.
+  std::map<PgId, GroupLook> groups_;
 };
 
 }  // namespace cairn

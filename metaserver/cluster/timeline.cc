@@ -1,10 +1,14 @@
 #include "metaserver/cluster/timeline.h"
 
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/cluster/repair_state.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -13,6 +17,26 @@ namespace {
 constexpr char kServerDownEvent[] = "SERVER_DOWN";
 constexpr char kServerUpEvent[] = "SERVER_UP";
 constexpr int kEventsPerTick = 100;  // A command takes no more; the rest follows at the next tick.
+
+// A disk that has just gone down is no longer active, but it is still a member of its groups.
+std::map<ServerId, uint64_t> BytesByMember(const MapSnapshot& map, const ServerRegistry& registry) {
+  const ClusterShape shape = LookAtShape(map, registry, WallTime());  // Sizes need no time.
+  std::map<ServerId, uint64_t> bytes;
+  for (const auto& [id, group] : map.groups) {
+    const auto size = shape.sizes.find(id);
+    if (size == shape.sizes.end()) continue;
+    for (const v1::Member& member : group.members()) {
+      bytes[ServerId(member.server())] += size->second.bytes;
+    }
+  }
+  return bytes;
+}
+
+// dashboard/src/pages/topology.ts looks for the last words.
+std::string ServerDownText(const std::string& host, uint64_t held_bytes) {
+  const std::string held = held_bytes == 0 ? "" : "; it held " + BytesText(held_bytes);
+  return fmt::format("on {}: its heartbeats have stopped{}", host, held);
+}
 
 }  // namespace
 
@@ -38,13 +62,15 @@ Status Timeline::LoadDownServers() {
 
 void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {
   const ChunkserverDisks disks(map);
+  std::optional<std::map<ServerId, uint64_t>> held;
   for (const auto& [id, record] : map.servers) {
     if (command.note_repair().events_size() == kEventsPerTick) return;
     const ServerView::Presence presence = registry_.View(record).presence;
     const std::string name = disks.NameOf(id);
     if (presence == ServerView::Presence::kGone && down_.insert(name).second) {
+      if (!held) held = BytesByMember(map, registry_);
       AddEventTo(command, "warning", kServerDownEvent, name,
-                 fmt::format("on {}: its heartbeats have stopped", record.host()));
+                 ServerDownText(record.host(), (*held)[id]));
     } else if (presence == ServerView::Presence::kAlive && down_.erase(name) > 0) {
       AddEventTo(command, "info", kServerUpEvent, name,
                  fmt::format("on {}: it is back", record.host()));

@@ -26,9 +26,17 @@ std::string NameOf(const ClusterShape& shape, const PlacementTarget& server) {
   return fmt::format("disk {} of chunkserver {}", server.id, server.chunkserver);
 }
 
+bool AnotherMayTake(const ClusterShape& shape, const v1::PlacementGroup& group,
+                    const MovePolicy& policy) {
+  return std::any_of(shape.targets.begin(), shape.targets.end(), [&](const auto& target) {
+    return FindMember(group, target.first) == nullptr && MayTakeGroups(target.second, policy);
+  });
+}
+
 // Somebody who is away and still counts.
 std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& group,
-                           bool last_copy, const MovePolicy& policy) {
+                           const GroupCopies& copies, const MovePolicy& policy) {
+  const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
     if (target == nullptr || target->view.presence == Presence::kAlive) continue;
@@ -36,10 +44,14 @@ std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& 
     if (target->in_maintenance) {
       return NameOf(shape, *target) + " is in maintenance";
     }
+    if (copies.wanted == 1 || !AnotherMayTake(shape, group, policy)) {
+      return NameOf(shape, *target) + " may be back soon, and no other can take its copies";
+    }
     const auto left =
         std::chrono::duration_cast<std::chrono::seconds>(policy.grace - target->silence);
-    return fmt::format("{} may be back within {} s of grace", NameOf(shape, *target),
-                       left.count() + 1);
+    // dashboard/src/pages/recovery.ts looks for these words.
+    return fmt::format("copying starts in {} s, unless {} returns", left.count() + 1,
+                       NameOf(shape, *target));
   }
   return "";
 }
@@ -94,8 +106,7 @@ std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& gro
                         target->view.presence == Presence::kAlive;
     if (coming) return "";
   }
-  const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
-  const std::string absence = ExplainAbsence(shape, group, last_copy, policy);
+  const std::string absence = ExplainAbsence(shape, group, copies, policy);
   return absence.empty() ? ExplainTargets(shape, group, copies.wanted, policy) : absence;
 }
 

@@ -54,7 +54,7 @@ TEST_F(HealthTest, OneServerDownIsFewerCopies) {
   Kill(2);
   Pass(5s);
   EXPECT_THAT(Codes(), UnorderedElementsAre("CHUNKSERVER_DOWN", "UNDER_REPLICATED"));
-  EXPECT_THAT(TextOf("UNDER_REPLICATED"), HasSubstr("chunkserver 2 is away"));
+  EXPECT_THAT(TextOf("UNDER_REPLICATED"), HasSubstr("chunkserver 2 is down"));
 }
 
 TEST_F(HealthTest, ACatchingUpServerIsNamedAsTheReason) {
@@ -122,8 +122,8 @@ TEST_F(HealthTest, OneDiskOfSeveralThatIsAwayIsNotItsChunkserver) {
   Kill(2);
   Pass(5s);
   EXPECT_THAT(Codes(), UnorderedElementsAre("DISK_DOWN", "UNDER_REPLICATED"));
-  EXPECT_THAT(TextOf("DISK_DOWN"), HasSubstr("on host2: silent for"));
-  EXPECT_THAT(TextOf("UNDER_REPLICATED"), HasSubstr("disk 2 of chunkserver 1 is away"));
+  EXPECT_THAT(TextOf("DISK_DOWN"), HasSubstr("on host2: down for"));
+  EXPECT_THAT(TextOf("UNDER_REPLICATED"), HasSubstr("disk 2 of chunkserver 1 is down"));
   Kill(1);
   Pass(5s);
   const std::vector<v1::HealthItem> items = Items();
@@ -132,7 +132,7 @@ TEST_F(HealthTest, OneDiskOfSeveralThatIsAwayIsNotItsChunkserver) {
   });
   ASSERT_NE(down, items.end());
   EXPECT_EQ(down->subject(), "chunkserver 1");
-  EXPECT_THAT(down->text(), HasSubstr("2 disks, silent for"));
+  EXPECT_THAT(down->text(), HasSubstr("2 disks, down for"));
   EXPECT_THAT(Codes(), testing::Not(testing::Contains("DISK_DOWN")));
 }
 

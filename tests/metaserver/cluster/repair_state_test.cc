@@ -100,7 +100,7 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   ASSERT_EQ(note->events_size(), 1);
   EXPECT_EQ(note->events(0).severity(), "info");
   EXPECT_EQ(note->events(0).code(), "REPAIRED");
-  EXPECT_EQ(note->events(0).subject(), "chunkserver 3");
+  EXPECT_EQ(note->events(0).subject(), "the copies that chunkserver 3 held");
   EXPECT_EQ(note->events(0).text(),
             "all copies are back: 2 placement groups, 200.0 MiB brought up to date in 22 s");
   EXPECT_FALSE(Look(10s).has_value());
@@ -158,6 +158,37 @@ TEST_F(RepairStateTest, TheRateIsThatOfTheLastSeconds) {
   for (int second = 0; second < 12; ++second) Look(1s);
   EXPECT_EQ(record_.bytes_per_second(), 0u);
   EXPECT_EQ(record_.seconds_left(), 0u);  // not known
+}
+
+TEST_F(RepairStateTest, WhatAServerBringsBackWithItIsNotPartOfTheRate) {
+  shape_.Lose(3);
+  Look();
+  shape_.server(3).view.presence = ServerView::Presence::kAlive;
+  shape_.Synced(1, 3);
+  Copying(2, 3, 10, 0);
+  Look(1s);
+  EXPECT_EQ(record_.bytes_per_second(), 0u);
+  Copying(2, 3, 10, 4);
+  Look(1s);
+  EXPECT_EQ(record_.bytes_per_second(), 4 * kMebi);
+}
+
+TEST_F(RepairStateTest, ANewCopyIsPartOfTheRateEvenIfItsProgressWasNeverReported) {
+  shape_.Lose(3);
+  Look();
+  shape_.AddSyncing(1, 4);
+  Look(1s);
+  shape_.Synced(1, 4);
+  Look(1s);
+  EXPECT_EQ(record_.bytes_per_second(), 100 * kMebi);
+}
+
+TEST_F(RepairStateTest, AGroupThatGetsAnotherPrimaryIsNotPartOfTheRate) {
+  shape_.Lose(3);
+  Look();
+  shape_.group(1).mutable_members()->SwapElements(0, 1);
+  Look(1s);
+  EXPECT_EQ(record_.bytes_per_second(), 0u);
 }
 
 TEST_F(RepairStateTest, TheNextLeaderGoesOnWithTheSameIncident) {
@@ -232,7 +263,7 @@ TEST_F(RepairStateTest, ListsGroupsWithFewestCopiesFirstAndWhatEachWaitsFor) {
   EXPECT_EQ(repairs[3].group(), 5u);
   EXPECT_EQ(repairs[3].active(), 2u);
   EXPECT_EQ(repairs[3].member(), 0u);
-  EXPECT_EQ(repairs[3].waits(), "chunkserver 3 may be back within 26 s of grace");
+  EXPECT_EQ(repairs[3].waits(), "copying starts in 26 s, unless chunkserver 3 returns");
   EXPECT_EQ(ListRepairs(shape_.Shape(), MovePolicy(), 2).size(), 2u);
 }
 

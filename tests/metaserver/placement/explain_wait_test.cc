@@ -17,22 +17,30 @@ class ExplainWaitTest : public ::testing::Test {
 };
 
 TEST_F(ExplainWaitTest, NothingIsToBeSaidOfACopyThatIsOnItsWay) {
-  HandMadeShape shape(4);
+  HandMadeShape shape(5);
   shape.AddGroup(1, {1, 2, 3});
   shape.Lose(3);
   shape.AddSyncing(1, 4);
   EXPECT_EQ(Explain(shape), "");
   shape.Lose(4, 5s);
-  EXPECT_EQ(Explain(shape), "chunkserver 4 may be back within 26 s of grace");
+  EXPECT_EQ(Explain(shape), "copying starts in 26 s, unless chunkserver 4 returns");
 }
 
 TEST_F(ExplainWaitTest, AServerThatIsAwayIsWaitedForUntilItsGraceEnds) {
   HandMadeShape shape(4);
   shape.AddGroup(1, {1, 2, 3});
   shape.Lose(3, 29500ms);
-  EXPECT_EQ(Explain(shape), "chunkserver 3 may be back within 1 s of grace");
+  EXPECT_EQ(Explain(shape), "copying starts in 1 s, unless chunkserver 3 returns");
   shape.server(3).silence = 30s;
   EXPECT_EQ(Explain(shape), "it waits for its turn");
+}
+
+TEST_F(ExplainWaitTest, NoCopyingIsPromisedThatNoServerCouldTake) {
+  HandMadeShape shape(4);
+  shape.AddGroup(1, {1, 2, 3});
+  shape.Lose(3, 5s);
+  shape.server(4).available_bytes = 10;
+  EXPECT_EQ(Explain(shape), "chunkserver 3 may be back soon, and no other can take its copies");
 }
 
 TEST_F(ExplainWaitTest, AMaintenanceIsWaitedForHoweverLongItTakes) {
@@ -56,7 +64,7 @@ TEST_F(ExplainWaitTest, OneCopyByChoiceIsNoLastCopy) {
   shape.AddGroup(1, {1});
   shape.server(1).view.presence = ServerView::Presence::kQuiet;
   shape.server(1).silence = 2s;
-  EXPECT_EQ(Explain(shape), "chunkserver 1 may be back within 29 s of grace");
+  EXPECT_EQ(Explain(shape), "chunkserver 1 may be back soon, and no other can take its copies");
 }
 
 TEST_F(ExplainWaitTest, WithoutAnyCopyThereIsNothingToCopyFrom) {
