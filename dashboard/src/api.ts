@@ -26,6 +26,7 @@ export interface Disk {
   available_bytes: Int64;
   stored_bytes: Int64;
   checksum_errors: Int64;
+  active_groups: number;
   syncing_groups: number;
 }
 
@@ -95,6 +96,7 @@ export interface Overview {
     inodes: Int64,
     file_bytes: Int64,
     chunkservers: Disk[],
+    pools: {id: number, copies: number}[],
     sessions: Session[],
     repair?: Repair,
   };

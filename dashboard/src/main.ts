@@ -26,7 +26,7 @@ const overview = withLeader((led) => overviewPage(led, feed));
 const PAGES: Record<string, () => unknown> = {
   Overview: () => html`${healthPanel(feed)}${overview()}`,
   Copies: withLeader(copiesPage),
-  Topology: withLeader(topologyPage),
+  Topology: withLeader((led) => topologyPage(led, feed.events)),
   Metaservers: () => metaserversPage(feed.latest ?? feed.led),
   Mounts: withLeader(mountsPage),
   Events: () => eventsPage(feed.events),
@@ -77,7 +77,7 @@ async function pollForever(): Promise<never> {
       // These two ask from where they left off, so the next round makes up for a failure.
       await Promise.allSettled([
         page === 'Overview' && feed.pollHistory(),
-        (page === 'Overview' || page === 'Events') && feed.pollEvents(),
+        ['Overview', 'Topology', 'Events'].includes(page) && feed.pollEvents(),
       ]);
       draw();
     }

@@ -30,7 +30,7 @@ export function figure(id: string, label: string, value: string, note = ''): Tem
     </div>`;
 }
 
-/** Columns from `firstNumber` on hold numbers. The box scrolls sideways on a narrow screen. */
+/** Columns from `firstNumber` on hold numbers. A phone shows the cells of a row one below another. */
 export function table(
     label: string, columns: string[], firstNumber: number, rows: unknown[][]): TemplateResult {
   const align = (column: number) => column >= firstNumber ? 'number' : '';
@@ -42,7 +42,10 @@ export function table(
         </thead>
         <tbody>
           ${rows.map((row) => html`
-            <tr>${row.map((cell, i) => html`<td class=${align(i)}>${cell}</td>`)}</tr>`)}
+            <tr>
+              ${row.map((cell, i) => html`
+                <td class=${align(i)} data-label=${columns[i]}><div>${cell}</div></td>`)}
+            </tr>`)}
         </tbody>
       </table>
     </div>`;

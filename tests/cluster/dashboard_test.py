@@ -3,6 +3,7 @@
 With CAIRN_PICTURES=DIR it saves pictures there. Those in docs/images come from such a run.
 """
 
+import contextlib
 import filecmp
 import json
 import os
@@ -90,6 +91,127 @@ def every_page_works_by_keyboard_on_a_phone_and_in_the_dark():
         assert page.do("evaluate", "getComputedStyle(document.body).backgroundColor") == (
             "rgb(20, 24, 27)")
         assert page.do("errors") == []
+
+
+def cut_off(page):
+    """Returns the text of everything that reaches past the right edge of its card."""
+    return page.do("evaluate", """[...document.querySelectorAll('.card *')]
+        .filter((each) => each.getBoundingClientRect().right >
+                          each.closest('.card').getBoundingClientRect().right)
+        .map((each) => each.textContent.trim())""")
+
+
+def a_phone_shows_every_figure_of_a_failure():
+    with cluster() as made, open_page() as page:
+        store(made.mount / "file", 5 * MEBIBYTE)
+        (made.mount / "scratch").mkdir()
+        made.cairn("layout", "set", made.mount / "scratch", "--copies", 2)
+        for number in range(20):
+            store(made.mount / f"scratch/{number}", MEBIBYTE)
+        page.do("resize", 390, 800)
+        page.do("open", origins(made)["meta1"])
+        made.kill("chunk", 3)
+        page.wait_for("#recovery", "2 of 3 copies left")
+        page.wait_for("#recovery", "have one copy")
+        hidden = {}
+        for name in PAGES:
+            page.go(name)
+            picture(page, f"phone-failure-{name.lower()}")
+            hidden[name] = cut_off(page)
+            assert page.do("evaluate", "document.documentElement.scrollWidth") <= 390, name
+        assert not any(hidden.values()), hidden
+        page.go("Copies")
+        assert page.do("evaluate", """getComputedStyle(
+            document.querySelector('td:has(.cell.warning)'), '::before').content""") == '"2 there"'
+
+
+@contextlib.contextmanager
+def a_page_on_a_dead_chunkserver():
+    """Yields the cluster, a page that was opened after the death, and the dead disk's status."""
+    with cluster(chunkservers=5) as made, open_page() as page:
+        made.cairn("layout", "set", made.mount, "--chunk-size", "1M")
+        store(made.mount / "file", 40 * MEBIBYTE)
+        wait_until(lambda: sum(int(disk["stored_bytes"]) for disk in made.status()["chunkservers"])
+                   == 120 * MEBIBYTE, 30, "the disks to report")
+        before = {disk["server"]: disk for disk in made.status()["chunkservers"]}
+        made.kill("chunk", 3)
+        down = wait_until(lambda: [item["subject"] for item in made.health()
+                                   if item["code"] == "CHUNKSERVER_DOWN"], 30, "the death to show")
+        page.do("open", origins(made)["meta1"])
+        page.wait_for("#health", "CHUNKSERVER_DOWN")
+        yield made, page, before[int(down[0].split()[1])]
+
+
+def the_grace_is_a_countdown_and_the_repair_is_one_of_copies():
+    with a_page_on_a_dead_chunkserver() as (made, page, dead):
+        name = f"chunkserver {dead['server']}"
+        page.wait_for("#repair-waits", f"s, unless {name} returns.")
+        picture(page, "grace")
+        assert re.match(r"Copying starts in \d+ s,", page.text("#repair-waits"))
+        assert not re.search("not known|0 B/s|grace", page.text("#health") + page.text("#recovery"))
+        made.cairn("repair", "now")
+        page.wait_for(".timeline", f"REPAIRED the copies that {name} held", seconds=120)
+        page.wait_for("#repair-words", "Done")
+        assert page.text("#repair-waits") == ""
+
+
+def a_dead_disk_has_one_name_one_state_and_what_it_held():
+    with a_page_on_a_dead_chunkserver() as (made, page, dead):
+        name, tile = f"chunkserver {dead['server']}", f"#disk-{dead['server']}"
+        held = f"held {size_text(int(dead['stored_bytes']))}"
+        page.wait_for("#health", f"{name} is down")
+        assert not re.search("silent|away", page.text("#health"))
+        page.go("Topology")
+        page.wait_for(tile, held)
+        assert page.text(f"{tile} b") == name and "down" in page.text(f"{tile} .badge")
+        assert "in chunks" not in page.text(tile)
+        # It is still known when the copies are elsewhere and another metaserver leads.
+        made.cairn("repair", "now")
+        made.wait_healthy(ignore=["CHUNKSERVER_DOWN"])
+        made.cairn("meta", "transfer-leader", made.server_id(made.leader() % 3 + 1), "--wait")
+        page.do("open", origins(made)["meta2"] + "/#topology")
+        page.wait_for(tile, held)
+        assert "of 0 B" not in page.text(tile)
+
+
+def the_room_for_files_is_that_of_df():
+    with cluster(chunkservers=4, disks=2) as made, open_page() as page:
+        def agrees_with_df():
+            disk = os.statvfs(made.mount)
+            return page.text("#room") == size_text(disk.f_bavail * disk.f_frsize)
+        page.do("open", origins(made)["meta1"])
+        wait_until(agrees_with_df, 30, "the room of an empty cluster")
+        assert page.text("#room + .note") == "with 3 copies each"
+        store(made.mount / "file", MEBIBYTE)
+        page.wait_for("#file-bytes + .note", "3.0 MiB")
+        wait_until(agrees_with_df, 30, "the room with placement groups")
+        made.kill("chunk", 2)
+        page.wait_for("#health", "CHUNKSERVER_DOWN")
+        wait_until(agrees_with_df, 30, "the room without a chunkserver")
+        page.go("Topology")
+        assert re.fullmatch(r"disk 1 of chunkserver \d", page.text("#disk-1 b"))
+
+
+def mebibytes_left(made):
+    repair = made.status().get("repair") or {}
+    return (int(repair.get("total_bytes", 0)) - int(repair.get("done_bytes", 0))) / MEBIBYTE
+
+
+def a_server_that_returns_with_its_data_makes_no_peak_in_the_graph():
+    with cluster() as made:
+        made.cairn("layout", "set", made.mount, "--chunk-size", "1M")
+        store(made.mount / "file", 200 * MEBIBYTE)
+        made.stop("chunk", 2)
+        made.stop("chunk", 3)
+        wait_until(lambda: mebibytes_left(made) == 400, 60, "both copies to be missed")
+        made.start("chunk", 2)
+        wait_until(lambda: mebibytes_left(made) == 200, 120, "one of them to catch up")
+        now = time.time()
+        history = origins(made)[f"meta{made.leader()}"] + "/api/v1/history"
+        wait_until(lambda: int(get_json(history)["seconds"][-1]["time"]) > now + 1, 30,
+                   "the next samples")
+        rates = [sample["repair_bytes_per_second"] for sample in get_json(history)["seconds"]]
+        assert max(rates) == 0, f"nothing was copied, at {max(rates) / MEBIBYTE:.0f} MiB/s"
 
 
 def follow_repair(page):
@@ -237,6 +359,11 @@ if __name__ == "__main__":
     main(the_committed_bundle_is_what_its_sources_give,
          the_numbers_are_those_of_cairn_status_and_names_are_text,
          every_page_works_by_keyboard_on_a_phone_and_in_the_dark,
+         a_phone_shows_every_figure_of_a_failure,
+         the_grace_is_a_countdown_and_the_repair_is_one_of_copies,
+         a_dead_disk_has_one_name_one_state_and_what_it_held,
+         the_room_for_files_is_that_of_df,
+         a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
          the_page_shows_a_dead_chunkserver_and_its_repair,
          the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is,
          ten_thousand_chunkservers_draw_in_under_a_second,

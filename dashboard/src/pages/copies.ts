@@ -2,6 +2,7 @@
 import {html, nothing} from 'lit-html';
 
 import type {LedOverview, RedundancyCell} from '../api';
+import {diskNames} from '../disks';
 import {bytes, counted} from '../format';
 import {badge, Pager, table, type Tone} from '../widgets';
 
@@ -23,7 +24,7 @@ function wordOf({wanted, present}: RedundancyCell): string {
 }
 
 function cellOf(cell?: RedundancyCell) {
-  if (!cell) return html`<span class="quiet">–</span>`;
+  if (!cell) return html`<span class="quiet blank">–</span>`;
   return html`
     <div class="cell ${toneOfCopies(cell)}">
       <b>${sizeOf(cell)}</b>
@@ -46,14 +47,16 @@ function matrix(cells: RedundancyCell[]) {
 
 function onlyCopies(led: LedOverview) {
   const hosts = new Map(led.status.chunkservers.map((disk) => [disk.server, disk.host]));
+  const names = diskNames(led.status.chunkservers);
   const risks = [...led.risks].sort((a, b) => Number(b.only_copy_bytes) - Number(a.only_copy_bytes));
   return html`
     <section class="card">
       <h2>Lost if one more disk fails</h2>
       ${risks.length > 0 ? nothing : html`<p class="quiet">No disk holds the only copy of anything.</p>`}
       ${risks.length === 0 ? nothing : table(
-          'Only copies', ['Disk', 'Host', 'Data that has no other copy'], 2,
-          pager.take(risks).map((risk) => [risk.disk, hosts.get(risk.disk), bytes(risk.only_copy_bytes)]))}
+          'Only copies', ['Where', 'Host', 'Data that has no other copy'], 2,
+          pager.take(risks).map(
+              (risk) => [names.get(risk.disk), hosts.get(risk.disk), bytes(risk.only_copy_bytes)]))}
       ${pager.button(risks.length)}
     </section>`;
 }

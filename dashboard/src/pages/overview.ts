@@ -3,8 +3,9 @@ import {html} from 'lit-html';
 
 import type {LedOverview} from '../api';
 import {Chart} from '../charts';
+import {defaultCopies, roomForFiles} from '../disks';
 import type {Feed} from '../feed';
-import {bytes, count, rate, sum} from '../format';
+import {bytes, count, counted, rate, sum} from '../format';
 import {figure, redraw} from '../widgets';
 import {timeline} from './events';
 import {recoveryPanel} from './recovery';
@@ -32,13 +33,14 @@ function totals(led: LedOverview) {
   const {chunkservers: disks, sessions, inodes, file_bytes} = led.status;
   const up = disks.filter((disk) => disk.up);
   const members = led.group.members;
+  const room = roomForFiles(led);
   return html`
     <dl class="figures card totals">
       ${figure('file-bytes', 'In files', bytes(file_bytes),
                `${bytes(sum(up, (disk) => disk.stored_bytes))} with copies`)}
       ${figure('inodes', 'Inodes', count(inodes))}
-      ${figure('free-bytes', 'Free on disks', bytes(sum(up, (disk) => disk.available_bytes)),
-               `of ${bytes(sum(up, (disk) => disk.total_bytes))}`)}
+      ${figure('room', 'Room for files', room === undefined ? 'not known' : bytes(room),
+               `with ${counted(defaultCopies(led), 'copy', 'copies')} each`)}
       ${figure('disks-up', 'Disks up', `${count(up.length)} of ${count(disks.length)}`)}
       ${figure('metaservers-up', 'Metaservers up',
                `${members.filter((member) => member.heard).length} of ${members.length}`,

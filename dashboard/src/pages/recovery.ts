@@ -45,16 +45,25 @@ function risk(led: LedOverview) {
   return figure('at-risk', 'Lost if one more disk fails', worst === 0 ? 'nothing' : bytes(worst), note);
 }
 
+/** Returns when the grace ends for the servers that are down, in the leader's words. */
+function countdowns(led: LedOverview): string[] {
+  const text = led.health.find((item) => item.code === 'UNDER_REPLICATED')?.text ?? '';
+  const found = [...text.matchAll(/copying (starts in \d+ s, unless [\w ]+ returns)/g)];
+  return found.map((match) => `Copying ${match[1]}.`);
+}
+
 export function recoveryPanel(led: LedOverview) {
   const repair = led.status.repair;
   const running = repair?.started && !repair.ended ? repair : undefined;
   const left = Number(running?.seconds_left ?? 0);
+  const waits = running && left === 0 ? countdowns(led) : [];
   return html`
     <section id="recovery" class="card">
       <h2>Recovery</h2>
       ${repair?.started ? progress(repair) : html`<p class="quiet">No repair has been needed.</p>`}
+      ${waits.length === 0 ? nothing : html`<p id="repair-waits"><b>${waits.join(' ')}</b></p>`}
       <dl class="figures">
-        ${running ? [
+        ${running && waits.length === 0 ? [
           figure('time-left', 'Time left', left > 0 ? duration(left) : 'not known',
                  left > 0 ? '' : 'nothing is being copied yet'),
           figure('repair-rate', 'Rate', rate(running.bytes_per_second)),

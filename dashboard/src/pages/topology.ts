@@ -1,7 +1,8 @@
 // Racks, their hosts and their disks.
 import {html, nothing} from 'lit-html';
 
-import type {Disk, LedOverview, Rates} from '../api';
+import type {ClusterEvent, Disk, LedOverview, Rates} from '../api';
+import {diskNames} from '../disks';
 import {bytes, count, counted, duration, rate} from '../format';
 import {badge, Filter, Pager, type Tone} from '../widgets';
 
@@ -35,25 +36,43 @@ function groupBy(disks: Disk[], key: (disk: Disk) => string): [string, Disk[]][]
   return [...groups].sort(([a], [b]) => a.localeCompare(b, 'en', {numeric: true}));
 }
 
-function diskTile(disk: Disk, rates?: Rates) {
-  const {tone, word} = stateOf(disk);
+/** Only its event knows what a disk held when it went down. Returns those words by its name. */
+function heldByName(events: ClusterEvent[]): Map<string, string|undefined> {
+  const changes = events.filter((event) => ['SERVER_DOWN', 'SERVER_UP'].includes(event.code));
+  return new Map(changes.map((event) => [event.subject, event.text.match(/held [\d.]+ \w+$/)?.[0]]));
+}
+
+/** A new leader has not heard the size of a disk that is down. */
+function fillBar(disk: Disk) {
+  if (Number(disk.total_bytes) === 0) return nothing;
   const percent = Math.floor(100 * fillOf(disk));
   return html`
+    <progress max="100" value=${percent} aria-label="Fill"></progress>
+    <small>${percent} % of ${bytes(disk.total_bytes)} used</small>`;
+}
+
+function diskTile(disk: Disk, name: string, held?: string, rates?: Rates) {
+  const {tone, word} = stateOf(disk);
+  return html`
     <li class="disk ${tone}" id="disk-${disk.server}">
-      <div class="title"><b>Disk ${disk.server}</b>${badge(tone, word)}</div>
-      <progress max="100" value=${percent} aria-label="Fill"></progress>
-      <small>${percent} % of ${bytes(disk.total_bytes)} used</small>
-      <small>${bytes(disk.stored_bytes)} in chunks</small>
+      <div class="title"><b>${name}</b>${badge(tone, word)}</div>
+      ${fillBar(disk)}
+      <small>${disk.up ? `${bytes(disk.stored_bytes)} in chunks` : held}</small>
       <small>${disk.up && rates ? `out ${rate(rates.read_bytes_per_second)}, ` +
                                   `in ${rate(rates.written_bytes_per_second)}` : nothing}</small>
     </li>`;
 }
 
-export function topologyPage(led: LedOverview) {
+export function topologyPage(led: LedOverview, events: ClusterEvent[]) {
   const all = led.status.chunkservers;
   const rates = new Map(led.activity.disks.map((each) => [each.disk, each.rates]));
+  const names = diskNames(all);
+  const nameOf = (disk: Disk) => names.get(disk.server) ?? '';
+  const held = heldByName(events);
+  const tile = (disk: Disk) =>
+      diskTile(disk, nameOf(disk), held.get(nameOf(disk)), rates.get(disk.server));
   const found = all.filter(
-      (disk) => filter.matches(`${disk.rack} ${disk.host} disk ${disk.server} ${stateOf(disk).word}`));
+      (disk) => filter.matches(`${disk.rack} ${disk.host} disk ${nameOf(disk)} ${stateOf(disk).word}`));
   const isWell = (disk: Disk) => stateOf(disk).tone === 'good';
   const shown = pager.take([...found.filter((disk) => !isWell(disk)), ...found.filter(isWell)])
                     .sort((a, b) => a.server - b.server);
@@ -73,7 +92,7 @@ export function topologyPage(led: LedOverview) {
           ${groupBy(inRack, (disk) => disk.host).map(([host, disks]) => html`
             <div class="host">
               <h3>${host}</h3>
-              <ul>${disks.map((disk) => diskTile(disk, rates.get(disk.server)))}</ul>
+              <ul>${disks.map(tile)}</ul>
             </div>`)}
         </div>
       </section>`)}
