@@ -69,7 +69,7 @@ MethodTraits TraitsOf(v1::Method method) {
 
     case v1::RAFT_STEP:                 return {kMetaservers, kAnyServer};
 
-    // These four change nothing and show no file names.
+    // These four change nothing, and show no file names to anybody but an administrator.
     case v1::ADMIN_GET_STATUS:          return {kMounts | kServers, kAnyServer};
     case v1::ADMIN_GET_HEALTH:          return {kMounts | kServers, kAnyServer};
     case v1::ADMIN_LIST_METASERVERS:    return {kMounts | kServers, kAnyServer};
@@ -111,6 +111,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_GET_DIAGNOSTICS:     return {kAdmins, kAnyServer};
     case v1::ADMIN_GET_ACTIVITY:        return {kAdmins, kLeader};
     case v1::ADMIN_SUM_TREE:            return {kAdmins, kLeader};
+    case v1::ADMIN_SEARCH_FILES:        return {kAdmins, kLeader};
 
     case v1::METHOD_NONE:
     case v1::Method_INT_MIN_SENTINEL_DO_NOT_USE_:
