@@ -32,6 +32,9 @@ struct FrameServerOptions {
   // More than one: each has threads of its own, so that handlers which are held up, as by a slow
   // disk, hold up nobody in another lane. Accepting and shaking hands has one more thread then.
   size_t lanes = 1;
+  // Stop() asks this while it waits for a lane. True: its handlers may never return, so they are
+  // left running, and the process must end without destroying what they use. May be empty.
+  std::function<bool(size_t lane)> abandons_lane;
   int max_connections = 4096;                // over it, the newest is told kUnavailable and closed
   v1::Hello hello;                           // what we say of ourselves; a chooser says its own
   FaultPlan* faults = nullptr;
