@@ -18,7 +18,6 @@ cairn_library(cairn_cli
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
-    metaservers/metaserver_health.cc
     monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
     monitoring/events.cc monitoring/fsck.cc monitoring/health.cc monitoring/log_level.cc
     monitoring/status.cc monitoring/top.cc
@@ -34,7 +33,7 @@ cairn_library(cairn_cli
     setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
-  DEPS cairn_grpc cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto
+  DEPS cairn_grpc cairn_health cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto
        nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # The verbs wait for servers and for people, and optimising them would take a quarter of the whole build. Only the

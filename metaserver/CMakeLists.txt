@@ -43,7 +43,7 @@ cairn_library(cairn_metacluster
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
           cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
           cluster/stamp_check.cc session_ticker.cc
-  DEPS cairn_metadata absl::strings)
+  DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc

@@ -18,17 +18,19 @@ MAY_INCLUDE = {
     "common": [],
     "permissions": ["common", "proto"],
     "namespace": ["permissions", "common", "proto"],
+    "health": ["common", "proto"],
     "rpc": ["common", "proto"],
     "monitoring": ["rpc", "common", "proto"],
     "raft/core": ["common/ids.h", "common/status.h"],
     "raft/storage": ["raft/core", "common", "proto"],
     "raft": ["raft", "rpc", "common", "proto"],
-    "metaserver": ["raft", "namespace", "permissions", "monitoring", "rpc", "common", "proto"],
+    "metaserver": ["raft", "namespace", "permissions", "health", "monitoring", "rpc", "common",
+                   "proto"],
     "chunkserver": ["monitoring", "rpc", "common", "proto"],
     "client": ["namespace", "permissions", "rpc", "common", "proto"],
     "fuse_client": ["client/file_system.h", "client/file_locks.h", "monitoring", "rpc", "common",
                     "proto"],
-    "cli": ["rpc", "common", "proto"],
+    "cli": ["health", "rpc", "common", "proto"],
 }
 OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "tests", "bench"}
 
@@ -52,7 +54,7 @@ MAX_CLIENT_PUBLIC_FIELDS = 12
 
 # Sources without a test file of the same name: the test that covers them, or why there is none.
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
-            "client", "monitoring"]
+            "client", "monitoring", "health"]
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
     "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
@@ -81,6 +83,8 @@ COVERED_BY = {
     "client/write/file_writer_promotion.cc": "tests/client/write/small_files_test.cc",
     "common/system_clock.cc": "tests/common/clock_test.cc",
     "common/wait_limit.cc": "tests/common/await_test.cc",
+    "health/metaserver_health.cc": "tests/cli/metaservers/metaserver_health_test.cc",
+    "health/metaserver_view.cc": "tests/cli/metaservers/group_view_test.cc",
     "metaserver/backup/disk_inventory.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/backup/restore_scan.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/backup/snapshot_source.cc": "tests/metaserver/backup/backup_service_test.cc",

@@ -6,6 +6,7 @@
 #include "cli/chunkservers/chunkservers.h"
 #include "common/clock.h"
 #include "common/disk_room.h"
+#include "health/item.h"
 
 namespace cairn {
 
@@ -21,8 +22,12 @@ Filling FillingOf(const v1::ChunkserverStatus& disk, bool led) {
   if (!led || disk.total_bytes() == 0) return {};
   const std::string used = fmt::format("{} %", UsedPercent(disk));
   const uint64_t available = disk.total_bytes() - UsedBytes(disk);
-  if (IsFull(disk.total_bytes(), available)) return {"FULL", used, Colour::kBad};
-  if (IsNearFull(disk.total_bytes(), available)) return {"NEAR_FULL", used, Colour::kWarning};
+  if (IsFull(disk.total_bytes(), available)) {
+    return {HealthCodeName(HealthCode::kFull), used, Colour::kBad};
+  }
+  if (IsNearFull(disk.total_bytes(), available)) {
+    return {HealthCodeName(HealthCode::kNearFull), used, Colour::kWarning};
+  }
   return {"OK", used, Colour::kNone};
 }
 

@@ -44,14 +44,8 @@ const MemberAnswer* AnswerOf(const v1::MetaserverInfo& info, const std::string& 
 void TakeOwnWords(const MemberAnswer& answer, const std::string& cluster_id, MemberView& member) {
   const v1::ListMetaserversResponse& says = answer.says;
   member.grpc = answer.address.ToString();
-  member.term = says.term();
-  member.last_index = says.last_index();
-  member.applied_index = says.applied_index();
-  member.role = says.role().empty() ? "unborn" : says.role();
-  member.disk_total_bytes = says.disk_total_bytes();
-  member.disk_writable_bytes = says.disk_available_bytes();
-  member.trouble = says.trouble();
-  member.findings.assign(says.findings().begin(), says.findings().end());
+  member.host = answer.address.host;
+  member.TakeAnswer(says);
   if (member.role == "unborn") {
     member.trouble = "its directory is empty";
   } else if (says.cluster_id() != cluster_id) {
@@ -131,51 +125,11 @@ std::string Text(uint64_t number, const MemberView& member) {
   return member.Answers() ? std::to_string(number) : "-";
 }
 
-// Could vote for what the leader proposes.
-bool Takes(const MemberView& member) {
-  return member.role != "unborn" && (member.Answers() || member.heard);
-}
-
-struct Count {
-  size_t all = 0, taking = 0;
-};
-Count CountPart(const GroupView& group, const std::string& part) {
-  Count count;
-  for (const MemberView& member : group.members) {
-    if (member.part != part) continue;
-    ++count.all;
-    if (Takes(member)) ++count.taking;
-  }
-  return count;
-}
-
 Colour ColourOf(const MemberView& member) {
   if (!member.Answers() || (member.role == "unborn" && !member.part.empty())) return Colour::kBad;
   return member.trouble.empty() ? Colour::kNone : Colour::kWarning;
 }
 }  // namespace
-
-const MemberView* GroupView::Find(uint32_t server) const {
-  const auto found = std::find_if(members.begin(), members.end(), [&](const MemberView& member) {
-    return member.server == server && !member.part.empty();
-  });
-  return found == members.end() ? nullptr : &*found;
-}
-
-size_t GroupView::voters() const {
-  return CountPart(*this, "voter").all;
-}
-
-size_t GroupView::answering_voters() const {
-  return CountPart(*this, "voter").taking;
-}
-
-bool GroupView::HasQuorum() const {
-  const Count voters = CountPart(*this, "voter");
-  const Count outgoing = CountPart(*this, "outgoing");
-  return voters.taking > voters.all / 2 &&
-         voters.taking + outgoing.taking > (voters.all + outgoing.all) / 2;
-}
 
 GroupView MakeGroupView(const Survey& survey) {
   GroupView group;

@@ -2,8 +2,10 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/connection/admin_client.h"
-#include "cli/metaservers/metaserver_health.h"
+#include "cli/metaservers/group_view.h"
 #include "cli/verb.h"
+#include "health/item.h"
+#include "health/metaserver_health.h"
 
 namespace cairn {
 
@@ -50,7 +52,8 @@ void AddFollowerCertificates(const Survey& survey, v1::GetHealthResponse& health
   for (const MemberAnswer& member : survey) {
     if (member.answer == nullptr || member.Leads()) continue;
     for (const auto& item : static_cast<const v1::GetHealthResponse&>(*member.answer).items()) {
-      if (item.code() == "CERT_EXPIRING") by_subject.emplace(item.subject(), item);
+      if (item.code() != HealthCodeName(HealthCode::kCertExpiring)) continue;
+      by_subject.emplace(item.subject(), item);
     }
   }
   for (const auto& [subject, item] : by_subject) *health.add_items() = item;
@@ -69,18 +72,13 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   for (v1::HealthItem& item : DiagnoseMetaservers(MakeGroupView(answers.survey))) {
     *health.add_items() = std::move(item);
   }
-  for (v1::HealthItem& item : DiagnoseMetaserverClocks(answers.survey)) {
-    *health.add_items() = std::move(item);
-  }
   AddFollowerCertificates(answers.survey, health);
   if (answers.best().Leads()) {
     health.MergeFrom(*answers.best().answer);
   } else {
-    v1::HealthItem& item = *health.add_items();
-    item.set_code("META_NOT_ASKED");
-    item.set_severity("warning");
-    item.set_subject("chunkservers");
-    item.set_text("they are not judged: no leader answers here, and only a leader hears them");
+    *health.add_items() = MakeHealthItem(
+        HealthCode::kMetaNotAsked, "chunkservers",
+        "they are not judged: no leader answers here, and only a leader hears them");
   }
   return health;
 }

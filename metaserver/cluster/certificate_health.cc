@@ -1,6 +1,7 @@
 #include "metaserver/cluster/certificate_health.h"
 
 #include "common/printable.h"
+#include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "namespace/rows/rows.h"
 #include "rpc/certificate.h"
@@ -13,12 +14,10 @@ constexpr size_t kMostCertificateItems = 100;
 constexpr size_t kLongestCertificateText = 1024;
 
 v1::HealthItem ExpiryItem(bool expired, const std::string& subject, const std::string& text) {
-  v1::HealthItem item;
-  item.set_code("CERT_EXPIRING");
-  item.set_severity(expired ? "error" : "warning");
-  item.set_subject(Printable(subject, kLongestCertificateText));
-  item.set_text(Printable(text, kLongestCertificateText));
-  return item;
+  const v1::HealthItem item =
+      MakeHealthItem(HealthCode::kCertExpiring, Printable(subject, kLongestCertificateText),
+                     Printable(text, kLongestCertificateText));
+  return expired ? AsError(item) : item;
 }
 
 }  // namespace

@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
-#include "metaserver/cluster/health_item.h"
 #include "metaserver/cluster/stamp_check.h"
 
 namespace cairn {
@@ -14,24 +14,24 @@ v1::HealthItem DamageItem(const v1::ServerRecord& record, const std::string& nam
   const v1::DiskDamage& damage = record.damage();
   if (damage.only_copy_groups() == 0) {
     return MakeHealthItem(
-        "DISK_DAMAGED", "warning", name,
+        HealthCode::kDiskDamaged, name,
         fmt::format("on {}: {}. It is made equal to the other copies, so keep their "
                     "servers running or bring them back",
                     record.host(), damage.cause()));
   }
-  return MakeHealthItem(
-      "DISK_DAMAGED", "error", name,
+  return AsError(MakeHealthItem(
+      HealthCode::kDiskDamaged, name,
       fmt::format("on {}: {}. {} placement groups had no other copy and may have lost "
                   "synced data. 'cairn fsck' lists files with missing chunks; check "
                   "other recent files too. 'cairn scrub start --server {}' reads the "
                   "rest and ends this message",
-                  record.host(), damage.cause(), damage.only_copy_groups(), record.id()));
+                  record.host(), damage.cause(), damage.only_copy_groups(), record.id())));
 }
 
 v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refusal& refusal,
                              const std::string& name) {
   return MakeHealthItem(
-      "DISK_OUTDATED", "error", name,
+      HealthCode::kDiskOutdated, name,
       fmt::format("its directory on {} is an older copy, and serves nothing. It is refilled as "
                   "soon as all its placement groups run on other copies; {} do not. If they have "
                   "no other copy, put the newer directory back, or accept the older data with "
@@ -42,7 +42,7 @@ v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refu
 v1::HealthItem CloneItem(const v1::ServerRecord& record, const Refusal& refusal,
                          const std::string& name) {
   return MakeHealthItem(
-      "DISK_CLONED", "warning", name,
+      HealthCode::kDiskCloned, name,
       fmt::format("the disk last joined from {}, and an older copy of its directory on {} is "
                   "refused. Stop the chunkserver of the copy, or give it a new directory. Keep "
                   "the copy if the disk itself is lost: it may hold the last copy of some data",
@@ -60,7 +60,7 @@ std::optional<v1::HealthItem> DiagnoseOutdatedMetadata(const MapSnapshot& map,
     }
   }
   if (disk.empty()) return std::nullopt;
-  return MakeHealthItem("META_OUTDATED", "error", "metaservers", OutdatedMetadataText(disk));
+  return MakeHealthItem(HealthCode::kMetaOutdated, "metaservers", OutdatedMetadataText(disk));
 }
 
 void DiagnoseDiskFaults(const MapSnapshot& map, const ServersHealth& servers,

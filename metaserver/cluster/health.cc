@@ -8,9 +8,9 @@
 
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
+#include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/fault_health.h"
-#include "metaserver/cluster/health_item.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -102,18 +102,18 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   const GroupCounts counts = CountGroups(map, servers);
   if (counts.lost > 0) {
     items.push_back(
-        MakeHealthItem("LOST", "error", fmt::format("{} placement groups", counts.lost),
+        MakeHealthItem(HealthCode::kLost, fmt::format("{} placement groups", counts.lost),
                        "given up with a server that was removed: 'cairn fsck' lists the files"));
   }
   if (counts.unavailable.groups > 0) {
-    items.push_back(MakeHealthItem("LOST", "error",
+    items.push_back(MakeHealthItem(HealthCode::kLost,
                                    fmt::format("{} placement groups", counts.unavailable.groups),
                                    fmt::format("data cannot be reached now: no copy is up: {}",
                                                Reasons(counts.unavailable, disks))));
   }
   if (counts.last_copy > 0) {
     items.push_back(
-        MakeHealthItem("LAST_COPY", "error", fmt::format("{} placement groups", counts.last_copy),
+        MakeHealthItem(HealthCode::kLastCopy, fmt::format("{} placement groups", counts.last_copy),
                        "one copy is left: one more failure and data cannot be reached"));
   }
   if (counts.reduced.groups > 0) {
@@ -121,7 +121,7 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
     // Nobody is to blame where a member was let go of and no other was found yet.
     const std::string blamed = Reasons(counts.reduced, disks);
     if (!blamed.empty()) why.insert(why.begin(), blamed);
-    items.push_back(MakeHealthItem("UNDER_REPLICATED", "warning",
+    items.push_back(MakeHealthItem(HealthCode::kUnderReplicated,
                                    fmt::format("{} placement groups", counts.reduced.groups),
                                    "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
   }
@@ -137,7 +137,8 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
   }
   for (const auto& [chunk, server] : damaged) {
     items.push_back(
-        MakeHealthItem("LOST", "error", fmt::format("inode {} chunk {}", chunk.first, chunk.second),
+        MakeHealthItem(HealthCode::kLost,
+                       fmt::format("inode {} chunk {}", chunk.first, chunk.second),
                        fmt::format("no good copy found, says {}", disks.NameOf(server))));
   }
 }
@@ -149,10 +150,10 @@ void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
   if (!IsNearFull(total, available)) return;
   const std::string used = fmt::format("{} MiB of the disk are left", available >> 20);
   if (IsFull(total, available)) {
-    items.push_back(MakeHealthItem("FULL", "error", name,
+    items.push_back(MakeHealthItem(HealthCode::kFull, name,
                                    used + ": writes to its placement groups answer ENOSPC"));
   } else {
-    items.push_back(MakeHealthItem("NEAR_FULL", "warning", name,
+    items.push_back(MakeHealthItem(HealthCode::kNearFull, name,
                                    used + ": mounts write through, which is slow"));
   }
 }
@@ -183,14 +184,14 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
     if (gone.size() == members.size()) {
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
       items.push_back(MakeHealthItem(
-          "CHUNKSERVER_DOWN", "warning", fmt::format("chunkserver {}", chunkserver),
+          HealthCode::kChunkserverDown, fmt::format("chunkserver {}", chunkserver),
           fmt::format("on {}: {}down for {} s{}", map.servers.at(gone.front()).host(), with,
                       SecondsOf(silence), FailureOf(servers, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
       items.push_back(MakeHealthItem(
-          "DISK_DOWN", "warning", disks.NameOf(disk),
+          HealthCode::kDiskDown, disks.NameOf(disk),
           fmt::format("on {}: down for {} s, while other disks of its chunkserver are up{}",
                       map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
                       FailureOf(servers, disk))));
@@ -202,7 +203,7 @@ void DiagnoseDisk(const std::string& name, const ServerCounters& counters,
                   std::vector<v1::HealthItem>& items) {
   if (counters.checksum_errors > 0) {
     items.push_back(
-        MakeHealthItem("CHECKSUM_ERROR", "warning", name,
+        MakeHealthItem(HealthCode::kChecksumError, name,
                        fmt::format("{} blocks did not match their checksum since its start",
                                    counters.checksum_errors)));
   }

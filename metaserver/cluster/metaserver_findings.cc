@@ -2,28 +2,28 @@
 
 #include <string>
 
-#include "metaserver/cluster/health_item.h"
+#include "health/item.h"
 
 namespace cairn {
 
 std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status, const FoundDamage* found) {
   std::vector<v1::HealthItem> items;
-  const auto add = [&](const char* code, const char* severity, const std::string& text) {
-    items.push_back(MakeHealthItem(code, severity, "", text));
+  const auto add = [&](HealthCode code, const std::string& text) {
+    items.push_back(MakeHealthItem(code, "", text));
   };
-  if (status.core.conflict) add("META_CONFLICT", "error", status.trouble);
+  if (status.core.conflict) add(HealthCode::kMetaConflict, status.trouble);
   if (status.hears_clone) {
-    add("META_CLONED", "warning",
+    add(HealthCode::kMetaCloned,
         "a copy of its directory runs at another address, which its log names. The copy takes no "
         "part: stop it");
   }
   const bool has_lost = status.core.has_lost_entries || (found != nullptr && found->lost_records);
   if (found != nullptr && found->unreadable_rows) {
-    add("META_DAMAGED", "warning",
+    add(HealthCode::kMetaDamaged,
         "a part of its metadata cannot be read, and its log names the file: check its disk, and "
         "replace this metaserver");
   } else if (has_lost && !status.core.recovering) {
-    add("META_DAMAGED", "warning",
+    add(HealthCode::kMetaDamaged,
         "its log or its state was damaged or came from an old image, and was refilled: check its "
         "disk. A restart clears this warning");
   }

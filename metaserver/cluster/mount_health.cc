@@ -3,6 +3,7 @@
 #include <set>
 
 #include "common/printable.h"
+#include "health/item.h"
 #include "metaserver/service/loss_reports.h"
 #include "namespace/rows/rows.h"
 
@@ -12,20 +13,13 @@ namespace {
 
 constexpr size_t kMostItems = 100;  // an answer has to fit into a message
 
+// Any user can mount, and what a mount says ends up on an operator's terminal.
 v1::HealthItem Trouble(const std::string& subject, const std::string& text) {
-  v1::HealthItem item;
-  item.set_code("MOUNT_TROUBLE");
-  item.set_severity("warning");
-  // Any user can mount, and what a mount says ends up on an operator's terminal.
-  item.set_subject(Printable(subject));
-  item.set_text(Printable(text));
-  return item;
+  return MakeHealthItem(HealthCode::kMountTrouble, Printable(subject), Printable(text));
 }
 
 v1::HealthItem LostWritesItem(const std::string& subject, const std::string& text) {
-  v1::HealthItem item = Trouble(subject, text);
-  item.set_code("WRITES_LOST");
-  return item;
+  return MakeHealthItem(HealthCode::kWritesLost, Printable(subject), Printable(text));
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/clock_skew.h"
+#include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
-#include "metaserver/cluster/health_item.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -37,7 +37,7 @@ void DiagnoseHostNames(const LiveProcesses& live, std::vector<v1::HealthItem>& i
       const bool same_port = other->frames().port() == record->frames().port();
       if (!same_port && other->frames().boot_id() == record->frames().boot_id()) continue;
       items.push_back(MakeHealthItem(
-          "HOST_CLASH", "error", fmt::format("chunkserver {}", chunkserver),
+          HealthCode::kHostClash, fmt::format("chunkserver {}", chunkserver),
           fmt::format("it calls itself {}, as does chunkserver {} on another machine: give each "
                       "its own 'host' in chunkserver.toml and restart it",
                       record->frames().host(), ChunkserverOf(*other))));
@@ -52,7 +52,7 @@ void DiagnoseChunkserverClocks(const LiveProcesses& live, const ServersHealth& s
   for (const auto& [chunkserver, record] : live) {
     const int64_t ahead = servers.at(ServerId(record->id())).counters.clock_ahead_seconds;
     if (!IsClockSkewed(ahead)) continue;
-    items.push_back(MakeHealthItem("CLOCK_SKEW", "warning",
+    items.push_back(MakeHealthItem(HealthCode::kClockSkew,
                                    fmt::format("chunkserver {}", chunkserver),
                                    fmt::format("on {}: {}", record->host(), ClockSkewText(ahead))));
   }
@@ -84,7 +84,7 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
     }
     if (stuck == 0) continue;
     items.push_back(MakeHealthItem(
-        "DRAIN_STUCK", "warning", disks.NameOf(server),
+        HealthCode::kDrainStuck, disks.NameOf(server),
         fmt::format("{} placement groups have nowhere to go{}{}; add a chunkserver, or undrain it",
                     stuck, reason.empty() ? "" : ": ", reason)));
   }
@@ -96,7 +96,7 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
                    std::vector<v1::HealthItem>& items) {
   if (map.restoring) {
     items.push_back(MakeHealthItem(
-        "RESTORE_PENDING", "error", "snapshot of cluster " + map.restore.source_cluster(),
+        HealthCode::kRestorePending, "snapshot of cluster " + map.restore.source_cluster(),
         map.restore.phase() == v1::RestoreState::LOADING
             ? "it is not fully loaded; if 'cairn meta snapshot restore' has ended, run it again"
             : "nothing is served before 'cairn meta snapshot confirm'"));

@@ -1,5 +1,4 @@
-// The health of the metaservers, as one of them sees it. Pure. `cairn health` reports the same
-// codes from the outside (cli/metaservers/metaserver_health.h).
+// The health of the metaservers, as one of them sees it. Pure.
 #pragma once
 
 #include <vector>
@@ -8,7 +7,8 @@
 
 namespace cairn {
 
-// Judges by `group`, which is the leader's word if a leader answers, and by `members`.
+// Has DiagnoseMetaservers() judge by `group`, which is the leader's word if a leader answers, and
+// by `members`.
 std::vector<v1::HealthItem> DiagnoseMetaserverGroup(const v1::Overview& overview);
 
 }  // namespace cairn

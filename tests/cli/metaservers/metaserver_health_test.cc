@@ -1,7 +1,8 @@
-#include "cli/metaservers/metaserver_health.h"
+#include "health/metaserver_health.h"
 
 #include <gmock/gmock.h>
 
+#include "cli/metaservers/group_view.h"
 #include "tests/cli/surveys.h"
 
 namespace cairn {
@@ -105,7 +106,7 @@ TEST(MetaserverClocksTest, AClockFarFromTheLeadersIsReportedAndAnUntoldOneIsNot)
   Survey survey = {Member(1, 1), Member(2, 1), Member(3, 1)};
   survey[0].says.mutable_time()->set_seconds(1000);
   survey[1].says.mutable_time()->set_seconds(1120);
-  const std::vector<v1::HealthItem> items = DiagnoseMetaserverClocks(survey);
+  const std::vector<v1::HealthItem> items = Diagnose(survey);
   ASSERT_EQ(items.size(), 1u);
   EXPECT_EQ(items[0].subject(), "metaserver 2");
   EXPECT_EQ(items[0].text(),

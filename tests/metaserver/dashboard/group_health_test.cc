@@ -12,11 +12,16 @@ v1::Overview GroupOfThree(uint32_t answering, bool led) {
   v1::Overview overview;
   overview.set_led(led);
   overview.mutable_group()->set_cluster_id("cluster");
+  overview.mutable_group()->set_server(1);
   for (uint32_t id = 1; id <= 3; ++id) {
     v1::MetaserverInfo& member = *overview.mutable_group()->add_members();
     member.set_server(id);
     member.set_part("voter");
-    if (id <= answering) overview.add_members()->set_server(id);
+    if (id > answering) continue;
+    v1::ListMetaserversResponse& says = *overview.add_members();
+    says.set_server(id);
+    says.set_role(id == 1 && led ? "leader" : "follower");
+    says.mutable_time()->set_seconds(0);
   }
   return overview;
 }
