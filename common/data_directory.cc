@@ -73,6 +73,11 @@ std::string FailureFile(const std::string& directory) {
   return directory + "/disk-failed";
 }
 
+// Its absence is the record, because removing a file is what still works on a full disk.
+std::string IntactCacheFile(const std::string& directory) {
+  return directory + "/cache-intact";
+}
+
 Status ParseFaultRecords(const Fields& fields, const std::string& path, IdentityFile& file) {
   file.mount_id = TextOf(fields, "mount");
   file.cache_boot = TextOf(fields, "cache");
@@ -99,6 +104,8 @@ std::string IdentityText(const IdentityFile& file) {
       text += fmt::format("stamp {}\ntoken {}\noffer {}\ndamage {}\n", file.stamp.number,
                           file.stamp.token, file.stamp.offer, file.damage);
     }
+  } else if (file.cache_losses > 0) {
+    text += fmt::format("losses {}\n", file.cache_losses);  // Older releases skip this line.
   }
   return WithChecksum(std::move(text));
 }
@@ -115,6 +122,16 @@ bool DrawOffer(IdentityFile& file) {
 
 bool IsMarkedFailed(FileSystem& files, const std::string& directory) {
   return files.Exists(FailureFile(directory));
+}
+
+Status ClearFailureMark(FileSystem& files, const std::string& directory) {
+  ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files, directory));
+  file.clean = false;
+  file.boot_id = "unknown";
+  ++file.cache_losses;
+  RETURN_IF_ERROR(ReplaceFile(files, directory + "/identity", IdentityText(file)));
+  RETURN_IF_ERROR(files.Remove(FailureFile(directory)));
+  return files.SyncDirectory(directory);
 }
 
 Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& directory) {
@@ -176,12 +193,15 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(
 
 Status DataDirectory::CheckDisk() {
   if (!IsMarkedFailed(files_, path_)) return OkStatus();
-  std::string cause = LoadFile(files_, FailureFile(path_)).value_or("unknown");
+  const Result<std::string> mark = LoadFile(files_, FailureFile(path_));
+  if (!mark && mark.error().code() == ErrorCode::kNotFound) return OkStatus();
+  if (!mark && mark.error().code() == ErrorCode::kUnavailable) return mark.error();
+  std::string cause = mark.value_or("unknown");
   while (!cause.empty() && cause.back() == '\n') cause.pop_back();
   return Status::Error(ErrorCode::kDiskFailed,
-                       "the disk of {} has failed ({}): replace it and give the server a new "
-                       "directory, which is filled from the other copies. Do not empty this one "
-                       "until 'cairn health' prints 'healthy': it may hold the last copy of data",
+                       "the disk of {0} has failed ({1}). If the cause has passed, 'cairn disk "
+                       "readmit {0}' checks it and takes it back. Do not empty it: it may hold "
+                       "the last copy of data. 'cairn health' says what depends on it",
                        path_, cause);
 }
 
@@ -196,8 +216,11 @@ Result<IdentityFile> DataDirectory::Load() {
   const bool names_mount = file.format >= kFaultRecordsClusterVersion;
   const bool remounted = names_mount && (mount_id_.empty() || file.mount_id != mount_id_);
   const bool rebooted = file.boot_id != boot_id_;
+  const auto intact = files_.Open(IntactCacheFile(path_), OpenMode::kRead);
+  if (!intact && intact.error().code() == ErrorCode::kUnavailable) return Fail(intact.error());
+  const bool flush_failed = names_mount && !intact;
   clean_stop_ = file.clean;
-  unclean_boot_ = !clean_stop_ && (rebooted || remounted);
+  unclean_boot_ = !clean_stop_ && (rebooted || remounted || flush_failed);
   if (unclean_boot_ && !rebooted) ++file.cache_losses;
   // An older format would forget the earlier boot at its next start, as if it had lost power.
   if (unclean_boot_ || !names_mount) file.cache_boot = boot_id_;
@@ -232,6 +255,7 @@ IdentityFile DataDirectory::Current() const {
 }
 
 Status DataDirectory::Save(IdentityFile next) {
+  RETURN_IF_ERROR(CheckInPlace());
   RETURN_IF_ERROR(ReplaceFile(files_, path_ + "/identity", IdentityText(next)));
   absl::MutexLock lock(&mu_);
   file_ = std::move(next);
@@ -287,6 +311,7 @@ Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
   file.format = std::max(file.format, cluster_version);
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   return Save(std::move(file));
 }
 
@@ -304,19 +329,37 @@ Status DataDirectory::ChangeCluster(const std::string& cluster_id) {
 Status DataDirectory::MarkRecovered() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   if (file.boot_id == boot_id_ && file.mount_id == mount_id_) return OkStatus();
   file.boot_id = boot_id_;
   file.mount_id = mount_id_;
   return Save(std::move(file));
 }
 
+// If this fails, the next unclean start is taken for one after a power cut, which is safe.
+void DataDirectory::MarkCacheIntact() {
+  (void)files_.Open(IntactCacheFile(path_), OpenMode::kCreate).has_value();
+  if (cache_lost_) (void)files_.Remove(IntactCacheFile(path_)).ok();
+}
+
+Status DataDirectory::MarkCacheLost() {
+  cache_lost_ = true;
+  if (format() < kFaultRecordsClusterVersion) {
+    return Status(ErrorCode::kNotSupported, "a failed flush needs cluster version 3");
+  }
+  const Status removed = files_.Remove(IntactCacheFile(path_));
+  return removed.code() == ErrorCode::kNotFound ? OkStatus() : removed;
+}
+
 Status DataDirectory::MarkDiskFailed(const Status& cause) {
+  RETURN_IF_ERROR(CheckInPlace());
   return ReplaceFile(files_, FailureFile(path_), cause.ToString() + "\n");
 }
 
 Status DataDirectory::MarkCleanStop() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
+  if (cache_lost_) return Status::Error(ErrorCode::kIoError, "a flush of {} has failed", path_);
   file.boot_id = boot_id_;
   file.clean = true;
   return Save(std::move(file));

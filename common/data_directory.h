@@ -3,6 +3,7 @@
 // A directory of another cluster or role, or of a newer format, is refused by name.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -25,8 +26,11 @@ inline constexpr size_t kMaxClusterIdBytes = 64;
 inline constexpr std::string_view kMetaserverRole = "metaserver";
 inline constexpr std::string_view kChunkserverRole = "chunkserver";
 
-// MarkDiskFailed() was called on it: nothing opens it any more.
+// MarkDiskFailed() was called on it: nothing opens it until the mark is cleared.
 bool IsMarkedFailed(FileSystem& files, const std::string& directory);
+// Takes that mark away, so that the next start opens the directory as after a power cut.
+// REQUIRES: the directory's lock is held.
+Status ClearFailureMark(FileSystem& files, const std::string& directory);
 
 struct DataIdentity {
   std::string cluster_id;  // empty until the server belongs to a cluster
@@ -84,11 +88,14 @@ class DataDirectory {
   Incarnation incarnation() const;
   // The start before ended in MarkCleanStop(), or there was none.
   bool clean_stop() const { return clean_stop_; }
-  // The machine has booted, or the file system may have been mounted again, since the stores in
-  // here were last known whole (rule M2): what was written and not synced may be gone. Stays true
-  // over restarts until MarkRecovered().
+  // The machine has booted, the file system may have been mounted again, or a flush has failed,
+  // since the stores in here were last known whole (rule M2): what was written and not synced may
+  // be gone. Stays true over restarts until MarkRecovered().
   bool unclean_boot() const { return unclean_boot_; }
   DataIdentity identity() const;
+  IdentityFile Current() const;
+  // See DirectoryLock. Nothing is saved while this fails, for it would replace another identity.
+  Status CheckInPlace() const { return lock_->CheckInPlace(); }
   bool has_identity() const { return !identity().cluster_id.empty(); }
 
   // Durable on return. The same identity again is ok; kWrongCluster names both when it has another.
@@ -110,6 +117,9 @@ class DataDirectory {
   // then. The kernel drops pages it could not write and reads them back as they were. Durable on
   // return; if it fails, nothing keeps the next start away.
   Status MarkDiskFailed(const Status& cause);
+  // A flush has failed, so the next start must count as one after a power cut. This needs neither
+  // room nor a descriptor. kNotSupported: a format below 3 cannot record it.
+  Status MarkCacheLost();
 
   // The rest is for a chunkserver's disk. Each change is durable on return, or is not made.
   // A start has an offer in its stamp, from format 3 on.
@@ -132,7 +142,7 @@ class DataDirectory {
   Status CheckDisk();
   Result<IdentityFile> Load();
   Result<IdentityFile> StartNewDirectory();
-  IdentityFile Current() const;
+  void MarkCacheIntact();
   // Makes `next` the contents of the file, and then of `file_`.
   Status Save(IdentityFile next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mu_);
 
@@ -146,6 +156,7 @@ class DataDirectory {
   bool clean_stop_ = true;
   bool unclean_boot_ = false;
   bool inherited_offer_ = false;
+  std::atomic<bool> cache_lost_{false};
   // Changes hold `change_mu_` while they write. Readers take only `mu_`, and wait for no flush.
   absl::Mutex change_mu_;  // acquired before mu_
   mutable absl::Mutex mu_;

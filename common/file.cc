@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -79,17 +80,30 @@ Result<std::unique_ptr<DirectoryLock>> DirectoryLock::Acquire(const std::string&
   std::string path = directory + "/lock";
   int descriptor = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (descriptor < 0) return Fail(Status::FromErrno(errno, "open " + path));
-  std::unique_ptr<DirectoryLock> lock(new DirectoryLock(descriptor));
+  std::unique_ptr<DirectoryLock> lock(new DirectoryLock(descriptor, directory));
   if (flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return Fail(Status::FromErrno(errno, "lock " + path));
     return Fail(ErrorCode::kBusy, "{} is in use by process {}", directory, ReadHolder(descriptor));
   }
   std::string pid = std::to_string(getpid());
-  if (ftruncate(descriptor, 0) != 0 ||
-      pwrite(descriptor, pid.data(), pid.size(), 0) != static_cast<ssize_t>(pid.size())) {
-    return Fail(Status::FromErrno(errno, "write " + path));
+  if (ftruncate(descriptor, 0) != 0 || pwrite(descriptor, pid.data(), pid.size(), 0) < 0) {
+    // The pid only serves a message, and a server has to start on a full disk.
+    const Status failure = Status::FromErrno(errno, "write " + path);
+    if (failure.code() != ErrorCode::kNoSpace) return Fail(failure);
   }
   return lock;
+}
+
+Status DirectoryLock::CheckInPlace() const {
+  struct stat held {};
+  struct stat named {};
+  if (fstat(descriptor_, &held) != 0) return Status::FromErrno(errno, "stat " + directory_);
+  if (held.st_nlink == 0) return OkStatus();  // Somebody has removed the file: nothing can be said.
+  if (stat((directory_ + "/lock").c_str(), &named) != 0 && errno != ENOENT) {
+    return Status::FromErrno(errno, "stat " + directory_);
+  }
+  if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return OkStatus();
+  return Status::Error(ErrorCode::kStaleHandle, "another file system lies at {} now", directory_);
 }
 
 DirectoryLock::~DirectoryLock() { close(descriptor_); }

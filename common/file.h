@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/descriptor.h"
@@ -17,6 +18,9 @@ namespace cairn {
 struct DiskSpace {
   uint64_t total_bytes = 0;
   uint64_t available_bytes = 0;  // to an unprivileged writer
+  uint64_t total_inodes = 0;     // 0: the file system makes as many as it needs
+  uint64_t available_inodes = 0;
+  bool copies_on_write = false;  // An overwrite needs new room, as on btrfs and ZFS.
 };
 
 // One open regular file. Thread-safe as pread and pwrite are. Closes on destruction.
@@ -80,6 +84,7 @@ class FileSystem {
   virtual Status Remove(const std::string& path) = 0;
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
   virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;  // sorted names
+  // Also true if memory was too short to look, so that nothing is taken for lost because of that.
   virtual bool Exists(const std::string& path) = 0;
   // Entries created, renamed or removed in `directory` are on disk on return.
   virtual Status SyncDirectory(const std::string& directory) = 0;
@@ -106,9 +111,14 @@ class DirectoryLock {
   static Result<std::unique_ptr<DirectoryLock>> Acquire(const std::string& directory);
   ~DirectoryLock();
 
+  // kStaleHandle: the path leads to another directory now, as when a disk was mounted over it.
+  Status CheckInPlace() const;
+
  private:
-  explicit DirectoryLock(int descriptor) : descriptor_(descriptor) {}
+  DirectoryLock(int descriptor, std::string directory)
+      : descriptor_(descriptor), directory_(std::move(directory)) {}
   int descriptor_;
+  std::string directory_;
 };
 
 }  // namespace cairn

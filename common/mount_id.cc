@@ -10,6 +10,7 @@
 #include <sys/sysmacros.h>
 
 #include <filesystem>
+#include <iterator>
 #include <sstream>
 #include <vector>
 
@@ -86,6 +87,18 @@ std::string MountId(const std::string& directory) {
   const std::string device = fmt::format("{}:{}", major(entry.st_dev), minor(entry.st_dev));
   const std::string id = DriverMountId(directory, device);
   return id.empty() ? InitMountId(device) : id;
+}
+
+uint32_t DepthInFileSystem(const std::string& directory) {
+  const auto depth = [](const std::filesystem::path& path) {
+    return static_cast<uint32_t>(std::distance(path.begin(), path.end()));
+  };
+  std::error_code error;
+  const std::filesystem::path path = std::filesystem::canonical(directory, error);
+  const std::vector<MountEntry> mounts = ListMounts();
+  const MountEntry* mount = error ? nullptr : MountOf(mounts, path.string());
+  if (mount == nullptr) return 0;
+  return depth(mount->root) + depth(path) - depth(mount->mount_point);
 }
 
 }  // namespace cairn

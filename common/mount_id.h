@@ -2,6 +2,7 @@
 // boot id alone does not show that unsynced writes are still there.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace cairn {
@@ -10,5 +11,9 @@ namespace cairn {
 // that it was mounted all the time in between. Bind mounts and new mount namespaces do not change
 // the word. It is empty if nothing can prove that.
 std::string MountId(const std::string& directory);
+
+// Counts the names on the way from the root of its file system to `directory`, plus one. So the
+// root of a disk has 1, and its bare mount point has more. Returns 0 if that is not known.
+uint32_t DepthInFileSystem(const std::string& directory);
 
 }  // namespace cairn

@@ -16,6 +16,7 @@ struct MountEntry {
   std::string type;    // "fuse.cairn"
   std::string source;  // of ours: what the mount was told, with its escapes
   std::string device;  // "0:57": of one mount, whatever its places
+  std::string root{};  // "/": the directory of its file system that is shown at this place
 };
 
 inline constexpr std::string_view kCairnMountType = "fuse.cairn";

@@ -1,7 +1,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -177,6 +177,13 @@ int FlagsFor(OpenMode mode) {
   return O_RDONLY;
 }
 
+bool CopiesOnWrite(uint32_t file_system_type) {
+  constexpr uint32_t kBtrfs = 0x9123683e;
+  constexpr uint32_t kZfs = 0x2fc12fc1;
+  constexpr uint32_t kBcachefs = 0xca451a4e;
+  return file_system_type == kBtrfs || file_system_type == kZfs || file_system_type == kBcachefs;
+}
+
 class PosixFileSystem final : public FileSystem {
  public:
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
@@ -222,7 +229,7 @@ class PosixFileSystem final : public FileSystem {
 
   bool Exists(const std::string& path) override {
     struct stat attributes {};
-    return lstat(path.c_str(), &attributes) == 0;
+    return lstat(path.c_str(), &attributes) == 0 || errno == ENOMEM;
   }
 
   Status SyncDirectory(const std::string& directory) override {
@@ -241,10 +248,14 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Result<DiskSpace> Space(const std::string& path) override {
-    struct statvfs space {};
-    if (statvfs(path.c_str(), &space) != 0) return Fail(Failure("statvfs", path));
-    return DiskSpace{uint64_t{space.f_blocks} * space.f_frsize,
-                     uint64_t{space.f_bavail} * space.f_frsize};
+    struct statfs space {};
+    if (statfs(path.c_str(), &space) != 0) return Fail(Failure("statfs", path));
+    const auto unit = static_cast<uint64_t>(space.f_frsize != 0 ? space.f_frsize : space.f_bsize);
+    return DiskSpace{.total_bytes = space.f_blocks * unit,
+                     .available_bytes = space.f_bavail * unit,
+                     .total_inodes = space.f_files,
+                     .available_inodes = space.f_ffree,
+                     .copies_on_write = CopiesOnWrite(static_cast<uint32_t>(space.f_type))};
   }
 
  private:

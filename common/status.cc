@@ -46,6 +46,7 @@ std::string_view ErrorCodeName(ErrorCode code) {
     case ErrorCode::kTooLarge: return "too large";
     case ErrorCode::kWrongCluster: return "wrong cluster";
     case ErrorCode::kWrongPort: return "wrong port";
+    case ErrorCode::kShortage: return "shortage";
     case ErrorCode::kInternal: return "internal error";
     case ErrorCode::kStaleEpoch: return "stale epoch";
     case ErrorCode::kUnknownSession: return "unknown session";
@@ -102,6 +103,7 @@ int ErrnoFromCode(ErrorCode code) {
     case ErrorCode::kUnavailable:
     case ErrorCode::kWrongCluster:
     case ErrorCode::kWrongPort:
+    case ErrorCode::kShortage:
     case ErrorCode::kInternal:
     case ErrorCode::kStaleEpoch:
     case ErrorCode::kUnknownSession:

@@ -57,6 +57,7 @@ enum class ErrorCode : uint16_t {
   kWrongCluster = 48,
   kInternal = 49,       // a broken promise of our own
   kWrongPort = 50,      // frames were sent to a gRPC port, or the other way round
+  kShortage = 51,       // a disk pauses until its host has room, inodes, descriptors or memory
   // What the planes say to each other.
   kStaleEpoch = 60,     // the placement group has moved on; fetch the map and try again
   kUnknownSession = 61,

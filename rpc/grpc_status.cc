@@ -45,6 +45,7 @@ grpc::StatusCode GrpcCode(ErrorCode code) {
     case ErrorCode::kStaleEpoch:
     case ErrorCode::kStaleGeneration: return grpc::StatusCode::ABORTED;
     case ErrorCode::kUnavailable:
+    case ErrorCode::kShortage:
     case ErrorCode::kNotLeader:
     case ErrorCode::kNotPrimary: return grpc::StatusCode::UNAVAILABLE;
     case ErrorCode::kDeadlineExceeded: return grpc::StatusCode::DEADLINE_EXCEEDED;

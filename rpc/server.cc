@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/notification.h"
 #include "common/logging.h"
 #include "rpc/hello.h"
 #include "rpc/listener.h"
@@ -100,6 +101,7 @@ class FrameServerImpl final : public FrameServer {
     absl::MutexLock lock(&shared_->mu);
     shared_->hello = WithVersions(hello);
   }
+  void EndLane(size_t lane) override;
   void Stop() override;
 
  private:
@@ -252,6 +254,32 @@ uint64_t FrameServerImpl::sweeps() const {
   uint64_t least = loops_.front()->sweeps;
   for (size_t i = 1; i < doors_; ++i) least = std::min(least, loops_[i]->sweeps.load());
   return least;
+}
+
+void FrameServerImpl::EndLane(size_t lane) {
+  const auto run_on = [](ServerWorker& worker, const std::function<void()>& task) {
+    absl::Notification done;
+    asio::post(worker.io, [&] {
+      task();
+      done.Notify();
+    });
+    done.WaitForNotification();
+  };
+  std::vector<std::shared_ptr<ServerWorker>> workers;
+  if (shared_->lanes.empty()) {
+    for (const auto& loop : loops_) workers.push_back(loop->worker);
+  } else {
+    // A connection that was just given to the lane takes two turns of the door to get there.
+    for (int turn = 0; turn < 2; ++turn) run_on(*loops_.front()->worker, [] {});
+    workers = shared_->lanes.at(lane);
+  }
+  for (const auto& worker : workers) {
+    run_on(*worker, [&] {
+      for (const auto& connection : std::exchange(worker->connections, {})) {
+        connection->EndForStop();
+      }
+    });
+  }
 }
 
 void FrameServerImpl::Stop() {

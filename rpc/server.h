@@ -60,6 +60,9 @@ class FrameServer {
   // Set once the server knows its cluster; peers that name another one are refused (kWrongCluster).
   // Of no effect where a chooser says who serves.
   virtual void SetHello(const v1::Hello& hello) = 0;
+  // Closes the connections of one lane. No handler of theirs runs after it returns, nor does any
+  // call of the chooser that began before. REQUIRES: the caller is no handler, and Stop() waits.
+  virtual void EndLane(size_t lane) = 0;
   // Takes no new calls, closes all connections; no handler runs after it returns.
   virtual void Stop() = 0;
 };
