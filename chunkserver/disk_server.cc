@@ -17,8 +17,13 @@
 #include "chunkserver/service/chunk_service.h"
 #include "chunkserver/service/fault_service.h"
 #include "chunkserver/service/token_gate.h"
+#include "chunkserver/store/index_database.h"
+#include "common/ballast_files.h"
 #include "common/cluster_version.h"
+#include "common/crc32c.h"
 #include "common/data_directory.h"
+#include "common/disk_verdict.h"
+#include "common/file_env.h"
 #include "common/logging.h"
 #include "common/printable.h"
 #include "monitoring/metered_dispatcher.h"
@@ -31,10 +36,18 @@ namespace {
 // A peer that does not answer a connect is not waited for longer than this.
 constexpr Duration kPeerConnectTimeout = std::chrono::seconds(1);
 
+std::string BallastDirectory(const std::string& directory) {
+  return directory + "/reserve";
+}
+
+MetricLabels LabelsOfDisk(ServerId disk, const std::string& directory) {
+  return {{"disk", fmt::format("{}", disk)}, {"directory", Printable(directory)}};
+}
+
 class LocalDisk final : public DiskServer {
  public:
-  LocalDisk(std::string path, const DiskSurroundings& around)
-      : path_(std::move(path)), around_(around), table_(*around.clock) {}
+  LocalDisk(std::string path, const DiskSurroundings& around, DiskEnded ended)
+      : path_(std::move(path)), around_(around), ended_(std::move(ended)), table_(*around.clock) {}
   ~LocalDisk() override {
     Leave();
     StopWorkers();
@@ -56,15 +69,16 @@ class LocalDisk final : public DiskServer {
   void Leave() override;
   void StopWorkers() override;
   Status Close() override;
+  Status Abandon() override;
+  bool has_ended() const { return has_ended_; }
 
  private:
   Status OpenStore();
   Status FollowDirectoryFormat();
   void OpenPage();
   Status RememberDamage(const Status& cause);
-  void RememberFailure(const Status& cause);
-  void RecordFailure();
-  std::nullopt_t FallSilent();
+  DiskVerdict End(const Status& failure);
+  void KeepBallast(const DiskSpace& space, uint64_t writable_bytes);
   void MakeReplication();
   v1::JoinRequest MakeJoinRequest(const DiskJoin& join) const;
   Status SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
@@ -80,12 +94,16 @@ class LocalDisk final : public DiskServer {
 
   const std::string path_;
   const DiskSurroundings around_;
+  const DiskEnded ended_;
   ActivityCounter activity_{*around_.clock};
   std::atomic<bool> refused_{false};
   std::atomic<bool> format_warned_{false};
   std::atomic<bool> spare_tried_{false};
+  bool has_ballast_ = false;  // confined to the thread of `link_`
+  std::atomic<bool> has_ended_{false};
   absl::Mutex failure_mu_;  // a leaf
-  std::optional<Status> unrecorded_ ABSL_GUARDED_BY(failure_mu_);  // why the disk is not trusted
+  Status failure_ ABSL_GUARDED_BY(failure_mu_);  // the first, which ended the disk
+  std::optional<DiskVerdict> verdict_ ABSL_GUARDED_BY(failure_mu_);
   mutable absl::Mutex restore_mu_;  // a leaf
   // The restored cluster that this process has joined while the disk still has its old identity.
   std::string provisional_cluster_ ABSL_GUARDED_BY(restore_mu_);
@@ -95,6 +113,8 @@ class LocalDisk final : public DiskServer {
   std::unique_ptr<LocalPage> page_;  // null: clients do not read by themselves
   std::unique_ptr<DiskJoiner> joiner_;
   std::string held_back_reason_;  // confined to the thread of `link_`
+  ShortageWatch store_files_{*around_.files, [this](const Status& cause) { End(cause); }};
+  FileEnv index_files_{store_files_};
   std::unique_ptr<ChunkStore> store_;
   GroupTable table_;
   std::unique_ptr<ClusterLink> link_;
@@ -129,14 +149,20 @@ Status LocalDisk::OpenStore() {
                                          page_ != nullptr ? *page_ : NoChunkChanges());
   ChunkStoreOptions options;
   options.directory = path_;
-  options.files = around_.files;
+  options.files = &store_files_;
   options.clock = around_.clock;
   options.clean_stop = directory_->clean_stop();
   options.unclean_boot = directory_->unclean_boot();
   options.changes = joiner_.get();
   options.damaged = [this](const Status& cause) { return RememberDamage(cause); };
-  options.disk_failed = [this](const Status& cause) { RememberFailure(cause); };
+  options.disk_failed = [this](const Status& cause) { End(cause); };
+  options.open_index = [this](DurableLevelDbOptions database) {
+    database.env = &index_files_;
+    return OpenIndexDatabase(path_ + "/index", database);
+  };
+  store_files_.SetDropCache(directory_->unclean_boot());
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
+  store_files_.SetDropCache(false);
   RETURN_IF_ERROR(FollowDirectoryFormat());
   return directory_->MarkRecovered();
 }
@@ -158,36 +184,41 @@ Status LocalDisk::RememberDamage(const Status& cause) {
   return directory_->MarkDamaged(cause);
 }
 
-void LocalDisk::RememberFailure(const Status& cause) {
+// Runs for every failure of the store, because a later one may be worse than the first.
+DiskVerdict LocalDisk::End(const Status& failure) {
+  has_ended_ = true;
   if (page_ != nullptr) page_->Revoked();
-  LOG_ERROR("a disk is out of use directory={} server={} cause=\"{}\"", path_, id(), cause);
-  const Status marked = directory_->MarkDiskFailed(cause);
-  if (marked.ok()) return;
-  // Whoever starts this server again must not find a disk that seems to work.
-  if (around_.config->directories.size() == 1) {
-    LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}", marked);
-    std::_Exit(EXIT_FAILURE);
-  }
-  // The other disks are not to go with it: it is out of use here, and recorded when it can be.
-  LOG_ERROR("the failure of a disk cannot be recorded yet directory={} reason={}", path_, marked);
-  absl::MutexLock lock(&failure_mu_);
-  unrecorded_ = cause;
-}
-
-void LocalDisk::RecordFailure() {
-  std::optional<Status> cause;
+  DiskVerdict verdict;
   {
     absl::MutexLock lock(&failure_mu_);
-    cause = unrecorded_;
+    if (failure_.ok()) failure_ = failure;
+    const bool is_final =
+        verdict_ && verdict_->cause.code() == ErrorCode::kDiskFailed && verdict_->recorded.ok();
+    if (!is_final) verdict_ = RecordDiskFailure(*directory_, store_files_, failure_);
+    verdict = *verdict_;
   }
-  if (!cause.has_value() || !directory_->MarkDiskFailed(*cause).ok()) return;
-  absl::MutexLock lock(&failure_mu_);
-  unrecorded_.reset();
+  if (ended_) ended_(verdict.cause, directory_->Current());
+  // Whoever starts this server again must not find a disk that seems to work. If there are other
+  // disks, they are not to go with it, and the failure is recorded when it can be.
+  if (verdict.cause.code() == ErrorCode::kDiskFailed && !verdict.recorded.ok() &&
+      around_.config->directories.size() == 1) {
+    LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",
+              verdict.recorded);
+    std::_Exit(EXIT_FAILURE);
+  }
+  return verdict;
 }
 
-std::nullopt_t LocalDisk::FallSilent() {
-  RecordFailure();
-  return std::nullopt;
+// The index rewrites its log when it opens, and half of the store's reserve is room for that.
+void LocalDisk::KeepBallast(const DiskSpace& space, uint64_t writable_bytes) {
+  const uint64_t size_bytes = AdmissionReserve(space) / 2;
+  if (directory_->format() < kFaultRecordsClusterVersion || writable_bytes <= size_bytes) return;
+  Status kept = around_.files->MakeDirectory(BallastDirectory(path_));
+  if (kept.ok()) kept = MakeBallast(*around_.files, BallastDirectory(path_), size_bytes);
+  has_ballast_ = !IsShortage(kept.code());  // Another error would only come again.
+  if (has_ballast_ && !kept.ok()) {
+    LOG_WARN("no room is kept for a start on a full disk directory={} reason={}", path_, kept);
+  }
 }
 
 v1::Hello LocalDisk::MakeHello() const {
@@ -218,12 +249,21 @@ v1::JoinRequest LocalDisk::MakeJoinRequest(const DiskJoin& join) const {
   request.set_max_cluster_version(kMaxClusterVersion);
   *request.mutable_frames() = join.frames;
   request.mutable_frames()->set_boot_id(directory_->boot_id());
+  request.mutable_place()->set_path_checksum(Crc32c(path_.data(), path_.size()));
+  request.mutable_place()->set_depth(DepthInFileSystem(path_));
   return request;
 }
 
 Status LocalDisk::SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
                            const std::function<void()>& held_back) {
+  // A disk that is mounted late is opened in place of the directory that stood for it.
+  if (const Status place = directory_->CheckInPlace(); place.code() == ErrorCode::kStaleHandle) {
+    End(Status(ErrorCode::kShortage, place.message()));
+  }
+  if (has_ended_) return Status(ErrorCode::kBusy, "the disk is being closed");
   Status status = joiner_->Join(request, response);
+  // The disk's own identity could not be saved, which is not the cluster's word.
+  if (status.code() == ErrorCode::kNoSpace) return Status(ErrorCode::kBusy, status.message());
   if (status.ok()) held_back_reason_.clear();
   if (status.code() != ErrorCode::kWouldBlock) return status;
   if (std::exchange(held_back_reason_, status.message()) != status.message()) {
@@ -235,7 +275,10 @@ Status LocalDisk::SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
 
 Status LocalDisk::Joined(const std::string& cluster_id, ServerId server) {
   const bool provisional = !cluster_id.empty() && ProvisionalCluster() == cluster_id;
-  if (!provisional) RETURN_IF_ERROR(directory_->SetIdentity(cluster_id, server));
+  const Status saved = provisional ? OkStatus() : directory_->SetIdentity(cluster_id, server);
+  // The link asks again after this code.
+  if (IsShortage(saved.code())) return Status(ErrorCode::kBusy, saved.message());
+  RETURN_IF_ERROR(saved);
   channels_->SetHello(MakeHello());
   return OkStatus();
 }
@@ -269,13 +312,15 @@ bool LocalDisk::HandOverToRestore() {
 }
 
 std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
-  if (replica_->disk_failed()) return FallSilent();
+  if (has_ended_) return std::nullopt;
   v1::HeartbeatRequest vitals;
   const Result<DiskSpace> space = store_->Space();
-  if (!space.has_value() && space.error().code() == ErrorCode::kDiskFailed) return FallSilent();
+  if (!space.has_value() && space.error().code() == ErrorCode::kDiskFailed) return std::nullopt;
   if (space.has_value()) {
     vitals.set_total_bytes(space->total_bytes);
     vitals.set_available_bytes(replica_->context().space.available_bytes());
+    vitals.set_short_of_inodes(replica_->context().space.short_of_inodes());
+    if (!has_ballast_) KeepBallast(*space, vitals.available_bytes());
   }
   const ChunkStoreCounters counters = store_->Counters();
   vitals.set_checksum_errors(counters.checksum_errors + damaged_side_files_);
@@ -297,12 +342,12 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
 }
 
 void LocalDisk::Collect(Scrape& scrape) const {
-  const MetricLabels disk{{"disk", fmt::format("{}", id())}, {"directory", Printable(path_)}};
+  const MetricLabels disk = LabelsOfDisk(id(), path_);
   const auto count = [&](const char* name, const char* help, uint64_t value) {
     scrape.AddCounter(name, help, static_cast<double>(value), disk);
   };
   const v1::ActivityCounts activity = activity_.Total();
-  scrape.AddGauge("cairn_disk_serving", "1 if the disk has a lease.", HasLease() ? 1 : 0, disk);
+  CollectServing(id(), path_, HasLease(), scrape);
   count("cairn_disk_read_bytes_total", "Bytes that the disk has returned to its callers.",
         activity.read_bytes());
   count("cairn_disk_written_bytes_total", "Bytes that the disk has received.",
@@ -384,7 +429,9 @@ void LocalDisk::MakeReplication() {
 }
 
 Status LocalDisk::Open() {
-  RETURN_IF_ERROR(OpenStore());
+  if (const Status opened = OpenStore(); !opened.ok()) {
+    return has_ended_ ? End(opened).cause : store_files_.Judge(opened);
+  }
   MakeReplication();
   LOG_INFO("disk opened directory={} server={} incarnation={}", path_, id(),
            directory_->incarnation());
@@ -424,7 +471,7 @@ void LocalDisk::Leave() {
   if (link_ != nullptr) link_->Stop();
   if (page_ != nullptr) page_->Revoked();
   // A failed disk is not written to.
-  if (replica_ != nullptr && !replica_->disk_failed()) joiner_->Leave();
+  if (replica_ != nullptr && !has_ended_) joiner_->Leave();
 }
 
 void LocalDisk::StopWorkers() {
@@ -438,19 +485,50 @@ void LocalDisk::StopWorkers() {
 }
 
 Status LocalDisk::Close() {
-  RecordFailure();
+  if (has_ended_) return End(OkStatus()).cause;
   joiner_->Stop();
   RETURN_IF_ERROR(store_->Close());
   return directory_->MarkCleanStop();
 }
 
+// The index is flushed once more as it closes, and that may fail too. So the record comes last.
+Status LocalDisk::Abandon() {
+  joiner_->Stop();
+  grants_.reset();
+  gate_.reset();
+  scrubber_.reset();
+  replica_.reset();
+  store_.reset();
+  return End(OkStatus()).recorded;
+}
+
+Result<std::unique_ptr<DiskServer>> OpenLocalDisk(const std::string& directory,
+                                                  const DiskSurroundings& around,
+                                                  const DiskEnded& ended) {
+  auto disk = std::make_unique<LocalDisk>(directory, around, ended);
+  const Status opened = disk->Open();
+  // One whose end is not recorded yet must keep its directory locked.
+  const bool must_stay = !opened.ok() && ended && disk->has_ended() && !disk->Abandon().ok();
+  if (!opened.ok() && !must_stay) return Fail(opened);
+  return std::unique_ptr<DiskServer>(std::move(disk));
+}
+
 }  // namespace
 
-Result<std::unique_ptr<DiskServer>> DiskServer::Open(std::string directory,
-                                                     const DiskSurroundings& around) {
-  auto disk = std::make_unique<LocalDisk>(std::move(directory), around);
-  RETURN_IF_ERROR(disk->Open());
-  return std::unique_ptr<DiskServer>(std::move(disk));
+void CollectServing(ServerId disk, const std::string& directory, bool serving, Scrape& scrape) {
+  scrape.AddGauge("cairn_disk_serving", "1 if the disk has a lease.", serving ? 1 : 0,
+                  LabelsOfDisk(disk, directory));
+}
+
+Result<std::unique_ptr<DiskServer>> DiskServer::Open(const std::string& directory,
+                                                     const DiskSurroundings& around,
+                                                     const DiskEnded& ended) {
+  Result<std::unique_ptr<DiskServer>> disk = OpenLocalDisk(directory, around, ended);
+  if (!disk.has_value() && disk.error().code() == ErrorCode::kShortage) {
+    // The next attempt has that room.
+    (void)RemoveBallast(*around.files, BallastDirectory(directory)).has_value();
+  }
+  return disk;
 }
 
 }  // namespace cairn

@@ -12,6 +12,7 @@
 #include "chunkserver/chunkserver_config.h"
 #include "chunkserver/replication/cluster_link.h"
 #include "common/clock.h"
+#include "common/data_directory.h"
 #include "common/fault_plan.h"
 #include "common/file.h"
 #include "common/status.h"
@@ -48,16 +49,27 @@ struct DiskJoin {
   std::function<void()> held_back;
 };
 
+// Hears that a disk serves no more. With kShortage it may be opened again, and with kDiskFailed it
+// may not. It can run several times and on any thread, must be quick and must not call back.
+using DiskEnded = std::function<void(const Status& cause, const IdentityFile& identity)>;
+
+// Adds the metric that a disk has whether it is open or not.
+void CollectServing(ServerId disk, const std::string& directory, bool serving, Scrape& scrape);
+
 // Thread-safe.
 class DiskServer {
  public:
   // Opens the directory and recovers what is in it; nothing is served yet. The error names what is
-  // in the way; a disk that has failed is kDiskFailed.
-  static Result<std::unique_ptr<DiskServer>> Open(std::string directory,
-                                                  const DiskSurroundings& around);
+  // in the way; a disk that has failed is kDiskFailed, and one that lacks something kShortage. A disk
+  // for which `ended` has run is only good for Abandon().
+  static Result<std::unique_ptr<DiskServer>> Open(const std::string& directory,
+                                                  const DiskSurroundings& around,
+                                                  const DiskEnded& ended = nullptr);
   virtual ~DiskServer() = default;  // as a crash would
 
   virtual const std::string& directory() const = 0;
+  // A disk that is not open is given no connections.
+  virtual bool is_open() const { return true; }
   // What serves the connections that want this disk.
   virtual const Dispatcher& dispatcher() const = 0;
   // What it says of itself.
@@ -83,6 +95,9 @@ class DiskServer {
   virtual void Leave() = 0;
   virtual void StopWorkers() = 0;
   virtual Status Close() = 0;
+  // In place of Close(), for a disk that has ended. Fails as long as the directory cannot record
+  // what its next start must know, and may be repeated.
+  virtual Status Abandon() { return OkStatus(); }
 };
 
 }  // namespace cairn

@@ -10,7 +10,7 @@ namespace cairn {
 namespace {
 
 bool IsMeant(const DiskServer& disk, const v1::Hello& peer) {
-  if (disk.refused()) return false;
+  if (disk.refused() || !disk.is_open()) return false;
   return peer.wanted_server() == 0 || peer.wanted_server() == disk.id().value;
 }
 
@@ -45,11 +45,16 @@ Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
   for (size_t i = 0; i < disks_.size(); ++i) {
     const auto& disk = disks_[i];
     if (IsMeant(*disk, peer)) return FrameService{&disk->dispatcher(), disk->MakeHello(), i};
-    if (disk->refused() || disk->id() == ServerId()) continue;
+    if (disk->refused() || !disk->is_open() || disk->id() == ServerId()) continue;
     here += fmt::format("{}{}", here.empty() ? "" : ", ", disk->id());
   }
   return Fail(ErrorCode::kUnavailable, "server {} is wanted, but here is only: {}",
               peer.wanted_server(), here.empty() ? "nobody of the cluster" : here);
+}
+
+size_t DiskSet::LaneOf(const DiskServer& disk) const {
+  const auto found = std::ranges::find(disks_, &disk, &std::unique_ptr<DiskServer>::get);
+  return static_cast<size_t>(found - disks_.begin());
 }
 
 void DiskSet::Collect(Scrape& scrape) const {
@@ -117,11 +122,12 @@ void DiskSet::JoinOthers(ServerId chunkserver) {
 
 void DiskSet::Refused(size_t disk, const Status& reason) {
   LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
+  const auto open = std::ranges::count_if(disks_, [](const auto& one) { return one->is_open(); });
   Status first;
   {
     absl::MutexLock lock(&mu_);
     if (first_reason_.ok()) first_reason_ = reason;
-    if (++refused_ < disks_.size()) return;
+    if (++refused_ != static_cast<size_t>(open)) return;
     first = first_reason_;
   }
   all_refused_(first);

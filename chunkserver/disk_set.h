@@ -29,12 +29,14 @@ class DiskSet {
   // here instead. A tool that does not say gets the first; with several disks nobody else does.
   Result<FrameService> Choose(const v1::Hello& peer) const;
 
+  size_t LaneOf(const DiskServer& disk) const;
+
   // Null: there is no such disk here, or it does not let clients read by themselves.
   LocalGrants* GrantsOf(ServerId server) const;
 
   // The first disk joins, and when the cluster knows it the others do, as disks of its chunkserver.
   // One that is refused or held back is passed over; `all_refused` runs once, with the reason of
-  // the first, when all are refused. Once.
+  // the first, when all that are open are refused. Once.
   void Join(const v1::Endpoint& frames, std::function<void(const Status&)> all_refused);
 
   // As DiskServer's, for all of them. Close: the first error; all were tried.

@@ -1,6 +1,7 @@
 #include "chunkserver/failed_disks.h"
 
 #include <chrono>
+#include <utility>
 
 #include "common/backoff.h"
 #include "common/cluster_version.h"
@@ -14,8 +15,6 @@ namespace cairn {
 namespace {
 
 constexpr Duration kFailureReportWait = std::chrono::seconds(2);
-constexpr Duration kFailureReportRetry = std::chrono::seconds(1);
-constexpr Duration kFailureReportPeriod = std::chrono::seconds(10);
 
 std::string SpareDirectory(const std::string& directory) {
   return directory + "/spare";
@@ -48,41 +47,30 @@ uint64_t CountDamagedSideFiles(FileSystem& files, const std::string& directory) 
   return count;
 }
 
-void FailedDisks::Add(FileSystem& files, const std::string& directory, const Status& cause,
-                      const v1::Endpoint& frames) {
+std::optional<IdentityFile> LoadIdentityOrSpare(FileSystem& files, const std::string& directory) {
   Result<IdentityFile> file = LoadIdentityFile(files, directory);
   if (!file.has_value()) file = LoadIdentityFile(files, SpareDirectory(directory));
-  if (cause.code() == ErrorCode::kBusy || !file.has_value() || file->role != kChunkserverRole ||
-      file->format < kFaultRecordsClusterVersion) {
-    return;
-  }
-  v1::JoinRequest& report = reports_.emplace_back();
-  report.set_cluster_id(file->identity.cluster_id);
-  report.set_server(file->identity.server.value);
-  report.set_disk_uuid(file->disk_uuid);
-  report.set_incarnation(file->incarnation.value);
+  if (!file.has_value() || file->role != kChunkserverRole) return std::nullopt;
+  return *std::move(file);
+}
+
+bool ReportClosedDisk(MetaserverCaller& metaserver, const IdentityFile& disk, const Status& cause,
+                      const v1::Endpoint& frames) {
+  if (cause.code() == ErrorCode::kBusy || disk.format < kFaultRecordsClusterVersion) return true;
+  v1::JoinRequest report;
+  report.set_cluster_id(disk.identity.cluster_id);
+  report.set_server(disk.identity.server.value);
+  report.set_disk_uuid(disk.disk_uuid);
+  report.set_incarnation(disk.incarnation.value);
   report.set_boot_id(BootId());
   report.set_host(frames.host());
   *report.mutable_frames() = frames;
   report.set_max_cluster_version(kMaxClusterVersion);
-  report.set_failure(Printable(cause.ToString()));
-}
-
-bool FailedDisks::Report() {
+  report.set_paused(cause.code() == ErrorCode::kShortage);
+  report.set_failure(Printable(report.paused() ? cause.message() : cause.ToString()));
+  v1::JoinResponse unused;
   const Deadline deadline = Deadline::After(kFailureReportWait);
-  for (const v1::JoinRequest& report : reports_) {
-    v1::JoinResponse unused;
-    const Status sent = metaserver_.Call("/cairn.v1.Cluster/Join", report, unused, deadline);
-    if (IsTransient(sent.code())) return false;
-  }
-  return true;
-}
-
-void FailedDisks::Start() {
-  if (reports_.empty()) return;
-  thread_.Start("failed-disks", kFailureReportRetry, [this] {
-    thread_.SetPeriod(Report() ? kFailureReportPeriod : kFailureReportRetry);
-  });
+  return !IsTransient(metaserver.Call("/cairn.v1.Cluster/Join", report, unused, deadline).code());
 }
 
 }  // namespace cairn

@@ -1,11 +1,14 @@
 #include "chunkserver/server.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
-#include "chunkserver/disk_server.h"
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "chunkserver/disk_keeper.h"
 #include "chunkserver/disk_set.h"
-#include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_door.h"
 #include "chunkserver/metaserver_calls.h"
 #include "common/fault_plan.h"
@@ -81,6 +84,8 @@ class LocalChunkserver final : public Chunkserver {
   Status OpenDisks();
   Status Listen();
   void OpenDoor();
+  void CloseDoor();
+  void EndConnectionsOf(const DiskServer& disk);
   v1::Endpoint FramesEndpoint() const;
   void StopServing();
 
@@ -90,12 +95,12 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<FileSystem> files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
-  std::unique_ptr<FailedDisks> failed_disks_;
   const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
   Diagnostics diagnostics_{config_.description, config_.log.level, MakeProbes()};
   std::unique_ptr<DiskSet> disks_;
   std::unique_ptr<FrameServer> server_;
-  std::unique_ptr<LocalDoor> door_;
+  absl::Mutex door_mu_;
+  std::unique_ptr<LocalDoor> door_ ABSL_GUARDED_BY(door_mu_);
   std::unique_ptr<HttpServer> http_;
 };
 
@@ -115,24 +120,30 @@ Probes LocalChunkserver::MakeProbes() {
 Status LocalChunkserver::OpenDisks() {
   const DiskSurroundings around{&config_, files_.get(), &clock_, &faults_, tls_,
                                 metaserver_.get(), call_metrics_.get(), &diagnostics_};
-  std::vector<std::unique_ptr<DiskServer>> disks;
-  Status first;
+  std::vector<std::unique_ptr<DiskKeeper>> keepers;
   for (const std::string& directory : config_.directories) {
     WarnOfOtherFiles(*files_, directory);
-    Result<std::unique_ptr<DiskServer>> disk = DiskServer::Open(directory, around);
-    if (disk.has_value()) {
-      disks.push_back(*std::move(disk));
-      continue;
+    const auto open = [this, directory, around](const DiskEnded& ended) {
+      auto disk = DiskServer::Open(directory, around, ended);
+      // The door may have lacked descriptors when this disk was closed.
+      if (disk.has_value() && server_ != nullptr) OpenDoor();
+      return disk;
+    };
+    keepers.push_back(std::make_unique<DiskKeeper>(
+        directory, *files_, *metaserver_, open,
+        [this](const DiskServer& disk) { EndConnectionsOf(disk); }));
+  }
+  const auto may_serve = [](const auto& keeper) {
+    return keeper->is_open() || keeper->cause().code() == ErrorCode::kShortage;
+  };
+  if (std::ranges::none_of(keepers, may_serve)) {
+    for (const auto& keeper : keepers) {
+      if (!keeper->Report(FramesEndpoint())) break;
     }
-    if (first.ok()) first = disk.error();
-    LOG_ERROR("a disk cannot be opened directory={} reason={}", directory, disk.error());
-    failed_disks_->Add(*files_, directory, disk.error(), FramesEndpoint());
+    return keepers.front()->cause();
   }
-  if (disks.empty()) {
-    failed_disks_->Report();
-    return first;
-  }
-  failed_disks_->Start();
+  std::vector<std::unique_ptr<DiskServer>> disks(std::make_move_iterator(keepers.begin()),
+                                                 std::make_move_iterator(keepers.end()));
   disks_ = std::make_unique<DiskSet>(std::move(disks));
   return OkStatus();
 }
@@ -154,7 +165,8 @@ Status LocalChunkserver::Listen() {
 
 // Clients do without it: they read by frames.
 void LocalChunkserver::OpenDoor() {
-  if (config_.unix_socket.empty()) return;
+  absl::MutexLock lock(&door_mu_);
+  if (config_.unix_socket.empty() || door_ != nullptr) return;
   auto door = LocalDoor::Open(LocalSocketPath(config_.unix_socket),
                               [this](ServerId server) { return disks_->GrantsOf(server); });
   if (door.has_value()) {
@@ -162,6 +174,18 @@ void LocalChunkserver::OpenDoor() {
   } else {
     LOG_WARN("clients of this host do not read by themselves reason={}", door.error());
   }
+}
+
+// The door has one thread for all disks. Readers of the others only have to ask again.
+void LocalChunkserver::EndConnectionsOf(const DiskServer& disk) {
+  server_->EndLane(disks_->LaneOf(disk));
+  CloseDoor();
+  OpenDoor();
+}
+
+void LocalChunkserver::CloseDoor() {
+  absl::MutexLock lock(&door_mu_);
+  door_.reset();
 }
 
 v1::Endpoint LocalChunkserver::FramesEndpoint() const {
@@ -175,7 +199,6 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   ASSIGN_OR_RETURN(tls_, LoadCertificate(config_));
   metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_);
-  failed_disks_ = std::make_unique<FailedDisks>(*metaserver_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   OpenDoor();
@@ -200,7 +223,7 @@ void LocalChunkserver::StopServing() {
   http_.reset();
   diagnostics_.Stop();
   disks_->Leave();
-  door_.reset();
+  CloseDoor();
   if (server_ != nullptr) server_->Stop();
   disks_->StopWorkers();
 }

@@ -15,7 +15,7 @@ namespace cairn {
 class Chunkserver {
  public:
   // Listens on return and joins its cluster in the background. A disk that cannot be opened is told
-  // in the log and left out; only when none can is that the error. Other errors name what is in the
+  // in the log and left out; that is the error only if none is open or paused. Other errors name what is in the
   // way: the certificates, the port. `refused` is called once, when the cluster has refused all
   // disks for good; it must be quick and not call back.
   static Result<std::unique_ptr<Chunkserver>> Start(const ChunkserverConfig& config,

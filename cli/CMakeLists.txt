@@ -8,7 +8,7 @@ cairn_library(cairn_cli
     chunkservers/disk_target.cc chunkservers/disk_undrain.cc chunkservers/drain.cc
     chunkservers/remove_disks.cc chunkservers/server_drain.cc chunkservers/server_ls.cc
     chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
-    chunkservers/server_undrain.cc
+    chunkservers/server_undrain.cc chunkservers/disk_readmit.cc chunkservers/readmit.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
     connection/survey.cc
     dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc

@@ -23,6 +23,7 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
   AddDiskDrainVerb(disk, chosen);
   AddDiskUndrainVerb(disk, chosen);
   AddDiskRemoveVerb(disk, chosen);
+  AddDiskReadmitVerb(disk, chosen);
   CLI::App& repair = *app.add_subcommand("repair", "How missing copies are made again");
   repair.require_subcommand(1);
   AddRepairLsVerb(repair, chosen);

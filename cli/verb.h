@@ -51,6 +51,7 @@ void AddServerRemoveVerb(CLI::App& server, Action& chosen);
 void AddDiskLsVerb(CLI::App& disk, Action& chosen);
 void AddDiskDrainVerb(CLI::App& disk, Action& chosen);
 void AddDiskUndrainVerb(CLI::App& disk, Action& chosen);
+void AddDiskReadmitVerb(CLI::App& disk, Action& chosen);
 void AddDiskRemoveVerb(CLI::App& disk, Action& chosen);
 void AddRepairLsVerb(CLI::App& repair, Action& chosen);
 void AddRepairThrottleVerb(CLI::App& repair, Action& chosen);

@@ -120,8 +120,10 @@ Status FromLevelDb(const leveldb::Status& status, std::string_view what) {
   if (status.IsNotSupportedError()) code = ErrorCode::kNotSupported;
   // LevelDB keeps the text of the errno and forgets its number.
   if (text.find("No space left on device") != std::string::npos) code = ErrorCode::kNoSpace;
-  // The process is short of descriptors, which says nothing about the disk.
-  if (text.find("Too many open files") != std::string::npos) code = ErrorCode::kUnavailable;
+  // The process is short of descriptors or memory, which says nothing about the disk.
+  for (const char* lack : {"Too many open files", "Cannot allocate memory"}) {
+    if (text.find(lack) != std::string::npos) code = ErrorCode::kUnavailable;
+  }
   return Status::Error(code, "{}: {}", what, text);
 }
 

@@ -23,7 +23,9 @@ leveldb::Status ToLevelDb(const std::string& path, const Status& status) {
   }
   // FromLevelDb knows a full disk by the errno's text.
   if (status.code() == ErrorCode::kNoSpace) {
-    return leveldb::Status::IOError(path, std::strerror(ENOSPC));
+    const std::string full = std::strerror(ENOSPC);
+    const bool says_so = status.message().ends_with(full);
+    return leveldb::Status::IOError(path, says_so ? full : status.message() + ": " + full);
   }
   return leveldb::Status::IOError(path, status.message());
 }

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 
+#include "common/ballast_files.h"
 #include "common/disk_room.h"
 #include "common/logging.h"
+#include "common/shortage_watch.h"
 
 namespace cairn {
 
@@ -26,17 +27,10 @@ bool IsDiskFull(const DiskSpace& disk) {
   return disk.available_bytes < std::min(kLeastLeft, disk.total_bytes / 20);
 }
 
-// A file that is there may have been copied from another disk, and without its room.
-Status Fill(FileSystem& files, const std::string& path, uint64_t size_bytes) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(path, OpenMode::kCreate));
-  RETURN_IF_ERROR(file->Truncate(size_bytes));
-  return file->Preallocate(size_bytes);
-}
-
 }  // namespace
 
 void Ballast::Tend() {
-  const Result<DiskSpace> disk = files_.Space(directory_);
+  const Result<DiskSpace> disk = files_.Space(directory_).map(WithInodesAsRoom);
   if (!disk || disk->total_bytes == 0) return;
   thread_.SetPeriod(disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery);
   if (IsDiskFull(*disk)) return GiveUp(disk->available_bytes);
@@ -46,7 +40,7 @@ void Ballast::Tend() {
 }
 
 void Ballast::GiveWay() {
-  const Result<DiskSpace> disk = files_.Space(directory_);
+  const Result<DiskSpace> disk = files_.Space(directory_).map(WithInodesAsRoom);
   if (disk && IsDiskFull(*disk)) GiveUp(disk->available_bytes);
 }
 
@@ -55,16 +49,13 @@ void Ballast::GiveUp(uint64_t available_bytes) {
   is_given_up_ = true;
   if (!files_.Exists(path_)) return;
   LOG_WARN("the disk is full, only what removes something is taken left_bytes={}", available_bytes);
-  const Status removed = files_.Remove(path_);
-  if (!removed.ok()) LOG_WARN("the room kept for that is not given up error={}", removed);
+  const Result<bool> removed = RemoveBallast(files_, directory_);
+  if (!removed) LOG_WARN("the room kept for that is not given up error={}", removed.error());
 }
 
 void Ballast::Take(uint64_t size_bytes) {
-  const Status taken = Fill(files_, path_, size_bytes);
-  if (taken.code() == ErrorCode::kNoSpace) {  // somebody was faster
-    (void)files_.Remove(path_).ok();
-    return;
-  }
+  const Status taken = MakeBallast(files_, directory_, size_bytes);
+  if (IsShortage(taken.code())) return;  // Somebody was faster.
   if (!taken.ok()) LOG_WARN("no room is kept for a full disk error={}", taken);
   is_whole_ = true;  // or cannot be: this is not tried again
   if (is_given_up_.exchange(false)) LOG_INFO("there is room on the disk again");

@@ -6,11 +6,15 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
+#include <string_view>
 
 #include "common/logging.h"
 #include "common/mutex_checks.h"
+#include "common/self_restart.h"
 #include "common/server_command_line.h"
 #include "common/service_notifier.h"
 #include "metaserver/metaserver_config.h"
@@ -18,6 +22,9 @@
 
 namespace cairn {
 namespace {
+
+constexpr uint64_t kAttemptsPerWarning = 60;
+constexpr std::string_view kPauseText = "the metaserver pauses, and comes back by itself";
 
 // Blocked in all threads from now on; taken by WaitForSignal().
 sigset_t BlockSignals() {
@@ -37,7 +44,23 @@ void RaiseFileLimit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-Status Run(const std::string& config_file, ServiceNotifier& notifier) {
+// Tries again for as long as something is short. Returns null if one of `signals` came first.
+Result<std::unique_ptr<Metaserver>> StartWhenPossible(
+    const MetaserverConfig& config, const std::function<void(const Status&)>& failed,
+    const sigset_t& signals, ServiceNotifier& notifier) {
+  const timespec rest{1, 0};
+  for (uint64_t attempt = 1;; ++attempt) {
+    const Status ready = CheckDescriptorsToStart();
+    auto server = ready.ok() ? Metaserver::Start(config, failed) : Fail(ready);
+    if (server.has_value() || server.error().code() != ErrorCode::kShortage) return server;
+    const std::string& reason = server.error().message();
+    if (attempt % kAttemptsPerWarning == 1) LOG_WARN("{} reason={}", kPauseText, reason);
+    notifier.Update({"paused: " + reason, attempt});
+    if (sigtimedwait(&signals, nullptr, &rest) > 0) return nullptr;
+  }
+}
+
+Status Run(const std::string& config_file, char** argv, ServiceNotifier& notifier) {
   const sigset_t signals = BlockSignals();
   RaiseFileLimit();
   ASSIGN_OR_RETURN(const MetaserverConfig config, LoadMetaserverConfig(config_file));
@@ -45,12 +68,19 @@ Status Run(const std::string& config_file, ServiceNotifier& notifier) {
   notifier.SetStatus("opening the metadata");
   std::atomic<bool> failed = false;
   Status reason;
+  std::once_flag first_failure;
+  const auto on_failure = [&](const Status& status) {
+    if (status.code() == ErrorCode::kShortage) {
+      LOG_WARN("{} reason={}", kPauseText, status.message());
+      RestartProcess(argv);
+    }
+    std::call_once(first_failure, [&] { reason = status; });
+    failed = true;
+    kill(getpid(), SIGTERM);
+  };
   ASSIGN_OR_RETURN(const std::unique_ptr<Metaserver> server,
-                   Metaserver::Start(config, [&](const Status& status) {
-                     reason = status;
-                     failed = true;
-                     kill(getpid(), SIGTERM);
-                   }));
+                   StartWhenPossible(config, on_failure, signals, notifier));
+  if (server == nullptr) return OkStatus();
   const int signal_number = notifier.WaitForSignal(signals, [&] { return server->Report(); });
   if (failed) {
     notifier.SetStatus(reason.message());
@@ -72,7 +102,7 @@ int main(int argc, char** argv) {
       {argv, argv + argc});
   if (line.exit_code) return *line.exit_code;
   cairn::ServiceNotifier notifier;
-  const cairn::Status status = cairn::Run(line.config_file, notifier);
+  const cairn::Status status = cairn::Run(line.config_file, argv, notifier);
   notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;
   std::fprintf(stderr, "cairn-metaserver: %s\n", status.ToString().c_str());

@@ -8,8 +8,12 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "common/backoff.h"
 #include "common/data_directory.h"
+#include "common/disk_room.h"
+#include "common/disk_verdict.h"
 #include "common/faulty_file.h"
+#include "common/file_env.h"
 #include "common/logging.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
@@ -62,6 +66,7 @@ namespace {
 
 constexpr Duration kReach = std::chrono::seconds(1);  // for an accused chunkserver to answer
 constexpr Duration kLeaveTime = std::chrono::milliseconds(500);
+constexpr Duration kRecordTime = std::chrono::minutes(10);
 constexpr Duration kRaftConnect = std::chrono::milliseconds(300);
 
 #ifdef CAIRN_FAULTS
@@ -88,7 +93,9 @@ class RunningMetaserver final : public Metaserver {
 
  private:
   void MakeTransport();
-  void RememberDiskFailure(const Status& cause);
+  Status RememberDiskFailure(const Status& cause);
+  void EndBecause(const Status& cause);
+  Status OpenDisk(const MetaserverConfig& config);
   Status OpenState(const MetaserverConfig& config);
   void MakeServices();
   AdminServiceParts AdminParts();
@@ -110,6 +117,8 @@ class RunningMetaserver final : public Metaserver {
   std::string http_host_;
   std::atomic<uint16_t> http_port_{0};  // It is 0 until the port is open.
   std::unique_ptr<FileSystem> faulty_files_;
+  std::unique_ptr<ShortageWatch> store_files_;  // for the log and the state
+  std::unique_ptr<FileEnv> state_files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<Ballast> ballast_;
@@ -154,9 +163,7 @@ class RunningMetaserver final : public Metaserver {
   bool listening_ ABSL_GUARDED_BY(mu_) = false;  // frames_ and grpc_ are there
 };
 
-Status RunningMetaserver::Start(const MetaserverConfig& config) {
-  if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
-  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
+Status RunningMetaserver::OpenDisk(const MetaserverConfig& config) {
   // In a place of its own: whatever else lies in the directory is not ours to remove.
   const std::string reserve = config.directory + "/reserve";
   ballast_ = std::make_unique<Ballast>(files(), reserve);
@@ -166,7 +173,19 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   ballast_->Tend();
   ballast_->Start();
   MakeTransport();
+  store_files_->SetDropCache(directory_->unclean_boot());
   RETURN_IF_ERROR(OpenState(config));
+  store_files_->SetDropCache(false);
+  return OkStatus();
+}
+
+Status RunningMetaserver::Start(const MetaserverConfig& config) {
+  if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
+  store_files_ =
+      std::make_unique<ShortageWatch>(files(), [this](const Status& cause) { EndBecause(cause); });
+  state_files_ = std::make_unique<FileEnv>(*store_files_);
+  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
+  if (const Status opened = OpenDisk(config); !opened.ok()) return store_files_->Judge(opened);
   MakeServices();
   MakeMonitoring(config);
   gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
@@ -195,13 +214,27 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
 }
 
 // Whoever starts this server again must not find a disk that seems to work: what the kernel could
-// not write it may have forgotten (rule M4).
-void RunningMetaserver::RememberDiskFailure(const Status& cause) {
-  if (cause.code() != ErrorCode::kDiskFailed && cause.code() != ErrorCode::kIoError) return;
-  const Status marked = directory_->MarkDiskFailed(cause);
-  if (marked.ok()) return;
-  LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}", marked);
+// not write it may have forgotten (rule M4). After a shortage it must know whether a flush failed.
+Status RunningMetaserver::RememberDiskFailure(const Status& cause) {
+  const bool is_of_disk = cause.code() == ErrorCode::kDiskFailed ||
+                          cause.code() == ErrorCode::kIoError || store_files_->has_failed_flush();
+  if (!is_of_disk && store_files_->Judge(cause).code() != ErrorCode::kShortage) return cause;
+  const Deadline deadline = Deadline::After(kRecordTime);
+  Backoff backoff;
+  DiskVerdict verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+  while (verdict.cause.code() == ErrorCode::kShortage && !verdict.recorded.ok() &&
+         backoff.Sleep(deadline)) {
+    verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+  }
+  if (verdict.recorded.ok()) return verdict.cause;
+  LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",
+            verdict.recorded);
   std::_Exit(EXIT_FAILURE);
+}
+
+void RunningMetaserver::EndBecause(const Status& cause) {
+  const Status verdict = RememberDiskFailure(cause);
+  failed_(verdict.code() == ErrorCode::kShortage ? verdict : cause);
 }
 
 // Channels of its own: they give up soon on a member that cannot be reached.
@@ -231,15 +264,12 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   }
   RaftNodeOptions options;
   options.directory = log;
-  options.files = &files();
+  options.files = store_files_.get();
   options.clock = &clock_;
   options.storage.segment_bytes = config.log_segment_bytes;
   options.storage.damaged = [this] { damage_.lost_records = true; };
   options.kept_segments = std::max<size_t>(1, config.kept_log_bytes / config.log_segment_bytes);
-  options.on_failed = [this](const Status& cause) {
-    RememberDiskFailure(cause);
-    failed_(cause);
-  };
+  options.on_failed = [this](const Status& cause) { EndBecause(cause); };
   const OpenLog open_log =
       [&](StateMachine& machine,
           LeadershipObserver& observer) -> Result<std::unique_ptr<ReplicatedLog>> {
@@ -249,16 +279,18 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
     return std::unique_ptr<ReplicatedLog>(std::move(node));
   };
   auto reserve = std::make_unique<DiskReserve>(
-      [this, directory = config.directory] { return files().Space(directory); }, ballast_.get());
+      [this, path = config.directory] { return files().Space(path).map(WithInodesAsRoom); },
+      ballast_.get());
   reserve_ = reserve.get();
-  auto home = MakeLevelDbHome(config.directory, files(), directory_->unclean_boot(),
+  auto home = MakeLevelDbHome(config.directory, *store_files_, directory_->unclean_boot(),
                               [this](const std::string& path, bool unclean_boot) {
-                                return OpenWatchedLevelDbStore(path, unclean_boot, &damage_);
+                                return OpenWatchedLevelDbStore(path, unclean_boot, &damage_,
+                                                               state_files_.get());
                               });
   ASSIGN_OR_RETURN(
       state_,
       OpenReplicatedState(std::move(home), open_log, clock_, std::move(reserve),
-                          [this](const Status& cause) { RememberDiskFailure(cause); }));
+                          [this](const Status& cause) { EndBecause(cause); }));
   transport_->SetNode(node_);
   RETURN_IF_ERROR(directory_->MarkRecovered());
   maps_ = std::make_unique<MapCache>(*state_);

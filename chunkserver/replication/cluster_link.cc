@@ -82,19 +82,18 @@ bool ClusterLink::Join() {
   Status last;
   do {
     v1::JoinResponse response;
-    const Status status = options_.send_join
-                              ? options_.send_join(options_.join, response)
-                              : metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
-                                                 Deadline::After(kLinkWait));
+    Status status = options_.send_join
+                        ? options_.send_join(options_.join, response)
+                        : metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
+                                           Deadline::After(kLinkWait));
+    const ServerId server(response.server());
     if (status.ok()) {
-      const ServerId server(response.server());
       if (response.provisional() && options_.joins_restore) {
         options_.joins_restore(response.cluster_id());
       }
-      if (const Status kept = options_.joined(response.cluster_id(), server); !kept.ok()) {
-        options_.refused(kept);
-        return false;
-      }
+      status = options_.joined(response.cluster_id(), server);
+    }
+    if (status.ok()) {
       options_.join.set_cluster_id(response.cluster_id());
       options_.join.set_server(server.value);
       options_.join.set_first_of_process(false);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/disk_room.h"
-#include "common/logging.h"
 
 namespace cairn {
 
@@ -13,6 +12,16 @@ uint64_t OwnSpace::available_bytes() {
 
 bool OwnSpace::near_full() {
   return Ask().near_full;
+}
+
+bool OwnSpace::short_of_inodes() {
+  absl::MutexLock lock(&mu_);
+  return room_.short_of_inodes;
+}
+
+bool OwnSpace::copies_on_write() {
+  absl::MutexLock lock(&mu_);
+  return room_.copies_on_write;
 }
 
 OwnSpace::Room OwnSpace::Ask() {
@@ -26,7 +35,11 @@ OwnSpace::Room OwnSpace::Ask() {
   absl::MutexLock lock(&mu_);
   if (space.has_value()) {
     const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen;
-    room_.available_bytes = space->available_bytes - std::min(space->available_bytes, kept);
+    const uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
+    const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
+    room_.available_bytes = std::min(by_bytes, by_inodes);
+    room_.short_of_inodes = by_inodes < by_bytes;
+    room_.copies_on_write = space->copies_on_write;
     room_.near_full = IsNearFull(space->total_bytes, room_.available_bytes);
   }
   return room_;
@@ -89,9 +102,7 @@ v1::WriteChunkResponse ReplicaContext::WriteAnswer(PgId group) {
 void ReplicaContext::HeardStore(const Status& status) {
   if (status.code() != ErrorCode::kDiskFailed) return;
   if (disk_failed.exchange(true)) return;
-  LOG_ERROR("the disk has failed, this server stops serving; replace it reason={}",
-            status.message());
-  table.Revoke("its disk has failed");
+  table.Revoke("its disk is out of use");
 }
 
 }  // namespace cairn

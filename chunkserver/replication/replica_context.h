@@ -33,11 +33,15 @@ class OwnSpace {
   explicit OwnSpace(ChunkStore& store) : store_(store) {}
   uint64_t available_bytes();
   bool near_full();
+  bool short_of_inodes();  // They bound the room, and not the bytes.
+  bool copies_on_write();
 
  private:
   struct Room {
     uint64_t available_bytes = UINT64_MAX;
     bool near_full = false;
+    bool short_of_inodes = false;
+    bool copies_on_write = false;
   };
   Room Ask();
   ChunkStore& store_;

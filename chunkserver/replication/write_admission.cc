@@ -34,6 +34,7 @@ Status WriteAdmission::Admit(const Standing& standing, const v1::WriteChunkReque
 // Members hold the same blocks, so what is present here has its room everywhere.
 bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range) {
   if (request.fill() == v1::WriteChunkRequest::FILL_HOLE) return false;
+  if (context_.space.copies_on_write()) return true;
   const Result<std::optional<ChunkBlocks>> blocks = context_.store.Blocks(IdOf(request.chunk()));
   if (!blocks.has_value() || !blocks->has_value()) return true;
   const std::vector<bool>& present = (*blocks)->present;

@@ -83,9 +83,13 @@ Status MeetFile(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
 Status AdmitBlocks(StoreParts& parts, Chunk& chunk, uint64_t offset, size_t size_bytes,
                    bool ordered) {
   Status admitted = parts.room.Admit(size_bytes, ordered);
-  if (admitted.code() != ErrorCode::kNoSpace) return admitted;
-  ASSIGN_OR_RETURN(const size_t new_bytes, NewBytes(chunk, offset, size_bytes));
-  return parts.room.Admit(new_bytes, ordered);
+  if (admitted.code() == ErrorCode::kNoSpace && !parts.room.copies_on_write()) {
+    ASSIGN_OR_RETURN(const size_t new_bytes, NewBytes(chunk, offset, size_bytes));
+    admitted = parts.room.Admit(new_bytes, ordered);
+  }
+  RETURN_IF_ERROR(admitted);
+  ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
+  return row ? OkStatus() : parts.room.AdmitFile(ordered);
 }
 
 ChunkRow RowAfter(const ChunkWrite& write) {

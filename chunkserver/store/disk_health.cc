@@ -4,7 +4,6 @@
 
 #include "chunkserver/store/chunk_store.h"
 #include "common/disk_room.h"
-#include "common/logging.h"
 
 namespace cairn {
 namespace {
@@ -44,11 +43,10 @@ Status DiskHealth::Fail(const Status& cause) {
   {
     absl::MutexLock lock(&mu_);
     if (end_.code() == ErrorCode::kDiskFailed) return end_;
-    end_ = Status::Error(ErrorCode::kDiskFailed, "the disk has failed: {}", cause.message());
+    end_ = Status::Error(ErrorCode::kDiskFailed, "the disk is out of use: {}", cause.message());
     end = end_;
     ended_.store(true, std::memory_order_release);
   }
-  LOG_ERROR("disk failed, its chunks are not served any more cause=\"{}\"", cause);
   if (failed_) failed_(cause);
   return end;
 }
@@ -57,11 +55,29 @@ uint64_t AdmissionReserve(const DiskSpace& space) {
   return AdmissionReserveOf(space.total_bytes);
 }
 
+Result<DiskSpace> RoomGuard::Look() {
+  ASSIGN_OR_RETURN(const DiskSpace space, files_.Space(directory_));
+  copies_on_write_ = space.copies_on_write;
+  const uint64_t kept = std::min(space.available_inodes, InodeReserveOf(space.total_inodes));
+  const uint64_t free = space.total_inodes == 0 ? UINT64_MAX : space.available_inodes - kept;
+  unasked_files_ = static_cast<int64_t>(std::min(kLongestTrust / kBlockSize, free / 4));
+  return space;
+}
+
+Status RoomGuard::AdmitFile(bool ordered) {
+  if (unasked_files_.fetch_sub(1) > 0) return OkStatus();
+  ASSIGN_OR_RETURN(const DiskSpace space, Look());
+  const uint64_t reserve = InodeReserveOf(space.total_inodes) / (ordered ? kIndexPart : 1);
+  if (space.total_inodes == 0 || space.available_inodes > reserve) return OkStatus();
+  return Status::Error(ErrorCode::kNoSpace, "disk of {} is full: {} inodes left, {} are kept free",
+                       directory_, space.available_inodes, reserve);
+}
+
 Status RoomGuard::Admit(size_t size_bytes, bool ordered) {
   if (size_bytes == 0) return OkStatus();
   const auto wanted = static_cast<int64_t>(size_bytes);
   if (unasked_bytes_.fetch_sub(wanted) >= wanted) return OkStatus();
-  ASSIGN_OR_RETURN(DiskSpace space, files_.Space(directory_));
+  ASSIGN_OR_RETURN(const DiskSpace space, Look());
   const uint64_t kept_for_ordered = AdmissionReserve(space);
   const uint64_t reserve = ordered ? kept_for_ordered / kIndexPart : kept_for_ordered;
   if (space.available_bytes < reserve + size_bytes) {

@@ -1,5 +1,6 @@
 // One disk's last word. After a failed fsync the kernel may have dropped dirty pages and marked
-// them clean, so nothing read afterwards can be believed: the first EIO ends the use of the disk.
+// them clean, so nothing read afterwards can be believed: the first EIO ends this store. Its owner
+// decides whether the disk has failed, or is opened again (common/disk_verdict.h).
 #pragma once
 
 #include <atomic>
@@ -48,11 +49,18 @@ class RoomGuard {
   // kNoSpace: the disk has less than the reserve left, an ordered write less than a quarter of it.
   // Asks the disk only now and then.
   Status Admit(size_t size_bytes, bool ordered);
+  // The same for the inode of a new chunk.
+  Status AdmitFile(bool ordered);
+  // Whether blocks that are present need room too. It is known once Admit() has refused something.
+  bool copies_on_write() const { return copies_on_write_; }
 
  private:
+  Result<DiskSpace> Look();
   FileSystem& files_;
   const std::string directory_;
   std::atomic<int64_t> unasked_bytes_{0};  // may still be written before the disk is asked again
+  std::atomic<int64_t> unasked_files_{0};
+  std::atomic<bool> copies_on_write_{false};
 };
 
 }  // namespace cairn

@@ -49,6 +49,15 @@ v1::HealthItem CloneItem(const v1::ServerRecord& record, const Refusal& refusal,
                   PlaceOf(record.frames()), refusal.where));
 }
 
+v1::HealthItem UnmountedItem(const v1::ServerRecord& record, const std::string& name) {
+  return MakeHealthItem(
+      HealthCode::kDiskNotMounted, name,
+      fmt::format("on {}: its directory is empty and lies on another file system, so nothing is "
+                  "stored there. Mount the disk. If it is gone for good, 'cairn disk remove {}' "
+                  "says what depends on it",
+                  record.host(), record.id()));
+}
+
 }  // namespace
 
 std::optional<v1::HealthItem> DiagnoseOutdatedMetadata(const MapSnapshot& map,
@@ -77,6 +86,11 @@ void DiagnoseDiskFaults(const MapSnapshot& map, const ServersHealth& servers,
       items.push_back(OlderCopyItem(map, server, *refusal, name));
     } else if (refusal->kind == Refusal::Kind::kClone) {
       items.push_back(CloneItem(record, *refusal, name));
+    } else if (refusal->kind == Refusal::Kind::kPaused) {
+      items.push_back(MakeHealthItem(HealthCode::kDiskPaused, name,
+                                     fmt::format("on {}: {}", refusal->where, refusal->cause)));
+    } else if (refusal->kind == Refusal::Kind::kUnmounted) {
+      items.push_back(UnmountedItem(record, name));
     }
   }
 }

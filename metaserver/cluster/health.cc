@@ -148,7 +148,9 @@ void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
   const uint64_t total = counters.total_bytes;
   const uint64_t available = std::min(counters.available_bytes, total);
   if (!IsNearFull(total, available)) return;
-  const std::string used = fmt::format("{} MiB of the disk are left", available >> 20);
+  const std::string used = counters.short_of_inodes
+                               ? "the disk runs out of inodes, of which each chunk takes one"
+                               : fmt::format("{} MiB of the disk are left", available >> 20);
   if (IsFull(total, available)) {
     items.push_back(MakeHealthItem(HealthCode::kFull, name,
                                    used + ": writes to its placement groups answer ENOSPC"));

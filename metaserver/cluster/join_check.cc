@@ -4,6 +4,20 @@
 
 namespace cairn {
 
+// The mount point of a disk lies deeper in the file system below than the directory lay in the
+// disk's. A disk that was replaced or emptied has the depth that it had.
+const v1::ServerRecord* FindUnmountedDisk(const v1::JoinRequest& request, const MapSnapshot& map) {
+  const v1::ServerRecord* found = nullptr;
+  for (const auto& [id, record] : map.servers) {
+    const bool lay_here = record.place().depth() != 0 &&
+                          record.place().path_checksum() == request.place().path_checksum() &&
+                          record.frames().host() == request.frames().host() &&
+                          record.frames().port() == request.frames().port();
+    if (lay_here && record.place().depth() < request.place().depth()) found = &record;
+  }
+  return found;
+}
+
 Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* record,
                         const MapSnapshot& map) {
   const uint32_t id = request.server();

@@ -12,4 +12,7 @@ namespace cairn {
 Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* record,
                         const MapSnapshot& map);
 
+// Returns the disk whose bare mount point the new directory of `request` seems to be, or null.
+const v1::ServerRecord* FindUnmountedDisk(const v1::JoinRequest& request, const MapSnapshot& map);
+
 }  // namespace cairn

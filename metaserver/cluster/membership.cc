@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "common/printable.h"
 #include "metaserver/cluster/join_check.h"
@@ -63,6 +64,10 @@ ServerId IdOfRow(const v1::ServerRecord* record) {
   return ServerId(record == nullptr ? 0 : record->id());
 }
 
+bool StoresPlace(const v1::JoinRequest& request, const MapSnapshot& map) {
+  return request.has_place() && map.cluster_version >= kFaultRecordsClusterVersion;
+}
+
 bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record) {
   const ServerId chunkserver(request.chunkserver() != 0 ? request.chunkserver() : record.id());
   return chunkserver == ChunkserverOf(record) && request.incarnation() == record.incarnation() &&
@@ -72,7 +77,7 @@ bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record)
 }
 
 v1::Command MakeJoinCommand(const v1::JoinRequest& request, const JoinPermit& permit,
-                            bool restoring) {
+                            const MapSnapshot& map) {
   v1::Command command;
   v1::JoinServerCommand& join = *command.mutable_join_server();
   join.set_disk_uuid(request.disk_uuid());
@@ -85,7 +90,8 @@ v1::Command MakeJoinCommand(const v1::JoinRequest& request, const JoinPermit& pe
   join.set_stamp_token(permit.stamp_token);
   join.set_replaced_token(permit.replaced_token);
   join.set_damage(permit.damage);
-  if (restoring) join.set_restored_id(request.server());
+  if (StoresPlace(request, map)) *join.mutable_place() = request.place();
+  if (map.restoring) join.set_restored_id(request.server());
   return command;
 }
 
@@ -133,6 +139,15 @@ Result<const v1::ServerRecord*> Membership::IdentifyDisk(const v1::JoinRequest& 
 
 Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerId known,
                                          const MapSnapshot& map) {
+  const v1::ServerRecord* absent = known == ServerId() ? FindUnmountedDisk(request, map) : nullptr;
+  if (absent != nullptr) {
+    registry_.NoteRefusal(ServerId(absent->id()), {Refusal::Kind::kUnmounted, request.host(), ""});
+    return Fail(ErrorCode::kWouldBlock,
+                "disk {0} belongs at this directory and seems not to be mounted, so nothing is "
+                "stored here. Mount it. If it is gone for good, 'cairn disk remove {0}' says what "
+                "depends on it; after the removal this directory joins as a new disk",
+                absent->id());
+  }
   ASSIGN_OR_RETURN(JoinPermit permit, disk_guard_.CheckJoin(request, known, map));
   if (permit.required_incarnation != 0) return permit;
   RETURN_IF_ERROR(registry_.CheckWelcome(known, Incarnation(request.incarnation())));
@@ -141,8 +156,9 @@ Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerI
 
 void Membership::NoteFailedDisk(const v1::JoinRequest& request, ServerId known) {
   if (known == ServerId()) return;
-  registry_.NoteRefusal(known, {Refusal::Kind::kFailed, request.host(),
-                                Printable(request.failure(), kMaxFailureBytes)});
+  const Refusal::Kind kind = request.paused() ? Refusal::Kind::kPaused : Refusal::Kind::kFailed;
+  registry_.NoteRefusal(known,
+                        {kind, request.host(), Printable(request.failure(), kMaxFailureBytes)});
   wake_monitor_();
 }
 
@@ -170,7 +186,7 @@ void Membership::Join(const v1::JoinRequest& request,
       !damaged) {
     return done(FinishJoin(known, renewal, false));
   }
-  state_.Propose(MakeJoinCommand(request, *permit, (*map)->restoring),
+  state_.Propose(MakeJoinCommand(request, *permit, **map),
                  [this, renewal, damaged, done = std::move(done)](Result<v1::Outcome> outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));

@@ -114,6 +114,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
                     {request.copies().begin(), request.copies().end()},
                     request.scrub()};
   entry.counters.provisional = request.provisional();
+  entry.counters.short_of_inodes = request.short_of_inodes();
   if (request.has_time()) {
     entry.counters.clock_ahead_seconds =
         SecondsAhead(request.time().seconds(), clock_.WallNow().seconds);
@@ -194,7 +195,8 @@ void ServerRegistry::NoteRefusal(ServerId server, Refusal refusal) {
 
 const Refusal* ServerRegistry::CurrentRefusal(const Entry* entry) const {
   if (entry == nullptr || !entry->refusal.has_value()) return nullptr;
-  const bool counts = entry->refusal->kind == Refusal::Kind::kFailed
+  const Refusal::Kind kind = entry->refusal->kind;
+  const bool counts = kind == Refusal::Kind::kFailed || kind == Refusal::Kind::kPaused
                           ? !entry->heard.has_value() || *entry->heard <= entry->last_refused
                           : entry->last_refused - entry->first_refused >= kRefusalSettles &&
                                 clock_.Now() - entry->last_refused <= kRefusalEnds;

@@ -39,19 +39,22 @@ struct ServerCounters {
   bool provisional = false;         // its disk has not taken the id of this restored cluster yet
   v1::CertificateExpiry certificate{};
   v1::ActivityReport activity{};
+  bool short_of_inodes = false;  // They bound `available_bytes`.
 };
 
 // Why a directory that bears the id of a disk is not in service.
 struct Refusal {
   enum class Kind {
     kFailed,     // it cannot be opened
+    kPaused,     // it is closed until a shortage has passed
+    kUnmounted,  // an empty directory stands where it was
     kOlderCopy,  // it has an older stamp than the disk's row, and lies at the disk's address
     kClone,      // the same, at another address or while the disk itself is heard
     kNewer,      // it has a newer stamp than the row
   };
   Kind kind = Kind::kFailed;
   std::string where;  // its host and port
-  std::string cause;  // of a failure
+  std::string cause;  // of a failure or a pause
 };
 
 // Thread-safe.
@@ -95,8 +98,8 @@ class ServerRegistry {
   void SkipGrace(ServerId server);
   bool SkipsGrace(ServerId server) const;
 
-  // A failure counts until the disk is heard. The others count while they are repeated, and only
-  // after a second, because one late request of a sound disk looks like a copy.
+  // A failure or a pause counts until the disk is heard. The others count while they are repeated,
+  // and only after a second, because one late request of a sound disk looks like a copy.
   void NoteRefusal(ServerId server, Refusal refusal);
   std::optional<Refusal> RefusalOf(ServerId server) const;
 

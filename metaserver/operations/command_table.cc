@@ -18,7 +18,9 @@ RoomNeeded RoomFor(const v1::LockRequest& request) {
 }
 
 uint32_t VersionFor(const v1::JoinServerCommand& join) {
-  if (join.stamp_token() != 0 || !join.damage().empty()) return kFaultRecordsClusterVersion;
+  if (join.stamp_token() != 0 || !join.damage().empty() || join.has_place()) {
+    return kFaultRecordsClusterVersion;
+  }
   return join.restored_id() == 0 ? kFirstClusterVersion : kRestoreClusterVersion;
 }
 

@@ -36,6 +36,7 @@ v1::ServerRecord RecordOf(const v1::JoinServerCommand& join) {
   server.set_boot_id(join.boot_id());
   server.set_incarnation(join.incarnation());
   server.set_rack(join.rack());
+  if (join.has_place()) *server.mutable_place() = join.place();
   return server;
 }
 

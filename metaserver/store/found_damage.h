@@ -10,6 +10,8 @@
 
 namespace cairn {
 
+class FileEnv;
+
 // Thread-safe.
 struct FoundDamage {
   // The log or the state was opened without some records. The other one or the leader has them.
@@ -19,7 +21,9 @@ struct FoundDamage {
 };
 
 // Like OpenLevelDbStore. `found` may be null, and otherwise must outlive the store and its views.
+// So must `files`, where the store lies; null stands for those of the operating system.
 Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& directory,
-                                                         bool unclean_boot, FoundDamage* found);
+                                                         bool unclean_boot, FoundDamage* found,
+                                                         FileEnv* files = nullptr);
 
 }  // namespace cairn

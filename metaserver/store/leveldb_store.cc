@@ -50,7 +50,7 @@ class LevelDbView final : public ReadView {
   }
 
  private:
-  // A lack of descriptors (kUnavailable) says nothing about the disk.
+  // A lack of descriptors or memory (kUnavailable) says nothing about the disk.
   Status Noted(const leveldb::Status& read, std::string_view what) const {
     Status status = FromLevelDb(read, what);
     if (!status.ok() && status.code() != ErrorCode::kUnavailable && found_ != nullptr) {
@@ -96,8 +96,10 @@ Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, 
 }
 
 Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& directory,
-                                                         bool unclean_boot, FoundDamage* found) {
+                                                         bool unclean_boot, FoundDamage* found,
+                                                         FileEnv* files) {
   DurableLevelDbOptions options;
+  options.env = files;
   options.unclean_boot = unclean_boot;
   // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices
   // that it does not reach down to it (raft/storage/log_recovery.h).

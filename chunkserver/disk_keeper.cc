@@ -1,0 +1,242 @@
+#include "chunkserver/disk_keeper.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "chunkserver/failed_disks.h"
+#include "common/await.h"
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kFirstRest = std::chrono::milliseconds(500);
+constexpr Duration kLongestRest = std::chrono::seconds(4);
+// A new leader knows nothing of a closed disk, so its report is repeated.
+constexpr Duration kReportPeriod = std::chrono::seconds(10);
+
+}  // namespace
+
+DiskKeeper::DiskKeeper(std::string directory, FileSystem& files, MetaserverCaller& metaserver,
+                       Opener open, EndConnections end_connections)
+    : directory_(std::move(directory)),
+      files_(files),
+      metaserver_(metaserver),
+      open_(std::move(open)),
+      end_connections_(std::move(end_connections)) {
+  OpenDisk();
+}
+
+DiskKeeper::~DiskKeeper() {
+  Leave();
+  // The disk may still report its end while it is destroyed.
+  TakeDisk().reset();
+}
+
+Status DiskKeeper::cause() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return cause_;
+}
+
+DiskServer* DiskKeeper::Disk() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return disk_.get();
+}
+
+std::unique_ptr<DiskServer> DiskKeeper::TakeDisk() {
+  absl::MutexLock lock(&mu_);
+  return std::move(disk_);
+}
+
+const Dispatcher& DiskKeeper::dispatcher() const { return Disk()->dispatcher(); }
+
+v1::Hello DiskKeeper::MakeHello() const { return Disk()->MakeHello(); }
+
+LocalGrants* DiskKeeper::local_grants() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return cause_.ok() ? disk_->local_grants() : nullptr;
+}
+
+ServerId DiskKeeper::id() const {
+  absl::ReaderMutexLock lock(&mu_);
+  if (cause_.ok()) return disk_->id();
+  return identity_.has_value() ? identity_->identity.server : ServerId();
+}
+
+bool DiskKeeper::HasLease() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return cause_.ok() && disk_->HasLease();
+}
+
+bool DiskKeeper::refused() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return cause_.ok() && disk_->refused();
+}
+
+void DiskKeeper::Collect(Scrape& scrape) const {
+  const ServerId disk = id();
+  absl::ReaderMutexLock lock(&mu_);
+  if (cause_.ok()) return disk_->Collect(scrape);
+  CollectServing(disk, directory_, false, scrape);
+}
+
+void DiskKeeper::Start() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (cause_.ok()) disk_->Start();
+    started_ = true;
+  }
+  thread_ = Thread("disk-keeper", [this] { Run(); });
+}
+
+void DiskKeeper::Join(DiskJoin join) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (leaving_) return;
+    join_ = join;
+    if (cause_.ok()) return disk_->Join(std::move(join));
+  }
+  if (join.held_back) join.held_back();
+}
+
+void DiskKeeper::Leave() {
+  {
+    absl::MutexLock lock(&mu_);
+    leaving_ = true;
+  }
+  thread_.Join();
+  if (DiskServer* disk = Disk()) disk->Leave();
+}
+
+void DiskKeeper::StopWorkers() {
+  if (DiskServer* disk = Disk()) disk->StopWorkers();
+}
+
+Status DiskKeeper::Close() {
+  if (DiskServer* disk = Disk()) return disk->Close();
+  absl::MutexLock lock(&mu_);
+  return was_open_ ? cause_ : OkStatus();
+}
+
+void DiskKeeper::Ended(const Status& cause, const IdentityFile& identity) {
+  {
+    absl::MutexLock lock(&mu_);
+    has_ended_ = true;
+    identity_ = identity;
+  }
+  NoteClosed(cause);
+}
+
+void DiskKeeper::NoteClosed(const Status& cause) {
+  {
+    absl::MutexLock lock(&mu_);
+    // Each attempt names another file, so only a new kind of cause is worth a line.
+    if (std::exchange(cause_, cause).code() == cause.code()) return;
+  }
+  if (cause.code() == ErrorCode::kShortage) {
+    LOG_WARN("a disk pauses, and comes back by itself directory={} reason={}", directory_,
+             cause.message());
+  } else {
+    LOG_ERROR("a disk is out of use directory={} reason={}", directory_, cause);
+  }
+}
+
+void DiskKeeper::Run() {
+  while (AwaitEnd()) {
+    next_report_ = Deadline::After(Duration::zero());
+    CloseDisk();
+    for (Duration rest = kFirstRest; Disk() == nullptr; rest = std::min(2 * rest, kLongestRest)) {
+      ReportWhenDue();
+      if (!Rest(rest)) return;
+      if (ShouldOpen()) OpenDisk();
+    }
+  }
+}
+
+bool DiskKeeper::AwaitEnd() {
+  absl::MutexLock lock(&mu_);
+  const auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return leaving_ || !cause_.ok(); };
+  mu_.Await(absl::Condition(&due));
+  return !leaving_;
+}
+
+bool DiskKeeper::Rest(Duration time) {
+  absl::MutexLock lock(&mu_);
+  return !AwaitUntil(mu_, absl::Condition(&leaving_), Deadline::After(time));
+}
+
+// The directory stays locked until it says what its next start must know.
+void DiskKeeper::CloseDisk() {
+  if (Disk() == nullptr) return;
+  end_connections_(*this);
+  const std::unique_ptr<DiskServer> disk = TakeDisk();
+  disk->Leave();
+  disk->StopWorkers();
+  // The other disks of the process may be waiting for this one to join first.
+  if (const std::optional<DiskJoin> join = CurrentJoin(); join && join->held_back) {
+    join->held_back();
+  }
+  while (!disk->Abandon().ok()) {
+    ReportWhenDue();
+    if (!Rest(kFirstRest)) return;
+  }
+  was_marked_ = cause().code() == ErrorCode::kDiskFailed;
+}
+
+bool DiskKeeper::ShouldOpen() {
+  if (cause().code() == ErrorCode::kShortage) return true;
+  return was_marked_ && !IsMarkedFailed(files_, directory_);
+}
+
+void DiskKeeper::OpenDisk() {
+  {
+    absl::MutexLock lock(&mu_);
+    has_ended_ = false;
+  }
+  Result<std::unique_ptr<DiskServer>> disk =
+      open_([this](const Status& cause, const IdentityFile& identity) { Ended(cause, identity); });
+  if (!disk.has_value()) return NoteNotOpened(disk.error());
+  absl::MutexLock lock(&mu_);
+  disk_ = *std::move(disk);
+  if (has_ended_) return;
+  if (!cause_.ok()) LOG_INFO("a disk is back in use directory={}", directory_);
+  cause_ = OkStatus();
+  was_open_ = true;
+  if (started_) disk_->Start();
+  if (join_.has_value() && !leaving_) disk_->Join(*join_);
+}
+
+void DiskKeeper::NoteNotOpened(const Status& cause) {
+  // Whoever readmits a disk holds its lock for a moment longer than its mark is there.
+  if (was_marked_ && cause.code() == ErrorCode::kBusy) return;
+  was_marked_ = IsMarkedFailed(files_, directory_);
+  std::optional<IdentityFile> identity = LoadIdentityOrSpare(files_, directory_);
+  {
+    absl::MutexLock lock(&mu_);
+    if (identity.has_value()) identity_ = std::move(identity);
+  }
+  NoteClosed(cause);
+}
+
+std::optional<DiskJoin> DiskKeeper::CurrentJoin() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return join_;
+}
+
+void DiskKeeper::ReportWhenDue() {
+  const std::optional<DiskJoin> join = CurrentJoin();
+  if (!join.has_value() || !next_report_.Passed()) return;
+  if (Report(join->frames)) next_report_ = Deadline::After(kReportPeriod);
+}
+
+bool DiskKeeper::Report(const v1::Endpoint& frames) {
+  std::optional<IdentityFile> identity;
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    identity = identity_;
+  }
+  return !identity.has_value() || ReportClosedDisk(metaserver_, *identity, cause(), frames);
+}
+
+}  // namespace cairn

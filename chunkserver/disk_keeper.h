@@ -1,0 +1,89 @@
+// Keeps one directory of a chunkserver in service. When its disk ends, the keeper closes it, tells
+// the metaservers why, and opens it again once that can help: soon after a shortage, and after a
+// failure when somebody has readmitted it (decision 0031). The other disks go on meanwhile.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "chunkserver/disk_server.h"
+#include "common/data_directory.h"
+#include "common/thread.h"
+
+namespace cairn {
+
+// Thread-safe. While its disk is closed, only dispatcher() and MakeHello() must not be called.
+class DiskKeeper final : public DiskServer {
+ public:
+  using Opener = std::function<Result<std::unique_ptr<DiskServer>>(DiskEnded ended)>;
+  // When this returns, nobody uses what the keeper gave out before is_open() turned false.
+  using EndConnections = std::function<void(const DiskServer& keeper)>;
+
+  // Tries once to open the disk. `files` and `metaserver` must outlive the object.
+  DiskKeeper(std::string directory, FileSystem& files, MetaserverCaller& metaserver, Opener open,
+             EndConnections end_connections);
+  ~DiskKeeper() override;
+
+  // Why the disk is closed, or OK.
+  Status cause() const;
+  // Tells the metaservers of that. `frames` is where this process listens. It blocks for seconds at
+  // most, and returns whether there is no need to repeat it soon.
+  bool Report(const v1::Endpoint& frames);
+
+  const std::string& directory() const override { return directory_; }
+  bool is_open() const override { return cause().ok(); }
+  const Dispatcher& dispatcher() const override;
+  v1::Hello MakeHello() const override;
+  LocalGrants* local_grants() const override;
+  ServerId id() const override;
+  bool HasLease() const override;
+  void Collect(Scrape& scrape) const override;
+  bool refused() const override;
+  void Start() override;
+  void Join(DiskJoin join) override;
+  void Leave() override;
+  void StopWorkers() override;
+  // Fails if the disk has ended after it had been opened, for it was not left in order then.
+  Status Close() override;
+
+ private:
+  void Ended(const Status& cause, const IdentityFile& identity);
+  void Run();
+  bool AwaitEnd();
+  bool Rest(Duration time);
+  void CloseDisk();
+  bool ShouldOpen();
+  void OpenDisk();
+  void NoteNotOpened(const Status& cause);
+  void NoteClosed(const Status& cause);
+  void ReportWhenDue();
+  DiskServer* Disk() const;
+  std::unique_ptr<DiskServer> TakeDisk();
+  std::optional<DiskJoin> CurrentJoin() const;
+
+  const std::string directory_;
+  FileSystem& files_;
+  MetaserverCaller& metaserver_;
+  const Opener open_;
+  const EndConnections end_connections_;
+  // These two are confined to the thread, once it runs.
+  bool was_marked_ = false;
+  Deadline next_report_ = Deadline::After(Duration::zero());
+
+  mutable absl::Mutex mu_;
+  std::unique_ptr<DiskServer> disk_ ABSL_GUARDED_BY(mu_);
+  Status cause_ ABSL_GUARDED_BY(mu_);
+  bool has_ended_ ABSL_GUARDED_BY(mu_) = false;  // The latest opening has reported its end.
+  bool was_open_ ABSL_GUARDED_BY(mu_) = false;
+  std::optional<IdentityFile> identity_ ABSL_GUARDED_BY(mu_);  // as it was when the disk closed
+  std::optional<DiskJoin> join_ ABSL_GUARDED_BY(mu_);
+  bool started_ ABSL_GUARDED_BY(mu_) = false;
+  bool leaving_ ABSL_GUARDED_BY(mu_) = false;
+  Thread thread_;
+};
+
+}  // namespace cairn
