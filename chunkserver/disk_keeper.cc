@@ -49,9 +49,13 @@ std::unique_ptr<DiskServer> DiskKeeper::TakeDisk() {
   return std::move(disk_);
 }
 
-const Dispatcher& DiskKeeper::dispatcher() const { return Disk()->dispatcher(); }
+const Dispatcher& DiskKeeper::dispatcher() const {
+  return Disk()->dispatcher();
+}
 
-v1::Hello DiskKeeper::MakeHello() const { return Disk()->MakeHello(); }
+v1::Hello DiskKeeper::MakeHello() const {
+  return Disk()->MakeHello();
+}
 
 LocalGrants* DiskKeeper::local_grants() const {
   absl::ReaderMutexLock lock(&mu_);

@@ -116,7 +116,9 @@ Status ShortageWatch::MakeDirectory(const std::string& path) {
   return Note(below_.MakeDirectory(path));
 }
 
-Status ShortageWatch::Remove(const std::string& path) { return Note(below_.Remove(path)); }
+Status ShortageWatch::Remove(const std::string& path) {
+  return Note(below_.Remove(path));
+}
 
 Status ShortageWatch::Rename(const std::string& from, const std::string& to) {
   return Note(below_.Rename(from, to));
@@ -126,7 +128,9 @@ Result<std::vector<std::string>> ShortageWatch::List(const std::string& director
   return Note(below_.List(directory));
 }
 
-bool ShortageWatch::Exists(const std::string& path) { return below_.Exists(path); }
+bool ShortageWatch::Exists(const std::string& path) {
+  return below_.Exists(path);
+}
 
 // A directory that could not be opened was not flushed, and has lost nothing.
 Status ShortageWatch::SyncDirectory(const std::string& directory) {
@@ -147,6 +151,8 @@ Result<std::unique_ptr<WholeDisk>> ShortageWatch::OpenWholeDisk(const std::strin
   return std::make_unique<WatchedDisk>(std::move(disk), *this);
 }
 
-Result<DiskSpace> ShortageWatch::Space(const std::string& path) { return Note(below_.Space(path)); }
+Result<DiskSpace> ShortageWatch::Space(const std::string& path) {
+  return Note(below_.Space(path));
+}
 
 }  // namespace cairn

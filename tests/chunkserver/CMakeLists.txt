@@ -3,4 +3,5 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/replication/CMakeLists.txt)
   add_subdirectory(replication)
 endif()
 add_subdirectory(local)
-cairn_test(cairn_disk_join_test SOURCES disk_joiner_test.cc failed_disks_test.cc DEPS cairn_chunkreplication)
+cairn_test(cairn_disk_join_test SOURCES disk_joiner_test.cc disk_keeper_test.cc failed_disks_test.cc
+           DEPS cairn_chunkreplication)

@@ -14,42 +14,43 @@ namespace {
 
 class FailedDisksTest : public ::testing::Test {
  protected:
-  void AddDisk(uint32_t id, uint32_t format, ErrorCode cause) {
+  void AddDisk(uint32_t id, uint32_t format) {
     const std::string path = place_ / std::to_string(id);
     const auto directory = *DataDirectory::Open(PosixFiles(), path, kChunkserverRole);
     RequireOk(directory->SetIdentity("c1", ServerId(id)));
     RequireOk(directory->RaiseFormat(format));
-    disks_.Add(PosixFiles(), path, Status(cause, "sync failed"), {});
+  }
+  bool Report(uint32_t id, ErrorCode cause) {
+    const auto disk = LoadIdentityOrSpare(PosixFiles(), place_ / std::to_string(id));
+    return ReportClosedDisk(metaserver_, disk.value(), Status(cause, "sync failed"), {});
   }
 
   TemporaryDirectory place_;
   ScriptedMetaserver metaserver_;
-  FailedDisks disks_{metaserver_};
 };
 
 TEST_F(FailedDisksTest, AFailedDiskIsReportedWithItsCause) {
-  AddDisk(4, 3, ErrorCode::kDiskFailed);
+  AddDisk(4, 3);
   metaserver_.RefuseWith(Status(ErrorCode::kNotLeader, "no leader"));
-  EXPECT_FALSE(disks_.Report());
+  EXPECT_FALSE(Report(4, ErrorCode::kDiskFailed));
   metaserver_.RefuseWith(OkStatus());
-  EXPECT_TRUE(disks_.Report());
+  EXPECT_TRUE(Report(4, ErrorCode::kDiskFailed));
   EXPECT_EQ(metaserver_.joins().back().server(), 4u);
   EXPECT_THAT(metaserver_.joins().back().failure(), ::testing::HasSubstr("sync failed"));
 }
 
 TEST_F(FailedDisksTest, OneWhoseIdentityIsDamagedIsKnownByItsSpare) {
-  AddDisk(4, 3, ErrorCode::kBusy);
+  AddDisk(4, 3);
   RequireOk(KeepSpareIdentity(PosixFiles(), place_ / "4"));
   RequireOk(ReplaceFile(PosixFiles(), place_ / "4/identity", "noise"));
-  disks_.Add(PosixFiles(), place_ / "4", Status(ErrorCode::kCorruption, "noise"), {});
-  EXPECT_TRUE(disks_.Report());
+  EXPECT_TRUE(Report(4, ErrorCode::kCorruption));
   ASSERT_EQ(metaserver_.joins().size(), 1U);
   EXPECT_EQ(metaserver_.joins().back().server(), 4U);
 }
 
 TEST_F(FailedDisksTest, ADamagedSpareOrSyncedMarkIsCountedAndAnAbsentOneIsNot) {
   const std::string disk = place_ / "4";
-  AddDisk(4, 3, ErrorCode::kBusy);
+  AddDisk(4, 3);
   EXPECT_EQ(CountDamagedSideFiles(PosixFiles(), disk), 0U);
   RequireOk(KeepSpareIdentity(PosixFiles(), disk));
   RequireOk(PosixFiles().MakeDirectory(disk + "/index"));
@@ -62,10 +63,11 @@ TEST_F(FailedDisksTest, ADamagedSpareOrSyncedMarkIsCountedAndAnAbsentOneIsNot) {
 }
 
 TEST_F(FailedDisksTest, OneThatIsInUseOrOldOrUnknownIsNot) {
-  AddDisk(4, 3, ErrorCode::kBusy);
-  AddDisk(5, 2, ErrorCode::kDiskFailed);
-  disks_.Add(PosixFiles(), place_ / "absent", Status(ErrorCode::kIoError, "gone"), {});
-  EXPECT_TRUE(disks_.Report());
+  AddDisk(4, 3);
+  AddDisk(5, 2);
+  EXPECT_TRUE(Report(4, ErrorCode::kBusy));
+  EXPECT_TRUE(Report(5, ErrorCode::kDiskFailed));
+  EXPECT_FALSE(LoadIdentityOrSpare(PosixFiles(), place_ / "absent").has_value());
   EXPECT_TRUE(metaserver_.joins().empty());
 }
 

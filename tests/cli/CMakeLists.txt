@@ -3,7 +3,7 @@ cairn_test(cli_test
     app_test.cc fake_group.cc usage_test.cc
     backup/snapshot_format_test.cc
     chunkservers/disk_verbs_test.cc chunkservers/server_drain_test.cc
-    chunkservers/server_verbs_test.cc
+    chunkservers/readmit_test.cc chunkservers/server_verbs_test.cc
     connection/cluster_lookup_test.cc connection/survey_test.cc
     dev/dev_cluster_test.cc dev/dev_metaservers_test.cc dev/process_test.cc dev/shape_test.cc
     files/df_test.cc files/layout_verbs_test.cc

@@ -92,12 +92,13 @@ dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
 
 # These succeed only during a restore (backup_test.py) or in a build with fault injection, or they
-# need a place of their own (monitoring_test.py).
+# need a place of their own (monitoring_test.py, shortage_test.py).
 NOT_ON_THE_TOUR = [
     "meta snapshot restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
     "meta snapshot check",
     "meta snapshot confirm",
     "dev fault chunk 1 clear",
+    "disk readmit {dev}/chunk1",
     "bench {root} --seconds 1",
     "debug bundle {root}/bundle.tar.gz",
 ]

@@ -27,6 +27,8 @@ EXEMPT = (
     "*.tmp", "*.dbtmp",  # They are overwritten before they get a name that counts.
     "log/snapshot",  # It exists only until it is installed, and a damaged one is fetched again.
     "disk-failed",  # It exists only on a disk that is out of use already.
+    "reserve/ballast*",  # Nobody reads them, and a server makes missing ones.
+    "cache-intact",  # It is empty. Without it a start after a kill is one after a power cut.
     "aside/*", "salvaged/*",  # They are kept for the operator, and are no copies that count.
 )
 

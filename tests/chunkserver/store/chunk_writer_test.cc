@@ -174,6 +174,27 @@ TEST_F(ChunkWriterTest, ABlockThatIsPresentNeedsNoRoom) {
   EXPECT_OK(store_->InstallBlocks(Install(0, data, crcs)));
 }
 
+TEST_F(ChunkWriterTest, WhereWritesAreCopiedAPresentBlockNeedsRoomToo) {
+  constexpr uint64_t kReserve = 64 << 20;
+  space_ = DiskSpace{.total_bytes = 100 * kReserve, .available_bytes = kReserve + 4096};
+  space_->copies_on_write = true;
+  ASSERT_OK(Fill(0, 4096, 'a'));
+  space_->available_bytes = kReserve - 1;
+  EXPECT_EQ(Fill(0, 4096, 'b').code(), ErrorCode::kNoSpace);
+}
+
+TEST_F(ChunkWriterTest, OnlyANewChunkNeedsAnInodeAndAnOrderedOneMayUseTheReserve) {
+  space_ = DiskSpace{uint64_t{1} << 40, uint64_t{1} << 39, 1000, 50};
+  EXPECT_EQ(Fill(0, 4096, 'a').code(), ErrorCode::kNoSpace);
+  std::vector<std::byte> data = Filled(4096, 'd');
+  std::vector<uint32_t> crcs = PieceCrcs(0, data);
+  BlockInstall install = Install(0, data, crcs);
+  install.ordered = true;
+  EXPECT_OK(store_->InstallBlocks(install));
+  space_->available_inodes = 0;
+  EXPECT_OK(Fill(4096, 4096, 'b'));
+}
+
 TEST_F(ChunkWriterTest, RuleC6WhatAnActiveMemberHasMayUseTheRoomForOrderedWrites) {
   constexpr uint64_t kReserve = 64 << 20;
   space_ = DiskSpace{.total_bytes = 100 * kReserve, .available_bytes = kReserve / 2};

@@ -102,7 +102,8 @@ std::string MakeTestDirectory() {
   // In memory where possible: what is tested is the order of operations, and a syncfs of the
   // machine's disk would wait for everybody else's data.
   const char* memory = "/dev/shm";
-  const std::string parent = access(memory, W_OK) == 0 ? memory : testing::TempDir();
+  const bool is_chosen = std::getenv("TEST_TMPDIR") != nullptr;
+  const std::string parent = !is_chosen && access(memory, W_OK) == 0 ? memory : testing::TempDir();
   std::string path = parent + "/cairn-store-" + RandomHex(8);
   std::filesystem::create_directories(path);
   return path;

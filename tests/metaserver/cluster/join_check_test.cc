@@ -1,3 +1,5 @@
+#include "metaserver/cluster/join_check.h"
+
 #include "tests/metaserver/backup/backup_fixture.h"
 
 namespace cairn {
@@ -27,6 +29,23 @@ TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
 TEST_F(JoinCheckTest, ACloneOfADirectoryCannotJoinBesideTheOriginal) {
   servers_[1].boot = "boot-of-the-clone";
   EXPECT_THAT(Join(1).message(), HasSubstr("its directory exists twice"));
+}
+
+TEST(UnmountedDiskTest, ANewDirectoryIsAMountPointIfItLiesDeeperThanTheDiskThatWasThere) {
+  v1::JoinRequest request;
+  request.mutable_frames()->set_host("stone");
+  request.mutable_place()->set_path_checksum(7);
+  request.mutable_place()->set_depth(2);
+  MapSnapshot map;
+  v1::ServerRecord& known = map.servers[ServerId(4)];
+  *known.mutable_frames() = request.frames();
+  EXPECT_EQ(FindUnmountedDisk(request, map), nullptr);  // Its place is not known.
+  *known.mutable_place() = request.place();
+  EXPECT_EQ(FindUnmountedDisk(request, map), nullptr);  // It was replaced.
+  request.mutable_place()->set_depth(4);
+  EXPECT_EQ(FindUnmountedDisk(request, map), &known);
+  request.mutable_place()->set_path_checksum(8);
+  EXPECT_EQ(FindUnmountedDisk(request, map), nullptr);
 }
 
 TEST_F(JoinCheckTest, ARestoreTakesNeitherOldProcessesNorNewDisks) {

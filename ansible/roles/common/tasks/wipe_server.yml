@@ -15,12 +15,12 @@
   ansible.builtin.shell: |
     set -e
     cd {{ item | quote }}
-    rm -rf --one-file-system lock disk-failed {{ cairn_own_names[cairn_kind] }}
+    rm -rf --one-file-system lock disk-failed cache-intact reserve {{ cairn_own_names[cairn_kind] }}
     rm identity
   vars:
     cairn_own_names:
-      metaserver: log reserve state state-current state-[0-9]*
-      chunkserver: aside chunks index
+      metaserver: log state state-current state-[0-9]*
+      chunkserver: aside chunks index salvaged spare
   loop: "{{ cairn_directories }}"
   when: item not in cairn_empty_directories
   changed_when: true
