@@ -60,8 +60,8 @@ void CollectServing(ServerId disk, const std::string& directory, bool serving, S
 class DiskServer {
  public:
   // Opens the directory and recovers what is in it; nothing is served yet. The error names what is
-  // in the way; a disk that has failed is kDiskFailed, and one that lacks something kShortage. A disk
-  // for which `ended` has run is only good for Abandon().
+  // in the way; a disk that has failed is kDiskFailed, and one that lacks something kShortage. A
+  // disk for which `ended` has run is only good for Abandon().
   static Result<std::unique_ptr<DiskServer>> Open(const std::string& directory,
                                                   const DiskSurroundings& around,
                                                   const DiskEnded& ended = nullptr);

@@ -15,9 +15,9 @@ namespace cairn {
 class Chunkserver {
  public:
   // Listens on return and joins its cluster in the background. A disk that cannot be opened is told
-  // in the log and left out; that is the error only if none is open or paused. Other errors name what is in the
-  // way: the certificates, the port. `refused` is called once, when the cluster has refused all
-  // disks for good; it must be quick and not call back.
+  // in the log and left out; that is the error only if none is open or paused. Other errors name
+  // what is in the way: the certificates, the port. `refused` is called once, when the cluster has
+  // refused all disks for good; it must be quick and not call back.
   static Result<std::unique_ptr<Chunkserver>> Start(const ChunkserverConfig& config,
                                                     std::function<void(const Status&)> refused);
   virtual ~Chunkserver() = default;  // as a crash would

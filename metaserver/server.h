@@ -15,10 +15,10 @@ namespace cairn {
 class Metaserver {
  public:
   // Listens on return; without a cluster it waits to be told of one (Admin.FoundCluster). Errors
-  // name what is in the way: the data directory, the certificates, the port. With kShortage a later start
-  // may succeed. `failed` is called, perhaps several times, if the log or the state cannot go on
-  // (rule M4): end the server then, without Stop(), and after kShortage start it again. It must not
-  // call back.
+  // name what is in the way: the data directory, the certificates, the port. With kShortage a later
+  // start may succeed. `failed` is called, perhaps several times, if the log or the state cannot go
+  // on (rule M4): end the server then, without Stop(), and after kShortage start it again. It must
+  // not call back.
   static Result<std::unique_ptr<Metaserver>> Start(const MetaserverConfig& config,
                                                    std::function<void(const Status&)> failed);
   virtual ~Metaserver() = default;  // stops serving, leaves no mark of a clean stop

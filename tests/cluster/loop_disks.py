@@ -1,4 +1,4 @@
-"""Gives the servers of a test cluster real file systems of their own, on loop devices. Needs root."""
+"""Gives the servers of a test cluster file systems of their own, on loop devices. Needs root."""
 
 import errno
 import os

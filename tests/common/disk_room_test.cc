@@ -25,5 +25,15 @@ TEST(DiskRoomTest, OfADiskOfUnknownSizeNothingIsSaid) {
   EXPECT_FALSE(IsNearFull(0, 0));
 }
 
+TEST(InodesAsRoomTest, ADiskHasNoLargerShareOfItsBytesThanOfItsInodes) {
+  DiskSpace space{.total_bytes = 1024, .available_bytes = 900};
+  EXPECT_EQ(WithInodesAsRoom(space).available_bytes, 900U);
+  space.total_inodes = 128;
+  space.available_inodes = 32;
+  EXPECT_EQ(WithInodesAsRoom(space).available_bytes, 256U);
+  EXPECT_EQ(BytesLeftByInodes(space, 16), 128U);
+  EXPECT_EQ(BytesLeftByInodes(space, 33), 0U);
+}
+
 }  // namespace
 }  // namespace cairn

@@ -1,0 +1,24 @@
+#include "common/self_restart.h"
+
+#include <gtest/gtest.h>
+#include <sys/resource.h>
+
+#include "tests/common/status_matchers.h"
+
+namespace cairn {
+namespace {
+
+// tests/cluster/shortage_test.py has a server restart itself.
+TEST(SelfRestartTest, AStartWaitsForDescriptors) {
+  rlimit limit{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
+  const rlimit low{50, limit.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
+  const Status lacking = CheckDescriptorsToStart();
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &limit), 0);
+  EXPECT_THAT(lacking, StatusIs(ErrorCode::kShortage));
+  EXPECT_THAT(CheckDescriptorsToStart(), IsOk());
+}
+
+}  // namespace
+}  // namespace cairn
