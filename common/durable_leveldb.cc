@@ -32,9 +32,10 @@ Status RemoveAll(FileSystem& files, const std::string& directory) {
   return files.Remove(directory);
 }
 
-// Leaves a directory in which LevelDB finds a prefix of what was written.
-Status PrepareDirectory(FileSystem& files, const std::string& directory,
-                        const DurableLevelDbOptions& options) {
+// Leaves a directory in which LevelDB finds a prefix of what was written. Returns whether it
+// holds a database.
+Result<bool> PrepareDirectory(FileSystem& files, const std::string& directory,
+                              const DurableLevelDbOptions& options) {
   ASSIGN_OR_RETURN(const LevelDbRecoveryPlan plan,
                    PlanLevelDbRecovery(files, directory, options.unclean_boot));
   Status damage = plan.damage;
@@ -43,7 +44,8 @@ Status PrepareDirectory(FileSystem& files, const std::string& directory,
   }
   if (!damage.ok()) RETURN_IF_ERROR(options.damaged ? options.damaged(damage) : damage);
   RETURN_IF_ERROR(files.MakeDirectory(directory));
-  return RecoverLevelDb(files, directory, plan);
+  RETURN_IF_ERROR(RecoverLevelDb(files, directory, plan));
+  return plan.exists;
 }
 
 }  // namespace
@@ -51,7 +53,7 @@ Status PrepareDirectory(FileSystem& files, const std::string& directory,
 Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
     const std::string& directory, const DurableLevelDbOptions& options) {
   std::unique_ptr<DurableLevelDb> result(new DurableLevelDb(directory, options));
-  RETURN_IF_ERROR(PrepareDirectory(result->files_, directory, options));
+  ASSIGN_OR_RETURN(const bool exists, PrepareDirectory(result->files_, directory, options));
 
   leveldb::Options settings;
   settings.create_if_missing = true;
@@ -62,7 +64,13 @@ Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
   settings.block_cache = result->cache_.get();
   settings.filter_policy = result->filter_.get();
   leveldb::DB* db = nullptr;
-  RETURN_IF_ERROR(FromLevelDb(leveldb::DB::Open(settings, directory, &db), "open " + directory));
+  const Status opened =
+      FromLevelDb(leveldb::DB::Open(settings, directory, &db), "open " + directory);
+  // LevelDB has asked whether CURRENT exists, which is answered with yes if memory is short.
+  if (!exists && opened.code() == ErrorCode::kNotFound) {
+    return Fail(Status(ErrorCode::kUnavailable, opened.message()));
+  }
+  RETURN_IF_ERROR(opened);
   result->db_.reset(db);
   return result;
 }

@@ -207,7 +207,18 @@ leveldb::Status FileEnv::GetChildren(const std::string& path, std::vector<std::s
   return leveldb::Status::OK();
 }
 
+// LevelDB removes a new manifest if it could not make it the current one. But CURRENT may have been
+// replaced, and only the sync of its directory have failed.
 leveldb::Status FileEnv::RemoveFile(const std::string& path) {
+  if (IsManifest(path)) {
+    const Result<std::string> current = LoadFile(files_, ParentPath(path) + "/CURRENT");
+    if (!current && current.error().code() != ErrorCode::kNotFound) {
+      return ToLevelDb(path, current.error());
+    }
+    if (current && *current == path.substr(path.rfind('/') + 1) + "\n") {
+      return leveldb::Status::InvalidArgument(path, "CURRENT names it");
+    }
+  }
   return ToLevelDb(path, files_.Remove(path));
 }
 

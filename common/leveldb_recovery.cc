@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/file_presence.h"
 #include "common/leveldb_log.h"
 #include "common/logging.h"
 #include "common/synced_mark_file.h"
@@ -30,7 +31,8 @@ class LevelDbSurvey {
       : files_(files), directory_(std::move(directory)), unclean_boot_(unclean_boot) {}
 
   Result<LevelDbRecoveryPlan> Run() {
-    if (!files_.Exists(directory_)) return plan_;
+    ASSIGN_OR_RETURN(const bool is_there, HasDirectory(files_, directory_));
+    if (!is_there) return plan_;
     ASSIGN_OR_RETURN(names_, files_.List(directory_));
     plan_.exists = Has("CURRENT");
     if (!plan_.exists) {

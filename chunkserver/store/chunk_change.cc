@@ -71,6 +71,24 @@ Status EraseRun(Chunk& chunk, File& file, uint64_t offset, uint64_t end) {
   return OkStatus();
 }
 
+Status EraseInFile(Chunk& chunk, std::vector<uint32_t> blocks) {
+  ASSIGN_OR_RETURN(std::shared_ptr<File> file, chunk.OpenFile(/*create=*/false));
+  if (!file) return OkStatus();
+  ASSIGN_OR_RETURN(const uint64_t size, chunk.FileSize());
+  std::erase_if(blocks, [&](uint32_t block) { return uint64_t{block} * kBlockSize >= size; });
+  std::sort(blocks.begin(), blocks.end());
+  blocks.erase(std::unique(blocks.begin(), blocks.end()), blocks.end());
+  for (size_t i = 0; i < blocks.size();) {
+    size_t run = 1;
+    while (i + run < blocks.size() && blocks[i + run] == blocks[i] + run) ++run;
+    const uint64_t offset = uint64_t{blocks[i]} * kBlockSize;
+    const uint64_t end = offset + run * kBlockSize;
+    RETURN_IF_ERROR(EraseRun(chunk, *file, offset, end));
+    i += run;
+  }
+  return OkStatus();
+}
+
 Status WriteInOrder(Chunk& chunk, File& file, const std::vector<Extent>& extents) {
   // What needs room goes first: if there is none, nothing a reader can see has changed yet.
   for (bool in_place : {false, true}) {
@@ -209,21 +227,8 @@ Status SyncBytes(StoreParts& parts, Chunk& chunk) {
 }
 
 Status EraseBlocks(StoreParts& parts, Chunk& chunk, std::vector<uint32_t> blocks) {
-  ASSIGN_OR_RETURN(std::shared_ptr<File> file, chunk.OpenFile(/*create=*/false));
-  if (!file) return OkStatus();
-  ASSIGN_OR_RETURN(const uint64_t size, chunk.FileSize());
-  std::erase_if(blocks, [&](uint32_t block) { return uint64_t{block} * kBlockSize >= size; });
-  std::sort(blocks.begin(), blocks.end());
-  blocks.erase(std::unique(blocks.begin(), blocks.end()), blocks.end());
-  for (size_t i = 0; i < blocks.size();) {
-    size_t run = 1;
-    while (i + run < blocks.size() && blocks[i + run] == blocks[i] + run) ++run;
-    const uint64_t offset = uint64_t{blocks[i]} * kBlockSize;
-    const uint64_t end = offset + run * kBlockSize;
-    RETURN_IF_ERROR(parts.health.Fatal(EraseRun(chunk, *file, offset, end)));
-    i += run;
-  }
-  return OkStatus();
+  if (blocks.empty()) return OkStatus();
+  return parts.health.Fatal(EraseInFile(chunk, std::move(blocks)));
 }
 
 Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits,

@@ -74,7 +74,8 @@ Status WriteExtents(StoreParts& parts, Chunk& chunk, const std::vector<Extent>& 
 // The bytes of blocks that are not present become zeros, their room is given back. Blocks stop
 // being present before: a crash on the way leaves bytes, which the next start erases. Not on disk
 // on return: a caller whose blocks had bytes that count syncs before they may be present again,
-// else a power cut could show the old ones under a new row.
+// else a power cut could show the old ones under a new row. Any failure ends the store, because
+// the rows or the file have changed already.
 Status EraseBlocks(StoreParts& parts, Chunk& chunk, std::vector<uint32_t> blocks);
 // The chunk's bytes, its file's size and holes are on disk on return. For what every later access
 // to the chunk has to wait for; syncs of clients do not hold the lock (chunk_sealer).

@@ -72,12 +72,12 @@ Status CutAt(StoreParts& parts, Chunk& chunk, uint32_t end, uint64_t stamp) {
   // Blocks stop being present before their bytes go: the bytes of an absent block mean nothing. The
   // stamp comes last, so that a crash on the way leads here again.
   RETURN_IF_ERROR(CommitChange(parts, chunk, *row, cleared));
-  RETURN_IF_ERROR(CutFile(parts, chunk, end));
   BlockEdits last(chunk);
   if (shortened) {
     RETURN_IF_ERROR(shortened->damaged ? last.SetDamaged(shortened->block, shortened->crc)
                                        : last.Set(shortened->block, shortened->crc));
   }
+  RETURN_IF_ERROR(CutFile(parts, chunk, end));
   row->stamp = stamp;
   if (shortened && shortened->adopted > 0) ForgetLastRequest(*row);
   RETURN_IF_ERROR(CommitChange(parts, chunk, *row, last));

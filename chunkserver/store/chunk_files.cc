@@ -9,19 +9,21 @@ namespace cairn {
 
 Status ChunkFiles::PrepareAside() {
   const std::string aside = directory_ + "/" + kAsideFolder;
-  if (files_.Exists(aside)) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_there, HasDirectory(files_, aside));
+  if (is_there) return OkStatus();
   RETURN_IF_ERROR(files_.MakeDirectory(aside));
   return files_.SyncDirectory(directory_);
 }
 
-bool ChunkFiles::IsPrepared(FileSystem& files, const std::string& directory) {
-  return files.Exists(directory + "/" + ChunkFolder(kChunkFolders - 1));
+Result<bool> ChunkFiles::IsPrepared(FileSystem& files, const std::string& directory) {
+  return HasDirectory(files, directory + "/" + ChunkFolder(kChunkFolders - 1));
 }
 
 Status ChunkFiles::Prepare() {
   ASSIGN_OR_RETURN(whole_disk_, files_.OpenWholeDisk(directory_));
   RETURN_IF_ERROR(PrepareAside());
-  if (IsPrepared(files_, directory_)) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_prepared, IsPrepared(files_, directory_));
+  if (is_prepared) return OkStatus();
   for (uint32_t folder = 0; folder < kChunkFolders; ++folder) {
     RETURN_IF_ERROR(files_.MakeDirectory(directory_ + "/" + ChunkFolder(folder)));
   }
@@ -149,7 +151,8 @@ std::string ChunkFiles::AsidePath(const AsideFile& aside) const {
 }
 
 Result<bool> ChunkFiles::Move(const std::string& from, const std::string& to) {
-  if (!files_.Exists(from)) return false;
+  ASSIGN_OR_RETURN(const bool is_there, HasFile(files_, from));
+  if (!is_there) return false;
   RETURN_IF_ERROR(files_.Rename(from, to));
   return true;
 }

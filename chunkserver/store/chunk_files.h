@@ -14,6 +14,7 @@
 #include "chunkserver/store/chunk_format.h"
 #include "chunkserver/store/written_file.h"
 #include "common/file.h"
+#include "common/file_presence.h"
 
 namespace cairn {
 
@@ -26,7 +27,7 @@ class ChunkFiles {
   // Makes the folders and puts them on disk, unless they are there. To be called before any chunk
   // is written: from here on SyncAll() hears of every write that fails.
   Status Prepare();
-  static bool IsPrepared(FileSystem& files, const std::string& directory);
+  static Result<bool> IsPrepared(FileSystem& files, const std::string& directory);
   std::string Path(ChunkId id) const;
 
   // Null when there is no file and `create` is false.
@@ -57,12 +58,12 @@ class ChunkFiles {
   // unless the file is doomed.
   Status RemoveDoomed(ChunkId id);
 
-  bool Exists(ChunkId id) { return files_.Exists(Path(id)); }
+  Result<bool> Exists(ChunkId id) { return HasFile(files_, Path(id)); }
   // The chunk's file becomes the file set aside, or the other way round. False: there was none.
   // Neither name is on disk before SyncMove.
   Result<bool> MoveAside(const AsideFile& aside) { return Move(Path(aside.id), AsidePath(aside)); }
   Result<bool> MoveBack(const AsideFile& aside) { return Move(AsidePath(aside), Path(aside.id)); }
-  bool Exists(const AsideFile& aside) { return files_.Exists(AsidePath(aside)); }
+  Result<bool> Exists(const AsideFile& aside) { return HasFile(files_, AsidePath(aside)); }
   // The new name first: a power cut leaves at least one of the two.
   Status SyncMoveAside(ChunkId id);
   Status SyncMoveBack(ChunkId id);

@@ -383,7 +383,7 @@ Result<BlockCheck> LocalChunkStore::Check(ChunkId id, uint32_t first_block, uint
 
 Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options, Salvage& salvage) {
   // The folders of the chunks are made when the index has its first row on disk.
-  const bool was_used = ChunkFiles::IsPrepared(*options.files, options.directory);
+  ASSIGN_OR_RETURN(const bool was_used, ChunkFiles::IsPrepared(*options.files, options.directory));
   const std::string directory = options.directory + "/index";
   const DurableLevelDbOptions database_options{
       .block_cache_bytes = kIndexCacheBytes,
@@ -402,6 +402,7 @@ Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options, 
 Result<std::unique_ptr<ChunkStore>> OpenAndRecover(const ChunkStoreOptions& options) {
   RETURN_IF_ERROR(options.files->MakeDirectory(options.directory));
   Salvage salvage(options);
+  RETURN_IF_ERROR(salvage.Load());
   ASSIGN_OR_RETURN(std::unique_ptr<ChunkIndex> index, OpenIndex(options, salvage));
   auto store = std::make_unique<LocalChunkStore>(options, std::move(index));
   RETURN_IF_ERROR(store->Prepare());

@@ -150,16 +150,17 @@ Status InstallChunkBlocks(StoreParts& parts, Chunk& chunk, const BlockInstall& i
   ASSIGN_OR_RETURN(const bool had_bytes, IsAnyPresent(chunk, install.absent_blocks));
   WritePlan plan(parts, chunk);
   RETURN_IF_ERROR(plan.Build(offset, install.data, install.crcs));
+  // This reads the index, which may fail, and so comes before the first byte changes.
+  for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(WriteExtents(parts, chunk, plan.extents()));
   // What is copied is synced soon (rule C4): all of it at once would hold up clients' fsyncs.
   RETURN_IF_ERROR(chunk.StartWriteOut(offset, install.data.size()));
-  for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowOfInstall(install), plan.edits()));
   parts.adopted_blocks += install.adopted_blocks;
   RETURN_IF_ERROR(EraseBlocks(parts, chunk, install.absent_blocks));
   // Once more: a sync between row and erasure does not count.
   parts.unsealed.NoteChange(chunk.id(), install.group, parts.clock.Now());
-  return had_bytes ? SyncBytes(parts, chunk) : OkStatus();
+  return had_bytes ? parts.health.Fatal(SyncBytes(parts, chunk)) : OkStatus();
 }
 
 Status AdoptSuspects(StoreParts& parts, Chunk& chunk) {
@@ -167,6 +168,8 @@ Status AdoptSuspects(StoreParts& parts, Chunk& chunk) {
   const std::set<uint32_t> suspects = parts.doubts.Suspects(chunk.id());
   if (!row || suspects.empty()) return OkStatus();
   RETURN_IF_ERROR(BeginChange(parts, chunk));
+  // A start would give a sealed chunk without a file the one that was set aside under its name.
+  RETURN_IF_ERROR(OpenToChange(parts, chunk));
   row->sealed = false;
   ForgetLastRequest(*row);
   BlockEdits edits(chunk);

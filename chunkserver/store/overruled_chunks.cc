@@ -54,7 +54,8 @@ Status DropChunkAside(StoreParts& parts, Chunk& chunk) {
   if (!moved.has_value() && moved.error().code() != ErrorCode::kNoSpace) return moved.error();
   if (!moved.value_or(false)) return DropChunk(parts, chunk);
   parts.aside_may_hold_files = true;
-  RETURN_IF_ERROR(RemoveRows(parts, chunk, *row, /*sync=*/false));
+  // The file has gone, so the store must not go on with its rows.
+  RETURN_IF_ERROR(parts.health.Fatal(RemoveRows(parts, chunk, *row, /*sync=*/false)));
   parts.files.NoteMovedAway(chunk.id());
   // A power cut may bring the seal back, so no new file may take the name before that is ruled out.
   if (row->sealed) parts.files.Doom(chunk.id());

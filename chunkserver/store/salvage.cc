@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include "common/file_presence.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -44,8 +45,12 @@ Salvage::Salvage(const ChunkStoreOptions& options)
     : options_(options),
       files_(*options.files),
       folder_(options.directory + "/salvaged"),
-      marker_(folder_ + "/under-way"),
-      is_under_way_(files_.Exists(marker_)) {}
+      marker_(folder_ + "/under-way") {}
+
+Status Salvage::Load() {
+  ASSIGN_OR_RETURN(is_under_way_, HasFile(files_, marker_));
+  return OkStatus();
+}
 
 Status Salvage::Begin(const Status& cause) {
   if (was_reported_) return OkStatus();
@@ -61,10 +66,13 @@ Status Salvage::Begin(const Status& cause) {
   return OkStatus();
 }
 
-std::string Salvage::FreePath(ChunkId id) const {
+Result<std::string> Salvage::FreePath(ChunkId id) const {
   AsideFile name{id, std::max<int64_t>(0, options_.clock->WallNow().seconds)};
-  while (files_.Exists(folder_ + "/" + AsideFileName(name))) ++name.seconds;
-  return folder_ + "/" + AsideFileName(name);
+  for (;; ++name.seconds) {
+    std::string path = folder_ + "/" + AsideFileName(name);
+    ASSIGN_OR_RETURN(const bool is_taken, HasFile(files_, path));
+    if (!is_taken) return path;
+  }
 }
 
 // A name proves nothing: its file may be of an earlier salvage, or a crash may have cut it short.
@@ -88,7 +96,8 @@ Result<bool> Salvage::IsSaved(ChunkId id, File& file) {
 
 Status Salvage::Move(ChunkId id, const std::string& path) {
   ++file_count_;
-  return files_.Rename(path, FreePath(id));
+  ASSIGN_OR_RETURN(const std::string saved_path, FreePath(id));
+  return files_.Rename(path, saved_path);
 }
 
 Status Salvage::Copy(ChunkId id, const std::string& path) {
@@ -100,7 +109,7 @@ Status Salvage::Copy(ChunkId id, const std::string& path) {
     ++file_count_;
     return OkStatus();
   }
-  const std::string copy_path = FreePath(id);
+  ASSIGN_OR_RETURN(const std::string copy_path, FreePath(id));
   ASSIGN_OR_RETURN(const std::unique_ptr<File> to, files_.Open(copy_path, OpenMode::kCreate));
   const Status copied = CopySparsely(**from, *to);
   if (!copied.ok()) {

@@ -17,6 +17,8 @@ class Salvage {
   // `options` must outlive the object.
   explicit Salvage(const ChunkStoreOptions& options);
 
+  // Finds out whether an earlier start was interrupted in a salvage. To be called first.
+  Status Load();
   // Tells the store's owner of the damage, and then notes on disk that a salvage is under way.
   // The index may be cut when this has succeeded.
   Status Begin(const Status& cause);
@@ -32,14 +34,14 @@ class Salvage {
   Status Finish();
 
  private:
-  std::string FreePath(ChunkId id) const;
+  Result<std::string> FreePath(ChunkId id) const;
   Result<bool> IsSaved(ChunkId id, File& file);
 
   const ChunkStoreOptions& options_;
   FileSystem& files_;
   const std::string folder_;
   const std::string marker_;
-  bool is_under_way_;
+  bool is_under_way_ = false;
   bool was_reported_ = false;
   size_t file_count_ = 0;
   std::optional<std::multimap<ChunkId, std::string>> saved_paths_;  // listed when first needed

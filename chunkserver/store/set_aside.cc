@@ -18,10 +18,12 @@ Status CheckUntouched(const StoreParts& parts, ChunkId id, const ChunkRow& row) 
 }
 
 // A file that was set aside earlier in the same second is not replaced.
-AsideFile FreeAsideName(StoreParts& parts, ChunkId id, bool by_recovery) {
+Result<AsideFile> FreeAsideName(StoreParts& parts, ChunkId id, bool by_recovery) {
   AsideFile aside{id, std::max<int64_t>(0, parts.clock.WallNow().seconds), by_recovery};
-  while (parts.files.Exists(aside)) ++aside.seconds;
-  return aside;
+  for (;; ++aside.seconds) {
+    ASSIGN_OR_RETURN(const bool is_taken, parts.files.Exists(aside));
+    if (!is_taken) return aside;
+  }
 }
 
 }  // namespace
@@ -32,13 +34,14 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   if (only_idle) RETURN_IF_ERROR(CheckUntouched(parts, chunk.id(), *row));
   // The file first: a start looks in aside/ for the file of a row that has none. What is sealed is
   // on disk already.
-  const AsideFile aside = FreeAsideName(parts, chunk.id(), /*by_recovery=*/false);
+  ASSIGN_OR_RETURN(const AsideFile aside, FreeAsideName(parts, chunk.id(), /*by_recovery=*/false));
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Sync()));  // that it is sealed, too
   if (!row->sealed) RETURN_IF_ERROR(SyncBytes(parts, chunk));  // Its journal rows will go.
   ASSIGN_OR_RETURN(const bool moved, parts.files.MoveAside(aside));
   parts.aside_may_hold_files = true;
   if (moved) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveAside(chunk.id())));
-  RETURN_IF_ERROR(RemoveRows(parts, chunk, *row, /*sync=*/true));
+  // The file has gone, so the store must not go on with its rows.
+  RETURN_IF_ERROR(parts.health.Fatal(RemoveRows(parts, chunk, *row, /*sync=*/true)));
   LOG_WARN("chunk of no file set aside chunk={} pg={} bytes={} file={}", chunk.id(), group,
            uint64_t{row->present_blocks} * kBlockSize, AsideFileName(aside));
   return true;
@@ -49,7 +52,7 @@ Status SetFileAside(StoreParts& parts, ChunkId id) {
   if (!file) return OkStatus();
   ASSIGN_OR_RETURN(const uint64_t size_bytes, file->Size());
   if (size_bytes == 0) return parts.files.Remove(id);
-  const AsideFile aside = FreeAsideName(parts, id, /*by_recovery=*/true);
+  ASSIGN_OR_RETURN(const AsideFile aside, FreeAsideName(parts, id, /*by_recovery=*/true));
   const Status moved = internal::StatusOf(parts.files.MoveAside(aside));
   if (moved.code() != ErrorCode::kNoSpace) return moved;
   // It must not stay where a new chunk would find it, and a full disk must be able to start.
@@ -62,7 +65,9 @@ Status TakeBackHalfSetAside(StoreParts& parts) {
   std::reverse(files.begin(), files.end());  // of one chunk the youngest is the one on its way
   for (const AsideFile& file : files) {
     ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, parts.index->Chunk(file.id));
-    if (!row || !row->sealed || row->present_blocks == 0 || parts.files.Exists(file.id)) continue;
+    if (!row || !row->sealed || row->present_blocks == 0) continue;
+    ASSIGN_OR_RETURN(const bool is_in_place, parts.files.Exists(file.id));
+    if (is_in_place) continue;
     RETURN_IF_ERROR(internal::StatusOf(parts.files.MoveBack(file)));
     RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveBack(file.id)));
     LOG_INFO("chunk was being set aside, it is back chunk={}", file.id);

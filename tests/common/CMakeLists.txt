@@ -11,3 +11,6 @@ cairn_test(cairn_common_test
           mount_id_test.cc ballast_files_test.cc disk_verdict_test.cc self_restart_test.cc shortage_watch_test.cc
           syslog_sink_test.cc
   DEPS cairn_common cairn_server_command_line cairn_service_notifier)
+cairn_test(cairn_file_presence_test
+  SOURCES file_presence_test.cc forgetful_files.cc short_disk.cc shortage_episode.cc
+  DEPS cairn_common)

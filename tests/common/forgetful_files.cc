@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace cairn {
 
@@ -14,6 +15,10 @@ std::string FolderOf(const std::string& path) {
 }  // namespace
 
 void ForgetfulFiles::Contents::Change(size_t from, size_t to) {
+  if (has_lost_sectors) {  // A sector is written as a whole.
+    from = from / kTornBytes * kTornBytes;
+    to = (to + kTornBytes - 1) / kTornBytes * kTornBytes;
+  }
   unsynced_from = std::min(unsynced_from, from);
   unsynced_to = std::max(unsynced_to, to);
 }
@@ -31,6 +36,26 @@ void ForgetfulFiles::Contents::Sync() {
   }
   unsynced_from = std::string::npos;
   unsynced_to = 0;
+}
+
+void ForgetfulFiles::Contents::SyncPartly(std::mt19937_64& random) {
+  synced.resize(now.size());
+  const bool loses_all = random() % 3 == 0;
+  const size_t end = std::min(unsynced_to, now.size());
+  for (size_t at = unsynced_from / kTornBytes * kTornBytes; at < end; at += kTornBytes) {
+    const size_t length = std::min(kTornBytes, now.size() - at);
+    if (!loses_all && random() % 2 == 0) synced.replace(at, length, now, at, length);
+    has_lost_sectors = true;
+  }
+  unsynced_from = std::string::npos;
+  unsynced_to = 0;
+}
+
+void ForgetfulFiles::Contents::DropCached() {
+  if (!std::exchange(has_lost_sectors, false)) return;
+  for (size_t at = 0; at < std::min(now.size(), synced.size()); ++at) {
+    if (at < unsynced_from || at >= unsynced_to) now[at] = synced[at];
+  }
 }
 
 std::string ForgetfulFiles::Contents::AfterPowerCut(std::mt19937_64& random) const {
@@ -71,9 +96,17 @@ class ForgetfulFiles::OpenFile final : public File {
   }
   Status Sync() override {
     absl::MutexLock lock(&files_.mu_);
+    if (const std::optional<uint64_t> seed = std::exchange(files_.losing_flush_, std::nullopt)) {
+      std::mt19937_64 random(*seed);
+      contents_->SyncPartly(random);
+    }
     contents_->Sync();
     ++files_.file_syncs_;
     return OkStatus();
+  }
+  void DropCached(uint64_t, uint64_t) override {
+    absl::MutexLock lock(&files_.mu_);
+    contents_->DropCached();
   }
   Status Truncate(uint64_t size_bytes) override {
     absl::MutexLock lock(&files_.mu_);
@@ -162,6 +195,11 @@ Status ForgetfulFiles::SyncDirectory(const std::string& directory) {
 
 Status ForgetfulFiles::SyncAll(const std::string&) {
   absl::MutexLock lock(&mu_);
+  if (const std::optional<uint64_t> seed = std::exchange(losing_flush_, std::nullopt)) {
+    std::mt19937_64 random(*seed);
+    for (auto& [path, contents] : now_) contents->SyncPartly(random);
+    return OkStatus();
+  }
   synced_ = now_;
   for (auto& [path, contents] : now_) contents->Sync();
   return OkStatus();
@@ -190,6 +228,7 @@ void ForgetfulFiles::LosePower(std::mt19937_64& random, UnsyncedNames names) {
   if (names == UnsyncedNames::kEachByItself) now_ = SomeNames(random);
   for (auto& [path, contents] : now_) {
     auto after = std::make_shared<Contents>();
+    contents->DropCached();
     after->now = contents->AfterPowerCut(random);
     after->synced = after->now;
     contents = after;
@@ -202,6 +241,16 @@ void ForgetfulFiles::LoseWriteBack(const std::string& path) {
   Contents& contents = *now_.at(path);
   contents.unsynced_from = std::string::npos;
   contents.unsynced_to = 0;
+}
+
+void ForgetfulFiles::LoseNextFlush(uint64_t seed) {
+  absl::MutexLock lock(&mu_);
+  losing_flush_ = seed;
+}
+
+void ForgetfulFiles::DropCaches() {
+  absl::MutexLock lock(&mu_);
+  for (auto& [path, contents] : now_) contents->DropCached();
 }
 
 uint64_t ForgetfulFiles::file_syncs() const {

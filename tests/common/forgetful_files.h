@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
@@ -36,6 +37,11 @@ class ForgetfulFiles final : public FileSystem {
   // What is unsynced in this file could not be written out, and somebody else was told: it can
   // still be read, and the next sync succeeds without it.
   void LoseWriteBack(const std::string& path);
+  // The next sync, of a file or of all, does not write some of its sectors, as `seed` decides. They
+  // can still be read until their file leaves the cache, and no later sync writes them.
+  void LoseNextFlush(uint64_t seed);
+  // As File::DropCached on all files.
+  void DropCaches();
   // How often File::Sync was called on all files together.
   uint64_t file_syncs() const;
 
@@ -46,10 +52,13 @@ class ForgetfulFiles final : public FileSystem {
     // Where the two differ, if anywhere, lies in [unsynced_from, unsynced_to).
     size_t unsynced_from = std::string::npos;
     size_t unsynced_to = 0;
+    bool has_lost_sectors = false;  // Then they differ elsewhere too.
 
     void Change(size_t from, size_t to);
     void Resize(size_t size_bytes);
     void Sync();
+    void SyncPartly(std::mt19937_64& random);
+    void DropCached();
     std::string AfterPowerCut(std::mt19937_64& random) const;
   };
   using Names = std::map<std::string, std::shared_ptr<Contents>>;
@@ -62,6 +71,7 @@ class ForgetfulFiles final : public FileSystem {
   Names now_ ABSL_GUARDED_BY(mu_);
   Names synced_ ABSL_GUARDED_BY(mu_);
   std::set<std::string> directories_ ABSL_GUARDED_BY(mu_);  // made durable when made
+  std::optional<uint64_t> losing_flush_ ABSL_GUARDED_BY(mu_);  // its seed
   uint64_t file_syncs_ ABSL_GUARDED_BY(mu_) = 0;
 };
 

@@ -35,7 +35,7 @@ void ChunkTruth::Change(ChunkState next) {
 }
 
 void ChunkTruth::Touch(uint32_t block) {
-  touched_[block] = true;
+  touched_[block] = changing_[block] = true;
 }
 
 void ChunkTruth::Pass(uint32_t block, const Block& bytes) {
@@ -44,10 +44,40 @@ void ChunkTruth::Pass(uint32_t block, const Block& bytes) {
 
 void ChunkTruth::TouchAll() {
   touched_.fill(true);
+  changing_.fill(true);
+}
+
+void ChunkTruth::Confirm() {
+  confirmed_ = states_.size() - 1;
+  changing_.fill(false);
+}
+
+void ChunkTruth::KeepOnlyLastCall() {
+  states_.erase(states_.begin(), states_.begin() + static_cast<ptrdiff_t>(confirmed_));
+  confirmed_ = 0;
+  for (uint32_t block = 0; block < kSpanBlocks; ++block) {
+    touched_[block] = changing_[block] || IsSuspect(states_.front().blocks[block]);
+  }
+}
+
+std::string ChunkTruth::GoOnFrom(const FoundChunk& found) {
+  ChunkTruth last = *this;
+  last.KeepOnlyLastCall();
+  if (std::string why = last.WhyNot(found); !why.empty()) return why;
+  const std::optional<RowTruth>& before = states_[confirmed_].row;
+  if (found.info && (!before || before->version != found.info->version)) {
+    return "C7: a call that failed has given the chunk its version";
+  }
+  while (now().row != RowOf(found.info) || !Mismatch(now(), found).empty()) states_.pop_back();
+  RememberExpected(found);
+  Change({.row = RowOf(found.info), .blocks = found.blocks});
+  Confirm();
+  return {};
 }
 
 void ChunkTruth::Settle() {
   states_.erase(states_.begin(), states_.end() - 1);
+  Confirm();
   // What is suspect stays so until it is written anew.
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
     const Block& bytes = now().blocks[block];
@@ -70,6 +100,7 @@ void ChunkTruth::RememberExpected(const FoundChunk& found) {
 void ChunkTruth::BeginAgain(const FoundChunk& found) {
   RememberExpected(found);
   states_ = {ChunkState{.row = RowOf(found.info), .blocks = found.blocks}};
+  Confirm();
   touched_ = found.suspect;
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
     if (!found.suspect[block]) passed_[block].clear();

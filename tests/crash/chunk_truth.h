@@ -57,6 +57,13 @@ class ChunkTruth {
   void Settle();
   // It was found as `found`: that is on disk, and nothing else comes back.
   void BeginAgain(const FoundChunk& found);
+  // The call that made the changes so far has succeeded.
+  void Confirm();
+  // The page cache has stayed, so only what began since Confirm may be missing or half done.
+  void KeepOnlyLastCall();
+  // The last call has failed and the store goes on. Returns what is wrong with `found`, or else
+  // makes it the present state.
+  std::string GoOnFrom(const FoundChunk& found);
   // Empty when `found` may be after a power cut; else what is wrong.
   std::string WhyNot(const FoundChunk& found) const;
   // The same after anything but a power cut: it must be as it is now.
@@ -74,6 +81,8 @@ class ChunkTruth {
   std::vector<ChunkState> states_{ChunkState()};
   std::array<bool, kSpanBlocks> touched_{};             // bytes have changed since the last sync
   std::array<std::vector<Block>, kSpanBlocks> passed_;  // since the last sync; see Pass
+  size_t confirmed_ = 0;                                // index in `states_`
+  std::array<bool, kSpanBlocks> changing_{};            // touched since Confirm
   // What the CRC of a suspect block stands for. A later loss of power may leave just that there.
   Blocks expected_;
 };

@@ -48,6 +48,7 @@ class CrashDisk::ProcessFile final : public File {
     if (!disk_.Begin("sync", path_, takes_effect)) return Gone();
     return disk_.Forgets(path_) ? OkStatus() : below_->Sync();
   }
+  void DropCached(uint64_t offset, uint64_t length) override { below_->DropCached(offset, length); }
 
  private:
   template <typename Call>

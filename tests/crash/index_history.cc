@@ -32,14 +32,6 @@ void LeaveOutJournalUpdates(leveldb::WriteBatch& batch) {
 
 }  // namespace
 
-void QueuedEnv::RunQueued() {
-  while (!queue_.empty()) {
-    const Work work = queue_.front();
-    queue_.pop_front();
-    work.function(work.argument);
-  }
-}
-
 class IndexHistory::Recorder final : public IndexDatabase {
  public:
   Recorder(IndexHistory& history, std::unique_ptr<IndexDatabase> below, QueuedEnv& env)
@@ -59,6 +51,7 @@ class IndexHistory::Recorder final : public IndexDatabase {
                           history_.written() % 16 == 0;
     Status status = left_out ? OkStatus() : below_->Write(batch, sync);
     history_.disk_.SetIndexSync(false);
+    if (status.ok()) history_.succeeded_ = history_.written();
     // LevelDB's own thread would do it about now: rather late, so that logs which have a successor
     // are not in a table yet; before the next one is full, for LevelDB would wait.
     bytes_since_turn_ += batch->ApproximateSize();
@@ -90,7 +83,7 @@ Result<std::unique_ptr<IndexDatabase>> IndexHistory::Open(const std::string& dir
                                                           DurableLevelDbOptions options,
                                                           QueuedEnv& env) {
   options.write_buffer_bytes = kWriteBufferBytes;
-  options.block_cache_bytes = 1u << 20;
+  options.block_cache_bytes = episode_ == nullptr ? 1u << 20 : 0;
   options.env = &env;
   ASSIGN_OR_RETURN(std::unique_ptr<IndexDatabase> opened, OpenIndexDatabase(directory, options));
   auto recorder = std::make_unique<Recorder>(*this, std::move(opened), env);
@@ -100,6 +93,7 @@ Result<std::unique_ptr<IndexDatabase>> IndexHistory::Open(const std::string& dir
 }
 
 Status IndexHistory::Check(leveldb::DB& db) {
+  const shortage::Spared spared(episode_);
   Rows rows;
   leveldb::ReadOptions options;
   options.verify_checksums = true;
@@ -110,7 +104,7 @@ Status IndexHistory::Check(leveldb::DB& db) {
   if (!row->status().ok() && disk_.was_cut()) return FromLevelDb(row->status(), "read all rows");
   if (!row->status().ok()) return Broken("the index does not read: " + row->status().ToString());
   const uint64_t number = NumberIn(rows);
-  const uint64_t least = power_was_cut_ ? promised_ : written();
+  const uint64_t least = power_was_cut_ ? promised_ : succeeded_;
   if (number < least || number > written()) {
     return Broken(fmt::format("the index ends at batch {}, of {} written {} are promised", number,
                               written(), least));
@@ -122,7 +116,7 @@ Status IndexHistory::Compare(uint64_t number, const Rows& rows) {
   if (number < first_) return Broken(fmt::format("batch {} came before {}", number, first_));
   for (size_t i = 0; i < number - first_; ++i) ApplyTo(batches_[i], base_);
   batches_.clear();
-  first_ = number;
+  first_ = succeeded_ = number;
   promised_ = std::min(promised_, number);
   power_was_cut_ = false;
   if (rows == base_) return OkStatus();

@@ -3,7 +3,6 @@
 // ballast, so that logs and tables change every few batches.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,30 +10,12 @@
 #include <vector>
 
 #include "chunkserver/store/index_database.h"
-#include "common/file_env.h"
+#include "tests/common/queued_env.h"
+#include "tests/common/shortage_episode.h"
 #include "tests/crash/crash_disk.h"
 #include "tests/support/batch_changes.h"
 
 namespace cairn::crash {
-
-// LevelDB's background work runs when it is told to, on the caller's thread: so a run is the same
-// each time. Confined to one thread.
-class QueuedEnv final : public FileEnv {
- public:
-  explicit QueuedEnv(FileSystem& files) : FileEnv(files) {}
-  void Schedule(void (*function)(void*), void* argument) override {
-    queue_.push_back({function, argument});
-  }
-  // With all that is queued meanwhile.
-  void RunQueued();
-
- private:
-  struct Work {
-    void (*function)(void*);
-    void* argument;
-  };
-  std::deque<Work> queue_;
-};
 
 // Confined to one thread.
 class IndexHistory {
@@ -57,6 +38,9 @@ class IndexHistory {
   // From now on unsynced batches may be missing.
   void PowerWasCut() { power_was_cut_ = true; }
 
+  // From now on the index has no cache, so that each of its reads can fail.
+  void MakeShort(shortage::Episode& episode) { episode_ = &episode; }
+
   const std::optional<std::string>& violation() const { return violation_; }
 
  private:
@@ -75,6 +59,8 @@ class IndexHistory {
   uint64_t first_ = 0;
   std::vector<BatchChanges> batches_;
   uint64_t promised_ = 0;
+  uint64_t succeeded_ = 0;  // the newest batch that was written without an error
+  shortage::Episode* episode_ = nullptr;
   bool power_was_cut_ = false;
   std::optional<std::string> violation_;
 };

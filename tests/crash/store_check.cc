@@ -117,11 +117,12 @@ std::string RawBlock(StoreMachine& machine, ChunkId id, uint32_t block) {
   return bytes;
 }
 
-std::string WhatIsWrong(StoreMachine& machine, const std::map<ChunkId, Placed>& chunks) {
+std::string WhatIsWrong(StoreMachine& machine, const std::map<ChunkId, Placed>& chunks,
+                        bool started) {
   std::map<PgId, std::string> groups;
   for (const auto& [id, placed] : chunks) {
     groups[placed.group];
-    if (!placed.found.info && machine.disk().medium().Exists(machine.PathOf(id))) {
+    if (started && !placed.found.info && machine.disk().medium().Exists(machine.PathOf(id))) {
       return fmt::format("chunk {} has a file and no row", id);
     }
   }

@@ -11,8 +11,24 @@ constexpr char kDirectory[] = "/store";
 
 }  // namespace
 
+void StoreMachine::MakeShort(shortage::Episode& episode) {
+  episode_ = &episode;
+  short_.emplace(episode, disk_.medium());
+  history_.MakeShort(episode);
+}
+
+Status StoreMachine::EndIfShort(Status status) {
+  if (short_.has_value() && !status.ok()) short_->End(status);
+  return status;
+}
+
 Status StoreMachine::Start() {
-  FileSystem& files = disk_.Attach();
+  if (short_.has_value() && short_->cache_lost()) {
+    history_.PowerWasCut();
+    booted_ = true;
+  }
+  FileSystem& below = disk_.Attach();
+  FileSystem& files = short_.has_value() ? short_->Attach(below, !clean_ && booted_) : below;
   env_ = std::make_unique<QueuedEnv>(files);
   ChunkStoreOptions options;
   options.directory = kDirectory;
@@ -26,22 +42,32 @@ Status StoreMachine::Start() {
   options.damaged = [](const Status& cause) {
     return Status::Error(ErrorCode::kInternal, "M2: a crash is taken for damage: {}", cause);
   };
-  ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
+  options.disk_failed = [this](const Status& cause) { (void)EndIfShort(cause).ok(); };
+  Result<std::unique_ptr<ChunkStore>> store = ChunkStore::Open(options);
+  if (!store.has_value()) return EndIfShort(store.error());
+  store_ = *std::move(store);
+  if (short_.has_value()) short_->NoteOpened();
   booted_ = false;
   return OkStatus();
 }
 
+void StoreMachine::Abandon() {
+  store_.reset();
+  Kill();
+}
+
 void StoreMachine::Kill() {
+  if (short_.has_value()) short_->Detach();
   disk_.Detach();
   store_.reset();
   env_.reset();
 }
 
 Status StoreMachine::Close() {
-  RETURN_IF_ERROR(store_->Close());
+  RETURN_IF_ERROR(EndIfShort(store_->Close()));
   store_.reset();
   env_.reset();
-  clean_ = !disk_.was_cut();
+  clean_ = !disk_.was_cut() && !is_paused();
   return OkStatus();
 }
 

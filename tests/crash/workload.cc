@@ -139,6 +139,7 @@ void Workload::ForeseeRemoval(ChunkId id) {
   ChunkTruth& truth = chunks_[id].truth;
   if (!truth.now().row) return;
   // Of a sealed chunk the bytes stay as long as the rows may come back.
+  const shortage::Spared spared(machine_.episode());
   const auto info = machine_.store().Info(id);
   const bool sealed = info.has_value() && info->has_value() && (*info)->sealed;
   if (!sealed) truth.TouchAll();
@@ -265,6 +266,8 @@ Status Workload::Read() {
   Trace("read", id);
   const Result<ChunkRead> read = machine_.store().Read(id, FileOf(id), 0, kSpanBytes);
   if (!read.has_value()) return Expect(read.error(), "read");
+  if (!MayLook()) return OkStatus();
+  const shortage::Spared spared(machine_.episode());
   const std::string why = chunks_[id].truth.WhyNotNow(FindChunk(machine_.store(), id));
   return why.empty() || was_cut() ? OkStatus() : Broken(id, "read: " + why);
 }

@@ -25,13 +25,14 @@ struct Plan {
 Plan DrawPlan(uint64_t seed);
 
 // Its functions return an error when a promise was broken, and OK when the power was cut: then
-// nothing but LosePower may follow. Confined to one thread.
+// nothing but LosePower may follow. A shortage cuts a step short too, and then either the machine
+// is paused or CheckAfterRefusal must follow. Confined to one thread.
 class Workload {
  public:
   Workload(const Plan& plan, CrashBug bug);
 
   StoreMachine& machine() { return machine_; }
-  bool was_cut() const { return machine_.disk().was_cut(); }
+  bool was_cut() const { return machine_.disk().was_cut() || machine_.is_paused() || refused_; }
 
   // Opens the store. Before that the power may have gone, or not.
   Status Start();
@@ -43,6 +44,13 @@ class Workload {
   Status SettleSuspects();
   // Seals and closes; a power cut after that changes nothing.
   Status Finish();
+
+  // A chunk is set aside, or copied there.
+  Status PutAside();
+  // A call has failed and the store goes on: it must show what the disk has.
+  Status CheckAfterRefusal();
+  // After a pause and a Start as after a kill, or as after a power cut if `cache_lost`.
+  Status CheckAfterPause(bool cache_lost);
 
   uint64_t suspects_met() const { return suspects_met_; }
 
@@ -81,6 +89,11 @@ class Workload {
   RowTruth NextRow(ChunkId id);
   // An error of the store is a broken promise unless the power is gone.
   Status Expect(const Status& status, const char* what);
+  void Confirm();
+  // Whether a call of the file layer has failed that explains `status`.
+  bool IsRefusal(const Status& status);
+  // Checks would open files and load rows, so they wait until the shortage has met those calls.
+  bool MayLook() const;
   Status Broken(ChunkId id, const std::string& why);
 
   uint64_t Below(uint64_t n) { return random_() % n; }
@@ -97,6 +110,8 @@ class Workload {
   uint64_t counter_ = 0;
   int steps_done_ = 0;
   uint64_t suspects_met_ = 0;
+  uint64_t failures_met_ = 0;
+  bool refused_ = false;
 };
 
 }  // namespace cairn::crash

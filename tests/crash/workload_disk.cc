@@ -8,6 +8,8 @@
 namespace cairn::crash {
 
 Status Workload::Expect(const Status& status, const char* what) {
+  if (IsRefusal(status)) refused_ = true;
+  if (status.ok() && !refused_) Confirm();
   if (status.ok() || was_cut()) return OkStatus();
   return Status::Error(ErrorCode::kInternal, "{} failed: {}", what, status);
 }
@@ -75,6 +77,7 @@ Status Workload::Seal() {
 }
 
 void Workload::SettleSealed() {
+  const shortage::Spared spared(machine_.episode());
   for (auto& [id, entry] : chunks_) {
     const auto info = machine_.store().Info(id);
     if (info.has_value() && info->has_value() && (*info)->sealed) entry.truth.Settle();
@@ -109,6 +112,8 @@ Status Workload::CloseAndStart() {
 }
 
 Status Workload::CheckNow() {
+  if (!MayLook()) return OkStatus();
+  const shortage::Spared spared(machine_.episode());
   std::map<ChunkId, Placed> chunks;
   for (auto& [id, entry] : chunks_) {
     FoundChunk found = FindChunk(machine_.store(), id);
@@ -187,6 +192,8 @@ Status Workload::Adopt(ChunkId id) {
   truth.Change(std::move(next));
   const Status status = machine_.store().Adopt(id);
   if (!status.ok() || was_cut()) return Expect(status, "adopt");
+  Confirm();
+  const shortage::Spared spared(machine_.episode());
   const std::string why = truth.WhyNotNow(FindChunk(machine_.store(), id));
   return why.empty() ? OkStatus() : Broken(id, "adopt: " + why);
 }
@@ -219,7 +226,9 @@ Status Workload::Finish() {
   machine_.clock().Advance(timing::kSealIdle);
   const Result<size_t> sealed = machine_.store().SealIdle();
   if (!sealed.has_value()) return Expect(sealed.error(), "the last seal");
+  if (was_cut()) return OkStatus();
   for (auto& [id, entry] : chunks_) {
+    const shortage::Spared spared(machine_.episode());
     const FoundChunk found = FindChunk(machine_.store(), id);
     if (found.info && !found.info->sealed) return Broken(id, "is not sealed at the end");
   }
