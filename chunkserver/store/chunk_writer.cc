@@ -168,8 +168,6 @@ Status AdoptSuspects(StoreParts& parts, Chunk& chunk) {
   const std::set<uint32_t> suspects = parts.doubts.Suspects(chunk.id());
   if (!row || suspects.empty()) return OkStatus();
   RETURN_IF_ERROR(BeginChange(parts, chunk));
-  // A start would give a sealed chunk without a file the one that was set aside under its name.
-  RETURN_IF_ERROR(OpenToChange(parts, chunk));
   row->sealed = false;
   ForgetLastRequest(*row);
   BlockEdits edits(chunk);

@@ -1,9 +1,11 @@
 #include "chunkserver/store/set_aside.h"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
+#include "common/crc32c.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -24,6 +26,19 @@ Result<AsideFile> FreeAsideName(StoreParts& parts, ChunkId id, bool by_recovery)
     ASSIGN_OR_RETURN(const bool is_taken, parts.files.Exists(aside));
     if (!is_taken) return aside;
   }
+}
+
+// A chunk of zeros may have been sealed without a file. One in aside/ is then of an earlier chunk.
+Result<bool> NeedsFile(StoreParts& parts, ChunkId id) {
+  const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
+  bool has_bytes = false;
+  RETURN_IF_ERROR(parts.index->View().VisitCrcs(id, 0, [&](uint32_t, const CrcRow& row) {
+    for (uint32_t bit = 0; bit < kBlocksPerRow; ++bit) {
+      has_bytes = has_bytes || (row.Has(bit) && row.crcs[bit] != zero_crc);
+    }
+    return OkStatus();
+  }));
+  return has_bytes;
 }
 
 }  // namespace
@@ -68,6 +83,8 @@ Status TakeBackHalfSetAside(StoreParts& parts) {
     if (!row || !row->sealed || row->present_blocks == 0) continue;
     ASSIGN_OR_RETURN(const bool is_in_place, parts.files.Exists(file.id));
     if (is_in_place) continue;
+    ASSIGN_OR_RETURN(const bool needs_file, NeedsFile(parts, file.id));
+    if (!needs_file) continue;
     RETURN_IF_ERROR(internal::StatusOf(parts.files.MoveBack(file)));
     RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveBack(file.id)));
     LOG_INFO("chunk was being set aside, it is back chunk={}", file.id);
