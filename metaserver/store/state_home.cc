@@ -1,7 +1,6 @@
 #include "metaserver/store/state_home.h"
 
 #include <charconv>
-#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -29,6 +28,16 @@ std::optional<uint64_t> NumberOf(std::string_view name) {
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
   return number;
+}
+
+// It goes through the file layer, whose errors tell a shortage from a fault. Absent is ok.
+Status RemoveTree(FileSystem& files, const std::string& path) {
+  Status removed = files.Remove(path);
+  if (removed.code() == ErrorCode::kNotFound) return OkStatus();
+  if (removed.code() != ErrorCode::kNotEmpty) return removed;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(path));
+  for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(files, path + "/" + name));
+  return files.Remove(path);
 }
 
 class LevelDbHome final : public StateHome {
@@ -92,12 +101,7 @@ class LevelDbHome final : public StateHome {
     return OkStatus();
   }
 
-  Status Remove(uint64_t number) {
-    std::error_code error;
-    std::filesystem::remove_all(PathOf(number), error);
-    if (!error) return OkStatus();
-    return Status::Error(ErrorCode::kIoError, "remove {}: {}", PathOf(number), error.message());
-  }
+  Status Remove(uint64_t number) { return RemoveTree(files_, PathOf(number)); }
 
   std::string PathOf(uint64_t number) const {
     if (number == 0) return directory_ + "/" + std::string(kFirstName);

@@ -12,6 +12,11 @@ constexpr size_t kReadBytes = 256u << 10;
 std::string PathOf(const std::string& directory) { return directory + "/snapshot"; }
 std::string AsidePathOf(const std::string& directory) { return directory + "/snapshot.tmp"; }
 
+Status RemoveIfThere(FileSystem& files, const std::string& path) {
+  const Status removed = files.Exists(path) ? files.Remove(path) : OkStatus();
+  return removed.code() == ErrorCode::kNotFound ? OkStatus() : removed;
+}
+
 }  // namespace
 
 Status IncomingSnapshot::Check(uint64_t offset, std::string_view data) const {
@@ -49,7 +54,7 @@ Status IncomingSnapshot::Absorb(std::string_view data) {
 Status IncomingSnapshot::OpenFile() {
   const std::string aside = AsidePathOf(directory_);
   // Not the same file: an earlier attempt may still have it open.
-  if (files_.Exists(aside)) RETURN_IF_ERROR(files_.Remove(aside));
+  RETURN_IF_ERROR(RemoveIfThere(files_, aside));
   ASSIGN_OR_RETURN(file_, files_.Open(aside, OpenMode::kCreateExclusive));
   return OkStatus();
 }
@@ -117,7 +122,7 @@ Status SnapshotFileReader::ReadOn() {
 
 Status RemoveSnapshotFile(const std::string& directory, FileSystem& files) {
   for (const std::string& path : {AsidePathOf(directory), PathOf(directory)}) {
-    if (files.Exists(path)) RETURN_IF_ERROR(files.Remove(path));
+    RETURN_IF_ERROR(RemoveIfThere(files, path));
   }
   return SyncDirectoryOrFail(files, directory);
 }
