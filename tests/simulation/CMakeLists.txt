@@ -1,9 +1,15 @@
 set(parts client.cc client_files.cc client_rules.cc disk_files.cc disk_promises.cc faults.cc file_disk.cc log_rules.cc
     machine.cc message_hash.cc model_disk.cc network.cc operator.cc plan.cc process.cc seed_runner.cc seeds.cc service.cc simulation.cc
-    snapshot_traffic.cc state.cc ../common/forgetful_files.cc)
+    snapshot_traffic.cc state.cc ../common/forgetful_files.cc
+    shortage_simulation.cc ../common/short_disk.cc ../common/shortage_episode.cc ../common/shortage_matrix.cc)
 cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_metadata)
 cairn_executable(cairn_simulation SOURCES main.cc DEPS cairn_simulated)
-cairn_test(cairn_simulation_test SIMULATOR TIMEOUT 1500 SOURCES simulation_test.cc DEPS cairn_simulated)
+cairn_test(cairn_simulation_test SIMULATOR TIMEOUT 1500
+           SOURCES simulation_test.cc log_shortage_test.cc state_shortage_test.cc DEPS cairn_simulated)
+add_test(NAME log_shortage_matrix COMMAND cairn_simulation_test --gtest_filter=LogShortageTest.*)
+set_tests_properties(log_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=3)
+add_test(NAME state_shortage_matrix COMMAND cairn_simulation_test --gtest_filter=StateShortageTest.*)
+set_tests_properties(state_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=10)
 target_compile_definitions(cairn_simulation_test PRIVATE CAIRN_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 
 # The core and the simulator once more, with bugs that can be switched on. Compiled in here, they

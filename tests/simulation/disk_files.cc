@@ -52,6 +52,7 @@ class DiskFiles::DiskFile final : public File {
     return below_->Preallocate(size_bytes);
   }
   Result<uint64_t> Size() override { return below_->Size(); }
+  void DropCached(uint64_t offset, uint64_t length) override { below_->DropCached(offset, length); }
 
  private:
   DiskFiles& files_;

@@ -33,6 +33,7 @@ class DiskFiles final : public ForwardingFiles {
   void LosePower(Random& random);
   // On the medium: it stays whatever happens.
   void FlipBit(const std::string& path, uint64_t offset, unsigned bit);
+  ForgetfulFiles& medium() { return memory_; }
   const SegmentCounts& segments() const { return segments_; }
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;

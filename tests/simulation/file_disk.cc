@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/shortage_watch.h"
 #include "raft/storage/log_survey.h"
 
 namespace cairn::simulation {
@@ -15,7 +16,17 @@ constexpr char kDirectory[] = "/log";
 // Of the storage's own words only those count that were said while there was power.
 Status FileDisk::Judge(const Status& status) const {
   if (files_.was_cut()) return Status(ErrorCode::kUnavailable, "the power is gone");
-  return status;
+  if (short_ == nullptr || status.ok()) return status;
+  short_->End(status);
+  return Status(ErrorCode::kUnavailable, status.message());
+}
+
+Status FileDisk::JudgeUnlessFull(const Status& status) const {
+  return status.code() == ErrorCode::kNoSpace && !files_.was_cut() ? status : Judge(status);
+}
+
+void FileDisk::MakeShort(shortage::Episode& episode) {
+  short_ = std::make_unique<shortage::ShortDisk>(episode, files_.medium());
 }
 
 Result<raft::StartState> FileDisk::Open(const raft::SnapshotPoint& applied) {
@@ -27,10 +38,17 @@ Result<raft::StartState> FileDisk::Open(const raft::SnapshotPoint& applied) {
   options.segment_bytes = segment_bytes_;
   options.applied = applied.index;
   options.on_damage = alone ? DamagePolicy::kRefuse : DamagePolicy::kRefetch;
+  bool is_harmed = false;
+  options.damaged = [&is_harmed] { is_harmed = true; };
+  FileSystem& files = short_ != nullptr ? short_->Attach(files_, short_->cache_lost()) : files_;
   files_.SetOpening(true);
-  Result<std::unique_ptr<LogStorage>> opened = LogStorage::Open(kDirectory, files_, options);
+  Result<std::unique_ptr<LogStorage>> opened = LogStorage::Open(kDirectory, files, options);
   files_.SetOpening(false);
+  if (short_ != nullptr && is_harmed) {
+    return Fail(ErrorCode::kCorruption, "a shortage is taken for damage");
+  }
   RETURN_IF_ERROR(Judge(opened ? OkStatus() : opened.error()));
+  if (short_ != nullptr) short_->NoteOpened();
   RETURN_IF_ERROR(promises_.Check(**opened, applied.index));
   storage_ = *std::move(opened);
   promises_.Adopt(*storage_);
@@ -44,7 +62,7 @@ Result<raft::StartState> FileDisk::Open(const raft::SnapshotPoint& applied) {
 
 Status FileDisk::Write(const raft::WriteBatch& batch) {
   promises_.BeginWrite(batch);
-  const Status status = Judge(storage_->Write(batch.hard_state, batch.entries));
+  const Status status = JudgeUnlessFull(storage_->Write(batch.hard_state, batch.entries));
   if (status.code() == ErrorCode::kNoSpace) promises_.WithdrawWrite(*storage_);
   RETURN_IF_ERROR(status);
   promises_.EndWrite(batch);
@@ -55,6 +73,7 @@ Status FileDisk::Write(const raft::WriteBatch& batch) {
 void FileDisk::WritePartly(const raft::WriteBatch& batch, bool torn, Random& random) {
   // An append has two changes, with the facts it has eight, with a new segment even more.
   constexpr uint64_t kChanges[] = {2, 2, 9, 25};
+  if (short_ != nullptr) short_->Detach();
   promises_.BeginWrite(batch);
   files_.CutAfter(random.Below(kChanges[random.Below(std::size(kChanges))]),
                   torn ? random.Between(0, 1000) : 0);
@@ -64,7 +83,8 @@ void FileDisk::WritePartly(const raft::WriteBatch& batch, bool torn, Random& ran
 }
 
 Status FileDisk::Compact(LogIndex through) {
-  RETURN_IF_ERROR(Judge(storage_->Compact(through)));
+  const Status compacted = JudgeUnlessFull(storage_->Compact(through));
+  if (compacted.code() != ErrorCode::kNoSpace) RETURN_IF_ERROR(compacted);
   promises_.Compacted(storage_->first_index());
   return OkStatus();
 }
@@ -101,7 +121,11 @@ std::optional<Term> FileDisk::TermAt(LogIndex index) const {
 }
 
 Result<std::vector<LogEntry>> FileDisk::ReadEntries(LogIndex from, size_t max_bytes) {
-  return storage_->ReadEntries(from, max_bytes);
+  Result<std::vector<LogEntry>> entries = storage_->ReadEntries(from, max_bytes);
+  if (short_ != nullptr && !entries && IsShortage(entries.error().code())) {
+    short_->End(entries.error());
+  }
+  return entries;
 }
 
 void FileDisk::LosePower(Random& random) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/common/short_disk.h"
 #include "tests/simulation/disk.h"
 #include "tests/simulation/disk_files.h"
 #include "tests/simulation/disk_promises.h"
@@ -16,6 +17,10 @@ namespace cairn::simulation {
 class FileDisk final : public Disk {
  public:
   FileDisk(ServerId self, size_t segment_bytes) : self_(self), segment_bytes_(segment_bytes) {}
+
+  // Its files meet `episode`, which must outlive it. An error that ends a metaserver is then
+  // answered as kUnavailable. To be called before the first Open.
+  void MakeShort(shortage::Episode& episode);
 
   // kCorruption: also if the log is not what the disk had promised.
   Result<raft::StartState> Open(const raft::SnapshotPoint& applied) override;
@@ -55,10 +60,13 @@ class FileDisk final : public Disk {
   };
   Place Find(LogIndex index);
   Status Judge(const Status& status) const;
+  // For changes after which a metaserver goes on if they only lack room.
+  Status JudgeUnlessFull(const Status& status) const;
 
   const ServerId self_;
   const size_t segment_bytes_;
   DiskFiles files_;
+  std::unique_ptr<shortage::ShortDisk> short_;  // null unless MakeShort was called
   std::unique_ptr<LogStorage> storage_;  // of the newest process; none after a loss of power
   DiskPromises promises_;
 };

@@ -3,9 +3,11 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "raft/core/raft_core.h"
+#include "tests/common/shortage_episode.h"
 #include "tests/simulation/scheduler.h"
 
 namespace cairn::simulation {
@@ -53,6 +55,7 @@ struct Plan {
   // Around this much time between two faults of a kind; 0: none.
   std::array<Time, kFaultKinds> faults{};
   Time faults_between(Fault fault) const { return faults[static_cast<size_t>(fault)]; }
+  std::optional<shortage::Case> shortage;  // in a run without other faults, on disks of files
   Time transfers{};    // likewise between two transfers of leadership
   bool rocks = false;  // they go to and fro between two members
   bool grows = false;  // members come and go again, learners first

@@ -163,7 +163,7 @@ void Process::Persisted(const raft::WriteBatch& batch) {
 bool Process::IsDone(const Status& status) {
   if (status.ok()) return true;
   stopped_ = true;
-  machine_.Fail(status.ToString(), true);
+  machine_.Fail(status.ToString(), /*power=*/!world_.plan.shortage);
   return false;
 }
 

@@ -29,6 +29,7 @@ Simulation::Simulation(const Plan& plan, bool printing)
   for (int i = 1; i <= plan.members; ++i) {
     founders_.voters[ServerId(static_cast<uint32_t>(i))] = fmt::format("m{}", i);
   }
+  if (plan.shortage) episode_.emplace(*plan.shortage, [this] { return world_.scheduler.now(); });
   world_.log_rules.Born(founders_);
   for (const auto& [id, address] : founders_.voters) Add(id, founders_);
   for (int i = 0; i < plan.clients; ++i) AddClient(plan.think_time);
@@ -47,10 +48,13 @@ void Simulation::Add(ServerId id, raft::Membership founders) {
   last_id_ = std::max(last_id_, id.value);
   const size_t segment_bytes = world_.plan.segment_bytes;
   std::unique_ptr<Disk> disk;
-  if (segment_bytes == 0)
+  if (segment_bytes == 0) {
     disk = std::make_unique<ModelDisk>();
-  else
-    disk = std::make_unique<FileDisk>(id, segment_bytes);
+  } else {
+    auto files = std::make_unique<FileDisk>(id, segment_bytes);
+    if (episode_ && (episode_->chosen().everywhere || id.value == 1)) files->MakeShort(*episode_);
+    disk = std::move(files);
+  }
   machines_[id] =
       std::make_unique<Machine>(world_, network_, id, std::move(founders), std::move(disk));
 }

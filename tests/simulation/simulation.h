@@ -33,6 +33,8 @@ class Simulation final : private MachineRoom {
 
   // Until the first violation, or until the group has shown after the faults that it goes on.
   RunResult Run();
+  // In place of Run(), for a plan of PlanShortage().
+  shortage::Outcome RunShortage();
 
  private:
   Machine* Find(ServerId id) override;
@@ -48,10 +50,13 @@ class Simulation final : private MachineRoom {
   bool RunUntil(Time end);
   void Settle();
   bool HasSettled();
+  bool IsHealthy();
+  bool OutlastShortage();
   // The one that leads in the newest term, as far as its process is concerned.
   Machine* NewestLeader();
 
   World world_;
+  std::optional<shortage::Episode> episode_;
   Network network_;
   raft::Membership founders_;
   uint32_t last_id_ = 0;
@@ -61,6 +66,9 @@ class Simulation final : private MachineRoom {
   Faults faults_;
   std::vector<std::unique_ptr<Client>> clients_;
 };
+
+// Three members on disks of files, and no fault but `chosen`.
+Plan PlanShortage(const shortage::Case& chosen);
 
 // "seed 17, step 5031 at 12.345 s, M4: 2 votes for 1 and 3 in term 5"
 std::string Describe(uint64_t seed, const RunResult& result);

@@ -2,12 +2,13 @@
 set(chunk_parts replaced_system.cc block_truth.cc chunk_client.cc chunk_damage.cc chunk_disk.cc chunk_faults.cc chunk_machine.cc
     chunk_plan.cc chunk_process.cc chunk_reaper.cc chunk_rules.cc chunk_seeds.cc chunk_simulation.cc fibers.cc
     damage_case.cc damaged_member.cc file_truth.cc map_keeper.cc map_reports.cc memory_rows.cc session_faults.cc
-    session_keeper.cc slow_store.cc wires.cc ../seed_runner.cc ../../common/forgetful_files.cc)
+    session_keeper.cc slow_store.cc wires.cc ../seed_runner.cc ../../common/forgetful_files.cc
+    short_members.cc ../../common/short_disk.cc ../../common/shortage_episode.cc ../../common/shortage_matrix.cc)
 add_library(chunk_simulated OBJECT ${chunk_parts})
 cairn_setup_target(chunk_simulated)
 target_link_libraries(chunk_simulated PUBLIC cairn_chunkreplication cairn_metacluster)
 cairn_executable(chunk_simulation SOURCES main.cc DEPS chunk_simulated)
-cairn_executable(chunk_simulation_test SOURCES chunk_simulation_test.cc damage_matrix_test.cc
+cairn_executable(chunk_simulation_test SOURCES chunk_simulation_test.cc damage_matrix_test.cc shortage_matrix_test.cc
                  DEPS chunk_simulated GTest::gmock GTest::gtest_main)
 add_dependencies(ci_tests chunk_simulation_test)
 add_test(NAME chunk_simulation_test COMMAND chunk_simulation_test --gtest_filter=-*.NoCaseLosesAnything)
@@ -15,6 +16,8 @@ set_tests_properties(chunk_simulation_test PROPERTIES LABELS ci TIMEOUT 300 PROC
 target_compile_definitions(chunk_simulation_test PRIVATE CAIRN_CHUNK_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 add_test(NAME chunk_damage_matrix COMMAND chunk_simulation_test --gtest_filter=*.NoCaseLosesAnything)
 set_tests_properties(chunk_damage_matrix PROPERTIES LABELS full TIMEOUT 1800 PROCESSORS 2)
+add_test(NAME chunk_shortage_matrix COMMAND chunk_simulation_test --gtest_filter=ChunkShortageTest.Each*)
+set_tests_properties(chunk_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=1)
 
 # Replication once more, with bugs that can be switched on, in place of what the library has.
 file(GLOB replication CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/chunkserver/replication/*.cc

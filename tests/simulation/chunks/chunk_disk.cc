@@ -9,6 +9,7 @@
 #include "chunkserver/store/chunk_format.h"
 #include "tests/common/forwarding_files.h"
 #include "tests/simulation/chunks/chunk_bug.h"
+#include "tests/simulation/chunks/logged_rows.h"
 
 namespace cairn::simulation::chunks {
 namespace {
@@ -67,6 +68,7 @@ class ChunkDisk::HandleFile final : public File {
     if (!*alive_) return Fail(Dead());
     return below_->Size();
   }
+  void DropCached(uint64_t offset, uint64_t length) override { below_->DropCached(offset, length); }
 
  private:
   ChunkDisk& disk_;
@@ -118,10 +120,26 @@ class ChunkDisk::Handle final : public FileSystem {
 FileSystem& ChunkDisk::Attach() {
   attached_ = std::make_shared<bool>(true);
   handles_.push_back(std::make_unique<Handle>(*this, attached_));
-  return *handles_.back();
+  return short_.has_value() ? short_->Attach(*handles_.back(), !clean && booted) : *handles_.back();
+}
+
+Result<std::unique_ptr<IndexDatabase>> ChunkDisk::AttachRows(FileSystem& files) {
+  if (!short_.has_value()) return rows_.Attach();
+  ASSIGN_OR_RETURN(std::unique_ptr<File> log, files.Open("/disk/index.log", OpenMode::kCreate));
+  return std::make_unique<LoggedRows>(rows_.Attach(), std::move(log));
+}
+
+void ChunkDisk::MakeShort(shortage::Episode& episode, std::function<void()> ended) {
+  short_.emplace(episode, files_, std::move(ended));
+}
+
+bool ChunkDisk::EndIfShort(const Status& failure) {
+  if (short_.has_value()) short_->End(failure);
+  return short_.has_value();
 }
 
 void ChunkDisk::Detach() {
+  if (short_.has_value()) short_->Detach();
   if (attached_ != nullptr) *attached_ = false;
   attached_ = nullptr;
   rows_.Detach();

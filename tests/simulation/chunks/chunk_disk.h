@@ -5,10 +5,12 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "tests/common/forgetful_files.h"
+#include "tests/common/short_disk.h"
 #include "tests/simulation/chunks/memory_rows.h"
 #include "tests/simulation/random.h"
 
@@ -29,6 +31,15 @@ class ChunkDisk {
   // The file system as one process sees it, until Detach(): then it gets nothing but errors.
   FileSystem& Attach();
   void Detach();
+
+  // The index of the process that got `files` from Attach().
+  Result<std::unique_ptr<IndexDatabase>> AttachRows(FileSystem& files);
+
+  // From now on its files and its index meet `episode`.
+  void MakeShort(shortage::Episode& episode, std::function<void()> ended);
+  shortage::ShortDisk* short_disk() { return short_.has_value() ? &*short_ : nullptr; }
+  // The store cannot go on. Returns false, and does nothing, unless MakeShort was called.
+  bool EndIfShort(const Status& failure);
 
   void LosePower(Random& random);
   void SetFull(bool full) { full_ = full; }
@@ -75,6 +86,7 @@ class ChunkDisk {
   bool failed_ = false;
   std::shared_ptr<bool> attached_;  // false: the process is dead
   std::vector<std::unique_ptr<FileSystem>> handles_;
+  std::optional<shortage::ShortDisk> short_;
 };
 
 }  // namespace cairn::simulation::chunks

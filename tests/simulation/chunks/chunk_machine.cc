@@ -73,6 +73,13 @@ void ChunkMachine::LosePower(Random& random) {
   ++boots_;
 }
 
+void ChunkMachine::LoseCache(Random& random) {
+  world_.trace.Line([&] { return fmt::format("server {} loses its cache", server_); });
+  disk_->rows().LosePower(random);
+  disk_->booted = true;
+  ++boots_;
+}
+
 void ChunkMachine::Pause(Time duration) {
   if (!running()) return;
   world_.trace.Line(

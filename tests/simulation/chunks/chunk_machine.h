@@ -29,6 +29,8 @@ class ChunkMachine {
   void Kill(bool breaks);
   void StopCleanly();
   void LosePower(Random& random);
+  // A flush has failed, and the next start is as after a power cut. REQUIRES: it was killed.
+  void LoseCache(Random& random);
   void Pause(Time duration);
   // A new, empty disk, and with it a new server.
   void ReplaceDisk(ServerId server);

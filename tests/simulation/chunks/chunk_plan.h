@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "tests/common/shortage_episode.h"
 #include "tests/simulation/chunks/damage_case.h"
 #include "tests/simulation/scheduler.h"
 
@@ -60,6 +61,8 @@ struct ChunkPlan {
 
   // It comes after `length`, when the other faults are over and the cluster has recovered.
   std::optional<DamageCase> damage;
+  // It begins before `length`, in a run without other faults.
+  std::optional<shortage::Case> shortage;
 
   // Around this much time between two faults of a kind; 0: none.
   std::array<Time, kChunkFaultKinds> faults{};

@@ -96,9 +96,8 @@ void ChunkProcess::Open() {
   options.clock = &clock_;
   options.clean_stop = disk_.clean;
   options.unclean_boot = !disk_.clean && disk_.booted;
-  options.open_index = [this](const auto&) -> Result<std::unique_ptr<IndexDatabase>> {
-    return disk_.rows().Attach();
-  };
+  options.open_index = [&](const auto&) { return disk_.AttachRows(*options.files); };
+  options.disk_failed = [this](const Status& cause) { disk_.EndIfShort(cause); };
   disk_.clean = false;
   disk_.booted = false;
   // A full disk keeps its reserve, which a start uses for the index and the journal's blocks.
@@ -108,14 +107,17 @@ void ChunkProcess::Open() {
   disk_.SetFull(full);
   if (!store.has_value()) {
     refused_ = true;
-    if (disk_.failed()) return;
+    if (disk_.failed() || disk_.EndIfShort(store.error())) return;
     world_.violations.Add(
         "store", fmt::format("server {} cannot open its store: {}", facts_.server, store.error()));
     return;
   }
   store_ = std::move(*store);
   // One disk in four stays at format 2, as in a cluster that is being upgraded.
-  if ((world_.plan.seed + facts_.server.value) % 4 != 0) CAIRN_CHECK(store_->EnableJournal().ok());
+  const bool has_journal = (world_.plan.seed + facts_.server.value) % 4 != 0;
+  const Status raised = has_journal ? store_->EnableJournal() : OkStatus();
+  CAIRN_CHECK(raised.ok() || disk_.EndIfShort(raised));
+  if (disk_.short_disk() != nullptr) disk_.short_disk()->NoteOpened();
   StartReplication();
 }
 

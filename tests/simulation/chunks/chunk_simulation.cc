@@ -68,6 +68,7 @@ void ChunkSimulation::Found() {
   }
   faults_ = std::make_unique<ChunkFaults>(world_, wires_, keeper_, machines_, rules_, damage_);
   if (plan.damage) damaged_.emplace(world_, truth_, keeper_, machines_, rules_, damage_);
+  if (plan.shortage) short_.emplace(world_, truth_, keeper_, machines_, rules_);
 }
 
 bool ChunkSimulation::RunUntil(Time end) {
@@ -110,6 +111,13 @@ bool ChunkSimulation::DamageOneMember() {
   if (!RunUntilTrue(sound, kCalmDown, "a group lacks a sound member")) return false;
   damaged_->Strike();
   return RunUntil(world_.now() + kDamageAftermath);
+}
+
+// The clients go on meanwhile.
+bool ChunkSimulation::OutlastShortage() {
+  if (!short_.has_value()) return true;
+  short_->episode().StopCounting();
+  return RunUntilTrue([this] { return short_->HasRecovered(); }, kCalmDown, "nothing is written");
 }
 
 // A scrub finds the damage that no client has met. A disk that fails by it is replaced.
@@ -191,7 +199,8 @@ ChunkRunResult ChunkSimulation::Run() {
   damage_.Start();
   session_faults_.Start();
   if (damaged_.has_value()) damaged_->Start();
-  if (RunUntil(world_.plan.length) && DamageOneMember()) Settle();
+  if (short_.has_value()) short_->Start();
+  if (RunUntil(world_.plan.length) && DamageOneMember() && OutlastShortage()) Settle();
   ChunkRunResult result;
   result.hash = world_.trace.hash();
   result.steps = world_.scheduler.steps();
@@ -201,6 +210,7 @@ ChunkRunResult ChunkSimulation::Run() {
   result.flips = damage_.flips();
   result.damaged = damaged_.has_value() && damaged_->has_struck();
   for (const auto& [id, group] : keeper_.groups()) result.epochs += group.epoch();
+  if (short_.has_value()) result.shortage = short_->End();
   result.violation = world_.violations.first();
   TakeDown();
   return result;

@@ -12,6 +12,7 @@
 #include "tests/simulation/chunks/chunk_reaper.h"
 #include "tests/simulation/chunks/damaged_member.h"
 #include "tests/simulation/chunks/session_faults.h"
+#include "tests/simulation/chunks/short_members.h"
 
 namespace cairn::simulation::chunks {
 
@@ -24,6 +25,7 @@ struct ChunkRunResult {
   uint64_t epochs = 0;
   uint64_t flips = 0;
   bool damaged = false;  // The plan's damage case has found something to damage.
+  shortage::Outcome shortage;
   std::optional<Violation> violation;
 };
 
@@ -41,6 +43,7 @@ class ChunkSimulation {
   bool RunUntil(Time end);
   bool RunUntilTrue(const std::function<bool()>& condition, Time longest, const char* what);
   bool DamageOneMember();
+  bool OutlastShortage();
   void Settle();
   bool AwaitGoodBlocks();
   bool LoseChunks();
@@ -58,6 +61,7 @@ class ChunkSimulation {
   SessionFaults session_faults_;
   std::unique_ptr<ChunkFaults> faults_;
   std::optional<DamagedMember> damaged_;
+  std::optional<ShortMembers> short_;
 };
 
 // "seed 17, step 5031 at 12.345 s, C7: ..."
