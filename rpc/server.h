@@ -32,6 +32,9 @@ struct FrameServerOptions {
   // More than one: each has threads of its own, so that handlers which are held up, as by a slow
   // disk, hold up nobody in another lane. Accepting and shaking hands has one more thread then.
   size_t lanes = 1;
+  // Stop() asks this while it waits for a lane. True: its handlers may never return, so they are
+  // left running, and the process must end without destroying what they use. May be empty.
+  std::function<bool(size_t lane)> abandons_lane;
   int max_connections = 4096;                // over it, the newest is told kUnavailable and closed
   v1::Hello hello;                           // what we say of ourselves; a chooser says its own
   FaultPlan* faults = nullptr;
@@ -57,6 +60,9 @@ class FrameServer {
   // Set once the server knows its cluster; peers that name another one are refused (kWrongCluster).
   // Of no effect where a chooser says who serves.
   virtual void SetHello(const v1::Hello& hello) = 0;
+  // Closes the connections of one lane. No handler of theirs runs after it returns, nor does any
+  // call of the chooser that began before. REQUIRES: the caller is no handler, and Stop() waits.
+  virtual void EndLane(size_t lane) = 0;
   // Takes no new calls, closes all connections; no handler runs after it returns.
   virtual void Stop() = 0;
 };
