@@ -9,6 +9,7 @@ cairn_library(cairn_chunkstore
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
+          call_watch.cc disk_watch.cc hung_disks.cc
           local/local_door.cc local/local_grants.cc
           local/local_page.cc replication/attachment.cc replication/block_repair.cc replication/chunk_gate.cc
           replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc replication/damage_list.cc

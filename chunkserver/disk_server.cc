@@ -8,6 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_joiner.h"
+#include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
@@ -50,6 +51,7 @@ class LocalDisk final : public DiskServer {
   ServerId id() const override { return directory_->identity().server; }
   bool HasLease() const override { return table_.CheckLease().ok(); }
   void Collect(Scrape& scrape) const override;
+  bool Hangs() const override { return HungFor() > Duration::zero(); }
   bool refused() const override { return refused_; }
   void Start() override;
   void Join(DiskJoin join) override;
@@ -58,6 +60,7 @@ class LocalDisk final : public DiskServer {
   Status Close() override;
 
  private:
+  Duration HungFor() const { return around_.watch ? around_.watch->HungFor() : Duration::zero(); }
   Status OpenStore();
   Status FollowDirectoryFormat();
   void OpenPage();
@@ -293,6 +296,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   joiner_->AddStamp(vitals);
   AddGroups(vitals);
   *vitals.mutable_activity() = activity_.Report();
+  vitals.set_hung_ms(static_cast<uint64_t>(HungFor() / std::chrono::milliseconds(1)));
   return vitals;
 }
 

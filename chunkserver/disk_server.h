@@ -22,6 +22,7 @@
 
 namespace cairn {
 
+class DiskWatch;
 class LocalGrants;
 
 // What the disks of one process share. All of it must outlive them.
@@ -34,6 +35,7 @@ struct DiskSurroundings {
   MetaserverCaller* metaserver = nullptr;
   OperationMetrics* call_metrics = nullptr;  // null: calls are not measured
   Diagnostics* diagnostics = nullptr;        // may be null
+  DiskWatch* watch = nullptr;                // of this disk alone, around `files`; may be null
 };
 
 // How a disk joins. The functions run on a thread of the disk, must be quick and not call back.
@@ -69,6 +71,8 @@ class DiskServer {
   // The cluster has confirmed a recent heartbeat, so the disk may serve.
   virtual bool HasLease() const { return false; }
   virtual void Collect(Scrape&) const {}
+  // A call of its file layer does not return.
+  virtual bool Hangs() const { return false; }
   // The cluster wants it no more.
   virtual bool refused() const = 0;
 

@@ -129,17 +129,17 @@ void DiskSet::Refused(size_t disk, const Status& reason) {
 
 // In order: a disk begins to join on a thread of one before it, which has ended then.
 void DiskSet::Leave() {
-  for (const auto& disk : disks_) disk->Leave();
+  for (const auto& disk : disks_) hung_.Run(*disk, [&disk] { disk->Leave(); });
 }
 
 void DiskSet::StopWorkers() {
-  for (const auto& disk : disks_) disk->StopWorkers();
+  for (const auto& disk : disks_) hung_.Run(*disk, [&disk] { disk->StopWorkers(); });
 }
 
 Status DiskSet::Close() {
   Status first;
   for (const auto& disk : disks_) {
-    const Status closed = disk->Close();
+    const Status closed = hung_.Close(*disk);
     if (closed.ok()) continue;
     LOG_ERROR("a disk is not left in order directory={} reason={}", disk->directory(), closed);
     if (first.ok()) first = closed;

@@ -9,6 +9,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_server.h"
+#include "chunkserver/hung_disks.h"
 #include "rpc/server.h"
 
 namespace cairn {
@@ -41,6 +42,10 @@ class DiskSet {
   void Leave();
   void StopWorkers();
   Status Close();
+  // They and these two are for the thread that stops. None waits for a disk that hangs: it is
+  // abandoned, and the set must not be destroyed then.
+  bool AbandonsLane(size_t lane) { return hung_.Abandons(*disks_[lane]); }
+  bool has_abandoned() const { return !hung_.empty(); }
 
  private:
   void JoinAsFirst(size_t disk);
@@ -49,6 +54,7 @@ class DiskSet {
   void Refused(size_t disk, const Status& reason);
 
   const std::vector<std::unique_ptr<DiskServer>> disks_;
+  HungDisks hung_;
   v1::Endpoint frames_;                              // constant after Join()
   std::function<void(const Status&)> all_refused_;  // the same
   absl::Mutex mu_;                                   // a leaf

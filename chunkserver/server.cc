@@ -1,10 +1,14 @@
 #include "chunkserver/server.h"
 
+#include <algorithm>
+#include <cstdlib>
+#include <list>
 #include <utility>
 #include <vector>
 
 #include "chunkserver/disk_server.h"
 #include "chunkserver/disk_set.h"
+#include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_door.h"
 #include "chunkserver/metaserver_calls.h"
@@ -70,7 +74,7 @@ class LocalChunkserver final : public Chunkserver {
  public:
   explicit LocalChunkserver(const ChunkserverConfig& config)
       : config_(config), files_(MakeFaultyFileSystem(PosixFiles(), faults_)) {}
-  ~LocalChunkserver() override { StopServing(); }
+  ~LocalChunkserver() override;
 
   Status Open(std::function<void(const Status&)> refused);
   ServiceReport Report() const override;
@@ -79,8 +83,10 @@ class LocalChunkserver final : public Chunkserver {
  private:
   Probes MakeProbes();
   Status OpenDisks();
+  DiskSurroundings Watch(const std::string& directory, DiskSurroundings around);
   Status Listen();
   void OpenDoor();
+  void CloseDoor();
   v1::Endpoint FramesEndpoint() const;
   void StopServing();
 
@@ -88,6 +94,8 @@ class LocalChunkserver final : public Chunkserver {
   FaultPlan faults_;
   SystemClock clock_;
   std::unique_ptr<FileSystem> files_;
+  std::list<DiskWatch> watches_;
+  bool door_abandoned_ = false;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
   std::unique_ptr<FailedDisks> failed_disks_;
@@ -98,6 +106,22 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<LocalDoor> door_;
   std::unique_ptr<HttpServer> http_;
 };
+
+// Threads that wait for a hung disk may wake at any time, and need all that is here.
+LocalChunkserver::~LocalChunkserver() {
+  StopServing();
+  if (!door_abandoned_ && (disks_ == nullptr || !disks_->has_abandoned())) return;
+  LOG_ERROR("chunkserver ends without waiting for a disk that does not answer");
+  std::_Exit(EXIT_FAILURE);
+}
+
+// Probes pass by the fault plan, whose rules count the calls of the store.
+DiskSurroundings LocalChunkserver::Watch(const std::string& directory, DiskSurroundings around) {
+  around.watch = &watches_.emplace_back(directory, *files_, PosixFiles(), clock_);
+  around.files = &around.watch->files();
+  around.watch->StartProbes();
+  return around;
+}
 
 Probes LocalChunkserver::MakeProbes() {
   const auto collect = [this](Scrape& scrape) {
@@ -119,7 +143,8 @@ Status LocalChunkserver::OpenDisks() {
   Status first;
   for (const std::string& directory : config_.directories) {
     WarnOfOtherFiles(*files_, directory);
-    Result<std::unique_ptr<DiskServer>> disk = DiskServer::Open(directory, around);
+    Result<std::unique_ptr<DiskServer>> disk =
+        DiskServer::Open(directory, Watch(directory, around));
     if (disk.has_value()) {
       disks.push_back(*std::move(disk));
       continue;
@@ -146,6 +171,7 @@ Status LocalChunkserver::Listen() {
   options.threads = kFrameThreads;
   options.lanes = disks_->size();  // a slow disk must not stall the others
   options.faults = &faults_;
+  options.abandons_lane = [this](size_t lane) { return disks_->AbandonsLane(lane); };
   ASSIGN_OR_RETURN(server_, FrameServer::Start(std::move(options), [this](const v1::Hello& peer) {
                      return disks_->Choose(peer);
                    }));
@@ -162,6 +188,13 @@ void LocalChunkserver::OpenDoor() {
   } else {
     LOG_WARN("clients of this host do not read by themselves reason={}", door.error());
   }
+}
+
+void LocalChunkserver::CloseDoor() {
+  if (door_ == nullptr) return;
+  const auto hangs = [](DiskWatch& watch) { return watch.HungFor() > Duration::zero(); };
+  door_abandoned_ = !RunOrAbandon([door = door_.release()] { delete door; },
+                                  [&] { return std::ranges::any_of(watches_, hangs); });
 }
 
 v1::Endpoint LocalChunkserver::FramesEndpoint() const {
@@ -200,7 +233,7 @@ void LocalChunkserver::StopServing() {
   http_.reset();
   diagnostics_.Stop();
   disks_->Leave();
-  door_.reset();
+  CloseDoor();
   if (server_ != nullptr) server_->Stop();
   disks_->StopWorkers();
 }

@@ -28,6 +28,7 @@ cairn_library(cairn_metacluster
           cluster/cluster_resources.cc cluster/cluster_shape.cc cluster/compare_chunks.cc cluster/file_paths.cc
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
           cluster/lock_release.cc cluster/map_cache.cc
+          cluster/ailing_health.cc cluster/probation.cc placement/plan_shunning.cc
           cluster/member_monitor.cc cluster/member_reports.cc
           cluster/membership.cc cluster/metaserver_address.cc cluster/metaserver_findings.cc
           cluster/metaserver_group.cc cluster/mount_health.cc

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/synchronization/notification.h"
+#include "common/await.h"
 #include "common/logging.h"
 #include "rpc/hello.h"
 #include "rpc/listener.h"
@@ -28,6 +29,7 @@ namespace {
 constexpr auto kSweepPeriod = std::chrono::seconds(1);
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);  // after EMFILE and its like
 constexpr int kMaxBeingRefused = 64;
+constexpr auto kAbandonLaneCheck = std::chrono::milliseconds(200);
 
 std::string PeerText(const sockaddr_storage& name, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
@@ -110,6 +112,7 @@ class FrameServerImpl final : public FrameServer {
     asio::executor_work_guard<asio::io_context::executor_type> guard{worker->io.get_executor()};
     asio::steady_timer sweep{worker->io};
     std::atomic<uint64_t> sweeps{0};
+    absl::Notification ended;
     std::thread thread;
   };
 
@@ -119,6 +122,7 @@ class FrameServerImpl final : public FrameServer {
   void AcceptAll(Listener& listener);
   void Admit(int descriptor, bool is_unix, const sockaddr_storage& name, socklen_t size);
   void Sweep(Loop& loop);
+  bool AwaitEnd(size_t index);
 
   FrameServerOptions options_;
   const std::shared_ptr<ServerShared> shared_;
@@ -173,7 +177,10 @@ void FrameServerImpl::Run() {
   for (size_t i = 0; i < loops_.size(); ++i) {
     Loop& loop = *loops_[i];
     Sweep(loop);
-    loop.thread = std::thread([worker = loop.worker] { worker->io.run(); });
+    loop.thread = std::thread([&loop] {
+      loop.worker->io.run();
+      loop.ended.Notify();
+    });
     std::string name = fmt::format("{}-{}", options_.name.substr(0, 12), i);
     (void)pthread_setname_np(loop.thread.native_handle(), name.c_str());
   }
@@ -282,6 +289,22 @@ void FrameServerImpl::EndLane(size_t lane) {
   }
 }
 
+// Returns false if the loop is left running. The door of several lanes runs no handler.
+bool FrameServerImpl::AwaitEnd(size_t index) {
+  Loop& loop = *loops_[index];
+  if (!loop.thread.joinable()) return true;
+  const size_t door = options_.lanes > 1 ? 1 : 0;
+  const size_t threads = static_cast<size_t>(std::max(options_.threads, 1));
+  const bool may_abandon = options_.abandons_lane && index >= door;
+  while (may_abandon && !AwaitUntil(loop.ended, Deadline::After(kAbandonLaneCheck))) {
+    if (!options_.abandons_lane((index - door) / threads)) continue;
+    loop.thread.detach();
+    return false;
+  }
+  loop.thread.join();
+  return true;
+}
+
 void FrameServerImpl::Stop() {
   absl::MutexLock lock(&stop_mu_);
   if (std::exchange(stopped_, true)) return;
@@ -296,15 +319,16 @@ void FrameServerImpl::Stop() {
       raw->guard.reset();
     });
   }
-  for (auto& loop : loops_) {
-    if (loop->thread.joinable()) loop->thread.join();
+  std::vector<Loop*> ended;
+  for (size_t i = 0; i < loops_.size(); ++i) {
+    if (AwaitEnd(i)) ended.push_back(loops_[i].get());
   }
   // A connection may have been handed to a loop that had just ended; here it is closed.
-  for (auto& loop : loops_) {
+  for (Loop* loop : ended) {
     loop->worker->io.restart();
     (void)loop->worker->io.poll();
   }
-  listeners_.clear();
+  if (!ended.empty() && ended.front() == loops_.front().get()) listeners_.clear();
   if (owns_unix_path_) (void)unlink(options_.unix_path.c_str());
 }
 

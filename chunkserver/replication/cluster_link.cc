@@ -132,6 +132,8 @@ Status ClusterLink::Heartbeat() {
   const BootTime sent = clock_.Now();
   RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kLinkWait)));
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
+  // This comes before the map, whose changes start catch-ups.
+  table_.SetAiling(std::vector<ServerId>(response.ailing().begin(), response.ailing().end()));
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who
   // was shut out meanwhile (rule L1).

@@ -10,6 +10,14 @@ constexpr Duration kSendsWait = std::chrono::seconds(10);
 constexpr Duration kAnnounceRetry = std::chrono::milliseconds(50);
 constexpr auto kFirstRetry = std::chrono::milliseconds(10);
 constexpr auto kLastRetry = std::chrono::milliseconds(1000);
+constexpr Duration kAilingMemberTurn = std::chrono::seconds(5);
+
+// An ailing member may never finish, so it gets only a short turn while a reliable one waits.
+std::optional<Deadline> CatchUpLimit(const GroupTable& table, const Group& group, ServerId member) {
+  const auto ails = [&](ServerId server) { return table.IsAiling(server); };
+  if (!ails(member) || std::ranges::all_of(group.Syncing(), ails)) return std::nullopt;
+  return Deadline::After(kAilingMemberTurn);
+}
 }  // namespace
 
 void GroupJobs::GroupChanged(PgId group) {
@@ -84,7 +92,13 @@ Status GroupJobs::Work(PgId group, Phase phase) {
   if (standing.group->members.size() == 1) return takeover_.Heal(*standing.group);
   Status result;
   for (const ServerId member : standing.group->Syncing()) {
-    const Status status = CatchUp(standing, member);
+    // Writes would wait for it while it catches up, and again when it next fails.
+    if (context_.table.IsAiling(member) && standing.group->active_count() >= standing.min_active) {
+      if (result.ok()) result = Status::Error(ErrorCode::kBusy, "server {} is passed by", member);
+      continue;
+    }
+    const Status status =
+        CatchUp(standing, member, CatchUpLimit(context_.table, *standing.group, member));
     // Each success is a new epoch; the change brings this job back for the next member.
     if (status.ok()) return OkStatus();
     result = status;

@@ -168,6 +168,16 @@ uint64_t GroupTable::refreshes() const {
   return refreshes_;
 }
 
+void GroupTable::SetAiling(std::vector<ServerId> servers) {
+  absl::WriterMutexLock lock(&mu_);
+  ailing_ = std::move(servers);
+}
+
+bool GroupTable::IsAiling(ServerId server) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return std::find(ailing_.begin(), ailing_.end(), server) != ailing_.end();
+}
+
 Standing GroupTable::StandingOf(const GroupPtr& group) const {
   Standing standing;
   standing.group = group;

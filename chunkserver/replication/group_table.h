@@ -107,6 +107,10 @@ class GroupTable {
   // How often all changes have been taken.
   uint64_t refreshes() const;
 
+  // The disks that hang or are on probation, as the leader said last.
+  void SetAiling(std::vector<ServerId> servers);
+  bool IsAiling(ServerId server) const;
+
   // May this server act in `group` at `epoch` now?
   // kUnavailable: the lease has run out (rule C1). kStaleEpoch: another epoch is known here, or the
   // group is not; a newer one asks for a refresh.
@@ -147,6 +151,7 @@ class GroupTable {
   absl::flat_hash_map<PoolId, uint32_t> min_active_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<ServerId, ServerLocation> servers_ ABSL_GUARDED_BY(mu_);
   v1::Settings settings_ ABSL_GUARDED_BY(mu_);
+  std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

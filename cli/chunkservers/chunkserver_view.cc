@@ -11,6 +11,8 @@ namespace cairn {
 namespace {
 void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
   whole.set_up(whole.up() && disk.up());
+  whole.set_hung_ms(std::max(whole.hung_ms(), disk.hung_ms()));
+  whole.set_probation_ms(std::max(whole.probation_ms(), disk.probation_ms()));
   whole.set_silent_ms(std::min(whole.silent_ms(), disk.silent_ms()));
   whole.set_total_bytes(whole.total_bytes() + disk.total_bytes());
   whole.set_available_bytes(whole.available_bytes() + disk.available_bytes());
@@ -26,6 +28,8 @@ void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
 bool AreAlike(const std::vector<v1::ChunkserverStatus>& disks) {
   return std::all_of(disks.begin(), disks.end(), [&](const v1::ChunkserverStatus& disk) {
     return disk.up() == disks.front().up() && disk.state() == disks.front().state() &&
+           (disk.hung_ms() > 0) == (disks.front().hung_ms() > 0) &&
+           (disk.probation_ms() > 0) == (disks.front().probation_ms() > 0) &&
            disk.maintenance_until().seconds() == disks.front().maintenance_until().seconds();
   });
 }
@@ -62,14 +66,20 @@ std::vector<ChunkserverView> ViewChunkservers(const v1::GetStatusResponse& statu
 std::string StateText(const ChunkserverView& view, WallTime now) {
   if (AreAlike(view.disks)) return ServerStateText(view.whole, now);
   size_t up = 0;
+  size_t hung = 0;
+  size_t flapping = 0;
   size_t draining = 0;
   size_t in_maintenance = 0;
   for (const v1::ChunkserverStatus& disk : view.disks) {
     up += disk.up() ? 1 : 0;
+    hung += disk.hung_ms() > 0 ? 1 : 0;
+    flapping += disk.probation_ms() > 0 ? 1 : 0;
     draining += disk.state() == v1::SERVER_DRAINING ? 1 : 0;
     in_maintenance += InMaintenance(disk, now) ? 1 : 0;
   }
   std::string text = fmt::format("{} of {} up", up, view.disks.size());
+  if (hung > 0) text += fmt::format(", {} hung", hung);
+  if (flapping > 0) text += fmt::format(", {} flapping", flapping);
   if (draining > 0) text += fmt::format(", {} draining", draining);
   if (in_maintenance > 0) text += fmt::format(", {} in maintenance", in_maintenance);
   return text;

@@ -30,12 +30,15 @@ const v1::ChunkserverStatus* FindChunkserver(const v1::GetStatusResponse& status
 std::string ServerStateText(const v1::ChunkserverStatus& server, WallTime now) {
   const std::string silent =
       fmt::format("silent {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
-  const std::string also = server.up() ? "" : ", " + silent;
+  std::string trouble = server.up() ? "" : silent;
+  if (server.probation_ms() > 0) trouble = server.up() ? "flapping" : "flapping, " + silent;
+  if (server.hung_ms() > 0) trouble = fmt::format("hung {} s", server.hung_ms() / 1000);
+  const std::string also = trouble.empty() ? "" : ", " + trouble;
   if (server.state() == v1::SERVER_DRAINING) return "draining" + also;
   if (InMaintenance(server, now)) {
     return "maintenance until " + LocalTime(server.maintenance_until().seconds()) + also;
   }
-  return server.up() ? "up" : silent;
+  return trouble.empty() ? "up" : trouble;
 }
 
 bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now) {
@@ -44,7 +47,7 @@ bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now) {
 
 Colour ServerColour(const v1::ChunkserverStatus& server, WallTime now) {
   if (InMaintenance(server, now)) return Colour::kWarning;
-  if (!server.up()) return Colour::kBad;
+  if (!server.up() || server.hung_ms() > 0 || server.probation_ms() > 0) return Colour::kBad;
   return server.state() == v1::SERVER_DRAINING ? Colour::kWarning : Colour::kNone;
 }
 

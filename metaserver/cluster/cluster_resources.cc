@@ -26,6 +26,12 @@ Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
                        record.boot_id(), registry_.Counters(id).total_bytes,
                        ChunkserverOf(record)});
   }
+  const auto ails = [&](const PlacementServer& server) {
+    return registry_.View(map.servers.at(server.id)).ailing();
+  };
+  std::vector<PlacementServer> reliable = servers;
+  std::erase_if(reliable, ails);
+  if (reliable.size() >= pool.copies()) servers = std::move(reliable);
   ASSIGN_OR_RETURN(std::vector<v1::PlacementGroup> groups,
                    PlanGroups(PoolId(pool.id()), pool.copies(), servers));
   LOG_INFO("placement groups are made pool={} groups={} copies={} servers={}", pool.id(),

@@ -4,15 +4,6 @@
 #include "metaserver/placement/group_row.h"
 
 namespace cairn {
-namespace {
-
-bool InMaintenance(const v1::ServerRecord& record, WallTime now) {
-  if (record.state() != v1::SERVER_MAINTENANCE) return false;
-  const v1::Time& until = record.maintenance_until();
-  return now < WallTime{until.seconds(), until.nanoseconds()};
-}
-
-}  // namespace
 
 ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now) {
   ClusterShape shape{&map.pools, &map.groups, {}, {}, {}};

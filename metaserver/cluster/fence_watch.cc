@@ -4,12 +4,26 @@
 #include <limits>
 
 namespace cairn {
+namespace {
+
+bool MayServeAnyGroup(const MapSnapshot& map, ServerId server) {
+  return std::ranges::any_of(map.groups, [server](const auto& entry) {
+    const v1::Member* member = FindMember(entry.second, server);
+    return member != nullptr && member->state() != v1::MEMBER_SYNCING;
+  });
+}
+
+}  // namespace
 
 uint64_t PassedFences(const MapSnapshot& map, const ServerRegistry& registry) {
   uint64_t passed = std::numeric_limits<uint64_t>::max();
   for (const auto& [id, record] : map.servers) {
-    if (registry.View(record).presence == ServerView::Presence::kGone) continue;
-    passed = std::min(passed, registry.FencesFinished(record));
+    const ServerView view = registry.View(record);
+    if (view.presence == ServerView::Presence::kGone) continue;
+    // What is stuck on a disk that has left its groups counts as little as on one that is gone.
+    const bool passed_by = view.hung && !MayServeAnyGroup(map, id);
+    passed = std::min(passed, passed_by ? registry.Counters(id).fences_known
+                                        : registry.FencesFinished(record));
   }
   return passed;
 }

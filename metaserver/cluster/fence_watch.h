@@ -11,7 +11,8 @@ namespace cairn {
 
 // All up to this one. Every server has said so, as the process it is now, or has been silent for so
 // long that its lease has surely run out: it hears of the fences before it gets another. Asked of
-// soft state only, so a new leader learns it anew from heartbeats.
+// soft state only, so a new leader learns it anew from heartbeats. A hung disk that serves in no
+// group only has to know the fence.
 uint64_t PassedFences(const MapSnapshot& map, const ServerRegistry& registry);
 
 }  // namespace cairn

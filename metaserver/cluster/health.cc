@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
 #include "health/item.h"
+#include "metaserver/cluster/ailing_health.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/fault_health.h"
 #include "metaserver/cluster/setup_health.h"
@@ -29,6 +30,7 @@ struct Shortage {
   int groups = 0;
   std::map<ServerId, int> down;     // server -> groups that miss it
   std::map<ServerId, int> syncing;  // server -> groups it catches up in
+  std::map<ServerId, int> ailing;   // server -> groups that pass it by
 };
 
 struct GroupCounts {
@@ -44,7 +46,8 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
     const ServerId server(member.server());
     const ServerView view = HealthOf(servers, server).view;
     if (MayServe(member, view)) continue;
-    (view.presence == Presence::kAlive ? shortage.syncing : shortage.down)[server]++;
+    auto& present = view.ailing() ? shortage.ailing : shortage.syncing;
+    (view.presence == Presence::kAlive ? present : shortage.down)[server]++;
   }
 }
 
@@ -52,6 +55,9 @@ std::string Reasons(const Shortage& shortage, const ChunkserverDisks& disks) {
   std::vector<std::string> reasons;
   for (const auto& [server, groups] : shortage.down) {
     reasons.push_back(fmt::format("{} is down ({} groups)", disks.NameOf(server), groups));
+  }
+  for (const auto& [server, groups] : shortage.ailing) {
+    reasons.push_back(fmt::format("{} is unreliable ({} groups)", disks.NameOf(server), groups));
   }
   for (const auto& [server, groups] : shortage.syncing) {
     reasons.push_back(fmt::format("{} is catching up ({} groups)", disks.NameOf(server), groups));
@@ -246,6 +252,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
   DiagnoseDamage(servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);
+  DiagnoseAiling(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);
   DiagnoseAway(map, servers, disks, items);
   for (const auto& [server, record] : map.servers) {

@@ -14,6 +14,7 @@
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_members.h"
 #include "metaserver/placement/plan_moves.h"
+#include "metaserver/placement/plan_shunning.h"
 
 namespace cairn {
 namespace {
@@ -137,8 +138,9 @@ Status MemberMonitor::TickMoves(Term term, const MapSnapshot& map) {
   const BootTime now = clock_.Now();
   if (now < next_moves_) return OkStatus();
   next_moves_ = now + kMovesEvery;
-  std::vector<v1::PlacementGroup> updates =
-      PlanMoves(LookAtShape(map, registry_, clock_.WallNow()), MovePolicy());
+  const ClusterShape shape = LookAtShape(map, registry_, clock_.WallNow());
+  for (const ServerId server : PlanShunning(shape)) registry_.Shun(server, "its disk hangs");
+  std::vector<v1::PlacementGroup> updates = PlanMoves(shape, MovePolicy());
   if (updates.empty()) return TickGenerations(term, map);
   return ProposeUpdates(term, std::move(updates));
 }
@@ -171,7 +173,7 @@ bool MemberMonitor::CondemnRemoved(const MapSnapshot& map,
   std::set<ServerId> removed;
   for (const v1::PlacementGroup& update : updates) {
     for (const v1::Member& member : map.FindGroup(PgId(update.id()))->members()) {
-      if (member.state() == v1::MEMBER_ACTIVE) removed.insert(ServerId(member.server()));
+      if (member.state() != v1::MEMBER_SYNCING) removed.insert(ServerId(member.server()));
     }
   }
   for (const ServerId server : removed) {

@@ -214,6 +214,7 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   *response.mutable_changes() = now->ChangesSince(request.map_version());
   response.set_cluster_version(now->cluster_version);
   response.set_renew_stamp(renew_stamp);
+  for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());

@@ -67,8 +67,7 @@ void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
   for (const v1::Member& member : group.members()) {
     const auto target = shape.targets.find(ServerId(member.server()));
     if (target == shape.targets.end()) continue;
-    const bool gone = member.state() != v1::MEMBER_ACTIVE &&
-                      target->second.view.presence != ServerView::Presence::kAlive;
+    const bool gone = member.state() != v1::MEMBER_ACTIVE && !target->second.view.reliable();
     if (gone || target->second.draining) missed.insert(target->first);
   }
 }
@@ -110,7 +109,7 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
   look.missed.assign(missed.begin(), missed.end());
   if (look.groups.empty()) return look;
   for (const auto& [id, target] : shape.targets) {
-    if (target.view.presence == ServerView::Presence::kAlive) look.alive.insert(id);
+    if (target.view.reliable()) look.alive.insert(id);
   }
   return look;
 }

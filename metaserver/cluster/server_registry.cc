@@ -1,11 +1,13 @@
 #include "metaserver/cluster/server_registry.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/clock_skew.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "metaserver/placement/chunkserver_of.h"
 
 namespace cairn {
 namespace {
@@ -13,8 +15,17 @@ namespace {
 constexpr int kMaxDamagedListed = 1000;
 constexpr Duration kRefusalSettles = std::chrono::seconds(1);
 constexpr Duration kRefusalEnds = std::chrono::seconds(5);
+// A report of a hang outlasts the silence of a shunning. After that the disk is simply down.
+constexpr Duration kHangReportLasts = std::chrono::seconds(10);
+constexpr uint64_t kLongestHangMs = uint64_t{1} << 40;  // It still fits a Duration.
 
 }  // namespace
+
+bool InMaintenance(const v1::ServerRecord& record, WallTime now) {
+  if (record.state() != v1::SERVER_MAINTENANCE) return false;
+  const v1::Time& until = record.maintenance_until();
+  return now < WallTime{until.seconds(), until.nanoseconds()};
+}
 
 ServerRegistry::ServerRegistry(const Clock& clock)
     : clock_(clock), patient_since_(clock.Now()), last_look_(patient_since_) {}
@@ -22,6 +33,7 @@ ServerRegistry::ServerRegistry(const Clock& clock)
 void ServerRegistry::Restart() {
   absl::MutexLock lock(&mu_);
   entries_.clear();
+  ailing_.clear();
   patient_since_ = last_look_ = clock_.Now();
 }
 
@@ -34,6 +46,66 @@ void ServerRegistry::NoteLook(Duration rested) {
     patient_since_ = now;
   }
   last_look_ = now;
+  for (auto& [server, entry] : entries_) {
+    if (SilenceOf(&entry) > timing::kMemberRemoved) NoteLeft(entry);
+  }
+  ListAiling();
+}
+
+void ServerRegistry::NoteHeard(Entry& entry, const v1::ServerRecord& record) {
+  entry.heard = clock_.Now();
+  entry.chunkserver = ChunkserverOf(record);
+  entry.probation.NoteHeard(*entry.heard);
+  if (InMaintenance(record, clock_.WallNow())) entry.probation.Pardon();
+}
+
+void ServerRegistry::NoteLeft(Entry& entry) {
+  if (entry.probation.present()) entry.probation.NoteLeft(*entry.heard, HasLeftAlone(entry));
+}
+
+// If most of the others fell silent with it, the cause is the leader, the network or an operator.
+bool ServerRegistry::HasLeftAlone(const Entry& entry) const {
+  std::set<ServerId> others;
+  std::set<ServerId> stayed;
+  for (const auto& [server, other] : entries_) {
+    if (!other.heard || other.chunkserver == entry.chunkserver) continue;
+    if (*entry.heard - *other.heard > Probation::kMemory) continue;  // It has been down for long.
+    others.insert(other.chunkserver);
+    const bool heard_since = *other.heard > *entry.heard + kAliveWithin;
+    if (heard_since && other.probation.HasStayedSince(*entry.heard)) {
+      stayed.insert(other.chunkserver);
+    }
+  }
+  return !stayed.empty() && 2 * stayed.size() >= others.size();
+}
+
+void ServerRegistry::AddAilments(const Entry& entry, ServerView& view) const {
+  const BootTime now = clock_.Now();
+  view.probation = entry.probation.Remaining(now);
+  if (view.probation > Duration::zero()) view.ailing_for = now - entry.probation.first_left();
+  view.hung = entry.counters.hung_ms > 0 && now - *entry.heard <= kHangReportLasts;
+  if (!view.hung) return;
+  const Duration reported = std::chrono::milliseconds(entry.counters.hung_ms);
+  view.ailing_for = std::max(view.ailing_for, reported + (now - *entry.heard));
+  view.shunned_for_hang = entry.shunned_for_hang;
+}
+
+bool ServerRegistry::Ails(const Entry& entry) const {
+  ServerView view;
+  AddAilments(entry, view);
+  return view.ailing();
+}
+
+void ServerRegistry::ListAiling() {
+  ailing_.clear();
+  for (const auto& [server, entry] : entries_) {
+    if (Ails(entry)) ailing_.push_back(server);
+  }
+}
+
+std::vector<ServerId> ServerRegistry::Ailing() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return ailing_;
 }
 
 void ServerRegistry::RenewPatience() {
@@ -64,6 +136,8 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
   const Incarnation incarnation(record.incarnation());
   if (incarnation < entry.incarnation) return;  // overtaken by a later start
   if (entry.incarnation < incarnation) {
+    NoteLeft(entry);
+    entry.counters.hung_ms = 0;
     entry.shunned = false;
     entry.fences_finished = 0;
     entry.counters.checksum_errors = 0;
@@ -77,8 +151,9 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
   }
   entry.incarnation = incarnation;
   if (entry.shunned) return;
-  entry.heard = clock_.Now();
-  entry.skips_grace = false;
+  NoteHeard(entry, record);
+  entry.skips_grace = entry.skips_grace && Ails(entry);
+  ListAiling();
 }
 
 Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
@@ -99,9 +174,8 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   if (Incarnation(request.incarnation()) < entry.incarnation) {
     return Status::Error(ErrorCode::kStaleRequest, "server {} was started again since", server);
   }
-  entry.heard = clock_.Now();
+  NoteHeard(entry, record);
   entry.incarnation = Incarnation(request.incarnation());
-  entry.skips_grace = false;
   entry.fences_finished = request.fences_finished();
   const int damaged = std::min(request.damaged_size(), kMaxDamagedListed);
   entry.counters = {true,
@@ -121,12 +195,17 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
   entry.counters.certificate = request.certificate();
   entry.counters.activity = request.activity();
+  entry.counters.fences_known = request.fences_known();
+  entry.counters.hung_ms = std::min(request.hung_ms(), kLongestHangMs);
+  entry.shunned_for_hang = entry.shunned_for_hang && request.hung_ms() > 0;
+  entry.skips_grace = entry.skips_grace && Ails(entry);
   return OkStatus();
 }
 
 void ServerRegistry::Shun(ServerId server, const std::string& reason) {
   absl::MutexLock lock(&mu_);
   Entry& entry = entries_[server];
+  entry.shunned_for_hang = entry.counters.hung_ms > 0;
   if (entry.shunned) return;
   entry.shunned = true;
   LOG_WARN("chunkserver shunned until its lease has run out server={} reason=\"{}\"", server,
@@ -231,6 +310,7 @@ ServerView ServerRegistry::ViewLocked(const v1::ServerRecord& record) const {
   const bool patient = watched <= timing::kChunkLease + timing::kMemberRemoved;
   ServerView view{Presence::kQuiet, Incarnation(record.incarnation()), record.boot_id()};
   view.damaged_in = Incarnation(record.damage().incarnation());
+  if (entry != nullptr) AddAilments(*entry, view);
   const Refusal* refusal = CurrentRefusal(entry);
   view.stays_away = refusal != nullptr && (refusal->kind == Refusal::Kind::kFailed ||
                                            refusal->kind == Refusal::Kind::kOlderCopy);

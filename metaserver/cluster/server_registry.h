@@ -16,12 +16,15 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "metaserver/cluster/probation.h"
 #include "metaserver/placement/plan_members.h"
 
 namespace cairn {
 
 // Silent for longer: not counted on, though its lease may still run.
 inline constexpr Duration kAliveWithin = std::chrono::seconds(1);
+
+bool InMaintenance(const v1::ServerRecord& record, WallTime now);
 
 // The answer to one heartbeat, kept until the next.
 struct ServerCounters {
@@ -39,6 +42,8 @@ struct ServerCounters {
   bool provisional = false;         // its disk has not taken the id of this restored cluster yet
   v1::CertificateExpiry certificate{};
   v1::ActivityReport activity{};
+  uint64_t hung_ms = 0;
+  uint64_t fences_known = 0;
 };
 
 // Why a directory that bears the id of a disk is not in service.
@@ -91,7 +96,7 @@ class ServerRegistry {
   // To be called once a gone server has been taken out of its groups.
   void ReleaseShunned(ServerId server);
 
-  // Copies on this server are made anew elsewhere without waiting for it, until it is heard again.
+  // Copies on this server are made anew elsewhere without waiting for it, until it is reliable.
   void SkipGrace(ServerId server);
   bool SkipsGrace(ServerId server) const;
 
@@ -101,6 +106,8 @@ class ServerRegistry {
   std::optional<Refusal> RefusalOf(ServerId server) const;
 
   ServerView View(const v1::ServerRecord& record) const;
+  // The disks that hang or are on probation, as of the last look or join.
+  std::vector<ServerId> Ailing() const;
   // Since it was last heard, or since this metaserver started.
   Duration Silence(ServerId server) const;
   ServerCounters Counters(ServerId server) const;
@@ -113,6 +120,9 @@ class ServerRegistry {
     std::optional<BootTime> heard;
     Incarnation incarnation{0};  // of the last message
     bool shunned = false;
+    bool shunned_for_hang = false;
+    ServerId chunkserver{0};
+    Probation probation;
     bool skips_grace = false;
     bool being_removed = false;
     uint64_t fences_finished = 0;  // as this incarnation said
@@ -121,6 +131,12 @@ class ServerRegistry {
     BootTime first_refused;
     BootTime last_refused;
   };
+  void NoteHeard(Entry& entry, const v1::ServerRecord& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteLeft(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasLeftAlone(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void AddAilments(const Entry& entry, ServerView& view) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool Ails(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void ListAiling() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   const Refusal* CurrentRefusal(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Duration SilenceOf(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   const Entry* Find(ServerId server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -134,6 +150,7 @@ class ServerRegistry {
   BootTime patient_since_ ABSL_GUARDED_BY(mu_);  // a start, or the end of a pause
   BootTime last_look_ ABSL_GUARDED_BY(mu_);
   std::map<ServerId, Entry> entries_ ABSL_GUARDED_BY(mu_);
+  std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

@@ -8,8 +8,6 @@
 namespace cairn {
 namespace {
 
-using Presence = ServerView::Presence;
-
 const PlacementTarget* FindTarget(const ClusterShape& shape, uint32_t server) {
   const auto found = shape.targets.find(ServerId(server));
   return found == shape.targets.end() ? nullptr : &found->second;
@@ -39,7 +37,7 @@ std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& 
   const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    if (target == nullptr || target->view.presence == Presence::kAlive) continue;
+    if (target == nullptr || target->view.reliable()) continue;
     if (!CountsAsCopy(member, *target, last_copy, policy)) continue;
     if (target->in_maintenance) {
       return NameOf(shape, *target) + " is in maintenance";
@@ -47,8 +45,8 @@ std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& 
     if (copies.wanted == 1 || !AnotherMayTake(shape, group, policy)) {
       return NameOf(shape, *target) + " may be back soon, and no other can take its copies";
     }
-    const auto left =
-        std::chrono::duration_cast<std::chrono::seconds>(policy.grace - target->silence);
+    const Duration missed = std::max(target->silence, target->view.ailing_for);
+    const auto left = std::chrono::duration_cast<std::chrono::seconds>(policy.grace - missed);
     // dashboard/src/pages/recovery.ts looks for these words.
     return fmt::format("copying starts in {} s, unless {} returns", left.count() + 1,
                        NameOf(shape, *target));
@@ -62,8 +60,7 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;
   for (const auto& [id, target] : shape.targets) {
-    const bool there =
-        target.view.presence == Presence::kAlive && !target.draining && !target.in_maintenance;
+    const bool there = target.view.reliable() && !target.draining && !target.in_maintenance;
     if (!there) continue;
     ++in_service;
     if (FindMember(group, id) != nullptr) continue;
@@ -102,8 +99,8 @@ std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& gro
   if (copies.serving == 0) return "no copy is up";
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    const bool coming = member.state() == v1::MEMBER_SYNCING && target != nullptr &&
-                        target->view.presence == Presence::kAlive;
+    const bool coming =
+        member.state() == v1::MEMBER_SYNCING && target != nullptr && target->view.reliable();
     if (coming) return "";
   }
   const std::string absence = ExplainAbsence(shape, group, copies, policy);

@@ -25,6 +25,15 @@ struct ServerView {
   // It is known that the disk does not come back with its data: it cannot be opened, or an older
   // copy has taken its place.
   bool stays_away = false;
+  bool hung = false;              // It says that a call of its disk does not return.
+  bool shunned_for_hang = false;  // It has been shunned since this hang was reported.
+  Duration probation{0};          // It keeps leaving, and has to stay this long to be trusted.
+  Duration ailing_for{0};         // Since its hang began, or since it first left.
+
+  // Groups do without it where they can (decision 0034).
+  bool ailing() const { return hung || probation > Duration::zero(); }
+  bool answers() const { return presence == Presence::kAlive && !hung; }
+  bool reliable() const { return presence == Presence::kAlive && !ailing(); }
 };
 
 using ServerViews = std::function<ServerView(ServerId)>;

@@ -54,6 +54,26 @@ std::optional<Source> ChooseSource(const v1::PlacementGroup& group, const Server
   return Source{*lowest, true};
 }
 
+// Taking a disk for absent can only make a group wait, so a source that is found that way is safe.
+std::optional<Source> ChooseReliableSource(const v1::PlacementGroup& group,
+                                           const ServerViews& views) {
+  const std::optional<Source> reliable = ChooseSource(group, [&](ServerId server) {
+    ServerView view = views(server);
+    if (view.ailing() && view.presence == Presence::kAlive) {
+      view.presence = Presence::kQuiet;
+      view.stays_away = false;
+    }
+    return view;
+  });
+  return reliable ? reliable : ChooseSource(group, views);
+}
+
+// A hung member may never confirm that it leaves. Its lease has ended now, which is as good (C1).
+bool MustSync(const v1::Member& member, const ServerView& view) {
+  if (member.state() == v1::MEMBER_LEAVING) return view.hung && view.presence == Presence::kGone;
+  return member.state() == v1::MEMBER_ACTIVE && !MayServe(member, view);
+}
+
 // The others serve nothing until they have been made equal to it.
 v1::PlacementGroup StartFrom(const v1::PlacementGroup& group, const Source& source,
                              const ServerView& view) {
@@ -75,15 +95,14 @@ v1::PlacementGroup StartFrom(const v1::PlacementGroup& group, const Source& sour
 std::optional<v1::PlacementGroup> PlanMembers(const v1::PlacementGroup& group,
                                               const ServerViews& views) {
   if (!AnyMayServe(group, views)) {
-    const std::optional<Source> source = ChooseSource(group, views);
+    const std::optional<Source> source = ChooseReliableSource(group, views);
     if (!source) return std::nullopt;  // the group waits for its members
     return StartFrom(group, *source, views(source->server));
   }
   v1::PlacementGroup next = group;
   bool changed = false;
   for (v1::Member& member : *next.mutable_members()) {
-    if (member.state() != v1::MEMBER_ACTIVE) continue;
-    if (MayServe(member, views(ServerId(member.server())))) continue;
+    if (!MustSync(member, views(ServerId(member.server())))) continue;
     MakeInactive(member, v1::MEMBER_SYNCING);
     changed = true;
   }
@@ -95,10 +114,12 @@ std::optional<v1::PlacementGroup> PlanMembers(const v1::PlacementGroup& group,
 v1::PlacementGroup PlanActivation(const v1::PlacementGroup& group, ServerId member,
                                   const ServerView& view) {
   v1::PlacementGroup next = group;
-  for (v1::Member& candidate : *next.mutable_members()) {
-    if (candidate.server() != member.value) continue;
-    CAIRN_CHECK(candidate.state() == v1::MEMBER_SYNCING);
-    MakeActive(candidate, view);
+  auto& members = *next.mutable_members();
+  for (auto candidate = members.begin(); candidate != members.end(); ++candidate) {
+    if (candidate->server() != member.value) continue;
+    CAIRN_CHECK(candidate->state() == v1::MEMBER_SYNCING);
+    MakeActive(*candidate, view);
+    if (view.ailing()) std::rotate(candidate, candidate + 1, members.end());
     BeginEpoch(group, next);
     return next;
   }

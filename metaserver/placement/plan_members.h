@@ -16,6 +16,7 @@ std::optional<v1::PlacementGroup> PlanMembers(const v1::PlacementGroup& group,
                                               const ServerViews& views);
 
 // The group with `member` active as this incarnation (rule C4: its data is on disk); epoch + 1.
+// An ailing member goes to the end, so that it does not become the primary.
 // REQUIRES: `member` is a syncing member of the group.
 v1::PlacementGroup PlanActivation(const v1::PlacementGroup& group, ServerId member,
                                   const ServerView& view);

@@ -21,10 +21,20 @@ struct Situation {
   const v1::PlacementGroup* group = nullptr;
   uint32_t wanted = 0;
   uint32_t serving = 0;  // active, alive or quiet, not restarted
-  uint32_t settled = 0;  // serving, alive, on servers that stay
+  uint32_t settled = 0;  // serving, reliable, on servers that stay
   uint32_t counted = 0;  // members that are a copy, now or soon
   uint64_t bytes = 0;
 };
+
+bool Stays(const PlacementTarget& target) {
+  return target.view.reliable() && !target.draining;
+}
+
+bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy) {
+  if (target.draining || target.in_maintenance) return false;
+  const uint64_t used = target.total_bytes - std::min(target.total_bytes, target.available_bytes);
+  return target.total_bytes == 0 || used / policy.full_percent < target.total_bytes / 100;
+}
 
 class Planner {
  public:
@@ -51,6 +61,7 @@ class Planner {
   bool AddMember(const v1::PlacementGroup& group, const PlacementTarget& target);
   std::optional<ServerId> ChooseTarget(const Situation& situation) const;
   bool IsBusy(ServerId target) const;
+  bool IsStranded(const Situation& situation) const;
   void Rebalance(const std::vector<Situation>& situations);
   bool MoveForBalance(const Situation& situation);
   bool EvenPrimaries(const Situation& situation);
@@ -77,7 +88,7 @@ Situation Planner::Assess(const v1::PlacementGroup& group) const {
     const PlacementTarget& target = TargetOf(member.server());
     if (!MayServe(member, target.view)) continue;
     ++situation.serving;
-    if (target.view.presence == Presence::kAlive && !target.draining) ++situation.settled;
+    if (Stays(target)) ++situation.settled;
   }
   for (const v1::Member& member : group.members()) {
     const PlacementTarget& target = TargetOf(member.server());
@@ -87,16 +98,17 @@ Situation Planner::Assess(const v1::PlacementGroup& group) const {
   return situation;
 }
 
-// A syncing member whose server is there is being copied to, or about to be.
+// A syncing member whose server is there is being copied to, or about to be. Copies that may never
+// end must not use up the turns of those that can.
 void Planner::CountCopiesUnderWay() {
   for (const auto& [id, group] : *shape_.groups) {
     const v1::Member* primary = PrimaryOf(group);
     for (const v1::Member& member : group.members()) {
-      const bool copying = member.state() == v1::MEMBER_SYNCING && primary != nullptr &&
-                           TargetOf(member.server()).view.presence != Presence::kGone;
-      if (!copying) continue;
+      if (member.state() != v1::MEMBER_SYNCING || primary == nullptr) continue;
+      const ServerView& view = TargetOf(member.server()).view;
+      if (view.presence == Presence::kGone || view.ailing()) continue;
       ++under_way_;
-      ++copies_in_[member.server()];
+      if (!TargetOf(primary->server()).view.hung) ++copies_in_[member.server()];
       ++copies_out_[primary->server()];
     }
   }
@@ -149,7 +161,7 @@ bool Planner::DropSyncing(const Situation& situation) {
 }
 
 bool Planner::IsWelcome(const v1::PlacementGroup& group, const PlacementTarget& target) const {
-  if (target.view.presence != Presence::kAlive || target.draining) return false;
+  if (!Stays(target)) return false;
   const PoolId pool(group.pool());
   return std::any_of(group.members().begin(), group.members().end(), [&](const auto& member) {
     return member.state() == v1::MEMBER_ACTIVE &&
@@ -162,9 +174,7 @@ bool Planner::LetLeave(const Situation& situation) {
   const std::optional<uint32_t> leaver = ChooseLeaver(*situation.group);
   const bool surplus = situation.serving > situation.wanted;
   if (!surplus || !leaver.has_value()) return false;
-  const bool leaver_counts =
-      TargetOf(*leaver).view.presence == Presence::kAlive && !TargetOf(*leaver).draining;
-  if (leaver_counts && situation.settled <= situation.wanted) return false;
+  if (Stays(TargetOf(*leaver)) && situation.settled <= situation.wanted) return false;
   v1::PlacementGroup next = *situation.group;
   for (v1::Member& member : *next.mutable_members()) {
     if (member.server() == *leaver) MakeInactive(member, v1::MEMBER_LEAVING);
@@ -173,8 +183,8 @@ bool Planner::LetLeave(const Situation& situation) {
   return true;
 }
 
-// Draining servers first; then whoever shares rack or host with another member; then the most
-// loaded. The primary last of equals, for a change of primary makes clients wait.
+// Draining and ailing servers first; then whoever shares rack or host with another member; then the
+// most loaded. The primary last of equals, for a change of primary makes clients wait.
 std::optional<uint32_t> Planner::ChooseLeaver(const v1::PlacementGroup& group) const {
   std::optional<std::tuple<bool, int, double, bool, uint64_t>> best;
   std::optional<uint32_t> leaver;
@@ -182,7 +192,7 @@ std::optional<uint32_t> Planner::ChooseLeaver(const v1::PlacementGroup& group) c
   for (const v1::Member& member : group.members()) {
     if (member.state() != v1::MEMBER_ACTIVE) continue;
     const PlacementTarget& target = TargetOf(member.server());
-    const std::tuple rank(target.draining, loads_.Neighbours(group, target),
+    const std::tuple rank(target.draining || target.view.ailing(), loads_.Neighbours(group, target),
                           loads_.LoadOf(PoolId(group.pool()), target.id), &member != primary,
                           MixBits((uint64_t{group.id()} << 32) | member.server()));
     if (best.has_value() && rank <= *best) continue;
@@ -204,28 +214,40 @@ bool Planner::IsBusy(ServerId target) const {
   return in != copies_in_.end() && in->second >= policy_.copies_in;
 }
 
+// The group cannot write, and no member that answers is catching up.
+bool Planner::IsStranded(const Situation& situation) const {
+  const v1::PlacementGroup& group = *situation.group;
+  if (situation.serving >= MinActiveOf(shape_, group)) return false;
+  return std::none_of(group.members().begin(), group.members().end(), [&](const auto& member) {
+    return member.state() == v1::MEMBER_SYNCING && TargetOf(member.server()).view.answers();
+  });
+}
+
 // One that is busy is waited for rather than putting the copy beside another one, from where it
-// would have to move again. A last copy waits for nothing.
+// would have to move again. A last copy waits for nothing. A stranded group takes a disk on
+// probation if there is no other.
 std::optional<ServerId> Planner::ChooseTarget(const Situation& situation) const {
   const v1::PlacementGroup& group = *situation.group;
-  std::optional<std::tuple<int, double, uint64_t>> best;
+  std::optional<std::tuple<bool, int, double, uint64_t>> best;
   std::optional<ServerId> chosen;
   int farthest_busy = std::numeric_limits<int>::max();
+  const bool stranded = IsStranded(situation);
   for (const auto& [id, target] : shape_.targets) {
-    if (!MayTakeGroups(target, policy_) || FindMember(group, id) != nullptr) continue;
+    const bool will_do = stranded ? target.view.answers() : target.view.reliable();
+    if (!will_do || !IsOpenForGroups(target, policy_) || FindMember(group, id) != nullptr) continue;
     const int near = loads_.Neighbours(group, target);
     if (IsBusy(id)) {
       farthest_busy = std::min(farthest_busy, near);
       continue;
     }
-    const std::tuple rank(near, loads_.LoadOf(PoolId(group.pool()), id),
+    const std::tuple rank(target.view.ailing(), near, loads_.LoadOf(PoolId(group.pool()), id),
                           MixBits((uint64_t{group.id()} << 32) | id.value));
     if (best.has_value() && rank >= *best) continue;
     best = rank;
     chosen = id;
   }
   const bool last_copy = IsLastCopy(situation.serving, situation.wanted);
-  const bool waits = best.has_value() && farthest_busy < std::get<0>(*best) && !last_copy;
+  const bool waits = best.has_value() && farthest_busy < std::get<1>(*best) && !last_copy;
   return waits ? std::nullopt : chosen;
 }
 
@@ -300,17 +322,18 @@ void Planner::Emit(const v1::PlacementGroup& before, v1::PlacementGroup next) {
 bool CountsAsCopy(const v1::Member& member, const PlacementTarget& target, bool last_copy,
                   const MovePolicy& policy) {
   if (member.state() == v1::MEMBER_LEAVING || target.draining) return false;
-  if (target.view.presence == Presence::kAlive) return true;
+  if (target.view.reliable()) return true;
   if (last_copy || target.skip_grace) return false;
-  return target.in_maintenance || target.silence < policy.grace;
+  return target.in_maintenance || std::max(target.silence, target.view.ailing_for) < policy.grace;
 }
 
 bool MayTakeGroups(const PlacementTarget& target, const MovePolicy& policy) {
-  if (target.view.presence != Presence::kAlive || target.draining || target.in_maintenance) {
-    return false;
-  }
-  const uint64_t used = target.total_bytes - std::min(target.total_bytes, target.available_bytes);
-  return target.total_bytes == 0 || used / policy.full_percent < target.total_bytes / 100;
+  return target.view.reliable() && IsOpenForGroups(target, policy);
+}
+
+uint32_t MinActiveOf(const ClusterShape& shape, const v1::PlacementGroup& group) {
+  const auto pool = shape.pools->find(PoolId(group.pool()));
+  return pool == shape.pools->end() ? 1 : std::max(pool->second.min_active(), 1u);
 }
 
 std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MovePolicy& policy) {

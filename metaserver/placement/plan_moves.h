@@ -62,8 +62,8 @@ struct ClusterShape {
 std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MovePolicy& policy);
 
 // Does this member count as one of the copies wanted, now or soon? Not if its server drains, or has
-// been silent for longer than the grace time and is not in maintenance; with one copy left neither
-// is waited for.
+// been silent or ailing for longer than the grace time and is not in maintenance; with one copy
+// left neither is waited for.
 bool CountsAsCopy(const v1::Member& member, const PlacementTarget& target, bool last_copy,
                   const MovePolicy& policy);
 
@@ -72,6 +72,9 @@ bool CountsAsCopy(const v1::Member& member, const PlacementTarget& target, bool 
 constexpr bool IsLastCopy(uint32_t serving, uint32_t wanted) {
   return serving <= 1 && wanted > 1;
 }
+
+// How many active members the group needs for writes.
+uint32_t MinActiveOf(const ClusterShape& shape, const v1::PlacementGroup& group);
 
 // May the server take one more group?
 bool MayTakeGroups(const PlacementTarget& target, const MovePolicy& policy);

@@ -19,7 +19,7 @@ int NearnessOf(const PlacementTarget& a, const PlacementTarget& b) {
 // Its place is about to be free: nobody need keep away from it.
 bool IsOnItsWayOut(const PlacementTarget& target) {
   const bool gone = target.view.presence == ServerView::Presence::kGone;
-  return target.draining || (gone && !target.in_maintenance);
+  return target.draining || ((gone || target.view.ailing()) && !target.in_maintenance);
 }
 
 // Bytes of an average server; 0 when no size is known.

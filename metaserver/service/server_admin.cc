@@ -218,7 +218,7 @@ Status ServerAdmin::SkipGrace(const v1::SkipGraceRequest& request) {
   }
   for (const auto& [id, record] : map->servers) {
     const bool meant = request.server() == 0 || request.server() == id.value;
-    const bool away = parts_.registry->View(record).presence != ServerView::Presence::kAlive;
+    const bool away = !parts_.registry->View(record).reliable();
     if (meant && away) parts_.registry->SkipGrace(id);
   }
   return OkStatus();

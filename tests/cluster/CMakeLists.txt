@@ -21,6 +21,7 @@ cairn_cluster_test(one_failover ci SCRIPT failover CASES a_create_loop_goes_on_w
 cairn_cluster_test(one_layout ci SCRIPT layout CASES a_directory_decides_for_what_is_made_in_it)
 cairn_cluster_test(linearizability_checker ci)
 cairn_cluster_test(linearizability_recorder ci)
+cairn_cluster_test(ailing full)
 cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)

@@ -34,6 +34,11 @@ cairn_test(cairn_metaguard_test
           ${tests}/cluster/stamp_check_test.cc ${tests}/operations/note_fault_test.cc
           ${tests}/session_ticker_test.cc
   DEPS cairn_metacluster)
+# Disks that hang or keep leaving.
+cairn_test(cairn_ailing_test
+  SOURCES ${tests}/cluster/ailing_health_test.cc ${tests}/cluster/fake_state.cc ${tests}/cluster/probation_test.cc
+          ${tests}/placement/plan_shunning_test.cc
+  DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test
   SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc

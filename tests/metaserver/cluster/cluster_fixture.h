@@ -66,6 +66,7 @@ class ClusterFixture : public ::testing::Test {
     bool running = true;
     uint64_t fences_known = 0;
     uint64_t fences_finished = 0;
+    uint64_t hung_ms = 0;
   };
 
   v1::JoinRequest JoinRequestOf(uint32_t number) {
@@ -115,6 +116,7 @@ class ClusterFixture : public ::testing::Test {
     request.set_available_bytes(servers_[number].available_bytes);
     request.set_fences_known(servers_[number].fences_known);
     request.set_fences_finished(servers_[number].fences_finished);
+    request.set_hung_ms(servers_[number].hung_ms);
     return membership_->Heartbeat(request);
   }
 

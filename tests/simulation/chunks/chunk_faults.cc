@@ -20,6 +20,17 @@ ChunkFaults::ChunkFaults(ChunkWorld& world, Wires& wires, MapKeeper& keeper,
 
 void ChunkFaults::Start() {
   for (size_t kind = 0; kind < kChunkFaultKinds; ++kind) Loop(static_cast<ChunkFault>(kind));
+  // Disks also hang in a third of the runs in which processes are paused.
+  if (world_.plan.between(ChunkFault::kPause) != Time(0) && world_.plan.seed % 3 == 1) LoopHangs();
+}
+
+void ChunkFaults::LoopHangs() {
+  world_.scheduler.After(random_.Around(world_.plan.between(ChunkFault::kPause)), [this] {
+    if (ended_) return;
+    ChunkMachine* victim = Victim();
+    if (victim != nullptr) victim->process()->Hang(random_.Between(Time(1s), Time(12s)));
+    LoopHangs();
+  });
 }
 
 void ChunkFaults::End() {

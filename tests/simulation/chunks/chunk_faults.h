@@ -21,6 +21,7 @@ class ChunkFaults {
  private:
   void Loop(ChunkFault fault);
   void Do(ChunkFault fault);
+  void LoopHangs();
   ChunkMachine* Victim();
   void StartLater(ChunkMachine& machine, Time longest);
   void LosePower(ChunkMachine& machine);

@@ -123,6 +123,7 @@ void ChunkProcess::StartReplication() {
   slow_ = std::make_unique<SlowStore>(
       *store_, disk_, random_, world_.plan.disk_latency, world_.plan.passing, world_.plan.stalls,
       [this](const ChunkWrite& write) { written_(facts_.server, write); });
+  slow_->HangWhile([this] { return Hangs(); });
   table_ = std::make_unique<GroupTable>(clock_);
   metaserver_ = std::make_unique<MetaserverTie>(wires_, port_);
   link_ = std::make_unique<ClusterLink>(*table_, clock_, *metaserver_);
@@ -167,7 +168,15 @@ std::optional<v1::HeartbeatRequest> ChunkProcess::Vitals() {
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
+  const Time hung_for = world_.now() - hung_since_;
+  if (Hangs() && hung_for >= 1s) vitals.set_hung_ms(static_cast<uint64_t>(hung_for / 1ms));
   return vitals;
+}
+
+void ChunkProcess::Hang(Time length) {
+  if (!Hangs()) hung_since_ = world_.now();
+  hung_until_ = world_.now() + length;
+  world_.trace.Line([&] { return fmt::format("server {} has a hung disk", facts_.server); });
 }
 
 bool ChunkProcess::Heard(const v1::HeartbeatResponse& answer) {

@@ -43,6 +43,8 @@ class ChunkProcess {
   void StopCleanly();
   void Pause() { world_.fibers.Pause(domain_); }
   void Resume() { world_.fibers.Resume(domain_); }
+  // Its disk finishes no write for so long, and its heartbeats say so after a second.
+  void Hang(Time length);
 
   bool running() const { return running_ && !killed_; }  // it has opened its store
   bool refused() const { return refused_; }
@@ -60,6 +62,7 @@ class ChunkProcess {
   void StartReplication();
   std::optional<v1::HeartbeatRequest> Vitals();
   bool Heard(const v1::HeartbeatResponse& answer);
+  bool Hangs() const { return !killed_ && world_.now() < hung_until_; }
   // Ends all threads and takes everything apart.
   void TakeApart(bool in_order);
   void AwaitIdle();
@@ -81,6 +84,8 @@ class ChunkProcess {
   bool ending_ = false;   // somebody takes it apart, or will
   SystemClock clock_;
   Time opened_{};
+  Time hung_since_{};
+  Time hung_until_{};
   std::unique_ptr<ChunkStore> store_;
   std::unique_ptr<SlowStore> slow_;
   std::unique_ptr<GroupTable> table_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "metaserver/placement/plan_loss.h"
+#include "metaserver/placement/plan_shunning.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 
 namespace cairn::simulation::chunks {
@@ -30,7 +31,7 @@ MapKeeper::MapKeeper(ChunkWorld& world, Wires& wires)
       clock_(world, domain_),
       port_(std::make_shared<Port>(world, domain_, kMetaserver)),
       registry_(clock_),
-      sessions_(world, clock_, registry_, servers_,
+      sessions_(world, clock_, registry_, servers_, groups_,
                 [this](std::function<void()> work) { Later(std::move(work)); }) {}
 
 void MapKeeper::Start() {
@@ -58,6 +59,7 @@ void MapKeeper::Start() {
       });
   pools_[PoolId(1)].set_id(1);
   pools_[PoolId(1)].set_copies(static_cast<uint32_t>(world_.plan.copies));
+  pools_[PoolId(1)].set_min_active(static_cast<uint32_t>(world_.plan.min_active));
   port_->dispatcher = &dispatcher_;
   wires_.Plug(port_);
   world_.scheduler.After(kLookEvery, [this] { Look(); });
@@ -156,6 +158,7 @@ void MapKeeper::Heartbeat(const HeartbeatCall& call) {
   }
   v1::HeartbeatResponse response;
   *response.mutable_changes() = ChangesSince(call.request().map_version());
+  for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
   sessions_.Tell(call.request(), response);
   call.Reply(response);
 }
@@ -190,6 +193,9 @@ void MapKeeper::Look() {
     if (gone && registry_.IsShunned(server)) registry_.ReleaseShunned(server);
   }
   for (const auto& [server, replacement] : replaced_) PutInPlace(server, replacement);
+  if (!registry_.Ailing().empty()) {
+    for (const ServerId server : PlanShunning(Shape())) registry_.Shun(server, "its disk hangs");
+  }
   if (world_.plan.seed % 2 == 0) Move();
 }
 
@@ -248,7 +254,8 @@ bool MapKeeper::Condemn(const std::vector<v1::PlacementGroup>& updates) {
   for (const v1::PlacementGroup& update : updates) {
     for (const v1::Member& member : group(PgId(update.id())).members()) {
       const ServerId server(member.server());
-      if (member.state() != v1::MEMBER_ACTIVE || View(server).presence != Presence::kGone) continue;
+      if (member.state() == v1::MEMBER_SYNCING) continue;
+      if (View(server).presence != Presence::kGone) continue;
       if (!registry_.Condemn(servers_.at(server))) return false;
     }
   }

@@ -18,11 +18,12 @@ constexpr int64_t kTokenSeconds = 25;
 }  // namespace
 
 SessionKeeper::SessionKeeper(ChunkWorld& world, const Clock& clock, const ServerRegistry& registry,
-                             const Servers& servers, Committer commit)
+                             const Servers& servers, const Groups& groups, Committer commit)
     : world_(world),
       clock_(clock),
       registry_(registry),
       servers_(servers),
+      groups_(groups),
       commit_(std::move(commit)),
       random_(world.plan.seed, 0x5e55) {}
 
@@ -99,6 +100,7 @@ void SessionKeeper::Fence(SessionId session) {
 bool SessionKeeper::HasPassed(uint64_t fence) const {
   MapSnapshot map;
   map.servers = servers_;
+  map.groups = groups_;
   if (ChunkBugIs(ChunkBug::kFencePassesEarly)) {
     // A bug: who is silent for a second is not waited for, whatever leases it has.
     std::erase_if(map.servers, [this](const auto& entry) {

@@ -18,10 +18,11 @@ namespace cairn::simulation::chunks {
 class SessionKeeper {
  public:
   using Servers = std::map<ServerId, v1::ServerRecord>;
+  using Groups = std::map<PgId, v1::PlacementGroup>;
   // Commits something after a while, or never.
   using Committer = std::function<void(std::function<void()>)>;
   SessionKeeper(ChunkWorld& world, const Clock& clock, const ServerRegistry& registry,
-                const Servers& servers, Committer commit);
+                const Servers& servers, const Groups& groups, Committer commit);
   void Start();
   // Hears of each session once when it is shut out, and once when its fence has passed.
   void OnEnd(std::function<void(SessionId)> fenced, std::function<void(SessionId)> passed) {
@@ -57,6 +58,7 @@ class SessionKeeper {
   const Clock& clock_;
   const ServerRegistry& registry_;
   const Servers& servers_;
+  const Groups& groups_;
   const Committer commit_;
   Random random_;
   std::function<void(SessionId)> fenced_ = [](SessionId) {};

@@ -27,7 +27,12 @@ auto SlowStore::Looking(Call call) {
   });
 }
 
+void SlowStore::AwaitDisk() {
+  while (hangs_()) Fibers::Current()->Sleep(Time(50ms));
+}
+
 Status SlowStore::Write(const ChunkWrite& write) {
+  AwaitDisk();
   if (stalls_ > 0 && random_.Chance(stalls_)) {
     Fibers::Current()->Sleep(random_.Between(Time(1s), Time(6s)));
   }
@@ -53,10 +58,12 @@ Result<ChunkRead> SlowStore::Read(ChunkId id, const FileState& file, uint32_t of
 }
 
 Status SlowStore::Sync(std::span<const ChunkId> ids) {
+  AwaitDisk();
   return Slowly(10, [&] { return below_.Sync(ids); });
 }
 
 Status SlowStore::SyncAll() {
+  AwaitDisk();
   if (ChunkBugIs(ChunkBug::kActiveUnsynced)) return OkStatus();
   return Slowly(20, [&] { return below_.SyncAll(); });
 }

@@ -26,6 +26,9 @@ class SlowStore final : public ChunkStore {
         stalls_(stalls),
         written_(std::move(written)) {}
 
+  // Writes and syncs wait while `hangs` says so.
+  void HangWhile(std::function<bool()> hangs) { hangs_ = std::move(hangs); }
+
   Status Write(const ChunkWrite& write) override;
   Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
                          uint32_t length) override;
@@ -67,6 +70,8 @@ class SlowStore final : public ChunkStore {
   template <typename Call>
   auto Looking(Call call);
 
+  void AwaitDisk();
+
   ChunkStore& below_;
   ChunkDisk& disk_;
   Random& random_;
@@ -74,6 +79,7 @@ class SlowStore final : public ChunkStore {
   const int passing_;
   const int stalls_;
   const std::function<void(const ChunkWrite&)> written_;
+  std::function<bool()> hangs_ = [] { return false; };
 };
 
 }  // namespace cairn::simulation::chunks
