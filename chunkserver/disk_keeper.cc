@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
 #include "common/await.h"
 #include "common/logging.h"
@@ -19,12 +20,13 @@ constexpr Duration kReportPeriod = std::chrono::seconds(10);
 }  // namespace
 
 DiskKeeper::DiskKeeper(std::string directory, FileSystem& files, MetaserverCaller& metaserver,
-                       Opener open, EndConnections end_connections)
+                       Opener open, EndConnections end_connections, DiskWatch* watch)
     : directory_(std::move(directory)),
       files_(files),
       metaserver_(metaserver),
       open_(std::move(open)),
-      end_connections_(std::move(end_connections)) {
+      end_connections_(std::move(end_connections)),
+      watch_(watch) {
   OpenDisk();
 }
 
@@ -71,6 +73,10 @@ ServerId DiskKeeper::id() const {
 bool DiskKeeper::HasLease() const {
   absl::ReaderMutexLock lock(&mu_);
   return cause_.ok() && disk_->HasLease();
+}
+
+bool DiskKeeper::Hangs() const {
+  return watch_ != nullptr && watch_->HungFor() > Duration::zero();
 }
 
 bool DiskKeeper::refused() const {

@@ -23,9 +23,9 @@ class DiskKeeper final : public DiskServer {
   // When this returns, nobody uses what the keeper gave out before is_open() turned false.
   using EndConnections = std::function<void(const DiskServer& keeper)>;
 
-  // Tries once to open the disk. `files` and `metaserver` must outlive the object.
+  // Tries once to open the disk. `files`, `metaserver` and `watch` must outlive the object.
   DiskKeeper(std::string directory, FileSystem& files, MetaserverCaller& metaserver, Opener open,
-             EndConnections end_connections);
+             EndConnections end_connections, DiskWatch* watch = nullptr);
   ~DiskKeeper() override;
 
   // Why the disk is closed, or OK.
@@ -42,6 +42,7 @@ class DiskKeeper final : public DiskServer {
   ServerId id() const override;
   bool HasLease() const override;
   void Collect(Scrape& scrape) const override;
+  bool Hangs() const override;
   bool refused() const override;
   void Start() override;
   void Join(DiskJoin join) override;
@@ -70,6 +71,7 @@ class DiskKeeper final : public DiskServer {
   MetaserverCaller& metaserver_;
   const Opener open_;
   const EndConnections end_connections_;
+  DiskWatch* const watch_;
   // These two are confined to the thread, once it runs.
   bool was_marked_ = false;
   Deadline next_report_ = Deadline::After(Duration::zero());

@@ -8,6 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_joiner.h"
+#include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
@@ -73,6 +74,7 @@ class LocalDisk final : public DiskServer {
   bool has_ended() const { return has_ended_; }
 
  private:
+  Duration HungFor() const { return around_.watch ? around_.watch->HungFor() : Duration::zero(); }
   Status OpenStore();
   Status FollowDirectoryFormat();
   void OpenPage();
@@ -338,6 +340,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   joiner_->AddStamp(vitals);
   AddGroups(vitals);
   *vitals.mutable_activity() = activity_.Report();
+  vitals.set_hung_ms(static_cast<uint64_t>(HungFor() / std::chrono::milliseconds(1)));
   return vitals;
 }
 

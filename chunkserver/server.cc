@@ -1,7 +1,9 @@
 #include "chunkserver/server.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
+#include <list>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_keeper.h"
 #include "chunkserver/disk_set.h"
+#include "chunkserver/disk_watch.h"
 #include "chunkserver/local/local_door.h"
 #include "chunkserver/metaserver_calls.h"
 #include "common/fault_plan.h"
@@ -73,7 +76,7 @@ class LocalChunkserver final : public Chunkserver {
  public:
   explicit LocalChunkserver(const ChunkserverConfig& config)
       : config_(config), files_(MakeFaultyFileSystem(PosixFiles(), faults_)) {}
-  ~LocalChunkserver() override { StopServing(); }
+  ~LocalChunkserver() override;
 
   Status Open(std::function<void(const Status&)> refused);
   ServiceReport Report() const override;
@@ -82,6 +85,7 @@ class LocalChunkserver final : public Chunkserver {
  private:
   Probes MakeProbes();
   Status OpenDisks();
+  DiskSurroundings Watch(const std::string& directory, DiskSurroundings around);
   Status Listen();
   void OpenDoor();
   void CloseDoor();
@@ -93,6 +97,8 @@ class LocalChunkserver final : public Chunkserver {
   FaultPlan faults_;
   SystemClock clock_;
   std::unique_ptr<FileSystem> files_;
+  std::list<DiskWatch> watches_;
+  bool door_abandoned_ = false;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
   const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
@@ -103,6 +109,22 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<LocalDoor> door_ ABSL_GUARDED_BY(door_mu_);
   std::unique_ptr<HttpServer> http_;
 };
+
+// Threads that wait for a hung disk may wake at any time, and need all that is here.
+LocalChunkserver::~LocalChunkserver() {
+  StopServing();
+  if (!door_abandoned_ && (disks_ == nullptr || !disks_->has_abandoned())) return;
+  LOG_ERROR("chunkserver ends without waiting for a disk that does not answer");
+  std::_Exit(EXIT_FAILURE);
+}
+
+// Probes pass by the fault plan, whose rules count the calls of the store.
+DiskSurroundings LocalChunkserver::Watch(const std::string& directory, DiskSurroundings around) {
+  around.watch = &watches_.emplace_back(directory, *files_, PosixFiles(), clock_);
+  around.files = &around.watch->files();
+  around.watch->StartProbes();
+  return around;
+}
 
 Probes LocalChunkserver::MakeProbes() {
   const auto collect = [this](Scrape& scrape) {
@@ -123,15 +145,16 @@ Status LocalChunkserver::OpenDisks() {
   std::vector<std::unique_ptr<DiskKeeper>> keepers;
   for (const std::string& directory : config_.directories) {
     WarnOfOtherFiles(*files_, directory);
-    const auto open = [this, directory, around](const DiskEnded& ended) {
-      auto disk = DiskServer::Open(directory, around, ended);
+    const DiskSurroundings watched = Watch(directory, around);
+    const auto open = [this, directory, watched](const DiskEnded& ended) {
+      auto disk = DiskServer::Open(directory, watched, ended);
       // The door may have lacked descriptors when this disk was closed.
       if (disk.has_value() && server_ != nullptr) OpenDoor();
       return disk;
     };
     keepers.push_back(std::make_unique<DiskKeeper>(
-        directory, *files_, *metaserver_, open,
-        [this](const DiskServer& disk) { EndConnectionsOf(disk); }));
+        directory, *watched.files, *metaserver_, open,
+        [this](const DiskServer& disk) { EndConnectionsOf(disk); }, watched.watch));
   }
   const auto may_serve = [](const auto& keeper) {
     return keeper->is_open() || keeper->cause().code() == ErrorCode::kShortage;
@@ -157,6 +180,7 @@ Status LocalChunkserver::Listen() {
   options.threads = kFrameThreads;
   options.lanes = disks_->size();  // a slow disk must not stall the others
   options.faults = &faults_;
+  options.abandons_lane = [this](size_t lane) { return disks_->AbandonsLane(lane); };
   ASSIGN_OR_RETURN(server_, FrameServer::Start(std::move(options), [this](const v1::Hello& peer) {
                      return disks_->Choose(peer);
                    }));
@@ -223,7 +247,11 @@ void LocalChunkserver::StopServing() {
   http_.reset();
   diagnostics_.Stop();
   disks_->Leave();
-  CloseDoor();
+  const auto hangs = [](DiskWatch& watch) { return watch.HungFor() > Duration::zero(); };
+  if (!door_abandoned_) {
+    door_abandoned_ =
+        !RunOrAbandon([this] { CloseDoor(); }, [&] { return std::ranges::any_of(watches_, hangs); });
+  }
   if (server_ != nullptr) server_->Stop();
   disks_->StopWorkers();
 }
