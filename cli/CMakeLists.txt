@@ -2,7 +2,7 @@ cairn_library(cairn_cli
   SOURCES
     app.cc command_tree.cc completion.cc help.cc manual.cc usage.cc version.cc
     backup/snapshot_file.cc backup/snapshot_format.cc backup/snapshot_restore.cc
-    backup/snapshot_save.cc
+    backup/snapshot_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
     chunkservers/disk_ls.cc chunkservers/disk_remove.cc chunkservers/disk_table.cc
     chunkservers/disk_target.cc chunkservers/disk_undrain.cc chunkservers/drain.cc

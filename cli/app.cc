@@ -91,6 +91,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddMetaRemoveVerb(meta, chosen);
   AddMetaTransferLeaderVerb(meta, chosen);
   AddMetaHashVerb(meta, chosen);
+  AddMetaRebuildVerb(meta, chosen);
   CLI::App& snapshot = *meta.add_subcommand("snapshot", "Backup and restore of the metadata");
   snapshot.require_subcommand(1);
   AddSnapshotSaveVerb(snapshot, chosen);

@@ -67,6 +67,7 @@ void AddMetaAddVerb(CLI::App& meta, Action& chosen);
 void AddMetaRemoveVerb(CLI::App& meta, Action& chosen);
 void AddMetaTransferLeaderVerb(CLI::App& meta, Action& chosen);
 void AddMetaHashVerb(CLI::App& meta, Action& chosen);
+void AddMetaRebuildVerb(CLI::App& meta, Action& chosen);
 void AddSnapshotSaveVerb(CLI::App& snapshot, Action& chosen);
 void AddSnapshotVerifyVerb(CLI::App& snapshot, Action& chosen);
 void AddSnapshotRestoreVerb(CLI::App& snapshot, Action& chosen);

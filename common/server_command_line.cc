@@ -11,6 +11,13 @@ ServerCommandLine ParseServerCommandLine(const std::string& server, const std::s
   app.add_option("--config", line.config_file, "Read this file, not /etc/cairn/" + server + ".toml")
       ->type_name("FILE")
       ->check([](const std::string& file) { return file.empty() ? "the name is empty" : ""; });
+  if (server == "metaserver") {
+    app.add_option("--export", line.export_directory,
+                   "Write the metadata in this data directory to the output, for 'cairn meta "
+                   "rebuild'")
+        ->type_name("DIRECTORY")
+        ->check([](const std::string& name) { return name.empty() ? "the name is empty" : ""; });
+  }
   app.set_version_flag("--version", "cairn-" + server + " " CAIRN_VERSION);
   try {
     app.parse(static_cast<int>(words.size()), words.data());

@@ -1,4 +1,4 @@
-// The command line of the metaserver and the chunkserver: --config, --version and --help.
+// The command line of the metaserver and the chunkserver: --config, --export, --version and --help.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,8 @@ namespace cairn {
 struct ServerCommandLine {
   // Empty if the default file is meant.
   std::string config_file;
+  // A metaserver is to write a snapshot of this directory instead of serving, unless it is empty.
+  std::string export_directory;
   // Set if the server must not start, because help, the version or an error was printed.
   std::optional<int> exit_code;
 };

@@ -42,12 +42,12 @@ cairn_library(cairn_metacluster
           service/cluster_service.cc cluster/chunkserver_disks.cc
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
           cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
-          cluster/stamp_check.cc session_ticker.cc
+          cluster/stamp_check.cc cluster/successor_watch.cc session_ticker.cc
   DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc
-          backup/snapshot_source.cc
+          backup/snapshot_source.cc backup/directory_export.cc
   DEPS cairn_metacluster)
 # The view of the whole cluster. The page is built in from dashboard/dist, so that no build needs Node.js.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/dashboard/dist/*)

@@ -9,10 +9,12 @@
 #include <memory>
 #include <string>
 
+#include "common/exit_code.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
 #include "common/server_command_line.h"
 #include "common/service_notifier.h"
+#include "metaserver/backup/directory_export.h"
 #include "metaserver/metaserver_config.h"
 #include "metaserver/server.h"
 
@@ -62,6 +64,14 @@ Status Run(const std::string& config_file, ServiceNotifier& notifier) {
   return server->Stop();
 }
 
+int Export(const std::string& directory) {
+  RaiseFileLimit();
+  Status status = InitLogging({.level = "error"});
+  if (status.ok()) status = ExportDirectoryTo(directory, STDOUT_FILENO);
+  if (!status.ok()) std::fprintf(stderr, "cairn-metaserver: %s\n", status.message().c_str());
+  return static_cast<int>(ExitCodeOf(status));
+}
+
 }  // namespace
 }  // namespace cairn
 
@@ -71,6 +81,7 @@ int main(int argc, char** argv) {
       "metaserver", "Cairn metaserver: keeps the namespace and the cluster map",
       {argv, argv + argc});
   if (line.exit_code) return *line.exit_code;
+  if (!line.export_directory.empty()) return cairn::Export(line.export_directory);
   cairn::ServiceNotifier notifier;
   const cairn::Status status = cairn::Run(line.config_file, notifier);
   notifier.SetStatus(status.ok() ? "stopped" : status.message());

@@ -11,6 +11,8 @@
 #include "common/data_directory.h"
 #include "common/faulty_file.h"
 #include "common/logging.h"
+#include "common/periodic_thread.h"
+#include "common/retired_mark.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
 #include "metaserver/cluster/chunk_check.h"
@@ -29,6 +31,7 @@
 #include "metaserver/cluster/reaper.h"
 #include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/cluster/successor_watch.h"
 #include "metaserver/cluster/timeline.h"
 #include "metaserver/dashboard/dashboard.h"
 #include "metaserver/replicated_state.h"
@@ -63,6 +66,7 @@ namespace {
 constexpr Duration kReach = std::chrono::seconds(1);  // for an accused chunkserver to answer
 constexpr Duration kLeaveTime = std::chrono::milliseconds(500);
 constexpr Duration kRaftConnect = std::chrono::milliseconds(300);
+constexpr Duration kLookForSuccessor = std::chrono::seconds(1);
 
 #ifdef CAIRN_FAULTS
 constexpr bool kTakesFaults = true;
@@ -96,6 +100,8 @@ class RunningMetaserver final : public Metaserver {
   std::string HttpListen() const;
   void Observe();
   void GuardMetadata();
+  void WatchForSuccessor();
+  void Retire(const std::string& successor);
   Status Listen(const MetaserverConfig& config);
   Status StopServing();
   v1::Hello MakeHello() const;
@@ -150,6 +156,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<FrameServer> frames_;
   std::unique_ptr<GrpcServer> grpc_;
+  PeriodicThread successor_watch_;
   absl::Mutex mu_;
   bool listening_ ABSL_GUARDED_BY(mu_) = false;  // frames_ and grpc_ are there
 };
@@ -157,6 +164,7 @@ class RunningMetaserver final : public Metaserver {
 Status RunningMetaserver::Start(const MetaserverConfig& config) {
   if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
   ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
+  RETURN_IF_ERROR(CheckNotRetired(files(), config.directory));
   // In a place of its own: whatever else lies in the directory is not ours to remove.
   const std::string reserve = config.directory + "/reserve";
   ballast_ = std::make_unique<Ballast>(files(), reserve);
@@ -171,6 +179,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   MakeMonitoring(config);
   gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
   metered_ = MakeMeteredDispatcher(gate_, *call_metrics_, nullptr);
+  WatchForSuccessor();
   RETURN_IF_ERROR(Listen(config));
   {
     absl::MutexLock lock(&mu_);
@@ -384,6 +393,31 @@ void RunningMetaserver::GuardMetadata() {
   (void)guard.Tick().ok();  // The next tick tries again.
 }
 
+void RunningMetaserver::WatchForSuccessor() {
+  SuccessorWatch watch([this](const std::string& address) {
+    ChannelOptions options;
+    options.hello = MakeHello();
+    options.tls = tls_;
+    options.faults = &faults_;
+    options.connect_timeout = kRaftConnect;
+    return FetchMetaserverView(address, std::move(options), channels_->poller());
+  });
+  membership_->metadata_guard().SetMemberUnseen(true);
+  successor_watch_.Start("successor-watch", kLookForSuccessor, [this, watch]() mutable {
+    const std::string successor =
+        watch.FindSuccessor(directory_->identity().cluster_id, node_->Describe());
+    membership_->metadata_guard().SetMemberUnseen(!watch.has_seen_all());
+    if (!successor.empty()) Retire(successor);
+  });
+}
+
+// A server that cannot write the mark ends too, and finds the successor again at its next start.
+void RunningMetaserver::Retire(const std::string& successor) {
+  const Status marked = MarkRetired(files(), directory_->path(), successor);
+  if (!marked.ok()) LOG_ERROR("the directory cannot be marked as retired reason={}", marked);
+  failed_(RetiredStatus(directory_->path(), successor));
+}
+
 Status RunningMetaserver::Listen(const MetaserverConfig& config) {
   FrameServerOptions frames;
   frames.name = "frames";
@@ -427,6 +461,7 @@ void RunningMetaserver::TakePart() {
     frames_->SetHello(hello);
   }
   if (directory_->has_identity()) node_->Start();
+  successor_watch_.Wake();
 }
 
 // Whoever asks is let go first; then those who work by themselves; the state last, because its
@@ -434,6 +469,7 @@ void RunningMetaserver::TakePart() {
 Status RunningMetaserver::StopServing() {
   if (node_ != nullptr) node_->Refuse();
   http_.reset();
+  successor_watch_.Stop();
   if (diagnostics_ != nullptr) diagnostics_->Stop();
   if (overviews_ != nullptr) overviews_->Stop();
   if (checks_ != nullptr) checks_->Stop();

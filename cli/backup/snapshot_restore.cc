@@ -1,4 +1,7 @@
 // `cairn meta snapshot restore`, `check` and `confirm`.
+#include "cli/backup/snapshot_restore.h"
+
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
@@ -18,16 +21,8 @@ constexpr Duration kLoadRecordTime = std::chrono::seconds(30);
 constexpr Duration kRestorePageTime = std::chrono::seconds(90);
 constexpr Duration kLookForDisks = std::chrono::milliseconds(250);
 
-struct RestoreOptions {
-  ClusterOptions cluster;
-  std::string file;
-  std::string meta;
-  uint32_t wait_seconds = 30;
-  std::vector<uint32_t> without;
-  uint32_t accepted_files = 0;
-};
+}  // namespace
 
-// Adds up all pages of one comparison.
 Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
                                                     const RestoreOptions& options, bool confirm,
                                                     const Console& console) {
@@ -45,6 +40,7 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
         client.CallLeader("CheckRestore", request, page, Deadline::After(kRestorePageTime)));
     page.set_files_checked(page.files_checked() + report.files_checked());
     page.set_orphan_chunks(page.orphan_chunks() + report.orphan_chunks());
+    page.set_unknown_files(page.unknown_files() + report.unknown_files());
     page.set_set_aside_copies(page.set_aside_copies() + report.set_aside_copies());
     report.MergeFrom(page);
     request.set_page(request.page() + 1);
@@ -66,13 +62,21 @@ std::string AbsentDisksText(const v1::CheckRestoreResponse& report) {
       fmt::join(names, ", "));
 }
 
+// Only a rebuild finds grown and unknown files.
 void PrintAffectedFiles(const v1::CheckRestoreResponse& report, const Console& console) {
-  Table table({"INODE", "CHUNKS", "MISSING", "TRUNCATED", "CHANGED", "UNVERIFIED", "PATH"});
+  const bool any_grown = std::ranges::any_of(
+      report.affected_files(), [](const v1::RestoredFile& file) { return file.grown() > 0; });
+  const auto row = [any_grown](std::vector<std::string> cells) {
+    if (!any_grown) cells.erase(cells.end() - 2);
+    return cells;
+  };
+  Table table(
+      row({"INODE", "CHUNKS", "MISSING", "TRUNCATED", "CHANGED", "UNVERIFIED", "GROWN", "PATH"}));
   for (const v1::RestoredFile& file : report.affected_files()) {
-    table.Add({std::to_string(file.inode()), std::to_string(file.chunks()),
-               std::to_string(file.missing()), std::to_string(file.truncated()),
-               std::to_string(file.changed()), std::to_string(file.unverified()),
-               file.path().empty() ? "-" : file.path()},
+    table.Add(row({std::to_string(file.inode()), std::to_string(file.chunks()),
+                   std::to_string(file.missing()), std::to_string(file.truncated()),
+                   std::to_string(file.changed()), std::to_string(file.unverified()),
+                   std::to_string(file.grown()), file.path().empty() ? "-" : file.path()}),
               file.missing() + file.truncated() > 0 ? Colour::kBad : Colour::kWarning);
   }
   if (!table.empty()) {
@@ -80,32 +84,37 @@ void PrintAffectedFiles(const v1::CheckRestoreResponse& report, const Console& c
     console.out << "MISSING and TRUNCATED chunks read as EIO. CHANGED chunks hold later writes.\n"
                    "UNVERIFIED chunks may be outdated or incomplete.\n";
   }
+  if (any_grown) console.out << "GROWN chunks hold bytes that were added later and are dropped.\n";
+  if (report.unknown_files() > 0) {
+    console.out << fmt::format(
+        "unknown files: {}; they were probably made later, and are lost. To salvage their chunks, "
+        "copy them before you accept.\n",
+        report.unknown_files());
+  }
   console.out << fmt::format(
       "files checked: {}; affected: {}; chunks of files that the snapshot does not have: {}\n",
       report.files_checked(), report.affected_files_size(), report.orphan_chunks());
 }
 
-void PrintRestoreReport(const v1::CheckRestoreResponse& report, const RestoreOptions& options,
-                        const Console& console) {
-  if (!report.absent_disks().empty()) {
-    console.out << AbsentDisksText(report) << "\nnext: cairn meta snapshot check\n";
-    return;
-  }
-  PrintAffectedFiles(report, console);
-  console.out << "next: cairn meta snapshot confirm";
-  if (!options.without.empty()) {
-    console.out << fmt::format(" --without {}", fmt::join(options.without, ","));
-  }
-  if (!report.affected_files().empty()) console.out << " --accept " << report.affected_files_size();
-  console.out << "\n";
+uint64_t CountFilesToAccept(const v1::CheckRestoreResponse& report) {
+  return static_cast<uint64_t>(report.affected_files_size()) + report.unknown_files();
 }
 
 ExitCode ExitOfRestoreReport(const v1::CheckRestoreResponse& report) {
-  const bool whole = report.absent_disks().empty() && report.affected_files().empty();
+  const bool whole = report.absent_disks().empty() && CountFilesToAccept(report) == 0;
   return whole ? ExitCode::kOk : ExitCode::kPartial;
 }
 
-// Makes a group of the metaservers. One that an interrupted restore has adopted keeps its id.
+Result<AdminClient> OpenMetaservers(const std::vector<v1::MetaserverMember>& members,
+                                    const RestoreOptions& options) {
+  ClusterAccess access;
+  for (const v1::MetaserverMember& member : members) {
+    access.metaservers.push_back(ChooseAddress(member.address().grpc(), /*allow_unix=*/false));
+  }
+  access.tls = CertificateFiles(options.cluster.tls_directory, "admin");
+  return AdminClient::Open(access);
+}
+
 Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_version) {
   const v1::GetStatusRequest request;
   const v1::GetStatusResponse type;
@@ -151,21 +160,13 @@ Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_versi
   return OkStatus();
 }
 
-Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id,
-                        const RestoreOptions& options, uint64_t records, const Console& console) {
-  const SystemClock clock;
-  ProgressReport progress(console, clock, options.cluster.json);
-  v1::LoadSnapshotRequest request;
-  request.set_cluster_id(cluster_id);
-  const auto load = [&](uint64_t position, const v1::SnapshotRecord& record) {
-    progress.Show({"loading the snapshot", "records", position, records});
-    if (record.has_header()) request.set_snapshot_id(record.header().id());
-    request.set_position(position);
-    *request.mutable_record() = record;
-    v1::LoadSnapshotResponse response;
-    return client.CallLeader("LoadSnapshot", request, response, Deadline::After(kLoadRecordTime));
-  };
-  return internal::StatusOf(ReadSnapshotFile(options.file, load));
+Status LoadRecord(AdminClient& client, v1::LoadSnapshotRequest& request, uint64_t position,
+                  const v1::SnapshotRecord& record) {
+  if (record.has_header()) request.set_snapshot_id(record.header().id());
+  request.set_position(position);
+  *request.mutable_record() = record;
+  v1::LoadSnapshotResponse response;
+  return client.CallLeader("LoadSnapshot", request, response, Deadline::After(kLoadRecordTime));
 }
 
 Result<v1::CheckRestoreResponse> AwaitRestoredDisks(AdminClient& client,
@@ -187,18 +188,43 @@ Result<v1::CheckRestoreResponse> AwaitRestoredDisks(AdminClient& client,
   }
 }
 
+namespace {
+
+void PrintRestoreReport(const v1::CheckRestoreResponse& report, const RestoreOptions& options,
+                        const Console& console) {
+  if (!report.absent_disks().empty()) {
+    console.out << AbsentDisksText(report) << "\nnext: cairn meta snapshot check\n";
+    return;
+  }
+  PrintAffectedFiles(report, console);
+  console.out << "next: cairn meta snapshot confirm";
+  if (!options.without.empty()) {
+    console.out << fmt::format(" --without {}", fmt::join(options.without, ","));
+  }
+  if (CountFilesToAccept(report) > 0) console.out << " --accept " << CountFilesToAccept(report);
+  console.out << "\n";
+}
+
+Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id,
+                        const RestoreOptions& options, uint64_t records, const Console& console) {
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  v1::LoadSnapshotRequest request;
+  request.set_cluster_id(cluster_id);
+  const auto load = [&](uint64_t position, const v1::SnapshotRecord& record) {
+    progress.Show({"loading the snapshot", "records", position, records});
+    return LoadRecord(client, request, position, record);
+  };
+  return internal::StatusOf(ReadSnapshotFile(options.file, load));
+}
+
 Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& console) {
   Birth birth;
   ASSIGN_OR_RETURN(birth.founders, ParseFounders(options.meta));
   // A damaged file is refused before any metaserver is touched.
   ASSIGN_OR_RETURN(const SnapshotSummary summary,
                    VerifySnapshotFile(options.file, console, options.cluster.json));
-  ClusterAccess access;
-  for (const v1::MetaserverMember& founder : birth.founders) {
-    access.metaservers.push_back(ChooseAddress(founder.address().grpc(), /*allow_unix=*/false));
-  }
-  access.tls = CertificateFiles(options.cluster.tls_directory, "admin");
-  ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
+  ASSIGN_OR_RETURN(AdminClient client, OpenMetaservers(birth.founders, options));
   const uint32_t saved_version = summary.header.state().cluster_version();
   RETURN_IF_ERROR(AdoptForRestore(client, birth, std::max(saved_version, kRestoreClusterVersion)));
   RETURN_IF_ERROR(LoadSnapshotInto(client, birth.cluster_id, options, summary.records, console));
@@ -234,11 +260,11 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   ASSIGN_OR_RETURN(auto report, FetchRestoreReport(client, options, /*confirm=*/false, console));
   if (report.absent_disks().empty()) {
-    if (static_cast<uint32_t>(report.affected_files_size()) != options.accepted_files) {
+    if (CountFilesToAccept(report) != options.accepted_files) {
       return Fail(ErrorCode::kNotEmpty,
                   "affected files: {0}; read the list of 'cairn meta snapshot check', then "
                   "confirm with --accept {0}",
-                  report.affected_files_size());
+                  CountFilesToAccept(report));
     }
     ASSIGN_OR_RETURN(report, FetchRestoreReport(client, options, /*confirm=*/true, console));
   }

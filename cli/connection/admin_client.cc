@@ -93,7 +93,8 @@ Status AdminClient::CallLeader(const std::string& method, const google::protobuf
       }
     }
     if (deadline.Left() <= kRest) {
-      return last.value_or(Status(ErrorCode::kUnavailable, "no metaserver leads"));
+      return last.value_or(Status(ErrorCode::kUnavailable,
+                                  "no metaserver leads; 'cairn health' says what to do"));
     }
     std::this_thread::sleep_for(kRest);
   }

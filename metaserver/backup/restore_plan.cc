@@ -101,6 +101,26 @@ ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& g
   return {best.current > 0 ? Kind::kIntact : Kind::kUnverified, best.disks};
 }
 
+ChunkVerdict::Kind KindInRebuild(const v1::InodeRecord& file, const v1::PlacementGroup& group,
+                                 const ChunkCopies& copies, const ChunkVerdict& verdict) {
+  using Kind = ChunkVerdict::Kind;
+  if (verdict.kind != Kind::kChanged) return verdict.kind;
+  const v1::ChunkSummary& kept = copies.at(*verdict.keepers.begin()).summary();
+  if (kept.generation() > file.file().generation()) return Kind::kChanged;
+  const auto was_current = [&](ServerId disk) { return WasCurrentInSnapshot(group, disk); };
+  return std::ranges::any_of(verdict.keepers, was_current) ? Kind::kIntact : Kind::kUnverified;
+}
+
+bool HasGrown(const v1::InodeRecord& file, const ChunkCopies& copies, const ChunkVerdict& verdict) {
+  return std::ranges::any_of(copies, [&](const auto& entry) {
+    const auto& [disk, copy] = entry;
+    if (copy.summary().generation() < file.file().generation()) return false;
+    if (!WasWrittenInSnapshot(file.file(), copy.index())) return true;
+    return verdict.keepers.contains(disk) &&
+           copy.summary().present_blocks() > BlocksInSnapshot(file, copy.index());
+  });
+}
+
 void GroupTally::Add(const std::set<ServerId>& keepers) {
   if (keepers.empty()) return;
   ++chunks;

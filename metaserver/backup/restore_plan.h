@@ -31,6 +31,15 @@ struct ChunkVerdict {
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies);
 
+// The snapshot of a rebuild has no epochs, so every chunk may have been written since. That loses
+// nothing by itself. This returns what is to be reported instead of such a verdict.
+ChunkVerdict::Kind KindInRebuild(const v1::InodeRecord& file, const v1::PlacementGroup& group,
+                                 const ChunkCopies& copies, const ChunkVerdict& verdict);
+
+// Returns true if the chunk has blocks where the file has a hole or its end, and no cut of the file
+// explains them. A restore drops those.
+bool HasGrown(const v1::InodeRecord& file, const ChunkCopies& copies, const ChunkVerdict& verdict);
+
 // Which disks keep the chunks of one group.
 struct GroupTally {
   void Add(const std::set<ServerId>& keepers);

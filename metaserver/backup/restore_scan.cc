@@ -113,7 +113,7 @@ Status RestoreScan::Step() {
   }
   NoteNumbers();
   if (inode != copies_.begin()->second.inode()) {
-    page_.set_orphan_chunks(page_.orphan_chunks() + 1);
+    CountOrphan();
   } else if (matters) {
     CompareWithFile(file);
   }
@@ -131,13 +131,24 @@ void RestoreScan::NoteNumbers() {
   }
 }
 
+void RestoreScan::CountOrphan() {
+  page_.set_orphan_chunks(page_.orphan_chunks() + 1);
+  const uint64_t inode = copies_.begin()->second.inode();
+  if (map_->restore.rebuild() && std::exchange(last_orphan_, inode) != inode) {
+    page_.set_unknown_files(page_.unknown_files() + 1);
+  }
+}
+
 void RestoreScan::CompareWithFile(const v1::InodeRecord& file) {
   const v1::StoredChunk& chunk = copies_.begin()->second;
   const v1::PlacementGroup* group = map_->FindGroup(PgId(chunk.group()));
   if (group != nullptr && group->lost()) return;  // It stays lost, and counts as missing.
   const ChunkVerdict verdict =
       group == nullptr ? ChunkVerdict() : JudgeChunk(file, *group, copies_);
-  ++verdicts_[verdict.kind];
+  const bool rebuild = map_->restore.rebuild();
+  ++verdicts_[rebuild && group != nullptr ? KindInRebuild(file, *group, copies_, verdict)
+                                          : verdict.kind];
+  if (rebuild && HasGrown(file, copies_, verdict)) ++grown_chunks_;
   tallies_[PgId(chunk.group())].Add(verdict.keepers);
   const bool is_last =
       chunk.index() >= file.attributes().size() / file.file().layout().chunk_size();
@@ -168,7 +179,8 @@ void RestoreScan::FinishFile(const v1::InodeRecord& file) {
   const uint64_t affected = result.chunks() - verdicts_[Kind::kIntact];
   result.set_missing(affected - result.truncated() - result.changed() - result.unverified());
   if (std::exchange(needs_cut_, false)) cuts_.mutable_reconcile()->add_cut_files(result.inode());
-  if (affected > 0) *page_.add_affected_files() = std::move(result);
+  result.set_grown(std::exchange(grown_chunks_, 0));
+  if (affected + result.grown() > 0) *page_.add_affected_files() = std::move(result);
   page_.set_files_checked(page_.files_checked() + 1);
   verdicts_.clear();
 }

@@ -46,6 +46,7 @@ class RestoreScan {
   // Takes one chunk or finishes one file.
   Status Step();
   void NoteNumbers();
+  void CountOrphan();
   void CompareWithFile(const v1::InodeRecord& file);
   void FinishFile(const v1::InodeRecord& file);
   void NameFiles();
@@ -64,8 +65,10 @@ class RestoreScan {
   std::string next_key_;  // of the inode after files_; empty at the end
   std::map<PgId, GroupTally> tallies_;
   v1::RestoreCommand::Finish finish_;
+  uint64_t last_orphan_ = 0;  // the inode of the last chunk that had no file
   // These describe the first of files_.
   std::map<ChunkVerdict::Kind, uint64_t> verdicts_;
+  uint64_t grown_chunks_ = 0;
   bool needs_cut_ = false;
   // These describe the current page.
   v1::CheckRestoreResponse page_;

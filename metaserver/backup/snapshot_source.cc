@@ -74,23 +74,25 @@ Status SnapshotSource::ReadHeader(v1::SnapshotHeader& header) {
   return OkStatus();
 }
 
-Status SnapshotSource::ReadBlock(v1::SnapshotBlock& block) {
+Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
+                                            const std::map<PgId, uint64_t>& epochs) {
+  v1::SnapshotBlock block;
   for (size_t size_bytes = 0; size_bytes < kSnapshotBlockBytes;) {
     v1::SnapshotBlock::Row row;
-    ASSIGN_OR_RETURN(const bool found, rows_->Next(*row.mutable_key(), *row.mutable_value()));
+    ASSIGN_OR_RETURN(const bool found, rows.Next(*row.mutable_key(), *row.mutable_value()));
     if (!found) break;
     if (!BelongsInSnapshot(row.key())) continue;
     if (row.key().starts_with(schema::kGroupPrefix)) {
       v1::PlacementGroup group;
       RETURN_IF_ERROR(ParseRow(row.key(), row.value(), group));
-      group.set_epoch(epochs_[PgId(group.id())]);  // This is 0 for a group made since Begin().
+      const auto epoch = epochs.find(PgId(group.id()));
+      group.set_epoch(epoch == epochs.end() ? 0 : epoch->second);
       row.set_value(group.SerializeAsString());
     }
     size_bytes += row.ByteSizeLong();
-    ++row_count_;
     *block.add_rows() = std::move(row);
   }
-  return OkStatus();
+  return block;
 }
 
 Result<v1::SaveSnapshotResponse> SnapshotSource::Next() {
@@ -105,7 +107,8 @@ Result<v1::SaveSnapshotResponse> SnapshotSource::Next() {
     RETURN_IF_ERROR(ReadHeader(*record.mutable_header()));
     return response;
   }
-  RETURN_IF_ERROR(ReadBlock(*record.mutable_block()));
+  ASSIGN_OR_RETURN(*record.mutable_block(), ReadSnapshotBlock(*rows_, epochs_));
+  row_count_ += static_cast<uint64_t>(record.block().rows_size());
   if (record.block().rows().empty()) record.set_end(row_count_);
   return response;
 }

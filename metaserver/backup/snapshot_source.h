@@ -19,6 +19,11 @@
 
 namespace cairn {
 
+// Returns the next rows that belong in a snapshot, and none at the end. A group is saved with its
+// value in `epochs`, or else with 0, which says that it may have been written in any epoch.
+Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
+                                            const std::map<PgId, uint64_t>& epochs);
+
 // Thread-compatible. Everything given to it must outlive it.
 class SnapshotSource {
  public:
@@ -34,7 +39,6 @@ class SnapshotSource {
  private:
   Status DropUnconfirmedEpochs();
   Status ReadHeader(v1::SnapshotHeader& header);
-  Status ReadBlock(v1::SnapshotBlock& block);
 
   ReplicatedState& state_;
   MapCache& maps_;

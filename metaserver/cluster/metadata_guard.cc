@@ -37,6 +37,7 @@ void MetadataGuard::NoteLeader() {
 void MetadataGuard::NoteMatchingDisk(ServerId disk) {
   absl::MutexLock lock(&mu_);
   matching_.insert(disk);
+  any_matching_ = true;
 }
 
 void MetadataGuard::NoteNewerDisk(Term term, std::string disk) {
@@ -64,8 +65,19 @@ bool MetadataGuard::HasHeardEnough() {
   return stamped == 0 || 2 * matching_.size() > stamped;
 }
 
+Status MetadataGuard::CheckHasDisks() {
+  if (!member_unseen_ || any_matching_) return OkStatus();
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  const auto is_stamped = [](const auto& entry) { return entry.second.has_stamp(); };
+  if (std::ranges::none_of(map->servers, is_stamped)) return OkStatus();
+  return Status(ErrorCode::kUnavailable,
+                "the metaservers wait for a chunkserver or for their missing member, because the "
+                "cluster may have been rebuilt without them");
+}
+
 Status MetadataGuard::CheckServesMounts() {
   RETURN_IF_ERROR(CheckCurrent());
+  RETURN_IF_ERROR(CheckHasDisks());
   if (heard_enough_) return OkStatus();
   absl::MutexLock lock(&mu_);
   heard_enough_ = heard_enough_ || HasHeardEnough();

@@ -34,6 +34,9 @@ class MetadataGuard {
   void NoteLeader();
   // The leader has led since before this process started, so the disks have had their time.
   void NoteEstablishedLeader() { heard_enough_ = true; }
+  // While a member has not answered since this process started, the group may have been rebuilt
+  // from that one (decision 0040). Mounts are then served only once a disk has shown its stamp.
+  void SetMemberUnseen(bool unseen) { member_unseen_ = unseen; }
   void NoteMatchingDisk(ServerId disk);
   // `disk` names a disk whose stamp is newer than the rows of `term`. It is ignored if another
   // metaserver leads by now, because these rows are then only behind.
@@ -52,6 +55,7 @@ class MetadataGuard {
   Status Tick();
 
  private:
+  Status CheckHasDisks();
   bool HasHeardEnough() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void SetNewerDisk(std::string disk) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -61,6 +65,8 @@ class MetadataGuard {
   const Clock& clock_;
   std::atomic<bool> heard_enough_{false};  // It never becomes false again.
   std::atomic<bool> outdated_{false};
+  std::atomic<bool> member_unseen_{false};
+  std::atomic<bool> any_matching_{false};
   mutable absl::Mutex mu_;  // acquired before the locks of `maps_` and `registry_`
   std::optional<BootTime> first_leader_seen_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> matching_ ABSL_GUARDED_BY(mu_);

@@ -9,6 +9,7 @@
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/metaserver_findings.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/operations/restore.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -133,6 +134,9 @@ v1::ListMetaserversResponse MetaserverGroup::List() const {
   }
   response.set_leader_silent_ms(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(status.leader_silence).count()));
+  if (const Result<v1::StateRecord> state = LoadState(*parts_.state->View())) {
+    for (const std::string& id : ReplacedClusters(*state)) response.add_replaced_clusters(id);
+  }
   const DiskSpace disk = parts_.disk ? parts_.disk() : DiskSpace();
   if (parts_.http_listen) response.set_http_listen(parts_.http_listen());
   response.set_disk_total_bytes(disk.total_bytes);

@@ -42,6 +42,8 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransact
   restore.set_source_cluster(state.cluster_id());
   restore.set_snapshot_id(load.request().snapshot_id());
   restore.set_first_new_server(state.next_server());
+  restore.set_rebuild(load.request().record().header().has_origin());
+  state.add_former_clusters(state.cluster_id());
   state.set_cluster_version(std::max(state.cluster_version(), kRestoreClusterVersion));
   state.clear_cluster_id();
   state.clear_newer_disk();
@@ -223,6 +225,15 @@ Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
 bool BelongsInSnapshot(std::string_view key) {
   constexpr std::string_view kLettersLeftOut = "sSRclLfkPw";  // See rows/schema.h.
   return !key.empty() && kLettersLeftOut.find(key.front()) == std::string_view::npos;
+}
+
+std::vector<std::string> ReplacedClusters(const v1::StateRecord& state) {
+  std::vector<std::string> replaced(state.former_clusters().begin(), state.former_clusters().end());
+  // Until the confirmation begins, the old cluster can have its disks back.
+  if (state.has_restore() && state.restore().phase() != v1::RestoreState::CONFIRMING) {
+    std::erase(replaced, state.restore().source_cluster());
+  }
+  return replaced;
 }
 
 Status RestoreNotConfirmed() {

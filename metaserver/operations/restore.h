@@ -1,9 +1,12 @@
 // Which rows a snapshot holds, and which commands run while one is being restored. Pure.
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "cairn/v1/command.pb.h"
+#include "cairn/v1/records.pb.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -15,6 +18,9 @@ inline constexpr uint64_t kRestoreGenerationStep = uint64_t{1} << 32;
 // False for the state row, which the header carries, and for rows that mean nothing in another
 // cluster: sessions with their replies and locks, fences, token keys and the repair record.
 bool BelongsInSnapshot(std::string_view key);
+
+// The ids of the clusters whose disks this one has taken over for good.
+std::vector<std::string> ReplacedClusters(const v1::StateRecord& state);
 
 // The answer to a request that has to wait until the restore is confirmed.
 Status RestoreNotConfirmed();

@@ -178,14 +178,14 @@ groups:
         labels: {code: META_NO_LEADER, severity: critical}
         annotations:
           summary: "A metaserver knows no leader."
-          description: "Wait for the election. If the problem stays, check the network between the metaservers and their logs. Manual: limits.md#failure-detection"
+          description: "Wait for the election. If the problem stays, check the network between the metaservers and their logs. If all their addresses have changed, rebuild the group. Manual: limits.md#failure-detection, operations/rebuild.md"
       - alert: CairnMetaNoQuorum
         expr: max by (job) (cairn_health_items{code="META_NO_QUORUM"}) > 0
         for: 30s
         labels: {code: META_NO_QUORUM, severity: critical}
         annotations:
           summary: "Fewer than a majority of the metaservers answer."
-          description: "Start the others. Waiting requests go on by themselves. If a majority is lost for good, restore a snapshot. Manual: operations/backup.md"
+          description: "Start the others. Waiting requests go on by themselves. If a majority is lost for good, or all addresses have changed, keep the directories that are left: 'cairn meta rebuild' makes a new group from one of them. Without any, restore a snapshot. Manual: operations/rebuild.md, operations/backup.md"
       - alert: CairnMetaOutdated
         expr: max by (job) (cairn_health_items{code="META_OUTDATED"}) > 0
         for: 1m
@@ -227,7 +227,7 @@ groups:
         labels: {code: RESTORE_PENDING, severity: critical}
         annotations:
           summary: "A restore is not confirmed, and nothing is served."
-          description: "Finish the restore. Manual: operations/backup.md"
+          description: "Finish the restore or the rebuild. Manual: operations/backup.md, operations/rebuild.md"
       - alert: CairnServerFlapping
         expr: max by (job) (cairn_health_items{code="SERVER_FLAPPING"}) > 0
         for: 1m

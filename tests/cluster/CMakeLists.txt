@@ -24,6 +24,7 @@ cairn_cluster_test(linearizability_recorder ci)
 cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)
+cairn_cluster_test(rebuild full)
 cairn_cluster_test(bad_input full)
 cairn_cluster_test(certificates full)
 cairn_cluster_test(certificates_quick ci SCRIPT certificates CASES bad_certificates_and_ports_are_explained)

@@ -91,10 +91,11 @@ dev down ~
 dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
 
-# These succeed only during a restore (backup_test.py) or in a build with fault injection, or they
-# need a place of their own (monitoring_test.py).
+# These succeed only during a restore (backup_test.py, rebuild_test.py) or in a build with fault
+# injection, or they need a place of their own (monitoring_test.py).
 NOT_ON_THE_TOUR = [
     "meta snapshot restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
+    "meta rebuild {root}/stopped --meta {meta} --tls-dir {dev}/tls",
     "meta snapshot check",
     "meta snapshot confirm",
     "dev fault chunk 1 clear",

@@ -1,10 +1,22 @@
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/operations/restore.h"
 #include "tests/metaserver/backup/backup_fixture.h"
 
 namespace cairn {
 namespace {
 
 using BackupTest = BackupFixture;
+
+TEST(ReplacedClustersTest, TheSourceCountsOnlyOnceTheConfirmationHasBegun) {
+  v1::StateRecord state;
+  state.add_former_clusters("first");
+  state.add_former_clusters("second");
+  state.mutable_restore()->set_source_cluster("second");
+  state.mutable_restore()->set_phase(v1::RestoreState::WAITING);
+  EXPECT_THAT(ReplacedClusters(state), ::testing::ElementsAre("first"));
+  state.mutable_restore()->set_phase(v1::RestoreState::CONFIRMING);
+  EXPECT_THAT(ReplacedClusters(state), ::testing::ElementsAre("first", "second"));
+}
 
 TEST_F(BackupTest, TheViewIsTakenOnlyWhenNoLeaseOfTheOldEpochIsLeft) {
   const uint64_t epoch = Group(1).epoch();

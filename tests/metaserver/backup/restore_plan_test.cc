@@ -32,6 +32,11 @@ class RestorePlanTest : public ::testing::Test {
     for (const ServerId disk : verdict.keepers) kept += std::to_string(disk.value);
     EXPECT_EQ(kept, keepers);
   }
+  Kind InRebuild() {
+    group_.set_epoch(0);
+    return KindInRebuild(file_, group_, copies_, JudgeChunk(file_, group_, copies_));
+  }
+  bool Grown() { return HasGrown(file_, copies_, JudgeChunk(file_, group_, copies_)); }
   // Syncing members are in brackets.
   std::string PlanMembersOn(const std::vector<uint32_t>& present) {
     std::map<ServerId, v1::ServerRecord> disks;
@@ -111,6 +116,27 @@ TEST_F(RestorePlanTest, ACutThatStoppedBeforeItsStampOnAllCopiesIsNoticed) {
   Store(1, 4, /*blocks=*/6);
   Store(2, 4, /*blocks=*/6);
   ExpectVerdict(Kind::kUnverified, "12");
+}
+
+TEST_F(RestorePlanTest, ARebuildReportsAWriteOnlyAfterACutOrOnAnotherDisk) {
+  Store(4, 9);
+  EXPECT_EQ(InRebuild(), Kind::kUnverified);
+  Store(1, 9);
+  EXPECT_EQ(InRebuild(), Kind::kIntact);
+  Store(1, 10).set_generation(1);
+  EXPECT_EQ(InRebuild(), Kind::kChanged);
+}
+
+TEST_F(RestorePlanTest, BlocksBeyondTheFileAreGrowthUnlessACutExplainsThem) {
+  Store(1, 4);
+  EXPECT_FALSE(Grown());
+  Store(1, 4, /*blocks=*/11);
+  EXPECT_TRUE(Grown());
+  Store(1, 4);
+  file_.mutable_file()->mutable_runs(0)->set_first(1);
+  EXPECT_TRUE(Grown());
+  file_.mutable_file()->set_generation(1);
+  EXPECT_FALSE(Grown());
 }
 
 TEST_F(RestorePlanTest, AGroupGoesWhereItsChunksAre) {

@@ -33,6 +33,24 @@ TEST_F(MetadataGuardTest, WithoutDisksItServesAfterAWhile) {
   EXPECT_THAT(Serves(), IsOk());
 }
 
+TEST_F(MetadataGuardTest, RuleM10WithoutAMemberAndWithoutDisksItNeverServes) {
+  StartMetaserver();
+  membership_->metadata_guard().SetMemberUnseen(true);
+  membership_->metadata_guard().NoteEstablishedLeader();
+  clock_.Advance(1h);
+  EXPECT_THAT(Serves(), StatusIs(ErrorCode::kUnavailable));
+  membership_->metadata_guard().SetMemberUnseen(false);
+  EXPECT_THAT(Serves(), IsOk());
+}
+
+TEST_F(MetadataGuardTest, OneDiskMakesUpForAMissingMember) {
+  StartMetaserver();
+  membership_->metadata_guard().SetMemberUnseen(true);
+  clock_.Advance(4s);
+  ASSERT_THAT(Start(disks_[1]), IsOk());
+  EXPECT_THAT(Serves(), IsOk());
+}
+
 TEST_F(MetadataGuardTest, AFollowerThatTakesOverServesAtOnce) {
   RestartMetaserver();
   membership_->metadata_guard().NoteLeader();

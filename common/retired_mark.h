@@ -1,0 +1,35 @@
+// The file that keeps a metaserver from starting after another cluster has taken over the disks of
+// its own (decision 0040, docs/formats/data_directory.md).
+#pragma once
+
+#include <string>
+
+#include "common/file.h"
+#include "common/printable.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// Durable on return. `successor` is the id of the cluster that has the disks now.
+inline Status MarkRetired(FileSystem& files, const std::string& directory,
+                          const std::string& successor) {
+  return ReplaceFile(files, directory + "/retired", successor + "\n");
+}
+
+// kWrongCluster. It says what has happened and what to do.
+inline Status RetiredStatus(const std::string& directory, const std::string& successor) {
+  return Status::Error(ErrorCode::kWrongCluster,
+                       "{} is retired, because cluster {} has taken over its disks. To use this "
+                       "host as a metaserver again, start it on an empty directory and run 'cairn "
+                       "meta add'",
+                       directory, Printable(successor));
+}
+
+inline Status CheckNotRetired(FileSystem& files, const std::string& directory) {
+  const std::string path = directory + "/retired";
+  if (!files.Exists(path)) return OkStatus();
+  const std::string text = LoadFile(files, path).value_or("(unknown)");
+  return RetiredStatus(directory, text.substr(0, text.find('\n')));
+}
+
+}  // namespace cairn
