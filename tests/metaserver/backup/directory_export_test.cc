@@ -19,7 +19,7 @@
 namespace cairn {
 namespace {
 
-// Metaserver 2 has logged the birth of its cluster, and has applied nothing yet.
+// Metaserver 2 has logged the birth of its cluster and a range of ids, and has applied nothing yet.
 class DirectoryExportTest : public ::testing::Test {
  protected:
   DirectoryExportTest() {
@@ -31,6 +31,9 @@ class DirectoryExportTest : public ::testing::Test {
     found.mutable_found_cluster()->set_copies(1);
     found.mutable_found_cluster()->set_membership(raft::Encode(members));
     Log(found);
+    v1::Command reserve;
+    reserve.mutable_reserve_inodes()->set_count(1000);
+    Log(reserve);
   }
   static std::unique_ptr<DataDirectory> OpenAs(std::string_view role, const std::string& path) {
     return ValueOf(DataDirectory::Open(PosixFiles(), path, role));
@@ -103,8 +106,8 @@ TEST_F(DirectoryExportTest, EntriesThatAreOnlyInTheLogAreTaken) {
   LogDirectory("logged-name");
   ASSERT_THAT(Export(directory_), IsOk());
   EXPECT_TRUE(HasName("applied-name") && HasName("logged-name"));
-  EXPECT_EQ(header_.state().applied_index(), 3u);
-  EXPECT_EQ(header_.time().seconds(), 1003);
+  EXPECT_EQ(header_.state().applied_index(), 4u);
+  EXPECT_EQ(header_.time().seconds(), 1004);
   EXPECT_EQ(header_.origin().unapplied_entries(), 1u);
   EXPECT_EQ(header_.origin().server(), 2u);
   EXPECT_EQ(header_.origin().members_size(), 2);
@@ -134,7 +137,7 @@ TEST_F(DirectoryExportTest, ADamagedLogIsUsedUpToTheDamageAndSaysSo) {
   ASSERT_THAT(Export(directory_), IsOk());
   EXPECT_TRUE(HasName("sound-name"));
   EXPECT_FALSE(HasName("later-name"));
-  EXPECT_EQ(header_.origin().damage(), "its log once reached entry 4");
+  EXPECT_EQ(header_.origin().damage(), "its log once reached entry 5");
 }
 
 TEST_F(DirectoryExportTest, AStateWithoutItsLogIsUsedAndSaysSo) {
