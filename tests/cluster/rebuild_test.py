@@ -64,7 +64,13 @@ def start_empty(c):
     for number in c.grpc:
         place(c, number).rename(place(c, number, "old"))
         start_metaserver(c, number)
-    restart_chunkservers(c, c.chunks)
+    # A start writes the journal back, so the chunk files stand still only once the server listens.
+    for number in c.chunks:
+        c.kill("chunk", number)
+        starts = log_of(c, f"chunk{number}").count("chunkserver listens")
+        c.start("chunk", number)
+        wait_until(lambda: log_of(c, f"chunk{number}").count("chunkserver listens") > starts, 30,
+                   "the chunkserver to listen")
 
 
 def put_old_back(c, number):
