@@ -9,6 +9,8 @@ cairn_library(cairn_cli
     chunkservers/remove_disks.cc chunkservers/server_drain.cc chunkservers/server_ls.cc
     chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
     chunkservers/server_undrain.cc
+    chunkservers/removal_loss.cc files/copies.cc files/risk_text.cc files/search_pages.cc
+    monitoring/health_files.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
     connection/survey.cc
     dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc

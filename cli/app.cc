@@ -77,6 +77,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddDuVerb(app, chosen);
   AddTopVerb(app, chosen);
   AddWhereVerb(app, chosen);
+  AddCopiesVerb(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
   AddFleetVerbs(app, chosen);

@@ -48,6 +48,13 @@ std::vector<ConfigKey> MetaserverKeys() {
       ListenKey("listen", 7400, "mounts and other metaservers"),
       ListenKey("grpc_listen", 7401, "the cairn command and chunkservers"),
       HttpKey(7402, "the dashboard and metrics"),
+      {.name = "http_paths",
+       .type = ConfigType::kNumber,
+       .fallback = int64_t{0},
+       .least = 0,
+       .most = 10,
+       .help = "How many paths the dashboard shows of files that cannot be read or have one copy "
+               "left. Everybody who reaches http_listen can read them."},
       {.name = "unix_socket",
        .default_rule = "none",
        .example = R"("/run/cairn/metaserver.sock")",

@@ -38,6 +38,7 @@ cairn_library(cairn_metacluster
           placement/plan_members.cc placement/plan_moves.cc placement/target_loads.cc service/admin_service.cc
           service/check_chunks.cc service/layout_admin.cc service/leader_call.cc service/lock_admin.cc service/server_admin.cc
           service/service_gate.cc service/cluster_birth.cc
+          cluster/data_risks.cc cluster/file_census.cc cluster/file_search.cc cluster/tree_walk.cc
           cluster/metaserver_versions.cc service/export_admin.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc

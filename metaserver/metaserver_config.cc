@@ -16,6 +16,7 @@ MetaserverConfig ToMetaserverConfig(const HostConfig& host) {
   config.tls = host.Tls();
   config.log = host.Log();
   config.http_listen = host.Http();
+  config.http_paths = static_cast<int>(host.number("http_paths"));
   config.description = host.Describe();
   return config;
 }

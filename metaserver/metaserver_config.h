@@ -21,6 +21,7 @@ struct MetaserverConfig {
   size_t log_segment_bytes = 16u << 20;  // raft.segment_bytes
   LogOptions log;                        // [log] file, level
   Address http_listen;      // http_listen; empty: off
+  int http_paths = 0;       // http_paths
   std::string description;  // all of the above, for `cairn debug bundle`
 };
 

@@ -19,6 +19,7 @@
 #include "metaserver/cluster/chunk_remover.h"
 #include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/cluster/fence_watch.h"
+#include "metaserver/cluster/file_census.h"
 #include "metaserver/cluster/group_activation.h"
 #include "metaserver/cluster/lock_release.h"
 #include "metaserver/cluster/map_cache.h"
@@ -139,6 +140,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkInspector> inspector_;
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> checks_;
+  std::unique_ptr<FileCensus> census_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<OverviewService> overviews_;
@@ -180,6 +182,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   monitor_->Start();
   reaper_->Start();
   checks_->Start();
+  census_->Start();
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
     GuardMetadata();
@@ -225,8 +228,10 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   const std::string log = config.directory + "/log";
   if (directory_->has_identity() && !LogStorage::Exists(files(), log)) {
     return Status::Error(ErrorCode::kCorruption,
-                         "{} has lost its log and is metaserver {} no more: remove that one from "
-                         "the group, empty the directory and add it as a new one",
+                         "{} has lost its log and is metaserver {} no more. Keep the directory: it "
+                         "may hold the last copy of the metadata. If 'cairn meta ls' shows a "
+                         "leader, the others have everything: remove that member, and add one "
+                         "with a new directory",
                          config.directory, directory_->identity().server);
   }
   RaftNodeOptions options;
@@ -300,6 +305,7 @@ void RunningMetaserver::MakeServices() {
   inspector_ = MakeChunkInspector(*channels_);
   check_ = std::make_unique<ChunkCheck>(*state_, *maps_, *registry_, *inspector_);
   checks_ = std::make_unique<CheckChunksService>(*check_);
+  census_ = std::make_unique<FileCensus>(*state_, clock_);
   group_ = std::make_unique<MetaserverGroup>(
       MetaserverGroupParts{node_, state_.get(), directory_.get(), channels_.get(),
                            [this] { TakePart(); }, [this] { return reserve_->Writable(); },
@@ -333,7 +339,7 @@ AdminServiceParts RunningMetaserver::AdminParts() {
           [this](SessionId id) { return sessions_->Silence(id); },
           [this](SessionId id) { return leases_->LeasesOf(id); },
           [this] { return sessions_->Troubles(); }, tls_.get(),
-          [this] { return sessions_->Certificates(); }};
+          [this] { return sessions_->Certificates(); }, census_.get()};
 }
 
 void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
@@ -341,7 +347,8 @@ void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
   overviews_ = std::make_unique<OverviewService>(AdminParts(), *sessions_);
   overviews_->Register(services_);
   dashboard_ = std::make_unique<Dashboard>(DashboardParts{
-      state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get()});
+      state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get(),
+      config.http_paths});
   diagnostics_ =
       std::make_unique<Diagnostics>(config.description, config.log.level, dashboard_->MakeProbes());
   diagnostics_->Register(services_);
@@ -437,6 +444,7 @@ Status RunningMetaserver::StopServing() {
   if (diagnostics_ != nullptr) diagnostics_->Stop();
   if (overviews_ != nullptr) overviews_->Stop();
   if (checks_ != nullptr) checks_->Stop();
+  if (census_ != nullptr) census_->Stop();
   if (backups_ != nullptr) backups_->Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);

@@ -9,7 +9,7 @@ void AddDiskRemoveVerb(CLI::App& disk, Action& chosen) {
   auto removal = std::make_shared<Removal>();
   AddClusterOptions(verb, removal->cluster);
   AddDiskArgument(verb, removal->target);
-  AddGiveUpOption(verb, *removal);
+  AddRemovalOptions(verb, *removal);
   removal->hint = "take it out of chunkserver.toml";
   verb.callback([&chosen, removal] {
     chosen = [removal](const Console& console) { return RemoveDisks(*removal, console); };

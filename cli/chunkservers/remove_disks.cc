@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/chunkservers/removal_loss.h"
 #include "cli/connection/admin_client.h"
 
 namespace cairn {
@@ -30,12 +31,13 @@ Status CheckAllEmpty(const std::vector<v1::ChunkserverStatus>& disks, const Disk
 Status CheckGivenUp(const std::vector<v1::ChunkserverStatus>& disks, const Removal& removal) {
   if (removal.give_up_groups == 0 || disks.size() == 1) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "{} has {} disks: give up what each alone has with 'cairn disk remove'",
-                       removal.target.name(), disks.size());
+                       "{0} has {1} disks: 'cairn server remove {2} --dry-run' lists what would be "
+                       "lost. Give up what each disk alone has with 'cairn disk remove'",
+                       removal.target.name(), disks.size(), removal.target.id);
 }
 
 Result<v1::RemoveServerResponse> RemoveOne(AdminClient& client, const v1::ChunkserverStatus& disk,
-                                           const Removal& removal) {
+                                           const Removal& removal, const Console& console) {
   v1::RemoveServerRequest request;
   request.set_server(disk.server());
   request.set_give_up_groups(removal.give_up_groups);
@@ -45,6 +47,10 @@ Result<v1::RemoveServerResponse> RemoveOne(AdminClient& client, const v1::Chunks
   // A disk that is away cannot be drained, and the cluster says what is left to do with it.
   if (status.code() == ErrorCode::kNotEmpty && disk.up()) {
     return Fail(status.code(), "{}; {}", status.message(), DrainAdvice(removal.target));
+  }
+  if (status.code() == ErrorCode::kNotEmpty) {
+    return Fail(status.code(), "{}{}", status.message(),
+                FetchLossText(client, disk.server(), removal.cluster.json, console));
   }
   // An answer was lost: it is gone by our doing.
   const bool done_before = status.code() == ErrorCode::kNotFound && client.repeated();
@@ -65,20 +71,23 @@ void PrintLoss(const v1::RemoveServerResponse& removed, const Console& console) 
 }
 }  // namespace
 
-void AddGiveUpOption(CLI::App& verb, Removal& removal) {
+void AddRemovalOptions(CLI::App& verb, Removal& removal) {
   verb.add_option("--give-up", removal.give_up_groups,
-                  "Also if this many placement groups may be on no other server")
+                  "Also if this many placement groups may be on no other server; see --dry-run")
       ->type_name("GROUPS");
+  verb.add_flag("--dry-run", removal.dry_run,
+                "Only list the files that would be lost; exit with 6 if there are any");
 }
 
 Result<ExitCode> RemoveDisks(const Removal& removal, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(removal.cluster));
   ASSIGN_OR_RETURN(const auto disks, FetchDiskStatus(client, removal.target));
+  if (removal.dry_run) return ShowRemovalLoss(client, removal, disks, console);
   RETURN_IF_ERROR(CheckGivenUp(disks, removal));
   RETURN_IF_ERROR(CheckAllEmpty(disks, removal.target));
   v1::RemoveServerResponse removed;
   for (const v1::ChunkserverStatus& disk : disks) {
-    ASSIGN_OR_RETURN(removed, RemoveOne(client, disk, removal));
+    ASSIGN_OR_RETURN(removed, RemoveOne(client, disk, removal, console));
     if (!removal.cluster.json) continue;
     PrintJson({{"removed", disk.server()},
                {"lost_groups", removed.lost_groups()},

@@ -13,10 +13,12 @@ struct Removal {
   ClusterOptions cluster;
   DiskTarget target;
   uint32_t give_up_groups = 0;  // that may be nowhere else (decision 0008)
+  bool dry_run = false;
   std::string hint;             // what people may do once it is out
 };
 
-void AddGiveUpOption(CLI::App& verb, Removal& removal);
+// --give-up and --dry-run.
+void AddRemovalOptions(CLI::App& verb, Removal& removal);
 
 // kNotEmpty: one of the disks keeps copies that are needed; nothing is removed then.
 // kInvalidArgument: groups shall be given up with several disks at once.

@@ -9,7 +9,7 @@ void AddServerRemoveVerb(CLI::App& server, Action& chosen) {
   auto removal = std::make_shared<Removal>();
   AddClusterOptions(verb, removal->cluster);
   AddServerArgument(verb, removal->target);
-  AddGiveUpOption(verb, *removal);
+  AddRemovalOptions(verb, *removal);
   removal->hint = "its process may be stopped";
   verb.callback([&chosen, removal] {
     chosen = [removal](const Console& console) { return RemoveDisks(*removal, console); };

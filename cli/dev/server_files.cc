@@ -61,7 +61,8 @@ std::string MetaserverConfig(const DevCluster& cluster, const DevMember& member)
   return fmt::format("directory = {}\nlisten = {}\ngrpc_listen = {}\nunix_socket = {}\n",
                      QuoteToml(cluster.DataDirectory(member)), Listen(ports.frames),
                      Listen(ports.grpc), QuoteToml(cluster.SocketFile(member))) +
-         HttpLine(cluster, member) + TlsTable(cluster, member.name()) + kLogTable;
+         HttpLine(cluster, member) + "http_paths = 10\n" + TlsTable(cluster, member.name()) +
+         kLogTable;
 }
 
 std::string ChunkserverConfig(const DevCluster& cluster, const DevMember& member) {

@@ -1,8 +1,12 @@
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "cli/connection/admin_client.h"
+#include "cli/files/risk_text.h"
+#include "cli/files/search_pages.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
 #include "cli/verb.h"
@@ -18,6 +22,8 @@ struct FsckOptions {
   ClusterOptions cluster;
   bool repair = false;
 };
+
+using FilesAtRisks = std::vector<v1::FilesAtRisk>;
 
 void AddPage(const v1::CheckChunksResponse& page, v1::CheckChunksResponse& all) {
   all.mutable_findings()->MergeFrom(page.findings());
@@ -79,14 +85,17 @@ void PrintFindings(const v1::CheckChunksResponse& all, const Console& console) {
   if (!table.empty()) table.Print(console);
 }
 
-void PrintSummary(const v1::CheckChunksResponse& all, bool repair, const Console& console) {
+void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks, bool repair,
+                  const Console& console) {
   PrintFindings(all, console);
   for (const uint32_t server : all.silent_servers()) {
     console.out << fmt::format("chunkserver {} did not answer: what it stores was not looked at\n",
                                server);
   }
+  for (const v1::FilesAtRisk& files : risks) console.out << FilesAtRiskText(files);
   const std::string counts = CountsText(all);
-  const char* const clean = all.silent_servers().empty() ? "all is well" : "no fault among these";
+  const bool saw_all = all.silent_servers().empty() && risks.empty();
+  const char* const clean = saw_all ? "all is well" : "no fault among these";
   console.out << Seen(all) << ": " << (counts.empty() ? clean : counts) << "\n";
   const bool orphans = counts.find("ORPHAN") != std::string::npos;
   if (orphans && !repair) {
@@ -94,8 +103,16 @@ void PrintSummary(const v1::CheckChunksResponse& all, bool repair, const Console
   }
 }
 
-ExitCode ExitOf(const v1::CheckChunksResponse& all) {
+void PrintFsckJson(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
+                   const Console& console) {
+  Json document = ToJson(all);
+  for (const v1::FilesAtRisk& files : risks) document["files_at_risk"].push_back(ToJson(files));
+  PrintJson(document, console);
+}
+
+ExitCode ExitOf(const v1::CheckChunksResponse& all, const FilesAtRisks& risks) {
   bool wrong = !all.silent_servers().empty();
+  for (const v1::FilesAtRisk& files : risks) wrong = wrong || files.risk() > v1::RISK_LAST_COPY;
   for (const v1::ChunkFinding& finding : all.findings()) wrong = wrong || IsWrong(finding);
   return wrong ? ExitCode::kPartial : ExitCode::kOk;
 }
@@ -137,18 +154,32 @@ Status CheckAll(AdminClient& client, const FsckOptions& options, const Console& 
   }
 }
 
+// Finds the files that cannot be read or have one copy left. An older leader names none.
+Status FindFilesAtRisk(AdminClient& client, bool json, const Console& console,
+                       FilesAtRisks& risks) {
+  const Result<v1::FileSearch> search = RunFileSearch(client, {}, json, console);
+  if (!search && search.error().code() == ErrorCode::kUnimplemented) return OkStatus();
+  RETURN_IF_ERROR(search);
+  for (const v1::FilesAtRisk& files : search->found()) {
+    if (files.files() > 0 || !files.complete()) risks.push_back(files);
+  }
+  return OkStatus();
+}
+
 Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   v1::CheckChunksResponse all;
-  const Status checked = CheckAll(client, options, console, all);
+  FilesAtRisks risks;
+  Status checked = CheckAll(client, options, console, all);
+  if (checked.ok()) checked = FindFilesAtRisk(client, options.cluster.json, console, risks);
   // What was found, and set aside, is told whatever came in between.
   if (options.cluster.json) {
-    PrintJsonOf(all, console);
+    PrintFsckJson(all, risks, console);
   } else if (checked.ok() || !all.findings().empty()) {
-    PrintSummary(all, options.repair, console);
+    PrintSummary(all, risks, options.repair, console);
   }
   RETURN_IF_ERROR(checked);
-  return ExitOf(all);
+  return ExitOf(all, risks);
 }
 }  // namespace
 

@@ -3,6 +3,7 @@
 
 #include "cli/connection/admin_client.h"
 #include "cli/metaservers/group_view.h"
+#include "cli/monitoring/health_files.h"
 #include "cli/verb.h"
 #include "health/item.h"
 #include "health/metaserver_health.h"
@@ -35,6 +36,7 @@ void PrintHealth(const v1::GetHealthResponse& health, const Console& console) {
               item.severity() == "error" ? Colour::kBad : Colour::kWarning);
   }
   table.Print(console);
+  PrintHealthFiles(health, console);
 }
 
 CheckExit Judge(const v1::GetHealthResponse& health) {
@@ -64,6 +66,7 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
                    FindCluster(options, LookupEnvironment::OfProcess()));
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
+  const Deadline files_wait = Deadline::After(kHealthFilesTime);
   const v1::GetHealthRequest request;
   const v1::GetHealthResponse type;
   ASSIGN_OR_RETURN(const Answers answers,
@@ -74,7 +77,8 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   }
   AddFollowerCertificates(answers.survey, health);
   if (answers.best().Leads()) {
-    health.MergeFrom(*answers.best().answer);
+    const auto& first = static_cast<const v1::GetHealthResponse&>(*answers.best().answer);
+    health.MergeFrom(AwaitHealthFiles(client, answers.best().address, first, files_wait));
   } else {
     *health.add_items() = MakeHealthItem(
         HealthCode::kMetaNotAsked, "chunkservers",

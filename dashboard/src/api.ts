@@ -49,11 +49,21 @@ export interface Repair {
   seconds_left: Int64;
 }
 
+export interface FilesAtRisk {
+  files: Int64;
+  bytes: Int64;
+  paths: string[];
+  complete: boolean;
+  failure: string;
+  age_seconds: number;
+}
+
 export interface HealthItem {
   code: string;
   severity: string;
   subject: string;
   text: string;
+  files?: FilesAtRisk;
 }
 
 export interface RedundancyCell {

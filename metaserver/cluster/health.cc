@@ -10,6 +10,7 @@
 #include "common/disk_room.h"
 #include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/data_risks.h"
 #include "metaserver/cluster/fault_health.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
@@ -34,6 +35,7 @@ struct Shortage {
 struct GroupCounts {
   Shortage reduced;
   Shortage unavailable;
+  Shortage starting;
   int last_copy = 0;
   int lost = 0;
 };
@@ -90,11 +92,18 @@ GroupCounts CountGroups(const MapSnapshot& map, const ServersHealth& servers) {
     const uint32_t wanted = map.CopiesOf(group);
     uint32_t serving = 0;
     const GroupCondition condition = ConditionOf(group, wanted, servers, &serving);
-    if (condition == GroupCondition::kUnavailable) Blame(group, servers, counts.unavailable);
+    if (condition == GroupCondition::kUnavailable) {
+      Blame(group, servers, IsNotUpYet(group, servers) ? counts.starting : counts.unavailable);
+    }
     if (condition == GroupCondition::kReduced) Blame(group, servers, counts.reduced);
     if (serving == 1 && IsLastCopy(serving, wanted)) ++counts.last_copy;
   }
   return counts;
+}
+
+// FileCensus fills in the files of an item that names a risk.
+void SetRisk(v1::Risk risk, v1::HealthItem& item) {
+  item.mutable_files()->set_risk(risk);
 }
 
 void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
@@ -104,17 +113,27 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
     items.push_back(
         MakeHealthItem(HealthCode::kLost, fmt::format("{} placement groups", counts.lost),
                        "given up with a server that was removed: 'cairn fsck' lists the files"));
+    SetRisk(v1::RISK_GIVEN_UP, items.back());
   }
   if (counts.unavailable.groups > 0) {
     items.push_back(MakeHealthItem(HealthCode::kLost,
                                    fmt::format("{} placement groups", counts.unavailable.groups),
                                    fmt::format("data cannot be reached now: no copy is up: {}",
                                                Reasons(counts.unavailable, disks))));
+    SetRisk(v1::RISK_UNREACHABLE, items.back());
+  }
+  if (counts.starting.groups > 0) {
+    items.push_back(MakeHealthItem(
+        HealthCode::kNotUpYet, fmt::format("{} placement groups", counts.starting.groups),
+        "no copy is up yet. Its servers are starting, or this leader is new and has not heard "
+        "them: " + Reasons(counts.starting, disks)));
+    SetRisk(v1::RISK_NOT_UP_YET, items.back());
   }
   if (counts.last_copy > 0) {
     items.push_back(
         MakeHealthItem(HealthCode::kLastCopy, fmt::format("{} placement groups", counts.last_copy),
                        "one copy is left: one more failure and data cannot be reached"));
+    SetRisk(v1::RISK_LAST_COPY, items.back());
   }
   if (counts.reduced.groups > 0) {
     std::vector<std::string> why = Waits(map, servers, shape);
@@ -140,6 +159,8 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
         MakeHealthItem(HealthCode::kLost,
                        fmt::format("inode {} chunk {}", chunk.first, chunk.second),
                        fmt::format("no good copy found, says {}", disks.NameOf(server))));
+    // The first item names the files of all.
+    if (chunk == damaged.begin()->first) SetRisk(v1::RISK_DAMAGED, items.back());
   }
 }
 
@@ -163,14 +184,18 @@ int64_t SecondsOf(Duration silence) {
 }
 
 // Empty unless the disk's chunkserver has said why it is away.
-std::string FailureOf(const ServersHealth& servers, ServerId disk) {
+std::string FailureOf(const MapSnapshot& map, const ServersHealth& servers,
+                      const ClusterShape& shape, ServerId disk) {
   const std::optional<Refusal> refusal = HealthOf(servers, disk).refusal;
   if (!refusal || refusal->kind != Refusal::Kind::kFailed) return "";
-  return fmt::format("; disk {} cannot be opened: {}", disk, refusal->cause);
+  return fmt::format(
+      "; disk {} cannot be opened: {}. If it is marked as failed, 'cairn disk readmit DIRECTORY' "
+      "on its host checks it and takes it back. {}",
+      disk, refusal->cause, DescribeRemoval(map, servers, shape, disk));
 }
 
 // A process is told as one when nothing of it is left; else the disks of it that are away are.
-void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
+void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
                   const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
   for (const auto& [chunkserver, members] : disks.all()) {
     std::vector<ServerId> gone;
@@ -186,7 +211,7 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
       items.push_back(MakeHealthItem(
           HealthCode::kChunkserverDown, fmt::format("chunkserver {}", chunkserver),
           fmt::format("on {}: {}down for {} s{}", map.servers.at(gone.front()).host(), with,
-                      SecondsOf(silence), FailureOf(servers, gone.front()))));
+                      SecondsOf(silence), FailureOf(map, servers, shape, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
@@ -194,7 +219,7 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
           HealthCode::kDiskDown, disks.NameOf(disk),
           fmt::format("on {}: down for {} s, while other disks of its chunkserver are up{}",
                       map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
-                      FailureOf(servers, disk))));
+                      FailureOf(map, servers, shape, disk))));
     }
   }
 }
@@ -247,7 +272,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   DiagnoseDamage(servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);
-  DiagnoseAway(map, servers, disks, items);
+  DiagnoseAway(map, servers, shape, disks, items);
   for (const auto& [server, record] : map.servers) {
     DiagnoseDisk(disks.NameOf(server), HealthOf(servers, server).counters, items);
   }

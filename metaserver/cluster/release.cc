@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "metaserver/cluster/repair_state.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
 
@@ -35,10 +36,13 @@ bool CanDoWithout(const v1::PlacementGroup& group, ServerId server) {
 
 std::string NeededGroups::Text(ServerId server) const {
   if (groups == 0) return fmt::format("server {} has the only copy of nothing", server);
+  const std::string size =
+      sized_groups == groups ? BytesText(bytes) + ", as last known" : "size not known";
   return fmt::format(
-      "server {} has copies of {} placement groups ({:.1f} MiB, as last known) that are or may be "
-      "the last: bring it back. If it is gone for good, --give-up {} gives up what it alone had",
-      server, groups, static_cast<double>(bytes) / (1 << 20), groups);
+      "server {0} has copies of {1} placement groups ({2}) that are or may be the last: bring it "
+      "back. 'cairn disk remove {0} --dry-run' lists their files. If it is gone for good, "
+      "--give-up {1} gives up what it alone had",
+      server, groups, size);
 }
 
 Release PlanRelease(const MapSnapshot& map, const ServerRegistry& registry, ServerId server) {
@@ -54,7 +58,9 @@ Release PlanRelease(const MapSnapshot& map, const ServerRegistry& registry, Serv
     }
     ++release.needed.groups;
     const auto known = bytes.find(id);
-    if (known != bytes.end()) release.needed.bytes += known->second;
+    if (known == bytes.end()) continue;
+    release.needed.bytes += known->second;
+    ++release.needed.sized_groups;
   }
   return release;
 }

@@ -14,6 +14,7 @@ namespace cairn {
 struct NeededGroups {
   uint32_t groups = 0;
   uint64_t bytes = 0;  // of those whose primary ever said it
+  uint32_t sized_groups = 0;  // how many those are
   // What an operator has to know, and to say, before it is removed.
   std::string Text(ServerId server) const;
 };

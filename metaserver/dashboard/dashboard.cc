@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "metaserver/cluster/file_census.h"
 #include "metaserver/dashboard/assets.h"
 #include "metaserver/dashboard/cluster_metrics.h"
 #include "metaserver/dashboard/group_health.h"
@@ -132,6 +133,7 @@ Result<v1::Overview> Dashboard::FetchOverview() {
   }
   if (!overview || !overview->led()) overview = parts_.overviews->BuildOverview();
   RETURN_IF_ERROR(overview);
+  LimitPaths(*overview->mutable_health(), parts_.paths_shown);
   AddMembers(*overview);
   for (const std::string& origin : Origins()) overview->add_dashboards(origin);
   return overview;

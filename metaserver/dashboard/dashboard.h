@@ -23,6 +23,7 @@ struct DashboardParts {
   OverviewService* overviews = nullptr;
   ChannelPool* channels = nullptr;
   const OperationMetrics* calls = nullptr;
+  int paths_shown = 0;  // Of each health item. Everybody who reaches the port may read them.
 };
 
 // Thread-safe. Its parts must outlive it.

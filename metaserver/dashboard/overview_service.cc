@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "metaserver/cluster/file_search.h"
 #include "metaserver/dashboard/redundancy.h"
 #include "metaserver/dashboard/tree_sums.h"
 #include "namespace/rows/rows.h"
@@ -23,6 +24,10 @@ void OverviewService::Register(Dispatcher& dispatcher) {
         walker_.Submit(call.deadline(), [this, call] {
           call.Finish(SumTree(*parts_.state->View(), call.request()));
         });
+      });
+  dispatcher.Handle<v1::SearchFilesRequest, v1::SearchFilesResponse>(
+      v1::ADMIN_SEARCH_FILES, [this](const auto& call) {
+        walker_.Submit(call.deadline(), [this, call] { call.Finish(Search(call.request())); });
       });
   dispatcher.Handle<v1::GetHistoryRequest, v1::GetHistoryResponse>(
       v1::ADMIN_GET_HISTORY,
@@ -56,6 +61,14 @@ Result<v1::GetActivityResponse> OverviewService::BuildActivity() const {
       ListActivity(status, reports, LookAtServers(*map, *parts_.registry));
   AddDirectoryActivity(*parts_.state->View(), reports, activity);
   return activity;
+}
+
+Result<v1::SearchFilesResponse> OverviewService::Search(
+    const v1::SearchFilesRequest& request) const {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
+  ASSIGN_OR_RETURN(const DataRisks risks,
+                   RisksToSearch(request, *map, LookAtServers(*map, *parts_.registry)));
+  return SearchFiles(*parts_.state->View(), *map, risks, request);
 }
 
 void OverviewService::TakeSample() {

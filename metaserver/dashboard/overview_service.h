@@ -33,6 +33,7 @@ class OverviewService {
 
  private:
   Result<v1::GetActivityResponse> BuildActivity() const;
+  Result<v1::SearchFilesResponse> Search(const v1::SearchFilesRequest& request) const;
 
   const AdminServiceParts parts_;
   const SessionTable& sessions_;

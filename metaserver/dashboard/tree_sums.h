@@ -6,11 +6,10 @@
 
 #include "cairn/v1/monitoring.pb.h"
 #include "common/status.h"
+#include "metaserver/cluster/tree_walk.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn {
-
-inline constexpr int kEntriesPerTreePage = 20000;
 
 // kNotFound or kNotDirectory: the top is none. kInvalidArgument: the stack is not one of ours.
 // A directory that is moved between two pages may be missed or counted twice, as by du(1).

@@ -7,6 +7,7 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "metaserver/cluster/file_census.h"
 #include "metaserver/cluster/health.h"
 #include "metaserver/cluster/lock_listing.h"
 #include "metaserver/cluster/outcome.h"
@@ -16,6 +17,7 @@
 #include "metaserver/service/cluster_birth.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "rpc/rights.h"
 #include "rpc/tls_credentials.h"
 
 namespace cairn {
@@ -213,9 +215,11 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   for (v1::HealthItem& item : JudgeCertificates(*map)) *response.add_items() = std::move(item);
   if (!parts_.state->Serves()) return response;  // chunkservers speak to the leader alone
   const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
-  for (v1::HealthItem& item : DiagnoseCluster(*map, LookAtServers(*map, *parts_.registry), shape)) {
+  const ServersHealth servers = LookAtServers(*map, *parts_.registry);
+  for (v1::HealthItem& item : DiagnoseCluster(*map, servers, shape)) {
     *response.add_items() = std::move(item);
   }
+  if (parts_.census != nullptr) parts_.census->Fill(map, servers, response);
   for (v1::HealthItem& item : DiagnoseLostWrites(*parts_.state->View(), parts_.clock->WallNow())) {
     *response.add_items() = std::move(item);
   }
@@ -272,7 +276,12 @@ void RegisterReads(Dispatcher& dispatcher, const std::shared_ptr<AdminService>& 
   dispatcher.Handle<v1::GetStatusRequest, v1::GetStatusResponse>(
       v1::ADMIN_GET_STATUS, [service](auto call) { call.Finish(service->GetStatus()); });
   dispatcher.Handle<v1::GetHealthRequest, v1::GetHealthResponse>(
-      v1::ADMIN_GET_HEALTH, [service](auto call) { call.Finish(service->GetHealth()); });
+      v1::ADMIN_GET_HEALTH, [service](auto call) {
+        Result<v1::GetHealthResponse> health = service->GetHealth();
+        const bool may_see_paths = RoleMayCall(call.peer().role, v1::ADMIN_SEARCH_FILES);
+        if (health && !may_see_paths) LimitPaths(*health->mutable_items(), 0);
+        call.Finish(std::move(health));
+      });
   dispatcher.Handle<v1::WhereRequest, v1::WhereResponse>(
       v1::ADMIN_WHERE, [service](auto call) { call.Finish(service->Where(call.request())); });
 }

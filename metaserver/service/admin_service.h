@@ -19,6 +19,8 @@
 
 namespace cairn {
 
+class FileCensus;
+
 // Everything must outlive the dispatcher's use.
 struct AdminServiceParts {
   ReplicatedState* state = nullptr;
@@ -37,6 +39,7 @@ struct AdminServiceParts {
   std::function<MountTroubles()> troubles = nullptr;
   const TlsContext* tls = nullptr;  // null: certificates are not judged
   std::function<MountCertificates()> mount_certificates = nullptr;
+  FileCensus* census = nullptr;  // null: health names no files
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

@@ -17,7 +17,7 @@ groups:
         labels: {code: CHECKSUM_ERROR, severity: warning}
         annotations:
           summary: "Blocks on a disk did not match their checksums."
-          description: "Check the disk ('dmesg', 'smartctl') and run 'cairn scrub start --server D'. Replace the disk if the count grows."
+          description: "Check the disk ('dmesg', 'smartctl') and run 'cairn scrub start --server D'. If the count grows, replace the disk. Manual: operations/chunkservers.md#replace-a-disk"
       - alert: CairnChunkserverDown
         expr: max by (job) (cairn_health_items{code="CHUNKSERVER_DOWN"}) > 0
         for: 30s
@@ -52,7 +52,7 @@ groups:
         labels: {code: DISK_DOWN, severity: warning}
         annotations:
           summary: "A disk is silent while its chunkserver runs."
-          description: "Read the chunkserver's log. Keep the disk's contents, because they may be the last copy. Then replace it. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/chunkservers.md#replace-a-disk"
+          description: "Read the chunkserver's log. If the disk is marked as failed, 'cairn disk readmit DIRECTORY' on its host checks it and takes it back. Before you replace it, 'cairn disk remove D --dry-run' shows what would be lost. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/chunkservers.md#replace-a-disk"
       - alert: CairnDiskHung
         expr: max by (job) (cairn_health_items{code="DISK_HUNG"}) > 0
         for: 30s
@@ -66,7 +66,7 @@ groups:
         labels: {code: DISK_NOT_MOUNTED, severity: warning}
         annotations:
           summary: "A disk is not mounted."
-          description: "Mount the disk. If it is gone for good, replace it. Manual: operations/chunkservers.md#replace-a-disk"
+          description: "Mount the disk. If it is gone for good, 'cairn disk remove D --dry-run' shows what is lost without it; then replace it. Manual: operations/chunkservers.md#replace-a-disk"
       - alert: CairnDiskOutdated
         expr: max by (job) (cairn_health_items{code="DISK_OUTDATED"}) > 0
         for: 1m
@@ -115,7 +115,7 @@ groups:
         labels: {code: LOST, severity: critical}
         annotations:
           summary: "Some data cannot be read."
-          description: "Bring back the servers that the text names, also disks that are marked failed. 'cairn fsck' lists the files that are damaged or given up, which you have to restore. Manual: operations/troubleshooting.md#a-disk-is-marked-failed"
+          description: "Bring back the servers that the text names, also disks that are marked failed. 'cairn copies --only unreadable' lists the files. Restore those that are damaged or given up. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/files_at_risk.md"
       - alert: CairnMetaBehind
         expr: max by (job) (cairn_health_items{code="META_BEHIND"}) > 0
         for: 15m

@@ -39,6 +39,7 @@ du {mount}
 top --once ~
 log level chunk1 debug --for 1m
 where {mount}/file
+copies {mount}
 fsck ~
 server ls
 server show 1

@@ -34,6 +34,11 @@ cairn_test(cairn_metaguard_test
           ${tests}/cluster/stamp_check_test.cc ${tests}/operations/note_fault_test.cc
           ${tests}/session_ticker_test.cc
   DEPS cairn_metacluster)
+# Data that lacks copies, and the files that it belongs to.
+cairn_test(cairn_risks_test
+  SOURCES ${tests}/cluster/data_risks_test.cc ${tests}/cluster/fake_state.cc ${tests}/cluster/file_census_test.cc
+          ${tests}/cluster/file_search_test.cc
+  DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test
   SOURCES ${tests}/server_test.cc ${tests}/service_report_test.cc

@@ -4,6 +4,7 @@ import {html, nothing} from 'lit-html';
 import type {HealthItem, LedOverview} from '../api';
 import type {Feed} from '../feed';
 import {badge, Pager, type Tone, toneOf} from '../widgets';
+import {filesAtRisk} from './files_at_risk';
 
 // The first code that is present gives the headline.
 const HEADLINES: [string, string][] = [
@@ -51,7 +52,7 @@ export function healthPanel(feed: Feed) {
           ${pager.take(items).map((item) => html`
             <li>
               ${badge(toneOf(item.severity), item.code)}
-              <span><b>${item.subject}</b> · ${item.text}</span>
+              <span><b>${item.subject}</b> · ${item.text}${filesAtRisk(item.files)}</span>
             </li>`)}
         </ul>`}
       ${pager.button(items.length)}

@@ -122,6 +122,7 @@ TEST_F(DevClusterTest, ConfigurationsHoldTheAgreedKeys) {
                           "tls.certificate", "tls.key", "log.level", "http_listen"}) {
     EXPECT_NE(meta.RequiredString(key), "") << key;
   }
+  EXPECT_EQ(meta.Integer("http_paths", 0, 0, 10), 10);
   EXPECT_TRUE(meta.Finish().ok());
   ConfigReader chunk("chunkserver.toml", ChunkserverConfig(cluster, {DevRole::kChunk, 2}));
   for (const char* key : {"directory", "listen", "host", "unix_socket", "tls.ca", "tls.certificate",
