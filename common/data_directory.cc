@@ -236,7 +236,8 @@ Result<IdentityFile> DataDirectory::StartNewDirectory() {
     if (files_.Exists(path_ + "/" + name)) {
       return Fail(ErrorCode::kInvalidArgument,
                   "{} holds '{}' but no identity: it is not an empty directory. Choose another "
-                  "one, or empty it if its contents are no longer needed",
+                  "one, and keep this one: it may hold the last copy of some data. 'cairn health' "
+                  "names the files that cannot be read without it",
                   path_, name);
     }
   }

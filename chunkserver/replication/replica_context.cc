@@ -89,8 +89,10 @@ v1::WriteChunkResponse ReplicaContext::WriteAnswer(PgId group) {
 void ReplicaContext::HeardStore(const Status& status) {
   if (status.code() != ErrorCode::kDiskFailed) return;
   if (disk_failed.exchange(true)) return;
-  LOG_ERROR("the disk has failed, this server stops serving; replace it reason={}",
-            status.message());
+  LOG_ERROR(
+      "the disk has failed, this server stops serving. Keep its contents: 'cairn disk remove "
+      "NUMBER --dry-run' shows what would be lost without it reason={}",
+      status.message());
   table.Revoke("its disk has failed");
 }
 

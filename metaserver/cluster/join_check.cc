@@ -3,6 +3,14 @@
 #include "metaserver/operations/restore.h"
 
 namespace cairn {
+namespace {
+
+// The cluster no longer knows what such a disk holds, but it knows what it lacks.
+constexpr char kStartAnewAdvice[] =
+    "give the server a new directory to join as a new one. Keep this one as long as 'cairn fsck' "
+    "lists files that are lost or unreadable: it may hold their last bytes";
+
+}  // namespace
 
 Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* record,
                         const MapSnapshot& map) {
@@ -14,9 +22,10 @@ Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* 
   if (!comes_over && !request.cluster_id().empty() && request.cluster_id() != map.cluster_id) {
     return Status::Error(ErrorCode::kWrongCluster,
                          "this is cluster {}, the disk belongs to {}: correct 'metaservers' in the "
-                         "configuration, or, if the data on the disk is no longer needed, empty "
-                         "its directory to join as a new server",
-                         map.cluster_id, request.cluster_id());
+                         "configuration, or give the server a new directory. Keep this one: only "
+                         "its own cluster knows what would be lost without it, and 'cairn disk "
+                         "remove {} --dry-run' shows that there",
+                         map.cluster_id, request.cluster_id(), id);
   }
   // A process that has served the old cluster still holds its map, fences and token keys.
   if (comes_over && !request.first_of_process()) {
@@ -28,15 +37,12 @@ Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* 
   const bool unknown = record == nullptr && map.FindServer(ServerId(id)) == nullptr;
   if (unknown && comes_over && id >= map.restore.first_new_server()) {
     if (map.restore.phase() == v1::RestoreState::WAITING) return OkStatus();
-    return Status(ErrorCode::kWrongCluster,
-                  "the restore was confirmed without this disk; empty the directory to join as a "
-                  "new server");
+    return Status::Error(ErrorCode::kWrongCluster,
+                         "the restore was confirmed without this disk; {}", kStartAnewAdvice);
   }
   if (unknown && id < map.next_server) {
-    return Status::Error(ErrorCode::kWrongCluster,
-                         "server {} was removed from this cluster; empty the directory to join as "
-                         "a new one",
-                         id);
+    return Status::Error(ErrorCode::kWrongCluster, "server {} was removed from this cluster; {}",
+                         id, kStartAnewAdvice);
   }
   return Status::Error(ErrorCode::kWrongCluster,
                        "cluster {} never gave disk {} the server id {}: check that the metaservers "

@@ -21,7 +21,8 @@ std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status, const Found
   if (found != nullptr && found->unreadable_rows) {
     add(HealthCode::kMetaDamaged,
         "a part of its metadata cannot be read, and its log names the file: check its disk, and "
-        "replace this metaserver");
+        "replace this metaserver. Keep its directory until 'cairn meta ls' shows that the new one "
+        "votes: until then it may hold the last copy of some metadata");
   } else if (has_lost && !status.core.recovering) {
     add(HealthCode::kMetaDamaged,
         "its log or its state was damaged or came from an old image, and was refilled: check its "

@@ -104,8 +104,9 @@ Status LoadSnapshotRecord(const v1::Command& command, MetadataTransaction& txn) 
   const v1::StateRecord& state = txn.state();
   if (state.has_restore() && state.restore().snapshot_id() != request.snapshot_id()) {
     return Status(ErrorCode::kWrongCluster,
-                  "these metaservers hold another snapshot: stop them, empty their directories "
-                  "and start them again");
+                  "these metaservers hold another snapshot: stop them, and start them on new "
+                  "directories. Keep the present ones if that restore was confirmed: they then "
+                  "hold the metadata of all files");
   }
   const uint64_t loaded = state.restore().records_loaded();
   if (request.position() < loaded) return OkStatus();

@@ -55,7 +55,7 @@ def the_life_of_a_server_is_told():
         c.cairn("server", "drain", server, "--wait", timeout=300)
         c.cairn("server", "remove", server)
         c.kill("chunk", 2)
-        assert f"server {server} was removed from this cluster; empty" in refusal_of(c, 2)
+        assert f"server {server} was removed from this cluster; give the" in refusal_of(c, 2)
         wait_for_output(c, ["events"], r"SERVER_REMOVED .* removed by admin-test")
         c.meta_hash()
 
@@ -66,7 +66,7 @@ def a_server_that_is_set_up_wrongly_says_what_to_do():
 
         used = add_chunkserver(c)
         (c.directory / f"chunk{used}/data/chunks").mkdir(parents=True)
-        assert "Choose another one, or empty it" in refusal_of(c, used)
+        assert "Choose another one, and keep this one" in refusal_of(c, used)
         assert "the directory of a new disk is not empty" in log_of(c, f"chunk{used}")
 
         # It listens on another address, as if on another machine, under the name of the first.

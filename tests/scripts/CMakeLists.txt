@@ -7,6 +7,8 @@ add_test(NAME health_codes
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/health_codes_test.py)
 add_test(NAME bench_compare COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/bench_compare_test.py)
 set_tests_properties(health_codes bench_compare PROPERTIES LABELS ci TIMEOUT 60)
+add_test(NAME advice COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/advice_test.py)
+set_tests_properties(advice PROPERTIES LABELS ci TIMEOUT 60)
 add_test(NAME test_runner COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_runner_test.py)
 set_tests_properties(test_runner PROPERTIES LABELS ci TIMEOUT 300)
 # The full tier compiles more, so it looks a second time.

@@ -12,7 +12,9 @@ TEST_F(JoinCheckTest, ARemovedServerIsToldSo) {
   remove.mutable_remove_server()->set_server(4);
   RequireOk(StatusOfPropose(remove));
   EXPECT_EQ(Restart(4).message(),
-            "server 4 was removed from this cluster; empty the directory to join as a new one");
+            "server 4 was removed from this cluster; give the server a new directory to join as a "
+            "new one. Keep this one as long as 'cairn fsck' lists files that are lost or "
+            "unreadable: it may hold their last bytes");
   servers_[9].id = 9;
   EXPECT_THAT(Join(9).message(), HasSubstr("never gave disk disk-9 the server id 9"));
 }
@@ -21,7 +23,8 @@ TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
   v1::JoinRequest request = JoinRequestOf(1);
   request.set_cluster_id("other");
   EXPECT_THAT(JoinWith(request).message(),
-              ::testing::AllOf(HasSubstr("correct 'metaservers'"), HasSubstr("empty its")));
+              ::testing::AllOf(HasSubstr("correct 'metaservers'"), HasSubstr("a new directory"),
+                               HasSubstr("'cairn disk remove 1 --dry-run'")));
 }
 
 TEST_F(JoinCheckTest, ACloneOfADirectoryCannotJoinBesideTheOriginal) {

@@ -26,6 +26,7 @@
         fail_msg: >-
           The disks that are down are on {{ cairn_down_disks | map(attribute='host') | unique | join(', ') }}.
           If they are lost for good, name their host with -e cairn_replaces=HOST.
+          `cairn disk remove NUMBER --dry-run` shows what would be lost without one.
 
     - name: Start the repair without waiting for them
       ansible.builtin.command: cairn repair now --server {{ item }}

@@ -32,7 +32,8 @@
         quiet: true
         fail_msg: >-
           The metaservers are empty, but chunkservers hold the data of a cluster. Check cairn_metaserver_directory
-          and that its disk is mounted, or restore a backup of the metadata. To start anew, run wipe.yml.
+          and that its disk is mounted, or restore a backup of the metadata. To start anew, run wipe.yml, which
+          deletes every file of that cluster for good.
 
     # The group already has an id if an earlier attempt was interrupted.
     - name: Found the cluster
