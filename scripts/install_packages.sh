@@ -4,7 +4,7 @@
 #   scripts/install_packages.sh --runtime  what building and running the programs take
 #   scripts/install_packages.sh --unit     also what the unit tests take
 #   scripts/install_packages.sh            also what the ci tier takes
-#   scripts/install_packages.sh --full     also what the full tier takes
+#   scripts/install_packages.sh --full     also what the full tier takes, and rclone in build/conda
 set -euo pipefail
 
 runtime="g++ cmake ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3
@@ -40,6 +40,20 @@ case "$*" in
     exit 2
     ;;
 esac
+
+# tests/hosts/recipes_test.py serves S3, for which Debian's rclone is too old. Debian 12 has no
+# micromamba either. Without it, only that test fails.
+install_rclone() {
+  local root
+  root=$(realpath -m "$(dirname "$0")/../build/conda")
+  [ ! -x "$root/envs/rclone/bin/rclone" ] || return 0
+  command -v micromamba >/dev/null &&
+    micromamba create --yes --quiet --root-prefix "$root" --prefix "$root/envs/rclone" \
+      --override-channels --channel conda-forge 'rclone=1.73'
+}
+if [ "$*" = --full ] && [ -z "${CAIRN_RCLONE:-}" ] && ! install_rclone; then
+  echo "the suite hosts_recipes needs micromamba, or rclone 1.73 in CAIRN_RCLONE" >&2
+fi
 
 missing=()
 for choices in $wanted; do

@@ -58,9 +58,9 @@ class Image:
             "apt-get", "-y", "-qq", "--no-install-recommends", *arguments,
             env={**os.environ, "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C"})
 
-    def download_dependencies(self, debs):
-        """Puts Ansible, needrestart and all that `debs` depend on into the repository."""
-        wanted = {"ansible-core", "needrestart"}
+    def download_dependencies(self, debs, tools=()):
+        """Puts Ansible, needrestart, `tools` and all that `debs` depend on into the repository."""
+        wanted = {"ansible-core", "needrestart", *tools}
         for deb in debs:
             depends = run("dpkg-deb", "--field", deb, "Depends").stdout.strip().split(", ")
             wanted |= {each for each in depends if each and not each.startswith("cairn-")}

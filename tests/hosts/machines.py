@@ -69,7 +69,7 @@ class Host:
 
     def _first_files(self):
         host_key = (self.network.image.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()
-        return {
+        files = {
             "etc/hostname": self.name + "\n",
             "etc/hosts": "127.0.0.1 localhost\n" + "".join(
                 f"{address} {name}\n" for name, address in ADDRESSES.items()),
@@ -85,6 +85,9 @@ class Host:
             "root/.ssh/known_hosts": f"{','.join(NAMES)} {host_key}",
             "root/.ssh/config": "KexAlgorithms curve25519-sha256\n",
         }
+        if not self.network.bridged:
+            del files["etc/systemd/system/multi-user.target.d/network.conf"]
+        return files
 
     def power_on(self):
         image = self.network.image
@@ -95,7 +98,8 @@ class Host:
                 [*self.network.enter, "unshare", "--mount", "sh", "-ec", BOOT, "boot",
                  self.directory, ":".join(map(str, self.layers)), self.cgroup,
                  "--boot", "--machine", self.name, "--register=no", "--keep-unit",
-                 "--network-bridge=br0", "--resolv-conf=off", "--link-journal=no",
+                 "--network-bridge=br0" if self.network.bridged else "--private-network",
+                 "--resolv-conf=off", "--link-journal=no",
                  "--console=read-only", "--bind=/dev/fuse", *inherited_limits(),
                  *(f"--bind-ro={source}:{target}" for target, source in shared.items())],
                 stdin=subprocess.DEVNULL, stdout=console, stderr=console)
@@ -144,10 +148,11 @@ class Host:
 class Network:
     """The bridge and its hosts. `shared` maps paths on the hosts to directories of this machine."""
 
-    def __init__(self, directory, image, shared):
+    def __init__(self, directory, image, shared, bridged=True):
         self.directory = directory
         self.image = image
         self.shared = shared
+        self.bridged = bridged
         self.hosts = {}
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / "key")
         # The namespace lasts until this process closes the pipe to `cat`.
@@ -209,16 +214,21 @@ class Network:
 
 
 @contextlib.contextmanager
-def network(*names, **packages):
-    """Boots bare hosts. Each keyword names a directory of debs that they see as /srv/KEYWORD."""
+def network(*names, bridged=True, tools=(), **packages):
+    """Boots bare hosts, on which apt can install the Debian packages `tools`.
+
+    Unless they are `bridged`, each has only its loopback interface. Every other keyword names a
+    directory of debs that they see as /srv/KEYWORD.
+    """
     assert os.geteuid() == 0, "only root can start the test hosts"
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     image = Image()
-    image.download_dependencies(deb for each in packages.values() for deb in each.glob("*.deb"))
+    debs = [deb for each in packages.values() for deb in each.glob("*.deb")]
+    image.download_dependencies(debs, tools)
     with tempfile.TemporaryDirectory(prefix="cairn-hosts-",
                                      dir=os.environ.get("CAIRN_TEST_ROOT")) as directory:
         shared = {f"/srv/{name}": path for name, path in packages.items()}
-        with contextlib.closing(Network(pathlib.Path(directory), image, shared)) as hosts:
+        with contextlib.closing(Network(pathlib.Path(directory), image, shared, bridged)) as hosts:
             try:
                 hosts.add(*names)
                 yield hosts

@@ -12,6 +12,7 @@ from image import SOURCE
 from machines import NAMES, network, timed, wait_until
 
 FIRST_CLUSTER = SOURCE / "docs/operations/first_cluster.md"
+RECIPES = SOURCE / "docs/operations/recipes.md"  # recipes_test.py runs this page.
 ON_BARE_HOSTS = {"README.md", "ansible.md"}
 WAIT_HEALTHY = "timeout 120 sh -c 'until cairn health --check; do sleep 0.5; done'"
 
@@ -114,9 +115,11 @@ def main():
     for page in arguments.pages:
         if not page.is_file() or not blocks_of(page):
             parser.error(f"{page} is not a file with `sh` blocks")
+        if page.resolve() == RECIPES and not arguments.list:
+            parser.error(f"tests/hosts/recipes_test.py runs {page}")
     pages = [page.resolve() for page in arguments.pages or manual.pages() if blocks_of(page)]
     if not arguments.list:
-        return check_pages([page for page in pages if page != FIRST_CLUSTER])
+        return check_pages([page for page in pages if page not in (FIRST_CLUSTER, RECIPES)])
     for page in pages:
         for block in blocks_of(page):
             print(f"## {page.name}:{block.line}\n{block.script}")
