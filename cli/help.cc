@@ -30,19 +30,6 @@ std::vector<VerbGroup> VerbGroups() {
           {"Look into a problem", {"log", "bench", "debug"}}};
 }
 
-// Appends the words of `text` to `line`. The lines that follow begin with `indent` blanks.
-std::string WrapHelp(std::string line, const std::string& text, size_t indent) {
-  std::string lines;
-  const std::vector<std::string> words = absl::StrSplit(text, ' ');
-  for (const std::string& word : words) {
-    if (line.size() > indent && line.size() + 1 + word.size() > kHelpColumns) {
-      lines += std::exchange(line, std::string(indent, ' ')) + "\n";
-    }
-    line += (line.size() > indent ? " " : "") + word;
-  }
-  return lines + line + "\n";
-}
-
 std::string HelpRow(const std::string& name, const std::string& description) {
   std::string head = "  " + name;
   std::string lines;
@@ -92,6 +79,18 @@ std::string VerbSections(const CommandNode& command) {
 }
 
 }  // namespace
+
+std::string WrapHelp(std::string line, const std::string& text, size_t indent) {
+  std::string lines;
+  const std::vector<std::string> words = absl::StrSplit(text, ' ');
+  for (const std::string& word : words) {
+    if (line.size() > indent && line.size() + 1 + word.size() > kHelpColumns) {
+      lines += std::exchange(line, std::string(indent, ' ')) + "\n";
+    }
+    line += (line.size() > indent ? " " : "") + word;
+  }
+  return lines + line + "\n";
+}
 
 std::string HelpText(const CommandNode& command) {
   std::string text = WrapHelp("", command.description, 0) + UsageLine(command);

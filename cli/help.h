@@ -11,4 +11,8 @@ namespace cairn {
 // 100 columns. The verbs of `cairn` itself are listed in groups, by what they are for.
 std::string HelpText(const CommandNode& command);
 
+// Appends the words of `text` to `line`, and breaks lines at 100 columns. The lines that follow
+// begin with `indent` blanks.
+std::string WrapHelp(std::string line, const std::string& text, size_t indent);
+
 }  // namespace cairn

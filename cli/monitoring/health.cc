@@ -1,7 +1,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "cli/connection/admin_client.h"
+#include "cli/help.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/verb.h"
 #include "health/item.h"
@@ -16,6 +18,7 @@ enum CheckExit { kCheckOk = 0, kCheckWarning = 1, kCheckCritical = 2 };
 struct HealthOptions {
   ClusterOptions cluster;
   bool check = false;
+  bool advice = false;
 };
 
 Json HealthJson(const v1::GetHealthResponse& health) {
@@ -35,6 +38,16 @@ void PrintHealth(const v1::GetHealthResponse& health, const Console& console) {
               item.severity() == "error" ? Colour::kBad : Colour::kWarning);
   }
   table.Print(console);
+}
+
+void PrintAdvice(const v1::GetHealthResponse& health, const Console& console) {
+  std::set<std::string> told;
+  for (const auto& item : health.items()) {
+    const std::string advice = HealthAdvice(item.code());
+    if (advice.empty() || !told.insert(item.code()).second) continue;
+    if (told.size() == 1) console.out << "\nWhat to do:\n";
+    console.out << WrapHelp("  " + item.code() + ":", advice, /*indent=*/4);
+  }
 }
 
 CheckExit Judge(const v1::GetHealthResponse& health) {
@@ -95,6 +108,8 @@ Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console
     PrintJson(HealthJson(*health), console);
   } else {
     PrintHealth(*health, console);
+    // Scripts rely on one line for each problem.
+    if (options.advice || console.colour) PrintAdvice(*health, console);
   }
   return options.check ? static_cast<ExitCode>(Judge(*health)) : ExitCode::kOk;
 }
@@ -107,6 +122,7 @@ void AddHealthVerb(CLI::App& app, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("--check", options->check,
                 "Exit 0 if all is well, 1 on warnings, 2 on errors or no answer");
+  verb.add_flag("--advice", options->advice, "Also say what to do; the default on a terminal");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowHealth(*options, console); };
   });

@@ -80,7 +80,7 @@ groups:
         labels: {code: DISK_PAUSED, severity: warning}
         annotations:
           summary: "A disk is paused, because its host lacks something."
-          description: "Free what is lacking on that host. The disk comes back by itself. Do not empty it."
+          description: "Free what is lacking on that host. The disk comes back by itself. Keep its contents."
       - alert: CairnDrainStuck
         expr: max by (job) (cairn_health_items{code="DRAIN_STUCK"}) > 0
         for: 15m
@@ -171,7 +171,7 @@ groups:
         labels: {code: META_NOT_ASKED, severity: critical}
         annotations:
           summary: "No leader is scraped, so nothing is known of the chunkservers."
-          description: "As for META_NO_LEADER, or ask from a host that reaches the leader."
+          description: "Check that a majority of the metaservers run, and that this host reaches all of them."
       - alert: CairnMetaNoLeader
         expr: max by (job) (cairn_health_items{code="META_NO_LEADER"}) > 0
         for: 30s

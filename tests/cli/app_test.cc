@@ -183,6 +183,17 @@ TEST_F(AppTest, HealthIsExactlyAnArray) {
             "[{\"code\":\"LAST_COPY\",\"severity\":\"warning\",\"subject\":\"\",\"text\":\"\"}]\n");
 }
 
+TEST_F(AppTest, HealthSaysOnceForEachCodeWhatToDoButNotToAScript) {
+  for (const char* code : {"FULL", "FULL", "OF_A_NEWER_RELEASE"}) {
+    health_->add_items()->set_code(code);
+  }
+  EXPECT_EQ(Ask({"health", "--advice"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(
+      "\n\nWhat to do:\n  FULL: Delete files, or add a disk or a chunkserver.\n"));
+  EXPECT_EQ(Ask({"health"}), 0);
+  EXPECT_THAT(out_.str(), testing::Not(HasSubstr("What to do")));
+}
+
 TEST_F(AppTest, HealthCheckExitsAsNagiosExpects) {
   EXPECT_EQ(Ask({"health", "--check"}), 0);
   health_->add_items()->set_severity("warning");

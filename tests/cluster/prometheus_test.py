@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import subprocess
+import tomllib
 import urllib.parse
 
 from harness import SOURCE, cluster, main, run, wait_until
@@ -43,8 +44,7 @@ def prometheus(root, targets):
 
 
 def each_health_code_has_an_alert_and_the_rules_pass_their_tests():
-    manual = (SOURCE / "docs/operations/health.md").read_text()
-    codes = re.findall(r"^\| ([A-Z_]+) \| [^|]+ \| [^|]+ \|$", manual, re.MULTILINE)
+    codes = sorted(tomllib.loads((SOURCE / "health/codes.toml").read_text()))
     assert re.findall(r"code: ([A-Z_]+)", ALERTS.read_text()) == codes
     run("promtool", "check", "rules", ALERTS)
     run("promtool", "test", "rules", SOURCE / "tests/monitoring/alerts_test.yml")

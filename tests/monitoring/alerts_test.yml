@@ -15,7 +15,11 @@ tests:
         eval_time: 30s
         exp_alerts:
           - exp_labels: {job: cairn, code: CHUNKSERVER_DOWN, severity: warning}
-            exp_annotations: {summary: A chunkserver is down.}
+            exp_annotations:
+              summary: A chunkserver is down.
+              description: >-
+                Start it, or check its log and network. If it is gone for good, see chunkservers.
+                Manual: operations/chunkservers.md#when-a-server-fails
       - {alertname: CairnChunkserverDown, eval_time: 60s, exp_alerts: []}
   - name: an election and a short repair wake nobody
     interval: 10s
@@ -35,7 +39,9 @@ tests:
         eval_time: 80s
         exp_alerts:
           - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
-            exp_annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}
+            exp_annotations:
+              summary: No leader is scraped, so nothing is known of the chunkservers.
+              description: Check that a majority of the metaservers run, and that this host reaches all of them.
   - name: metaservers that were never scraped, or not for a day, fire too, and a foreign job does not
     interval: 10s
     input_series:
@@ -48,4 +54,6 @@ tests:
         eval_time: 80s
         exp_alerts:
           - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
-            exp_annotations: {summary: "No leader is scraped, so nothing is known of the chunkservers."}
+            exp_annotations:
+              summary: No leader is scraped, so nothing is known of the chunkservers.
+              description: Check that a majority of the metaservers run, and that this host reaches all of them.
