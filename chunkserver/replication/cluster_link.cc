@@ -161,13 +161,14 @@ void ClusterLink::ReportMember(PgId group, Epoch epoch, ServerId accused, v1::Me
 }
 
 Status ClusterLink::MemberSynced(PgId group, Epoch epoch, ServerId member,
-                                 Incarnation incarnation) {
+                                 Incarnation incarnation, uint64_t copied_bytes) {
   v1::MemberSyncedRequest request;
   request.set_reporter(table_.self().value);
   request.set_group(group.value);
   request.set_epoch(epoch.value);
   request.set_member(member.value);
   request.set_member_incarnation(incarnation.value);
+  request.set_copied_bytes(copied_bytes);
   v1::MemberSyncedResponse response;
   RETURN_IF_ERROR(metaserver_.Call("/cairn.v1.Cluster/MemberSynced", request, response,
                                    Deadline::After(std::chrono::seconds(2))));

@@ -67,7 +67,8 @@ class ClusterLink final : public ClusterReports {
 
   void ReportMember(PgId group, Epoch epoch, ServerId accused, v1::MemberFault fault,
                     const std::string& reason) override;
-  Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation) override;
+  Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation,
+                      uint64_t copied_bytes) override;
   Status ActivateGroup(PgId group, Epoch epoch, const std::vector<ServerId>& heard) override;
   Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids) override;
 

@@ -24,8 +24,8 @@ class ClusterReports {
   // `member` equals its primary, this server, and has everything on disk (rule C4). On success the
   // group table already knows the new epoch. kUnavailable, kDeadlineExceeded: it may or may not
   // have happened.
-  virtual Status MemberSynced(PgId group, Epoch epoch, ServerId member,
-                              Incarnation incarnation) = 0;
+  virtual Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation,
+                              uint64_t copied_bytes) = 0;
 
   // This server serves the group from now on in this epoch; `heard` are the leaving members that
   // know it. On success the group table knows that the epoch is activated. kBusy: a leaving member

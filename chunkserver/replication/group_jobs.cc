@@ -151,10 +151,11 @@ Status GroupJobs::FinishCatchUp(const Group& group, MemberComparer& comparer,
                          attachment.member());
   }
   RETURN_IF_ERROR(comparer.Finish(incarnation));
-  return Announce(group, attachment.member(), incarnation);
+  return Announce(group, attachment.member(), incarnation, comparer.copied_bytes());
 }
 
-Status GroupJobs::Announce(const Group& group, ServerId member, Incarnation incarnation) {
+Status GroupJobs::Announce(const Group& group, ServerId member, Incarnation incarnation,
+                           uint64_t copied_bytes) {
   const auto moved_on = [&] {
     return context_.table.Current(group.id).group->epoch != group.epoch;
   };
@@ -162,7 +163,8 @@ Status GroupJobs::Announce(const Group& group, ServerId member, Incarnation inca
   ThreadPool& pool = group.activated ? context_.background : context_.takeovers;
   Status status;
   do {
-    status = context_.reports.MemberSynced(group.id, group.epoch, member, incarnation);
+    status = context_.reports.MemberSynced(group.id, group.epoch, member, incarnation,
+                                           copied_bytes);
     if (status.ok()) return status;
   } while (OutcomeIsUnknown(status) && !moved_on() && pool.Pause(kAnnounceRetry));
   // An attempt whose answer was lost may have made the member active in an epoch not known here.

@@ -41,7 +41,8 @@ class GroupJobs {
                  std::optional<Deadline> limit = std::nullopt);
   Status FinishCatchUp(const Group& group, MemberComparer& comparer, Attachment& attachment,
                        Incarnation incarnation);
-  Status Announce(const Group& group, ServerId member, Incarnation incarnation);
+  Status Announce(const Group& group, ServerId member, Incarnation incarnation,
+                  uint64_t copied_bytes);
 
   ReplicaContext& context_;
   BlockRepair& repair_;

@@ -21,11 +21,13 @@ void PrintRecord(const v1::RepairRecord& repair, const Console& console) {
                 << fmt::format("done: {} of {}\n", FormatBytes(repair.done_bytes()),
                                FormatBytes(repair.total_bytes()));
   } else if (repair.has_ended()) {
+    const std::string copied = repair.has_copied_bytes()
+                                   ? FormatBytes(repair.copied_bytes()) + " copied"
+                                   : "and copied where it differed";
     console.out << fmt::format(
-        "no repair is under way; the last: {} to {}, {}, "
-        "{} compared, and copied where it differed\n",
+        "no repair is under way; the last: {} to {}, {}, {} compared, {}\n",
         LocalTime(repair.started().seconds()), LocalTime(repair.ended().seconds()),
-        CountText(repair.groups_total(), "group"), FormatBytes(repair.done_bytes()));
+        CountText(repair.groups_total(), "group"), FormatBytes(repair.done_bytes()), copied);
   } else {
     console.out << "no repair is under way, and there was none; "
                    "it takes a few seconds to notice a server that has failed\n";

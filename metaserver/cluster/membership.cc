@@ -327,6 +327,9 @@ void Membership::MemberSynced(const v1::MemberSyncedRequest& request,
     return done(Fail(ErrorCode::kStaleEpoch, "start {} of server {} is not the one that is up",
                      request.member_incarnation(), request.member()));
   }
+  registry_.copy_tally().Note(
+      id, Epoch(request.epoch()),
+      request.has_copied_bytes() ? CopiedBytes(request.copied_bytes()) : std::nullopt);
   v1::Command command;
   *command.mutable_update_groups()->add_groups() =
       PlanActivation(**group, ServerId(request.member()), view);

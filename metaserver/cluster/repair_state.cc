@@ -77,6 +77,7 @@ void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
 
 std::string BytesText(uint64_t bytes) {
   constexpr double kMebi = 1024.0 * 1024.0;
+  if (bytes == 0) return "0 B";
   const double mebibytes = static_cast<double>(bytes) / kMebi;
   return mebibytes < 1024 ? fmt::format("{:.1f} MiB", mebibytes)
                           : fmt::format("{:.1f} GiB", mebibytes / 1024);
@@ -147,6 +148,8 @@ void RepairTracker::Load(const std::optional<v1::RepairRecord>& record) {
   only_moves_ = false;
   forecast_.Forget();
   groups_.clear();
+  affected_.clear();
+  copied_.reset();
 }
 
 std::optional<v1::NoteRepairCommand> RepairTracker::Next(const RepairLook& look, BootTime now,
@@ -166,6 +169,7 @@ v1::NoteRepairCommand RepairTracker::Begin(const RepairLook& look, BootTime now,
   Load(std::nullopt);
   *record_.mutable_started() = TimeOf(wall);
   only_moves_ = true;
+  copied_ = 0;
   Advance(look, now);
   v1::NoteRepairCommand note;
   *note.mutable_repair() = record_;
@@ -184,6 +188,7 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   *record_.mutable_ended() = TimeOf(wall);
   record_.set_seconds_left(0);
   record_.set_bytes_per_second(0);
+  if (copied_) record_.set_copied_bytes(*copied_);
   v1::NoteRepairCommand note;
   *note.mutable_repair() = record_;
   v1::EventRecord& event = *note.add_events();
@@ -195,16 +200,19 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   event.set_subject(names_copies ? fmt::format("the copies that {} held", servers) : servers);
   const int64_t seconds =
       std::max<int64_t>(0, record_.ended().seconds() - record_.started().seconds());
+  const std::string copied =
+      copied_ ? BytesText(*copied_) + " copied" : "and copied where it differed,";
   event.set_text(
-      fmt::format("{}: {} placement groups, {} compared, and copied where it differed, in {} s",
+      fmt::format("{}: {} placement groups, {} compared, {} in {} s",
                   only_moves_ ? "all copies are where they should be" : "all copies are back",
-                  record_.groups_total(), BytesText(record_.done_bytes()), seconds));
+                  record_.groups_total(), BytesText(record_.done_bytes()), copied, seconds));
   return note;
 }
 
 void RepairTracker::Advance(const RepairLook& look, BootTime now) {
   only_moves_ = only_moves_ && look.groups_reduced == 0;
   if (look.sizes_are_known) CountBytes(look, now);
+  CountCopied(look);
   record_.set_groups_left(look.groups_left);
   record_.set_groups_total(std::max(record_.groups_total(), look.groups_left));
   for (const ServerId server : look.missed) {
@@ -245,6 +253,13 @@ BytesBySource RepairTracker::NotCopied(const RepairLook& look) const {
     }
   }
   return bytes;
+}
+
+void RepairTracker::CountCopied(const RepairLook& look) {
+  for (const auto& [id, group] : look.groups) affected_.insert(id);
+  for (const auto& [id, bytes] : look.copied) {
+    if (affected_.contains(id)) copied_ = AddCopied(copied_, bytes);
+  }
 }
 
 void RepairTracker::RememberGroups(const RepairLook& look) {

@@ -11,6 +11,7 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/command.pb.h"
 #include "common/clock.h"
+#include "metaserver/cluster/copy_tally.h"
 #include "metaserver/cluster/repair_forecast.h"
 #include "metaserver/placement/plan_moves.h"
 
@@ -41,6 +42,7 @@ struct RepairLook {
   bool sizes_are_known = true;
   std::map<PgId, GroupLook> groups;
   std::set<ServerId> alive;  // It is empty while no group lacks a copy.
+  std::map<PgId, CopiedBytes> copied;  // By the catch-ups that have ended since the last look.
 
   uint64_t left_bytes() const;
 };
@@ -68,6 +70,7 @@ class RepairTracker {
   // Returns what sources have less to do since the last look although they have not copied it.
   BytesBySource NotCopied(const RepairLook& look) const;
   void RememberGroups(const RepairLook& look);
+  void CountCopied(const RepairLook& look);
 
   v1::RepairRecord record_;
   uint64_t left_bytes_ = 0;
@@ -75,6 +78,8 @@ class RepairTracker {
   RepairForecast forecast_;
   // As at the last look, but each with the members that it had when it began to lack a copy.
   std::map<PgId, GroupLook> groups_;
+  std::set<PgId> affected_;  // The groups of this incident. Others are copied only for balance.
+  CopiedBytes copied_;       // It is unknown if the incident began under another leader.
 };
 
 }  // namespace cairn

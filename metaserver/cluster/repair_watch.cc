@@ -41,9 +41,14 @@ Status RepairWatch::Tick() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return OkStatus();
   const WallTime wall = clock_.WallNow();
-  const RepairLook look = LookAtRepair(LookAtShape(*map, registry_, wall));
+  RepairLook look = LookAtRepair(LookAtShape(*map, registry_, wall));
+  // A catch-up is counted before the map shows it, so this has all that the map shows as done.
+  look.copied = registry_.copy_tally().Take();
   std::optional<v1::NoteRepairCommand> note = tracker_.Next(look, clock_.Now(), wall);
   if (!note.has_value()) return OkStatus();
+  if (map->cluster_version < kFaultRecordsClusterVersion) {
+    note->mutable_repair()->clear_copied_bytes();
+  }
   for (const v1::EventRecord& event : note->events()) {
     LOG_INFO("event code={} subject=\"{}\" text=\"{}\"", event.code(), event.subject(),
              event.text());

@@ -16,6 +16,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "metaserver/cluster/copy_tally.h"
 #include "metaserver/placement/plan_members.h"
 
 namespace cairn {
@@ -108,6 +109,8 @@ class ServerRegistry {
   // it has said nothing.
   uint64_t FencesFinished(const v1::ServerRecord& record) const;
 
+  CopyTally& copy_tally() { return copy_tally_; }
+
  private:
   struct Entry {
     std::optional<BootTime> heard;
@@ -130,6 +133,7 @@ class ServerRegistry {
       ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
+  CopyTally copy_tally_;
   mutable absl::Mutex mu_;
   BootTime patient_since_ ABSL_GUARDED_BY(mu_);  // a start, or the end of a pause
   BootTime last_look_ ABSL_GUARDED_BY(mu_);

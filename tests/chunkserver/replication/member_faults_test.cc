@@ -17,7 +17,7 @@ class RecordedReports final : public ClusterReports {
     absl::MutexLock lock(&mu_);
     faults_.push_back(fault);
   }
-  Status MemberSynced(PgId, Epoch, ServerId, Incarnation) override { return OkStatus(); }
+  Status MemberSynced(PgId, Epoch, ServerId, Incarnation, uint64_t) override { return OkStatus(); }
   std::vector<v1::MemberFault> faults() {
     absl::MutexLock lock(&mu_);
     return faults_;

@@ -52,7 +52,7 @@ class ScriptedPeers final : public Peers {
 class NoReports final : public ClusterReports {
  public:
   void ReportMember(PgId, Epoch, ServerId, v1::MemberFault, const std::string&) override {}
-  Status MemberSynced(PgId, Epoch, ServerId, Incarnation) override { return OkStatus(); }
+  Status MemberSynced(PgId, Epoch, ServerId, Incarnation, uint64_t) override { return OkStatus(); }
   Status ActivateGroup(PgId, Epoch, const std::vector<ServerId>&) override { return OkStatus(); }
 };
 

@@ -62,7 +62,8 @@ struct ReplicationCluster::Reports final : ClusterReports {
     absl::MutexLock lock(&cluster.mu_);
     cluster.reported_.push_back(report);
   }
-  Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation) override {
+  Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation,
+                      uint64_t) override {
     return cluster.MemberSynced(group, epoch, member, incarnation);
   }
   Status ActivateGroup(PgId, Epoch epoch, const std::vector<ServerId>& heard) override {

@@ -85,6 +85,10 @@ TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   EXPECT_THAT(out_.str(), StartsWith("no repair is under way; the last: 2001-09-"));
   EXPECT_THAT(out_.str(),
               HasSubstr(", 40 groups, 3.0 MiB compared, and copied where it differed\n"));
+  group_.Change(kLeader,
+                [](FakeMember& member) { member.repair.mutable_repair()->set_copied_bytes(0); });
+  EXPECT_EQ(Ask({"repair", "ls"}), 0);
+  EXPECT_THAT(out_.str(), HasSubstr(", 40 groups, 3.0 MiB compared, 0 B copied\n"));
 }
 
 TEST_F(RepairVerbsTest, LsWithoutALeaderTellsTheRecordWithinTwoSeconds) {

@@ -20,13 +20,22 @@ class RepairStateTest : public ::testing::Test {
   }
   std::optional<v1::NoteRepairCommand> Look(Duration later = 0s) {
     clock_.Advance(later);
-    std::optional<v1::NoteRepairCommand> note =
-        tracker_.Next(LookAtRepair(shape_.Shape()), clock_.Now(), clock_.WallNow());
+    RepairLook look = LookAtRepair(shape_.Shape());
+    look.copied = tally_.Take();
+    std::optional<v1::NoteRepairCommand> note = tracker_.Next(look, clock_.Now(), clock_.WallNow());
     if (note.has_value()) record_ = note->repair();
     return note;
   }
   void Copying(uint32_t group, uint32_t member, uint64_t total, uint64_t done) {
     shape_.Copying(group, member, {total * kMebi, done * kMebi});
+  }
+  // Server 4 takes both groups. Returns the text of the event that ends the repair.
+  std::string Finish() {
+    for (const uint32_t group : {1u, 2u}) {
+      shape_.AddSyncing(group, 4);
+      shape_.Synced(group, 4);
+    }
+    return Look(1s).value().events(0).text();
   }
   // As the next leader does.
   void ChangeLeader() {
@@ -36,6 +45,7 @@ class RepairStateTest : public ::testing::Test {
 
   ManualClock clock_;
   HandMadeShape shape_{5};
+  CopyTally tally_;
   RepairTracker tracker_;
   v1::RepairRecord record_;  // as recorded last
 };
@@ -81,6 +91,7 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   EXPECT_EQ(record_.seconds_left(), 30u);
 
   shape_.Synced(1, 4);
+  tally_.Note(PgId(1), Epoch(3), 100 * kMebi);
   Look(5s);
   EXPECT_EQ(record_.groups_left(), 1u);
   EXPECT_EQ(record_.groups_total(), 2u);
@@ -91,6 +102,7 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   Copying(2, 5, 100, 100);
   Look(5s);
   shape_.Synced(2, 5);
+  tally_.Note(PgId(2), Epoch(3), 60 * kMebi);
   note = Look(2s);
   ASSERT_TRUE(note.has_value());
   EXPECT_TRUE(record_.has_ended());
@@ -103,9 +115,36 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   EXPECT_EQ(note->events(0).code(), "REPAIRED");
   EXPECT_EQ(note->events(0).subject(), "the copies that chunkserver 3 held");
   EXPECT_EQ(note->events(0).text(),
-            "all copies are back: 2 placement groups, 200.0 MiB compared, and copied where it "
-            "differed, in 22 s");
+            "all copies are back: 2 placement groups, 200.0 MiB compared, 160.0 MiB copied "
+            "in 22 s");
+  EXPECT_EQ(record_.copied_bytes(), 160 * kMebi);
   EXPECT_FALSE(Look(10s).has_value());
+}
+
+TEST_F(RepairStateTest, ARepeatedReportAndAMoveForBalanceAreNotCountedAsCopied) {
+  shape_.Lose(3);
+  Look();
+  tally_.Note(PgId(1), Epoch(3), kMebi);
+  Look(1s);
+  tally_.Note(PgId(1), Epoch(3), kMebi);
+  tally_.Note(PgId(9), Epoch(3), kMebi);
+  EXPECT_THAT(Finish(), ::testing::HasSubstr(", 1.0 MiB copied in"));
+}
+
+TEST_F(RepairStateTest, WhatWasCopiedIsNotKnownIfAnOlderPrimaryTookPart) {
+  shape_.Lose(3);
+  Look();
+  tally_.Note(PgId(1), Epoch(3), std::nullopt);
+  tally_.Note(PgId(2), Epoch(3), kMebi);
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, and copied where it differed, in"));
+  EXPECT_FALSE(record_.has_copied_bytes());
+}
+
+TEST_F(RepairStateTest, WhatWasCopiedIsNotKnownToTheNextLeader) {
+  shape_.Lose(3);
+  Look();
+  ChangeLeader();
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, and copied where it differed, in"));
 }
 
 TEST_F(RepairStateTest, ASecondLossInTheMiddleGrowsTheTotal) {
