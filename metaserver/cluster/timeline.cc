@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/disk_room.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
@@ -16,6 +17,10 @@ namespace {
 
 constexpr char kServerDownEvent[] = "SERVER_DOWN";
 constexpr char kServerUpEvent[] = "SERVER_UP";
+constexpr char kDiskFullEvent[] = "DISK_FULL";
+constexpr char kDiskHasRoomEvent[] = "DISK_HAS_ROOM";
+// A disk that stays nearly full must have room for so long, or it would flood the timeline.
+constexpr int kTicksWithRoom = 60;
 constexpr int kEventsPerTick = 100;  // A command takes no more; the rest follows at the next tick.
 
 // A disk that has just gone down is no longer active, but it is still a member of its groups.
@@ -32,7 +37,6 @@ std::map<ServerId, uint64_t> BytesByMember(const MapSnapshot& map, const ServerR
   return bytes;
 }
 
-// dashboard/src/pages/topology.ts looks for the last words.
 std::string ServerDownText(const std::string& host, uint64_t held_bytes) {
   const std::string held = held_bytes == 0 ? "" : "; it held " + BytesText(held_bytes);
   return fmt::format("on {}: its heartbeats have stopped{}", host, held);
@@ -49,11 +53,14 @@ void AddEventTo(v1::Command& command, const char* severity, const char* code, st
   event.set_text(std::move(text));
 }
 
-Status Timeline::LoadDownServers() {
+Status Timeline::ReplayEvents() {
   down_.clear();
+  full_.clear();
   const auto replay = [&](std::string_view, const v1::EventRecord& event) {
     if (event.code() == kServerDownEvent) down_.insert(event.subject());
     if (event.code() == kServerUpEvent) down_.erase(event.subject());
+    if (event.code() == kDiskFullEvent) full_[event.subject()] = 0;
+    if (event.code() == kDiskHasRoomEvent) full_.erase(event.subject());
     return true;
   };
   return ScanRows<v1::EventRecord>(*state_.View(), schema::kEventPrefix, schema::kEventPrefix,
@@ -71,9 +78,35 @@ void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {
       if (!held) held = BytesByMember(map, registry_);
       AddEventTo(command, "warning", kServerDownEvent, name,
                  ServerDownText(record.host(), (*held)[id]));
+      if ((*held)[id] > 0 && map.cluster_version >= kFaultRecordsClusterVersion) {
+        command.mutable_note_repair()->mutable_events()->rbegin()->set_held_bytes((*held)[id]);
+      }
     } else if (presence == ServerView::Presence::kAlive && down_.erase(name) > 0) {
       AddEventTo(command, "info", kServerUpEvent, name,
                  fmt::format("on {}: it is back", record.host()));
+    }
+  }
+}
+
+void Timeline::AddRoomEvents(const MapSnapshot& map, v1::Command& command) {
+  const ChunkserverDisks disks(map);
+  for (const auto& [id, record] : map.servers) {
+    if (command.note_repair().events_size() == kEventsPerTick) return;
+    const ServerCounters counters = registry_.Counters(id);
+    if (!counters.known || counters.total_bytes == 0) continue;
+    const std::string name = disks.NameOf(id);
+    const auto told = full_.find(name);
+    if (IsFull(counters.total_bytes, counters.available_bytes)) {
+      if (!full_.insert_or_assign(name, 0).second) continue;
+      AddEventTo(command, "error", kDiskFullEvent, name,
+                 fmt::format("on {}: writes to its placement groups answer ENOSPC", record.host()));
+    } else if (told != full_.end() &&
+               (!IsNearFull(counters.total_bytes, counters.available_bytes) ||
+                ++told->second >= kTicksWithRoom)) {
+      full_.erase(told);
+      AddEventTo(
+          command, "info", kDiskHasRoomEvent, name,
+          fmt::format("on {}: {} are free", record.host(), BytesText(counters.available_bytes)));
     }
   }
 }
@@ -85,15 +118,16 @@ Status Timeline::Tick(ServerId self) {
   v1::Command command;
   command.set_only_in_term(term.value);
   if (term != announced_) {
-    RETURN_IF_ERROR(LoadDownServers());
+    RETURN_IF_ERROR(ReplayEvents());
     AddEventTo(command, "info", "LEADER_ELECTED", fmt::format("metaserver {}", self),
                fmt::format("it leads in term {}", term));
   }
   AddServerEvents(*map, command);
+  AddRoomEvents(*map, command);
   if (!command.has_note_repair()) return OkStatus();
   Status recorded = StatusOfOutcome(state_.ProposeAndWait(std::move(command)));
   if (!recorded.ok()) {
-    RETURN_IF_ERROR(LoadDownServers());
+    RETURN_IF_ERROR(ReplayEvents());
     return recorded;
   }
   announced_ = term;

@@ -1,10 +1,11 @@
 // Records the events that only the leader can see: that it took office, that a chunkserver went
-// down or came back, and what operators asked for.
+// down or came back, that a disk became full or has room again, and what operators asked for.
 //
 // They travel in a NoteRepairCommand without a repair record. Every released version applies that
 // in the same way, so the members of a mixed group keep equal states.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -27,14 +28,17 @@ class Timeline {
   Status Tick(ServerId self);
 
  private:
-  Status LoadDownServers();
+  Status ReplayEvents();
   void AddServerEvents(const MapSnapshot& map, v1::Command& command);
+  void AddRoomEvents(const MapSnapshot& map, v1::Command& command);
 
   ReplicatedState& state_;
   MapCache& maps_;
   ServerRegistry& registry_;
   Term announced_;
   std::set<std::string> down_;  // the subjects whose last event says that they are down
+  // The subjects whose last event says that they are full, and for how many ticks they were not.
+  std::map<std::string, int> full_;
 };
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/placement/chunkserver_of.h"
@@ -109,6 +110,21 @@ void RecordDamage(const v1::Command& command, v1::ServerRecord& server, Metadata
 }
 
 // Nobody fetches the map again because of a stamp.
+// Releases 0.1 and 0.2 apply the same command without this event, so it waits until they are gone.
+void RecordFirstJoin(const v1::Command& command, const v1::ServerRecord& server,
+                     MetadataTransaction& txn) {
+  if (txn.state().cluster_version() < kFaultRecordsClusterVersion) return;
+  v1::EventRecord event;
+  event.set_severity("info");
+  event.set_code("SERVER_JOINED");
+  event.set_subject(server.chunkserver() == server.id()
+                        ? fmt::format("chunkserver {}", server.id())
+                        : fmt::format("disk {} of chunkserver {}", server.id(),
+                                      server.chunkserver()));
+  event.set_text(fmt::format("on {}: it has joined the cluster", server.host()));
+  AddEvent(std::move(event), command.time(), txn);
+}
+
 bool ChangesMap(v1::ServerRecord before, v1::ServerRecord after) {
   before.clear_stamp();
   after.clear_stamp();
@@ -145,6 +161,7 @@ Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& 
                        stored->incarnation() == join.incarnation();
   server.set_chunkserver(renewal ? stored->chunkserver() : chunkserver);
   RETURN_IF_ERROR(ReplaceStamp(join, server));
+  if (!stored) RecordFirstJoin(command, server, txn);
   RecordDamage(command, server, txn);
   const bool changes_map = !stored || ChangesMap(*stored, server);
   if (changes_map || join.stamp_token() != 0) {

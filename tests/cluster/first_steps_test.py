@@ -55,7 +55,27 @@ def a_restart_is_not_told_as_a_full_copy():
         events = c.cairn("events").stdout
         assert re.search(r"COPIES_MISSING .*, at most [\d.]+ MiB to be copied", events), events
         for told in (events, c.cairn("repair", "ls").stdout):
-            assert "compared, and copied where it differed" in told, told
+            assert "4.0 MiB compared, 0 B copied" in told, told
+
+
+def a_new_server_and_a_full_disk_leave_events():
+    def told(code):
+        return [event["subject"] for event in json.loads(c.cairn("events", "--json").stdout)
+                if event["code"] == code]
+    with cluster(**SMALL) as c:
+        c.give_disks(256)
+        write(c.mount / "file", 1 << 20)
+        assert told("DISK_FULL") == []
+        # Something else than Cairn fills the disk.
+        filler = c.directory / "chunk1/filler"
+        room = os.statvfs(filler.parent)
+        run("fallocate", "--length", room.f_bavail * room.f_frsize - (1 << 20), filler)
+        assert wait_until(lambda: told("DISK_FULL"), 30, "the event") == ["chunkserver 1"]
+        assert "FULL: Delete files" in c.cairn("health", "--advice").stdout
+        filler.unlink()
+        wait_until(lambda: told("DISK_HAS_ROOM"), 60, "the room to be told")
+        c.cairn("dev", "add", "chunk")
+        assert told("SERVER_JOINED") == ["chunkserver 1", "chunkserver 2"]
 
 
 def a_scrub_ends_with_its_verdict():
@@ -245,6 +265,7 @@ if __name__ == "__main__":
     main(the_readme_kills_a_server_and_is_told_of_the_same_one,
          a_server_with_another_number_is_called_by_both,
          a_restart_is_not_told_as_a_full_copy,
+         a_new_server_and_a_full_disk_leave_events,
          a_scrub_ends_with_its_verdict,
          a_cluster_grows_as_it_is_advised,
          a_pool_counts_the_groups_of_its_older_files,

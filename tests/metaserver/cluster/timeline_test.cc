@@ -40,6 +40,32 @@ TEST_F(TimelineTest, AnOutageIsToldOnceEvenAcrossLeaders) {
   EXPECT_FALSE(state_.Has(schema::RepairKey()));
 }
 
+TEST_F(TimelineTest, AFullDiskIsToldOnceEvenAcrossLeadersAndSoIsItsRoom) {
+  Tick(timeline_);
+  servers_[2].available_bytes = 0;
+  Pass(1s);
+  EXPECT_EQ(Tick(timeline_), "DISK_FULL chunkserver 2;");
+  state_.serving_term = Term(2);
+  Timeline next(state_, *maps_, *registry_);
+  EXPECT_EQ(Tick(next), "LEADER_ELECTED metaserver 1;");
+  servers_[2].available_bytes = 500;
+  Pass(1s);
+  EXPECT_EQ(Tick(next), "DISK_HAS_ROOM chunkserver 2;");
+}
+
+TEST_F(TimelineTest, ADiskAtTheBrimLeavesOneEventUntilItHasHadRoomForAMinute) {
+  Tick(timeline_);
+  std::string events;
+  for (uint64_t round = 0; round < 6; ++round) {
+    servers_[2].available_bytes = round % 2;
+    Pass(1s);
+    events += Tick(timeline_);
+  }
+  for (int tick = 0; tick < 58; ++tick) events += Tick(timeline_);
+  EXPECT_EQ(events, "DISK_FULL chunkserver 2;");
+  EXPECT_EQ(Tick(timeline_), "DISK_HAS_ROOM chunkserver 2;");
+}
+
 TEST_F(TimelineTest, AnEventThatWasNotCommittedIsProposedAgain) {
   Tick(timeline_);
   Kill(2);

@@ -19,6 +19,21 @@ TEST_P(JoinServerTest, ADiskKeepsItsServerId) {
   EXPECT_EQ(Namespace::CodeOf(Join("", 1)), Code::kInvalidArgument);
 }
 
+TEST_P(JoinServerTest, AFirstJoinLeavesAnEventOnceNoOlderMetaserverCanApplyIt) {
+  (void)JoinAs("a", 0, 7);
+  EXPECT_EQ(fs_.State().next_event(), 0u);
+  v1::Command command;
+  command.mutable_raise_cluster_version()->set_version(3);
+  ASSERT_EQ(fs_.Run(command), Code::kOk);
+  const uint64_t before = fs_.State().next_event();
+  (void)JoinAs("a", 0, 7, 2);
+  (void)JoinAs("b", 1, 7);
+  ASSERT_EQ(fs_.State().next_event(), before + 1);
+  const auto event = fs_.Find<v1::EventRecord>(schema::EventKey(before + 1));
+  EXPECT_EQ(event->code(), "SERVER_JOINED");
+  EXPECT_EQ(event->subject(), "disk 2 of chunkserver 1");
+}
+
 TEST_P(JoinServerTest, TheFirstDiskOfAProcessGivesItItsNumber) {
   EXPECT_EQ(JoinAs("a", 0, 7).server(), 1u);
   EXPECT_EQ(JoinAs("b", 1, 7).server(), 2u);
