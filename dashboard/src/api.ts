@@ -26,7 +26,6 @@ export interface Disk {
   available_bytes: Int64;
   stored_bytes: Int64;
   checksum_errors: Int64;
-  active_groups: number;
   syncing_groups: number;
 }
 
@@ -43,6 +42,7 @@ export interface Repair {
   ended?: Time;
   total_bytes: Int64;
   done_bytes: Int64;
+  copied_bytes?: Int64;
   groups_total: number;
   groups_left: number;
   bytes_per_second: Int64;
@@ -101,6 +101,10 @@ export interface Overview {
     repair?: Repair,
   };
   health: HealthItem[];
+  headline?: string;
+  advice?: Record<string, string>;
+  room_bytes?: Int64;
+  graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];
   group: Metaserver;
@@ -130,4 +134,5 @@ export interface ClusterEvent {
   code: string;
   subject: string;
   text: string;
+  held_bytes?: Int64;
 }

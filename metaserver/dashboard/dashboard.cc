@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "health/item.h"
 #include "metaserver/dashboard/assets.h"
 #include "metaserver/dashboard/cluster_metrics.h"
 #include "metaserver/dashboard/group_health.h"
@@ -134,6 +135,10 @@ Result<v1::Overview> Dashboard::FetchOverview() {
   RETURN_IF_ERROR(overview);
   AddMembers(*overview);
   for (const std::string& origin : Origins()) overview->add_dashboards(origin);
+  overview->set_headline(HealthHeadline(overview->health()));
+  for (const v1::HealthItem& item : overview->health()) {
+    (*overview->mutable_advice())[item.code()] = HealthAdvice(item.code());
+  }
   return overview;
 }
 

@@ -2,8 +2,10 @@
 
 #include <memory>
 
+#include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/dashboard/redundancy.h"
 #include "metaserver/dashboard/tree_sums.h"
+#include "metaserver/placement/explain_wait.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -41,8 +43,15 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   const ServersHealth servers = LookAtServers(*map, *parts_.registry);
-  AddRedundancy(*map, servers, LookAtShape(*map, *parts_.registry, parts_.clock->WallNow()),
-                overview);
+  const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
+  AddRedundancy(*map, servers, shape, overview);
+  for (const auto& [disk, seconds] : ListGraces(shape, MovePolicy())) {
+    v1::DiskGrace& grace = *overview.add_graces();
+    grace.set_disk(disk.value);
+    grace.set_seconds_left(seconds);
+  }
+  const auto space = ClusterResources(*parts_.state, *parts_.maps, *parts_.registry).CurrentSpace();
+  if (space) overview.set_room_bytes(space->available_bytes);
   *overview.mutable_activity() = ListActivity(overview.status(), sessions_.Activity(), servers);
   overview.set_led(true);
   return overview;

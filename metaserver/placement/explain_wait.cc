@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace cairn {
 namespace {
@@ -33,27 +34,38 @@ bool AnotherMayTake(const ClusterShape& shape, const v1::PlacementGroup& group,
   });
 }
 
-// Somebody who is away and still counts.
-std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& group,
-                           const GroupCopies& copies, const MovePolicy& policy) {
+// Returns a member that is away and still counts, or null.
+const PlacementTarget* FindAwaited(const ClusterShape& shape, const GroupCopies& copies,
+                                   const MovePolicy& policy) {
   const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
-  for (const v1::Member& member : group.members()) {
+  for (const v1::Member& member : copies.group->members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
     if (target == nullptr || target->view.presence == Presence::kAlive) continue;
-    if (!CountsAsCopy(member, *target, last_copy, policy)) continue;
-    if (target->in_maintenance) {
-      return NameOf(shape, *target) + " is in maintenance";
-    }
-    if (copies.wanted == 1 || !AnotherMayTake(shape, group, policy)) {
-      return NameOf(shape, *target) + " may be back soon, and no other can take its copies";
-    }
-    const auto left =
-        std::chrono::duration_cast<std::chrono::seconds>(policy.grace - target->silence);
-    // dashboard/src/pages/recovery.ts looks for these words.
-    return fmt::format("copying starts in {} s, unless {} returns", left.count() + 1,
-                       NameOf(shape, *target));
+    if (CountsAsCopy(member, *target, last_copy, policy)) return target;
   }
-  return "";
+  return nullptr;
+}
+
+// Returns nothing if the end of the grace would start no copying.
+std::optional<uint32_t> GraceSeconds(const ClusterShape& shape, const GroupCopies& copies,
+                                     const PlacementTarget& awaited, const MovePolicy& policy) {
+  if (awaited.in_maintenance || copies.wanted == 1) return std::nullopt;
+  if (!AnotherMayTake(shape, *copies.group, policy)) return std::nullopt;
+  const auto left =
+      std::chrono::duration_cast<std::chrono::seconds>(policy.grace - awaited.silence);
+  return static_cast<uint32_t>(std::max<int64_t>(left.count(), 0) + 1);
+}
+
+std::string ExplainAbsence(const ClusterShape& shape, const GroupCopies& copies,
+                           const MovePolicy& policy) {
+  const PlacementTarget* awaited = FindAwaited(shape, copies, policy);
+  if (awaited == nullptr) return "";
+  const std::string name = NameOf(shape, *awaited);
+  if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {
+    return fmt::format("copying starts in {} s, unless {} returns", *seconds, name);
+  }
+  if (awaited->in_maintenance) return name + " is in maintenance";
+  return name + " may be back soon, and no other can take its copies";
 }
 
 // What the servers without a copy could do.
@@ -106,8 +118,22 @@ std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& gro
                         target->view.presence == Presence::kAlive;
     if (coming) return "";
   }
-  const std::string absence = ExplainAbsence(shape, group, copies, policy);
+  const std::string absence = ExplainAbsence(shape, copies, policy);
   return absence.empty() ? ExplainTargets(shape, group, copies.wanted, policy) : absence;
+}
+
+std::map<ServerId, uint32_t> ListGraces(const ClusterShape& shape, const MovePolicy& policy) {
+  std::map<ServerId, uint32_t> graces;
+  for (const auto& [id, group] : *shape.groups) {
+    const GroupCopies copies = CountCopies(shape, group);
+    if (copies.serving == 0 || copies.serving >= copies.wanted) continue;
+    const PlacementTarget* awaited = FindAwaited(shape, copies, policy);
+    if (awaited == nullptr) continue;
+    if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {
+      graces[awaited->id] = *seconds;
+    }
+  }
+  return graces;
 }
 
 }  // namespace cairn

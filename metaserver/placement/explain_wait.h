@@ -1,6 +1,7 @@
 // Why a group lacks a copy and nobody makes one, in words for an operator. Pure.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "metaserver/placement/plan_moves.h"
@@ -20,5 +21,8 @@ GroupCopies CountCopies(const ClusterShape& shape, const v1::PlacementGroup& gro
 // Empty when a copy is on its way. REQUIRES: the group lacks a copy.
 std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& group,
                         const MovePolicy& policy);
+
+// The seconds until copying starts, by the disks whose grace it waits for.
+std::map<ServerId, uint32_t> ListGraces(const ClusterShape& shape, const MovePolicy& policy);
 
 }  // namespace cairn

@@ -152,6 +152,8 @@ def the_grace_is_a_countdown_and_the_repair_is_one_of_copies():
         made.cairn("repair", "now")
         page.wait_for(".timeline", f"REPAIRED the copies that {name} held", seconds=120)
         page.wait_for("#repair-words", "Done")
+        size = size_text(int(dead["stored_bytes"]))
+        assert f"{size} compared, {size} copied" in page.text("#repair-words")
         assert page.text("#repair-waits") == ""
 
 
@@ -161,6 +163,8 @@ def a_dead_disk_has_one_name_one_state_and_what_it_held():
         held = f"held {size_text(int(dead['stored_bytes']))}"
         page.wait_for("#health", f"{name} is down")
         assert not re.search("silent|away", page.text("#health"))
+        page.wait_for("#health", "What to do: Start it, or check its log")
+        page.wait_for("#health", "What to do: Usually nothing")
         page.go("Topology")
         page.wait_for(tile, held)
         assert page.text(f"{tile} b") == name and "down" in page.text(f"{tile} .badge")
@@ -246,7 +250,7 @@ def the_page_shows_a_dead_chunkserver_and_its_repair():
                 page.wait_for("#health", "CHUNKSERVER_DOWN", seconds=10)
                 noticed = time.monotonic() - killed
                 page.wait_for("#recovery", "2 of 3 copies left")
-                page.wait_for("#repair-words", "copied since")
+                page.wait_for("#repair-words", "done since")
                 values, promises = follow_repair(page)
                 ended = time.monotonic()
             finally:

@@ -3,7 +3,7 @@ import {html} from 'lit-html';
 
 import type {LedOverview} from '../api';
 import {Chart} from '../charts';
-import {defaultCopies, roomForFiles} from '../disks';
+import {defaultCopies} from '../disks';
 import type {Feed} from '../feed';
 import {bytes, count, counted, rate, sum} from '../format';
 import {figure, redraw} from '../widgets';
@@ -33,7 +33,7 @@ function totals(led: LedOverview) {
   const {chunkservers: disks, sessions, inodes, file_bytes} = led.status;
   const up = disks.filter((disk) => disk.up);
   const members = led.group.members;
-  const room = roomForFiles(led);
+  const room = led.room_bytes;
   return html`
     <dl class="figures card totals">
       ${figure('file-bytes', 'In files', bytes(file_bytes),

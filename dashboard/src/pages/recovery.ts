@@ -2,9 +2,12 @@
 import {html, nothing} from 'lit-html';
 
 import type {LedOverview, Repair} from '../api';
+import {diskNames} from '../disks';
 import {bytes, count, counted, duration, moment, rate, sum} from '../format';
 import {badge, figure, table} from '../widgets';
 import {sizeOf, toneOfCopies} from './copies';
+
+const MOST_COUNTDOWNS = 3;
 
 function percentDone(repair: Repair): number {
   const total = Number(repair.total_bytes);
@@ -17,10 +20,11 @@ function progress(repair: Repair) {
   const {started, ended} = repair;
   if (!started) return nothing;
   const percent = percentDone(repair);
+  const copied = repair.copied_bytes === undefined ? '' : `, ${bytes(repair.copied_bytes)} copied`;
   const words = ended ?
-      `Done at ${moment(ended)}: ${bytes(repair.done_bytes)} copied in ` +
+      `Done at ${moment(ended)}: ${bytes(repair.done_bytes)} compared${copied} in ` +
           `${duration(Number(ended.seconds) - Number(started.seconds))}.` :
-      `${bytes(repair.done_bytes)} of ${bytes(repair.total_bytes)} copied since ${moment(started)}.`;
+      `${bytes(repair.done_bytes)} of ${bytes(repair.total_bytes)} done since ${moment(started)}.`;
   return html`
     <p class="progress"><span id="repair-words">${words}</span><b>${percent} %</b></p>
     <progress id="repair" max="100" value=${percent} aria-label="Repair"></progress>`;
@@ -45,11 +49,14 @@ function risk(led: LedOverview) {
   return figure('at-risk', 'Lost if one more disk fails', worst === 0 ? 'nothing' : bytes(worst), note);
 }
 
-/** Returns when the grace ends for the servers that are down, in the leader's words. */
+/** Says when the grace ends for the first few disks that are down. */
 function countdowns(led: LedOverview): string[] {
-  const text = led.health.find((item) => item.code === 'UNDER_REPLICATED')?.text ?? '';
-  const found = [...text.matchAll(/copying (starts in \d+ s, unless [\w ]+ returns)/g)];
-  return found.map((match) => `Copying ${match[1]}.`);
+  const names = diskNames(led.status.chunkservers);
+  const graces = [...led.graces ?? []].sort((a, b) => a.seconds_left - b.seconds_left);
+  const words = graces.slice(0, MOST_COUNTDOWNS).map(
+      (grace) => `Copying starts in ${grace.seconds_left} s, unless ${names.get(grace.disk)} returns.`);
+  const more = graces.length - words.length;
+  return more > 0 ? [...words, `It also waits for ${counted(more, 'other disk')}.`] : words;
 }
 
 export function recoveryPanel(led: LedOverview) {

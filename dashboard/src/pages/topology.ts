@@ -36,10 +36,11 @@ function groupBy(disks: Disk[], key: (disk: Disk) => string): [string, Disk[]][]
   return [...groups].sort(([a], [b]) => a.localeCompare(b, 'en', {numeric: true}));
 }
 
-/** Only its event knows what a disk held when it went down. Returns those words by its name. */
+/** Only its event knows what a disk held when it went down. Returns that in words, by its name. */
 function heldByName(events: ClusterEvent[]): Map<string, string|undefined> {
   const changes = events.filter((event) => ['SERVER_DOWN', 'SERVER_UP'].includes(event.code));
-  return new Map(changes.map((event) => [event.subject, event.text.match(/held [\d.]+ \w+$/)?.[0]]));
+  return new Map(changes.map(
+      ({subject, held_bytes}) => [subject, held_bytes && `held ${bytes(held_bytes)}`]));
 }
 
 /** A new leader has not heard the size of a disk that is down. */
