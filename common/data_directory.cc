@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/crc32c.h"
+#include "common/file_presence.h"
 #include "common/hash.h"
 
 namespace cairn {
@@ -104,8 +105,6 @@ std::string IdentityText(const IdentityFile& file) {
       text += fmt::format("stamp {}\ntoken {}\noffer {}\ndamage {}\n", file.stamp.number,
                           file.stamp.token, file.stamp.offer, file.damage);
     }
-  } else if (file.cache_losses > 0) {
-    text += fmt::format("losses {}\n", file.cache_losses);  // Older releases skip this line.
   }
   return WithChecksum(std::move(text));
 }
@@ -124,8 +123,19 @@ bool IsMarkedFailed(FileSystem& files, const std::string& directory) {
   return files.Exists(FailureFile(directory));
 }
 
-Status ClearFailureMark(FileSystem& files, const std::string& directory) {
+// In an older format, only a new boot id tells the cluster that a disk has lost unsynced writes.
+Status CheckMayClearMark(const IdentityFile& file, const std::string& boot_id) {
+  const bool needs_reboot = file.format < kFaultRecordsClusterVersion &&
+                            file.role == kChunkserverRole && file.boot_id == boot_id;
+  if (!needs_reboot) return OkStatus();
+  return Status(ErrorCode::kNotSupported,
+                "it failed before cluster version 3, so restart its host first");
+}
+
+Status ClearFailureMark(FileSystem& files, const std::string& directory,
+                        const std::string& boot_id) {
   ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files, directory));
+  RETURN_IF_ERROR(CheckMayClearMark(file, boot_id));
   file.clean = false;
   file.boot_id = "unknown";
   ++file.cache_losses;
@@ -178,9 +188,9 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(
   ASSIGN_OR_RETURN(directory->lock_, DirectoryLock::Acquire(path));
   RETURN_IF_ERROR(directory->CheckDisk());
   directory->mount_id_ = mount_id(path);
-  ASSIGN_OR_RETURN(IdentityFile file, files.Exists(path + "/identity")
-                                          ? directory->Load()
-                                          : directory->StartNewDirectory());
+  ASSIGN_OR_RETURN(const bool has_identity, HasFile(files, path + "/identity"));
+  ASSIGN_OR_RETURN(IdentityFile file,
+                   has_identity ? directory->Load() : directory->StartNewDirectory());
   directory->disk_uuid_ = file.disk_uuid;
   directory->inherited_offer_ = file.stamp.offer != 0;
   file.incarnation.value += 1;
@@ -219,7 +229,8 @@ Result<IdentityFile> DataDirectory::Load() {
   const auto intact = files_.Open(IntactCacheFile(path_), OpenMode::kRead);
   if (!intact && intact.error().code() == ErrorCode::kUnavailable) return Fail(intact.error());
   const bool flush_failed = names_mount && !intact;
-  clean_stop_ = file.clean;
+  // LevelDB still flushes while it closes, after the stop was marked as clean.
+  clean_stop_ = file.clean && !flush_failed;
   unclean_boot_ = !clean_stop_ && (rebooted || remounted || flush_failed);
   if (unclean_boot_ && !rebooted) ++file.cache_losses;
   // An older format would forget the earlier boot at its next start, as if it had lost power.
@@ -233,7 +244,8 @@ Result<IdentityFile> DataDirectory::Load() {
 // Rows or chunks without their identity would be taken for those of a new server.
 Result<IdentityFile> DataDirectory::StartNewDirectory() {
   for (const char* name : {"state", "chunks", "index"}) {
-    if (files_.Exists(path_ + "/" + name)) {
+    ASSIGN_OR_RETURN(const bool is_there, HasDirectory(files_, path_ + "/" + name));
+    if (is_there) {
       return Fail(ErrorCode::kInvalidArgument,
                   "{} holds '{}' but no identity: it is not an empty directory. Choose another "
                   "one, and keep this one: it may hold the last copy of some data. 'cairn health' "

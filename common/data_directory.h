@@ -28,9 +28,6 @@ inline constexpr std::string_view kChunkserverRole = "chunkserver";
 
 // MarkDiskFailed() was called on it: nothing opens it until the mark is cleared.
 bool IsMarkedFailed(FileSystem& files, const std::string& directory);
-// Takes that mark away, so that the next start opens the directory as after a power cut.
-// REQUIRES: the directory's lock is held.
-Status ClearFailureMark(FileSystem& files, const std::string& directory);
 
 struct DataIdentity {
   std::string cluster_id;  // empty until the server belongs to a cluster
@@ -63,6 +60,13 @@ struct IdentityFile {
 
 // Reads the file without taking the lock or counting a start. Fails as DataDirectory::Open does.
 Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& directory);
+
+// kNotSupported: the mark of a failed disk cannot be taken away in this boot.
+Status CheckMayClearMark(const IdentityFile& file, const std::string& boot_id = BootId());
+// Takes that mark away, so that the next start opens the directory as after a power cut.
+// REQUIRES: the directory's lock is held.
+Status ClearFailureMark(FileSystem& files, const std::string& directory,
+                        const std::string& boot_id = BootId());
 
 // Holds the directory's lock for as long as it lives. Thread-safe.
 class DataDirectory {

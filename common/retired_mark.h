@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/file.h"
+#include "common/file_presence.h"
 #include "common/printable.h"
 #include "common/status.h"
 
@@ -27,7 +28,8 @@ inline Status RetiredStatus(const std::string& directory, const std::string& suc
 
 inline Status CheckNotRetired(FileSystem& files, const std::string& directory) {
   const std::string path = directory + "/retired";
-  if (!files.Exists(path)) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_retired, HasFile(files, path));
+  if (!is_retired) return OkStatus();
   const std::string text = LoadFile(files, path).value_or("(unknown)");
   return RetiredStatus(directory, text.substr(0, text.find('\n')));
 }

@@ -268,7 +268,8 @@ void RunningMetaserver::MakeTransport() {
 
 Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   const std::string log = config.directory + "/log";
-  if (directory_->has_identity() && !LogStorage::Exists(files(), log)) {
+  ASSIGN_OR_RETURN(const bool has_log, LogStorage::Exists(files(), log));
+  if (directory_->has_identity() && !has_log) {
     return Status::Error(ErrorCode::kCorruption,
                          "{} has lost its log and is metaserver {} no more. Keep the directory: it "
                          "may hold the last copy of the metadata. If 'cairn meta ls' shows a "

@@ -73,7 +73,8 @@ Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
   done.was_marked = IsMarkedFailed(files, directory);
   if (!done.was_marked) return done;
   ASSIGN_OR_RETURN(const std::unique_ptr<DirectoryLock> lock, DirectoryLock::Acquire(directory));
-  Status checked = CheckWrites(files, directory);
+  Status checked = CheckMayClearMark(done.disk);
+  if (checked.ok()) checked = CheckWrites(files, directory);
   if (checked.ok()) checked = CheckReads(files, directory, done, progress);
   if (!checked.ok()) {
     return Fail(checked.code(), "{} stays marked as failed: {}", directory, checked.message());

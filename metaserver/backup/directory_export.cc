@@ -108,7 +108,8 @@ Status FindLastChange(LogStorage& log, v1::SnapshotHeader& header) {
 // kCorruption: the end of the log is lost, and the entries before it have been applied.
 Status ReplayWholeLog(const std::string& directory, StateMachine& machine,
                       v1::SnapshotHeader& header) {
-  if (!LogStorage::Exists(PosixFiles(), directory)) {
+  ASSIGN_OR_RETURN(const bool has_log, LogStorage::Exists(PosixFiles(), directory));
+  if (!has_log) {
     return Status(ErrorCode::kCorruption, "its log is missing");
   }
   const raft::SnapshotPoint start = machine.Applied();

@@ -41,7 +41,7 @@ class LogStorage final : public raft::LogReader {
   // Is there a log in `directory`? Without one Open begins a new log that belongs to nobody;
   // whether that is right, or a log was lost and this must not be its member any more (rule M4),
   // only the caller can know.
-  static bool Exists(FileSystem& files, const std::string& directory);
+  static Result<bool> Exists(FileSystem& files, const std::string& directory);
 
   // Takes a new durable incarnation (rule M4), checks every record and cuts a torn tail; what is
   // left is on disk. The log then reaches from at most applied + 1 to at least applied: one that

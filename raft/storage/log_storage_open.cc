@@ -27,8 +27,8 @@ void Tell(const LogFindings& found, const RecoveryPlan& plan, const std::string&
 
 }  // namespace
 
-bool LogStorage::Exists(FileSystem& files, const std::string& directory) {
-  return files.Exists(LogFactsPath(directory));
+Result<bool> LogStorage::Exists(FileSystem& files, const std::string& directory) {
+  return HasFile(files, LogFactsPath(directory));
 }
 
 Result<std::unique_ptr<LogStorage>> LogStorage::Open(const std::string& directory,

@@ -66,16 +66,26 @@ TEST_F(DiskVerdictTest, AFailedFlushLeavesItAsAPowerCutDoes) {
   EXPECT_FALSE(directory_->unclean_boot());
 }
 
-TEST_F(DiskVerdictTest, AnOlderFormatIsMarkedForAFailedFlushAndCanBeReadmitted) {
+TEST_F(DiskVerdictTest, AnOlderFormatIsMarkedForAFailedFlushAndReadmittedAfterAReboot) {
   Start(kJournalClusterVersion);
   const Status failure = Meet(FaultOperation::kSync, FaultKind::kNoSpace);
   EXPECT_THAT(RecordDiskFailure(*directory_, watch_, failure).cause,
               StatusIs(ErrorCode::kDiskFailed));
   EXPECT_TRUE(IsMarkedFailed(PosixFiles(), place_ / "disk"));
-  RequireOk(ClearFailureMark(PosixFiles(), place_ / "disk"));
+  EXPECT_THAT(ClearFailureMark(PosixFiles(), place_ / "disk", "boot"),
+              StatusIs(ErrorCode::kNotSupported));
+  RequireOk(ClearFailureMark(PosixFiles(), place_ / "disk", "next boot"));
   Start(kJournalClusterVersion);
   EXPECT_TRUE(directory_->unclean_boot());
-  EXPECT_EQ(directory_->cache_id(), "boot/1");
+}
+
+TEST_F(DiskVerdictTest, AFlushThatFailsAfterACleanStopCountsAsAPowerCut) {
+  Start(kFaultRecordsClusterVersion);
+  RequireOk(directory_->MarkCleanStop());
+  RequireOk(directory_->MarkCacheLost());
+  Start(kFaultRecordsClusterVersion);
+  EXPECT_FALSE(directory_->clean_stop());
+  EXPECT_TRUE(directory_->unclean_boot());
 }
 
 TEST_F(DiskVerdictTest, ADirectoryThatAnotherHasReplacedSavesNothing) {

@@ -328,7 +328,7 @@ TEST_F(RuleM4Open, ADirectoryThatLostItsLogIsRefused) {
     EXPECT_THAT(Open(policy, 3), StatusIs(ErrorCode::kCorruption));
     ASSERT_THAT(files_.Remove("/log/facts"), IsOk());
     EXPECT_THAT(Open(policy, 3), StatusIs(ErrorCode::kCorruption));
-    EXPECT_FALSE(LogStorage::Exists(files_, "/log"));
+    EXPECT_FALSE(LogStorage::Exists(files_, "/log").value());
     ASSERT_THAT(ReplaceFile(files_, PathOf(1), segment), IsOk());
     EXPECT_THAT(Open(policy), StatusIs(ErrorCode::kCorruption));
     ASSERT_THAT(ReplaceFile(files_, "/log/facts", facts), IsOk());
