@@ -1,6 +1,7 @@
 // How a log is opened: looked at, planned for, and put in order.
 #include <utility>
 
+#include "common/file_presence.h"
 #include "common/logging.h"
 #include "raft/storage/durable_file.h"
 #include "raft/storage/log_storage.h"
