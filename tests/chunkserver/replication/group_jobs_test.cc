@@ -285,7 +285,7 @@ TEST(RuleC6, AFrameOfTheOldPrimaryThatComesLateChangesNothing) {
   cluster.SetGroup({{kA, false}, {kB}, {kC}});
   ASSERT_EQ(cluster.Write(kB, Chunk(1), 0, Block('n'), 2)->code(), ErrorCode::kOk);
   cluster.network().ReleaseAll();
-  ASSERT_TRUE(Eventually([&] { return cluster.network().Held(kA, kC) == 0; }));
+  ASSERT_TRUE(Eventually([&] { return cluster.network().IsIdle(kA, kC); }));
   EXPECT_EQ(cluster.Write(kB, Chunk(1), kBlockSize, Block('m'), 3)->code(), ErrorCode::kOk);
   EXPECT_EQ(cluster.store(kC).Bytes(Chunk(1)), Block('n') + Block('m'));
 }

@@ -115,9 +115,17 @@ void Network::LoseAnswers(ServerId from, ServerId to, v1::Method method, int cou
   LinkOf(from, to).lost_answers[method] = count;
 }
 
+bool Network::IsIdle(ServerId from, ServerId to) {
+  absl::MutexLock lock(&mu_);
+  const Link& link = LinkOf(from, to);
+  return link.frames.empty() && !link.delivering;
+}
+
 int Network::Held(ServerId from, ServerId to) {
   absl::MutexLock lock(&mu_);
-  return static_cast<int>(LinkOf(from, to).frames.size());
+  const Link& link = LinkOf(from, to);
+  if (link.frames.empty() || link.held != link.frames.front().method) return 0;
+  return static_cast<int>(link.frames.size());
 }
 
 void Network::Send(ServerId from, ServerId to, v1::Method method, std::shared_ptr<ServerCall> call,

@@ -55,7 +55,9 @@ class Network {
   void ReleaseAll();
   // The next `count` answers to `method` on this link are lost, the requests are handled.
   void LoseAnswers(ServerId from, ServerId to, v1::Method method, int count);
+  // Counts the frames that wait for ReleaseAll(), and none that is merely on its way.
   int Held(ServerId from, ServerId to);
+  bool IsIdle(ServerId from, ServerId to);
 
   void Send(ServerId from, ServerId to, v1::Method method,
             std::shared_ptr<ServerCall> call, const Channel::Callback& fail);
