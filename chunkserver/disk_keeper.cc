@@ -7,6 +7,8 @@
 #include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
 #include "common/await.h"
+#include "common/cluster_version.h"
+#include "common/file_presence.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -51,6 +53,10 @@ std::unique_ptr<DiskServer> DiskKeeper::TakeDisk() {
   return std::move(disk_);
 }
 
+bool DiskKeeper::is_paused() const {
+  return cause().code() == ErrorCode::kShortage;
+}
+
 const Dispatcher& DiskKeeper::dispatcher() const {
   return Disk()->dispatcher();
 }
@@ -76,7 +82,9 @@ bool DiskKeeper::HasLease() const {
 }
 
 bool DiskKeeper::Hangs() const {
-  return watch_ != nullptr && watch_->HungFor() > Duration::zero();
+  if (watch_ != nullptr && watch_->HungFor() > Duration::zero()) return true;
+  absl::ReaderMutexLock lock(&mu_);
+  return connections_due_.has_value() && connections_due_->Passed();
 }
 
 bool DiskKeeper::refused() const {
@@ -176,10 +184,21 @@ bool DiskKeeper::Rest(Duration time) {
   return !AwaitUntil(mu_, absl::Condition(&leaving_), Deadline::After(time));
 }
 
+// This waits for the door, whose thread another disk that hangs may be holding.
+void DiskKeeper::AwaitConnections() {
+  {
+    absl::MutexLock lock(&mu_);
+    connections_due_ = Deadline::After(kDiskHangsAfter);
+  }
+  end_connections_(*this);
+  absl::MutexLock lock(&mu_);
+  connections_due_.reset();
+}
+
 // The directory stays locked until it says what its next start must know.
 void DiskKeeper::CloseDisk() {
   if (Disk() == nullptr) return;
-  end_connections_(*this);
+  AwaitConnections();
   const std::unique_ptr<DiskServer> disk = TakeDisk();
   disk->Leave();
   disk->StopWorkers();
@@ -187,16 +206,25 @@ void DiskKeeper::CloseDisk() {
   if (const std::optional<DiskJoin> join = CurrentJoin(); join && join->held_back) {
     join->held_back();
   }
-  while (!disk->Abandon().ok()) {
+  while (!IsEndRecorded(disk->Abandon())) {
     ReportWhenDue();
     if (!Rest(kFirstRest)) return;
   }
-  was_marked_ = cause().code() == ErrorCode::kDiskFailed;
+}
+
+// A directory that was mounted anew cannot be reached, and opens as after a power cut by itself.
+bool DiskKeeper::IsEndRecorded(const Status& abandoned) const {
+  if (abandoned.code() != ErrorCode::kStaleHandle) return abandoned.ok();
+  const std::optional<IdentityFile> identity = LastIdentity();
+  return identity.has_value() && identity->format >= kFaultRecordsClusterVersion;
 }
 
 bool DiskKeeper::ShouldOpen() {
-  if (cause().code() == ErrorCode::kShortage) return true;
-  return was_marked_ && !IsMarkedFailed(files_, directory_);
+  const ErrorCode code = cause().code();
+  if (code == ErrorCode::kCorruption || code == ErrorCode::kUnimplemented) return false;
+  if (IsMarkedFailed(files_, directory_)) return false;
+  // The mount point of a disk that was unmounted must not become a new one.
+  return id() == ServerId() || HasFile(files_, directory_ + "/identity").value_or(false);
 }
 
 void DiskKeeper::OpenDisk() {
@@ -219,8 +247,7 @@ void DiskKeeper::OpenDisk() {
 
 void DiskKeeper::NoteNotOpened(const Status& cause) {
   // Whoever readmits a disk holds its lock for a moment longer than its mark is there.
-  if (was_marked_ && cause.code() == ErrorCode::kBusy) return;
-  was_marked_ = IsMarkedFailed(files_, directory_);
+  if (cause.code() == ErrorCode::kBusy && this->cause().code() == ErrorCode::kDiskFailed) return;
   std::optional<IdentityFile> identity = LoadIdentityOrSpare(files_, directory_);
   {
     absl::MutexLock lock(&mu_);
@@ -234,6 +261,11 @@ std::optional<DiskJoin> DiskKeeper::CurrentJoin() const {
   return join_;
 }
 
+std::optional<IdentityFile> DiskKeeper::LastIdentity() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return identity_;
+}
+
 void DiskKeeper::ReportWhenDue() {
   const std::optional<DiskJoin> join = CurrentJoin();
   if (!join.has_value() || !next_report_.Passed()) return;
@@ -241,11 +273,7 @@ void DiskKeeper::ReportWhenDue() {
 }
 
 bool DiskKeeper::Report(const v1::Endpoint& frames) {
-  std::optional<IdentityFile> identity;
-  {
-    absl::ReaderMutexLock lock(&mu_);
-    identity = identity_;
-  }
+  const std::optional<IdentityFile> identity = LastIdentity();
   return !identity.has_value() || ReportClosedDisk(metaserver_, *identity, cause(), frames);
 }
 

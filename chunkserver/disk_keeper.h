@@ -1,6 +1,6 @@
 // Keeps one directory of a chunkserver in service. When its disk ends, the keeper closes it, tells
-// the metaservers why, and opens it again once that can help: soon after a shortage, and after a
-// failure when somebody has readmitted it (decision 0031). The other disks go on meanwhile.
+// the metaservers why, and tries to open it again every few seconds, unless it is damaged, marked
+// as failed or not mounted (decision 0031). The other disks go on meanwhile.
 #pragma once
 
 #include <functional>
@@ -36,6 +36,7 @@ class DiskKeeper final : public DiskServer {
 
   const std::string& directory() const override { return directory_; }
   bool is_open() const override { return cause().ok(); }
+  bool is_paused() const override;
   const Dispatcher& dispatcher() const override;
   v1::Hello MakeHello() const override;
   LocalGrants* local_grants() const override;
@@ -56,7 +57,9 @@ class DiskKeeper final : public DiskServer {
   void Run();
   bool AwaitEnd();
   bool Rest(Duration time);
+  void AwaitConnections();
   void CloseDisk();
+  bool IsEndRecorded(const Status& abandoned) const;
   bool ShouldOpen();
   void OpenDisk();
   void NoteNotOpened(const Status& cause);
@@ -65,6 +68,7 @@ class DiskKeeper final : public DiskServer {
   DiskServer* Disk() const;
   std::unique_ptr<DiskServer> TakeDisk();
   std::optional<DiskJoin> CurrentJoin() const;
+  std::optional<IdentityFile> LastIdentity() const;
 
   const std::string directory_;
   FileSystem& files_;
@@ -72,9 +76,7 @@ class DiskKeeper final : public DiskServer {
   const Opener open_;
   const EndConnections end_connections_;
   DiskWatch* const watch_;
-  // These two are confined to the thread, once it runs.
-  bool was_marked_ = false;
-  Deadline next_report_ = Deadline::After(Duration::zero());
+  Deadline next_report_ = Deadline::After(Duration::zero());  // confined to the thread
 
   mutable absl::Mutex mu_;
   std::unique_ptr<DiskServer> disk_ ABSL_GUARDED_BY(mu_);
@@ -83,6 +85,7 @@ class DiskKeeper final : public DiskServer {
   bool was_open_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<IdentityFile> identity_ ABSL_GUARDED_BY(mu_);  // as it was when the disk closed
   std::optional<DiskJoin> join_ ABSL_GUARDED_BY(mu_);
+  std::optional<Deadline> connections_due_ ABSL_GUARDED_BY(mu_);  // while they are being ended
   bool started_ ABSL_GUARDED_BY(mu_) = false;
   bool leaving_ ABSL_GUARDED_BY(mu_) = false;
   Thread thread_;

@@ -27,6 +27,7 @@
 #include "common/file_env.h"
 #include "common/logging.h"
 #include "common/printable.h"
+#include "common/self_restart.h"
 #include "monitoring/metered_dispatcher.h"
 #include "rpc/channel_pool.h"
 #include "rpc/hello.h"
@@ -101,7 +102,8 @@ class LocalDisk final : public DiskServer {
   std::atomic<bool> refused_{false};
   std::atomic<bool> format_warned_{false};
   std::atomic<bool> spare_tried_{false};
-  bool has_ballast_ = false;  // confined to the thread of `link_`
+  // When to try to make the ballast, if at all. It is confined to the thread of `link_`.
+  std::optional<Deadline> next_ballast_ = Deadline::After(Duration::zero());
   std::atomic<bool> has_ended_{false};
   absl::Mutex failure_mu_;  // a leaf
   Status failure_ ABSL_GUARDED_BY(failure_mu_);  // the first, which ended the disk
@@ -217,8 +219,10 @@ void LocalDisk::KeepBallast(const DiskSpace& space, uint64_t writable_bytes) {
   if (directory_->format() < kFaultRecordsClusterVersion || writable_bytes <= size_bytes) return;
   Status kept = around_.files->MakeDirectory(BallastDirectory(path_));
   if (kept.ok()) kept = MakeBallast(*around_.files, BallastDirectory(path_), size_bytes);
-  has_ballast_ = !IsShortage(kept.code());  // Another error would only come again.
-  if (has_ballast_ && !kept.ok()) {
+  // Another error than a shortage would only come again.
+  const bool is_short = IsShortage(kept.code());
+  next_ballast_ = is_short ? std::optional(Deadline::After(kBallastRetryTime)) : std::nullopt;
+  if (!is_short && !kept.ok()) {
     LOG_WARN("no room is kept for a start on a full disk directory={} reason={}", path_, kept);
   }
 }
@@ -322,7 +326,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
     vitals.set_total_bytes(space->total_bytes);
     vitals.set_available_bytes(replica_->context().space.available_bytes());
     vitals.set_short_of_inodes(replica_->context().space.short_of_inodes());
-    if (!has_ballast_) KeepBallast(*space, vitals.available_bytes());
+    if (next_ballast_ && next_ballast_->Passed()) KeepBallast(*space, vitals.available_bytes());
   }
   const ChunkStoreCounters counters = store_->Counters();
   vitals.set_checksum_errors(counters.checksum_errors + damaged_side_files_);
@@ -502,12 +506,17 @@ Status LocalDisk::Abandon() {
   scrubber_.reset();
   replica_.reset();
   store_.reset();
-  return End(OkStatus()).recorded;
+  const DiskVerdict verdict = End(OkStatus());
+  if (verdict.cause.code() == ErrorCode::kShortage && directory_->CheckInPlace().ok()) {
+    (void)RemoveBallast(*around_.files, BallastDirectory(path_)).has_value();
+  }
+  return verdict.recorded;
 }
 
 Result<std::unique_ptr<DiskServer>> OpenLocalDisk(const std::string& directory,
                                                   const DiskSurroundings& around,
                                                   const DiskEnded& ended) {
+  RETURN_IF_ERROR(CheckDescriptorsToStart());
   auto disk = std::make_unique<LocalDisk>(directory, around, ended);
   const Status opened = disk->Open();
   // One whose end is not recorded yet must keep its directory locked.

@@ -72,6 +72,8 @@ class DiskServer {
   virtual const std::string& directory() const = 0;
   // A disk that is not open is given no connections.
   virtual bool is_open() const { return true; }
+  // It is closed for a shortage, and comes back by itself.
+  virtual bool is_paused() const { return false; }
   // What serves the connections that want this disk.
   virtual const Dispatcher& dispatcher() const = 0;
   // What it says of itself.

@@ -122,12 +122,15 @@ void DiskSet::JoinOthers(ServerId chunkserver) {
 
 void DiskSet::Refused(size_t disk, const Status& reason) {
   LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
-  const auto open = std::ranges::count_if(disks_, [](const auto& one) { return one->is_open(); });
+  std::set<size_t> candidates;
+  for (size_t i = 0; i < disks_.size(); ++i) {
+    if (disks_[i]->is_open() || disks_[i]->is_paused()) candidates.insert(i);
+  }
   Status first;
   {
     absl::MutexLock lock(&mu_);
     if (first_reason_.ok()) first_reason_ = reason;
-    if (++refused_ != static_cast<size_t>(open)) return;
+    if (!refused_.insert(disk).second || !std::ranges::includes(refused_, candidates)) return;
     first = first_reason_;
   }
   all_refused_(first);

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -37,7 +38,7 @@ class DiskSet {
 
   // The first disk joins, and when the cluster knows it the others do, as disks of its chunkserver.
   // One that is refused or held back is passed over; `all_refused` runs once, with the reason of
-  // the first, when all that are open are refused. Once.
+  // the first, when all that are open or paused are refused. Once.
   void Join(const v1::Endpoint& frames, std::function<void(const Status&)> all_refused);
 
   // As DiskServer's, for all of them. Close: the first error; all were tried.
@@ -61,7 +62,7 @@ class DiskSet {
   std::function<void(const Status&)> all_refused_;  // the same
   absl::Mutex mu_;                                   // a leaf
   size_t joining_ ABSL_GUARDED_BY(mu_) = 1;          // so many disks have been told to join
-  size_t refused_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<size_t> refused_ ABSL_GUARDED_BY(mu_);
   Status first_reason_ ABSL_GUARDED_BY(mu_);
 };
 

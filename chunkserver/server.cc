@@ -156,9 +156,7 @@ Status LocalChunkserver::OpenDisks() {
         directory, *watched.files, *metaserver_, open,
         [this](const DiskServer& disk) { EndConnectionsOf(disk); }, watched.watch));
   }
-  const auto may_serve = [](const auto& keeper) {
-    return keeper->is_open() || keeper->cause().code() == ErrorCode::kShortage;
-  };
+  const auto may_serve = [](const auto& keeper) { return keeper->is_open() || keeper->is_paused(); };
   if (std::ranges::none_of(keepers, may_serve)) {
     for (const auto& keeper : keepers) {
       if (!keeper->Report(FramesEndpoint())) break;

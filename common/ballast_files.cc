@@ -17,6 +17,9 @@ Status FillBallast(FileSystem& files, const std::string& directory, uint64_t siz
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    files.Open(BallastPath(directory, 0), OpenMode::kCreate));
+  // Only an attempt shows that a quota leaves the server as much again.
+  ASSIGN_OR_RETURN(const uint64_t old_size_bytes, file->Size());
+  if (old_size_bytes == 0) RETURN_IF_ERROR(file->Preallocate(2 * size_bytes));
   RETURN_IF_ERROR(file->Truncate(size_bytes));
   return file->Preallocate(size_bytes);
 }

@@ -98,7 +98,10 @@ uint32_t DepthInFileSystem(const std::string& directory) {
   const std::vector<MountEntry> mounts = ListMounts();
   const MountEntry* mount = error ? nullptr : MountOf(mounts, path.string());
   if (mount == nullptr) return 0;
-  return depth(mount->root) + depth(path) - depth(mount->mount_point);
+  const MountEntry* system = MountAt(mounts, "/");
+  const bool is_on_system = system != nullptr && system->device == mount->device;
+  return depth(mount->root) + depth(path) - depth(mount->mount_point) +
+         (is_on_system ? kDepthOfSystemDisk : 0);
 }
 
 }  // namespace cairn

@@ -12,8 +12,12 @@ namespace cairn {
 // the word. It is empty if nothing can prove that.
 std::string MountId(const std::string& directory);
 
+inline constexpr uint32_t kDepthOfSystemDisk = 1000;
+
 // Counts the names on the way from the root of its file system to `directory`, plus one. So the
-// root of a disk has 1, and its bare mount point has more. Returns 0 if that is not known.
+// root of a disk has 1, and its bare mount point has more. A subvolume or a bind mount may
+// begin deep in its disk, so the file system of "/" counts kDepthOfSystemDisk more. Returns 0 if
+// the depth is not known.
 uint32_t DepthInFileSystem(const std::string& directory);
 
 }  // namespace cairn

@@ -20,18 +20,22 @@ inline Status MarkRetired(FileSystem& files, const std::string& directory,
 // kWrongCluster. It says what has happened and what to do.
 inline Status RetiredStatus(const std::string& directory, const std::string& successor) {
   return Status::Error(ErrorCode::kWrongCluster,
-                       "{} is retired, because cluster {} has taken over its disks. To use this "
-                       "host as a metaserver again, start it on an empty directory and run 'cairn "
-                       "meta add'",
+                       "{} is retired, because cluster {} has taken over its disks. Keep the "
+                       "directory until that cluster works. To use this host as a metaserver "
+                       "again, start it on a new directory and run 'cairn meta add'",
                        directory, Printable(successor));
 }
 
-inline Status CheckNotRetired(FileSystem& files, const std::string& directory) {
+// A mark that names the cluster `unless_by` does not count.
+inline Status CheckNotRetired(FileSystem& files, const std::string& directory,
+                              const std::string& unless_by = "") {
   const std::string path = directory + "/retired";
   ASSIGN_OR_RETURN(const bool is_retired, HasFile(files, path));
   if (!is_retired) return OkStatus();
   const std::string text = LoadFile(files, path).value_or("(unknown)");
-  return RetiredStatus(directory, text.substr(0, text.find('\n')));
+  const std::string successor = text.substr(0, text.find('\n'));
+  if (!unless_by.empty() && successor == unless_by) return OkStatus();
+  return RetiredStatus(directory, successor);
 }
 
 }  // namespace cairn

@@ -199,8 +199,11 @@ Status ExplainFailedMount(const std::string& mount_point) {
   const int error = device.is_open() ? 0 : errno;
   const std::string failure = mount_point + " cannot be mounted";
   if (error == 0) return Status(ErrorCode::kUnavailable, failure);
-  if (error != EACCES && error != EPERM) return Status::FromErrno(error, failure + ": /dev/fuse");
-  return Status(ErrorCode::kAccessDenied, failure + ": you may not open /dev/fuse");
+  if (error == EACCES || error == EPERM) {
+    return Status(ErrorCode::kAccessDenied, failure + ": you may not open /dev/fuse");
+  }
+  const Status cause = Status::FromErrno(error, failure + ": /dev/fuse");
+  return Status(ErrorCode::kUnavailable, cause.message());
 }
 
 Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& link,

@@ -34,7 +34,7 @@ void Ballast::Tend() {
   if (!disk || disk->total_bytes == 0) return;
   thread_.SetPeriod(disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery);
   if (IsDiskFull(*disk)) return GiveUp(disk->available_bytes);
-  if (is_whole_) return;
+  if (is_whole_ || !next_attempt_.Passed()) return;
   const uint64_t size_bytes = SizeFor(*disk);
   if (disk->available_bytes >= MetadataReserveOf(disk->total_bytes) + size_bytes) Take(size_bytes);
 }
@@ -55,7 +55,10 @@ void Ballast::GiveUp(uint64_t available_bytes) {
 
 void Ballast::Take(uint64_t size_bytes) {
   const Status taken = MakeBallast(files_, directory_, size_bytes);
-  if (IsShortage(taken.code())) return;  // Somebody was faster.
+  if (IsShortage(taken.code())) {  // Somebody was faster, or there is a quota.
+    next_attempt_ = Deadline::After(kBallastRetryTime);
+    return;
+  }
   if (!taken.ok()) LOG_WARN("no room is kept for a full disk error={}", taken);
   is_whole_ = true;  // or cannot be: this is not tried again
   if (is_given_up_.exchange(false)) LOG_INFO("there is room on the disk again");

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <string>
 
+#include "common/clock.h"
 #include "common/file.h"
 #include "common/periodic_thread.h"
 
@@ -37,7 +38,8 @@ class Ballast {
   FileSystem& files_;
   const std::string directory_;
   const std::string path_;
-  bool is_whole_ = false;  // confined to whoever tends
+  bool is_whole_ = false;                                      // confined to whoever tends
+  Deadline next_attempt_ = Deadline::After(Duration::zero());  // the same
   std::atomic<bool> is_given_up_{false};
   PeriodicThread thread_;
 };

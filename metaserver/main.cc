@@ -69,10 +69,11 @@ Status Run(const std::string& config_file, char** argv, ServiceNotifier& notifie
   RETURN_IF_ERROR(InitLogging(config.log));
   notifier.SetStatus("opening the metadata");
   std::atomic<bool> failed = false;
+  std::atomic<bool> stopping = false;
   Status reason;
   std::once_flag first_failure;
   const auto on_failure = [&](const Status& status) {
-    if (status.code() == ErrorCode::kShortage) {
+    if (status.code() == ErrorCode::kShortage && !stopping) {
       LOG_WARN("{} reason={}", kPauseText, status.message());
       RestartProcess(argv);
     }
@@ -84,6 +85,7 @@ Status Run(const std::string& config_file, char** argv, ServiceNotifier& notifie
                    StartWhenPossible(config, on_failure, signals, notifier));
   if (server == nullptr) return OkStatus();
   const int signal_number = notifier.WaitForSignal(signals, [&] { return server->Report(); });
+  stopping = true;
   if (failed) {
     notifier.SetStatus(reason.message());
     LOG_ERROR("stopping because of a failure reason={}", reason);

@@ -9,6 +9,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/backoff.h"
+#include "common/ballast_files.h"
+#include "common/cluster_version.h"
 #include "common/data_directory.h"
 #include "common/disk_room.h"
 #include "common/disk_verdict.h"
@@ -98,6 +100,8 @@ class RunningMetaserver final : public Metaserver {
 
  private:
   void MakeTransport();
+  void GiveUpBallast(const std::string& directory);
+  DiskVerdict RecordEnd(const Status& cause);
   Status RememberDiskFailure(const Status& cause);
   void EndBecause(const Status& cause);
   Status OpenDisk(const MetaserverConfig& config);
@@ -195,7 +199,10 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
       std::make_unique<ShortageWatch>(files(), [this](const Status& cause) { EndBecause(cause); });
   state_files_ = std::make_unique<FileEnv>(*store_files_);
   ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
-  if (const Status opened = OpenDisk(config); !opened.ok()) return store_files_->Judge(opened);
+  if (const Status opened = store_files_->Judge(OpenDisk(config)); !opened.ok()) {
+    if (opened.code() == ErrorCode::kShortage) GiveUpBallast(config.directory);
+    return opened;
+  }
   MakeServices();
   MakeMonitoring(config);
   gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
@@ -225,6 +232,22 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   return OkStatus();
 }
 
+// A quota does not show in the free room, so the ballast does not give way by itself.
+void RunningMetaserver::GiveUpBallast(const std::string& directory) {
+  (void)RemoveBallast(files(), directory + "/reserve").has_value();
+}
+
+DiskVerdict RunningMetaserver::RecordEnd(const Status& cause) {
+  DiskVerdict verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+  if (verdict.cause.code() != ErrorCode::kShortage) return verdict;
+  GiveUpBallast(directory_->path());
+  // The restart ends threads in the middle of a flush, whose failure nobody would hear of.
+  if (directory_->format() >= kFaultRecordsClusterVersion) {
+    verdict.recorded = directory_->MarkCacheLost();
+  }
+  return verdict;
+}
+
 // Whoever starts this server again must not find a disk that seems to work: what the kernel could
 // not write it may have forgotten (rule M4). After a shortage it must know whether a flush failed.
 Status RunningMetaserver::RememberDiskFailure(const Status& cause) {
@@ -233,10 +256,10 @@ Status RunningMetaserver::RememberDiskFailure(const Status& cause) {
   if (!is_of_disk && store_files_->Judge(cause).code() != ErrorCode::kShortage) return cause;
   const Deadline deadline = Deadline::After(kRecordTime);
   Backoff backoff;
-  DiskVerdict verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+  DiskVerdict verdict = RecordEnd(cause);
   while (verdict.cause.code() == ErrorCode::kShortage && !verdict.recorded.ok() &&
          backoff.Sleep(deadline)) {
-    verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+    verdict = RecordEnd(cause);
   }
   if (verdict.recorded.ok()) return verdict.cause;
   LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",

@@ -59,9 +59,11 @@ Dispatcher MakeMeteredDispatcher(const Dispatcher& inner, OperationMetrics& metr
                                  ActivityCounter* activity) {
   Dispatcher metered;
   for (const v1::Method method : inner.Methods()) {
-    metered.HandleRaw(method, [&, method, activity](std::shared_ptr<ServerCall> call) {
+    // A thread of the process answers that one, perhaps when the counter's disk has been closed.
+    ActivityCounter* const counter = method == v1::ADMIN_GET_DIAGNOSTICS ? nullptr : activity;
+    metered.HandleRaw(method, [&, method, counter](std::shared_ptr<ServerCall> call) {
       inner.Dispatch(method,
-                     std::make_shared<MeteredCall>(std::move(call), method, metrics, activity));
+                     std::make_shared<MeteredCall>(std::move(call), method, metrics, counter));
     });
   }
   return metered;

@@ -57,6 +57,7 @@ Json OriginJson(const std::string& directory, const v1::SnapshotHeader& header) 
 
 Result<ExitCode> DescribeDirectory(const RebuildOptions& options, const Console& console) {
   const bool json = options.restore.cluster.json;
+  RETURN_IF_ERROR(CheckNotRetired(PosixFiles(), options.directory));
   ASSIGN_OR_RETURN(const auto source, ExportedDirectory::Make(options.directory, console, json));
   if (json) {
     PrintJson({{"source", OriginJson(options.directory, source.header())}}, console);
@@ -101,6 +102,7 @@ class Rebuild {
   Status Load(const MemberAnswer& best);
   Result<ExitCode> CompareAndConfirm();
   void PrintLosses(const v1::CheckRestoreResponse& report) const;
+  bool KeepsAnOldAddress() const;
   void RetireDirectory() const;
   void PrintOutcome(const v1::CheckRestoreResponse& report, bool confirmed) const;
   void Say(const std::string& text) const {
@@ -152,9 +154,28 @@ void Rebuild::PrintLosses(const v1::CheckRestoreResponse& report) const {
       "all of it:\nnot changes of names, attributes and small files, nor appends within a file's "
       "last 4 KiB.\n",
       source_.header().state().applied_index()));
+  if (!options_.restore.without.empty()) {
+    Say(
+        fmt::format("Overwrites and new files that only reached disks {} are lost, and are not "
+                    "listed.\n",
+                    fmt::join(options_.restore.without, ",")));
+  }
+  if (!KeepsAnOldAddress()) {
+    Say("The new group has none of the old addresses, so old metaservers cannot learn of it. Make "
+        "sure that they stay off.\n");
+  }
 }
 
-// The cluster is in service by now, so a directory that cannot be written is only a warning.
+bool Rebuild::KeepsAnOldAddress() const {
+  const auto where = [](const v1::MetaserverMember& member) {
+    return std::pair(member.address().frames().host(), member.address().frames().port());
+  };
+  const auto& old = source_.header().origin().members();
+  return std::ranges::find_first_of(birth_.founders, old, {}, where, where) !=
+         birth_.founders.end();
+}
+
+// The last sound directory may be read-only, so a mark that cannot be written is only a warning.
 void Rebuild::RetireDirectory() const {
   const Status marked = MarkRetired(PosixFiles(), options_.directory, birth_.cluster_id);
   if (marked.ok()) return;
@@ -193,9 +214,10 @@ Result<ExitCode> Rebuild::CompareAndConfirm() {
                 "affected and unknown files: {0}; read the list, then go on with --accept {0}",
                 count);
   }
+  // The mark comes first, or an interruption would leave the old group complete.
+  RetireDirectory();
   ASSIGN_OR_RETURN(report, FetchRestoreReport(client_, options_.restore, true, console_));
   if (!report.absent_disks().empty()) return Fail(ErrorCode::kBusy, "{}", AbsentDisksText(report));
-  RetireDirectory();
   Say("the cluster is in service, and the old metaservers are retired; mount it again\n");
   PrintOutcome(report, /*confirmed=*/true);
   return ExitCode::kOk;
@@ -206,6 +228,7 @@ Result<ExitCode> Rebuild::Run(const Survey& survey) {
   Say(DescribeOrigin(options_.directory, source_.header()));
   const MemberAnswer& best = *BestOf(survey);
   birth_.cluster_id = best.says.cluster_id();
+  RETURN_IF_ERROR(CheckNotRetired(PosixFiles(), options_.directory, birth_.cluster_id));
   const Status loaded = Load(best);
   const bool is_replaced = std::ranges::count(best.says.replaced_clusters(), old_cluster()) > 0;
   if (loaded.code() == ErrorCode::kWrongCluster && is_replaced) {

@@ -28,10 +28,10 @@ const v1::ChunkserverStatus* FindChunkserver(const v1::GetStatusResponse& status
 }
 
 std::string ServerStateText(const v1::ChunkserverStatus& server, WallTime now) {
-  const std::string silent =
-      fmt::format("silent {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
-  std::string trouble = server.up() ? "" : silent;
-  if (server.probation_ms() > 0) trouble = server.up() ? "flapping" : "flapping, " + silent;
+  const std::string down =
+      fmt::format("down {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
+  std::string trouble = server.up() ? "" : down;
+  if (server.probation_ms() > 0) trouble = server.up() ? "flapping" : "flapping, " + down;
   if (server.hung_ms() > 0) trouble = fmt::format("hung {} s", server.hung_ms() / 1000);
   const std::string also = trouble.empty() ? "" : ", " + trouble;
   if (server.state() == v1::SERVER_DRAINING) return "draining" + also;

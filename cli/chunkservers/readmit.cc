@@ -1,5 +1,9 @@
 #include "cli/chunkservers/readmit.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <filesystem>
 #include <memory>
 #include <span>
@@ -60,6 +64,16 @@ Status CheckReads(FileSystem& files, const std::string& directory, Readmission& 
   return error ? Status::FromErrno(error.value(), "list " + directory) : OkStatus();
 }
 
+// The identity is written anew, often by root, and the server's user must be able to read it.
+Status ClearMarkForOwner(FileSystem& files, const std::string& directory) {
+  const std::string path = directory + "/identity";
+  struct stat before = {};
+  if (stat(path.c_str(), &before) != 0) return Status::FromErrno(errno, path);
+  RETURN_IF_ERROR(ClearFailureMark(files, directory));
+  if (geteuid() != 0 || lchown(path.c_str(), before.st_uid, before.st_gid) == 0) return OkStatus();
+  return Status::FromErrno(errno, "chown " + path);
+}
+
 }  // namespace
 
 Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
@@ -79,7 +93,7 @@ Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
   if (!checked.ok()) {
     return Fail(checked.code(), "{} stays marked as failed: {}", directory, checked.message());
   }
-  RETURN_IF_ERROR(ClearFailureMark(files, directory));
+  RETURN_IF_ERROR(ClearMarkForOwner(files, directory));
   return done;
 }
 

@@ -13,9 +13,11 @@ constexpr Duration kRefusalSearchTime = std::chrono::seconds(10);
 constexpr char kNothingIsLost[] =
     "nothing would be lost: other disks that are up have all its data";
 
+// The walk misses a file that is moved meanwhile, or open and unlinked, so the groups count too.
 bool MayLoseFiles(const v1::FileSearch& search) {
-  return std::any_of(search.found().begin(), search.found().end(),
-                     [](const auto& files) { return files.files() > 0 || !files.complete(); });
+  return std::any_of(search.found().begin(), search.found().end(), [](const auto& files) {
+    return files.files() > 0 || files.groups() > 0 || !files.complete();
+  });
 }
 
 void PrintLossSums(const DiskTarget& target, const v1::FileSearch& search, const Console& console) {

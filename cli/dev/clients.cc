@@ -68,7 +68,8 @@ Status CheckMayMount(const std::string& mount_point) {
   if (device.is_open()) return OkStatus();
   const Status cause = Status::FromErrno(errno, "open /dev/fuse");
   const bool denied = ExitCodeOf(cause) == ExitCode::kDenied;
-  return Status::Error(cause.code(), "the servers run, but {} is not mounted: {}", mount_point,
+  return Status::Error(denied ? cause.code() : ErrorCode::kUnavailable,
+                       "the servers run, but {} is not mounted: {}", mount_point,
                        denied ? "you may not open /dev/fuse" : cause.message());
 }
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <vector>
+
 #include "cli/output/output.h"
 
 namespace cairn {
@@ -32,7 +34,7 @@ RiskWords WordsOfRisk(v1::Risk risk) {
     case v1::RISK_GIVEN_UP:
       return {"given-up", "given up and lost"};
     case v1::RISK_MAY_BE_LOST:
-      return {"may-be-lost", "may be lost, because the other copies are down or damaged"};
+      return {"may-be-lost", "may be lost, because the other copies are down, behind or damaged"};
     case v1::RISK_WOULD_BE_LOST:
       return {"would-be-lost", "would be lost"};
     default:
@@ -41,7 +43,8 @@ RiskWords WordsOfRisk(v1::Risk risk) {
 }
 
 std::string AmountAtRisk(const v1::FilesAtRisk& files) {
-  if (files.files() == 0) return files.complete() ? "no file has data there" : "no file so far";
+  if (files.files() == 0 && !files.complete()) return "no file so far";
+  if (files.files() == 0) return "no file was found to have data there";
   return fmt::format("{}{} in {}", files.complete() ? "" : "at least ", FormatBytes(files.bytes()),
                      CountText(files.files(), "file"));
 }
@@ -53,6 +56,19 @@ std::string ReservationAbout(const v1::FilesAtRisk& files) {
   }
   if (files.age_seconds() < kOldFiguresSeconds) return "";
   return fmt::format(" (as of {} s ago)", files.age_seconds());
+}
+
+// Returns the paths, and how to list those that are left out.
+std::vector<std::string> NamesAtRisk(const v1::FilesAtRisk& files, const std::string& lister) {
+  std::vector<std::string> names(files.paths().begin(), files.paths().end());
+  const uint64_t shown = names.size();
+  if (files.files() <= shown) return names;
+  const std::string filter = files.risk() == v1::RISK_LAST_COPY ? "last-copy" : "unreadable";
+  const std::string command = lister.empty() ? "cairn copies --only " + filter : lister;
+  names.push_back(shown == 0
+                      ? fmt::format("'{}' lists them for an administrator", command)
+                      : fmt::format("and {} more; '{}' lists all", files.files() - shown, command));
+  return names;
 }
 
 }  // namespace
@@ -68,13 +84,14 @@ std::string FilesAtRiskSummary(const v1::FilesAtRisk& files) {
 
 std::string FilesAtRiskText(const v1::FilesAtRisk& files, const std::string& lister) {
   std::string text = FilesAtRiskSummary(files) + "\n";
-  for (const std::string& path : files.paths()) text += "  " + path + "\n";
-  const auto shown = static_cast<uint64_t>(files.paths_size());
-  if (files.files() <= shown) return text;
-  const std::string filter = files.risk() == v1::RISK_LAST_COPY ? "last-copy" : "unreadable";
-  const std::string command = lister.empty() ? "cairn copies --only " + filter : lister;
-  if (shown == 0) return text + fmt::format("  '{}' lists them for an administrator\n", command);
-  return text + fmt::format("  and {} more; '{}' lists all\n", files.files() - shown, command);
+  for (const std::string& name : NamesAtRisk(files, lister)) text += "  " + name + "\n";
+  return text;
+}
+
+std::string FilesAtRiskLine(const v1::FilesAtRisk& files) {
+  const std::vector<std::string> names = NamesAtRisk(files, "");
+  if (names.empty()) return FilesAtRiskSummary(files);
+  return fmt::format("{}: {}", FilesAtRiskSummary(files), fmt::join(names, ", "));
 }
 
 }  // namespace cairn

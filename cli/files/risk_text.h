@@ -17,5 +17,7 @@ std::string FilesAtRiskSummary(const v1::FilesAtRisk& files);
 // Returns that line and one for each path, all with line feeds. If paths are left out, a last line
 // names `lister`, or else the `cairn copies` that lists them all.
 std::string FilesAtRiskText(const v1::FilesAtRisk& files, const std::string& lister = "");
+// The same in one line, without its end.
+std::string FilesAtRiskLine(const v1::FilesAtRisk& files);
 
 }  // namespace cairn

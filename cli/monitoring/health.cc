@@ -3,6 +3,7 @@
 #include <set>
 
 #include "cli/connection/admin_client.h"
+#include "cli/files/risk_text.h"
 #include "cli/help.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/monitoring/health_files.h"
@@ -28,18 +29,21 @@ Json HealthJson(const v1::GetHealthResponse& health) {
   return items;
 }
 
-void PrintHealth(const v1::GetHealthResponse& health, const Console& console) {
+// Scripts rely on one line for each problem, so only a person gets the files below the table.
+void PrintHealth(const v1::GetHealthResponse& health, bool for_person, const Console& console) {
   if (health.items().empty()) {
     console.out << Paint(console, Colour::kGood, "healthy") << "\n";
     return;
   }
   Table table({"SEVERITY", "CODE", "SUBJECT", "WHAT"});
   for (const auto& item : health.items()) {
-    table.Add({item.severity(), item.code(), item.subject(), item.text()},
+    std::string text = item.text();
+    if (item.has_files() && !for_person) text += "; " + FilesAtRiskLine(item.files());
+    table.Add({item.severity(), item.code(), item.subject(), text},
               item.severity() == "error" ? Colour::kBad : Colour::kWarning);
   }
   table.Print(console);
-  PrintHealthFiles(health, console);
+  if (for_person) PrintHealthFiles(health, console);
 }
 
 void PrintAdvice(const v1::GetHealthResponse& health, const Console& console) {
@@ -111,9 +115,9 @@ Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console
   if (options.cluster.json) {
     PrintJson(HealthJson(*health), console);
   } else {
-    PrintHealth(*health, console);
-    // Scripts rely on one line for each problem.
-    if (options.advice || console.colour) PrintAdvice(*health, console);
+    const bool for_person = options.advice || console.colour;
+    PrintHealth(*health, for_person, console);
+    if (for_person) PrintAdvice(*health, console);
   }
   return options.check ? static_cast<ExitCode>(Judge(*health)) : ExitCode::kOk;
 }

@@ -19,8 +19,8 @@ Result<ExitCode> RepairNow(const RepairNowOptions& options, const Console& conso
     PrintJsonOf(request, console);
   } else {
     console.out << "nobody waits any longer for "
-                << (options.server == 0 ? "servers that are away"
-                                        : fmt::format("server {} while it is away", options.server))
+                << (options.server == 0 ? "servers that are down"
+                                        : fmt::format("server {} while it is down", options.server))
                 << "\n";
   }
   return ExitCode::kOk;
@@ -29,7 +29,7 @@ Result<ExitCode> RepairNow(const RepairNowOptions& options, const Console& conso
 
 void AddRepairNowVerb(CLI::App& repair, Action& chosen) {
   CLI::App& verb = *repair.add_subcommand(
-      "now", "Makes the copies of servers that are away anew at once, without the grace time");
+      "now", "Makes the copies of servers that are down anew at once, without the grace time");
   auto options = std::make_shared<RepairNowOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--server", options->server, "Of this one only; of all of them unless given")

@@ -22,6 +22,8 @@ export interface Disk {
   state: 'SERVER_IN_SERVICE'|'SERVER_DRAINING'|'SERVER_MAINTENANCE';
   maintenance_until?: Time;
   silent_ms: Int64;
+  hung_ms?: Int64;
+  probation_ms?: Int64;
   total_bytes: Int64;
   available_bytes: Int64;
   stored_bytes: Int64;

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "common/data_directory.h"
-#include "common/retired_mark.h"
 #include "metaserver/backup/snapshot_source.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/replicated_state.h"
@@ -53,7 +52,6 @@ Result<IdentityFile> LoadMetaserverIdentity(const std::string& directory) {
     return Fail(ErrorCode::kInvalidArgument, "the metaserver of {} has never been in a cluster",
                 directory);
   }
-  RETURN_IF_ERROR(CheckNotRetired(files, directory));
   return file;
 }
 
@@ -109,9 +107,7 @@ Status FindLastChange(LogStorage& log, v1::SnapshotHeader& header) {
 Status ReplayWholeLog(const std::string& directory, StateMachine& machine,
                       v1::SnapshotHeader& header) {
   ASSIGN_OR_RETURN(const bool has_log, LogStorage::Exists(PosixFiles(), directory));
-  if (!has_log) {
-    return Status(ErrorCode::kCorruption, "its log is missing");
-  }
+  if (!has_log) return Status(ErrorCode::kCorruption, "its log is missing");
   const raft::SnapshotPoint start = machine.Applied();
   LogStorageOptions options;
   options.applied = start.index;

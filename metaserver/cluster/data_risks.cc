@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "metaserver/cluster/repair_state.h"
+#include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
 
 namespace cairn {
@@ -75,7 +76,7 @@ std::string GroupsAtRiskText(const DataRisks& risks, v1::Risk risk, const Cluste
     bytes += size->second.bytes;
   }
   if (groups == 0) return "";
-  return fmt::format("{} placement groups ({})", groups,
+  return fmt::format("{} ({})", GroupsText(groups),
                      sized == groups ? BytesText(bytes) : "size not known");
 }
 
@@ -118,7 +119,8 @@ DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
   DataRisks risks;
   for (const auto& [id, group] : map.groups) {
     if (group.lost() || !NamesAnyDisk(group, disks)) continue;
-    if (IsServedWithout(group, servers, disks)) continue;
+    // Until its epoch is activated, the primary may still lack what only these disks hold.
+    if (IsActivated(group) && IsServedWithout(group, servers, disks)) continue;
     risks.groups[id].risk =
         IsLostWithout(group, disks) ? v1::RISK_WOULD_BE_LOST : v1::RISK_MAY_BE_LOST;
   }
@@ -147,7 +149,8 @@ std::string DescribeRemoval(const MapSnapshot& map, const ServersHealth& servers
   const std::string doubted = GroupsAtRiskText(risks, v1::RISK_MAY_BE_LOST, shape);
   std::vector<std::string> losses;
   if (!lost.empty()) losses.push_back("would lose " + lost);
-  if (!doubted.empty()) losses.push_back("may lose " + doubted + " whose other copies are down");
+  if (!doubted.empty())
+    losses.push_back("may lose " + doubted + " whose other copies do not serve");
   if (!risks.chunks.empty()) {
     losses.push_back(
         fmt::format("may lose {} chunks that are damaged elsewhere", risks.chunks.size()));

@@ -53,8 +53,8 @@ v1::HealthItem UnmountedItem(const v1::ServerRecord& record, const std::string& 
   return MakeHealthItem(
       HealthCode::kDiskNotMounted, name,
       fmt::format("on {}: its directory is empty and lies on another file system, so nothing is "
-                  "stored there. Mount the disk. If it is gone for good, 'cairn disk remove {}' "
-                  "says what depends on it",
+                  "stored there. Mount the disk. If it is gone for good, 'cairn disk remove {} "
+                  "--dry-run' says what depends on it",
                   record.host(), record.id()));
 }
 

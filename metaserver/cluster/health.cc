@@ -21,9 +21,10 @@ namespace {
 
 using Presence = ServerView::Presence;
 
-ServerHealth HealthOf(const ServersHealth& servers, ServerId server) {
+const ServerHealth& HealthOf(const ServersHealth& servers, ServerId server) {
+  static const ServerHealth kUnknown{};
   const auto found = servers.find(server);
-  return found == servers.end() ? ServerHealth() : found->second;
+  return found == servers.end() ? kUnknown : found->second;
 }
 
 // Why groups are short of copies: which servers lack in them, and how.
@@ -53,16 +54,20 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
   }
 }
 
+std::string InGroups(const std::string& what, int groups) {
+  return fmt::format("{} ({} {})", what, groups, groups == 1 ? "group" : "groups");
+}
+
 std::string Reasons(const Shortage& shortage, const ChunkserverDisks& disks) {
   std::vector<std::string> reasons;
   for (const auto& [server, groups] : shortage.down) {
-    reasons.push_back(fmt::format("{} is down ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(InGroups(disks.NameOf(server) + " is down", groups));
   }
   for (const auto& [server, groups] : shortage.ailing) {
-    reasons.push_back(fmt::format("{} is unreliable ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(InGroups(disks.NameOf(server) + " is unreliable", groups));
   }
   for (const auto& [server, groups] : shortage.syncing) {
-    reasons.push_back(fmt::format("{} is catching up ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(InGroups(disks.NameOf(server) + " is catching up", groups));
   }
   return absl::StrJoin(reasons, ", ");
 }
@@ -83,7 +88,7 @@ std::vector<std::string> Waits(const MapSnapshot& map, const ServersHealth& serv
   std::sort(order.begin(), order.end());
   std::vector<std::string> waits;
   for (size_t i = 0; i < std::min(order.size(), kMostReasons); ++i) {
-    waits.push_back(fmt::format("{} ({} groups)", order[i].second, -order[i].first));
+    waits.push_back(InGroups(order[i].second, -order[i].first));
   }
   return waits;
 }
@@ -117,27 +122,27 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   const GroupCounts counts = CountGroups(map, servers);
   if (counts.lost > 0) {
     items.push_back(
-        MakeHealthItem(HealthCode::kLost, fmt::format("{} placement groups", counts.lost),
+        MakeHealthItem(HealthCode::kLost, GroupsText(counts.lost),
                        "given up with a server that was removed: 'cairn fsck' lists the files"));
     SetRisk(v1::RISK_GIVEN_UP, items.back());
   }
   if (counts.unavailable.groups > 0) {
     items.push_back(MakeHealthItem(HealthCode::kLost,
-                                   fmt::format("{} placement groups", counts.unavailable.groups),
+                                   GroupsText(counts.unavailable.groups),
                                    fmt::format("data cannot be reached now: no copy is up: {}",
                                                Reasons(counts.unavailable, disks))));
     SetRisk(v1::RISK_UNREACHABLE, items.back());
   }
   if (counts.starting.groups > 0) {
     items.push_back(MakeHealthItem(
-        HealthCode::kNotUpYet, fmt::format("{} placement groups", counts.starting.groups),
+        HealthCode::kNotUpYet, GroupsText(counts.starting.groups),
         "no copy is up yet. Its servers are starting, or this leader is new and has not heard "
         "them: " + Reasons(counts.starting, disks)));
     SetRisk(v1::RISK_NOT_UP_YET, items.back());
   }
   if (counts.last_copy > 0) {
     items.push_back(
-        MakeHealthItem(HealthCode::kLastCopy, fmt::format("{} placement groups", counts.last_copy),
+        MakeHealthItem(HealthCode::kLastCopy, GroupsText(counts.last_copy),
                        "one copy is left: one more failure and data cannot be reached"));
     SetRisk(v1::RISK_LAST_COPY, items.back());
   }
@@ -147,7 +152,7 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
     const std::string blamed = Reasons(counts.reduced, disks);
     if (!blamed.empty()) why.insert(why.begin(), blamed);
     items.push_back(MakeHealthItem(HealthCode::kUnderReplicated,
-                                   fmt::format("{} placement groups", counts.reduced.groups),
+                                   GroupsText(counts.reduced.groups),
                                    "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
   }
 }
@@ -209,7 +214,7 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers, const Cl
     std::vector<ServerId> gone;
     Duration silence = Duration::max();
     for (const ServerId disk : members) {
-      const ServerHealth health = HealthOf(servers, disk);
+      const ServerHealth& health = HealthOf(servers, disk);
       if (health.view.presence != Presence::kGone) continue;
       gone.push_back(disk);
       silence = std::min(silence, health.silence);

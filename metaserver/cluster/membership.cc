@@ -144,8 +144,8 @@ Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerI
     registry_.NoteRefusal(ServerId(absent->id()), {Refusal::Kind::kUnmounted, request.host(), ""});
     return Fail(ErrorCode::kWouldBlock,
                 "disk {0} belongs at this directory and seems not to be mounted, so nothing is "
-                "stored here. Mount it. If it is gone for good, 'cairn disk remove {0}' says what "
-                "depends on it; after the removal this directory joins as a new disk",
+                "stored here. Mount it. If it is gone for good, 'cairn disk remove {0} --dry-run' "
+                "says what depends on it; after a removal this directory joins as a new disk",
                 absent->id());
   }
   ASSIGN_OR_RETURN(JoinPermit permit, disk_guard_.CheckJoin(request, known, map));

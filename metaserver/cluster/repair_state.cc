@@ -74,6 +74,10 @@ void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
 
 }  // namespace
 
+std::string GroupsText(int64_t groups) {
+  return fmt::format("{} placement group{}", groups, groups == 1 ? "" : "s");
+}
+
 std::string BytesText(uint64_t bytes) {
   constexpr double kMebi = 1024.0 * 1024.0;
   if (bytes == 0) return "0 B";
@@ -177,8 +181,8 @@ v1::NoteRepairCommand RepairTracker::Begin(const RepairLook& look, BootTime now,
   event.set_code(only_moves_ ? "COPIES_MOVE" : "COPIES_MISSING");
   event.set_subject(ServersText(record_.servers()));
   // A server that returns is sent only what it has missed, and nobody knows yet how much that is.
-  event.set_text(fmt::format("{} placement groups {}, {}{} to be copied", record_.groups_left(),
-                             only_moves_ ? "move a copy" : "lack a copy",
+  event.set_text(fmt::format("{} {}{} a copy, {}{} to be copied", GroupsText(record_.groups_left()),
+                             only_moves_ ? "move" : "lack", record_.groups_left() == 1 ? "s" : "",
                              only_moves_ ? "" : "at most ", BytesText(look.left_bytes())));
   return note;
 }
@@ -202,9 +206,10 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   const std::string copied =
       copied_ ? BytesText(*copied_) + " copied" : "and copied where it differed,";
   event.set_text(
-      fmt::format("{}: {} placement groups, {} compared, {} in {} s",
+      fmt::format("{}: {}, {} compared, {} in {} s",
                   only_moves_ ? "all copies are where they should be" : "all copies are back",
-                  record_.groups_total(), BytesText(record_.done_bytes()), copied, seconds));
+                  GroupsText(record_.groups_total()), BytesText(record_.done_bytes()), copied,
+                  seconds));
   return note;
 }
 

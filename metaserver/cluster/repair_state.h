@@ -19,6 +19,7 @@ namespace cairn {
 
 // Returns a size as events give it, such as "1.3 GiB".
 std::string BytesText(uint64_t bytes);
+std::string GroupsText(int64_t groups);  // "1 placement group", "2 placement groups"
 
 // A group that lacks a copy.
 struct GroupLook {

@@ -51,7 +51,7 @@ groups:
         for: 30s
         labels: {code: DISK_DOWN, severity: warning}
         annotations:
-          summary: "A disk is silent while its chunkserver runs."
+          summary: "A disk is down while its chunkserver runs."
           description: "Read the chunkserver's log. If the disk is marked as failed, 'cairn disk readmit DIRECTORY' on its host checks it and takes it back. Before you replace it, 'cairn disk remove D --dry-run' shows what would be lost. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/chunkservers.md#replace-a-disk"
       - alert: CairnDiskHung
         expr: max by (job) (cairn_health_items{code="DISK_HUNG"}) > 0

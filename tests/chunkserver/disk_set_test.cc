@@ -33,6 +33,8 @@ class FakeDisk final : public DiskServer {
     return hello;
   }
   ServerId id() const override { return ServerId(id_); }
+  bool is_open() const override { return !paused_; }
+  bool is_paused() const override { return paused_; }
   bool refused() const override { return refused_; }
   void Start() override {}
   void Join(DiskJoin join) override {
@@ -57,6 +59,7 @@ class FakeDisk final : public DiskServer {
   }
 
   Status closes_;
+  bool paused_ = false;
 
  private:
   const std::string name_;
@@ -184,6 +187,14 @@ TEST_F(DiskSetTest, OnlyWhenAllAreRefusedIsThatTheEnd) {
   EXPECT_THAT(refusals_, IsEmpty());
   disk('a').BeRefused("gone");
   EXPECT_THAT(refusals_, ElementsAre("moved"));
+}
+
+TEST_F(DiskSetTest, APausedDiskKeepsTheServerAliveBesideARefusedOne) {
+  Make({4, 7});
+  Join();
+  disk('b').paused_ = true;
+  disk('a').BeRefused("gone");
+  EXPECT_THAT(refusals_, IsEmpty());
 }
 
 TEST_F(DiskSetTest, OneThatCannotBeClosedKeepsNoOtherFromIt) {

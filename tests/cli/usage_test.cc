@@ -39,7 +39,7 @@ TEST_F(UsageTest, TheHelpNamesValuesAndDefaultsInPlainWords) {
   EXPECT_THAT(out_.str(), testing::ContainsRegex("--every SECONDS +Seconds between two pictures "
                                                  ".default 1.; needs --watch\n"));
   EXPECT_EQ(Type({"dev", "up", "--help"}), 0);
-  EXPECT_THAT(out_.str(), testing::HasSubstr("(default ~/.local/state/cairn/dev"));
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("[(]default\\s+~/.local/state/cairn/dev"));
   EXPECT_EQ(Type({"pool", "set", "--help"}), 0);
   EXPECT_THAT(out_.str(), testing::HasSubstr("Usage: cairn pool set --min-active NUMBER [OPTION]"));
 }

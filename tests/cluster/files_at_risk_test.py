@@ -66,6 +66,8 @@ def unreadable_files_are_named_before_anything_is_given_up():
             assert answer.returncode == code and re.search(amount, text), answer
             assert re.findall(r"/data/\w+", text) == files["paths"], answer
             assert f"and {len(names) - 10} more" in text, answer
+        assert all(line.startswith(("SEVERITY", "error", "warning"))
+                   for line in c.cairn("health").stdout.splitlines())
         checked = json.loads(c.cairn("fsck", "--json", check=False).stdout)
         assert int(checked["files_at_risk"][0]["bytes"]) == len(names) * SIZE, checked
         assert listed(c, "copies", "--only", "unreadable") == names

@@ -123,6 +123,7 @@ def one_metaserver_of_three_is_enough():
         c.meta_hash()
         kill_metaservers(c, [2, 3])
         wait_until(lambda: "META_NO_QUORUM" in c.health_codes(), 30, "the quorum to be lost")
+        assert "cairn meta rebuild" in " ".join(c.cairn("health", "--advice").stdout.split())
         assert "stop its server first" in rebuild(c, place(c, 1), code=6).stderr
         start_empty(c)
         source = place(c, 1, "old")
@@ -132,11 +133,14 @@ def one_metaserver_of_three_is_enough():
         assert "committed after entry" in printed and printed.endswith("--accept 0\n"), printed
         assert (contents_of(source), stored(c)) == before
         assert c.health_codes() == {"RESTORE_PENDING"}
+        assert "cannot learn of it" not in printed, printed
         assert "is in service" in rebuild(c, source, "--accept", 0).stdout
         assert_serves(c, files)
         c.cairn("fsck")
-        assert "is retired" in rebuild(c, source, "--accept", 0, code=6).stderr
         # This is also what a run finds that was interrupted just before its end.
+        assert "nothing is loaded" in rebuild(c, source, "--accept", 0).stdout
+        described = run(binaries() / "cairn", "meta", "rebuild", source, check=False)
+        assert described.returncode == 6 and "is retired" in described.stderr, described
         assert "nothing is loaded" in rebuild(c, place(c, 2, "old")).stdout
         assert (place(c, 2, "old") / "retired").exists()
 

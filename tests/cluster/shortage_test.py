@@ -241,7 +241,9 @@ def a_marked_metaserver_is_readmitted():
         c.kill("meta", 1)
         (c.directory / "meta1/disk-failed").write_text("no space: fdatasync\n")
         assert c.cairn("dev", "start", "meta", 1, check=False).returncode != 0
+        os.chown(c.directory / "meta1/identity", 1234, 1234)
         assert readmit(c.directory / "meta1").returncode == 0
+        assert (c.directory / "meta1/identity").stat().st_uid == 1234
         c.start("meta", 1)
         assert_recovers(c)
         assert_intact(c.mount, files)

@@ -5,7 +5,7 @@ import contextlib
 
 from harness import cluster, main, run, wait_until
 from loop_disks import mount_new, move_to_disk
-from shortage_test import assert_intact, put
+from shortage_test import assert_intact, put, readmit
 
 
 @contextlib.contextmanager
@@ -26,6 +26,10 @@ def disks(c):
     return sorted(disk["server"] for disk in c.status()["chunkservers"])
 
 
+def down_seconds(c):
+    return max(int(disk["silent_ms"]) for disk in c.status()["chunkservers"]) / 1000
+
+
 def start_on_the_mount_point(c):
     """Returns the number of the disk that health misses."""
     before = disks(c)
@@ -33,7 +37,7 @@ def start_on_the_mount_point(c):
     item, = wait_until(lambda: [item for item in c.health() if item["code"] == "DISK_NOT_MOUNTED"],
                        30, "health to name the disk")
     assert disks(c) == before and c.chunk_files(1) == []
-    return item["text"].split("cairn disk remove ")[1].split("'")[0]
+    return item["text"].split("cairn disk remove ")[1].split(" --dry-run'")[0]
 
 
 def a_disk_that_is_mounted_late_is_taken_without_a_restart():
@@ -69,6 +73,29 @@ def a_new_disk_in_its_place_joins_at_once():
         assert "DISK_NOT_MOUNTED" not in c.health_codes()
 
 
+def a_failed_disk_is_unmounted_for_a_repair_while_its_server_runs():
+    with cluster(meta=1, chunkservers=1, copies=1, disks=2) as c:
+        files = put(c.mount, map(str, range(20)))
+        c.stop("chunk", 1)
+        place, image = c.directory / "chunk1/disk2", c.root / "disk2.img"
+        moved = place.rename(c.root / "moved")
+        place.mkdir()
+        mount_new(image, place)
+        c.loops.append(place)
+        run("cp", "-a", f"{moved}/.", place)
+        (place / "disk-failed").write_text("the cable was loose\n")
+        c.start("chunk", 1)
+        wait_until(lambda: "cable" in c.cairn("health").stdout, 30, "health to name the cause")
+        run("umount", place)
+        wait_until(lambda: down_seconds(c) > 12, 60, "the server to look at the mount point")
+        assert list(place.iterdir()) == []
+        run("mount", "-o", "loop", image, place)
+        assert readmit(place).returncode == 0
+        c.wait_healthy(30)
+        assert_intact(c.mount, files)
+
+
 if __name__ == "__main__":
     main(a_disk_that_is_mounted_late_is_taken_without_a_restart,
-         the_mount_point_joins_once_the_disk_is_removed, a_new_disk_in_its_place_joins_at_once)
+         the_mount_point_joins_once_the_disk_is_removed, a_new_disk_in_its_place_joins_at_once,
+         a_failed_disk_is_unmounted_for_a_repair_while_its_server_runs)

@@ -114,8 +114,8 @@ TEST_F(DataDirectoryTest, OneWhoseDiskFailedIsRefusedWithTheCause) {
     const auto opened = Open();
     ASSERT_THAT(opened, StatusIs(ErrorCode::kDiskFailed));
     EXPECT_THAT(opened.error().message(), HasSubstr("sync chunk 5"));
-    EXPECT_THAT(opened.error().message(), HasSubstr("replace it"));
-    EXPECT_THAT(opened.error().message(), HasSubstr("Do not empty this one"));
+    EXPECT_THAT(opened.error().message(), HasSubstr("cairn disk readmit"));
+    EXPECT_THAT(opened.error().message(), HasSubstr("Do not empty it"));
   }
 }
 

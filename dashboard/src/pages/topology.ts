@@ -21,6 +21,8 @@ function stateOf(disk: Disk): {tone: Tone, word: string} {
     return {tone: 'warning', word: disk.up ? 'maintenance' : 'down for maintenance'};
   }
   if (!disk.up) return {tone: 'error', word: `down ${duration(Number(disk.silent_ms) / 1000)}`};
+  if (Number(disk.hung_ms) > 0) return {tone: 'error', word: 'hung'};
+  if (Number(disk.probation_ms) > 0) return {tone: 'error', word: 'flapping'};
   if (disk.state === 'SERVER_DRAINING') return {tone: 'warning', word: 'draining'};
   if (fillOf(disk) > NEAR_FULL) return {tone: 'warning', word: 'nearly full'};
   if (Number(disk.checksum_errors) > 0) return {tone: 'warning', word: 'checksum errors'};

@@ -190,6 +190,8 @@ TEST_F(ChunkWriterTest, OnlyANewChunkNeedsAnInodeAndAnOrderedOneMayUseTheReserve
   std::vector<uint32_t> crcs = PieceCrcs(0, data);
   BlockInstall install = Install(0, data, crcs);
   install.ordered = true;
+  install.info.generation = 1;  // that of Fill()
+  install.info.version = {};
   EXPECT_OK(store_->InstallBlocks(install));
   space_->available_inodes = 0;
   EXPECT_OK(Fill(4096, 4096, 'b'));

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "common/cluster_version.h"
 #include "common/faulty_file.h"
 #include "tests/common/require.h"
 #include "tests/common/status_matchers.h"
@@ -18,6 +19,7 @@ class ReadmitTest : public ::testing::Test {
     RequireOk(server_->MarkDiskFailed(Status(ErrorCode::kIoError, "the cable was loose")));
     RequireOk(PosixFiles().MakeDirectory(place_ / "chunks/00"));
     RequireOk(ReplaceFile(PosixFiles(), place_ / "chunks/00/one", std::string(10000, 'x')));
+    RequireOk(server_->RaiseFormat(kMaxClusterVersion));
   }
   Result<Readmission> ReadmitWith(std::vector<FaultRule> faults) {
     plan_.Set(std::move(faults));

@@ -48,9 +48,9 @@ TEST_F(ServerVerbsTest, LsHasOneRowForEachServer) {
   });
   EXPECT_EQ(Ask({"server", "ls"}), 0) << err_.str();
   EXPECT_THAT(out_.str(), StartsWith("SERVER  STATE"));
-  EXPECT_THAT(out_.str(), HasSubstr("3       up            1      stone3  -     10.0.0.3:7410  "
+  EXPECT_THAT(out_.str(), HasSubstr("3       up          1      stone3  -     10.0.0.3:7410  "
                                     "1.0 MiB  4.0 GiB    10.0 GiB  4       0        0      0\n"));
-  EXPECT_THAT(out_.str(), HasSubstr("4       silent 3.2 s  1      stone4  r1    10.0.0.4:7410  "
+  EXPECT_THAT(out_.str(), HasSubstr("4       down 3.2 s  1      stone4  r1    10.0.0.4:7410  "
                                     "-        4.0 GiB    10.0 GiB  4       2        1      5\n"));
   EXPECT_EQ(Ask({"server", "ls", "--json"}), 0);
   EXPECT_THAT(out_.str(), StartsWith("{\"from_leader\":true,\"servers\":[{\"server\":3,"));
@@ -74,7 +74,7 @@ TEST_F(ServerVerbsTest, StateHasItsOwnWordsAndAnEndedMaintenanceIsNone) {
     EXPECT_EQ(std::string(verb) == "server" ? Ask({"server", "ls"}) : Ask({"status"}), 0);
     EXPECT_THAT(out_.str(), HasSubstr("draining  "));
     EXPECT_THAT(out_.str(), HasSubstr("maintenance until 20"));
-    EXPECT_THAT(out_.str(), HasSubstr(", silent 1.0 s"));
+    EXPECT_THAT(out_.str(), HasSubstr(", down 1.0 s"));
     EXPECT_THAT(out_.str(), testing::ContainsRegex("5 .*up  "));
   }
 }

@@ -158,9 +158,9 @@ TEST_F(RepairVerbsTest, NowSkipsTheGraceOfOneServerOrOfAll) {
                                  : OkStatus();
   };
   EXPECT_EQ(Ask({"repair", "now"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "nobody waits any longer for servers that are away\n");
+  EXPECT_EQ(out_.str(), "nobody waits any longer for servers that are down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3"}), 0);
-  EXPECT_EQ(out_.str(), "nobody waits any longer for server 3 while it is away\n");
+  EXPECT_EQ(out_.str(), "nobody waits any longer for server 3 while it is down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3", "--json"}), 0);
   EXPECT_EQ(out_.str(), "{\"server\":3}\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "9"}), 3);

@@ -8,7 +8,6 @@
 #include <map>
 
 #include "common/data_directory.h"
-#include "common/retired_mark.h"
 #include "metaserver/replicated_state.h"
 #include "namespace/rows/schema.h"
 #include "raft/storage/log_storage.h"
@@ -157,12 +156,9 @@ TEST_F(DirectoryExportTest, RowsThatDoNotMatchTheirHashAreRefused) {
   EXPECT_EQ(exported_, "");
 }
 
-TEST_F(DirectoryExportTest, ADirectoryInUseOrRetiredIsRefused) {
+TEST_F(DirectoryExportTest, ADirectoryInUseIsRefused) {
   auto running = OpenAs(kMetaserverRole, directory_);
   EXPECT_THAT(Export(directory_), StatusIs(ErrorCode::kBusy));
-  running.reset();
-  RequireOk(MarkRetired(PosixFiles(), directory_, "c2"));
-  EXPECT_THAT(Export(directory_), StatusIs(ErrorCode::kWrongCluster));
 }
 
 TEST_F(DirectoryExportTest, OtherDirectoriesAreRefused) {

@@ -100,7 +100,7 @@ TEST_F(HealthTest, AMemberThatIsMissingWithoutAReplacementIsAShortage) {
   maps_->Invalidate();
   EXPECT_THAT(Codes(), UnorderedElementsAre("UNDER_REPLICATED"));
   EXPECT_EQ(TextOf("UNDER_REPLICATED"),
-            "fewer copies than wanted: it waits for its turn (1 groups)");
+            "fewer copies than wanted: it waits for its turn (1 group)");
 }
 
 TEST_F(HealthTest, AllDownIsLost) {

@@ -19,7 +19,7 @@
     rm identity
   vars:
     cairn_own_names:
-      metaserver: log state state-current state-[0-9]*
+      metaserver: log retired state state-current state-[0-9]*
       chunkserver: aside chunks index probe salvaged spare
   loop: "{{ cairn_directories }}"
   when: item not in cairn_empty_directories
