@@ -1,4 +1,4 @@
-// Notices that a disk hangs: a call of its file layer does not return (decision 0034).
+// Notices that a disk hangs: a call of its file layer does not return (decision 0032).
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // The file that keeps a metaserver from starting after another cluster has taken over the disks of
-// its own (decision 0040, docs/formats/data_directory.md).
+// its own (decision 0033, docs/formats/data_directory.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Makes a snapshot from the directory of a stopped metaserver (decision 0040). It is what
+// Makes a snapshot from the directory of a stopped metaserver (decision 0033). It is what
 // `cairn-metaserver --export` does for `cairn meta rebuild`.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Health items for disks that hang and for chunkservers that keep leaving (decision 0034). Pure.
+// Health items for disks that hang and for chunkservers that keep leaving (decision 0032). Pure.
 #pragma once
 
 #include <vector>

@@ -35,7 +35,7 @@ class MetadataGuard {
   // The leader has led since before this process started, so the disks have had their time.
   void NoteEstablishedLeader() { heard_enough_ = true; }
   // While a member has not answered since this process started, the group may have been rebuilt
-  // from that one (decision 0040). Mounts are then served only once a disk has shown its stamp.
+  // from that one (decision 0033). Mounts are then served only once a disk has shown its stamp.
   void SetMemberUnseen(bool unseen) { member_unseen_ = unseen; }
   void NoteMatchingDisk(ServerId disk);
   // `disk` names a disk whose stamp is newer than the rows of `term`. It is ignored if another

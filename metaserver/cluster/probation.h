@@ -1,4 +1,4 @@
-// Remembers how often one disk has left lately, and says whether it is trusted (decision 0034).
+// Remembers how often one disk has left lately, and says whether it is trusted (decision 0032).
 #pragma once
 
 #include "common/clock.h"

@@ -1,4 +1,4 @@
-// Finds out whether this metaserver's cluster was rebuilt or restored without it (decision 0040).
+// Finds out whether this metaserver's cluster was rebuilt or restored without it (decision 0033).
 // It asks at the addresses of the other members, where the new cluster's metaservers may listen.
 #pragma once
 

@@ -30,7 +30,7 @@ struct ServerView {
   Duration probation{0};          // It keeps leaving, and has to stay this long to be trusted.
   Duration ailing_for{0};         // Since its hang began, or since it first left.
 
-  // Groups do without it where they can (decision 0034).
+  // Groups do without it where they can (decision 0032).
   bool ailing() const { return hung || probation > Duration::zero(); }
   bool answers() const { return presence == Presence::kAlive && !hung; }
   bool reliable() const { return presence == Presence::kAlive && !ailing(); }

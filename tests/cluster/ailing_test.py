@@ -1,4 +1,4 @@
-"""Disks that hang and chunkservers that keep leaving (decision 0034). It needs root."""
+"""Disks that hang and chunkservers that keep leaving (decision 0032). It needs root."""
 
 import contextlib
 import itertools

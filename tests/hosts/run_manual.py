@@ -43,6 +43,9 @@ class Actions:
             self._hosts[name].shut_down()
         self._hosts.power_on(*names)
 
+    def await_health(self):
+        self._hosts["node1"].run(WAIT_HEALTHY)
+
     def await_disks(self, count):
         wait_until(lambda: sum(disk["up"] for disk in self._ask("disk ls")) == int(count), 60,
                    f"{count} disks to be up")
