@@ -156,7 +156,7 @@ Status LocalChunkserver::OpenDisks() {
         directory, *watched.files, *metaserver_, open,
         [this](const DiskServer& disk) { EndConnectionsOf(disk); }, watched.watch));
   }
-  const auto may_serve = [](const auto& keeper) { return keeper->is_open() || keeper->is_paused(); };
+  const auto may_serve = [](const auto& disk) { return disk->is_open() || disk->is_paused(); };
   if (std::ranges::none_of(keepers, may_serve)) {
     for (const auto& keeper : keepers) {
       if (!keeper->Report(FramesEndpoint())) break;
@@ -246,10 +246,8 @@ void LocalChunkserver::StopServing() {
   diagnostics_.Stop();
   disks_->Leave();
   const auto hangs = [](DiskWatch& watch) { return watch.HungFor() > Duration::zero(); };
-  if (!door_abandoned_) {
-    door_abandoned_ =
-        !RunOrAbandon([this] { CloseDoor(); }, [&] { return std::ranges::any_of(watches_, hangs); });
-  }
+  const auto any_hangs = [&] { return std::ranges::any_of(watches_, hangs); };
+  door_abandoned_ = door_abandoned_ || !RunOrAbandon([this] { CloseDoor(); }, any_hangs);
   if (server_ != nullptr) server_->Stop();
   disks_->StopWorkers();
 }

@@ -58,7 +58,8 @@ std::string AbsentDisksText(const v1::CheckRestoreResponse& report) {
   }
   return fmt::format(
       "these disks have not joined: {}; restart their chunkservers, or name those that are gone "
-      "for good with --without. The files that lose data are then listed, before anything changes",
+      "for good with --without. 'cairn meta snapshot check' then lists the files that lose data; "
+      "in a rebuild, run 'cairn meta rebuild' again instead",
       fmt::join(names, ", "));
 }
 
