@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/data_directory.h"
+#include "common/printable.h"
 #include "metaserver/backup/snapshot_source.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/replicated_state.h"

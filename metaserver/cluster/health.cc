@@ -13,6 +13,7 @@
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/data_risks.h"
 #include "metaserver/cluster/fault_health.h"
+#include "metaserver/cluster/repair_state.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
