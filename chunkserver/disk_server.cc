@@ -37,6 +37,7 @@ namespace {
 
 // A peer that does not answer a connect is not waited for longer than this.
 constexpr Duration kPeerConnectTimeout = std::chrono::seconds(1);
+constexpr Duration kPatienceWithoutDescriptors = std::chrono::seconds(3);
 
 std::string BallastDirectory(const std::string& directory) {
   return directory + "/reserve";
@@ -90,6 +91,7 @@ class LocalDisk final : public DiskServer {
   void JoinRestore(const std::string& cluster_id);
   std::string ProvisionalCluster() const;
   bool HandOverToRestore();
+  void PauseWithoutDescriptors();
   std::optional<v1::HeartbeatRequest> Vitals();
   void AddDamage(v1::HeartbeatRequest& vitals);
   void AddGroups(v1::HeartbeatRequest& vitals);
@@ -104,6 +106,7 @@ class LocalDisk final : public DiskServer {
   std::atomic<bool> spare_tried_{false};
   // When to try to make the ballast, if at all. It is confined to the thread of `link_`.
   std::optional<Deadline> next_ballast_ = Deadline::After(Duration::zero());
+  std::optional<Deadline> pause_due_;  // confined to the same thread
   std::atomic<bool> has_ended_{false};
   absl::Mutex failure_mu_;  // a leaf
   Status failure_ ABSL_GUARDED_BY(failure_mu_);  // the first, which ended the disk
@@ -317,7 +320,16 @@ bool LocalDisk::HandOverToRestore() {
   return true;
 }
 
+// The store survives a lack of descriptors, but the disk would seem to work while it serves nobody.
+void LocalDisk::PauseWithoutDescriptors() {
+  const Status free = store_files_.has_seen_shortage() ? CheckFreeDescriptors(1) : OkStatus();
+  if (free.ok()) return pause_due_.reset();
+  if (!pause_due_) pause_due_ = Deadline::After(kPatienceWithoutDescriptors);
+  if (pause_due_->Passed() && !has_ended_) End(free);
+}
+
 std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
+  PauseWithoutDescriptors();
   if (has_ended_) return std::nullopt;
   v1::HeartbeatRequest vitals;
   const Result<DiskSpace> space = store_->Space();
@@ -516,7 +528,7 @@ Status LocalDisk::Abandon() {
 Result<std::unique_ptr<DiskServer>> OpenLocalDisk(const std::string& directory,
                                                   const DiskSurroundings& around,
                                                   const DiskEnded& ended) {
-  RETURN_IF_ERROR(CheckDescriptorsToStart());
+  RETURN_IF_ERROR(CheckFreeDescriptors(kDescriptorsToStart));
   auto disk = std::make_unique<LocalDisk>(directory, around, ended);
   const Status opened = disk->Open();
   // One whose end is not recorded yet must keep its directory locked.

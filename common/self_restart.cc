@@ -17,7 +17,6 @@
 namespace cairn {
 namespace {
 
-constexpr int kDescriptorsToStart = 64;
 constexpr auto kShortestLife = std::chrono::seconds(1);
 const auto kProcessStart = std::chrono::steady_clock::now();
 
@@ -35,11 +34,11 @@ void RestartProcess(char** argv) {
   std::_Exit(EXIT_FAILURE);
 }
 
-Status CheckDescriptorsToStart() {
+Status CheckFreeDescriptors(size_t count) {
   std::vector<Descriptor> held;
-  while (held.size() < kDescriptorsToStart) {
+  while (held.size() < count) {
     if (held.emplace_back(open("/", O_PATH | O_CLOEXEC)).is_open()) continue;
-    const Status failure = Status::FromErrno(errno, "a start needs 64 file descriptors");
+    const Status failure = Status::FromErrno(errno, "too few file descriptors are free");
     return {ErrorCode::kShortage, failure.message()};
   }
   return OkStatus();

@@ -1,6 +1,8 @@
 // Lets a server begin anew in its own process, so that it needs no service manager for that.
 #pragma once
 
+#include <cstddef>
+
 #include "common/status.h"
 
 namespace cairn {
@@ -10,7 +12,10 @@ namespace cairn {
 // cause that stays does not keep a processor busy. If the program cannot be run, the process exits.
 [[noreturn]] void RestartProcess(char** argv);
 
-// kShortage: the process could not open enough files and sockets to start.
-Status CheckDescriptorsToStart();
+// A metaserver or a disk needs at most so many files and sockets to start.
+inline constexpr size_t kDescriptorsToStart = 64;
+
+// kShortage: the process cannot open so many more.
+Status CheckFreeDescriptors(size_t count);
 
 }  // namespace cairn

@@ -30,6 +30,7 @@ class ShortageWatch final : public FileSystem {
   // this is set, a file that is opened leaves the cache first, so that recovery sees the disk.
   void SetDropCache(bool drop) { drop_cache_ = drop; }
 
+  bool has_seen_shortage() const { return has_seen_shortage_; }
   bool has_failed_flush() const { return has_failed_flush_; }
   // Returns `failure` with the code kShortage if a shortage can explain it and the disk has shown
   // no fault. A wrong guess costs one more opening, which meets the real cause with a new watch.

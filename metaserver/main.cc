@@ -52,7 +52,7 @@ Result<std::unique_ptr<Metaserver>> StartWhenPossible(
     const sigset_t& signals, ServiceNotifier& notifier) {
   const timespec rest{1, 0};
   for (uint64_t attempt = 1;; ++attempt) {
-    const Status ready = CheckDescriptorsToStart();
+    const Status ready = CheckFreeDescriptors(kDescriptorsToStart);
     auto server = ready.ok() ? Metaserver::Start(config, failed) : Fail(ready);
     if (server.has_value() || server.error().code() != ErrorCode::kShortage) return server;
     const std::string& reason = server.error().message();
@@ -75,6 +75,7 @@ Status Run(const std::string& config_file, char** argv, ServiceNotifier& notifie
   const auto on_failure = [&](const Status& status) {
     if (status.code() == ErrorCode::kShortage && !stopping) {
       LOG_WARN("{} reason={}", kPauseText, status.message());
+      RaiseFileLimit();  // Even the loader needs a descriptor.
       RestartProcess(argv);
     }
     std::call_once(first_failure, [&] { reason = status; });

@@ -75,6 +75,7 @@ struct Listener {
   asio::posix::stream_descriptor socket;  // used to wait only
   asio::steady_timer pause;
   bool is_unix;
+  bool is_failing = false;  // That has been logged.
 };
 
 class FrameServerImpl final : public FrameServer {
@@ -200,12 +201,16 @@ void FrameServerImpl::AcceptAll(Listener& listener) {
     int descriptor = accept4(listener.socket.native_handle(), reinterpret_cast<sockaddr*>(&name),
                              &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (descriptor >= 0) {
+      listener.is_failing = false;
       Admit(descriptor, listener.is_unix, name, size);
       continue;
     }
     if (errno == ECONNABORTED || errno == EINTR) continue;
     if (errno == EAGAIN) return Accept(listener);
-    LOG_ERROR("cannot accept connections cause={}", Status::FromErrno(errno, "accept").message());
+    const Status cause = Status::FromErrno(errno, "accept");
+    if (!std::exchange(listener.is_failing, true)) {
+      LOG_ERROR("cannot accept connections cause={}", cause.message());
+    }
     listener.pause.expires_after(kAcceptPause);
     listener.pause.async_wait([this, &listener](const asio::error_code& error) {
       if (!error) Accept(listener);

@@ -53,6 +53,11 @@ Status WriteCertificates(const DevCluster& cluster) {
   return internal::StatusOf(
       EnsureCertificate(cluster.TlsDirectory(), "admin", "dev", v1::ROLE_ADMIN));
 }
+// A server must start on a full disk too.
+Status UpdateFile(FileSystem& files, const std::string& path, const std::string& text) {
+  return LoadFile(files, path).value_or("") == text ? OkStatus() : ReplaceFile(files, path, text);
+}
+
 }  // namespace
 
 std::string MetaserverConfig(const DevCluster& cluster, const DevMember& member) {
@@ -90,12 +95,12 @@ Status WriteServerFiles(const DevCluster& cluster) {
   RETURN_IF_ERROR(WriteCertificates(cluster));
   for (const DevMember& member : cluster.Servers()) {
     RETURN_IF_ERROR(files.MakeDirectory(cluster.DataDirectory(member)));
-    RETURN_IF_ERROR(ReplaceFile(files, cluster.ConfigFile(member),
-                                member.role == DevRole::kMeta
+    RETURN_IF_ERROR(UpdateFile(files, cluster.ConfigFile(member),
+                               member.role == DevRole::kMeta
                                     ? MetaserverConfig(cluster, member)
                                     : ChunkserverConfig(cluster, member)));
   }
-  return ReplaceFile(files, cluster.directory() + "/client.toml", ClientConfig(cluster));
+  return UpdateFile(files, cluster.directory() + "/client.toml", ClientConfig(cluster));
 }
 
 }  // namespace cairn

@@ -122,7 +122,6 @@ def chunkservers_run_out_of_descriptors():
         def allow(count):
             for name in names:
                 resource.prlimit(c.pid(name), resource.RLIMIT_NOFILE, (count, limit[1]))
-        # The index needs a new file when its log is full.
         outlast(c, lambda: allow(3), lambda: "DISK_PAUSED" in c.health_codes(),
                 lambda: allow(limit[0]))
 

@@ -14,10 +14,10 @@ TEST(SelfRestartTest, AStartWaitsForDescriptors) {
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
   const rlimit low{50, limit.rlim_max};
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
-  const Status lacking = CheckDescriptorsToStart();
+  const Status lacking = CheckFreeDescriptors(kDescriptorsToStart);
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &limit), 0);
   EXPECT_THAT(lacking, StatusIs(ErrorCode::kShortage));
-  EXPECT_THAT(CheckDescriptorsToStart(), IsOk());
+  EXPECT_THAT(CheckFreeDescriptors(kDescriptorsToStart), IsOk());
 }
 
 }  // namespace
