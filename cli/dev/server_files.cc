@@ -97,8 +97,8 @@ Status WriteServerFiles(const DevCluster& cluster) {
     RETURN_IF_ERROR(files.MakeDirectory(cluster.DataDirectory(member)));
     RETURN_IF_ERROR(UpdateFile(files, cluster.ConfigFile(member),
                                member.role == DevRole::kMeta
-                                    ? MetaserverConfig(cluster, member)
-                                    : ChunkserverConfig(cluster, member)));
+                                   ? MetaserverConfig(cluster, member)
+                                   : ChunkserverConfig(cluster, member)));
   }
   return UpdateFile(files, cluster.directory() + "/client.toml", ClientConfig(cluster));
 }
