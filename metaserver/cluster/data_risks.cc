@@ -55,6 +55,16 @@ bool IsServedWithout(const v1::PlacementGroup& group, const ServersHealth& serve
   });
 }
 
+bool IsKnownEmpty(const v1::PlacementGroup& group, const ServersHealth& servers) {
+  const v1::Member* primary = PrimaryOf(group);
+  const auto found = primary != nullptr ? servers.find(ServerId(primary->server())) : servers.end();
+  if (!IsActivated(group) || found == servers.end()) return false;
+  if (found->second.view.presence != ServerView::Presence::kAlive) return false;
+  return std::ranges::any_of(found->second.counters.usage, [&](const v1::GroupUsage& usage) {
+    return usage.group() == group.id() && usage.chunks() == 0;
+  });
+}
+
 bool IsLostWithout(v1::PlacementGroup group, const std::set<ServerId>& disks) {
   for (const ServerId disk : disks) {
     if (std::optional<LossPlan> plan = PlanLoss(group, disk)) group = std::move(plan->next);
@@ -121,6 +131,7 @@ DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
     if (group.lost() || !NamesAnyDisk(group, disks)) continue;
     // Until its epoch is activated, the primary may still lack what only these disks hold.
     if (IsActivated(group) && IsServedWithout(group, servers, disks)) continue;
+    risks.groups[id].is_empty = IsKnownEmpty(group, servers);
     risks.groups[id].risk =
         IsLostWithout(group, disks) ? v1::RISK_WOULD_BE_LOST : v1::RISK_MAY_BE_LOST;
   }

@@ -15,7 +15,8 @@ inline constexpr Duration kTimeToComeUp = std::chrono::seconds(60);
 
 struct GroupRisk {
   v1::Risk risk = v1::RISK_NONE;
-  uint32_t copies = 0;  // That serve.
+  uint32_t copies = 0;    // That serve.
+  bool is_empty = false;  // Its primary is up and has said so.
 };
 
 // It lists only what is at risk.

@@ -152,7 +152,7 @@ class SearchPage final : public TreeVisitor {
   // The risks may change between pages, so the highest count is kept.
   void CountGroups() {
     std::map<v1::Risk, uint32_t> counts;
-    for (const auto& [id, group] : risks_.groups) ++counts[group.risk];
+    for (const auto& [id, group] : risks_.groups) counts[group.risk] += group.is_empty ? 0 : 1;
     for (const auto& [id, risk] : risks_.chunks) counts.emplace(risk, 0);
     for (const auto& [risk, count] : counts) {
       found_[risk].set_groups(std::max(found_[risk].groups(), count));

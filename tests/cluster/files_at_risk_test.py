@@ -95,14 +95,26 @@ def last_copies_and_poorer_layouts_are_listed():
         assert listed(c, "copies", f"{c.mount}/kept/") == {str(moved)}
         print(c.cairn("copies", c.mount / "kept").stdout)
         spare = 1 if "/kept/moved" in names_on(c, 2, c.mount / "kept") else 2
-        assert "nothing would be lost" in c.cairn("disk", "remove", server_id(c, spare),
-                                                  "--dry-run").stdout
+        dry_run = ("disk", "remove", server_id(c, spare), "--dry-run")
+        wait_until(lambda: "nothing would be lost" in c.cairn(*dry_run, check=False).stdout, 30,
+                   "the disk to report its empty groups")
         c.kill("chunk", spare)
         last = {"/kept/secret0", "/kept/secret1"}
         assert set(found_files(c, "LAST_COPY")["paths"]) == last
         assert listed(c, "copies", "--only", "last-copy") == last
         assert listed(c, "copies", "--only", "layout") == {"/kept/moved"}
         assert listed(c, "copies") == last | {"/kept/moved"}
+
+
+def a_file_that_the_walk_misses_is_not_called_safe():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        store(c.mount, 1)
+        wait_until(lambda: int(c.status()["chunkservers"][0]["stored_bytes"]) > 0, 30,
+                   "the disk to report its chunk")
+        with open(c.mount / "secret0", "rb"):
+            (c.mount / "secret0").unlink()
+            answer = c.cairn("disk", "remove", server_id(c, 1), "--dry-run", check=False)
+        assert answer.returncode == 6 and "no file was found" in answer.stdout, answer
 
 
 def a_server_that_a_new_leader_has_not_heard_is_not_up_yet():
@@ -160,5 +172,6 @@ def paths_are_shown_only_to_those_who_may_see_them():
 if __name__ == "__main__":
     main(unreadable_files_are_named_before_anything_is_given_up,
          last_copies_and_poorer_layouts_are_listed,
+         a_file_that_the_walk_misses_is_not_called_safe,
          a_server_that_a_new_leader_has_not_heard_is_not_up_yet,
          paths_are_shown_only_to_those_who_may_see_them)

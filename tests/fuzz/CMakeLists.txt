@@ -19,7 +19,7 @@ function(cairn_decoders name)
   endif()
 endfunction()
 cairn_decoders(fuzz_common
-  SOURCES common/mount_id.cc
+  SOURCES common/file_presence.cc common/mount_id.cc
           common/boot_id.cc common/clock.cc common/config.cc common/crc32c.cc common/data_directory.cc common/file.cc
           common/format.cc common/hash.cc common/leveldb_log.cc common/mount_table.cc common/posix_file.cc common/printable.cc
           common/range_crcs.cc common/run_apart.cc common/status.cc common/system_clock.cc common/utab.cc tests/common/forgetful_files.cc
