@@ -67,6 +67,11 @@ OpenFilePtr FileReopener::Newest(const OpenFilePtr& file) const {
   return found == descriptors_.end() ? file : found->second.newest;
 }
 
+bool FileReopener::IsReopening(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return reopening_.contains(inode);
+}
+
 // A write that is buffered under a session that has ended unnoticed would be lost.
 SessionId FileReopener::ConfirmedSession() {
   return mount_.session.CurrentAfterSilence(std::min(kWakeUpWait, mount_.options.timeout));
@@ -75,7 +80,8 @@ SessionId FileReopener::ConfirmedSession() {
 Result<OpenFilePtr> FileReopener::Resolve(const OpenFilePtr& file) {
   const SessionId current = ConfirmedSession();
   if (file->session == current) return file;
-  if (OpenFilePtr newest = Newest(file); newest->session == current) return newest;
+  OpenFilePtr newest = Newest(file);
+  if (newest->session == current && !IsReopening(file->inode)) return newest;
   RETURN_IF_ERROR(OnlyIfTransient(ReopenFile(file->inode, mount_.options.timeout)));
   return Newest(file);
 }
@@ -241,9 +247,14 @@ void FileReopener::EndAttempts(InodeId inode, const std::vector<Attempt>& attemp
       }
       if (spare != nullptr) unused.push_back(std::move(spare));
     }
+  }
+  // The lost state hands its unsynced chunks on once more as it closes. An fsync that came before
+  // that would report one loss twice.
+  for (const OpenFilePtr& handle : unused) operations_.Release(FileHandle::Of(handle));
+  {
+    absl::MutexLock lock(&mu_);
     reopening_.erase(inode);
   }
-  for (const OpenFilePtr& handle : unused) operations_.Release(FileHandle::Of(handle));
   if (!refusal.ok()) {
     LOG_WARN("open file answers EIO until it is closed path=\"{}\" inode={} cause=\"{}\"",
              Printable(mount_.session.names().PathOf(inode)), inode, refusal.message());

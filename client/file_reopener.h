@@ -87,6 +87,7 @@ class FileReopener {
     Status refusal = OkStatus();
   };
 
+  bool IsReopening(InodeId inode) const;
   SessionId ConfirmedSession();
   bool MayRepeat(FileHandle& handle, uint64_t writes_before) const;
   History HistoryOf(SessionId first_session, InodeId inode) const;

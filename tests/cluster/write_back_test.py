@@ -44,7 +44,7 @@ def write(c, first):
                30, "the chunkserver to have all files")
 
 
-def a_lost_page_is_a_failed_disk_although_another_process_heard_first():
+def a_lost_page_counts_as_a_power_cut_although_another_process_heard_first():
     with cluster(meta=1, chunkservers=1, copies=1) as c, disk_in_a_pool(c, 1) as pool:
         c.wait_healthy()
         chunks = c.directory / "chunk1" / "chunks"
@@ -56,9 +56,15 @@ def a_lost_page_is_a_failed_disk_although_another_process_heard_first():
         write(c, FILES)
         assert run("sync", "-f", chunks, check=False).returncode != 0, "write-back did not fail"
         (pool / "ballast").unlink()
-        wait_until((chunks.parent / "disk-failed").exists, 90, "the disk to be given up")
-        assert "CHUNKSERVER_DOWN" in wait_until(c.health_codes, 30, "health to tell")
+        wait_until(lambda: "\nlosses 1\n" in (chunks.parent / "identity").read_text(), 90,
+                   "the disk to open as after a power cut")
+        # Without a journal the file system may have lost its own blocks, and then answers EIO.
+        log = c.directory / "log/chunk1.log"
+        wait_until(lambda: "back in use" in log.read_text()
+                   or any("readmit" in item["text"] for item in c.health()),
+                   30, "the disk to return or to fail")
+        assert "reason=syncfs" in log.read_text()
 
 
 if __name__ == "__main__":
-    main(a_lost_page_is_a_failed_disk_although_another_process_heard_first)
+    main(a_lost_page_counts_as_a_power_cut_although_another_process_heard_first)

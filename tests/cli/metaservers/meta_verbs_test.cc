@@ -282,7 +282,7 @@ TEST_F(MetaVerbsTest, StatusHasTheMetaserversAndStaysBelowTwoSeconds) {
   EXPECT_EQ(Ask({"status"}), 0);
   EXPECT_THAT(out_.str(), Not(HasSubstr("as seen by")));
   EXPECT_THAT(out_.str(), HasSubstr("groups: 0 complete"));
-  EXPECT_THAT(out_.str(), HasSubstr("silent 0.0 s"));
+  EXPECT_THAT(out_.str(), HasSubstr("down 0.0 s"));
   EXPECT_THAT(out_.str(), HasSubstr("METASERVER"));
   group_.Change(3, [](FakeMember& member) {
     member.status.mutable_metaserver()->set_leader_silent_ms(1500);
@@ -295,7 +295,7 @@ TEST_F(MetaVerbsTest, StatusHasTheMetaserversAndStaysBelowTwoSeconds) {
   EXPECT_THAT(out_.str(),
               HasSubstr("as seen by metaserver 3 (follower), which last heard a leader 1.5 s ago"));
   EXPECT_THAT(out_.str(), HasSubstr("groups: not known without a leader"));
-  EXPECT_THAT(out_.str(), Not(HasSubstr("silent 0.0 s")));
+  EXPECT_THAT(out_.str(), Not(HasSubstr("down 0.0 s")));
   EXPECT_EQ(Ask({"status", "--json"}), 0);
   EXPECT_THAT(out_.str(), HasSubstr("\"metaservers\":[{\"server\":1,"));
 }

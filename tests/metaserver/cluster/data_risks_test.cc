@@ -108,6 +108,13 @@ TEST_F(DataRisksTest, ACopyThatANewLeaderHasNotHeardMakesNoRemovalSafe) {
   EXPECT_THAT(Without({1}), ElementsAre(v1::RISK_MAY_BE_LOST));
 }
 
+TEST_F(DataRisksTest, APrimaryThatHasNotComparedTheOthersMakesNoRemovalSafe) {
+  Build(2, 2);
+  MapSnapshot map = *Map();
+  for (auto& [id, group] : map.groups) group.set_epoch(group.epoch() + 1);
+  EXPECT_THAT(KindsOf(LookAtRemoval(map, Servers(), {ServerId(1)})), ::testing::Not(IsEmpty()));
+}
+
 TEST_F(DataRisksTest, ADiskMayHoldTheOnlyGoodCopyOfADamagedChunk) {
   Build(2, 2);
   Lose({1});
