@@ -34,7 +34,7 @@ std::string NameOfValue(const std::string& option, bool is_number) {
 // CLI11 names a value by its type, followed by a colon and its checks.
 std::string PlaceholderOf(const CLI::Option& option) {
   if (option.get_expected_min() == 0) return "";
-  const std::string type = option.get_type_name().substr(0, option.get_type_name().find(':'));
+  std::string type = option.get_type_name().substr(0, option.get_type_name().find(':'));
   const bool is_number = type == "INT" || type == "UINT";
   if (!is_number && type != "TEXT" && !type.empty()) return type;
   return NameOfValue(option.get_name(), is_number);

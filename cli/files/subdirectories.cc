@@ -55,11 +55,13 @@ class SubdirectoryWalk {
     if (listing == nullptr) return Skip(path, errno);
     while (!deadline_.Passed()) {
       errno = 0;
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this listing
       const dirent* entry = ::readdir(listing.get());
       if (entry == nullptr) return errno == 0 ? OkStatus() : Skip(path, errno);
       const std::string name = entry->d_name;
       if (entry->d_type != DT_DIR || name == "." || name == "..") continue;
-      RETURN_IF_ERROR(VisitChild(directory, attributes.st_dev, path + "/" + name, name));
+      const std::string below = fmt::format("{}/{}", path, name);
+      RETURN_IF_ERROR(VisitChild(directory, attributes.st_dev, below, name));
     }
     return Status::Error(ErrorCode::kDeadlineExceeded, "the time ran out in {}", Printable(path));
   }

@@ -202,7 +202,7 @@ Status ExportCopy(const std::string& copy, const IdentityFile& file, const Snaps
 Status ExportDirectory(const std::string& directory, const std::string& scratch,
                        const SnapshotSink& sink) {
   ASSIGN_OR_RETURN(const IdentityFile file, CopyStateAndLog(directory, scratch));
-  const Status status = ExportCopy(scratch, file, sink);
+  Status status = ExportCopy(scratch, file, sink);
   if (status.ok()) return status;
   const bool damaged = status.code() == ErrorCode::kCorruption;
   return Status::Error(

@@ -153,7 +153,9 @@ def the_grace_is_a_countdown_and_the_repair_is_one_of_copies():
         page.wait_for(".timeline", f"REPAIRED the copies that {name} held", seconds=120)
         page.wait_for("#repair-words", "Done")
         size = size_text(int(dead["stored_bytes"]))
-        assert f"{size} compared, {size} copied" in page.text("#repair-words")
+        # A group that moves on to even out the disks is copied twice.
+        copied = re.search(rf"{size} compared, ([\d.]+) MiB copied", page.text("#repair-words"))
+        assert 1 <= float(copied[1]) / float(size.removesuffix(" MiB")) < 1.5, copied
         assert page.text("#repair-waits") == ""
 
 

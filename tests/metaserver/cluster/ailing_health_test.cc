@@ -7,8 +7,8 @@
 namespace cairn {
 namespace {
 
-using testing::ElementsAre;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
 
 class AilingHealthTest : public ClusterFixture {
  protected:

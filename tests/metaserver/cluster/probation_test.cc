@@ -7,7 +7,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class ProbationTest : public testing::Test {
+class ProbationTest : public ::testing::Test {
  protected:
   ProbationTest() { probation_.NoteHeard(now_); }
 

@@ -9,7 +9,7 @@ namespace cairn {
 namespace {
 
 // It has one group, whose members are the servers 1, 2 and 3 in this order. Server 4 is free.
-class AilingPlansTest : public testing::Test {
+class AilingPlansTest : public ::testing::Test {
  protected:
   using Presence = ServerView::Presence;
 
@@ -60,7 +60,7 @@ TEST_F(AilingPlansTest, NothingChangesWhenAllDisksHang) {
     View(id).hung = true;
     View(id).ailing_for = 1h;
   }
-  EXPECT_THAT(PlanShunning(shape_), testing::IsEmpty());
+  EXPECT_THAT(PlanShunning(shape_), ::testing::IsEmpty());
   EXPECT_FALSE(Members().has_value());
   EXPECT_TRUE(Moves().empty());
 }
