@@ -37,8 +37,11 @@ Status SlowStore::Write(const ChunkWrite& write) {
     Fibers::Current()->Sleep(random_.Between(Time(1s), Time(6s)));
   }
   return Slowly(1, [&] {
+    const shortage::ShortDisk* short_disk = disk_.short_disk();
+    const bool may_end = short_disk != nullptr && !short_disk->has_ended();
     Status status = below_.Write(write);
-    if (status.ok()) written_(write);
+    // The write that ends a store may have its row, and the recovery then completes it.
+    if (status.ok() || (may_end && short_disk->has_ended())) written_(write);
     return status;
   });
 }
