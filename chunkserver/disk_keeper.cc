@@ -167,7 +167,7 @@ void DiskKeeper::Run() {
     for (Duration rest = kFirstRest; Disk() == nullptr; rest = std::min(2 * rest, kLongestRest)) {
       ReportWhenDue();
       if (!Rest(rest)) return;
-      if (ShouldOpen()) OpenDisk();
+      if (ShouldOpen() && RecordOwedCacheLoss().ok()) OpenDisk();
     }
   }
 }
@@ -206,17 +206,26 @@ void DiskKeeper::CloseDisk() {
   if (const std::optional<DiskJoin> join = CurrentJoin(); join && join->held_back) {
     join->held_back();
   }
-  while (!IsEndRecorded(disk->Abandon())) {
+  while (!MayUnlock(disk->Abandon())) {
     ReportWhenDue();
     if (!Rest(kFirstRest)) return;
   }
 }
 
-// A directory that was mounted anew cannot be reached, and opens as after a power cut by itself.
-bool DiskKeeper::IsEndRecorded(const Status& abandoned) const {
+// A directory that was unmounted cannot be written. Once it is back, it opens as after a power cut.
+bool DiskKeeper::MayUnlock(const Status& abandoned) {
   if (abandoned.code() != ErrorCode::kStaleHandle) return abandoned.ok();
   const std::optional<IdentityFile> identity = LastIdentity();
-  return identity.has_value() && identity->format >= kFaultRecordsClusterVersion;
+  owes_cache_loss_ = identity.has_value() && identity->format >= kFaultRecordsClusterVersion;
+  return owes_cache_loss_;
+}
+
+Status DiskKeeper::RecordOwedCacheLoss() {
+  if (!owes_cache_loss_) return OkStatus();
+  ASSIGN_OR_RETURN(const auto directory, DataDirectory::Open(files_, directory_, kChunkserverRole));
+  RETURN_IF_ERROR(directory->MarkCacheLost());
+  owes_cache_loss_ = false;
+  return OkStatus();
 }
 
 bool DiskKeeper::ShouldOpen() {
@@ -224,7 +233,8 @@ bool DiskKeeper::ShouldOpen() {
   if (code == ErrorCode::kCorruption || code == ErrorCode::kUnimplemented) return false;
   if (IsMarkedFailed(files_, directory_)) return false;
   // The mount point of a disk that was unmounted must not become a new one.
-  return id() == ServerId() || HasFile(files_, directory_ + "/identity").value_or(false);
+  const bool is_new = id() == ServerId() && is_paused();
+  return is_new || HasFile(files_, directory_ + "/identity").value_or(false);
 }
 
 void DiskKeeper::OpenDisk() {

@@ -59,7 +59,8 @@ class DiskKeeper final : public DiskServer {
   bool Rest(Duration time);
   void AwaitConnections();
   void CloseDisk();
-  bool IsEndRecorded(const Status& abandoned) const;
+  bool MayUnlock(const Status& abandoned);
+  Status RecordOwedCacheLoss();
   bool ShouldOpen();
   void OpenDisk();
   void NoteNotOpened(const Status& cause);
@@ -76,7 +77,9 @@ class DiskKeeper final : public DiskServer {
   const Opener open_;
   const EndConnections end_connections_;
   DiskWatch* const watch_;
-  Deadline next_report_ = Deadline::After(Duration::zero());  // confined to the thread
+  // These two are confined to the thread.
+  Deadline next_report_ = Deadline::After(Duration::zero());
+  bool owes_cache_loss_ = false;
 
   mutable absl::Mutex mu_;
   std::unique_ptr<DiskServer> disk_ ABSL_GUARDED_BY(mu_);

@@ -451,6 +451,11 @@ Status LocalDisk::Open() {
   if (const Status opened = OpenStore(); !opened.ok()) {
     return has_ended_ ? End(opened).cause : store_files_.Judge(opened);
   }
+  // A disk that has given up its ballast first needs that room to catch up.
+  const std::string reserve = BallastDirectory(path_);
+  if (around_.files->Exists(reserve) && !around_.files->Exists(reserve + "/ballast")) {
+    next_ballast_ = Deadline::After(kBallastRetryTime);
+  }
   MakeReplication();
   LOG_INFO("disk opened directory={} server={} incarnation={}", path_, id(),
            directory_->incarnation());

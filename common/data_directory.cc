@@ -349,7 +349,7 @@ Status DataDirectory::MarkRecovered() {
   return Save(std::move(file));
 }
 
-// If this fails, the next unclean start is taken for one after a power cut, which is safe.
+// If this fails, the next start is taken for one after a power cut, which is safe.
 void DataDirectory::MarkCacheIntact() {
   (void)files_.Open(IntactCacheFile(path_), OpenMode::kCreate).has_value();
   if (cache_lost_) (void)files_.Remove(IntactCacheFile(path_)).ok();
@@ -360,6 +360,7 @@ Status DataDirectory::MarkCacheLost() {
   if (format() < kFaultRecordsClusterVersion) {
     return Status(ErrorCode::kNotSupported, "a failed flush needs cluster version 3");
   }
+  RETURN_IF_ERROR(CheckInPlace());
   const Status removed = files_.Remove(IntactCacheFile(path_));
   return removed.code() == ErrorCode::kNotFound ? OkStatus() : removed;
 }
@@ -373,6 +374,7 @@ Status DataDirectory::MarkCleanStop() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
   if (cache_lost_) return Status::Error(ErrorCode::kIoError, "a flush of {} has failed", path_);
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   file.boot_id = boot_id_;
   file.clean = true;
   return Save(std::move(file));

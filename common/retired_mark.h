@@ -19,11 +19,12 @@ inline Status MarkRetired(FileSystem& files, const std::string& directory,
 
 // kWrongCluster. It says what has happened and what to do.
 inline Status RetiredStatus(const std::string& directory, const std::string& successor) {
-  return Status::Error(ErrorCode::kWrongCluster,
-                       "{} is retired, because cluster {} has taken over its disks. Keep the "
-                       "directory until that cluster works. To use this host as a metaserver "
-                       "again, start it on a new directory and run 'cairn meta add'",
-                       directory, Printable(successor));
+  return Status::Error(
+      ErrorCode::kWrongCluster,
+      "{0} is retired, because cluster {1} has taken over its disks. Keep the directory until that "
+      "cluster works. To use this host as a metaserver again, start it on a new directory and run "
+      "'cairn meta add'. If that cluster never went into service and is gone, delete {0}/retired",
+      directory, Printable(successor));
 }
 
 // A mark that names the cluster `unless_by` does not count.

@@ -36,7 +36,9 @@ void Ballast::Tend() {
   if (IsDiskFull(*disk)) return GiveUp(disk->available_bytes);
   if (is_whole_ || !next_attempt_.Passed()) return;
   const uint64_t size_bytes = SizeFor(*disk);
-  if (disk->available_bytes >= MetadataReserveOf(disk->total_bytes) + size_bytes) Take(size_bytes);
+  // The file takes twice its size for a moment, and the stores need some room meanwhile.
+  const uint64_t needed_bytes = MetadataReserveOf(disk->total_bytes) + size_bytes;
+  if (disk->available_bytes >= std::max(needed_bytes, 3 * size_bytes)) Take(size_bytes);
 }
 
 void Ballast::GiveWay() {

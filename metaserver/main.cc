@@ -87,6 +87,7 @@ Status Run(const std::string& config_file, char** argv, ServiceNotifier& notifie
   if (server == nullptr) return OkStatus();
   const int signal_number = notifier.WaitForSignal(signals, [&] { return server->Report(); });
   stopping = true;
+  kill(getpid(), SIGTERM);  // It stays pending, and stops a restart that is already under way.
   if (failed) {
     notifier.SetStatus(reason.message());
     LOG_ERROR("stopping because of a failure reason={}", reason);

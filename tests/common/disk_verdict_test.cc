@@ -79,6 +79,14 @@ TEST_F(DiskVerdictTest, AnOlderFormatIsMarkedForAFailedFlushAndReadmittedAfterAR
   EXPECT_TRUE(directory_->unclean_boot());
 }
 
+TEST_F(DiskVerdictTest, AStopIsCleanAlthoughTheStartHadNoInodeForItsMark) {
+  Start(kFaultRecordsClusterVersion);
+  std::filesystem::remove(place_ / "disk/cache-intact");
+  RequireOk(directory_->MarkCleanStop());
+  Start(kFaultRecordsClusterVersion);
+  EXPECT_TRUE(directory_->clean_stop());
+}
+
 TEST_F(DiskVerdictTest, AFlushThatFailsAfterACleanStopCountsAsAPowerCut) {
   Start(kFaultRecordsClusterVersion);
   RequireOk(directory_->MarkCleanStop());
@@ -94,6 +102,7 @@ TEST_F(DiskVerdictTest, ADirectoryThatAnotherHasReplacedSavesNothing) {
   std::filesystem::create_directory(place_ / "disk");
   EXPECT_THAT(directory_->MarkCleanStop(), StatusIs(ErrorCode::kStaleHandle));
   EXPECT_THAT(directory_->MarkDiskFailed(vague_), StatusIs(ErrorCode::kStaleHandle));
+  EXPECT_THAT(directory_->MarkCacheLost(), StatusIs(ErrorCode::kStaleHandle));
   EXPECT_TRUE(std::filesystem::is_empty(place_ / "disk"));
 }
 
