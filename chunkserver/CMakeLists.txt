@@ -9,6 +9,7 @@ cairn_library(cairn_chunkstore
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
+          call_watch.cc disk_watch.cc hung_disks.cc
           local/local_door.cc local/local_grants.cc
           local/local_page.cc replication/attachment.cc replication/block_repair.cc replication/chunk_gate.cc
           replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc replication/damage_list.cc
@@ -21,7 +22,7 @@ cairn_library(cairn_chunkreplication
           replication/chunk_collector.cc replication/chunk_copy.cc replication/chunk_merge.cc
           replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
-          disk_joiner.cc failed_disks.cc
+          disk_joiner.cc disk_keeper.cc failed_disks.cc
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)
 cairn_executable(cairn-chunkserver
   SOURCES main.cc

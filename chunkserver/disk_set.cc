@@ -10,7 +10,7 @@ namespace cairn {
 namespace {
 
 bool IsMeant(const DiskServer& disk, const v1::Hello& peer) {
-  if (disk.refused()) return false;
+  if (disk.refused() || !disk.is_open()) return false;
   return peer.wanted_server() == 0 || peer.wanted_server() == disk.id().value;
 }
 
@@ -45,11 +45,16 @@ Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
   for (size_t i = 0; i < disks_.size(); ++i) {
     const auto& disk = disks_[i];
     if (IsMeant(*disk, peer)) return FrameService{&disk->dispatcher(), disk->MakeHello(), i};
-    if (disk->refused() || disk->id() == ServerId()) continue;
+    if (disk->refused() || !disk->is_open() || disk->id() == ServerId()) continue;
     here += fmt::format("{}{}", here.empty() ? "" : ", ", disk->id());
   }
   return Fail(ErrorCode::kUnavailable, "server {} is wanted, but here is only: {}",
               peer.wanted_server(), here.empty() ? "nobody of the cluster" : here);
+}
+
+size_t DiskSet::LaneOf(const DiskServer& disk) const {
+  const auto found = std::ranges::find(disks_, &disk, &std::unique_ptr<DiskServer>::get);
+  return static_cast<size_t>(found - disks_.begin());
 }
 
 void DiskSet::Collect(Scrape& scrape) const {
@@ -117,11 +122,15 @@ void DiskSet::JoinOthers(ServerId chunkserver) {
 
 void DiskSet::Refused(size_t disk, const Status& reason) {
   LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
+  std::set<size_t> candidates;
+  for (size_t i = 0; i < disks_.size(); ++i) {
+    if (disks_[i]->is_open() || disks_[i]->is_paused()) candidates.insert(i);
+  }
   Status first;
   {
     absl::MutexLock lock(&mu_);
     if (first_reason_.ok()) first_reason_ = reason;
-    if (++refused_ < disks_.size()) return;
+    if (!refused_.insert(disk).second || !std::ranges::includes(refused_, candidates)) return;
     first = first_reason_;
   }
   all_refused_(first);
@@ -129,17 +138,17 @@ void DiskSet::Refused(size_t disk, const Status& reason) {
 
 // In order: a disk begins to join on a thread of one before it, which has ended then.
 void DiskSet::Leave() {
-  for (const auto& disk : disks_) disk->Leave();
+  for (const auto& disk : disks_) hung_.Run(*disk, [&disk] { disk->Leave(); });
 }
 
 void DiskSet::StopWorkers() {
-  for (const auto& disk : disks_) disk->StopWorkers();
+  for (const auto& disk : disks_) hung_.Run(*disk, [&disk] { disk->StopWorkers(); });
 }
 
 Status DiskSet::Close() {
   Status first;
   for (const auto& disk : disks_) {
-    const Status closed = disk->Close();
+    const Status closed = hung_.Close(*disk);
     if (closed.ok()) continue;
     LOG_ERROR("a disk is not left in order directory={} reason={}", disk->directory(), closed);
     if (first.ok()) first = closed;

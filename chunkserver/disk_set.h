@@ -4,11 +4,13 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/disk_server.h"
+#include "chunkserver/hung_disks.h"
 #include "rpc/server.h"
 
 namespace cairn {
@@ -29,18 +31,24 @@ class DiskSet {
   // here instead. A tool that does not say gets the first; with several disks nobody else does.
   Result<FrameService> Choose(const v1::Hello& peer) const;
 
+  size_t LaneOf(const DiskServer& disk) const;
+
   // Null: there is no such disk here, or it does not let clients read by themselves.
   LocalGrants* GrantsOf(ServerId server) const;
 
   // The first disk joins, and when the cluster knows it the others do, as disks of its chunkserver.
   // One that is refused or held back is passed over; `all_refused` runs once, with the reason of
-  // the first, when all are refused. Once.
+  // the first, when all that are open or paused are refused. Once.
   void Join(const v1::Endpoint& frames, std::function<void(const Status&)> all_refused);
 
   // As DiskServer's, for all of them. Close: the first error; all were tried.
   void Leave();
   void StopWorkers();
   Status Close();
+  // They and these two are for the thread that stops. None waits for a disk that hangs: it is
+  // abandoned, and the set must not be destroyed then.
+  bool AbandonsLane(size_t lane) { return hung_.Abandons(*disks_[lane]); }
+  bool has_abandoned() const { return !hung_.empty(); }
 
  private:
   void JoinAsFirst(size_t disk);
@@ -49,11 +57,12 @@ class DiskSet {
   void Refused(size_t disk, const Status& reason);
 
   const std::vector<std::unique_ptr<DiskServer>> disks_;
+  HungDisks hung_;
   v1::Endpoint frames_;                              // constant after Join()
   std::function<void(const Status&)> all_refused_;  // the same
   absl::Mutex mu_;                                   // a leaf
   size_t joining_ ABSL_GUARDED_BY(mu_) = 1;          // so many disks have been told to join
-  size_t refused_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<size_t> refused_ ABSL_GUARDED_BY(mu_);
   Status first_reason_ ABSL_GUARDED_BY(mu_);
 };
 

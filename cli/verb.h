@@ -20,6 +20,12 @@ using Action = std::function<Result<ExitCode>(const Console&)>;
 // --dir, --cluster, --tls-dir and --json.
 void AddClusterOptions(CLI::App& verb, ClusterOptions& options);
 
+// --dir, for the verbs of `cairn dev`.
+void AddDevDirectoryOption(CLI::App& verb, std::string& directory);
+
+// Accepts -h as du(1) and df(1) do. It changes nothing, and only --help gives the verb's help.
+void AddHumanReadableFlag(CLI::App& verb);
+
 // A chunkserver's or a disk's id as the verb's argument.
 void AddServerArgument(CLI::App& verb, DiskTarget& server);
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk);
@@ -29,6 +35,7 @@ void AddStatusVerb(CLI::App& app, Action& chosen);
 void AddHealthVerb(CLI::App& app, Action& chosen);
 void AddDfVerb(CLI::App& app, Action& chosen);
 void AddDuVerb(CLI::App& app, Action& chosen);
+void AddCopiesVerb(CLI::App& app, Action& chosen);
 void AddTopVerb(CLI::App& app, Action& chosen);
 void AddBenchVerb(CLI::App& app, Action& chosen);
 void AddLogLevelVerb(CLI::App& log, Action& chosen);
@@ -45,6 +52,7 @@ void AddServerRemoveVerb(CLI::App& server, Action& chosen);
 void AddDiskLsVerb(CLI::App& disk, Action& chosen);
 void AddDiskDrainVerb(CLI::App& disk, Action& chosen);
 void AddDiskUndrainVerb(CLI::App& disk, Action& chosen);
+void AddDiskReadmitVerb(CLI::App& disk, Action& chosen);
 void AddDiskRemoveVerb(CLI::App& disk, Action& chosen);
 void AddRepairLsVerb(CLI::App& repair, Action& chosen);
 void AddRepairThrottleVerb(CLI::App& repair, Action& chosen);
@@ -61,6 +69,7 @@ void AddMetaAddVerb(CLI::App& meta, Action& chosen);
 void AddMetaRemoveVerb(CLI::App& meta, Action& chosen);
 void AddMetaTransferLeaderVerb(CLI::App& meta, Action& chosen);
 void AddMetaHashVerb(CLI::App& meta, Action& chosen);
+void AddMetaRebuildVerb(CLI::App& meta, Action& chosen);
 void AddSnapshotSaveVerb(CLI::App& snapshot, Action& chosen);
 void AddSnapshotVerifyVerb(CLI::App& snapshot, Action& chosen);
 void AddSnapshotRestoreVerb(CLI::App& snapshot, Action& chosen);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/crc32c.h"
+#include "common/file_presence.h"
 #include "common/hash.h"
 
 namespace cairn {
@@ -73,8 +74,15 @@ std::string FailureFile(const std::string& directory) {
   return directory + "/disk-failed";
 }
 
+// Its absence is the record, because removing a file is what still works on a full disk.
+std::string IntactCacheFile(const std::string& directory) {
+  return directory + "/cache-intact";
+}
+
 Status ParseFaultRecords(const Fields& fields, const std::string& path, IdentityFile& file) {
   file.mount_id = TextOf(fields, "mount");
+  file.cache_boot = TextOf(fields, "cache");
+  if (file.cache_boot.empty()) file.cache_boot = file.boot_id;
   file.damage = TextOf(fields, "damage").substr(0, kMaxDamageBytes);
   for (const auto& [key, value] :
        {std::pair("losses", &file.cache_losses), std::pair("stamp", &file.stamp.number),
@@ -91,7 +99,8 @@ std::string IdentityText(const IdentityFile& file) {
       kTitle, file.format, file.role, file.identity.cluster_id, file.identity.server,
       file.disk_uuid, file.incarnation, file.boot_id, file.clean ? 1 : 0);
   if (file.format >= kFaultRecordsClusterVersion) {
-    text += fmt::format("mount {}\nlosses {}\n", file.mount_id, file.cache_losses);
+    text += fmt::format("mount {}\ncache {}\nlosses {}\n", file.mount_id, file.cache_boot,
+                        file.cache_losses);
     if (file.role == kChunkserverRole) {
       text += fmt::format("stamp {}\ntoken {}\noffer {}\ndamage {}\n", file.stamp.number,
                           file.stamp.token, file.stamp.offer, file.damage);
@@ -112,6 +121,27 @@ bool DrawOffer(IdentityFile& file) {
 
 bool IsMarkedFailed(FileSystem& files, const std::string& directory) {
   return files.Exists(FailureFile(directory));
+}
+
+// In an older format, only a new boot id tells the cluster that a disk has lost unsynced writes.
+Status CheckMayClearMark(const IdentityFile& file, const std::string& boot_id) {
+  const bool needs_reboot = file.format < kFaultRecordsClusterVersion &&
+                            file.role == kChunkserverRole && file.boot_id == boot_id;
+  if (!needs_reboot) return OkStatus();
+  return Status(ErrorCode::kNotSupported,
+                "it failed before cluster version 3, so restart its host first");
+}
+
+Status ClearFailureMark(FileSystem& files, const std::string& directory,
+                        const std::string& boot_id) {
+  ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files, directory));
+  RETURN_IF_ERROR(CheckMayClearMark(file, boot_id));
+  file.clean = false;
+  file.boot_id = "unknown";
+  ++file.cache_losses;
+  RETURN_IF_ERROR(ReplaceFile(files, directory + "/identity", IdentityText(file)));
+  RETURN_IF_ERROR(files.Remove(FailureFile(directory)));
+  return files.SyncDirectory(directory);
 }
 
 Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& directory) {
@@ -158,9 +188,9 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(
   ASSIGN_OR_RETURN(directory->lock_, DirectoryLock::Acquire(path));
   RETURN_IF_ERROR(directory->CheckDisk());
   directory->mount_id_ = mount_id(path);
-  ASSIGN_OR_RETURN(IdentityFile file, files.Exists(path + "/identity")
-                                          ? directory->Load()
-                                          : directory->StartNewDirectory());
+  ASSIGN_OR_RETURN(const bool has_identity, HasFile(files, path + "/identity"));
+  ASSIGN_OR_RETURN(IdentityFile file,
+                   has_identity ? directory->Load() : directory->StartNewDirectory());
   directory->disk_uuid_ = file.disk_uuid;
   directory->inherited_offer_ = file.stamp.offer != 0;
   file.incarnation.value += 1;
@@ -173,12 +203,15 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(
 
 Status DataDirectory::CheckDisk() {
   if (!IsMarkedFailed(files_, path_)) return OkStatus();
-  std::string cause = LoadFile(files_, FailureFile(path_)).value_or("unknown");
+  const Result<std::string> mark = LoadFile(files_, FailureFile(path_));
+  if (!mark && mark.error().code() == ErrorCode::kNotFound) return OkStatus();
+  if (!mark && mark.error().code() == ErrorCode::kUnavailable) return mark.error();
+  std::string cause = mark.value_or("unknown");
   while (!cause.empty() && cause.back() == '\n') cause.pop_back();
   return Status::Error(ErrorCode::kDiskFailed,
-                       "the disk of {} has failed ({}): replace it and give the server a new "
-                       "directory, which is filled from the other copies. Do not empty this one "
-                       "until 'cairn health' prints 'healthy': it may hold the last copy of data",
+                       "the disk of {0} has failed ({1}). If the cause has passed, 'cairn disk "
+                       "readmit {0}' checks it and takes it back. Do not empty it: it may hold "
+                       "the last copy of data. 'cairn health' says what depends on it",
                        path_, cause);
 }
 
@@ -193,9 +226,15 @@ Result<IdentityFile> DataDirectory::Load() {
   const bool names_mount = file.format >= kFaultRecordsClusterVersion;
   const bool remounted = names_mount && (mount_id_.empty() || file.mount_id != mount_id_);
   const bool rebooted = file.boot_id != boot_id_;
-  clean_stop_ = file.clean;
-  unclean_boot_ = !clean_stop_ && (rebooted || remounted);
+  const auto intact = files_.Open(IntactCacheFile(path_), OpenMode::kRead);
+  if (!intact && intact.error().code() == ErrorCode::kUnavailable) return Fail(intact.error());
+  const bool flush_failed = names_mount && !intact;
+  // LevelDB still flushes while it closes, after the stop was marked as clean.
+  clean_stop_ = file.clean && !flush_failed;
+  unclean_boot_ = !clean_stop_ && (rebooted || remounted || flush_failed);
   if (unclean_boot_ && !rebooted) ++file.cache_losses;
+  // An older format would forget the earlier boot at its next start, as if it had lost power.
+  if (unclean_boot_ || !names_mount) file.cache_boot = boot_id_;
   // A clean stop left everything durable: what is lost from here on is lost in this boot.
   if (clean_stop_) file.boot_id = boot_id_;
   if (!unclean_boot_) file.mount_id = mount_id_;
@@ -205,10 +244,12 @@ Result<IdentityFile> DataDirectory::Load() {
 // Rows or chunks without their identity would be taken for those of a new server.
 Result<IdentityFile> DataDirectory::StartNewDirectory() {
   for (const char* name : {"state", "chunks", "index"}) {
-    if (files_.Exists(path_ + "/" + name)) {
+    ASSIGN_OR_RETURN(const bool is_there, HasDirectory(files_, path_ + "/" + name));
+    if (is_there) {
       return Fail(ErrorCode::kInvalidArgument,
                   "{} holds '{}' but no identity: it is not an empty directory. Choose another "
-                  "one, or empty it if its contents are no longer needed",
+                  "one, and keep this one: it may hold the last copy of some data. 'cairn health' "
+                  "names the files that cannot be read without it",
                   path_, name);
     }
   }
@@ -216,6 +257,7 @@ Result<IdentityFile> DataDirectory::StartNewDirectory() {
   file.role = role_;
   file.disk_uuid = RandomHex(kDiskUuidBytes);
   file.boot_id = boot_id_;
+  file.cache_boot = boot_id_;
   file.mount_id = mount_id_;
   return file;
 }
@@ -226,6 +268,7 @@ IdentityFile DataDirectory::Current() const {
 }
 
 Status DataDirectory::Save(IdentityFile next) {
+  RETURN_IF_ERROR(CheckInPlace());
   RETURN_IF_ERROR(ReplaceFile(files_, path_ + "/identity", IdentityText(next)));
   absl::MutexLock lock(&mu_);
   file_ = std::move(next);
@@ -234,7 +277,8 @@ Status DataDirectory::Save(IdentityFile next) {
 
 std::string DataDirectory::cache_id() const {
   absl::MutexLock lock(&mu_);
-  return file_.cache_losses == 0 ? boot_id_ : fmt::format("{}/{}", boot_id_, file_.cache_losses);
+  if (file_.cache_losses == 0) return file_.cache_boot;
+  return fmt::format("{}/{}", file_.cache_boot, file_.cache_losses);
 }
 
 Incarnation DataDirectory::incarnation() const {
@@ -280,6 +324,7 @@ Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
   file.format = std::max(file.format, cluster_version);
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   return Save(std::move(file));
 }
 
@@ -297,19 +342,39 @@ Status DataDirectory::ChangeCluster(const std::string& cluster_id) {
 Status DataDirectory::MarkRecovered() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   if (file.boot_id == boot_id_ && file.mount_id == mount_id_) return OkStatus();
   file.boot_id = boot_id_;
   file.mount_id = mount_id_;
   return Save(std::move(file));
 }
 
+// If this fails, the next start is taken for one after a power cut, which is safe.
+void DataDirectory::MarkCacheIntact() {
+  (void)files_.Open(IntactCacheFile(path_), OpenMode::kCreate).has_value();
+  if (cache_lost_) (void)files_.Remove(IntactCacheFile(path_)).ok();
+}
+
+Status DataDirectory::MarkCacheLost() {
+  cache_lost_ = true;
+  if (format() < kFaultRecordsClusterVersion) {
+    return Status(ErrorCode::kNotSupported, "a failed flush needs cluster version 3");
+  }
+  RETURN_IF_ERROR(CheckInPlace());
+  const Status removed = files_.Remove(IntactCacheFile(path_));
+  return removed.code() == ErrorCode::kNotFound ? OkStatus() : removed;
+}
+
 Status DataDirectory::MarkDiskFailed(const Status& cause) {
+  RETURN_IF_ERROR(CheckInPlace());
   return ReplaceFile(files_, FailureFile(path_), cause.ToString() + "\n");
 }
 
 Status DataDirectory::MarkCleanStop() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
+  if (cache_lost_) return Status::Error(ErrorCode::kIoError, "a flush of {} has failed", path_);
+  if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   file.boot_id = boot_id_;
   file.clean = true;
   return Save(std::move(file));

@@ -3,6 +3,7 @@
 // A directory of another cluster or role, or of a newer format, is refused by name.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -25,7 +26,7 @@ inline constexpr size_t kMaxClusterIdBytes = 64;
 inline constexpr std::string_view kMetaserverRole = "metaserver";
 inline constexpr std::string_view kChunkserverRole = "chunkserver";
 
-// MarkDiskFailed() was called on it: nothing opens it any more.
+// MarkDiskFailed() was called on it: nothing opens it until the mark is cleared.
 bool IsMarkedFailed(FileSystem& files, const std::string& directory);
 
 struct DataIdentity {
@@ -51,6 +52,7 @@ struct IdentityFile {
   bool clean = true;
   // The rest is stored from format 3 on.
   std::string mount_id;       // the mount in which the stores were last whole
+  std::string cache_boot;     // the boot since which no write was lost, but for `cache_losses`
   uint64_t cache_losses = 0;  // how often unsynced writes may have been lost without a reboot
   DiskStamp stamp;
   std::string damage;
@@ -58,6 +60,13 @@ struct IdentityFile {
 
 // Reads the file without taking the lock or counting a start. Fails as DataDirectory::Open does.
 Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& directory);
+
+// kNotSupported: the mark of a failed disk cannot be taken away in this boot.
+Status CheckMayClearMark(const IdentityFile& file, const std::string& boot_id = BootId());
+// Takes that mark away, so that the next start opens the directory as after a power cut.
+// REQUIRES: the directory's lock is held.
+Status ClearFailureMark(FileSystem& files, const std::string& directory,
+                        const std::string& boot_id = BootId());
 
 // Holds the directory's lock for as long as it lives. Thread-safe.
 class DataDirectory {
@@ -75,19 +84,22 @@ class DataDirectory {
 
   const std::string& path() const { return path_; }
   const std::string& boot_id() const { return boot_id_; }
-  // The same value at two starts shows that no write was lost in between (rule C2). It is the boot
-  // id until writes are lost within a boot.
+  // The same value at two starts shows that no write was lost in between (rule C2). From format 3
+  // on it outlives a reboot after a clean stop, which leaves nothing in the page cache to lose.
   std::string cache_id() const;
   const std::string& disk_uuid() const { return disk_uuid_; }
   // Of this start: durable, and higher than that of the start before.
   Incarnation incarnation() const;
   // The start before ended in MarkCleanStop(), or there was none.
   bool clean_stop() const { return clean_stop_; }
-  // The machine has booted, or the file system may have been mounted again, since the stores in
-  // here were last known whole (rule M2): what was written and not synced may be gone. Stays true
-  // over restarts until MarkRecovered().
+  // The machine has booted, the file system may have been mounted again, or a flush has failed,
+  // since the stores in here were last known whole (rule M2): what was written and not synced may
+  // be gone. Stays true over restarts until MarkRecovered().
   bool unclean_boot() const { return unclean_boot_; }
   DataIdentity identity() const;
+  IdentityFile Current() const;
+  // See DirectoryLock. Nothing is saved while this fails, for it would replace another identity.
+  Status CheckInPlace() const { return lock_->CheckInPlace(); }
   bool has_identity() const { return !identity().cluster_id.empty(); }
 
   // Durable on return. The same identity again is ok; kWrongCluster names both when it has another.
@@ -109,6 +121,9 @@ class DataDirectory {
   // then. The kernel drops pages it could not write and reads them back as they were. Durable on
   // return; if it fails, nothing keeps the next start away.
   Status MarkDiskFailed(const Status& cause);
+  // A flush has failed, so the next start must count as one after a power cut. This needs neither
+  // room nor a descriptor. kNotSupported: a format below 3 cannot record it.
+  Status MarkCacheLost();
 
   // The rest is for a chunkserver's disk. Each change is durable on return, or is not made.
   // A start has an offer in its stamp, from format 3 on.
@@ -131,7 +146,7 @@ class DataDirectory {
   Status CheckDisk();
   Result<IdentityFile> Load();
   Result<IdentityFile> StartNewDirectory();
-  IdentityFile Current() const;
+  void MarkCacheIntact();
   // Makes `next` the contents of the file, and then of `file_`.
   Status Save(IdentityFile next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mu_);
 
@@ -145,6 +160,7 @@ class DataDirectory {
   bool clean_stop_ = true;
   bool unclean_boot_ = false;
   bool inherited_offer_ = false;
+  std::atomic<bool> cache_lost_{false};
   // Changes hold `change_mu_` while they write. Readers take only `mu_`, and wait for no flush.
   absl::Mutex change_mu_;  // acquired before mu_
   mutable absl::Mutex mu_;

@@ -28,6 +28,7 @@ cairn_library(cairn_metacluster
           cluster/cluster_resources.cc cluster/cluster_shape.cc cluster/compare_chunks.cc cluster/file_paths.cc
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
           cluster/lock_release.cc cluster/map_cache.cc
+          cluster/ailing_health.cc cluster/probation.cc placement/plan_shunning.cc
           cluster/member_monitor.cc cluster/member_reports.cc
           cluster/membership.cc cluster/metaserver_address.cc cluster/metaserver_findings.cc
           cluster/metaserver_group.cc cluster/mount_health.cc
@@ -38,16 +39,17 @@ cairn_library(cairn_metacluster
           placement/plan_members.cc placement/plan_moves.cc placement/target_loads.cc service/admin_service.cc
           service/check_chunks.cc service/layout_admin.cc service/leader_call.cc service/lock_admin.cc service/server_admin.cc
           service/service_gate.cc service/cluster_birth.cc
+          cluster/data_risks.cc cluster/file_census.cc cluster/file_search.cc cluster/tree_walk.cc
           cluster/metaserver_versions.cc service/export_admin.cc service/upgrade_admin.cc
           service/cluster_service.cc cluster/chunkserver_disks.cc
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
           cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
-          cluster/stamp_check.cc session_ticker.cc
-  DEPS cairn_metadata absl::strings)
+          cluster/stamp_check.cc cluster/successor_watch.cc session_ticker.cc
+  DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc
-          backup/snapshot_source.cc
+          backup/snapshot_source.cc backup/directory_export.cc
   DEPS cairn_metacluster)
 # The view of the whole cluster. The page is built in from dashboard/dist, so that no build needs Node.js.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/dashboard/dist/*)

@@ -8,9 +8,17 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "common/backoff.h"
+#include "common/ballast_files.h"
+#include "common/cluster_version.h"
 #include "common/data_directory.h"
+#include "common/disk_room.h"
+#include "common/disk_verdict.h"
 #include "common/faulty_file.h"
+#include "common/file_env.h"
 #include "common/logging.h"
+#include "common/periodic_thread.h"
+#include "common/retired_mark.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
 #include "metaserver/cluster/chunk_check.h"
@@ -19,6 +27,7 @@
 #include "metaserver/cluster/chunk_remover.h"
 #include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/cluster/fence_watch.h"
+#include "metaserver/cluster/file_census.h"
 #include "metaserver/cluster/group_activation.h"
 #include "metaserver/cluster/lock_release.h"
 #include "metaserver/cluster/map_cache.h"
@@ -29,6 +38,7 @@
 #include "metaserver/cluster/reaper.h"
 #include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/cluster/successor_watch.h"
 #include "metaserver/cluster/timeline.h"
 #include "metaserver/dashboard/dashboard.h"
 #include "metaserver/replicated_state.h"
@@ -62,7 +72,9 @@ namespace {
 
 constexpr Duration kReach = std::chrono::seconds(1);  // for an accused chunkserver to answer
 constexpr Duration kLeaveTime = std::chrono::milliseconds(500);
+constexpr Duration kRecordTime = std::chrono::minutes(10);
 constexpr Duration kRaftConnect = std::chrono::milliseconds(300);
+constexpr Duration kLookForSuccessor = std::chrono::seconds(1);
 
 #ifdef CAIRN_FAULTS
 constexpr bool kTakesFaults = true;
@@ -88,7 +100,11 @@ class RunningMetaserver final : public Metaserver {
 
  private:
   void MakeTransport();
-  void RememberDiskFailure(const Status& cause);
+  void GiveUpBallast(const std::string& directory);
+  DiskVerdict RecordEnd(const Status& cause);
+  Status RememberDiskFailure(const Status& cause);
+  void EndBecause(const Status& cause);
+  Status OpenDisk(const MetaserverConfig& config);
   Status OpenState(const MetaserverConfig& config);
   void MakeServices();
   AdminServiceParts AdminParts();
@@ -96,6 +112,8 @@ class RunningMetaserver final : public Metaserver {
   std::string HttpListen() const;
   void Observe();
   void GuardMetadata();
+  void WatchForSuccessor();
+  void Retire(const std::string& successor);
   Status Listen(const MetaserverConfig& config);
   Status StopServing();
   v1::Hello MakeHello() const;
@@ -110,6 +128,8 @@ class RunningMetaserver final : public Metaserver {
   std::string http_host_;
   std::atomic<uint16_t> http_port_{0};  // It is 0 until the port is open.
   std::unique_ptr<FileSystem> faulty_files_;
+  std::unique_ptr<ShortageWatch> store_files_;  // for the log and the state
+  std::unique_ptr<FileEnv> state_files_;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<Ballast> ballast_;
@@ -139,6 +159,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkInspector> inspector_;
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> checks_;
+  std::unique_ptr<FileCensus> census_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<OverviewService> overviews_;
@@ -150,13 +171,13 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<FrameServer> frames_;
   std::unique_ptr<GrpcServer> grpc_;
+  PeriodicThread successor_watch_;
   absl::Mutex mu_;
   bool listening_ ABSL_GUARDED_BY(mu_) = false;  // frames_ and grpc_ are there
 };
 
-Status RunningMetaserver::Start(const MetaserverConfig& config) {
-  if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
-  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
+Status RunningMetaserver::OpenDisk(const MetaserverConfig& config) {
+  RETURN_IF_ERROR(CheckNotRetired(files(), config.directory));
   // In a place of its own: whatever else lies in the directory is not ours to remove.
   const std::string reserve = config.directory + "/reserve";
   ballast_ = std::make_unique<Ballast>(files(), reserve);
@@ -166,11 +187,27 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   ballast_->Tend();
   ballast_->Start();
   MakeTransport();
+  store_files_->SetDropCache(directory_->unclean_boot());
   RETURN_IF_ERROR(OpenState(config));
+  store_files_->SetDropCache(false);
+  return OkStatus();
+}
+
+Status RunningMetaserver::Start(const MetaserverConfig& config) {
+  if (kTakesFaults) faulty_files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
+  store_files_ =
+      std::make_unique<ShortageWatch>(files(), [this](const Status& cause) { EndBecause(cause); });
+  state_files_ = std::make_unique<FileEnv>(*store_files_);
+  ASSIGN_OR_RETURN(tls_, TlsContext::LoadAndWatch(config.tls, v1::ROLE_METASERVER));
+  if (const Status opened = store_files_->Judge(OpenDisk(config)); !opened.ok()) {
+    if (opened.code() == ErrorCode::kShortage) GiveUpBallast(config.directory);
+    return opened;
+  }
   MakeServices();
   MakeMonitoring(config);
   gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
   metered_ = MakeMeteredDispatcher(gate_, *call_metrics_, nullptr);
+  WatchForSuccessor();
   RETURN_IF_ERROR(Listen(config));
   {
     absl::MutexLock lock(&mu_);
@@ -180,6 +217,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   monitor_->Start();
   reaper_->Start();
   checks_->Start();
+  census_->Start();
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
     GuardMetadata();
@@ -194,14 +232,44 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   return OkStatus();
 }
 
+// A quota does not show in the free room, so the ballast does not give way by itself.
+void RunningMetaserver::GiveUpBallast(const std::string& directory) {
+  (void)RemoveBallast(files(), directory + "/reserve").has_value();
+}
+
+DiskVerdict RunningMetaserver::RecordEnd(const Status& cause) {
+  DiskVerdict verdict = RecordDiskFailure(*directory_, *store_files_, cause);
+  if (verdict.cause.code() != ErrorCode::kShortage) return verdict;
+  GiveUpBallast(directory_->path());
+  // The restart ends threads in the middle of a flush, whose failure nobody would hear of.
+  if (directory_->format() >= kFaultRecordsClusterVersion) {
+    verdict.recorded = directory_->MarkCacheLost();
+  }
+  return verdict;
+}
+
 // Whoever starts this server again must not find a disk that seems to work: what the kernel could
-// not write it may have forgotten (rule M4).
-void RunningMetaserver::RememberDiskFailure(const Status& cause) {
-  if (cause.code() != ErrorCode::kDiskFailed && cause.code() != ErrorCode::kIoError) return;
-  const Status marked = directory_->MarkDiskFailed(cause);
-  if (marked.ok()) return;
-  LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}", marked);
+// not write it may have forgotten (rule M4). After a shortage it must know whether a flush failed.
+Status RunningMetaserver::RememberDiskFailure(const Status& cause) {
+  const bool is_of_disk = cause.code() == ErrorCode::kDiskFailed ||
+                          cause.code() == ErrorCode::kIoError || store_files_->has_failed_flush();
+  if (!is_of_disk && store_files_->Judge(cause).code() != ErrorCode::kShortage) return cause;
+  const Deadline deadline = Deadline::After(kRecordTime);
+  Backoff backoff;
+  DiskVerdict verdict = RecordEnd(cause);
+  while (verdict.cause.code() == ErrorCode::kShortage && !verdict.recorded.ok() &&
+         backoff.Sleep(deadline)) {
+    verdict = RecordEnd(cause);
+  }
+  if (verdict.recorded.ok()) return verdict.cause;
+  LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",
+            verdict.recorded);
   std::_Exit(EXIT_FAILURE);
+}
+
+void RunningMetaserver::EndBecause(const Status& cause) {
+  const Status verdict = RememberDiskFailure(cause);
+  failed_(verdict.code() == ErrorCode::kShortage ? verdict : cause);
 }
 
 // Channels of its own: they give up soon on a member that cannot be reached.
@@ -223,23 +291,23 @@ void RunningMetaserver::MakeTransport() {
 
 Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   const std::string log = config.directory + "/log";
-  if (directory_->has_identity() && !LogStorage::Exists(files(), log)) {
+  ASSIGN_OR_RETURN(const bool has_log, LogStorage::Exists(files(), log));
+  if (directory_->has_identity() && !has_log) {
     return Status::Error(ErrorCode::kCorruption,
-                         "{} has lost its log and is metaserver {} no more: remove that one from "
-                         "the group, empty the directory and add it as a new one",
+                         "{} has lost its log and is metaserver {} no more. Keep the directory: it "
+                         "may hold the last copy of the metadata. If 'cairn meta ls' shows a "
+                         "leader, the others have everything: remove that member, and add one "
+                         "with a new directory",
                          config.directory, directory_->identity().server);
   }
   RaftNodeOptions options;
   options.directory = log;
-  options.files = &files();
+  options.files = store_files_.get();
   options.clock = &clock_;
   options.storage.segment_bytes = config.log_segment_bytes;
   options.storage.damaged = [this] { damage_.lost_records = true; };
   options.kept_segments = std::max<size_t>(1, config.kept_log_bytes / config.log_segment_bytes);
-  options.on_failed = [this](const Status& cause) {
-    RememberDiskFailure(cause);
-    failed_(cause);
-  };
+  options.on_failed = [this](const Status& cause) { EndBecause(cause); };
   const OpenLog open_log =
       [&](StateMachine& machine,
           LeadershipObserver& observer) -> Result<std::unique_ptr<ReplicatedLog>> {
@@ -249,16 +317,18 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
     return std::unique_ptr<ReplicatedLog>(std::move(node));
   };
   auto reserve = std::make_unique<DiskReserve>(
-      [this, directory = config.directory] { return files().Space(directory); }, ballast_.get());
+      [this, path = config.directory] { return files().Space(path).map(WithInodesAsRoom); },
+      ballast_.get());
   reserve_ = reserve.get();
-  auto home = MakeLevelDbHome(config.directory, files(), directory_->unclean_boot(),
+  auto home = MakeLevelDbHome(config.directory, *store_files_, directory_->unclean_boot(),
                               [this](const std::string& path, bool unclean_boot) {
-                                return OpenWatchedLevelDbStore(path, unclean_boot, &damage_);
+                                return OpenWatchedLevelDbStore(path, unclean_boot, &damage_,
+                                                               state_files_.get());
                               });
   ASSIGN_OR_RETURN(
       state_,
       OpenReplicatedState(std::move(home), open_log, clock_, std::move(reserve),
-                          [this](const Status& cause) { RememberDiskFailure(cause); }));
+                          [this](const Status& cause) { EndBecause(cause); }));
   transport_->SetNode(node_);
   RETURN_IF_ERROR(directory_->MarkRecovered());
   maps_ = std::make_unique<MapCache>(*state_);
@@ -300,6 +370,7 @@ void RunningMetaserver::MakeServices() {
   inspector_ = MakeChunkInspector(*channels_);
   check_ = std::make_unique<ChunkCheck>(*state_, *maps_, *registry_, *inspector_);
   checks_ = std::make_unique<CheckChunksService>(*check_);
+  census_ = std::make_unique<FileCensus>(*state_, clock_);
   group_ = std::make_unique<MetaserverGroup>(
       MetaserverGroupParts{node_, state_.get(), directory_.get(), channels_.get(),
                            [this] { TakePart(); }, [this] { return reserve_->Writable(); },
@@ -333,7 +404,7 @@ AdminServiceParts RunningMetaserver::AdminParts() {
           [this](SessionId id) { return sessions_->Silence(id); },
           [this](SessionId id) { return leases_->LeasesOf(id); },
           [this] { return sessions_->Troubles(); }, tls_.get(),
-          [this] { return sessions_->Certificates(); }};
+          [this] { return sessions_->Certificates(); }, census_.get()};
 }
 
 void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
@@ -341,7 +412,8 @@ void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
   overviews_ = std::make_unique<OverviewService>(AdminParts(), *sessions_);
   overviews_->Register(services_);
   dashboard_ = std::make_unique<Dashboard>(DashboardParts{
-      state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get()});
+      state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get(),
+      config.http_paths});
   diagnostics_ =
       std::make_unique<Diagnostics>(config.description, config.log.level, dashboard_->MakeProbes());
   diagnostics_->Register(services_);
@@ -382,6 +454,31 @@ void RunningMetaserver::GuardMetadata() {
   MetadataGuard& guard = membership_->metadata_guard();
   if (node_->Describe().core.leader != ServerId()) guard.NoteLeader();
   (void)guard.Tick().ok();  // The next tick tries again.
+}
+
+void RunningMetaserver::WatchForSuccessor() {
+  SuccessorWatch watch([this](const std::string& address) {
+    ChannelOptions options;
+    options.hello = MakeHello();
+    options.tls = tls_;
+    options.faults = &faults_;
+    options.connect_timeout = kRaftConnect;
+    return FetchMetaserverView(address, std::move(options), channels_->poller());
+  });
+  membership_->metadata_guard().SetMemberUnseen(true);
+  successor_watch_.Start("successor-watch", kLookForSuccessor, [this, watch]() mutable {
+    const std::string successor =
+        watch.FindSuccessor(directory_->identity().cluster_id, node_->Describe());
+    membership_->metadata_guard().SetMemberUnseen(!watch.has_seen_all());
+    if (!successor.empty()) Retire(successor);
+  });
+}
+
+// A server that cannot write the mark ends too, and finds the successor again at its next start.
+void RunningMetaserver::Retire(const std::string& successor) {
+  const Status marked = MarkRetired(files(), directory_->path(), successor);
+  if (!marked.ok()) LOG_ERROR("the directory cannot be marked as retired reason={}", marked);
+  failed_(RetiredStatus(directory_->path(), successor));
 }
 
 Status RunningMetaserver::Listen(const MetaserverConfig& config) {
@@ -427,6 +524,7 @@ void RunningMetaserver::TakePart() {
     frames_->SetHello(hello);
   }
   if (directory_->has_identity()) node_->Start();
+  successor_watch_.Wake();
 }
 
 // Whoever asks is let go first; then those who work by themselves; the state last, because its
@@ -434,9 +532,11 @@ void RunningMetaserver::TakePart() {
 Status RunningMetaserver::StopServing() {
   if (node_ != nullptr) node_->Refuse();
   http_.reset();
+  successor_watch_.Stop();
   if (diagnostics_ != nullptr) diagnostics_->Stop();
   if (overviews_ != nullptr) overviews_->Stop();
   if (checks_ != nullptr) checks_->Stop();
+  if (census_ != nullptr) census_->Stop();
   if (backups_ != nullptr) backups_->Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);

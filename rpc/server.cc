@@ -16,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/notification.h"
+#include "common/await.h"
 #include "common/logging.h"
 #include "rpc/hello.h"
 #include "rpc/listener.h"
@@ -27,6 +29,7 @@ namespace {
 constexpr auto kSweepPeriod = std::chrono::seconds(1);
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);  // after EMFILE and its like
 constexpr int kMaxBeingRefused = 64;
+constexpr auto kAbandonLaneCheck = std::chrono::milliseconds(200);
 
 std::string PeerText(const sockaddr_storage& name, socklen_t size) {
   std::array<char, NI_MAXHOST> host{};
@@ -72,6 +75,7 @@ struct Listener {
   asio::posix::stream_descriptor socket;  // used to wait only
   asio::steady_timer pause;
   bool is_unix;
+  bool is_failing = false;  // That has been logged.
 };
 
 class FrameServerImpl final : public FrameServer {
@@ -100,6 +104,7 @@ class FrameServerImpl final : public FrameServer {
     absl::MutexLock lock(&shared_->mu);
     shared_->hello = WithVersions(hello);
   }
+  void EndLane(size_t lane) override;
   void Stop() override;
 
  private:
@@ -108,6 +113,7 @@ class FrameServerImpl final : public FrameServer {
     asio::executor_work_guard<asio::io_context::executor_type> guard{worker->io.get_executor()};
     asio::steady_timer sweep{worker->io};
     std::atomic<uint64_t> sweeps{0};
+    absl::Notification ended;
     std::thread thread;
   };
 
@@ -117,6 +123,7 @@ class FrameServerImpl final : public FrameServer {
   void AcceptAll(Listener& listener);
   void Admit(int descriptor, bool is_unix, const sockaddr_storage& name, socklen_t size);
   void Sweep(Loop& loop);
+  bool AwaitEnd(size_t index);
 
   FrameServerOptions options_;
   const std::shared_ptr<ServerShared> shared_;
@@ -171,7 +178,10 @@ void FrameServerImpl::Run() {
   for (size_t i = 0; i < loops_.size(); ++i) {
     Loop& loop = *loops_[i];
     Sweep(loop);
-    loop.thread = std::thread([worker = loop.worker] { worker->io.run(); });
+    loop.thread = std::thread([&loop] {
+      loop.worker->io.run();
+      loop.ended.Notify();
+    });
     std::string name = fmt::format("{}-{}", options_.name.substr(0, 12), i);
     (void)pthread_setname_np(loop.thread.native_handle(), name.c_str());
   }
@@ -191,12 +201,16 @@ void FrameServerImpl::AcceptAll(Listener& listener) {
     int descriptor = accept4(listener.socket.native_handle(), reinterpret_cast<sockaddr*>(&name),
                              &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (descriptor >= 0) {
+      listener.is_failing = false;
       Admit(descriptor, listener.is_unix, name, size);
       continue;
     }
     if (errno == ECONNABORTED || errno == EINTR) continue;
     if (errno == EAGAIN) return Accept(listener);
-    LOG_ERROR("cannot accept connections cause={}", Status::FromErrno(errno, "accept").message());
+    const Status cause = Status::FromErrno(errno, "accept");
+    if (!std::exchange(listener.is_failing, true)) {
+      LOG_ERROR("cannot accept connections cause={}", cause.message());
+    }
     listener.pause.expires_after(kAcceptPause);
     listener.pause.async_wait([this, &listener](const asio::error_code& error) {
       if (!error) Accept(listener);
@@ -254,6 +268,48 @@ uint64_t FrameServerImpl::sweeps() const {
   return least;
 }
 
+void FrameServerImpl::EndLane(size_t lane) {
+  const auto run_on = [](ServerWorker& worker, const std::function<void()>& task) {
+    absl::Notification done;
+    asio::post(worker.io, [&] {
+      task();
+      done.Notify();
+    });
+    done.WaitForNotification();
+  };
+  std::vector<std::shared_ptr<ServerWorker>> workers;
+  if (shared_->lanes.empty()) {
+    for (const auto& loop : loops_) workers.push_back(loop->worker);
+  } else {
+    // A connection that was just given to the lane takes two turns of the door to get there.
+    for (int turn = 0; turn < 2; ++turn) run_on(*loops_.front()->worker, [] {});
+    workers = shared_->lanes.at(lane);
+  }
+  for (const auto& worker : workers) {
+    run_on(*worker, [&] {
+      for (const auto& connection : std::exchange(worker->connections, {})) {
+        connection->EndForStop();
+      }
+    });
+  }
+}
+
+// Returns false if the loop is left running. The door of several lanes runs no handler.
+bool FrameServerImpl::AwaitEnd(size_t index) {
+  Loop& loop = *loops_[index];
+  if (!loop.thread.joinable()) return true;
+  const size_t door = options_.lanes > 1 ? 1 : 0;
+  const size_t threads = static_cast<size_t>(std::max(options_.threads, 1));
+  const bool may_abandon = options_.abandons_lane && index >= door;
+  while (may_abandon && !AwaitUntil(loop.ended, Deadline::After(kAbandonLaneCheck))) {
+    if (!options_.abandons_lane((index - door) / threads)) continue;
+    loop.thread.detach();
+    return false;
+  }
+  loop.thread.join();
+  return true;
+}
+
 void FrameServerImpl::Stop() {
   absl::MutexLock lock(&stop_mu_);
   if (std::exchange(stopped_, true)) return;
@@ -268,15 +324,16 @@ void FrameServerImpl::Stop() {
       raw->guard.reset();
     });
   }
-  for (auto& loop : loops_) {
-    if (loop->thread.joinable()) loop->thread.join();
+  std::vector<Loop*> ended;
+  for (size_t i = 0; i < loops_.size(); ++i) {
+    if (AwaitEnd(i)) ended.push_back(loops_[i].get());
   }
   // A connection may have been handed to a loop that had just ended; here it is closed.
-  for (auto& loop : loops_) {
+  for (Loop* loop : ended) {
     loop->worker->io.restart();
     (void)loop->worker->io.poll();
   }
-  listeners_.clear();
+  if (!ended.empty() && ended.front() == loops_.front().get()) listeners_.clear();
   if (owns_unix_path_) (void)unlink(options_.unix_path.c_str());
 }
 

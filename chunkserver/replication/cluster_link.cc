@@ -82,19 +82,18 @@ bool ClusterLink::Join() {
   Status last;
   do {
     v1::JoinResponse response;
-    const Status status = options_.send_join
-                              ? options_.send_join(options_.join, response)
-                              : metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
-                                                 Deadline::After(kLinkWait));
+    Status status = options_.send_join
+                        ? options_.send_join(options_.join, response)
+                        : metaserver_.Call("/cairn.v1.Cluster/Join", options_.join, response,
+                                           Deadline::After(kLinkWait));
+    const ServerId server(response.server());
     if (status.ok()) {
-      const ServerId server(response.server());
       if (response.provisional() && options_.joins_restore) {
         options_.joins_restore(response.cluster_id());
       }
-      if (const Status kept = options_.joined(response.cluster_id(), server); !kept.ok()) {
-        options_.refused(kept);
-        return false;
-      }
+      status = options_.joined(response.cluster_id(), server);
+    }
+    if (status.ok()) {
       options_.join.set_cluster_id(response.cluster_id());
       options_.join.set_server(server.value);
       options_.join.set_first_of_process(false);
@@ -132,6 +131,8 @@ Status ClusterLink::Heartbeat() {
   const BootTime sent = clock_.Now();
   RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kLinkWait)));
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
+  // This comes before the map, whose changes start catch-ups.
+  table_.SetAiling(std::vector<ServerId>(response.ailing().begin(), response.ailing().end()));
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who
   // was shut out meanwhile (rule L1).
@@ -161,13 +162,14 @@ void ClusterLink::ReportMember(PgId group, Epoch epoch, ServerId accused, v1::Me
 }
 
 Status ClusterLink::MemberSynced(PgId group, Epoch epoch, ServerId member,
-                                 Incarnation incarnation) {
+                                 Incarnation incarnation, uint64_t copied_bytes) {
   v1::MemberSyncedRequest request;
   request.set_reporter(table_.self().value);
   request.set_group(group.value);
   request.set_epoch(epoch.value);
   request.set_member(member.value);
   request.set_member_incarnation(incarnation.value);
+  request.set_copied_bytes(copied_bytes);
   v1::MemberSyncedResponse response;
   RETURN_IF_ERROR(metaserver_.Call("/cairn.v1.Cluster/MemberSynced", request, response,
                                    Deadline::After(std::chrono::seconds(2))));

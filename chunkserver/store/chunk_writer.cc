@@ -83,9 +83,13 @@ Status MeetFile(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
 Status AdmitBlocks(StoreParts& parts, Chunk& chunk, uint64_t offset, size_t size_bytes,
                    bool ordered) {
   Status admitted = parts.room.Admit(size_bytes, ordered);
-  if (admitted.code() != ErrorCode::kNoSpace) return admitted;
-  ASSIGN_OR_RETURN(const size_t new_bytes, NewBytes(chunk, offset, size_bytes));
-  return parts.room.Admit(new_bytes, ordered);
+  if (admitted.code() == ErrorCode::kNoSpace && !parts.room.copies_on_write()) {
+    ASSIGN_OR_RETURN(const size_t new_bytes, NewBytes(chunk, offset, size_bytes));
+    admitted = parts.room.Admit(new_bytes, ordered);
+  }
+  RETURN_IF_ERROR(admitted);
+  ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
+  return row ? OkStatus() : parts.room.AdmitFile(ordered);
 }
 
 ChunkRow RowAfter(const ChunkWrite& write) {
@@ -146,16 +150,17 @@ Status InstallChunkBlocks(StoreParts& parts, Chunk& chunk, const BlockInstall& i
   ASSIGN_OR_RETURN(const bool had_bytes, IsAnyPresent(chunk, install.absent_blocks));
   WritePlan plan(parts, chunk);
   RETURN_IF_ERROR(plan.Build(offset, install.data, install.crcs));
+  // This reads the index, which may fail, and so comes before the first byte changes.
+  for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(WriteExtents(parts, chunk, plan.extents()));
   // What is copied is synced soon (rule C4): all of it at once would hold up clients' fsyncs.
   RETURN_IF_ERROR(chunk.StartWriteOut(offset, install.data.size()));
-  for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowOfInstall(install), plan.edits()));
   parts.adopted_blocks += install.adopted_blocks;
   RETURN_IF_ERROR(EraseBlocks(parts, chunk, install.absent_blocks));
   // Once more: a sync between row and erasure does not count.
   parts.unsealed.NoteChange(chunk.id(), install.group, parts.clock.Now());
-  return had_bytes ? SyncBytes(parts, chunk) : OkStatus();
+  return had_bytes ? parts.health.Fatal(SyncBytes(parts, chunk)) : OkStatus();
 }
 
 Status AdoptSuspects(StoreParts& parts, Chunk& chunk) {

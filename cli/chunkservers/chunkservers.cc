@@ -28,14 +28,17 @@ const v1::ChunkserverStatus* FindChunkserver(const v1::GetStatusResponse& status
 }
 
 std::string ServerStateText(const v1::ChunkserverStatus& server, WallTime now) {
-  const std::string silent =
-      fmt::format("silent {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
-  const std::string also = server.up() ? "" : ", " + silent;
+  const std::string down =
+      fmt::format("down {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
+  std::string trouble = server.up() ? "" : down;
+  if (server.probation_ms() > 0) trouble = server.up() ? "flapping" : "flapping, " + down;
+  if (server.hung_ms() > 0) trouble = fmt::format("hung {} s", server.hung_ms() / 1000);
+  const std::string also = trouble.empty() ? "" : ", " + trouble;
   if (server.state() == v1::SERVER_DRAINING) return "draining" + also;
   if (InMaintenance(server, now)) {
     return "maintenance until " + LocalTime(server.maintenance_until().seconds()) + also;
   }
-  return server.up() ? "up" : silent;
+  return trouble.empty() ? "up" : trouble;
 }
 
 bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now) {
@@ -44,12 +47,16 @@ bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now) {
 
 Colour ServerColour(const v1::ChunkserverStatus& server, WallTime now) {
   if (InMaintenance(server, now)) return Colour::kWarning;
-  if (!server.up()) return Colour::kBad;
+  if (!server.up() || server.hung_ms() > 0 || server.probation_ms() > 0) return Colour::kBad;
   return server.state() == v1::SERVER_DRAINING ? Colour::kWarning : Colour::kNone;
 }
 
 std::string FramesText(const v1::ChunkserverStatus& server) {
   return fmt::format("{}:{}", server.frames().host(), server.frames().port());
+}
+
+std::string StoredText(const v1::ChunkserverStatus& server) {
+  return server.up() ? FormatBytes(server.stored_bytes()) : "-";
 }
 
 uint64_t UsedBytes(const v1::ChunkserverStatus& server) {

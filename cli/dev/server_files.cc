@@ -53,6 +53,11 @@ Status WriteCertificates(const DevCluster& cluster) {
   return internal::StatusOf(
       EnsureCertificate(cluster.TlsDirectory(), "admin", "dev", v1::ROLE_ADMIN));
 }
+// A server must start on a full disk too.
+Status UpdateFile(FileSystem& files, const std::string& path, const std::string& text) {
+  return LoadFile(files, path).value_or("") == text ? OkStatus() : ReplaceFile(files, path, text);
+}
+
 }  // namespace
 
 std::string MetaserverConfig(const DevCluster& cluster, const DevMember& member) {
@@ -61,7 +66,8 @@ std::string MetaserverConfig(const DevCluster& cluster, const DevMember& member)
   return fmt::format("directory = {}\nlisten = {}\ngrpc_listen = {}\nunix_socket = {}\n",
                      QuoteToml(cluster.DataDirectory(member)), Listen(ports.frames),
                      Listen(ports.grpc), QuoteToml(cluster.SocketFile(member))) +
-         HttpLine(cluster, member) + TlsTable(cluster, member.name()) + kLogTable;
+         HttpLine(cluster, member) + "http_paths = 10\n" + TlsTable(cluster, member.name()) +
+         kLogTable;
 }
 
 std::string ChunkserverConfig(const DevCluster& cluster, const DevMember& member) {
@@ -89,12 +95,12 @@ Status WriteServerFiles(const DevCluster& cluster) {
   RETURN_IF_ERROR(WriteCertificates(cluster));
   for (const DevMember& member : cluster.Servers()) {
     RETURN_IF_ERROR(files.MakeDirectory(cluster.DataDirectory(member)));
-    RETURN_IF_ERROR(ReplaceFile(files, cluster.ConfigFile(member),
-                                member.role == DevRole::kMeta
-                                    ? MetaserverConfig(cluster, member)
-                                    : ChunkserverConfig(cluster, member)));
+    RETURN_IF_ERROR(UpdateFile(files, cluster.ConfigFile(member),
+                               member.role == DevRole::kMeta
+                                   ? MetaserverConfig(cluster, member)
+                                   : ChunkserverConfig(cluster, member)));
   }
-  return ReplaceFile(files, cluster.directory() + "/client.toml", ClientConfig(cluster));
+  return UpdateFile(files, cluster.directory() + "/client.toml", ClientConfig(cluster));
 }
 
 }  // namespace cairn

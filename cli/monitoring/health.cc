@@ -1,9 +1,15 @@
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "cli/connection/admin_client.h"
-#include "cli/metaservers/metaserver_health.h"
+#include "cli/files/risk_text.h"
+#include "cli/help.h"
+#include "cli/metaservers/group_view.h"
+#include "cli/monitoring/health_files.h"
 #include "cli/verb.h"
+#include "health/item.h"
+#include "health/metaserver_health.h"
 
 namespace cairn {
 
@@ -14,6 +20,7 @@ enum CheckExit { kCheckOk = 0, kCheckWarning = 1, kCheckCritical = 2 };
 struct HealthOptions {
   ClusterOptions cluster;
   bool check = false;
+  bool advice = false;
 };
 
 Json HealthJson(const v1::GetHealthResponse& health) {
@@ -22,17 +29,31 @@ Json HealthJson(const v1::GetHealthResponse& health) {
   return items;
 }
 
-void PrintHealth(const v1::GetHealthResponse& health, const Console& console) {
+// Scripts rely on one line for each problem, so only a person gets the files below the table.
+void PrintHealth(const v1::GetHealthResponse& health, bool for_person, const Console& console) {
   if (health.items().empty()) {
     console.out << Paint(console, Colour::kGood, "healthy") << "\n";
     return;
   }
   Table table({"SEVERITY", "CODE", "SUBJECT", "WHAT"});
   for (const auto& item : health.items()) {
-    table.Add({item.severity(), item.code(), item.subject(), item.text()},
+    std::string text = item.text();
+    if (item.has_files() && !for_person) text += "; " + FilesAtRiskLine(item.files());
+    table.Add({item.severity(), item.code(), item.subject(), text},
               item.severity() == "error" ? Colour::kBad : Colour::kWarning);
   }
   table.Print(console);
+  if (for_person) PrintHealthFiles(health, console);
+}
+
+void PrintAdvice(const v1::GetHealthResponse& health, const Console& console) {
+  std::set<std::string> told;
+  for (const auto& item : health.items()) {
+    const std::string advice = HealthAdvice(item.code());
+    if (advice.empty() || !told.insert(item.code()).second) continue;
+    if (told.size() == 1) console.out << "\nWhat to do:\n";
+    console.out << WrapHelp("  " + item.code() + ":", advice, /*indent=*/4);
+  }
 }
 
 CheckExit Judge(const v1::GetHealthResponse& health) {
@@ -50,7 +71,8 @@ void AddFollowerCertificates(const Survey& survey, v1::GetHealthResponse& health
   for (const MemberAnswer& member : survey) {
     if (member.answer == nullptr || member.Leads()) continue;
     for (const auto& item : static_cast<const v1::GetHealthResponse&>(*member.answer).items()) {
-      if (item.code() == "CERT_EXPIRING") by_subject.emplace(item.subject(), item);
+      if (item.code() != HealthCodeName(HealthCode::kCertExpiring)) continue;
+      by_subject.emplace(item.subject(), item);
     }
   }
   for (const auto& [subject, item] : by_subject) *health.add_items() = item;
@@ -61,6 +83,7 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   ASSIGN_OR_RETURN(const ClusterAccess access,
                    FindCluster(options, LookupEnvironment::OfProcess()));
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
+  const Deadline files_wait = Deadline::After(kHealthFilesTime);
   const v1::GetHealthRequest request;
   const v1::GetHealthResponse type;
   ASSIGN_OR_RETURN(const Answers answers,
@@ -69,18 +92,14 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   for (v1::HealthItem& item : DiagnoseMetaservers(MakeGroupView(answers.survey))) {
     *health.add_items() = std::move(item);
   }
-  for (v1::HealthItem& item : DiagnoseMetaserverClocks(answers.survey)) {
-    *health.add_items() = std::move(item);
-  }
   AddFollowerCertificates(answers.survey, health);
   if (answers.best().Leads()) {
-    health.MergeFrom(*answers.best().answer);
+    const auto& first = static_cast<const v1::GetHealthResponse&>(*answers.best().answer);
+    health.MergeFrom(AwaitHealthFiles(client, answers.best().address, first, files_wait));
   } else {
-    v1::HealthItem& item = *health.add_items();
-    item.set_code("META_NOT_ASKED");
-    item.set_severity("warning");
-    item.set_subject("chunkservers");
-    item.set_text("they are not judged: no leader answers here, and only a leader hears them");
+    *health.add_items() = MakeHealthItem(
+        HealthCode::kMetaNotAsked, "chunkservers",
+        "they are not judged: no leader answers here, and only a leader hears them");
   }
   return health;
 }
@@ -96,7 +115,9 @@ Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console
   if (options.cluster.json) {
     PrintJson(HealthJson(*health), console);
   } else {
-    PrintHealth(*health, console);
+    const bool for_person = options.advice || console.colour;
+    PrintHealth(*health, for_person, console);
+    if (for_person) PrintAdvice(*health, console);
   }
   return options.check ? static_cast<ExitCode>(Judge(*health)) : ExitCode::kOk;
 }
@@ -109,6 +130,7 @@ void AddHealthVerb(CLI::App& app, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("--check", options->check,
                 "Exit 0 if all is well, 1 on warnings, 2 on errors or no answer");
+  verb.add_flag("--advice", options->advice, "Also say what to do; the default on a terminal");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowHealth(*options, console); };
   });

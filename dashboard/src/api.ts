@@ -22,6 +22,8 @@ export interface Disk {
   state: 'SERVER_IN_SERVICE'|'SERVER_DRAINING'|'SERVER_MAINTENANCE';
   maintenance_until?: Time;
   silent_ms: Int64;
+  hung_ms?: Int64;
+  probation_ms?: Int64;
   total_bytes: Int64;
   available_bytes: Int64;
   stored_bytes: Int64;
@@ -42,10 +44,20 @@ export interface Repair {
   ended?: Time;
   total_bytes: Int64;
   done_bytes: Int64;
+  copied_bytes?: Int64;
   groups_total: number;
   groups_left: number;
   bytes_per_second: Int64;
   seconds_left: Int64;
+}
+
+export interface FilesAtRisk {
+  files: Int64;
+  bytes: Int64;
+  paths: string[];
+  complete: boolean;
+  failure: string;
+  age_seconds: number;
 }
 
 export interface HealthItem {
@@ -53,6 +65,7 @@ export interface HealthItem {
   severity: string;
   subject: string;
   text: string;
+  files?: FilesAtRisk;
 }
 
 export interface RedundancyCell {
@@ -95,10 +108,15 @@ export interface Overview {
     inodes: Int64,
     file_bytes: Int64,
     chunkservers: Disk[],
+    pools: {id: number, copies: number}[],
     sessions: Session[],
     repair?: Repair,
   };
   health: HealthItem[];
+  headline?: string;
+  advice?: Record<string, string>;
+  room_bytes?: Int64;
+  graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];
   group: Metaserver;
@@ -128,4 +146,5 @@ export interface ClusterEvent {
   code: string;
   subject: string;
   text: string;
+  held_bytes?: Int64;
 }

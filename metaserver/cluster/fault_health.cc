@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
-#include "metaserver/cluster/health_item.h"
 #include "metaserver/cluster/stamp_check.h"
 
 namespace cairn {
@@ -14,24 +14,24 @@ v1::HealthItem DamageItem(const v1::ServerRecord& record, const std::string& nam
   const v1::DiskDamage& damage = record.damage();
   if (damage.only_copy_groups() == 0) {
     return MakeHealthItem(
-        "DISK_DAMAGED", "warning", name,
+        HealthCode::kDiskDamaged, name,
         fmt::format("on {}: {}. It is made equal to the other copies, so keep their "
                     "servers running or bring them back",
                     record.host(), damage.cause()));
   }
-  return MakeHealthItem(
-      "DISK_DAMAGED", "error", name,
+  return AsError(MakeHealthItem(
+      HealthCode::kDiskDamaged, name,
       fmt::format("on {}: {}. {} placement groups had no other copy and may have lost "
                   "synced data. 'cairn fsck' lists files with missing chunks; check "
                   "other recent files too. 'cairn scrub start --server {}' reads the "
                   "rest and ends this message",
-                  record.host(), damage.cause(), damage.only_copy_groups(), record.id()));
+                  record.host(), damage.cause(), damage.only_copy_groups(), record.id())));
 }
 
 v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refusal& refusal,
                              const std::string& name) {
   return MakeHealthItem(
-      "DISK_OUTDATED", "error", name,
+      HealthCode::kDiskOutdated, name,
       fmt::format("its directory on {} is an older copy, and serves nothing. It is refilled as "
                   "soon as all its placement groups run on other copies; {} do not. If they have "
                   "no other copy, put the newer directory back, or accept the older data with "
@@ -42,11 +42,20 @@ v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refu
 v1::HealthItem CloneItem(const v1::ServerRecord& record, const Refusal& refusal,
                          const std::string& name) {
   return MakeHealthItem(
-      "DISK_CLONED", "warning", name,
+      HealthCode::kDiskCloned, name,
       fmt::format("the disk last joined from {}, and an older copy of its directory on {} is "
                   "refused. Stop the chunkserver of the copy, or give it a new directory. Keep "
                   "the copy if the disk itself is lost: it may hold the last copy of some data",
                   PlaceOf(record.frames()), refusal.where));
+}
+
+v1::HealthItem UnmountedItem(const v1::ServerRecord& record, const std::string& name) {
+  return MakeHealthItem(
+      HealthCode::kDiskNotMounted, name,
+      fmt::format("on {}: its directory is empty and lies on another file system, so nothing is "
+                  "stored there. Mount the disk. If it is gone for good, 'cairn disk remove {} "
+                  "--dry-run' says what depends on it",
+                  record.host(), record.id()));
 }
 
 }  // namespace
@@ -60,7 +69,7 @@ std::optional<v1::HealthItem> DiagnoseOutdatedMetadata(const MapSnapshot& map,
     }
   }
   if (disk.empty()) return std::nullopt;
-  return MakeHealthItem("META_OUTDATED", "error", "metaservers", OutdatedMetadataText(disk));
+  return MakeHealthItem(HealthCode::kMetaOutdated, "metaservers", OutdatedMetadataText(disk));
 }
 
 void DiagnoseDiskFaults(const MapSnapshot& map, const ServersHealth& servers,
@@ -77,6 +86,11 @@ void DiagnoseDiskFaults(const MapSnapshot& map, const ServersHealth& servers,
       items.push_back(OlderCopyItem(map, server, *refusal, name));
     } else if (refusal->kind == Refusal::Kind::kClone) {
       items.push_back(CloneItem(record, *refusal, name));
+    } else if (refusal->kind == Refusal::Kind::kPaused) {
+      items.push_back(MakeHealthItem(HealthCode::kDiskPaused, name,
+                                     fmt::format("on {}: {}", refusal->where, refusal->cause)));
+    } else if (refusal->kind == Refusal::Kind::kUnmounted) {
+      items.push_back(UnmountedItem(record, name));
     }
   }
 }

@@ -8,9 +8,12 @@
 
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
+#include "health/item.h"
+#include "metaserver/cluster/ailing_health.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/data_risks.h"
 #include "metaserver/cluster/fault_health.h"
-#include "metaserver/cluster/health_item.h"
+#include "metaserver/cluster/repair_state.h"
 #include "metaserver/cluster/setup_health.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -19,9 +22,10 @@ namespace {
 
 using Presence = ServerView::Presence;
 
-ServerHealth HealthOf(const ServersHealth& servers, ServerId server) {
+const ServerHealth& HealthOf(const ServersHealth& servers, ServerId server) {
+  static const ServerHealth kUnknown{};
   const auto found = servers.find(server);
-  return found == servers.end() ? ServerHealth() : found->second;
+  return found == servers.end() ? kUnknown : found->second;
 }
 
 // Why groups are short of copies: which servers lack in them, and how.
@@ -29,11 +33,13 @@ struct Shortage {
   int groups = 0;
   std::map<ServerId, int> down;     // server -> groups that miss it
   std::map<ServerId, int> syncing;  // server -> groups it catches up in
+  std::map<ServerId, int> ailing;   // server -> groups that pass it by
 };
 
 struct GroupCounts {
   Shortage reduced;
   Shortage unavailable;
+  Shortage starting;
   int last_copy = 0;
   int lost = 0;
 };
@@ -44,17 +50,25 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
     const ServerId server(member.server());
     const ServerView view = HealthOf(servers, server).view;
     if (MayServe(member, view)) continue;
-    (view.presence == Presence::kAlive ? shortage.syncing : shortage.down)[server]++;
+    auto& present = view.ailing() ? shortage.ailing : shortage.syncing;
+    (view.presence == Presence::kAlive ? present : shortage.down)[server]++;
   }
+}
+
+std::string InGroups(const std::string& what, int groups) {
+  return fmt::format("{} ({} {})", what, groups, groups == 1 ? "group" : "groups");
 }
 
 std::string Reasons(const Shortage& shortage, const ChunkserverDisks& disks) {
   std::vector<std::string> reasons;
   for (const auto& [server, groups] : shortage.down) {
-    reasons.push_back(fmt::format("{} is away ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(InGroups(disks.NameOf(server) + " is down", groups));
+  }
+  for (const auto& [server, groups] : shortage.ailing) {
+    reasons.push_back(InGroups(disks.NameOf(server) + " is unreliable", groups));
   }
   for (const auto& [server, groups] : shortage.syncing) {
-    reasons.push_back(fmt::format("{} is catching up ({} groups)", disks.NameOf(server), groups));
+    reasons.push_back(InGroups(disks.NameOf(server) + " is catching up", groups));
   }
   return absl::StrJoin(reasons, ", ");
 }
@@ -75,7 +89,7 @@ std::vector<std::string> Waits(const MapSnapshot& map, const ServersHealth& serv
   std::sort(order.begin(), order.end());
   std::vector<std::string> waits;
   for (size_t i = 0; i < std::min(order.size(), kMostReasons); ++i) {
-    waits.push_back(fmt::format("{} ({} groups)", order[i].second, -order[i].first));
+    waits.push_back(InGroups(order[i].second, -order[i].first));
   }
   return waits;
 }
@@ -90,11 +104,18 @@ GroupCounts CountGroups(const MapSnapshot& map, const ServersHealth& servers) {
     const uint32_t wanted = map.CopiesOf(group);
     uint32_t serving = 0;
     const GroupCondition condition = ConditionOf(group, wanted, servers, &serving);
-    if (condition == GroupCondition::kUnavailable) Blame(group, servers, counts.unavailable);
+    if (condition == GroupCondition::kUnavailable) {
+      Blame(group, servers, IsNotUpYet(group, servers) ? counts.starting : counts.unavailable);
+    }
     if (condition == GroupCondition::kReduced) Blame(group, servers, counts.reduced);
     if (serving == 1 && IsLastCopy(serving, wanted)) ++counts.last_copy;
   }
   return counts;
+}
+
+// FileCensus fills in the files of an item that names a risk.
+void SetRisk(v1::Risk risk, v1::HealthItem& item) {
+  item.mutable_files()->set_risk(risk);
 }
 
 void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
@@ -102,27 +123,37 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   const GroupCounts counts = CountGroups(map, servers);
   if (counts.lost > 0) {
     items.push_back(
-        MakeHealthItem("LOST", "error", fmt::format("{} placement groups", counts.lost),
+        MakeHealthItem(HealthCode::kLost, GroupsText(counts.lost),
                        "given up with a server that was removed: 'cairn fsck' lists the files"));
+    SetRisk(v1::RISK_GIVEN_UP, items.back());
   }
   if (counts.unavailable.groups > 0) {
-    items.push_back(MakeHealthItem("LOST", "error",
-                                   fmt::format("{} placement groups", counts.unavailable.groups),
+    items.push_back(MakeHealthItem(HealthCode::kLost,
+                                   GroupsText(counts.unavailable.groups),
                                    fmt::format("data cannot be reached now: no copy is up: {}",
                                                Reasons(counts.unavailable, disks))));
+    SetRisk(v1::RISK_UNREACHABLE, items.back());
+  }
+  if (counts.starting.groups > 0) {
+    items.push_back(MakeHealthItem(
+        HealthCode::kNotUpYet, GroupsText(counts.starting.groups),
+        "no copy is up yet. Its servers are starting, or this leader is new and has not heard "
+        "them: " + Reasons(counts.starting, disks)));
+    SetRisk(v1::RISK_NOT_UP_YET, items.back());
   }
   if (counts.last_copy > 0) {
     items.push_back(
-        MakeHealthItem("LAST_COPY", "error", fmt::format("{} placement groups", counts.last_copy),
+        MakeHealthItem(HealthCode::kLastCopy, GroupsText(counts.last_copy),
                        "one copy is left: one more failure and data cannot be reached"));
+    SetRisk(v1::RISK_LAST_COPY, items.back());
   }
   if (counts.reduced.groups > 0) {
     std::vector<std::string> why = Waits(map, servers, shape);
     // Nobody is to blame where a member was let go of and no other was found yet.
     const std::string blamed = Reasons(counts.reduced, disks);
     if (!blamed.empty()) why.insert(why.begin(), blamed);
-    items.push_back(MakeHealthItem("UNDER_REPLICATED", "warning",
-                                   fmt::format("{} placement groups", counts.reduced.groups),
+    items.push_back(MakeHealthItem(HealthCode::kUnderReplicated,
+                                   GroupsText(counts.reduced.groups),
                                    "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
   }
 }
@@ -137,8 +168,11 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
   }
   for (const auto& [chunk, server] : damaged) {
     items.push_back(
-        MakeHealthItem("LOST", "error", fmt::format("inode {} chunk {}", chunk.first, chunk.second),
+        MakeHealthItem(HealthCode::kLost,
+                       fmt::format("inode {} chunk {}", chunk.first, chunk.second),
                        fmt::format("no good copy found, says {}", disks.NameOf(server))));
+    // The first item names the files of all.
+    if (chunk == damaged.begin()->first) SetRisk(v1::RISK_DAMAGED, items.back());
   }
 }
 
@@ -147,12 +181,14 @@ void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
   const uint64_t total = counters.total_bytes;
   const uint64_t available = std::min(counters.available_bytes, total);
   if (!IsNearFull(total, available)) return;
-  const std::string used = fmt::format("{} MiB of the disk are left", available >> 20);
+  const std::string used = counters.short_of_inodes
+                               ? "the disk runs out of inodes, of which each chunk takes one"
+                               : fmt::format("{} MiB of the disk are left", available >> 20);
   if (IsFull(total, available)) {
-    items.push_back(MakeHealthItem("FULL", "error", name,
+    items.push_back(MakeHealthItem(HealthCode::kFull, name,
                                    used + ": writes to its placement groups answer ENOSPC"));
   } else {
-    items.push_back(MakeHealthItem("NEAR_FULL", "warning", name,
+    items.push_back(MakeHealthItem(HealthCode::kNearFull, name,
                                    used + ": mounts write through, which is slow"));
   }
 }
@@ -162,20 +198,24 @@ int64_t SecondsOf(Duration silence) {
 }
 
 // Empty unless the disk's chunkserver has said why it is away.
-std::string FailureOf(const ServersHealth& servers, ServerId disk) {
+std::string FailureOf(const MapSnapshot& map, const ServersHealth& servers,
+                      const ClusterShape& shape, ServerId disk) {
   const std::optional<Refusal> refusal = HealthOf(servers, disk).refusal;
   if (!refusal || refusal->kind != Refusal::Kind::kFailed) return "";
-  return fmt::format("; disk {} cannot be opened: {}", disk, refusal->cause);
+  return fmt::format(
+      "; disk {} cannot be opened: {}. If it is marked as failed, 'cairn disk readmit DIRECTORY' "
+      "on its host checks it and takes it back. {}",
+      disk, refusal->cause, DescribeRemoval(map, servers, shape, disk));
 }
 
 // A process is told as one when nothing of it is left; else the disks of it that are away are.
-void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
+void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
                   const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
   for (const auto& [chunkserver, members] : disks.all()) {
     std::vector<ServerId> gone;
     Duration silence = Duration::max();
     for (const ServerId disk : members) {
-      const ServerHealth health = HealthOf(servers, disk);
+      const ServerHealth& health = HealthOf(servers, disk);
       if (health.view.presence != Presence::kGone) continue;
       gone.push_back(disk);
       silence = std::min(silence, health.silence);
@@ -183,17 +223,17 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers,
     if (gone.size() == members.size()) {
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
       items.push_back(MakeHealthItem(
-          "CHUNKSERVER_DOWN", "warning", fmt::format("chunkserver {}", chunkserver),
-          fmt::format("on {}: {}silent for {} s{}", map.servers.at(gone.front()).host(), with,
-                      SecondsOf(silence), FailureOf(servers, gone.front()))));
+          HealthCode::kChunkserverDown, fmt::format("chunkserver {}", chunkserver),
+          fmt::format("on {}: {}down for {} s{}", map.servers.at(gone.front()).host(), with,
+                      SecondsOf(silence), FailureOf(map, servers, shape, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
       items.push_back(MakeHealthItem(
-          "DISK_DOWN", "warning", disks.NameOf(disk),
-          fmt::format("on {}: silent for {} s, while others of its process are there{}",
+          HealthCode::kDiskDown, disks.NameOf(disk),
+          fmt::format("on {}: down for {} s, while other disks of its chunkserver are up{}",
                       map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
-                      FailureOf(servers, disk))));
+                      FailureOf(map, servers, shape, disk))));
     }
   }
 }
@@ -202,7 +242,7 @@ void DiagnoseDisk(const std::string& name, const ServerCounters& counters,
                   std::vector<v1::HealthItem>& items) {
   if (counters.checksum_errors > 0) {
     items.push_back(
-        MakeHealthItem("CHECKSUM_ERROR", "warning", name,
+        MakeHealthItem(HealthCode::kChecksumError, name,
                        fmt::format("{} blocks did not match their checksum since its start",
                                    counters.checksum_errors)));
   }
@@ -245,8 +285,9 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
   DiagnoseDamage(servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);
+  DiagnoseAiling(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);
-  DiagnoseAway(map, servers, disks, items);
+  DiagnoseAway(map, servers, shape, disks, items);
   for (const auto& [server, record] : map.servers) {
     DiagnoseDisk(disks.NameOf(server), HealthOf(servers, server).counters, items);
   }

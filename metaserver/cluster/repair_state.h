@@ -2,17 +2,33 @@
 // will take. Pure but for the tracker's memory of what it saw before.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/command.pb.h"
 #include "common/clock.h"
+#include "metaserver/cluster/copy_tally.h"
 #include "metaserver/cluster/repair_forecast.h"
 #include "metaserver/placement/plan_moves.h"
 
 namespace cairn {
+
+// Returns a size as events give it, such as "1.3 GiB".
+std::string BytesText(uint64_t bytes);
+std::string GroupsText(int64_t groups);  // "1 placement group", "2 placement groups"
+
+// A group that lacks a copy.
+struct GroupLook {
+  ServerId source;
+  uint64_t bytes = 0;       // The size of one copy.
+  uint64_t left_bytes = 0;  // An unmeasured member is taken to lack a whole copy.
+  std::set<ServerId> members;
+  std::set<ServerId> unmeasured;  // They do not serve, and no primary has said what they lack.
+};
 
 // One look at the whole cluster.
 struct RepairLook {
@@ -25,6 +41,9 @@ struct RepairLook {
   std::vector<ServerId> missed;  // servers that should keep a copy and do not
   // Nobody has said yet how large some of these groups are: a new leader has just begun.
   bool sizes_are_known = true;
+  std::map<PgId, GroupLook> groups;
+  std::set<ServerId> alive;  // It is empty while no group lacks a copy.
+  std::map<PgId, CopiedBytes> copied;  // By the catch-ups that have ended since the last look.
 
   uint64_t left_bytes() const;
 };
@@ -49,11 +68,19 @@ class RepairTracker {
   v1::NoteRepairCommand End(WallTime wall);
   void Advance(const RepairLook& look, BootTime now);
   void CountBytes(const RepairLook& look, BootTime now);
+  // Returns what sources have less to do since the last look although they have not copied it.
+  BytesBySource NotCopied(const RepairLook& look) const;
+  void RememberGroups(const RepairLook& look);
+  void CountCopied(const RepairLook& look);
 
   v1::RepairRecord record_;
   uint64_t left_bytes_ = 0;
   bool only_moves_ = false;  // no group was reduced: copies move from servers that are drained
   RepairForecast forecast_;
+  // As at the last look, but each with the members that it had when it began to lack a copy.
+  std::map<PgId, GroupLook> groups_;
+  std::set<PgId> affected_;  // The groups of this incident. Others are copied only for balance.
+  CopiedBytes copied_;       // It is unknown if the incident began under another leader.
 };
 
 }  // namespace cairn

@@ -2,8 +2,11 @@
 
 #include <memory>
 
+#include "metaserver/cluster/cluster_resources.h"
+#include "metaserver/cluster/file_search.h"
 #include "metaserver/dashboard/redundancy.h"
 #include "metaserver/dashboard/tree_sums.h"
+#include "metaserver/placement/explain_wait.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -24,6 +27,10 @@ void OverviewService::Register(Dispatcher& dispatcher) {
           call.Finish(SumTree(*parts_.state->View(), call.request()));
         });
       });
+  dispatcher.Handle<v1::SearchFilesRequest, v1::SearchFilesResponse>(
+      v1::ADMIN_SEARCH_FILES, [this](const auto& call) {
+        walker_.Submit(call.deadline(), [this, call] { call.Finish(Search(call.request())); });
+      });
   dispatcher.Handle<v1::GetHistoryRequest, v1::GetHistoryResponse>(
       v1::ADMIN_GET_HISTORY,
       [this](const auto& call) { call.Reply(history_.After(call.request().after())); });
@@ -41,8 +48,15 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   const ServersHealth servers = LookAtServers(*map, *parts_.registry);
-  AddRedundancy(*map, servers, LookAtShape(*map, *parts_.registry, parts_.clock->WallNow()),
-                overview);
+  const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
+  AddRedundancy(*map, servers, shape, overview);
+  for (const auto& [disk, seconds] : ListGraces(shape, MovePolicy())) {
+    v1::DiskGrace& grace = *overview.add_graces();
+    grace.set_disk(disk.value);
+    grace.set_seconds_left(seconds);
+  }
+  const auto space = ClusterResources(*parts_.state, *parts_.maps, *parts_.registry).CurrentSpace();
+  if (space) overview.set_room_bytes(space->available_bytes);
   *overview.mutable_activity() = ListActivity(overview.status(), sessions_.Activity(), servers);
   overview.set_led(true);
   return overview;
@@ -56,6 +70,14 @@ Result<v1::GetActivityResponse> OverviewService::BuildActivity() const {
       ListActivity(status, reports, LookAtServers(*map, *parts_.registry));
   AddDirectoryActivity(*parts_.state->View(), reports, activity);
   return activity;
+}
+
+Result<v1::SearchFilesResponse> OverviewService::Search(
+    const v1::SearchFilesRequest& request) const {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
+  ASSIGN_OR_RETURN(const DataRisks risks,
+                   RisksToSearch(request, *map, LookAtServers(*map, *parts_.registry)));
+  return SearchFiles(*parts_.state->View(), *map, risks, request);
 }
 
 void OverviewService::TakeSample() {

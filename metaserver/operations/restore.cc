@@ -42,6 +42,8 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransact
   restore.set_source_cluster(state.cluster_id());
   restore.set_snapshot_id(load.request().snapshot_id());
   restore.set_first_new_server(state.next_server());
+  restore.set_rebuild(load.request().record().header().has_origin());
+  state.add_former_clusters(state.cluster_id());
   state.set_cluster_version(std::max(state.cluster_version(), kRestoreClusterVersion));
   state.clear_cluster_id();
   state.clear_newer_disk();
@@ -104,8 +106,9 @@ Status LoadSnapshotRecord(const v1::Command& command, MetadataTransaction& txn) 
   const v1::StateRecord& state = txn.state();
   if (state.has_restore() && state.restore().snapshot_id() != request.snapshot_id()) {
     return Status(ErrorCode::kWrongCluster,
-                  "these metaservers hold another snapshot: stop them, empty their directories "
-                  "and start them again");
+                  "these metaservers hold another snapshot: stop them, and start them on new "
+                  "directories. Keep the present ones if that restore was confirmed: they then "
+                  "hold the metadata of all files");
   }
   const uint64_t loaded = state.restore().records_loaded();
   if (request.position() < loaded) return OkStatus();
@@ -223,6 +226,15 @@ Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
 bool BelongsInSnapshot(std::string_view key) {
   constexpr std::string_view kLettersLeftOut = "sSRclLfkPw";  // See rows/schema.h.
   return !key.empty() && kLettersLeftOut.find(key.front()) == std::string_view::npos;
+}
+
+std::vector<std::string> ReplacedClusters(const v1::StateRecord& state) {
+  std::vector<std::string> replaced(state.former_clusters().begin(), state.former_clusters().end());
+  // Until the confirmation begins, the old cluster can have its disks back.
+  if (state.has_restore() && state.restore().phase() != v1::RestoreState::CONFIRMING) {
+    std::erase(replaced, state.restore().source_cluster());
+  }
+  return replaced;
 }
 
 Status RestoreNotConfirmed() {

@@ -4,11 +4,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace cairn {
 namespace {
-
-using Presence = ServerView::Presence;
 
 const PlacementTarget* FindTarget(const ClusterShape& shape, uint32_t server) {
   const auto found = shape.targets.find(ServerId(server));
@@ -26,22 +25,45 @@ std::string NameOf(const ClusterShape& shape, const PlacementTarget& server) {
   return fmt::format("disk {} of chunkserver {}", server.id, server.chunkserver);
 }
 
-// Somebody who is away and still counts.
-std::string ExplainAbsence(const ClusterShape& shape, const v1::PlacementGroup& group,
-                           bool last_copy, const MovePolicy& policy) {
-  for (const v1::Member& member : group.members()) {
+bool AnotherMayTake(const ClusterShape& shape, const v1::PlacementGroup& group,
+                    const MovePolicy& policy) {
+  return std::any_of(shape.targets.begin(), shape.targets.end(), [&](const auto& target) {
+    return FindMember(group, target.first) == nullptr && MayTakeGroups(target.second, policy);
+  });
+}
+
+// Returns a member that is away and still counts, or null.
+const PlacementTarget* FindAwaited(const ClusterShape& shape, const GroupCopies& copies,
+                                   const MovePolicy& policy) {
+  const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
+  for (const v1::Member& member : copies.group->members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    if (target == nullptr || target->view.presence == Presence::kAlive) continue;
-    if (!CountsAsCopy(member, *target, last_copy, policy)) continue;
-    if (target->in_maintenance) {
-      return NameOf(shape, *target) + " is in maintenance";
-    }
-    const auto left =
-        std::chrono::duration_cast<std::chrono::seconds>(policy.grace - target->silence);
-    return fmt::format("{} may be back within {} s of grace", NameOf(shape, *target),
-                       left.count() + 1);
+    if (target == nullptr || target->view.reliable()) continue;
+    if (CountsAsCopy(member, *target, last_copy, policy)) return target;
   }
-  return "";
+  return nullptr;
+}
+
+// Returns nothing if the end of the grace would start no copying.
+std::optional<uint32_t> GraceSeconds(const ClusterShape& shape, const GroupCopies& copies,
+                                     const PlacementTarget& awaited, const MovePolicy& policy) {
+  if (awaited.in_maintenance || copies.wanted == 1) return std::nullopt;
+  if (!AnotherMayTake(shape, *copies.group, policy)) return std::nullopt;
+  const Duration missed = std::max(awaited.silence, awaited.view.ailing_for);
+  const auto left = std::chrono::duration_cast<std::chrono::seconds>(policy.grace - missed);
+  return static_cast<uint32_t>(std::max<int64_t>(left.count(), 0) + 1);
+}
+
+std::string ExplainAbsence(const ClusterShape& shape, const GroupCopies& copies,
+                           const MovePolicy& policy) {
+  const PlacementTarget* awaited = FindAwaited(shape, copies, policy);
+  if (awaited == nullptr) return "";
+  const std::string name = NameOf(shape, *awaited);
+  if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {
+    return fmt::format("copying starts in {} s, unless {} returns", *seconds, name);
+  }
+  if (awaited->in_maintenance) return name + " is in maintenance";
+  return name + " may be back soon, and no other can take its copies";
 }
 
 // What the servers without a copy could do.
@@ -50,8 +72,7 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;
   for (const auto& [id, target] : shape.targets) {
-    const bool there =
-        target.view.presence == Presence::kAlive && !target.draining && !target.in_maintenance;
+    const bool there = target.view.reliable() && !target.draining && !target.in_maintenance;
     if (!there) continue;
     ++in_service;
     if (FindMember(group, id) != nullptr) continue;
@@ -90,13 +111,26 @@ std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& gro
   if (copies.serving == 0) return "no copy is up";
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    const bool coming = member.state() == v1::MEMBER_SYNCING && target != nullptr &&
-                        target->view.presence == Presence::kAlive;
+    const bool coming =
+        member.state() == v1::MEMBER_SYNCING && target != nullptr && target->view.reliable();
     if (coming) return "";
   }
-  const bool last_copy = IsLastCopy(copies.serving, copies.wanted);
-  const std::string absence = ExplainAbsence(shape, group, last_copy, policy);
+  const std::string absence = ExplainAbsence(shape, copies, policy);
   return absence.empty() ? ExplainTargets(shape, group, copies.wanted, policy) : absence;
+}
+
+std::map<ServerId, uint32_t> ListGraces(const ClusterShape& shape, const MovePolicy& policy) {
+  std::map<ServerId, uint32_t> graces;
+  for (const auto& [id, group] : *shape.groups) {
+    const GroupCopies copies = CountCopies(shape, group);
+    if (copies.serving == 0 || copies.serving >= copies.wanted) continue;
+    const PlacementTarget* awaited = FindAwaited(shape, copies, policy);
+    if (awaited == nullptr) continue;
+    if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {
+      graces[awaited->id] = *seconds;
+    }
+  }
+  return graces;
 }
 
 }  // namespace cairn

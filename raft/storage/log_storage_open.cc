@@ -1,6 +1,7 @@
 // How a log is opened: looked at, planned for, and put in order.
 #include <utility>
 
+#include "common/file_presence.h"
 #include "common/logging.h"
 #include "raft/storage/durable_file.h"
 #include "raft/storage/log_storage.h"
@@ -27,8 +28,8 @@ void Tell(const LogFindings& found, const RecoveryPlan& plan, const std::string&
 
 }  // namespace
 
-bool LogStorage::Exists(FileSystem& files, const std::string& directory) {
-  return files.Exists(LogFactsPath(directory));
+Result<bool> LogStorage::Exists(FileSystem& files, const std::string& directory) {
+  return HasFile(files, LogFactsPath(directory));
 }
 
 Result<std::unique_ptr<LogStorage>> LogStorage::Open(const std::string& directory,

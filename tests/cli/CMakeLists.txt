@@ -3,10 +3,10 @@ cairn_test(cli_test
     app_test.cc fake_group.cc usage_test.cc
     backup/snapshot_format_test.cc
     chunkservers/disk_verbs_test.cc chunkservers/server_drain_test.cc
-    chunkservers/server_verbs_test.cc
+    chunkservers/readmit_test.cc chunkservers/server_verbs_test.cc
     connection/cluster_lookup_test.cc connection/survey_test.cc
     dev/dev_cluster_test.cc dev/dev_metaservers_test.cc dev/process_test.cc dev/shape_test.cc
-    files/df_test.cc files/layout_verbs_test.cc
+    files/df_test.cc files/layout_verbs_test.cc files/risk_text_test.cc
     metaservers/group_view_test.cc metaservers/meta_verbs_test.cc
     metaservers/metaserver_health_test.cc
     monitoring/events_test.cc monitoring/fsck_test.cc monitoring/status_watch_test.cc

@@ -162,6 +162,16 @@ TEST_F(AppTest, StatusTellsServersInWordsAndInJson) {
   EXPECT_THAT(out_.str(), HasSubstr("\"total_bytes\":\"2147483648\""));
 }
 
+TEST_F(AppTest, APoolHasTheGroupsOfAllItsGenerations) {
+  v1::Pool& pool = *status_->add_pools();
+  pool.add_earlier()->set_group_count(64);
+  EXPECT_EQ(Ask({"pool", "ls"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 64\n"));
+  pool.set_group_count(128);
+  EXPECT_EQ(Ask({"pool", "ls"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 192\n"));
+}
+
 TEST_F(AppTest, HealthIsExactlyAnArray) {
   EXPECT_EQ(Ask({"health", "--json"}), 0);
   EXPECT_EQ(out_.str(), "[]\n");
@@ -171,6 +181,17 @@ TEST_F(AppTest, HealthIsExactlyAnArray) {
   EXPECT_EQ(Ask({"health", "--json"}), 0);
   EXPECT_EQ(out_.str(),
             "[{\"code\":\"LAST_COPY\",\"severity\":\"warning\",\"subject\":\"\",\"text\":\"\"}]\n");
+}
+
+TEST_F(AppTest, HealthSaysOnceForEachCodeWhatToDoButNotToAScript) {
+  for (const char* code : {"FULL", "FULL", "OF_A_NEWER_RELEASE"}) {
+    health_->add_items()->set_code(code);
+  }
+  EXPECT_EQ(Ask({"health", "--advice"}), 0);
+  EXPECT_THAT(out_.str(), testing::EndsWith(
+      "\n\nWhat to do:\n  FULL: Delete files, or add a disk or a chunkserver.\n"));
+  EXPECT_EQ(Ask({"health"}), 0);
+  EXPECT_THAT(out_.str(), testing::Not(HasSubstr("What to do")));
 }
 
 TEST_F(AppTest, HealthCheckExitsAsNagiosExpects) {

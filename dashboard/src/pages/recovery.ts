@@ -2,9 +2,12 @@
 import {html, nothing} from 'lit-html';
 
 import type {LedOverview, Repair} from '../api';
+import {diskNames} from '../disks';
 import {bytes, count, counted, duration, moment, rate, sum} from '../format';
 import {badge, figure, table} from '../widgets';
 import {sizeOf, toneOfCopies} from './copies';
+
+const MOST_COUNTDOWNS = 3;
 
 function percentDone(repair: Repair): number {
   const total = Number(repair.total_bytes);
@@ -17,10 +20,11 @@ function progress(repair: Repair) {
   const {started, ended} = repair;
   if (!started) return nothing;
   const percent = percentDone(repair);
+  const copied = repair.copied_bytes === undefined ? '' : `, ${bytes(repair.copied_bytes)} copied`;
   const words = ended ?
-      `Done at ${moment(ended)}: ${bytes(repair.done_bytes)} copied in ` +
+      `Done at ${moment(ended)}: ${bytes(repair.done_bytes)} compared${copied} in ` +
           `${duration(Number(ended.seconds) - Number(started.seconds))}.` :
-      `${bytes(repair.done_bytes)} of ${bytes(repair.total_bytes)} copied since ${moment(started)}.`;
+      `${bytes(repair.done_bytes)} of ${bytes(repair.total_bytes)} done since ${moment(started)}.`;
   return html`
     <p class="progress"><span id="repair-words">${words}</span><b>${percent} %</b></p>
     <progress id="repair" max="100" value=${percent} aria-label="Repair"></progress>`;
@@ -45,16 +49,28 @@ function risk(led: LedOverview) {
   return figure('at-risk', 'Lost if one more disk fails', worst === 0 ? 'nothing' : bytes(worst), note);
 }
 
+/** Says when the grace ends for the first few disks that are down. */
+function countdowns(led: LedOverview): string[] {
+  const names = diskNames(led.status.chunkservers);
+  const graces = [...led.graces ?? []].sort((a, b) => a.seconds_left - b.seconds_left);
+  const words = graces.slice(0, MOST_COUNTDOWNS).map(
+      (grace) => `Copying starts in ${grace.seconds_left} s, unless ${names.get(grace.disk)} returns.`);
+  const more = graces.length - words.length;
+  return more > 0 ? [...words, `It also waits for ${counted(more, 'other disk')}.`] : words;
+}
+
 export function recoveryPanel(led: LedOverview) {
   const repair = led.status.repair;
   const running = repair?.started && !repair.ended ? repair : undefined;
   const left = Number(running?.seconds_left ?? 0);
+  const waits = running && left === 0 ? countdowns(led) : [];
   return html`
     <section id="recovery" class="card">
       <h2>Recovery</h2>
       ${repair?.started ? progress(repair) : html`<p class="quiet">No repair has been needed.</p>`}
+      ${waits.length === 0 ? nothing : html`<p id="repair-waits"><b>${waits.join(' ')}</b></p>`}
       <dl class="figures">
-        ${running ? [
+        ${running && waits.length === 0 ? [
           figure('time-left', 'Time left', left > 0 ? duration(left) : 'not known',
                  left > 0 ? '' : 'nothing is being copied yet'),
           figure('repair-rate', 'Rate', rate(running.bytes_per_second)),

@@ -73,7 +73,9 @@ TEST_F(RepairVerbsTest, LsShowsTwentyGroupsAndAllWhenAsked) {
 
 TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
-  EXPECT_EQ(out_.str(), "no repair is under way, and there was none\n");
+  EXPECT_EQ(out_.str(),
+            "no repair is under way, and there was none; it takes a few seconds to notice a server "
+            "that has failed\n");
   group_.Change(kLeader, [&](FakeMember& member) {
     SetUnderWay(*member.repair.mutable_repair());
     member.repair.mutable_repair()->mutable_ended()->set_seconds(1000000300);
@@ -81,7 +83,12 @@ TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   });
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
   EXPECT_THAT(out_.str(), StartsWith("no repair is under way; the last: 2001-09-"));
-  EXPECT_THAT(out_.str(), HasSubstr(", 40 groups, 3.0 MiB brought up to date\n"));
+  EXPECT_THAT(out_.str(),
+              HasSubstr(", 40 groups, 3.0 MiB compared, and copied where it differed\n"));
+  group_.Change(kLeader,
+                [](FakeMember& member) { member.repair.mutable_repair()->set_copied_bytes(0); });
+  EXPECT_EQ(Ask({"repair", "ls"}), 0);
+  EXPECT_THAT(out_.str(), HasSubstr(", 40 groups, 3.0 MiB compared, 0 B copied\n"));
 }
 
 TEST_F(RepairVerbsTest, LsWithoutALeaderTellsTheRecordWithinTwoSeconds) {
@@ -151,9 +158,9 @@ TEST_F(RepairVerbsTest, NowSkipsTheGraceOfOneServerOrOfAll) {
                                  : OkStatus();
   };
   EXPECT_EQ(Ask({"repair", "now"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "nobody waits any longer for servers that are away\n");
+  EXPECT_EQ(out_.str(), "nobody waits any longer for servers that are down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3"}), 0);
-  EXPECT_EQ(out_.str(), "nobody waits any longer for server 3 while it is away\n");
+  EXPECT_EQ(out_.str(), "nobody waits any longer for server 3 while it is down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3", "--json"}), 0);
   EXPECT_EQ(out_.str(), "{\"server\":3}\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "9"}), 3);

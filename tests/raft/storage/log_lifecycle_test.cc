@@ -29,9 +29,9 @@ class LogLifecycleTest : public ::testing::Test {
 };
 
 TEST_F(LogLifecycleTest, ANewDirectoryIsToldFromALog) {
-  EXPECT_FALSE(LogStorage::Exists(files_, "/log"));
+  EXPECT_FALSE(LogStorage::Exists(files_, "/log").value());
   Open();
-  EXPECT_TRUE(LogStorage::Exists(files_, "/log"));
+  EXPECT_TRUE(LogStorage::Exists(files_, "/log").value());
 }
 
 TEST_F(LogLifecycleTest, ANewLogBelongsToNobodyUntilItIsAdopted) {

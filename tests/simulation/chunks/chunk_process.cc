@@ -96,9 +96,8 @@ void ChunkProcess::Open() {
   options.clock = &clock_;
   options.clean_stop = disk_.clean;
   options.unclean_boot = !disk_.clean && disk_.booted;
-  options.open_index = [this](const auto&) -> Result<std::unique_ptr<IndexDatabase>> {
-    return disk_.rows().Attach();
-  };
+  options.open_index = [&](const auto&) { return disk_.AttachRows(*options.files); };
+  options.disk_failed = [this](const Status& cause) { disk_.EndIfShort(cause); };
   disk_.clean = false;
   disk_.booted = false;
   // A full disk keeps its reserve, which a start uses for the index and the journal's blocks.
@@ -108,14 +107,17 @@ void ChunkProcess::Open() {
   disk_.SetFull(full);
   if (!store.has_value()) {
     refused_ = true;
-    if (disk_.failed()) return;
+    if (disk_.failed() || disk_.EndIfShort(store.error())) return;
     world_.violations.Add(
         "store", fmt::format("server {} cannot open its store: {}", facts_.server, store.error()));
     return;
   }
   store_ = std::move(*store);
   // One disk in four stays at format 2, as in a cluster that is being upgraded.
-  if ((world_.plan.seed + facts_.server.value) % 4 != 0) CAIRN_CHECK(store_->EnableJournal().ok());
+  const bool has_journal = (world_.plan.seed + facts_.server.value) % 4 != 0;
+  const Status raised = has_journal ? store_->EnableJournal() : OkStatus();
+  CAIRN_CHECK(raised.ok() || disk_.EndIfShort(raised));
+  if (disk_.short_disk() != nullptr) disk_.short_disk()->NoteOpened();
   StartReplication();
 }
 
@@ -123,6 +125,7 @@ void ChunkProcess::StartReplication() {
   slow_ = std::make_unique<SlowStore>(
       *store_, disk_, random_, world_.plan.disk_latency, world_.plan.passing, world_.plan.stalls,
       [this](const ChunkWrite& write) { written_(facts_.server, write); });
+  slow_->HangWhile([this] { return Hangs(); });
   table_ = std::make_unique<GroupTable>(clock_);
   metaserver_ = std::make_unique<MetaserverTie>(wires_, port_);
   link_ = std::make_unique<ClusterLink>(*table_, clock_, *metaserver_);
@@ -167,7 +170,15 @@ std::optional<v1::HeartbeatRequest> ChunkProcess::Vitals() {
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
+  const Time hung_for = world_.now() - hung_since_;
+  if (Hangs() && hung_for >= 1s) vitals.set_hung_ms(static_cast<uint64_t>(hung_for / 1ms));
   return vitals;
+}
+
+void ChunkProcess::Hang(Time length) {
+  if (!Hangs()) hung_since_ = world_.now();
+  hung_until_ = world_.now() + length;
+  world_.trace.Line([&] { return fmt::format("server {} has a hung disk", facts_.server); });
 }
 
 bool ChunkProcess::Heard(const v1::HeartbeatResponse& answer) {

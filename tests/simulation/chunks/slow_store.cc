@@ -27,13 +27,21 @@ auto SlowStore::Looking(Call call) {
   });
 }
 
+void SlowStore::AwaitDisk() {
+  while (hangs_()) Fibers::Current()->Sleep(Time(50ms));
+}
+
 Status SlowStore::Write(const ChunkWrite& write) {
+  AwaitDisk();
   if (stalls_ > 0 && random_.Chance(stalls_)) {
     Fibers::Current()->Sleep(random_.Between(Time(1s), Time(6s)));
   }
   return Slowly(1, [&] {
+    const shortage::ShortDisk* short_disk = disk_.short_disk();
+    const bool may_end = short_disk != nullptr && !short_disk->has_ended();
     Status status = below_.Write(write);
-    if (status.ok()) written_(write);
+    // The write that ends a store may have its row, and the recovery then completes it.
+    if (status.ok() || (may_end && short_disk->has_ended())) written_(write);
     return status;
   });
 }
@@ -53,10 +61,12 @@ Result<ChunkRead> SlowStore::Read(ChunkId id, const FileState& file, uint32_t of
 }
 
 Status SlowStore::Sync(std::span<const ChunkId> ids) {
+  AwaitDisk();
   return Slowly(10, [&] { return below_.Sync(ids); });
 }
 
 Status SlowStore::SyncAll() {
+  AwaitDisk();
   if (ChunkBugIs(ChunkBug::kActiveUnsynced)) return OkStatus();
   return Slowly(20, [&] { return below_.SyncAll(); });
 }
