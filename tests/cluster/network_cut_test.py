@@ -5,6 +5,7 @@ long do writes of others wait?
 """
 
 import argparse
+import contextlib
 import datetime
 import itertools
 import os
@@ -138,10 +139,13 @@ def a_host_that_was_cut_off_is_back_at_once():
 
 def a_mount_says_which_server_it_cannot_reach():
     with Hosts(4, mounts=1) as hosts, \
-            hand_made_cluster(network=hosts, chunkservers=4, copies=1) as c:
+            hand_made_cluster(network=hosts, chunkservers=4, copies=1) as c, \
+            contextlib.ExitStack() as files:
         hosts.part("mount1", "chunk4")
-        for number in range(40):  # some of them belong on that server
-            (c.mount / f"file{number}").write_bytes(os.urandom(8192))
+        # Some of them belong on that server. They stay open, because close would wait for it.
+        for number in range(40):
+            file = files.enter_context(open(c.mount / f"file{number}", "wb", buffering=0))
+            file.write(os.urandom(8192))
         log = c.directory / "log/mount1.log"
         wait_until(lambda: f"cannot be reached address={c.chunks[4]}" in log.read_text(), 15,
                    "the mount's log to name the server")
