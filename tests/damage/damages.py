@@ -28,7 +28,8 @@ EXEMPT = (
     "log/snapshot",  # It exists only until it is installed, and a damaged one is fetched again.
     "disk-failed",  # It exists only on a disk that is out of use already.
     "reserve/ballast*",  # Nobody reads them, and a server makes missing ones.
-    "cache-intact",  # It is empty. Without it a start after a kill is one after a power cut.
+    "cache-intact",  # It is empty. Without it a start is one after a power cut.
+    "probe",  # Nobody reads it, and a server makes a missing one.
     "aside/*", "salvaged/*",  # They are kept for the operator, and are no copies that count.
 )
 
