@@ -374,6 +374,7 @@ Status DataDirectory::MarkCleanStop() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
   if (cache_lost_) return Status::Error(ErrorCode::kIoError, "a flush of {} has failed", path_);
+  RETURN_IF_ERROR(CheckInPlace());
   if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   file.boot_id = boot_id_;
   file.clean = true;
