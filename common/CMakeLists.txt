@@ -3,7 +3,7 @@ cairn_library(cairn_common
           faulty_file.cc hash.cc leveldb_log.cc logging.cc mount_table.cc mutex_checks.cc posix_file.cc printable.cc
           rising_clock.cc run_apart.cc status.cc wait_limit.cc system_clock.cc thread.cc utab.cc durable_env.cc
           durable_leveldb.cc file_env.cc range_crcs.cc config_keys.cc format.cc periodic_thread.cc thread_pool.cc
-          file_presence.cc leveldb_recovery.cc synced_mark_file.cc
+          file_presence.cc free_descriptors.cc leveldb_recovery.cc synced_mark_file.cc
           mount_id.cc ballast_files.cc disk_verdict.cc self_restart.cc shortage_watch.cc
           syslog_sink.cc
   DEPS absl::synchronization absl::flat_hash_map spdlog::spdlog tl::expected leveldb::leveldb

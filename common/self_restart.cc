@@ -1,18 +1,13 @@
 #include "common/self_restart.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <chrono>
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
-#include <vector>
-
-#include "common/descriptor.h"
 
 namespace cairn {
 namespace {
@@ -32,16 +27,6 @@ void RestartProcess(char** argv) {
   execv("/proc/self/exe", argv);
   std::perror("the server cannot start anew");
   std::_Exit(EXIT_FAILURE);
-}
-
-Status CheckFreeDescriptors(size_t count) {
-  std::vector<Descriptor> held;
-  while (held.size() < count) {
-    if (held.emplace_back(open("/", O_PATH | O_CLOEXEC)).is_open()) continue;
-    const Status failure = Status::FromErrno(errno, "too few file descriptors are free");
-    return {ErrorCode::kShortage, failure.message()};
-  }
-  return OkStatus();
 }
 
 }  // namespace cairn

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "common/exit_code.h"
+#include "common/free_descriptors.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
 #include "common/self_restart.h"

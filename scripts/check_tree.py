@@ -65,6 +65,7 @@ COVERED_BY = {
     "chunkserver/store/chunk_change.cc": "tests/chunkserver/store/chunk_writer_test.cc",
     "chunkserver/store/index_database.cc": "tests/chunkserver/store/chunk_index_test.cc",
     "chunkserver/store/store_parts.cc": "tests/chunkserver/store/chunk_store_test.cc",
+    "common/self_restart.cc": "tests/cluster/shortage_test.py",
     "metaserver/cluster/tree_walk.cc": "tests/metaserver/cluster/file_search_test.cc",
     "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
     "client/chunks/chunk_client.cc": "tests/client/file_system_test.cc",

@@ -1,4 +1,4 @@
-#include "common/self_restart.h"
+#include "common/free_descriptors.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
@@ -8,8 +8,7 @@
 namespace cairn {
 namespace {
 
-// tests/cluster/shortage_test.py has a server restart itself.
-TEST(SelfRestartTest, AStartWaitsForDescriptors) {
+TEST(FreeDescriptorsTest, AStartWaitsForDescriptors) {
   rlimit limit{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
   const rlimit low{50, limit.rlim_max};
