@@ -10,6 +10,7 @@
 #include "common/cluster_version.h"
 #include "common/file_presence.h"
 #include "common/logging.h"
+#include "common/shortage_watch.h"
 
 namespace cairn {
 namespace {
@@ -167,7 +168,7 @@ void DiskKeeper::Run() {
     for (Duration rest = kFirstRest; Disk() == nullptr; rest = std::min(2 * rest, kLongestRest)) {
       ReportWhenDue();
       if (!Rest(rest)) return;
-      if (ShouldOpen() && RecordOwedCacheLoss().ok()) OpenDisk();
+      if (ShouldOpen()) OpenDisk();
     }
   }
 }
@@ -238,6 +239,10 @@ bool DiskKeeper::ShouldOpen() {
 }
 
 void DiskKeeper::OpenDisk() {
+  if (const Status recorded = RecordOwedCacheLoss(); !recorded.ok()) {
+    const bool passes = IsShortage(recorded.code());
+    return NoteNotOpened(passes ? Status(ErrorCode::kShortage, recorded.message()) : recorded);
+  }
   {
     absl::MutexLock lock(&mu_);
     has_ended_ = false;
