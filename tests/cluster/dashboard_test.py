@@ -153,9 +153,16 @@ def the_grace_is_a_countdown_and_the_repair_is_one_of_copies():
         page.wait_for(".timeline", f"REPAIRED the copies that {name} held", seconds=120)
         page.wait_for("#repair-words", "Done")
         size = size_text(int(dead["stored_bytes"]))
-        # A group that moves on to even out the disks is copied twice.
-        copied = re.search(rf"{size} compared, ([\d.]+) MiB copied", page.text("#repair-words"))
-        assert 1 <= float(copied[1]) / float(size.removesuffix(" MiB")) < 1.5, copied
+        words = page.text("#repair-words")
+        logs = "".join(log.read_text() for log in (made.directory / "log").glob("chunk*.log"))
+        sent = re.findall(r"member is up to date pg=(\d+) \S+ copied_bytes=([1-9]\d*)", logs)
+        # A group may be copied a second time, before or after the repair counts as ended.
+        total, totals, seen = int(dead["stored_bytes"]), {size}, set()
+        for group, copied_bytes in sent:
+            total += int(copied_bytes) if group in seen else 0
+            totals.add(size_text(total))
+            seen.add(group)
+        assert any(f"{size} compared, {copied} copied" in words for copied in totals), (words, sent)
         assert page.text("#repair-waits") == ""
 
 
