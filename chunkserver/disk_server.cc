@@ -451,7 +451,7 @@ Status LocalDisk::Open() {
   if (const Status opened = OpenStore(); !opened.ok()) {
     return has_ended_ ? End(opened).cause : store_files_.Judge(opened);
   }
-  // A disk that has given up its ballast first needs that room to catch up.
+  // The ballast was given up, and the catch-up needs that room before it is taken again.
   const std::string reserve = BallastDirectory(path_);
   if (around_.files->Exists(reserve) && !around_.files->Exists(reserve + "/ballast")) {
     next_ballast_ = Deadline::After(kBallastRetryTime);

@@ -53,7 +53,8 @@ Status WriteCertificates(const DevCluster& cluster) {
   return internal::StatusOf(
       EnsureCertificate(cluster.TlsDirectory(), "admin", "dev", v1::ROLE_ADMIN));
 }
-// A server must start on a full disk too.
+
+// An unchanged file is not written again, so that a server starts on a full disk too.
 Status UpdateFile(FileSystem& files, const std::string& path, const std::string& text) {
   return LoadFile(files, path).value_or("") == text ? OkStatus() : ReplaceFile(files, path, text);
 }
