@@ -5,10 +5,10 @@ long do writes of others wait?
 """
 
 import argparse
-import contextlib
 import datetime
 import itertools
 import os
+import subprocess
 import sys
 import threading
 import time
@@ -137,15 +137,25 @@ def a_host_that_was_cut_off_is_back_at_once():
         assert not writer.failures, writer.failures
 
 
+# Some of the files belong on each server. They stay open until the input ends, because a close
+# would wait for a server that is cut off.
+WRITE_AND_HOLD = """
+import os, sys
+files = [os.open(f"{sys.argv[1]}/file{number}", os.O_WRONLY | os.O_CREAT) for number in range(40)]
+for file in files:
+    os.write(file, os.urandom(8192))
+sys.stdin.read()
+for file in files:
+    os.close(file)
+"""
+
+
 def a_mount_says_which_server_it_cannot_reach():
     with Hosts(4, mounts=1) as hosts, \
-            hand_made_cluster(network=hosts, chunkservers=4, copies=1) as c, \
-            contextlib.ExitStack() as files:
+            hand_made_cluster(network=hosts, chunkservers=4, copies=1) as c:
         hosts.part("mount1", "chunk4")
-        # Some of them belong on that server. They stay open, because close would wait for it.
-        for number in range(40):
-            file = files.enter_context(open(c.mount / f"file{number}", "wb", buffering=0))
-            file.write(os.urandom(8192))
+        writer = subprocess.Popen([sys.executable, "-c", WRITE_AND_HOLD, c.mount],
+                                  stdin=subprocess.PIPE)
         log = c.directory / "log/mount1.log"
         wait_until(lambda: f"cannot be reached address={c.chunks[4]}" in log.read_text(), 15,
                    "the mount's log to name the server")
@@ -153,6 +163,8 @@ def a_mount_says_which_server_it_cannot_reach():
                            15, "cairn health to tell of it")
         assert c.chunks[4] in found[0]["text"] and str(c.mount) in found[0]["subject"], found
         hosts.heal()
+        writer.stdin.close()
+        assert writer.wait(60) == 0
         c.wait_healthy(30)
 
 
