@@ -35,7 +35,7 @@ class DiskVerdictTest : public ::testing::Test {
   TemporaryDirectory place_;
   FaultPlan plan_;
   const std::unique_ptr<FileSystem> faulty_ = MakeFaultyFileSystem(PosixFiles(), plan_);
-  ShortageWatch watch_{*faulty_, [this](const Status&) {}};
+  ShortageWatch watch_{*faulty_, [](const Status&) {}};
   const std::unique_ptr<File> file_ = watch_.Open(place_ / "file", OpenMode::kCreate).value();
   std::unique_ptr<DataDirectory> directory_;
   const Status vague_{ErrorCode::kDiskFailed, "the index cannot be written"};
