@@ -452,10 +452,13 @@ void RunningMetaserver::Observe() {
 // A follower's wait for the disks runs out while another leads, so a new leader need not wait.
 void RunningMetaserver::GuardMetadata() {
   MetadataGuard& guard = membership_->metadata_guard();
-  if (node_->Describe().core.leader != ServerId()) guard.NoteLeader();
+  const raft::CoreStatus core = node_->Describe().core;
+  if (core.leader != ServerId()) guard.NoteLeader();
+  if (MissesMember(core)) successor_watch_.TickWithin(kLookForSuccessor);
   (void)guard.Tick().ok();  // The next tick tries again.
 }
 
+// The watch sleeps while the group is whole. GuardMetadata() wakes it when a member is missed.
 void RunningMetaserver::WatchForSuccessor() {
   SuccessorWatch watch([this](const std::string& address) {
     ChannelOptions options;
@@ -466,11 +469,14 @@ void RunningMetaserver::WatchForSuccessor() {
     return FetchMetaserverView(address, std::move(options), channels_->poller());
   });
   membership_->metadata_guard().SetMemberUnseen(true);
-  successor_watch_.Start("successor-watch", kLookForSuccessor, [this, watch]() mutable {
-    const std::string successor =
-        watch.FindSuccessor(directory_->identity().cluster_id, node_->Describe());
+  successor_watch_.Start("successor-watch", std::chrono::hours(1), [this, watch]() mutable {
+    const RaftNodeStatus status = node_->Describe();
+    const std::string successor = watch.FindSuccessor(directory_->identity().cluster_id, status);
     membership_->metadata_guard().SetMemberUnseen(!watch.has_seen_all());
     if (!successor.empty()) Retire(successor);
+    if (!watch.has_seen_all() || MissesMember(status.core)) {
+      successor_watch_.TickWithin(kLookForSuccessor);
+    }
   });
 }
 

@@ -21,6 +21,11 @@ bool IsMemberMissed(const raft::CoreStatus& core, ServerId member) {
 
 }  // namespace
 
+bool MissesMember(const raft::CoreStatus& core) {
+  return std::ranges::any_of(core.membership.All(),
+                             [&core](ServerId member) { return IsMemberMissed(core, member); });
+}
+
 std::string SuccessorWatch::FindSuccessor(const std::string& cluster_id,
                                           const RaftNodeStatus& status) {
   const std::vector<ServerId> members = status.core.membership.All();

@@ -36,6 +36,9 @@ class SuccessorWatch {
   bool has_seen_all_ = false;
 };
 
+// Whether the group lacks a leader, or its leader lacks a member.
+bool MissesMember(const raft::CoreStatus& core);
+
 // Asks over a connection of its own, which names no cluster. Blocks for a second at most.
 Result<v1::ListMetaserversResponse> FetchMetaserverView(const std::string& address,
                                                         ChannelOptions options,
