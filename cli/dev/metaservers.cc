@@ -35,6 +35,26 @@ Status RememberFounded(DevCluster& cluster) {
   return cluster.SaveShape(std::move(shape));
 }
 
+// A restore or a rebuild gives the cluster a new id. Returns true if it has noted one.
+Result<bool> FollowSuccessor(DevCluster& cluster, AdminClient& client) {
+  Shape shape = cluster.shape();
+  for (const MemberAnswer& answer : TakeSurvey(client, {}, Deadline::After(kSurveyTime))) {
+    if (std::ranges::count(answer.says.replaced_clusters(), shape.cluster_id) == 0) continue;
+    shape.cluster_id = answer.says.cluster_id();
+    RETURN_IF_ERROR(cluster.SaveShape(std::move(shape)));
+    return true;
+  }
+  return false;
+}
+
+Result<BirthStep> TakeDevBirthStep(DevCluster& cluster, AdminClient& client, Deadline deadline) {
+  const bool founded = cluster.shape().founded;
+  Result<BirthStep> step = TakeBirthStep(client, BirthOf(cluster), founded, deadline);
+  if (step || step.error().code() != ErrorCode::kWrongCluster) return step;
+  ASSIGN_OR_RETURN(const bool followed, FollowSuccessor(cluster, client));
+  return followed ? TakeBirthStep(client, BirthOf(cluster), founded, deadline) : step;
+}
+
 }  // namespace
 
 v1::MetaserverAddress DevMetaserverAddress(const Shape& shape, int number) {
@@ -54,13 +74,11 @@ Status AwaitMetaservers(DevCluster& cluster, AdminClient& client, Deadline deadl
 
 Status AwaitGroup(DevCluster& cluster, const std::vector<DevMember>& started, AdminClient& client,
                   Deadline deadline, const Teller& warn) {
-  const Birth birth = BirthOf(cluster);
   for (;;) {
     for (const DevMember& member : started) RETURN_IF_ERROR(CheckRuns(cluster, member));
-    ASSIGN_OR_RETURN(const BirthStep step,
-                     TakeBirthStep(client, birth, cluster.shape().founded, deadline));
+    ASSIGN_OR_RETURN(const BirthStep step, TakeDevBirthStep(cluster, client, deadline));
     if (step.kind == BirthStep::Kind::kBorn) {
-      for (const MemberView& lost : step.lost) warn(LostText(birth, lost));
+      for (const MemberView& lost : step.lost) warn(LostText(BirthOf(cluster), lost));
       return RememberFounded(cluster);
     }
     if (deadline.Left() <= kRest) return Status(ErrorCode::kUnavailable, step.waits_for);

@@ -10,7 +10,7 @@ import subprocess
 from backup_test import (errno_of_reading, is_stored, log_of, mount_again, restart_chunkservers,
                          stored, write_at)
 from hand_made import hand_made_cluster
-from harness import binaries, main, run, sha256, wait_until
+from harness import binaries, cluster, main, run, sha256, wait_until
 from metaservers import a_follower, leader_and_term, wait_whole
 
 MIB = 1 << 20
@@ -296,10 +296,27 @@ def a_directory_that_cannot_be_used_is_refused_before_anything_is_loaded():
         assert "its log is missing" in describe(source).stdout
 
 
+def a_dev_cluster_comes_up_again_after_a_rebuild():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "file").write_bytes(b"x" * MIB)
+        member, = json.loads(c.cairn("meta", "ls", "--json").stdout)["members"]
+        c.cairn("dev", "down")
+        survivor = (c.directory / "meta1").rename(c.root / "survivor")
+        c.cairn("dev", "start", "meta", 1)
+        c.cairn("dev", "start", "chunk", 1)
+        run(binaries() / "cairn", "meta", "rebuild", survivor, "--tls-dir", c.directory / "tls",
+            "--meta", f"{member['address']}/{member['grpc'].split(':')[1]}", "--accept", 0)
+        c.cairn("dev", "down")
+        started = json.loads(c.cairn("dev", "up", "--json").stdout)
+        assert started["cluster_id"] == c.status()["cluster_id"]
+        assert (c.mount / "file").read_bytes() == b"x" * MIB
+
+
 if __name__ == "__main__":
     main(one_metaserver_of_three_is_enough,
          a_survivor_that_is_behind_names_what_is_lost,
          old_members_that_return_serve_nothing_and_retire,
          an_interrupted_rebuild_goes_on_and_can_be_abandoned,
          a_cluster_at_new_addresses_loses_nothing_and_keeps_its_certificates,
-         a_directory_that_cannot_be_used_is_refused_before_anything_is_loaded)
+         a_directory_that_cannot_be_used_is_refused_before_anything_is_loaded,
+         a_dev_cluster_comes_up_again_after_a_rebuild)
