@@ -5,6 +5,17 @@
 #include "common/disk_room.h"
 
 namespace cairn {
+namespace {
+
+// A mount can accept so many small files before it hears that the disk is nearly full.
+constexpr uint64_t kInodesUnseen = 1000;
+
+bool HasFewInodes(const DiskSpace& space) {
+  return space.total_inodes > 0 &&
+         space.available_inodes < InodeReserveOf(space.total_inodes) + kInodesUnseen;
+}
+
+}  // namespace
 
 uint64_t OwnSpace::available_bytes() {
   return Ask().available_bytes;
@@ -40,7 +51,7 @@ OwnSpace::Room OwnSpace::Ask() {
     room_.available_bytes = std::min(by_bytes, by_inodes);
     room_.short_of_inodes = by_inodes < by_bytes;
     room_.copies_on_write = space->copies_on_write;
-    room_.near_full = IsNearFull(space->total_bytes, room_.available_bytes);
+    room_.near_full = IsNearFull(space->total_bytes, room_.available_bytes) || HasFewInodes(*space);
   }
   return room_;
 }

@@ -1,6 +1,7 @@
 """A host runs short of room, inodes or descriptors. No disk is given up for that, and the cluster
 is healthy again by itself when the shortage has passed. Needs root."""
 
+import contextlib
 import errno
 import json
 import os
@@ -192,6 +193,19 @@ def small_files_use_up_the_inodes():
         put(c.mount, ["again"])
 
 
+def a_copy_that_uses_up_the_inodes_hears_of_every_file_that_fails():
+    with cluster(meta=1, mounts=2) as c:
+        move_all(c, "chunk", options=("-N", "600"))
+        files = put(c.mount, ["first"])
+        for number in range(700):
+            data = random.randbytes(8192)
+            with contextlib.suppress(OSError):
+                (c.mount / str(number)).write_bytes(data)
+                files[str(number)] = data
+        assert 200 < len(files) < 600
+        assert_intact(c.mounts[1], files)
+
+
 def overwrites_on_btrfs_end_in_enospc():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         move_all(c, "chunk", "btrfs")
@@ -253,5 +267,6 @@ if __name__ == "__main__":
          other_data_fills_the_chunkservers_btrfs, other_data_fills_the_metaservers,
          chunkservers_run_out_of_descriptors, a_metaserver_without_descriptors_starts_anew,
          servers_start_on_full_disks_and_files_can_be_removed, small_files_use_up_the_inodes,
+         a_copy_that_uses_up_the_inodes_hears_of_every_file_that_fails,
          overwrites_on_btrfs_end_in_enospc, a_marked_disk_is_readmitted_while_its_server_runs,
          a_marked_metaserver_is_readmitted)
