@@ -51,10 +51,15 @@ class Caller(threading.Thread):
     def answered_after(self, moment):
         return next((ended for _, ended in list(self.calls) if ended >= moment), None)
 
+    def take_calls(self, moment):
+        """Waits for a call that began after `moment`, and hands over all that have ended."""
+        wait_until(lambda: self.calls and self.calls[-1][0] >= moment, 90, "a call to be answered")
+        calls, self.calls = self.calls, []
+        return calls
+
     def longest(self, healed):
         """(of the calls that began before, of those that began afterwards), and forgets them"""
-        wait_until(lambda: self.calls and self.calls[-1][0] >= healed, 90, "a call to be answered")
-        calls, self.calls = self.calls, []
+        calls = self.take_calls(healed)
         return tuple(max(ended - began for began, ended in calls if (began < healed) == before)
                      for before in (True, False))
 
@@ -123,7 +128,7 @@ def a_host_that_was_cut_off_is_back_at_once():
         late = []
         for what, names in itertools.islice(who_is_cut(c), CUTS):
             c.wait_healthy(180)
-            writer.longest(time.time())
+            writer.take_calls(time.time())
             began, healed, back = cut_for_a_while(c, names, caller)
             c.wait_healthy(180)
             before, after = writer.longest(healed)
