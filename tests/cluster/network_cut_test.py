@@ -5,8 +5,10 @@ long do writes of others wait?
 """
 
 import argparse
+import concurrent.futures
 import datetime
 import itertools
+import multiprocessing
 import os
 import subprocess
 import sys
@@ -24,17 +26,24 @@ CUT_MOUNT, OTHER_MOUNT = 0, 1
 
 
 class Caller(threading.Thread):
-    """Does the same again and again; notes when each call began and ended."""
+    """Calls `act(directory, number)` again and again; notes when each call began and ended.
 
-    def __init__(self, act):
+    The calls run in a process of their own. A child of this one would inherit their open file, and
+    its exec would close that, which waits for the very servers that the child is to bring back.
+    """
+
+    def __init__(self, act, directory):
         super().__init__(daemon=True)
-        self.act, self.ends, self.calls, self.failures = act, threading.Event(), [], []
+        self.act, self.directory = act, directory
+        self.ends, self.calls, self.failures = threading.Event(), [], []
+        self.process = concurrent.futures.ProcessPoolExecutor(
+            1, multiprocessing.get_context("spawn"))
 
     def run(self):
-        while not self.ends.is_set():
+        for number in itertools.takewhile(lambda _: not self.ends.is_set(), itertools.count()):
             began = time.time()
             try:
-                self.act()
+                self.process.submit(self.act, self.directory, number).result()
                 self.calls.append((began, time.time()))
             except OSError as error:
                 self.failures.append((began, error))
@@ -47,6 +56,7 @@ class Caller(threading.Thread):
     def __exit__(self, *_):
         self.ends.set()
         self.join(90)
+        self.process.shutdown(wait=False)
 
     def answered_after(self, moment):
         return next((ended for _, ended in list(self.calls) if ended >= moment), None)
@@ -64,22 +74,16 @@ class Caller(threading.Thread):
                      for before in (True, False))
 
 
-def make_and_remove(directory):
-    def act():
-        os.mkdir(directory / "probe")
-        os.rmdir(directory / "probe")
-    return act
+def make_and_remove(directory, _):
+    os.mkdir(directory / "probe")
+    os.rmdir(directory / "probe")
 
 
-def write_and_sync(directory):
-    numbers = itertools.count()
-
-    def act():
-        with open(directory / f"file{next(numbers) % 50}", "wb") as file:
-            file.write(os.urandom(64 << 10))
-            file.flush()
-            os.fsync(file.fileno())
-    return act
+def write_and_sync(directory, number):
+    with open(directory / f"file{number % 50}", "wb") as file:
+        file.write(os.urandom(64 << 10))
+        file.flush()
+        os.fsync(file.fileno())
 
 
 def heartbeat_after(c, chunkserver, moment):
@@ -123,8 +127,8 @@ def a_host_that_was_cut_off_is_back_at_once():
     with Hosts(4, mounts=2) as hosts, \
             hand_made_cluster(network=hosts, mounts=2, chunkservers=4, copies=3,
                               mount_timeout=SECONDS + 60) as c, \
-            Caller(make_and_remove(c.mounts[CUT_MOUNT])) as caller, \
-            Caller(write_and_sync(c.mounts[OTHER_MOUNT])) as writer:
+            Caller(make_and_remove, c.mounts[CUT_MOUNT]) as caller, \
+            Caller(write_and_sync, c.mounts[OTHER_MOUNT]) as writer:
         late = []
         for what, names in itertools.islice(who_is_cut(c), CUTS):
             c.wait_healthy(180)
@@ -176,7 +180,7 @@ def a_mount_says_which_server_it_cannot_reach():
 def a_chunkserver_that_reaches_only_the_grpc_port_keeps_its_lease():
     with Hosts(4, mounts=1) as hosts, \
             hand_made_cluster(network=hosts, chunkservers=4, copies=3) as c, \
-            Caller(write_and_sync(c.mount)) as writer:
+            Caller(write_and_sync, c.mount) as writer:
         c.wait_healthy(60)
         log = c.directory / "log/chunk4.log"
         before = len(log.read_text())
