@@ -11,16 +11,28 @@ cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
           call_watch.cc disk_watch.cc hung_disks.cc
           local/local_door.cc local/local_grants.cc
-          local/local_page.cc replication/attachment.cc replication/block_repair.cc replication/chunk_gate.cc
-          replication/cluster_link.cc replication/copied_write.cc replication/copy_pace.cc replication/damage_list.cc
-          replication/epoch_barrier.cc replication/fence_list.cc replication/fsck_path.cc replication/group_jobs.cc
-          replication/group_table.cc replication/map_path.cc replication/member_comparer.cc
-          replication/member_faults.cc replication/member_path.cc replication/member_probes.cc replication/peers.cc
-          replication/primary_groups.cc replication/read_path.cc replication/replica.cc replication/removal_path.cc
-          replication/replica_context.cc replication/surplus_chunks.cc replication/sync_path.cc
-          replication/takeover.cc replication/wire.cc replication/write_admission.cc replication/write_path.cc
-          replication/chunk_collector.cc replication/chunk_copy.cc replication/chunk_merge.cc
-          replication/write_sends.cc scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
+          local/local_page.cc
+          replication/core/backfill.cc replication/core/block_sources.cc replication/core/chunk_copy.cc
+          replication/core/chunk_difference.cc replication/core/disputes.cc replication/core/group_row.cc
+          replication/core/group_state.cc replication/core/job_schedule.cc replication/core/member_failures.cc
+          replication/core/trimmed_write.cc replication/core/wire.cc replication/core/witnesses.cc
+          replication/core/write_progress.cc replication/disk/copy_throttle.cc replication/disk/damage_list.cc
+          replication/disk/own_disk.cc replication/disk/own_space.cc replication/group/backfill_handle.cc
+          replication/group/chunk_gate.cc replication/group/epoch_barrier.cc replication/group/group_registry.cc
+          replication/group/pending_write.cc replication/group/placement_group.cc replication/integrity/block_repair.cc
+          replication/integrity/chunk_merge.cc replication/integrity/digest_repair.cc replication/integrity/fsck_path.cc
+          replication/map/cluster_link.cc replication/map/cluster_reports.cc replication/map/fence_list.cc
+          replication/map/group_table.cc replication/peers/chunk_sender.cc replication/peers/peer_health.cc
+          replication/peers/peers.cc replication/peers/remote_member.cc replication/read/block_map_path.cc
+          replication/read/read_path.cc replication/recovery/activation.cc replication/recovery/backfiller.cc
+          replication/recovery/chunk_collector.cc replication/recovery/extra_chunks.cc
+          replication/recovery/member_comparer.cc replication/recovery/member_probes.cc replication/recovery/peering.cc
+          replication/recovery/recovery_handlers.cc replication/recovery/recovery_scheduler.cc
+          replication/recovery/surplus_chunks.cc replication/recovery/throttled_copy.cc replication/replication.cc
+          replication/write/copied_write.cc replication/write/removal_path.cc replication/write/replica_write_path.cc
+          replication/write/sync_path.cc replication/write/write_admission.cc replication/write/write_forwarder.cc
+          replication/write/write_path.cc
+          scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc disk_keeper.cc failed_disks.cc
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)

@@ -10,7 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/cluster.pb.h"
-#include "chunkserver/replication/cluster_link.h"
+#include "chunkserver/replication/map/cluster_link.h"
 #include "chunkserver/store/chunk_changes.h"
 #include "common/clock.h"
 #include "common/data_directory.h"

@@ -12,8 +12,8 @@
 #include "chunkserver/failed_disks.h"
 #include "chunkserver/local/local_grants.h"
 #include "chunkserver/local/local_page.h"
-#include "chunkserver/replication/peers.h"
-#include "chunkserver/replication/replica.h"
+#include "chunkserver/replication/peers/peers.h"
+#include "chunkserver/replication/replication.h"
 #include "chunkserver/scrub/scrubber.h"
 #include "chunkserver/service/chunk_service.h"
 #include "chunkserver/service/fault_service.h"
@@ -127,7 +127,7 @@ class LocalDisk final : public DiskServer {
   std::unique_ptr<ClusterLink> link_;
   std::unique_ptr<ChannelPool> channels_;
   std::unique_ptr<ChannelPeers> peers_;
-  std::unique_ptr<Replica> replica_;
+  std::unique_ptr<Replication> replication_;
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<TokenGate> gate_;
   std::unique_ptr<LocalGrants> grants_;
@@ -336,8 +336,8 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   if (!space.has_value() && space.error().code() == ErrorCode::kDiskFailed) return std::nullopt;
   if (space.has_value()) {
     vitals.set_total_bytes(space->total_bytes);
-    vitals.set_available_bytes(replica_->context().space.available_bytes());
-    vitals.set_short_of_inodes(replica_->context().space.short_of_inodes());
+    vitals.set_available_bytes(replication_->parts().disk.space().available_bytes());
+    vitals.set_short_of_inodes(replication_->parts().disk.space().short_of_inodes());
     if (next_ballast_ && next_ballast_->Passed()) KeepBallast(*space, vitals.available_bytes());
   }
   const ChunkStoreCounters counters = store_->Counters();
@@ -348,7 +348,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   AddDamage(vitals);
   vitals.set_provisional(!ProvisionalCluster().empty());
   if (around_.tls != nullptr) *vitals.mutable_certificate() = around_.tls->expiry();
-  FenceList& fences = replica_->context().fences;
+  FenceList& fences = replication_->parts().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
@@ -392,11 +392,11 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   }
   joiner_->Heard(answer);
   gate_->Hear(answer);
-  return replica_->context().fences.Take(answer);
+  return replication_->parts().fences.Take(answer);
 }
 
 void LocalDisk::AddDamage(v1::HeartbeatRequest& vitals) {
-  for (const auto& [id, group] : replica_->damage().List()) {
+  for (const auto& [id, group] : replication_->parts().disk.damage().List()) {
     v1::LostChunk& damaged = *vitals.add_damaged();
     damaged.set_inode(id.inode.value);
     damaged.set_index(id.index);
@@ -405,20 +405,26 @@ void LocalDisk::AddDamage(v1::HeartbeatRequest& vitals) {
 }
 
 void LocalDisk::AddGroups(v1::HeartbeatRequest& vitals) {
-  for (const PgId group : table_.Led()) {
+  const std::vector<PgId> led = table_.Led();
+  for (const PgId group : led) {
     const GroupUsage usage = store_->Usage(group);
     v1::GroupUsage& told = *vitals.add_usage();
     told.set_group(group.value);
     told.set_chunks(usage.chunks);
     told.set_bytes(usage.bytes());
   }
-  for (const auto& [key, count] : replica_->copies()) {
-    v1::CopyProgress& told = *vitals.add_copies();
-    told.set_group(key.first.value);
-    told.set_member(key.second.value);
-    told.set_total_bytes(count.total_bytes);
-    told.set_done_bytes(count.done_bytes);
-    told.set_throttled(replica_->clients_are_here());
+  const ReplicationParts& parts = replication_->parts();
+  for (const PgId id : led) {
+    const PlacementGroup* group = parts.groups.Find(id);
+    if (group == nullptr) continue;
+    for (const auto& [member, progress] : group->ListProgress()) {
+      v1::CopyProgress& told = *vitals.add_copies();
+      told.set_group(id.value);
+      told.set_member(member.value);
+      told.set_total_bytes(progress.total_bytes);
+      told.set_done_bytes(progress.done_bytes);
+      told.set_throttled(parts.disk.throttle().ClientsAreHere());
+    }
   }
 }
 
@@ -433,13 +439,13 @@ void LocalDisk::MakeReplication() {
   link_ = std::make_unique<ClusterLink>(table_, *around_.clock, *around_.metaserver);
   table_.OnWantRefresh([this] { link_->RefreshSoon(); });
   ChunkChanges& changes = page_ != nullptr ? *page_ : NoChunkChanges();
-  replica_ = std::make_unique<Replica>(*store_, table_, *peers_, *link_, changes);
-  scrubber_ = std::make_unique<Scrubber>(replica_->context(), replica_->repair());
-  gate_ = std::make_unique<TokenGate>(replica_->context().fences, table_, *around_.clock);
+  replication_ = std::make_unique<Replication>(*store_, table_, *peers_, *link_, changes);
+  scrubber_ = std::make_unique<Scrubber>(replication_->parts(), replication_->repair());
+  gate_ = std::make_unique<TokenGate>(replication_->parts().fences, table_, *around_.clock);
   if (page_ != nullptr) {
-    grants_ = std::make_unique<LocalGrants>(replica_->context(), *gate_, *page_);
+    grants_ = std::make_unique<LocalGrants>(replication_->parts(), *gate_, *page_);
   }
-  RegisterChunkService(dispatcher_, *replica_, *gate_);
+  RegisterChunkService(dispatcher_, *replication_, *gate_);
   RegisterFaultService(dispatcher_, *around_.faults);
   if (around_.diagnostics != nullptr) around_.diagnostics->Register(dispatcher_);
   if (around_.call_metrics != nullptr) {
@@ -451,7 +457,7 @@ Status LocalDisk::Open() {
   if (const Status opened = OpenStore(); !opened.ok()) {
     return has_ended_ ? End(opened).cause : store_files_.Judge(opened);
   }
-  // The ballast was given up, and the catch-up needs that room before it is taken again.
+  // The ballast was given up, and the backfill needs that room before it is taken again.
   const std::string reserve = BallastDirectory(path_);
   if (around_.files->Exists(reserve) && !around_.files->Exists(reserve + "/ballast")) {
     next_ballast_ = Deadline::After(kBallastRetryTime);
@@ -463,7 +469,7 @@ Status LocalDisk::Open() {
 }
 
 void LocalDisk::Start() {
-  replica_->Start();
+  replication_->Start();
   scrubber_->Start();
 }
 
@@ -495,7 +501,7 @@ void LocalDisk::Leave() {
   if (link_ != nullptr) link_->Stop();
   if (page_ != nullptr) page_->Revoked();
   // A failed disk is not written to.
-  if (replica_ != nullptr && !has_ended_) joiner_->Leave();
+  if (replication_ != nullptr && !has_ended_) joiner_->Leave();
 }
 
 void LocalDisk::StopWorkers() {
@@ -503,7 +509,7 @@ void LocalDisk::StopWorkers() {
   // First, so that no worker goes on waiting for a peer.
   peers_->Close();
   scrubber_->Stop();
-  replica_->Stop();
+  replication_->Stop();
   // Answers of peers may still come in: after this none does.
   channels_.reset();
 }
@@ -521,7 +527,7 @@ Status LocalDisk::Abandon() {
   grants_.reset();
   gate_.reset();
   scrubber_.reset();
-  replica_.reset();
+  replication_.reset();
   store_.reset();
   const DiskVerdict verdict = End(OkStatus());
   if (verdict.cause.code() == ErrorCode::kShortage && directory_->CheckInPlace().ok()) {

@@ -10,7 +10,7 @@
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/hello.pb.h"
 #include "chunkserver/chunkserver_config.h"
-#include "chunkserver/replication/cluster_link.h"
+#include "chunkserver/replication/map/cluster_link.h"
 #include "common/clock.h"
 #include "common/data_directory.h"
 #include "common/fault_plan.h"

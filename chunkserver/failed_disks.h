@@ -7,7 +7,7 @@
 #include <string>
 
 #include "cairn/v1/cluster.pb.h"
-#include "chunkserver/replication/cluster_link.h"
+#include "chunkserver/replication/map/cluster_link.h"
 #include "common/data_directory.h"
 #include "common/file.h"
 #include "common/status.h"

@@ -9,7 +9,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/heartbeat_route.h"
-#include "chunkserver/replication/cluster_link.h"
+#include "chunkserver/replication/map/cluster_link.h"
 #include "rpc/grpc_channel.h"
 #include "rpc/leader_finder.h"
 

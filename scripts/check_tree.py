@@ -50,7 +50,17 @@ CLIENT_SUBSYSTEMS = {
     "ranges": (["chunks", "read", "write"], ["range_writer"]),
 }
 CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "window"]
-MAX_CLIENT_PUBLIC_FIELDS = 12
+
+# The folders of replication. Each may include only those before it, and the headers beside them.
+REPLICATION = "chunkserver/replication/"
+REPLICATION_LAYERS = ["core", "map", "group", "disk", "peers", "integrity", "read", "write",
+                      "recovery"]
+# The core only decides. It gets the time, and what the store and the peers said, as arguments.
+IMPURE = re.compile(r"\b(Mutex|SystemClock|Deadline|ThreadPool|ChunkStore|LOG_[A-Z]+)\b")
+
+# The state of these folders is private to its classes.
+ENCAPSULATED = ("client/", REPLICATION)
+MAX_PUBLIC_FIELDS = 12
 
 # Sources without a test file of the same name: the test that covers them, or why there is none.
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
@@ -58,10 +68,34 @@ MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
     "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
-    "chunkserver/replication/primary_groups.cc": "tests/chunkserver/replication/group_jobs_test.cc",
-    "chunkserver/replication/replica.cc": "tests/chunkserver/replication/write_path_test.cc",
-    "chunkserver/replication/replica_context.cc":
-        "tests/chunkserver/replication/write_path_test.cc",
+    "chunkserver/replication/disk/own_disk.cc":
+        "tests/chunkserver/replication/write/write_path_test.cc",
+    "chunkserver/replication/disk/own_space.cc":
+        "tests/chunkserver/replication/write/write_admission_test.cc",
+    "chunkserver/replication/group/backfill_handle.cc":
+        "tests/chunkserver/replication/group/placement_group_test.cc",
+    "chunkserver/replication/group/pending_write.cc":
+        "tests/chunkserver/replication/group/placement_group_test.cc",
+    "chunkserver/replication/integrity/digest_repair.cc":
+        "tests/chunkserver/scrub/scrubber_test.cc",
+    "chunkserver/replication/map/cluster_reports.cc":
+        "tests/chunkserver/replication/recovery/chunk_collector_test.cc",
+    "chunkserver/replication/peers/chunk_sender.cc":
+        "tests/chunkserver/replication/recovery/member_comparer_test.cc",
+    "chunkserver/replication/peers/remote_member.cc":
+        "tests/chunkserver/replication/recovery/member_comparer_test.cc",
+    "chunkserver/replication/recovery/activation.cc":
+        "tests/chunkserver/replication/recovery/peering_test.cc",
+    "chunkserver/replication/recovery/extra_chunks.cc":
+        "tests/chunkserver/replication/recovery/member_comparer_test.cc",
+    "chunkserver/replication/recovery/recovery_handlers.cc":
+        "tests/chunkserver/replication/write/replica_write_path_test.cc",
+    "chunkserver/replication/recovery/recovery_scheduler.cc":
+        "tests/chunkserver/replication/recovery/backfiller_test.cc",
+    "chunkserver/replication/recovery/throttled_copy.cc":
+        "tests/chunkserver/replication/recovery/backfiller_test.cc",
+    "chunkserver/replication/replication.cc":
+        "tests/chunkserver/replication/write/write_path_test.cc",
     "chunkserver/store/chunk_change.cc": "tests/chunkserver/store/chunk_writer_test.cc",
     "chunkserver/store/index_database.cc": "tests/chunkserver/store/chunk_index_test.cc",
     "chunkserver/store/store_parts.cc": "tests/chunkserver/store/chunk_store_test.cc",
@@ -143,7 +177,7 @@ COVERED_BY = {
     "metaserver/dashboard/cluster_metrics.cc": "tests/cluster/monitoring_test.py",
     "metaserver/dashboard/overview_service.cc": "tests/cluster/monitoring_test.py",
     "chunkserver/main.cc": "tests/cluster/smoke_test.py",
-    "chunkserver/replication/peers.cc": "tests/cluster/smoke_test.py",
+    "chunkserver/replication/peers/peers.cc": "tests/cluster/smoke_test.py",
     "chunkserver/server.cc": "tests/cluster/smoke_test.py",
     "rpc/missing_certificate.cc": "tests/cluster/certificates_test.py",
     "metaserver/main.cc": "tests/cluster/smoke_test.py",
@@ -244,6 +278,22 @@ def check_client_includes(path: str, lines: list[str]) -> Iterator[tuple[int, st
             yield number, f"{header}.h is private to client/{other}"
 
 
+def check_replication_layers(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    own = os.path.dirname(path.removeprefix(REPLICATION))
+    if not path.startswith(REPLICATION) or not path.endswith((".h", ".cc")) or not own:
+        return
+    if own not in REPLICATION_LAYERS:
+        yield 1, f"{own} is not in REPLICATION_LAYERS"
+        return
+    later = REPLICATION_LAYERS[REPLICATION_LAYERS.index(own) + 1:]
+    for number, line in enumerate(lines, 1):
+        included = re.match(f'#include "{REPLICATION}(\\w+)', line)
+        if included and (included[1] in later or own == "core" != included[1]):
+            yield number, f"replication/{own} may not use {included[1]}"
+        if own == "core" and (impure := IMPURE.search(line.split("//")[0])):
+            yield number, f"the core may not use {impure[1]}"
+
+
 def public_fields(lines: list[str], indent: str, is_public: bool) -> list[str]:
     """Returns a declaration for each public field of the type whose body begins `lines`."""
     fields = []
@@ -258,17 +308,17 @@ def public_fields(lines: list[str], indent: str, is_public: bool) -> list[str]:
     return fields
 
 
-def check_client_types(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+def check_public_state(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
     """State stays private: without a public mutex, no other file can read it under its lock."""
-    if not path.startswith("client/"):
+    if not path.startswith(ENCAPSULATED):
         return
     for number, line in enumerate(lines, 1):
         match = TYPE_OPENS.match(line)
         if not match or "};" in line:
             continue
         fields = public_fields(lines[number:], match[1], match[2] == "struct")
-        if len(fields) > MAX_CLIENT_PUBLIC_FIELDS:
-            yield number, f"{len(fields)} public fields, at most {MAX_CLIENT_PUBLIC_FIELDS}"
+        if len(fields) > MAX_PUBLIC_FIELDS:
+            yield number, f"{len(fields)} public fields, at most {MAX_PUBLIC_FIELDS}"
         if path.endswith(".h") and any("Mutex" in field for field in fields):
             yield number, f"{match[3]} has a public mutex"
 
@@ -473,7 +523,8 @@ def check(root):
                  check_mirror(path, lines_of), check_script(root, path, lines),
                  check_hiding(path, lines, lines_of), check_waits(path, lines),
                  check_functions(path, lines), check_readme_columns(path, lines),
-                 check_client_includes(path, lines), check_client_types(path, lines)]
+                 check_client_includes(path, lines), check_public_state(path, lines),
+                 check_replication_layers(path, lines)]
         problems += [(path, number, text) for group in found for number, text in group]
     problems += check_readmes(lines_of, lines_of)
     problems += check_type_names(lines_of)
@@ -511,6 +562,9 @@ def self_test():
         ("client/read/b.h", '#include "client/file_table.h"\n', "file_table.h is private"),
         ("client/b.h", "struct B {\n" + "  int a = F(), b;\n" * 7 + "};\n", "14 public fields"),
         ("client/b.h", "class B {\n public:\n  absl::Mutex mu;\n};\n", "B has a public mutex"),
+        (REPLICATION + "read/b.h", f'#include "{REPLICATION}write/b.h"\n', "may not use write"),
+        (REPLICATION + "core/b.h", f'#include "{REPLICATION}parts.h"\n', "may not use parts"),
+        (REPLICATION + "core/b.h", "SystemClock clock_;\n", "the core may not use SystemClock"),
         ("tests/twice.h", "struct A {\n};\n", "A is also defined in common/class.h"),
         ("metaserver/b.h", '#include "tests/b.h"\n', "may not include tests/b.h"),
         ("common/long.h", "void F() {\n" + '  G("}");\n' * 59 + "}\n", "1: a function of 61 lines"),

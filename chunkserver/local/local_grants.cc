@@ -1,6 +1,6 @@
 #include "chunkserver/local/local_grants.h"
 
-#include "chunkserver/replication/wire.h"
+#include "chunkserver/replication/core/wire.h"
 #include "chunkserver/service/request_checks.h"
 #include "rpc/chunk_token.h"
 
@@ -17,15 +17,13 @@ v1::OpenChunkResponse AnswerOf(const ChunkBlocks& blocks) {
 
 }  // namespace
 
-Status LocalGrants::CheckStanding(const v1::ChunkAddress& chunk) const {
+Status LocalGrants::CheckPrimary(const v1::ChunkAddress& chunk) const {
   const PgId group(chunk.group());
-  ASSIGN_OR_RETURN(const Standing standing, context_.table.Stand(group, Epoch(chunk.epoch())));
-  if (standing.role != OwnRole::kPrimary) {
-    return Status::Error(ErrorCode::kNotPrimary, "this server is not the primary of group {}",
-                         group);
-  }
-  // The row itself is asked too: PrimaryGroups hears of a new epoch a moment after the table.
-  if (!standing.group->activated || !context_.primaries.IsReady(group)) {
+  ASSIGN_OR_RETURN(const Assignment assignment,
+                   parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
+  RETURN_IF_ERROR(CheckIsPrimary(assignment));
+  // The row itself is asked too, because the group hears of a new epoch a moment after the table.
+  if (!assignment.row->activated || !parts_.groups.Of(*assignment.row).IsServing()) {
     return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
   }
   return OkStatus();
@@ -44,10 +42,10 @@ Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
   RETURN_IF_ERROR(CheckRequest(chunk));
   LocalGrant grant;
   ASSIGN_OR_RETURN(grant.ticket, gate_.Admit(chunk, chunk.token(), kTokenRead));
-  context_.pace.NoteClient();
+  parts_.disk.throttle().NoteClient();
   ASSIGN_OR_RETURN(const Moment before, Look(chunk));
-  RETURN_IF_ERROR(CheckStanding(chunk));
-  ASSIGN_OR_RETURN(SharedChunk shared, context_.store.Share(IdOf(chunk), FileOf(chunk)));
+  RETURN_IF_ERROR(CheckPrimary(chunk));
+  ASSIGN_OR_RETURN(SharedChunk shared, parts_.disk.store().Share(IdOf(chunk), FileOf(chunk)));
   grant.answer = AnswerOf(shared.blocks);
   grant.file = std::move(shared.file);
   ASSIGN_OR_RETURN(const Moment after, Look(chunk));
@@ -60,7 +58,7 @@ Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
 }
 
 bool LocalGrants::IsShutOut(SessionId session) const {
-  return !context_.fences.Check(session).ok();
+  return !parts_.fences.Check(session).ok();
 }
 
 }  // namespace cairn

@@ -8,7 +8,7 @@
 #include "cairn/v1/chunk.pb.h"
 #include "cairn/v1/local.pb.h"
 #include "chunkserver/local/local_page.h"
-#include "chunkserver/replication/replica_context.h"
+#include "chunkserver/replication/parts.h"
 #include "chunkserver/service/access_gate.h"
 #include "common/descriptor.h"
 
@@ -23,8 +23,8 @@ struct LocalGrant {
 // Thread-safe.
 class LocalGrants {
  public:
-  LocalGrants(ReplicaContext& context, AccessGate& gate, const LocalPage& page)
-      : context_(context), gate_(gate), page_(page) {}
+  LocalGrants(const ReplicationParts& parts, AccessGate& gate, const LocalPage& page)
+      : parts_(parts), gate_(gate), page_(page) {}
 
   // Errors are those of a read, and kBusy, kChunkMissing, kNotSupported.
   Result<LocalGrant> Grant(const v1::ChunkAddress& chunk);
@@ -39,9 +39,9 @@ class LocalGrants {
     friend bool operator==(const Moment&, const Moment&) = default;
   };
   Result<Moment> Look(const v1::ChunkAddress& chunk) const;
-  Status CheckStanding(const v1::ChunkAddress& chunk) const;
+  Status CheckPrimary(const v1::ChunkAddress& chunk) const;
 
-  ReplicaContext& context_;
+  const ReplicationParts& parts_;
   AccessGate& gate_;
   const LocalPage& page_;
 };

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "chunkserver/replication/group_table.h"
+#include "chunkserver/replication/map/group_table.h"
 #include "chunkserver/store/chunk_changes.h"
 #include "common/descriptor.h"
 #include "common/status.h"
@@ -15,7 +15,7 @@
 namespace cairn {
 
 // Thread-safe without a lock.
-class LocalPage final : public ChunkChanges, public StandingWatch {
+class LocalPage final : public ChunkChanges, public TableObserver {
  public:
   // A page in the file `path`, without a lease. One that an earlier process left there is revoked
   // first: whoever still has it mapped believes nothing any more.

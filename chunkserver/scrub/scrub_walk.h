@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "chunkserver/replication/group_table.h"
+#include "chunkserver/replication/map/group_table.h"
 #include "chunkserver/store/chunk_store.h"
 
 namespace cairn {

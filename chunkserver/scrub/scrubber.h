@@ -8,8 +8,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
-#include "chunkserver/replication/block_repair.h"
-#include "chunkserver/replication/replica_context.h"
+#include "chunkserver/replication/integrity/block_repair.h"
+#include "chunkserver/replication/parts.h"
 #include "chunkserver/scrub/scrub_walk.h"
 #include "common/thread_pool.h"
 
@@ -21,7 +21,7 @@ class Scrubber {
  public:
   static constexpr std::chrono::seconds kDefaultPeriod{14 * 24 * 3600};
 
-  Scrubber(ReplicaContext& context, BlockRepair& repair);
+  Scrubber(const ReplicationParts& parts, BlockRepair& repair);
   ~Scrubber();  // Stop()s
 
   void Start();
@@ -51,8 +51,9 @@ class Scrubber {
   void CompareMembers(PgId group);
   void Look();
 
-  ReplicaContext& context_;
+  const ReplicationParts& parts_;
   BlockRepair& repair_;
+  SystemClock clock_;
   // All of these are confined to the worker.
   ScrubWalk walk_;
   ScrubMark mark_;

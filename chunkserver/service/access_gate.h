@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "cairn/v1/chunk.pb.h"
-#include "chunkserver/replication/fence_list.h"
+#include "chunkserver/replication/map/fence_list.h"
 #include "common/status.h"
 
 namespace cairn {

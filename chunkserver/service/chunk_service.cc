@@ -73,19 +73,19 @@ void HandleAdmitted(Dispatcher& dispatcher, v1::Method method, Check check, Admi
   });
 }
 
-void RegisterForClients(Dispatcher& dispatcher, Replica& replica, AccessGate& gate) {
+void RegisterForClients(Dispatcher& dispatcher, Replication& replication, AccessGate& gate) {
   HandleAdmitted<v1::ReadChunkRequest, v1::ReadChunkResponse>(
       dispatcher, v1::CHUNK_READ, kCheckBody,
       [&gate](const v1::ReadChunkRequest& request) {
         return gate.Admit(request.chunk(), request.chunk().token(), kTokenRead);
       },
-      [&replica](const ReadCall& call) { replica.reads().Read(call); });
+      [&replication](const ReadCall& call) { replication.reads().Read(call); });
   HandleAdmitted<v1::WriteChunkRequest, v1::WriteChunkResponse>(
       dispatcher, v1::CHUNK_WRITE, kCheckBoth,
       [&gate](const v1::WriteChunkRequest& request) {
         return gate.Admit(request.chunk(), request.chunk().token(), kTokenWrite);
       },
-      [&replica](const WriteCall& call) { replica.writes().Write(call); });
+      [&replication](const WriteCall& call) { replication.writes().Write(call); });
   HandleAdmitted<v1::MapChunkRequest, v1::MapChunkResponse>(
       dispatcher, v1::CHUNK_MAP,
       [](const v1::MapChunkRequest& request, const Payload&) {
@@ -94,11 +94,11 @@ void RegisterForClients(Dispatcher& dispatcher, Replica& replica, AccessGate& ga
       [&gate](const v1::MapChunkRequest& request) {
         return gate.Admit(request.chunk(), request.chunk().token(), kTokenRead | kTokenWrite);
       },
-      [&replica](const MapCall& call) { replica.maps().Map(call); });
+      [&replication](const MapCall& call) { replication.block_maps().Map(call); });
   HandleAdmitted<v1::SyncChunksRequest, v1::SyncChunksResponse>(
       dispatcher, v1::CHUNK_SYNC, kCheckBody,
       [&gate](const v1::SyncChunksRequest& request) { return AdmitSync(gate, request); },
-      [&replica](const SyncCall& call) { replica.syncs().Sync(call); });
+      [&replication](const SyncCall& call) { replication.syncs().Sync(call); });
 }
 
 // What servers ask of each other would let an ordinary user of this host change any file.
@@ -111,47 +111,49 @@ void HandleTrusted(Dispatcher& dispatcher, v1::Method method, Check check, Serve
   HandleChecked<Request, Response>(dispatcher, method, check, serve_trusted);
 }
 
-void RegisterForServers(Dispatcher& dispatcher, Replica& replica) {
+void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
   HandleTrusted<v1::ReplicateRequest, v1::ReplicateResponse>(
       dispatcher, v1::CHUNK_REPLICATE, kCheckBoth,
-      [&replica](const ReplicateCall& call) { replica.member().Replicate(call); });
+      [&replication](const ReplicateCall& call) { replication.replica_writes().Replicate(call); });
   HandleTrusted<v1::SyncChunksRequest, v1::SyncChunksResponse>(
       dispatcher, v1::CHUNK_SYNC_REPLICA,
       [](const v1::SyncChunksRequest& request, const Payload&) {
         return CheckReplicaRequest(request);
       },
-      [&replica](const SyncCall& call) { replica.syncs().SyncReplica(call); });
+      [&replication](const SyncCall& call) { replication.syncs().SyncReplica(call); });
   HandleTrusted<v1::ListChunksRequest, v1::ListChunksResponse>(
       dispatcher, v1::CHUNK_LIST_CHUNKS, kNothingToCheck,
-      [&replica](const ListChunksCall& call) { replica.member().ListChunks(call); });
+      [&replication](const ListChunksCall& call) { replication.recovery().ListChunks(call); });
   HandleTrusted<v1::ListBlocksRequest, v1::ListBlocksResponse>(
       dispatcher, v1::CHUNK_LIST_BLOCKS, kCheckBody,
-      [&replica](const ListBlocksCall& call) { replica.member().ListBlocks(call); });
+      [&replication](const ListBlocksCall& call) { replication.recovery().ListBlocks(call); });
   HandleTrusted<v1::FetchBlocksRequest, v1::FetchBlocksResponse>(
       dispatcher, v1::CHUNK_FETCH_BLOCKS, kCheckBody,
-      [&replica](const FetchBlocksCall& call) { replica.member().FetchBlocks(call); });
+      [&replication](const FetchBlocksCall& call) { replication.recovery().FetchBlocks(call); });
   HandleTrusted<v1::InstallBlocksRequest, v1::InstallBlocksResponse>(
       dispatcher, v1::CHUNK_INSTALL_BLOCKS, kCheckBoth,
-      [&replica](const InstallBlocksCall& call) { replica.member().InstallBlocks(call); });
+      [&replication](const InstallBlocksCall& call) {
+        replication.recovery().InstallBlocks(call);
+      });
   HandleTrusted<v1::BeginCatchUpRequest, v1::BeginCatchUpResponse>(
       dispatcher, v1::CHUNK_BEGIN_CATCH_UP, kNothingToCheck,
-      [&replica](const BeginCatchUpCall& call) { replica.member().BeginCatchUp(call); });
+      [&replication](const BeginCatchUpCall& call) { replication.recovery().BeginCatchUp(call); });
   HandleTrusted<v1::RemoveChunksRequest, v1::RemoveChunksResponse>(
       dispatcher, v1::CHUNK_REMOVE, kCheckBody,
-      [&replica](const RemoveCall& call) { replica.removals().Remove(call); });
+      [&replication](const RemoveCall& call) { replication.removals().Remove(call); });
   HandleTrusted<v1::ListStoredRequest, v1::ListStoredResponse>(
       dispatcher, v1::CHUNK_LIST_STORED, kCheckBody,
-      [&replica](const ListStoredCall& call) { replica.fsck().ListStored(call); });
+      [&replication](const ListStoredCall& call) { replication.fsck().ListStored(call); });
   HandleTrusted<v1::SetAsideRequest, v1::SetAsideResponse>(
       dispatcher, v1::CHUNK_SET_ASIDE, kCheckBody,
-      [&replica](const SetAsideCall& call) { replica.fsck().SetAside(call); });
+      [&replication](const SetAsideCall& call) { replication.fsck().SetAside(call); });
 }
 
 }  // namespace
 
-void RegisterChunkService(Dispatcher& dispatcher, Replica& replica, AccessGate& gate) {
-  RegisterForClients(dispatcher, replica, gate);
-  RegisterForServers(dispatcher, replica);
+void RegisterChunkService(Dispatcher& dispatcher, Replication& replication, AccessGate& gate) {
+  RegisterForClients(dispatcher, replication, gate);
+  RegisterForServers(dispatcher, replication);
 }
 
 }  // namespace cairn

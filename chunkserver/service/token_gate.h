@@ -15,8 +15,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/cluster.pb.h"
-#include "chunkserver/replication/fence_list.h"
-#include "chunkserver/replication/group_table.h"
+#include "chunkserver/replication/map/fence_list.h"
+#include "chunkserver/replication/map/group_table.h"
 #include "chunkserver/service/access_gate.h"
 #include "common/clock.h"
 

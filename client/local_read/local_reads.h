@@ -30,7 +30,7 @@ class LocalReads {
   static constexpr Duration kKept = std::chrono::seconds(1);
   static constexpr Duration kConnectAgain = std::chrono::seconds(3);
   // At this interval one read uses frames despite its grant, because a server that sees no clients
-  // copies to other servers at full speed (chunkserver/replication/copy_pace.h).
+  // copies to other servers at full speed (chunkserver/replication/disk/copy_throttle.h).
   static constexpr Duration kShowEvery = std::chrono::milliseconds(500);
 
   LocalReads(bool enabled, const Clock& clock, size_t max_grants = kMaxGrants);

@@ -6,5 +6,5 @@ add_subdirectory(local)
 cairn_test(cairn_disk_join_test SOURCES disk_joiner_test.cc disk_keeper_test.cc failed_disks_test.cc
            DEPS cairn_chunkreplication)
 cairn_test(cairn_disk_watch_test
-  SOURCES call_watch_test.cc disk_watch_test.cc hung_disks_test.cc replication/ailing_members_test.cc
+  SOURCES call_watch_test.cc disk_watch_test.cc hung_disks_test.cc
   DEPS cairn_replication_cluster)

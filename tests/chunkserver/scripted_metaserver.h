@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "chunkserver/replication/cluster_link.h"
+#include "chunkserver/replication/map/cluster_link.h"
 
 namespace cairn {
 

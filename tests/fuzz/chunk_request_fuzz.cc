@@ -1,6 +1,6 @@
 // Requests to a chunkserver whose numbers become offsets and sizes: the first byte says which one,
 // two more how much payload came with it.
-#include "chunkserver/replication/wire.h"
+#include "chunkserver/replication/core/wire.h"
 #include "chunkserver/service/request_checks.h"
 #include "tests/fuzz/target.h"
 

@@ -23,9 +23,9 @@ void TryInput(std::string_view bytes) {
   }
   table.ExtendLease(clock.Now() + timing::kChunkLease);
   for (const PgId group : table.Kept()) {
-    const Standing standing = table.Current(group);
-    CAIRN_CHECK(standing.group->IsActive(table.self()));
-    CAIRN_CHECK(table.Stand(group, standing.group->epoch).has_value());
+    const Assignment assignment = table.Current(group);
+    CAIRN_CHECK(assignment.row->IsActive(table.self()));
+    CAIRN_CHECK(table.CheckLeaseAndEpoch(group, assignment.row->epoch).has_value());
   }
 }
 

@@ -162,7 +162,7 @@ TEST(RuleL1, AFencePassesOnlyWhenItsSessionHasNoConnectionLeft) {
   ASSERT_EQ(fenced.AnswerTo(request), ErrorCode::kOk);
   request.mutable_chunk()->set_session(1234);
   ASSERT_EQ(other.AnswerTo(request), ErrorCode::kOk);
-  FenceList& fences = stack.cluster_.replica(kA).context().fences;
+  FenceList& fences = stack.cluster_.replication(kA).parts().fences;
   v1::HeartbeatResponse answer;
   answer.set_last_fence(1);
   v1::Fence& fence = *answer.add_fences();

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "chunkserver/replication/wire.h"
+#include "chunkserver/replication/core/wire.h"
 #include "common/crc32c.h"
 #include "tests/chunkserver/local/local_stack.h"
 
@@ -51,7 +51,7 @@ TEST_F(LocalGrantsTest, AFencedSessionGetsNone) {
   v1::Fence& fence = *answer.add_fences();
   fence.set_sequence(1);
   fence.set_session(cluster_.Address(kChunk).session());
-  ASSERT_TRUE(cluster_.replica(kA).context().fences.Take(answer));
+  ASSERT_TRUE(cluster_.replication(kA).parts().fences.Take(answer));
   EXPECT_EQ(Code(), ErrorCode::kFenced);
   EXPECT_TRUE(grants_->IsShutOut(SessionId(cluster_.Address(kChunk).session())));
 }

@@ -10,8 +10,8 @@ LocalStack::LocalStack() {
   page_ = *LocalPage::Make(directory_ / "page");
   OpenStore();
   cluster_.Replace(kA, *store_, *page_);
-  gate_ = std::make_unique<OpenGate>(cluster_.replica(kA).context().fences);
-  grants_ = std::make_unique<LocalGrants>(cluster_.replica(kA).context(), *gate_, *page_);
+  gate_ = std::make_unique<OpenGate>(cluster_.replication(kA).parts().fences);
+  grants_ = std::make_unique<LocalGrants>(cluster_.replication(kA).parts(), *gate_, *page_);
   OpenDoor();
   reads_ = std::make_unique<client::LocalReads>(true, cluster_.clock());
 }

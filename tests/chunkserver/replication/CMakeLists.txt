@@ -2,14 +2,19 @@ cairn_library(cairn_replication_cluster
   SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc
   DEPS cairn_chunkreplication)
 cairn_test(cairn_chunkreplication_test
-  SOURCES ../chunkserver_config_test.cc
-          ../metaserver_calls_test.cc ../service/chunk_service_test.cc ../service/request_checks_test.cc
-          ../service/token_gate_test.cc attachment_test.cc block_repair_test.cc chunk_gate_test.cc
-          cluster_link_test.cc copy_board_test.cc copied_write_test.cc copy_pace_test.cc damage_list_test.cc
-          epoch_barrier_test.cc fence_list_test.cc fsck_path_test.cc group_jobs_test.cc group_table_test.cc
-          map_path_test.cc member_faults_test.cc member_path_test.cc member_probes_test.cc read_path_test.cc
-          removal_path_test.cc surplus_chunks_test.cc sync_path_test.cc takeover_test.cc wire_test.cc
-          write_admission_test.cc write_path_test.cc write_sends_test.cc ../scrub/scrub_walk_test.cc
-          ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc read_standing_test.cc
-          lease_start_test.cc member_comparer_test.cc chunk_collector_test.cc chunk_copy_test.cc chunk_merge_test.cc
+  SOURCES ../chunkserver_config_test.cc ../metaserver_calls_test.cc ../service/chunk_service_test.cc
+          ../service/request_checks_test.cc ../service/token_gate_test.cc ../scrub/scrub_walk_test.cc
+          ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc core/backfill_test.cc
+          core/block_sources_test.cc core/chunk_copy_test.cc core/chunk_difference_test.cc core/disputes_test.cc
+          core/group_row_test.cc core/group_state_test.cc core/job_schedule_test.cc core/member_failures_test.cc
+          core/trimmed_write_test.cc core/wire_test.cc core/witnesses_test.cc core/write_progress_test.cc
+          disk/copy_throttle_test.cc disk/damage_list_test.cc group/chunk_gate_test.cc group/epoch_barrier_test.cc
+          group/group_registry_test.cc group/placement_group_test.cc integrity/block_repair_test.cc
+          integrity/chunk_merge_test.cc integrity/fsck_path_test.cc map/cluster_link_test.cc map/fence_list_test.cc
+          map/group_table_test.cc map/lease_start_test.cc peers/peer_health_test.cc read/block_map_path_test.cc
+          read/read_lease_test.cc read/read_path_test.cc recovery/ailing_members_test.cc recovery/backfiller_test.cc
+          recovery/chunk_collector_test.cc recovery/member_comparer_test.cc recovery/member_probes_test.cc
+          recovery/peering_test.cc recovery/surplus_chunks_test.cc write/copied_write_test.cc write/removal_path_test.cc
+          write/replica_write_path_test.cc write/sync_path_test.cc write/write_admission_test.cc
+          write/write_forwarder_test.cc write/write_path_test.cc
   DEPS cairn_replication_cluster cairn_client)

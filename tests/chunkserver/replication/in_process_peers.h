@@ -12,7 +12,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "chunkserver/replication/peers.h"
+#include "chunkserver/replication/peers/peers.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {

@@ -53,7 +53,7 @@ class RecoveryTest : public testing::Test {
   }
   // The group starts again from A, which has kept its page cache. REQUIRES: RestartAll().
   void StartFromA(const WitnessPatience& patience = {}) {
-    cluster_.replica(kA).context().witness_patience = patience;
+    cluster_.replication(kA).peering_limits().patience = patience;
     cluster_.SetGroup({{kA}, {kB, false}, {kC, false}});
   }
   void LetReturn(ServerId server) {

@@ -83,7 +83,7 @@ ReplicationCluster::ReplicationCluster() : reports_(std::make_unique<Reports>(*t
 ReplicationCluster::~ReplicationCluster() {
   network_.ReleaseAll();
   for (const auto& [id, server] : servers_) {
-    if (server->replica != nullptr) Kill(id);
+    if (server->replication != nullptr) Kill(id);
   }
 }
 
@@ -98,9 +98,9 @@ void ReplicationCluster::Kill(ServerId id) {
   }
   network_.SetServer(id, nullptr);
   Server& server = *servers_.at(id);
-  server.replica->Stop();
+  server.replication->Stop();
   server.peers->Close();
-  server.replica.reset();
+  server.replication.reset();
 }
 
 void ReplicationCluster::Replace(ServerId id, ChunkStore& store, LocalPage& page) {
@@ -119,13 +119,13 @@ void ReplicationCluster::Start(ServerId id) {
   server.table->ExtendLease(clock_.Now() + timing::kChunkLease);
   server.peers = std::make_unique<InProcessPeers>(network_, id);
   ChunkChanges& changes = server.page != nullptr ? *server.page : NoChunkChanges();
-  server.replica =
-      std::make_unique<Replica>(*server.used, *server.table, *server.peers, *reports_, changes);
+  server.replication =
+      std::make_unique<Replication>(*server.used, *server.table, *server.peers, *reports_, changes);
   // Whoever wants the map gets what is published.
   server.table->OnWantRefresh([table = server.table.get()] { table->Apply({}, true); });
-  server.replica->Start();
-  server.gate = std::make_unique<OpenGate>(server.replica->context().fences);
-  RegisterChunkService(*server.dispatcher, *server.replica, *server.gate);
+  server.replication->Start();
+  server.gate = std::make_unique<OpenGate>(server.replication->parts().fences);
+  RegisterChunkService(*server.dispatcher, *server.replication, *server.gate);
   for (const auto& [other, unused] : servers_) {
     network_.Cut(id, other, false);
     network_.Cut(other, id, false);

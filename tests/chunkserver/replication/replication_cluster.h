@@ -11,7 +11,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/local/local_page.h"
-#include "chunkserver/replication/replica.h"
+#include "chunkserver/replication/replication.h"
 #include "common/clock.h"
 #include "tests/chunkserver/replication/in_process_peers.h"
 #include "tests/support/fake_chunk_store.h"
@@ -84,7 +84,11 @@ class ReplicationCluster {
 
   FakeChunkStore& store(ServerId server) { return servers_.at(server)->store; }
   GroupTable& table(ServerId server) { return *servers_.at(server)->table; }
-  Replica& replica(ServerId server) { return *servers_.at(server)->replica; }
+  Replication& replication(ServerId server) { return *servers_.at(server)->replication; }
+  GroupPhase phase(ServerId server) {
+    const PlacementGroup* group = replication(server).parts().groups.Find(kGroup);
+    return group == nullptr ? GroupPhase::kStray : group->phase();
+  }
   Network& network() { return network_; }
   ManualClock& clock() { return clock_; }
   // The metaserver does not hear of members that are synced.
@@ -124,7 +128,7 @@ class ReplicationCluster {
     uint64_t incarnation = 0;
     std::unique_ptr<GroupTable> table;
     std::unique_ptr<InProcessPeers> peers;
-    std::unique_ptr<Replica> replica;
+    std::unique_ptr<Replication> replication;
     std::unique_ptr<OpenGate> gate;
     std::unique_ptr<Dispatcher> dispatcher;
   };

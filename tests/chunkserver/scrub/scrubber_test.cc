@@ -18,8 +18,8 @@ class ScrubberTest : public testing::Test {
   }
   // Reads all that is stored on the server once.
   v1::ScrubProgress Scrub(ServerId server, uint64_t order = 1) {
-    Replica& replica = cluster_.replica(server);
-    Scrubber scrubber(replica.context(), replica.repair());
+    Replication& replication = cluster_.replication(server);
+    Scrubber scrubber(replication.parts(), replication.repair());
     cluster_.OrderScrub(order);
     scrubber.Start();
     EXPECT_TRUE(Eventually([&] {
@@ -53,18 +53,18 @@ TEST_F(ScrubberTest, ListsABlockThatMatchesNowhereAndMendsItsNeighbours) {
   const v1::ScrubProgress progress = Scrub(kB);
   EXPECT_EQ(progress.found_blocks(), 2u);
   EXPECT_EQ(progress.mended_blocks(), 1u);
-  ASSERT_EQ(cluster_.replica(kB).damage().List().size(), 1u);
-  EXPECT_EQ(cluster_.replica(kB).damage().List()[0].first, kChunk);
+  ASSERT_EQ(cluster_.replication(kB).parts().disk.damage().List().size(), 1u);
+  EXPECT_EQ(cluster_.replication(kB).parts().disk.damage().List()[0].first, kChunk);
   EXPECT_EQ(cluster_.Read(kA, kChunk, 5 * kBlockSize, kBlockSize)->code(), ErrorCode::kOk);
 }
 
 TEST_F(ScrubberTest, WhatWasLostAndIsWrittenAnewIsListedNoMore) {
   for (const ServerId server : {kA, kB, kC}) cluster_.store(server).Corrupt(kOther, 0);
   Scrub(kA, 1);
-  ASSERT_EQ(cluster_.replica(kA).damage().List().size(), 1u);
+  ASSERT_EQ(cluster_.replication(kA).parts().disk.damage().List().size(), 1u);
   ASSERT_EQ(cluster_.Write(kA, kOther, 0, Block('n'), 4)->code(), ErrorCode::kOk);
   Scrub(kA, 2);
-  EXPECT_TRUE(cluster_.replica(kA).damage().List().empty());
+  EXPECT_TRUE(cluster_.replication(kA).parts().disk.damage().List().empty());
 }
 
 TEST_F(ScrubberTest, ALostBlockThatIsWrittenAnewIsForgottenThoughItsNeighbourIsLostToo) {
@@ -75,8 +75,9 @@ TEST_F(ScrubberTest, ALostBlockThatIsWrittenAnewIsForgottenThoughItsNeighbourIsL
   Scrub(kA, 1);
   ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('n'), 4)->code(), ErrorCode::kOk);
   Scrub(kA, 2);
-  cluster_.replica(kA).context().damage.RemoveBlocks(kChunk, 5, 6);
-  EXPECT_TRUE(cluster_.replica(kA).damage().List().empty()) << "block 0 was still listed";
+  cluster_.replication(kA).parts().disk.damage().RemoveBlocks(kChunk, 5, 6);
+  EXPECT_TRUE(cluster_.replication(kA).parts().disk.damage().List().empty())
+      << "block 0 was still listed";
 }
 
 using RuleC6Scrub = ScrubberTest;
@@ -108,9 +109,9 @@ TEST_F(ScrubberTest, APacedPassThatIsLateCatchesUpAndTheNextOneIsSpreadOverItsTi
   mark.under_way = true;
   mark.started_s = 1000;
   ASSERT_TRUE(cluster_.store(kA).StoreScrubMark(mark).ok());
-  Replica& replica = cluster_.replica(kA);
+  Replication& replication = cluster_.replication(kA);
   cluster_.store(kA).Corrupt(kOther, 0);
-  Scrubber scrubber(replica.context(), replica.repair());
+  Scrubber scrubber(replication.parts(), replication.repair());
   scrubber.Start();
   ASSERT_TRUE(Eventually([&] { return scrubber.Progress().seconds_since_whole() > 0; }));
   EXPECT_EQ(scrubber.Progress().found_blocks(), 1u);

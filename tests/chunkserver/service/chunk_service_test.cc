@@ -13,11 +13,11 @@ bool ShutOutClient(ReplicationCluster& cluster, ServerId server) {
   answer.add_fences()->set_sequence(1);
   answer.mutable_fences(0)->set_session(cluster.Address(ChunkId{}).session());
   answer.set_last_fence(1);
-  return cluster.replica(server).context().fences.Take(answer);
+  return cluster.replication(server).parts().fences.Take(answer);
 }
 
 uint64_t Finished(ReplicationCluster& cluster, ServerId server) {
-  return cluster.replica(server).context().fences.Finished();
+  return cluster.replication(server).parts().fences.Finished();
 }
 
 // Says what it was asked and answers as it is told.
@@ -106,7 +106,7 @@ TEST(ChunkService, AsksForTheRightThatEachCallNeeds) {
   RecordingGate gate;
   gate.answer = Status(ErrorCode::kTokenRefused, "no");
   Dispatcher dispatcher;
-  RegisterChunkService(dispatcher, cluster.replica(kA), gate);
+  RegisterChunkService(dispatcher, cluster.replication(kA), gate);
   auto ask = [&](v1::Method method, const google::protobuf::MessageLite& request,
                  Payload payload = {}) {
     ErrorCode code = ErrorCode::kOk;
@@ -134,7 +134,7 @@ TEST(ChunkService, AChunkOfASyncGoesByTheTokenOfTheOneBeforeIt) {
   ReplicationCluster cluster;
   RecordingGate gate;
   Dispatcher dispatcher;
-  RegisterChunkService(dispatcher, cluster.replica(kA), gate);
+  RegisterChunkService(dispatcher, cluster.replication(kA), gate);
   v1::SyncChunksRequest sync;
   for (uint32_t i = 0; i < 3; ++i) {
     *sync.add_chunks() = cluster.Address({kChunk.inode, i});

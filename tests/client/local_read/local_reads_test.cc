@@ -6,7 +6,7 @@
 #include <random>
 #include <thread>
 
-#include "chunkserver/replication/wire.h"
+#include "chunkserver/replication/core/wire.h"
 #include "tests/chunkserver/local/local_stack.h"
 
 namespace cairn {

@@ -20,7 +20,7 @@ add_test(NAME chunk_shortage_matrix COMMAND chunk_simulation_test --gtest_filter
 set_tests_properties(chunk_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=1)
 
 # Replication once more, with bugs that can be switched on, in place of what the library has.
-file(GLOB replication CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/chunkserver/replication/*.cc
+file(GLOB_RECURSE replication CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/chunkserver/replication/*.cc
      ${CMAKE_SOURCE_DIR}/chunkserver/scrub/*.cc)
 cairn_executable(chunk_simulation_bugs_test SOURCES seeded_bugs_test.cc ${chunk_parts} ${replication}
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/chunk_service.cc

@@ -1,6 +1,6 @@
 // Bugs in the world around replication that the simulator must find: what a disk, a metaserver or a
 // client can do wrong. They exist only where CAIRN_SEEDED_BUGS is defined, as those of replication
-// do (chunkserver/replication/seeded_bug.h).
+// do (chunkserver/replication/core/seeded_bug.h).
 #pragma once
 
 namespace cairn::simulation::chunks {

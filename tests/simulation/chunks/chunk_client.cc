@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "chunkserver/replication/wire.h"
+#include "chunkserver/replication/core/wire.h"
 #include "common/crc32c.h"
 
 namespace cairn::simulation::chunks {

@@ -131,12 +131,12 @@ void ChunkProcess::StartReplication() {
   link_ = std::make_unique<ClusterLink>(*table_, clock_, *metaserver_);
   table_->OnWantRefresh([this] { link_->RefreshSoon(); });
   peers_ = std::make_unique<PeerTie>(wires_, port_, *table_);
-  replica_ = std::make_unique<Replica>(*slow_, *table_, *peers_, *link_);
-  scrubber_ = std::make_unique<Scrubber>(replica_->context(), replica_->repair());
+  replication_ = std::make_unique<Replication>(*slow_, *table_, *peers_, *link_);
+  scrubber_ = std::make_unique<Scrubber>(replication_->parts(), replication_->repair());
   dispatcher_ = std::make_unique<Dispatcher>();
-  gate_ = std::make_unique<TokenGate>(replica_->context().fences, *table_, clock_);
+  gate_ = std::make_unique<TokenGate>(replication_->parts().fences, *table_, clock_);
   admission_ = std::make_unique<SimulatedGate>(*gate_);
-  RegisterChunkService(*dispatcher_, *replica_, *admission_);
+  RegisterChunkService(*dispatcher_, *replication_, *admission_);
   port_->dispatcher = dispatcher_.get();
   port_->identity.hello.set_server(facts_.server.value);
   port_->answered = answered_;
@@ -154,19 +154,19 @@ void ChunkProcess::StartReplication() {
   link_->SetOptions(std::move(options));
   wires_.Plug(port_);
   opened_ = world_.now();
-  replica_->Start();
+  replication_->Start();
   scrubber_->Start();
   link_->Start();
   running_ = true;
 }
 
 std::optional<v1::HeartbeatRequest> ChunkProcess::Vitals() {
-  if (replica_->disk_failed()) return std::nullopt;
+  if (replication_->parts().disk.has_failed()) return std::nullopt;
   v1::HeartbeatRequest vitals;
   const Result<DiskSpace> space = store_->Space();
   if (!space.has_value() && space.error().code() == ErrorCode::kDiskFailed) return std::nullopt;
   *vitals.mutable_scrub() = scrubber_->Progress();
-  FenceList& fences = replica_->context().fences;
+  FenceList& fences = replication_->parts().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
   vitals.set_token_key_known(gate_->key_known());
@@ -185,7 +185,7 @@ bool ChunkProcess::Heard(const v1::HeartbeatResponse& answer) {
   gate_->Hear(answer);
   // A bug: it may serve, and hears later whom it must not.
   if (ChunkBugIs(ChunkBug::kFenceListLate) && world_.now() < opened_ + kListLateBy) return true;
-  return replica_->context().fences.Take(answer);
+  return replication_->parts().fences.Take(answer);
 }
 
 void ChunkProcess::Kill(bool breaks) {
@@ -218,7 +218,7 @@ void ChunkProcess::TakeApart(bool in_order) {
   port_->Close();
   AwaitIdle();
   if (scrubber_ != nullptr) scrubber_->Stop();
-  if (replica_ != nullptr) replica_->Stop();
+  if (replication_ != nullptr) replication_->Stop();
   AwaitIdle();
   if (in_order && !killed_) {
     disk_.clean = store_->Close().ok();
@@ -229,7 +229,7 @@ void ChunkProcess::TakeApart(bool in_order) {
   admission_.reset();
   gate_.reset();
   scrubber_.reset();
-  replica_.reset();
+  replication_.reset();
   peers_.reset();
   link_.reset();
   slow_.reset();

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "chunkserver/replication/cluster_link.h"
-#include "chunkserver/replication/replica.h"
+#include "chunkserver/replication/map/cluster_link.h"
+#include "chunkserver/replication/replication.h"
 #include "chunkserver/scrub/scrubber.h"
 #include "tests/simulation/chunks/chunk_disk.h"
 #include "tests/simulation/chunks/simulated_gate.h"
@@ -92,7 +92,7 @@ class ChunkProcess {
   std::unique_ptr<MetaserverCaller> metaserver_;
   std::unique_ptr<ClusterLink> link_;
   std::unique_ptr<Peers> peers_;
-  std::unique_ptr<Replica> replica_;
+  std::unique_ptr<Replication> replication_;
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<TokenGate> gate_;
   std::unique_ptr<SimulatedGate> admission_;

@@ -60,7 +60,7 @@ void ChunkRules::CheckNotLate(ServerId server, const ChunkWrite& write) {
   }
   world_.violations.Add(
       "C6",
-      fmt::format("server {} carries out write {}.{} to chunk {} after the takeover in epoch {}",
+      fmt::format("server {} carries out write {}.{} to chunk {} after peering in epoch {}",
                   server, write.version.epoch, write.version.counter, write.id, since));
 }
 

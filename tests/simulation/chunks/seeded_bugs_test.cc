@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <string>
 
-#include "chunkserver/replication/seeded_bug.h"
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 #include "tests/simulation/chunks/chunk_seeds.h"
 
@@ -148,10 +148,11 @@ const Bug kBugs[] = {
     {"C9RemovedComesBack", ReplicationBug::kRemovedComesBack, ChunkBug::kNone, kBudget,
      Runs::kOlderDisk},
     {"C4ActiveUnsynced", ReplicationBug::kNone, ChunkBug::kActiveUnsynced, kRareBudget},
-    {"C4PledgeForgotten", ReplicationBug::kPledgeForgotten, ChunkBug::kNone, kRareBudget},
+    {"C4RequiredMemberIgnored", ReplicationBug::kRequiredMemberIgnored, ChunkBug::kNone,
+     kRareBudget},
     {"C5DataNotSynced", ReplicationBug::kNone, ChunkBug::kDataNotSynced},
     {"C5HoleInIndex", ReplicationBug::kNone, ChunkBug::kHoleInIndex, kRareBudget},
-    {"C6TakeOverWithoutLook", ReplicationBug::kTakeOverWithoutLook},
+    {"C6PeeringSkipped", ReplicationBug::kPeeringSkipped},
     {"C6BarrierIgnored", ReplicationBug::kBarrierIgnored, ChunkBug::kNone, kRareBudget,
      Runs::kStalls},
     {"C7FailedMemberIgnored", ReplicationBug::kFailedMemberIgnored},

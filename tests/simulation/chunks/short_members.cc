@@ -54,7 +54,7 @@ ShortMembers::ShortMembers(ChunkWorld& world, FileTruth& truth, MapKeeper& keepe
   }
 }
 
-// The restart brings the calls of a recovery, a takeover and a catch-up into the run.
+// The restart brings the calls of a recovery, peering and a backfill into the run.
 void ShortMembers::Start() {
   Look();
   world_.scheduler.After(kPlannedRestartAt, [this] {

@@ -1,0 +1,92 @@
+// The state machine of one placement group on one disk. README.md of the parent folder draws it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "chunkserver/replication/core/backfill.h"
+#include "chunkserver/replication/core/group_row.h"
+#include "common/ids.h"
+
+namespace cairn {
+
+enum class GroupPhase {
+  kStray,        // This disk has no role. It may still store chunks of the group.
+  kSyncing,      // It is a member and waits for its primary.
+  kBackfilling,  // Its primary is bringing it up to date.
+  kReplica,      // It is active, and applies what the primary has ordered.
+  // The primary is in one of the following four.
+  kPeering,         // The copies may differ by writes that were never finished (rule C6).
+  kWaitingForRoom,  // Peering cannot go on until this disk has room.
+  kActivating,      // The copies are equal, but the epoch is not recorded as activated (rule C3).
+  kServing,
+};
+
+// Thread-compatible.
+class GroupState {
+ public:
+  // A member that gets a write. If a backfill counts the send, it must be told how that ended.
+  struct Target {
+    ServerId server;
+    BackfillPtr counted_by;
+  };
+
+  GroupPhase phase() const;
+  // Whether the last role that this process had in the group was an active one.
+  bool was_active() const { return was_active_; }
+
+  // A primary that stays the primary need not peer again, but each epoch must be activated, and
+  // ends all backfills. REQUIRES: the group is known, and its row is not older than the last one.
+  void FollowMap(const Assignment& assignment);
+
+  // The primary has begun to compare this copy with its own. That holds until the epoch ends.
+  void AcceptBackfill(Epoch epoch) { accepted_epoch_ = epoch; }
+  bool AcceptsBackfill(Epoch epoch) const { return accepted_epoch_ == epoch; }
+
+  // The rest is for the primary. In other roles it changes nothing, and knows of no backfill.
+
+  // Returns whether the phase has changed.
+  bool SetWaitsForRoom(bool waits);
+  // The copies are equal, and have no version with a counter above `used_counter`. This is ignored
+  // if the group has moved on from `epoch`.
+  void FinishPeering(Epoch epoch, uint64_t used_counter);
+  // Returns a version above all that any primary has given out, or nothing unless kServing.
+  std::optional<ChunkVersion> NextVersion(Epoch epoch);
+
+  // Returns the other members that get a write to `id` which is being ordered now.
+  std::vector<Target> ChooseTargets(const GroupRow& row, ServerId self, ChunkId id);
+  // Returns the other members that must have a sync before it is answered. They are the active
+  // ones, and those that may become active at any moment.
+  std::vector<ServerId> RequiredMembers(const GroupRow& row, ServerId self) const;
+  // The same for a write to `id`. A backfill that is not waited for will compare the chunk.
+  std::vector<ServerId> RequiredForWrite(const GroupRow& row, ServerId self, ChunkId id);
+
+  // Returns null if the group has moved on from `epoch`.
+  BackfillPtr BeginBackfill(Epoch epoch, ServerId member);
+  void AbandonBackfill(const BackfillPtr& backfill);
+  // The chunk was removed, trimmed or replaced here, so every backfill must compare it again.
+  void CompareAgain(ChunkId id);
+  bool HasRequiredBackfill(ServerId member) const;
+  std::map<ServerId, BackfillProgress> ListProgress() const;
+
+ private:
+  enum class Copies { kMayDiffer, kDoNotFit, kEqual };
+  struct Primary {
+    Copies copies = Copies::kMayDiffer;
+    bool activated = false;
+    uint64_t counter = 0;
+    std::map<ServerId, BackfillPtr> backfills;
+  };
+
+  Backfill* FindBackfill(ServerId member) const;
+
+  OwnRole role_ = OwnRole::kNone;
+  Epoch epoch_;
+  std::optional<Primary> primary_;  // It is set exactly if the role is kPrimary.
+  std::optional<Epoch> accepted_epoch_;
+  bool was_active_ = false;
+};
+
+}  // namespace cairn

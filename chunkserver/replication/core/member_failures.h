@@ -1,0 +1,40 @@
+// What a failed call to another server means, and when a primary reports a member for it.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "common/clock.h"
+#include "common/ids.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// The server did not answer.
+bool IsUnreachable(const Status& status);
+// The call may or may not have been carried out.
+bool OutcomeIsUnknown(const Status& status);
+// The server's map is behind or ahead, or it is still busy with something older. That is no fault.
+bool IsOnlyLate(const Status& status);
+
+// The members of one group that keep failing. Thread-compatible.
+class MemberFailures {
+ public:
+  // A failure that may pass is reported only after this long. A member that has died falls silent
+  // for the metaserver meanwhile, which then removes it without having to believe anybody.
+  static constexpr Duration kReportAfter = std::chrono::seconds(2);
+  static constexpr Duration kReportEvery = std::chrono::seconds(1);
+
+  void NoteAnswer(ServerId member) { failing_.erase(member); }
+  // Returns whether the member is to be reported now.
+  bool NoteFailure(ServerId member, const Status& status, BootTime now);
+
+ private:
+  struct Failing {
+    BootTime since;
+    std::optional<BootTime> reported;
+  };
+  std::map<ServerId, Failing> failing_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,40 @@
+// Bugs that the simulator of chunk replication must find. They exist only where CAIRN_SEEDED_BUGS
+// is defined: in one test binary, which compiles replication for itself. Everywhere else
+// ReplicationBugIs() is a constant false.
+#pragma once
+
+namespace cairn {
+
+enum class ReplicationBug {
+  kNone,
+  kLeaseNeverEnds,         // C1: serves although its lease has run out
+  kPowerLossForgotten,     // C3: an fsync does not ask whether power was lost since the write
+  kRequiredMemberIgnored,  // C4: a member about to become active is not waited for
+  kPeeringSkipped,         // C6: a new primary serves before it has compared the copies
+  kBarrierIgnored,         // C6: what an older epoch let in is not waited for
+  kFailedMemberIgnored,    // C7: a write is answered although a member failed it
+  kGapApplied,             // C7: a member applies a write before the one it follows
+  kReadBesideWrites,       // C8: blocks are read while a write to them is under way
+  kRetryRunAgain,          // C8: a finished write is run again when its retry comes
+  kMissingIsHole,          // C10: a chunk that is absent here is a hole
+  kDamageKept,             // C12: a bad block counts as mended as it is
+  kWitnessesIgnored,       // C3: a restarted source serves without comparing the other members
+  kSourceActivatedAlone,   // C3: a restarted source is activated before a witness is backfilled
+  kRemovedComesBack,       // C9: a chunk that any member has is kept, whatever the inode says
+  kAnyCopyHeals,           // C3: a torn block is taken from a copy that may have gone back in time
+  kServesWithoutRoom,      // C6: a primary with a full disk serves without what does not fit
+};
+
+#ifdef CAIRN_SEEDED_BUGS
+// Set by the test before a run.
+inline ReplicationBug active_replication_bug = ReplicationBug::kNone;
+inline bool ReplicationBugIs(ReplicationBug bug) {
+  return active_replication_bug == bug;
+}
+#else
+constexpr bool ReplicationBugIs(ReplicationBug) {
+  return false;
+}
+#endif
+
+}  // namespace cairn

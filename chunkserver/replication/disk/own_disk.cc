@@ -1,0 +1,47 @@
+#include "chunkserver/replication/disk/own_disk.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+namespace cairn {
+
+void OwnDisk::StopIfFailed(const Status& status) {
+  if (status.code() != ErrorCode::kDiskFailed || failed_.exchange(true)) return;
+  table_.Revoke("its disk is out of use");
+}
+
+bool OwnDisk::LacksChunk(ChunkId id) {
+  if (store_.PresentBlocks(id).value_or(1) > 0) return false;  // This needs no look at the index.
+  const Result<std::optional<ChunkInfo>> info = store_.Info(id);
+  return info.has_value() && !info->has_value();
+}
+
+bool OwnDisk::AwaitsOtherMember(const GroupRow& row, ChunkId id) {
+  if (row.active_count() > 1 || row.members.size() == 1) return false;
+  return std::ranges::count(store_.Suspects(row.id), id) > 0;
+}
+
+Status OwnDisk::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
+  // A sync of no chunks syncs the index.
+  Status status =
+      sync == v1::ReplicateRequest::SYNC_CHUNK ? store_.Sync({&id, 1}) : store_.Sync({});
+  StopIfFailed(status);
+  return status;
+}
+
+Status OwnDisk::ForEachChunk(PgId group, ListScope scope,
+                             const std::function<Status(const ChunkInfo&)>& visit) {
+  constexpr size_t kChunksPerPage = 1000;
+  std::optional<ChunkId> after;
+  while (true) {
+    ASSIGN_OR_RETURN(const std::vector<ChunkInfo> page,
+                     scope == ListScope::kAll ? store_.List(group, after, kChunksPerPage)
+                                              : store_.ListUnsealed(group, after, kChunksPerPage));
+    for (const ChunkInfo& info : page) RETURN_IF_ERROR(visit(info));
+    if (page.size() < kChunksPerPage) return OkStatus();
+    after = page.back().id;
+  }
+}
+
+}  // namespace cairn

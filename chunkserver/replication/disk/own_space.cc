@@ -1,0 +1,59 @@
+#include "chunkserver/replication/disk/own_space.h"
+
+#include <algorithm>
+
+#include "common/disk_room.h"
+
+namespace cairn {
+namespace {
+
+// A mount can accept so many small files before it hears that the disk is nearly full.
+constexpr uint64_t kInodesUnseen = 1000;
+
+bool HasFewInodes(const DiskSpace& space) {
+  return space.total_inodes > 0 &&
+         space.available_inodes < InodeReserveOf(space.total_inodes) + kInodesUnseen;
+}
+
+}  // namespace
+
+uint64_t OwnSpace::available_bytes() {
+  return Ask().available_bytes;
+}
+
+bool OwnSpace::near_full() {
+  return Ask().near_full;
+}
+
+bool OwnSpace::short_of_inodes() {
+  absl::MutexLock lock(&mu_);
+  return room_.short_of_inodes;
+}
+
+bool OwnSpace::copies_on_write() {
+  absl::MutexLock lock(&mu_);
+  return room_.copies_on_write;
+}
+
+OwnSpace::Room OwnSpace::Ask() {
+  const BootTime now = clock_.Now();
+  {
+    absl::MutexLock lock(&mu_);
+    if (asked_ != BootTime{} && now - asked_ < kAskEvery) return room_;
+    asked_ = now;
+  }
+  const Result<DiskSpace> space = store_.Space();
+  absl::MutexLock lock(&mu_);
+  if (space.has_value()) {
+    const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen;
+    const uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
+    const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
+    room_.available_bytes = std::min(by_bytes, by_inodes);
+    room_.short_of_inodes = by_inodes < by_bytes;
+    room_.copies_on_write = space->copies_on_write;
+    room_.near_full = IsNearFull(space->total_bytes, room_.available_bytes) || HasFewInodes(*space);
+  }
+  return room_;
+}
+
+}  // namespace cairn

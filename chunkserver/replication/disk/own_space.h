@@ -1,0 +1,45 @@
+// How much room this disk has for writes that are yet to be admitted (rule C7).
+#pragma once
+
+#include <cstdint>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "chunkserver/store/chunk_store.h"
+#include "common/clock.h"
+
+namespace cairn {
+
+// The room leaves out the store's reserve for writes that are ordered already. It also leaves out
+// what this and other primaries may admit before the file system is asked again. Thread-safe.
+class OwnSpace {
+ public:
+  static constexpr Duration kAskEvery = std::chrono::milliseconds(100);
+  static constexpr uint64_t kAdmittedUnseen = 64u << 20;
+
+  explicit OwnSpace(ChunkStore& store) : store_(store) {}
+
+  // Zero means full.
+  uint64_t available_bytes();
+  bool near_full();
+  // These two repeat the last answer. The first says that inodes bound the room, and not bytes.
+  bool short_of_inodes();
+  bool copies_on_write();
+
+ private:
+  struct Room {
+    uint64_t available_bytes = UINT64_MAX;
+    bool near_full = false;
+    bool short_of_inodes = false;
+    bool copies_on_write = false;
+  };
+  Room Ask();
+
+  ChunkStore& store_;
+  SystemClock clock_;
+  absl::Mutex mu_;
+  BootTime asked_ ABSL_GUARDED_BY(mu_);
+  Room room_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn

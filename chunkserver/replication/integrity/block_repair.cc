@@ -1,0 +1,333 @@
+#include "chunkserver/replication/integrity/block_repair.h"
+
+#include <algorithm>
+#include <array>
+
+#include "chunkserver/replication/core/seeded_bug.h"
+#include "chunkserver/replication/core/wire.h"
+#include "common/crc32c.h"
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+// How long other members are waited for before a block is adopted that one of them may have: they
+// may be starting too, after all servers were killed at once.
+constexpr Duration kHealPatience = std::chrono::seconds(3);
+
+constexpr Duration kPeerWait = std::chrono::seconds(2);
+constexpr uint32_t kBlocksPerFetch = kMaxTransferBytes / kBlockSize;
+
+v1::ListBlocksRequest ListRequest(const GroupRow& group, ChunkId id) {
+  v1::ListBlocksRequest request;
+  request.set_group(group.id.value);
+  request.set_epoch(group.epoch.value);
+  request.set_inode(id.inode.value);
+  request.set_index(id.index);
+  return request;
+}
+
+v1::FetchBlocksRequest FetchRequest(const GroupRow& group, ChunkId id, uint32_t first,
+                                    uint32_t count) {
+  v1::FetchBlocksRequest request;
+  request.set_group(group.id.value);
+  request.set_epoch(group.epoch.value);
+  request.set_inode(id.inode.value);
+  request.set_index(id.index);
+  request.set_first_block(first);
+  request.set_block_count(count);
+  return request;
+}
+
+Status CopyIfMatching(ServerId from, std::span<const std::byte> bytes,
+                      std::span<const uint32_t> crcs, std::span<std::byte> out) {
+  if (bytes.size() != out.size() || !CrcsMatch(0, bytes, crcs)) {
+    return Status::Error(ErrorCode::kUnavailable, "server {} sent other blocks than it named",
+                         from);
+  }
+  std::copy(bytes.begin(), bytes.end(), out.begin());
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest& request) {
+  const ChunkId id{InodeId(request.inode()), request.index()};
+  if (request.even_if_suspect()) {
+    return store.FetchUnverified(id, request.first_block(), request.block_count());
+  }
+  return store.FetchBlocks(id, request.first_block(), request.block_count());
+}
+
+BlockRepair::Copies BlockRepair::FindCopies(const GroupRow& group, ChunkId id, bool active_only,
+                                            std::set<ServerId>& hung) {
+  Copies copies;
+  for (const GroupMember& member : group.members) {
+    if (member.server == parts_.table.self() || (active_only && !member.active)) continue;
+    Status status(ErrorCode::kDeadlineExceeded, "it did not answer just before");
+    if (!hung.contains(member.server)) {
+      auto answer = parts_.peers.Call<v1::ListBlocksResponse>(
+          member.server, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::After(kPeerWait));
+      status = internal::StatusOf(answer);
+      if (status.ok()) copies.found.push_back({member.server, std::move(*answer)});
+    }
+    if (status.ok()) continue;
+    copies.silent = true;
+    copies.active_silent = copies.active_silent || member.active;
+    if (status.code() == ErrorCode::kDeadlineExceeded) hung.insert(member.server);
+  }
+  return copies;
+}
+
+Result<ChunkRead> BlockRepair::AskForBlocks(ServerId from, const v1::FetchBlocksRequest& request) {
+  Result<ChunkRead> read = ChunkRead();
+  if (from == parts_.table.self()) {
+    read = FetchFromStore(parts_.disk.store(), request);
+    parts_.disk.StopIfFailed(read);
+  } else if (auto reply = parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, request, {},
+                                               Deadline::After(kPeerWait))) {
+    ASSIGN_OR_RETURN(const auto response, reply->Parse<v1::FetchBlocksResponse>());
+    read->crcs = ToVector(response.crcs());
+    read->data = std::move(reply->payload);
+  } else {
+    read = Fail(reply.error());
+  }
+  if (read.has_value()) return read;
+  const ErrorCode code = read.error().code();
+  const bool has_none = code == ErrorCode::kCorruption || code == ErrorCode::kChunkMissing;
+  return Fail(
+      Status(has_none ? ErrorCode::kCorruption : ErrorCode::kUnavailable, read.error().message()));
+}
+
+Status BlockRepair::Fetch(const GroupRow& group, ChunkId id, ServerId from, uint32_t first,
+                          std::span<const uint32_t> crcs, std::span<std::byte> out) {
+  const auto count = static_cast<uint32_t>(crcs.size());
+  ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, FetchRequest(group, id, first, count)));
+  return CopyIfMatching(from, read.data.bytes(), crcs, out);
+}
+
+Status BlockRepair::FetchUnverified(const GroupRow& group, ChunkId id, ServerId from,
+                                    uint32_t first, std::span<std::byte> out) {
+  const auto count = static_cast<uint32_t>(out.size() / kBlockSize);
+  v1::FetchBlocksRequest request = FetchRequest(group, id, first, count);
+  request.set_even_if_suspect(true);
+  ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, request));
+  return CopyIfMatching(from, read.data.bytes(), read.crcs, out);
+}
+
+Status BlockRepair::FetchInto(const GroupRow& group, ChunkId id, const BlockSource& copy,
+                              uint32_t first, std::span<std::byte> out) {
+  const auto listed = copy.blocks.crcs().begin() + static_cast<int>(first);
+  const std::vector<uint32_t> crcs(listed, listed + static_cast<int>(out.size() / kBlockSize));
+  return Fetch(group, id, copy.server, first, crcs, out);
+}
+
+Status BlockRepair::CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block,
+                              const BlockSource& copy) {
+  std::array<std::byte, kBlockSize> bytes;
+  RETURN_IF_ERROR(FetchInto(group, own.info.id, copy, block, bytes));
+  const uint32_t crc = copy.blocks.crcs(static_cast<int>(block));
+  if (crc != own.crcs[block]) {
+    own.info.last_session = SessionId();
+    own.info.last_sequence = 0;
+    ChunkGate& gate = *parts_.disk.GateOf(own.info.id);
+    gate.asked_store = false;
+    gate.ForgetFinished();
+  }
+  BlockInstall install;
+  install.info = own.info;
+  install.group = group.id;
+  install.chunk_size = own.info.chunk_size;
+  install.first_block = block;
+  install.data = bytes;
+  install.crcs = {&crc, 1};
+  Status installed = parts_.disk.store().InstallBlocks(install);
+  parts_.disk.StopIfFailed(installed);
+  if (installed.ok()) return installed;
+  return Status(ErrorCode::kUnavailable, installed.message());
+}
+
+Status BlockRepair::CopyBlockFromAny(const GroupRow& group, ChunkBlocks& own, uint32_t block,
+                                     const Copies& copies,
+                                     decltype(&MayReplaceDamaged) may_replace) {
+  Status result(ErrorCode::kCorruption, "no member has a copy");
+  for (const BlockSource& copy : copies.found) {
+    if (!may_replace(group, own, block, copy)) continue;
+    const Status copied = CopyBlock(group, own, block, copy);
+    if (copied.ok()) return copied;
+    if (copied.code() != ErrorCode::kCorruption) result = copied;
+  }
+  return result;
+}
+
+Status BlockRepair::RepairBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block,
+                                std::optional<Copies>& copies) {
+  const ChunkId id = own.info.id;
+  const Status here = internal::StatusOf(parts_.disk.store().FetchBlocks(id, block, 1));
+  parts_.disk.StopIfFailed(here);
+  if (here.ok() || ReplicationBugIs(ReplicationBug::kDamageKept)) return OkStatus();
+  if (here.code() != ErrorCode::kCorruption) return Status(ErrorCode::kUnavailable, here.message());
+  std::set<ServerId> hung;
+  if (!copies.has_value()) copies = FindCopies(group, id, false, hung);
+  Status mended = CopyBlockFromAny(group, own, block, *copies, MayReplaceDamaged);
+  if (mended.ok()) {
+    LOG_WARN("damaged block replaced by a copy chunk={} block={} pg={}", id, block, group.id);
+  }
+  const bool may_be_mended = copies->active_silent || parts_.disk.AwaitsOtherMember(group, id);
+  if (mended.code() == ErrorCode::kCorruption && may_be_mended) {
+    return Status::Error(ErrorCode::kUnavailable,
+                         "block {} of chunk {} is damaged and a member does not answer", block, id);
+  }
+  return mended;
+}
+
+Status BlockRepair::RepairRange(PgId group_id, Epoch epoch, ChunkId id, BlockRange range) {
+  HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
+  ASSIGN_OR_RETURN(const Assignment assignment, parts_.table.CheckLeaseAndEpoch(group_id, epoch));
+  ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
+  if (!own.has_value()) return OkStatus();
+  std::optional<Copies> copies;
+  const auto end = std::min(range.end, static_cast<uint32_t>(own->crcs.size()));
+  for (uint32_t block = range.first; block < end; ++block) {
+    if (!own->present[block]) continue;
+    Status mended = RepairBlock(*assignment.row, *own, block, copies);
+    if (mended.ok()) continue;
+    if (mended.code() != ErrorCode::kCorruption) return mended;
+    parts_.disk.damage().RemoveBlocks(id, range.first, block);
+    parts_.disk.damage().AddBlock(id, group_id, block);
+    LOG_ERROR("damaged block has no good copy chunk={} block={} pg={}", id, block, group_id);
+    return Status::Error(ErrorCode::kIoError, "no good copy of block {} of chunk {}", block, id);
+  }
+  parts_.disk.damage().RemoveBlocks(id, range.first, range.end);
+  return OkStatus();
+}
+
+Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy) {
+  const auto total = static_cast<uint32_t>(copy.blocks.crcs_size());
+  BlockInstall install;
+  install.info = InfoOf(copy.blocks.summary());
+  install.group = group.id;
+  install.chunk_size = install.info.chunk_size;
+  install.ordered = true;
+  if (total > kMaxChunkSize / kBlockSize) {
+    return Status::Error(ErrorCode::kUnavailable, "server {} lists {} blocks", copy.server, total);
+  }
+  const std::vector<bool> present = UnpackBits(copy.blocks.present(), total);
+  std::vector<std::byte> data(size_t{total} * kBlockSize);
+  std::vector<uint32_t> crcs = ToVector(copy.blocks.crcs());
+  const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
+  for (uint32_t first = 0; first < total;) {
+    uint32_t end = first;
+    while (end < total && present[end] && end - first < kBlocksPerFetch) ++end;
+    if (end == first) {
+      install.absent_blocks.push_back(first);
+      crcs[first++] = zero_crc;
+      continue;
+    }
+    const size_t length = size_t{end - first} * kBlockSize;
+    RETURN_IF_ERROR(FetchInto(group, install.info.id, copy, first,
+                              std::span(data).subspan(size_t{first} * kBlockSize, length)));
+    first = end;
+  }
+  // At once: half a copy must not pass for the chunk, to a reader or after a crash.
+  install.data = data;
+  install.crcs = crcs;
+  const Status installed = parts_.disk.store().InstallBlocks(install);
+  parts_.disk.StopIfFailed(installed);
+  return installed.code() == ErrorCode::kDiskFailed
+             ? Status(ErrorCode::kUnavailable, installed.message())
+             : installed;
+}
+
+Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from) {
+  auto blocks = parts_.peers.Call<v1::ListBlocksResponse>(
+      from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::After(kPeerWait));
+  RETURN_IF_ERROR(blocks);
+  if (blocks->absent()) return OkStatus();
+  RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}));
+  LOG_WARN("missing chunk copied from a member chunk={} pg={} server={}", id, group.id, from);
+  parts_.disk.damage().Remove(id);
+  return OkStatus();
+}
+
+Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64_t generation) {
+  HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
+  ASSIGN_OR_RETURN(const Assignment assignment, parts_.table.CheckLeaseAndEpoch(group_id, epoch));
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, parts_.disk.store().Info(id));
+  if (info.has_value()) return OkStatus();
+  // The other members may not have heard of the removal yet (rule C9).
+  if (held.gate().WasRemovedFor(generation)) {
+    return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was removed after generation {}",
+                         id, generation);
+  }
+  std::set<ServerId> hung;
+  const Copies copies = FindCopies(*assignment.row, id, true, hung);
+  bool may_exist = copies.active_silent;
+  for (const BlockSource& copy : copies.found) {
+    if (copy.blocks.absent()) continue;
+    const Status copied = CopyWhole(*assignment.row, copy);
+    if (copied.ok()) {
+      LOG_WARN("missing chunk replaced by a copy chunk={} pg={}", id, group_id);
+      parts_.disk.damage().Remove(id);
+      // A backfill may have found no chunk here.
+      parts_.groups.Of(*assignment.row).CompareAgain(id);
+      return copied;
+    }
+    may_exist = may_exist || copied.code() != ErrorCode::kCorruption;
+  }
+  if (may_exist) {
+    return Status::Error(ErrorCode::kUnavailable,
+                         "chunk {} is missing here and could not be copied from a member", id);
+  }
+  parts_.disk.damage().AddChunk(id, group_id);
+  LOG_ERROR("chunk has no good copy on any active member chunk={} pg={}", id, group_id);
+  return Status::Error(ErrorCode::kIoError, "chunk {} is missing inside the written runs", id);
+}
+
+Status BlockRepair::HealSuspects(const GroupRow& group, const WitnessPatience& patience) {
+  PeeringHistory& history = parts_.groups.Of(group).peering_history();
+  std::set<ServerId> hung;
+  for (const ChunkId id : parts_.disk.store().Suspects(group.id)) {
+    const Duration waited = history.TimeWaited(group.epoch, clock_.Now());
+    RETURN_IF_ERROR(HealChunk(group, id, waited, patience, hung));
+  }
+  return OkStatus();
+}
+
+Status BlockRepair::HealChunk(const GroupRow& group, ChunkId id, Duration waited,
+                              const WitnessPatience& patience, std::set<ServerId>& hung) {
+  HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
+  ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
+  if (!own.has_value()) return OkStatus();
+  const Copies copies = FindCopies(group, id, false, hung);
+  bool left = false;
+  for (uint32_t block = 0; block < own->suspect.size(); ++block) {
+    if (!own->suspect[block]) continue;
+    const Status healed = CopyBlockFromAny(group, *own, block, copies, MayReplaceSuspect);
+    if (!healed.ok() && healed.code() != ErrorCode::kCorruption) return healed;
+    left = left || !healed.ok();
+  }
+  if (!left) return OkStatus();
+  if (copies.silent && waited < kHealPatience) {
+    return Status::Error(ErrorCode::kUnavailable,
+                         "chunk {} is in doubt and a member that may have it was not heard", id);
+  }
+  // A replacement knows nothing of the block, but the group cannot do without one for ever.
+  const auto is_absent = [](const BlockSource& copy) { return copy.blocks.absent(); };
+  const bool holds_up_copy = !copies.found.empty() && waited >= patience.holder;
+  if (copies.silent && std::ranges::all_of(copies.found, is_absent) && !holds_up_copy) {
+    LOG_WARN("blocks in doubt are not served until another member answers chunk={} pg={}", id,
+             group.id);
+    return OkStatus();
+  }
+  LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
+           group.id);
+  const Status adopted = parts_.disk.store().Adopt(id);
+  parts_.disk.StopIfFailed(adopted);
+  return adopted;
+}
+
+}  // namespace cairn

@@ -1,0 +1,27 @@
+// The parts that the jobs of replication work with. This holds no state of its own.
+#pragma once
+
+#include "chunkserver/replication/disk/own_disk.h"
+#include "chunkserver/replication/group/group_registry.h"
+#include "chunkserver/replication/map/cluster_reports.h"
+#include "chunkserver/replication/map/fence_list.h"
+#include "chunkserver/replication/map/group_table.h"
+#include "chunkserver/replication/peers/peer_health.h"
+#include "chunkserver/replication/peers/peers.h"
+#include "chunkserver/replication/workers.h"
+
+namespace cairn {
+
+// All of them are thread-safe, and outlive the jobs.
+struct ReplicationParts {
+  GroupTable& table;
+  FenceList& fences;
+  ClusterReports& reports;
+  GroupRegistry& groups;
+  OwnDisk& disk;
+  Peers& peers;
+  PeerHealth& peer_health;
+  ReplicationWorkers& workers;
+};
+
+}  // namespace cairn

@@ -1,0 +1,59 @@
+#include "chunkserver/replication/peers/chunk_sender.h"
+
+#include <utility>
+#include <vector>
+
+#include "chunkserver/replication/core/chunk_difference.h"
+#include "chunkserver/replication/core/wire.h"
+
+namespace cairn {
+
+Status ChunkSender::SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs) {
+  RETURN_IF_ERROR(KeepIfOverruled(own.info, theirs));
+  const BlockDifference difference = DifferenceOf(own, theirs);
+  // The blocks that are to be emptied travel with the first piece. There always is one, because it
+  // also carries the version and the stamp.
+  std::string absent_blocks = PackBits(difference.absent);
+  const std::vector<BlockRange> pieces = PiecesOf(difference.copy, kMaxTransferBytes / kBlockSize);
+  if (pieces.empty()) return SendPiece(own.info, {}, absent_blocks);
+  ChunkInfo half = HalfCopiedRow(own.info, theirs);
+  // Peering skips sealed chunks if the sums of all versions agree. So half a copy on an active
+  // member gets a version that no write has, and that is still older than those of the new epoch.
+  if (member_.is_active() && half.version.epoch < member_.row()->epoch && mode_ != Mode::kMend) {
+    half.version.counter = UINT64_MAX;
+  }
+  for (const BlockRange piece : pieces) {
+    const bool is_last = piece.first == pieces.back().first;
+    RETURN_IF_ERROR(SendPiece(is_last ? own.info : half, piece, absent_blocks));
+    absent_blocks.clear();
+  }
+  return OkStatus();
+}
+
+Status ChunkSender::KeepIfOverruled(const ChunkInfo& own, const v1::ListBlocksResponse& theirs) {
+  if (theirs.absent() || member_.is_active() || kept_.contains(own.id)) return OkStatus();
+  if (!MustAskToKeep(own, InfoOf(theirs.summary()), mode_ == Mode::kReplaceAndKeepAll)) {
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(member_.KeepCopyAside(theirs.summary(), own.chunk_size));
+  kept_.insert(own.id);
+  return OkStatus();
+}
+
+Status ChunkSender::SendPiece(const ChunkInfo& row, BlockRange piece,
+                              const std::string& absent_blocks) {
+  v1::InstallBlocksRequest request;
+  *request.mutable_summary() = SummaryOf(row);
+  request.set_chunk_size(row.chunk_size);
+  request.set_first_block(piece.first);
+  request.set_absent_blocks(absent_blocks);
+  request.set_only_mend(mode_ == Mode::kMend);
+  if (piece.count() == 0) return member_.Install(std::move(request));
+  Result<ChunkRead> read = disk_.store().FetchBlocks(row.id, piece.first, piece.count());
+  disk_.StopIfFailed(read);
+  RETURN_IF_ERROR(read);
+  request.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
+  return member_.Install(std::move(request), std::move(read->data));
+}
+
+}  // namespace cairn

@@ -1,0 +1,45 @@
+// Makes another member's copy of a chunk equal to this disk's. Only the blocks that differ travel.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "chunkserver/replication/core/block_range.h"
+#include "chunkserver/replication/disk/own_disk.h"
+#include "chunkserver/replication/peers/remote_member.h"
+
+namespace cairn {
+
+// Calls block, so this is for worker threads. kCorruption: a block is damaged on this disk.
+// Thread-compatible.
+class ChunkSender {
+ public:
+  enum class Mode {
+    kReplace,
+    // The member keeps a copy aside of every chunk whose blocks change. This is for one that may
+    // have writes which the primary has lost.
+    kReplaceAndKeepAll,
+    // The member serves, and refuses the blocks unless it has the same version and stamp.
+    kMend,
+  };
+
+  ChunkSender(OwnDisk& disk, RemoteMember& member, Mode mode = Mode::kReplace)
+      : disk_(disk), member_(member), mode_(mode) {}
+
+  // REQUIRES: the chunk has been held since both sides were listed.
+  Status SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
+
+  // Has a syncing member keep its copy aside if that may hold writes which `own` never had. This
+  // comes before the first piece of a chunk.
+  Status KeepIfOverruled(const ChunkInfo& own, const v1::ListBlocksResponse& theirs);
+  // The member records `row` together with the blocks. REQUIRES: the chunk is held.
+  Status SendPiece(const ChunkInfo& row, BlockRange piece, const std::string& absent_blocks = {});
+
+ private:
+  OwnDisk& disk_;
+  RemoteMember& member_;
+  const Mode mode_;
+  std::set<ChunkId> kept_;
+};
+
+}  // namespace cairn

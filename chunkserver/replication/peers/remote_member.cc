@@ -1,0 +1,116 @@
+#include "chunkserver/replication/peers/remote_member.h"
+
+#include <algorithm>
+
+namespace cairn {
+namespace {
+
+// Chunks are held meanwhile, and a silent member must be given up well before the epoch without it
+// comes (timing::kMemberRemoved).
+constexpr Duration kCallWait = std::chrono::seconds(2);
+constexpr Duration kSyncWait = std::chrono::seconds(60);
+constexpr Duration kConfirmWait = std::chrono::milliseconds(500);
+constexpr uint32_t kChunksPerListing = 1000;
+
+}  // namespace
+
+template <typename Response, typename Request>
+Result<Response> RemoteMember::Call(v1::Method method, Request request, Duration wait,
+                                    Payload data) {
+  if (limit_ && limit_->Passed()) {
+    return Fail(ErrorCode::kDeadlineExceeded, "server {} has not caught up in time", server_);
+  }
+  const Deadline deadline = Deadline::After(limit_ ? std::min(wait, limit_->Left()) : wait);
+  request.set_group(row_->id.value);
+  request.set_epoch(row_->epoch.value);
+  copied_bytes_ += data.size();
+  const Result<RawReply> reply =
+      peers_.CallRaw(server_, method, request, std::move(data), deadline);
+  Result<Response> response = reply.has_value() ? reply->Parse<Response>() : Fail(reply.error());
+  last_answer_ = internal::StatusOf(response);
+  return response;
+}
+
+Result<Incarnation> RemoteMember::Begin() {
+  ASSIGN_OR_RETURN(const auto response,
+                   Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP,
+                                                  v1::BeginCatchUpRequest(), kCallWait));
+  boot_id_ = response.boot_id();
+  return Incarnation(response.incarnation());
+}
+
+Status RemoteMember::Finish(Incarnation incarnation) {
+  v1::BeginCatchUpRequest request;
+  request.set_finish(true);
+  ASSIGN_OR_RETURN(const auto response,
+                   Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP, request, kSyncWait));
+  if (response.incarnation() == incarnation.value) return OkStatus();
+  return Status::Error(ErrorCode::kStaleEpoch, "server {} was restarted during its backfill",
+                       server_);
+}
+
+Status RemoteMember::ConfirmEpoch() {
+  v1::BeginCatchUpRequest request;
+  request.set_only_hear(true);
+  return internal::StatusOf(
+      Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP, request, kConfirmWait));
+}
+
+Status RemoteMember::FetchListing(ListScope scope) {
+  ChunkListing listing;
+  v1::ListChunksRequest request;
+  request.set_limit(kChunksPerListing);
+  request.set_unsealed_only(scope == ListScope::kUnsealed);
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page,
+                     Call<v1::ListChunksResponse>(v1::CHUNK_LIST_CHUNKS, request, kCallWait));
+    for (const v1::ChunkSummary& summary : page.chunks()) {
+      listing[{InodeId(summary.inode()), summary.index()}] = summary;
+    }
+    if (page.end() || page.chunks().empty()) break;
+    request.set_after_inode(page.chunks().rbegin()->inode());
+    request.set_after_index(page.chunks().rbegin()->index());
+  }
+  listing_ = std::move(listing);
+  return OkStatus();
+}
+
+Result<uint64_t> RemoteMember::FetchVersionSum() {
+  v1::ListChunksRequest request;
+  request.set_limit(1);
+  request.set_unsealed_only(true);
+  ASSIGN_OR_RETURN(const auto page,
+                   Call<v1::ListChunksResponse>(v1::CHUNK_LIST_CHUNKS, request, kCallWait));
+  return page.sum();
+}
+
+Result<v1::ListBlocksResponse> RemoteMember::FetchBlockList(ChunkId id) {
+  v1::ListBlocksRequest request;
+  request.set_inode(id.inode.value);
+  request.set_index(id.index);
+  return Call<v1::ListBlocksResponse>(v1::CHUNK_LIST_BLOCKS, request, kCallWait);
+}
+
+Status RemoteMember::Install(v1::InstallBlocksRequest request, Payload data) {
+  return internal::StatusOf(Call<v1::InstallBlocksResponse>(
+      v1::CHUNK_INSTALL_BLOCKS, std::move(request), kCallWait, std::move(data)));
+}
+
+Status RemoteMember::SetAside(ChunkId id) {
+  v1::InstallBlocksRequest request;
+  request.mutable_summary()->set_inode(id.inode.value);
+  request.mutable_summary()->set_index(id.index);
+  request.set_remove(true);
+  return Install(std::move(request));
+}
+
+// A mend without blocks makes the member keep a copy, and changes nothing.
+Status RemoteMember::KeepCopyAside(const v1::ChunkSummary& theirs, uint32_t chunk_size) {
+  v1::InstallBlocksRequest request;
+  *request.mutable_summary() = theirs;
+  request.set_chunk_size(chunk_size);
+  request.set_only_mend(true);
+  return Install(std::move(request));
+}
+
+}  // namespace cairn

@@ -1,0 +1,72 @@
+// The calls with which a primary inspects and changes another member's copies of one group.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cairn/v1/chunk.pb.h"
+#include "chunkserver/replication/core/chunk_difference.h"
+#include "chunkserver/replication/core/group_row.h"
+#include "chunkserver/replication/peers/peers.h"
+
+namespace cairn {
+
+// Every call names the epoch of `row`, and fails with kStaleEpoch once that has ended. Calls block,
+// so this is for worker threads. Thread-compatible.
+class RemoteMember {
+ public:
+  RemoteMember(Peers& peers, GroupRowPtr row, ServerId server)
+      : peers_(peers), row_(std::move(row)), server_(server) {}
+
+  ServerId server() const { return server_; }
+  const GroupRowPtr& row() const { return row_; }
+  bool is_active() const { return row_->IsActive(server_); }
+  // No call lasts beyond this.
+  void EndCallsAt(Deadline limit) { limit_ = limit; }
+
+  // Asks the member to take part. Nothing older than the epoch is under way there afterwards.
+  // Returns the incarnation that has answered.
+  Result<Incarnation> Begin();
+  // Makes everything durable there (rule C4). kStaleEpoch: it was restarted since Begin().
+  Status Finish(Incarnation incarnation);
+  // Succeeds if the member, which is leaving, knows the epoch and serves no older one (rule C1).
+  Status ConfirmEpoch();
+
+  // Replaces listing().
+  Status FetchListing(ListScope scope);
+  const ChunkListing& listing() const { return listing_; }
+  // Returns the sum over the versions of all its chunks of the group.
+  Result<uint64_t> FetchVersionSum();
+  Result<v1::ListBlocksResponse> FetchBlockList(ChunkId id);
+
+  // Fills in the group and the epoch.
+  Status Install(v1::InstallBlocksRequest request, Payload data = {});
+  // The chunk leaves the member's store.
+  Status SetAside(ChunkId id);
+  // The member keeps a copy of the chunk aside, if it still is as `theirs` says.
+  Status KeepCopyAside(const v1::ChunkSummary& theirs, uint32_t chunk_size);
+
+  // What the member said to the last call. It is ok if what has failed since was not its doing.
+  const Status& last_answer() const { return last_answer_; }
+  void ClearLastAnswer() { last_answer_ = OkStatus(); }
+  // Of the member's host, as it told Begin(). It is empty if the member runs release 0.2.
+  const std::string& boot_id() const { return boot_id_; }
+  uint64_t copied_bytes() const { return copied_bytes_; }
+
+ private:
+  template <typename Response, typename Request>
+  Result<Response> Call(v1::Method method, Request request, Duration wait, Payload data = {});
+
+  Peers& peers_;
+  const GroupRowPtr row_;
+  const ServerId server_;
+  std::optional<Deadline> limit_;
+  ChunkListing listing_;
+  Status last_answer_;
+  std::string boot_id_;
+  uint64_t copied_bytes_ = 0;
+};
+
+}  // namespace cairn

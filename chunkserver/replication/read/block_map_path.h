@@ -1,0 +1,28 @@
+// Tells clients that look for holes which blocks of a chunk hold anything but zeros. The primary
+// answers under the rules for a read of the whole chunk (rule C8).
+#pragma once
+
+#include "chunkserver/replication/parts.h"
+#include "rpc/dispatcher.h"
+
+namespace cairn {
+
+using MapCall = Call<v1::MapChunkRequest, v1::MapChunkResponse>;
+
+// Thread-safe.
+class BlockMapPath {
+ public:
+  explicit BlockMapPath(const ReplicationParts& parts) : parts_(parts) {}
+
+  // REQUIRES: the request has passed the checks of service/request_checks.h.
+  void Map(const MapCall& call);
+
+ private:
+  void MapWhenClear(const MapCall& call);
+  void MapNow(const MapCall& call, const ChunkGate& gate);
+  Status CheckPrimary(const MapCall& call) const;
+
+  const ReplicationParts& parts_;
+};
+
+}  // namespace cairn

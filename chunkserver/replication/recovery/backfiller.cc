@@ -1,0 +1,87 @@
+#include "chunkserver/replication/recovery/backfiller.h"
+
+#include "chunkserver/replication/recovery/member_comparer.h"
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kSendsWait = std::chrono::seconds(10);
+constexpr Duration kAnnounceRetry = std::chrono::milliseconds(50);
+
+}  // namespace
+
+Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<Deadline> limit) {
+  PlacementGroup& group = parts_.groups.Of(*row);
+  RemoteMember member(parts_.peers, row, server);
+  ASSIGN_OR_RETURN(const Incarnation incarnation, probes_.Begin(member));
+  // It is back, so writes need not be put off for it any more.
+  parts_.peer_health.Answered(group, server);
+  if (row->active_count() == 1) {
+    RETURN_IF_ERROR(repair_.HealSuspects(*row, limits_.patience));
+    // With a second active member, a write could adopt them.
+    if (!parts_.disk.store().Suspects(row->id).empty()) {
+      return Status::Error(ErrorCode::kUnavailable, "blocks in doubt wait for another member");
+    }
+  }
+  const std::optional<BackfillHandle> backfill = group.BeginBackfill(row->epoch, server);
+  if (!backfill) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
+  if (limit) member.EndCallsAt(*limit);
+  Status status = CompareAll(group, member, *backfill);
+  if (status.ok()) status = member.Finish(incarnation);
+  if (status.ok()) status = Announce(member, incarnation);
+  if (!status.ok()) {
+    group.AbandonBackfill(*backfill);
+    forwarder_.Resume(group);  // Writes that have waited for this member need not any more.
+    return status;
+  }
+  group.peering_history().NoteBackfilled(server);
+  LOG_INFO("member is up to date pg={} server={} copied_bytes={}", row->id, server,
+           member.copied_bytes());
+  return OkStatus();
+}
+
+// On success the member is required, and has every write that was ordered before.
+Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
+                              const BackfillHandle& backfill) {
+  const bool was_unheard = group.peering_history().ServedWithout(member.server());
+  MemberComparer comparer(
+      parts_, repair_, member, backfill,
+      was_unheard ? ChunkSender::Mode::kReplaceAndKeepAll : ChunkSender::Mode::kReplace);
+  RETURN_IF_ERROR(member.FetchListing(ListScope::kAll));
+  RETURN_IF_ERROR(comparer.Compare(ListScope::kAll));
+  Backfill::Step step = backfill.Advance();
+  for (; step.stage == Backfill::Stage::kComparing; step = backfill.Advance()) {
+    RETURN_IF_ERROR(comparer.CompareChunk(step.chunk));
+  }
+  if (step.stage == Backfill::Stage::kFailed) {
+    return Status::Error(ErrorCode::kUnavailable, "a write to server {} failed during its backfill",
+                         member.server());
+  }
+  if (backfill.AwaitSends(Deadline::After(kSendsWait))) return OkStatus();
+  return Status::Error(ErrorCode::kUnavailable, "server {} did not answer the writes before it",
+                       member.server());
+}
+
+Status Backfiller::Announce(const RemoteMember& member, Incarnation incarnation) {
+  const GroupRow& row = *member.row();
+  const auto moved_on = [&] { return parts_.table.Current(row.id).row->epoch != row.epoch; };
+  // Only the pool that runs this job says when it has to end.
+  ThreadPool& pool = row.activated ? parts_.workers.background : parts_.workers.peering;
+  Status status;
+  do {
+    status = parts_.reports.MemberSynced(row.id, row.epoch, member.server(), incarnation,
+                                         member.copied_bytes());
+    if (status.ok()) return status;
+  } while (OutcomeIsUnknown(status) && !moved_on() && pool.Pause(kAnnounceRetry));
+  // An attempt whose answer was lost may have made the member active in an epoch not known here.
+  // Until the map says what became of it, every write waits for the member.
+  const uint64_t refreshes = parts_.table.refreshes();
+  while (!moved_on() && parts_.table.refreshes() < refreshes + 2) {
+    parts_.table.WantRefresh();
+    if (!pool.Pause(kAnnounceRetry)) break;
+  }
+  return status;
+}
+
+}  // namespace cairn

@@ -1,0 +1,53 @@
+// Makes one member equal to its primary, chunk by chunk. If the summaries of a chunk are equal,
+// that costs one row. Otherwise the CRCs are compared, and the differing blocks are sent.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "chunkserver/replication/group/backfill_handle.h"
+#include "chunkserver/replication/integrity/block_repair.h"
+#include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/peers/chunk_sender.h"
+#include "chunkserver/replication/peers/remote_member.h"
+#include "chunkserver/replication/recovery/extra_chunks.h"
+
+namespace cairn {
+
+// Calls block, so this is for worker threads. Thread-compatible.
+class MemberComparer {
+ public:
+  // A syncing member needs a `backfill`. An active one is compared only during peering, while
+  // nothing is written, and has none.
+  MemberComparer(const ReplicationParts& parts, BlockRepair& repair, RemoteMember& member,
+                 std::optional<BackfillHandle> backfill = std::nullopt,
+                 ChunkSender::Mode mode = ChunkSender::Mode::kReplace)
+      : parts_(parts),
+        repair_(repair),
+        member_(member),
+        backfill_(std::move(backfill)),
+        sender_(parts.disk, member, mode),
+        extra_(parts, repair, member) {}
+
+  // Compares the chunks that are in the scope on either side. Those that only an active member has
+  // are left alone. REQUIRES: the member's listing is of this scope.
+  Status Compare(ListScope scope);
+  // Compares one chunk, whatever was listed.
+  Status CompareChunk(ChunkId id);
+
+ private:
+  Status CountDifferences();
+  // Compares the chunks of the member's listing that the walk over this disk will not meet.
+  Status CompareUnmet(ListScope scope);
+  Status CompareMet(const ChunkInfo& info);
+  Status CompareHeld(ChunkId id);
+
+  const ReplicationParts& parts_;
+  BlockRepair& repair_;
+  RemoteMember& member_;
+  const std::optional<BackfillHandle> backfill_;
+  ChunkSender sender_;
+  ExtraChunks extra_;
+};
+
+}  // namespace cairn

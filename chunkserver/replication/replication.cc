@@ -1,0 +1,52 @@
+#include "chunkserver/replication/replication.h"
+
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kSealEvery = std::chrono::seconds(5);
+constexpr Duration kExpireEvery = std::chrono::milliseconds(50);
+constexpr Duration kIdleExpireEvery = std::chrono::milliseconds(500);
+
+}  // namespace
+
+Replication::Replication(ChunkStore& store, GroupTable& table, Peers& peers,
+                         ClusterReports& reports, ChunkChanges& changes)
+    : disk_(store, table, changes),
+      groups_(table),
+      peer_health_(reports, workers_.urgent),
+      parts_{table, fences_, reports, groups_, disk_, peers, peer_health_, workers_} {}
+
+void Replication::Start() {
+  parts_.table.OnChange([this](const std::vector<PgId>& ids) { GroupsChanged(ids); });
+  workers_.disk.RunAfter(kSealEvery, [this] { SealIdle(); });
+  workers_.urgent.RunAfter(kExpireEvery, [this] { ExpireWaiters(); });
+}
+
+void Replication::GroupsChanged(const std::vector<PgId>& ids) {
+  for (const PgId id : ids) {
+    const Assignment assignment = groups_.FollowMap(id);
+    if (PlacementGroup* group = groups_.Find(id)) {
+      forwarder_.Resume(*group);
+      if (assignment.role == OwnRole::kPrimary) scheduler_.GroupChanged(*group);
+    }
+    surplus_.GroupChanged(assignment);
+  }
+}
+
+void Replication::SealIdle() {
+  const Result<size_t> sealed = disk_.store().SealIdle();
+  disk_.StopIfFailed(sealed);
+  if (!sealed.has_value()) LOG_WARN("sealing idle chunks failed reason={}", sealed.error());
+  workers_.disk.RunAfter(kSealEvery, [this] { SealIdle(); });
+}
+
+void Replication::ExpireWaiters() {
+  bool calls_wait = false;
+  for (PlacementGroup* group : groups_.List()) calls_wait = group->ExpireWaiters() || calls_wait;
+  workers_.urgent.RunAfter(calls_wait ? kExpireEvery : kIdleExpireEvery,
+                           [this] { ExpireWaiters(); });
+}
+
+}  // namespace cairn

@@ -1,0 +1,78 @@
+// Replication on one disk, put together: everything behind the Chunk service.
+#pragma once
+
+#include <vector>
+
+#include "chunkserver/replication/integrity/block_repair.h"
+#include "chunkserver/replication/integrity/fsck_path.h"
+#include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/block_map_path.h"
+#include "chunkserver/replication/read/read_path.h"
+#include "chunkserver/replication/recovery/recovery_handlers.h"
+#include "chunkserver/replication/recovery/recovery_scheduler.h"
+#include "chunkserver/replication/recovery/surplus_chunks.h"
+#include "chunkserver/replication/write/removal_path.h"
+#include "chunkserver/replication/write/replica_write_path.h"
+#include "chunkserver/replication/write/sync_path.h"
+#include "chunkserver/replication/write/write_forwarder.h"
+#include "chunkserver/replication/write/write_path.h"
+
+namespace cairn {
+
+// Everything that it is given outlives it. Thread-safe.
+class Replication {
+ public:
+  Replication(ChunkStore& store, GroupTable& table, Peers& peers, ClusterReports& reports,
+              ChunkChanges& changes = NoChunkChanges());
+  ~Replication() { Stop(); }
+
+  // Begins to follow the group table and to do periodic work.
+  void Start();
+  // No work is under way on return, and calls that still waited are dropped. REQUIRES: no call
+  // comes in any more.
+  void Stop() { workers_.Stop(); }
+
+  // The handlers of the service.
+  ReadPath& reads() { return reads_; }
+  BlockMapPath& block_maps() { return block_maps_; }
+  WritePath& writes() { return writes_; }
+  ReplicaWritePath& replica_writes() { return replica_writes_; }
+  SyncPath& syncs() { return syncs_; }
+  RemovalPath& removals() { return removals_; }
+  RecoveryHandlers& recovery() { return recovery_; }
+  FsckPath& fsck() { return fsck_; }
+
+  // The scrub, local reads and heartbeats work with these.
+  const ReplicationParts& parts() { return parts_; }
+  BlockRepair& repair() { return repair_; }
+  // They may be changed only while no group peers or is backfilled.
+  PeeringLimits& peering_limits() { return peering_limits_; }
+
+ private:
+  void GroupsChanged(const std::vector<PgId>& ids);
+  void SealIdle();
+  void ExpireWaiters();
+
+  OwnDisk disk_;
+  GroupRegistry groups_;
+  FenceList fences_;
+  ReplicationWorkers workers_;
+  PeerHealth peer_health_;
+  const ReplicationParts parts_;
+  PeeringLimits peering_limits_;
+
+  BlockRepair repair_{parts_};
+  FsckPath fsck_{parts_};
+  ReadPath reads_{parts_, repair_};
+  BlockMapPath block_maps_{parts_};
+  WriteForwarder forwarder_{parts_};
+  WritePath writes_{parts_, repair_, forwarder_};
+  ReplicaWritePath replica_writes_{parts_, repair_};
+  SyncPath syncs_{parts_};
+  RemovalPath removals_{parts_};
+  RecoveryHandlers recovery_{parts_, repair_};
+  RecoveryScheduler scheduler_{parts_, repair_, forwarder_, peering_limits_};
+  SurplusChunks surplus_{parts_};
+};
+
+}  // namespace cairn

@@ -1,0 +1,22 @@
+// The threads of one disk's replication. Handlers never wait for a peer, so work that waits runs
+// here. The pools are separate so that no kind of work can keep another from ending.
+#pragma once
+
+#include "common/thread_pool.h"
+
+namespace cairn {
+
+struct ReplicationWorkers {
+  // Waits for the running tasks, and drops the others.
+  void Stop() {
+    for (ThreadPool* pool : {&peering, &background, &urgent, &installs, &disk}) pool->Stop();
+  }
+
+  ThreadPool disk{"chunk-disk", 4};         // Syncs and listings, which wait only for the disk.
+  ThreadPool installs{"chunk-install", 2};  // Stores what other servers copy here.
+  ThreadPool urgent{"chunk-urgent", 4};     // Waits for peers on behalf of a single call.
+  ThreadPool peering{"chunk-peering", 4};   // All clients of a group wait for this.
+  ThreadPool background{"chunk-copy", 4};   // Backfills, and the deletion of surplus chunks.
+};
+
+}  // namespace cairn

@@ -1,0 +1,170 @@
+#include "chunkserver/replication/write/replica_write_path.h"
+
+#include <algorithm>
+
+#include "chunkserver/replication/core/seeded_bug.h"
+#include "chunkserver/replication/core/trimmed_write.h"
+#include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/write/removal_path.h"
+
+namespace cairn {
+namespace {
+
+constexpr int kReplicaRepairTries = 2;
+
+ChunkWrite WriteOf(const ReplicateCall& call, const std::vector<uint32_t>& crcs) {
+  ChunkWrite write = StoreWriteOf(call.request().write(), call.payload(), crcs);
+  write.version = {Epoch(call.request().version_epoch()), call.request().version_counter()};
+  write.ordered = true;
+  return write;
+}
+
+// Returns whether a removal or a trim that the writer did not know has taken the whole chunk.
+bool IsRemoved(const ChunkGate& gate, const ChunkWrite& write) {
+  if (gate.removed_generation != 0 && gate.removed_generation >= write.file.generation) return true;
+  return gate.WasTrimmedSince(write.file.generation) && EndAfterTrim(*gate.trim, write) == 0;
+}
+
+}  // namespace
+
+void ReplicaWritePath::Replicate(const ReplicateCall& call) {
+  const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().write().chunk()));
+  gate->Order([this, call, gate] { Turn(call, gate, 0); });
+}
+
+void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs) {
+  const v1::ChunkAddress& chunk = call.request().write().chunk();
+  const Result<EpochOperation> operation =
+      parts_.groups.BeginOperation(PgId(chunk.group()), Epoch(chunk.epoch()));
+  if (!operation.has_value()) return call.Fail(operation.error());
+  const Result<ChunkVersion> here = Prepare(call, *operation, *gate);
+  if (!here.has_value()) return call.Fail(here.error());
+  const std::vector<uint32_t> crcs = ToVector(call.request().write().crcs());
+  const ChunkWrite write = WriteOf(call, crcs);
+  if (write.version <= *here) return Confirm(call, *gate);
+  if (call.request().must_exist() && !IsRemoved(*gate, write) && parts_.disk.LacksChunk(write.id)) {
+    return FetchAndRetry(call, gate, repairs);
+  }
+  const Status status = gate->WasTrimmedSince(write.file.generation)
+                            ? WriteTrimmed(write, *gate->trim)
+                            : parts_.disk.store().Write(write);
+  parts_.disk.StopIfFailed(status);
+  if (!status.ok()) return RepairAndRetry(call, gate, repairs, status);
+  gate->known_version = write.version;
+  // Should this server become the primary, all that it has by then is finished.
+  gate->RememberFinished({write.session, write.sequence});
+  Confirm(call, *gate);
+}
+
+Result<ChunkVersion> ReplicaWritePath::Prepare(const ReplicateCall& call,
+                                               const EpochOperation& operation, ChunkGate& gate) {
+  const v1::ReplicateRequest& request = call.request();
+  const ChunkId id = IdOf(request.write().chunk());
+  RETURN_IF_ERROR(CheckTakesChanges(operation, ServerId(call.peer().hello.server())));
+  if (request.has_trim() && !gate.KnowsTrim(request.trim().generation())) {
+    RETURN_IF_ERROR(RemoveHere(parts_.disk, operation.group, gate, id, FileOf(request.trim()),
+                               /*whole=*/false));
+  }
+  if (!gate.known_version.has_value()) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, parts_.disk.store().Info(id));
+    gate.known_version = info.has_value() ? info->version : ChunkVersion{};
+  }
+  const ChunkVersion after{Epoch(request.after_epoch()), request.after_counter()};
+  if (after > *gate.known_version && !ReplicationBugIs(ReplicationBug::kGapApplied)) {
+    return Fail(ErrorCode::kBusy, "a write to chunk {} before this one is missing", id);
+  }
+  return *gate.known_version;
+}
+
+Status ReplicaWritePath::WriteTrimmed(ChunkWrite write, const FileState& trim) {
+  if (!CrcsMatch(write.offset, write.data, write.crcs)) {
+    return Status::Error(ErrorCode::kCorruption, "bytes for chunk {} do not match their CRC",
+                         write.id);
+  }
+  const uint64_t end = EndAfterTrim(trim, write);
+  write.file = trim;
+  if (end <= write.offset) return TakeVersion(write);
+  std::vector<uint32_t> crcs;
+  return parts_.disk.store().Write(ClipWrite(std::move(write), end, crcs));
+}
+
+Status ReplicaWritePath::TakeVersion(const ChunkWrite& write) {
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, parts_.disk.store().Info(write.id));
+  if (!here.has_value()) return OkStatus();
+  BlockInstall install;
+  install.info = *here;
+  install.info.version = write.version;
+  install.info.generation = std::max(here->generation, write.file.generation);
+  install.info.last_session = write.session;
+  install.info.last_sequence = write.sequence;
+  install.group = write.group;
+  install.chunk_size = here->chunk_size;
+  return parts_.disk.store().InstallBlocks(install);
+}
+
+void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate) {
+  const v1::ChunkAddress& chunk = call.request().write().chunk();
+  v1::ReplicateResponse response;
+  response.set_available_bytes(parts_.disk.space().available_bytes());
+  response.set_near_full(parts_.disk.space().near_full());
+  if (gate.WasTrimmedSince(chunk.generation())) *response.mutable_trim() = AddressOf(*gate.trim);
+  if (call.request().sync() == v1::ReplicateRequest::SYNC_NONE) return call.Reply(response);
+  response.set_synced(true);
+  parts_.workers.disk.Submit([this, call, id = IdOf(chunk), response] {
+    const Status synced = parts_.disk.SyncAfterWrite(id, call.request().sync());
+    synced.ok() ? call.Reply(response) : call.Fail(synced);
+  });
+}
+
+// A write that started the chunk afresh would turn its other blocks into zeros (rule C10). The
+// primary's copy has this write already, and perhaps later ones.
+void ReplicaWritePath::FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate,
+                                     int repairs) {
+  const ChunkId id = IdOf(call.request().write().chunk());
+  if (repairs >= kReplicaRepairTries) {
+    return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing here", id));
+  }
+  parts_.workers.urgent.Submit([this, call, gate, id, repairs] {
+    // A copy fails if a later write changes the chunk meanwhile. The primary then sends this write
+    // again, and reports this member only if that goes on.
+    if (const Status fetched = FetchFromPrimary(call, gate); !fetched.ok()) {
+      return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing: {}", id, fetched));
+    }
+    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+  });
+}
+
+Status ReplicaWritePath::FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate) {
+  const v1::ChunkAddress& chunk = call.request().write().chunk();
+  const ChunkId id = IdOf(chunk);
+  const ServerId primary(call.peer().hello.server());
+  const HeldChunk held(gate, Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
+  ASSIGN_OR_RETURN(const EpochOperation operation,
+                   parts_.groups.BeginOperation(PgId(chunk.group()), Epoch(chunk.epoch())));
+  RETURN_IF_ERROR(CheckSentByPrimary(operation.assignment, primary));
+  if (IsRemoved(*gate, WriteOf(call, {})) || !parts_.disk.LacksChunk(id)) return OkStatus();
+  gate->NoteChanged();
+  RETURN_IF_ERROR(repair_.CopyMissing(*operation.assignment.row, id, primary));
+  // The primary may not have heard of a trim that has come here (rule C9).
+  return gate->trim ? parts_.disk.store().Remove(id, *gate->trim, /*whole=*/false) : OkStatus();
+}
+
+void ReplicaWritePath::RepairAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate,
+                                      int repairs, const Status& status) {
+  gate->known_version.reset();
+  if (repairs >= kReplicaRepairTries ||
+      !MetDamagedBlock(status, call.request().write(), call.payload())) {
+    return call.Fail(status);
+  }
+  parts_.workers.urgent.Submit([this, call, gate, repairs] {
+    const v1::WriteChunkRequest& write = call.request().write();
+    const Status mended = repair_.RepairRange(
+        PgId(write.chunk().group()), Epoch(write.chunk().epoch()), IdOf(write.chunk()),
+        BlocksOf(write.offset(), LengthOf(write, call.payload())));
+    if (!mended.ok()) return call.Fail(mended);
+    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+  });
+}
+
+}  // namespace cairn

@@ -1,0 +1,45 @@
+// A write on a member other than the primary.
+#pragma once
+
+#include "cairn/v1/chunk.pb.h"
+#include "chunkserver/replication/integrity/block_repair.h"
+#include "chunkserver/replication/parts.h"
+#include "rpc/dispatcher.h"
+
+namespace cairn {
+
+using ReplicateCall = Call<v1::ReplicateRequest, v1::ReplicateResponse>;
+
+// Thread-safe.
+class ReplicaWritePath {
+ public:
+  ReplicaWritePath(const ReplicationParts& parts, BlockRepair& repair)
+      : parts_(parts), repair_(repair) {}
+
+  // Applies what the primary has ordered, in order and without gaps. A version that the chunk has
+  // already is confirmed and not written again. kBusy: an earlier write has not come yet.
+  void Replicate(const ReplicateCall& call);
+
+ private:
+  // `repairs` counts the turns of this call that have ended in a repair.
+  void Turn(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs);
+  // Makes the trim that comes with the write, and returns the version that the chunk has here.
+  Result<ChunkVersion> Prepare(const ReplicateCall& call, const EpochOperation& operation,
+                               ChunkGate& gate);
+  // Writes what an earlier trim leaves of the write. Nothing else is left of it on the primary
+  // either, once that has made the trim (rules C7 and C9).
+  Status WriteTrimmed(ChunkWrite write, const FileState& trim);
+  // Records that the chunk has this write, of which nothing is left.
+  Status TakeVersion(const ChunkWrite& write);
+  void Confirm(const ReplicateCall& call, const ChunkGate& gate);
+
+  void FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs);
+  Status FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate);
+  void RepairAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs,
+                      const Status& status);
+
+  const ReplicationParts& parts_;
+  BlockRepair& repair_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,72 @@
+#include "chunkserver/replication/write/write_admission.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "chunkserver/replication/core/wire.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kAskDeadline = std::chrono::seconds(2);
+
+}  // namespace
+
+Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
+                             BlockRange range) {
+  const GroupRow& group = *assignment.row;
+  // The write may have been let in under an earlier lease, and the fence may have passed in the gap
+  // between the two (rule L1).
+  RETURN_IF_ERROR(parts_.fences.Check(SessionId(request.chunk().session())));
+  RETURN_IF_ERROR(CheckIsPrimary(assignment));
+  if (group.active_count() < assignment.min_active) {
+    return Status::Error(ErrorCode::kBelowMinActive,
+                         "group {} has {} active copies, writes need {}", group.id,
+                         group.active_count(), assignment.min_active);
+  }
+  const Status room = CheckRoom(group);
+  return room.ok() || TakesRoom(request, range) ? room : OkStatus();
+}
+
+// Members hold the same blocks, so what is present here has its room everywhere.
+bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range) {
+  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE) return false;
+  if (parts_.disk.space().copies_on_write()) return true;
+  const Result<std::optional<ChunkBlocks>> blocks =
+      parts_.disk.store().Blocks(IdOf(request.chunk()));
+  if (!blocks.has_value() || !blocks->has_value()) return true;
+  const std::vector<bool>& present = (*blocks)->present;
+  if (range.end > present.size()) return true;
+  return std::find(present.begin() + range.first, present.begin() + range.end, false) !=
+         present.begin() + range.end;
+}
+
+Status WriteAdmission::CheckRoom(const GroupRow& group) {
+  if (parts_.disk.space().available_bytes() == 0) {
+    return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", parts_.table.self());
+  }
+  for (const ServerId server : group.Active(parts_.table.self())) {
+    // The age comes first, or an answer that arrives in between would make an old report recent.
+    const bool recent = parts_.peer_health.IsSpaceRecent(server);
+    if (parts_.peer_health.IsFull(server)) {
+      if (parts_.peer_health.ShouldAskSpace(server)) AskSpace(server);
+      // Files may have been removed since. A mount drops its bytes for kNoSpace, but retries this.
+      if (!recent) {
+        return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
+      }
+      return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
+    }
+  }
+  return OkStatus();
+}
+
+void WriteAdmission::AskSpace(ServerId server) {
+  parts_.workers.urgent.Submit([this, server] {
+    const auto answer = parts_.peers.Call<v1::SyncChunksResponse>(
+        server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(), Deadline::After(kAskDeadline));
+    if (!answer.has_value()) return;
+    parts_.peer_health.NoteSpace(server, answer->available_bytes(), answer->near_full());
+  });
+}
+
+}  // namespace cairn

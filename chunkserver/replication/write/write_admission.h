@@ -1,0 +1,30 @@
+// Decides whether a write may be ordered (rule C7). One that is refused here has happened nowhere.
+// One that passes is finished by every member, or that member is removed from the group.
+#pragma once
+
+#include "chunkserver/replication/core/block_range.h"
+#include "chunkserver/replication/map/group_table.h"
+#include "chunkserver/replication/parts.h"
+
+namespace cairn {
+
+// Thread-safe.
+class WriteAdmission {
+ public:
+  explicit WriteAdmission(const ReplicationParts& parts) : parts_(parts) {}
+
+  // kFenced, kNotPrimary, kBelowMinActive; kNoSpace: here or on a member; kUnavailable: a member
+  // was full a while ago, and is asked again. A write that makes a hole or only overwrites takes
+  // no room, and passes full disks.
+  Status Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
+               BlockRange range);
+
+ private:
+  Status CheckRoom(const GroupRow& group);
+  bool TakesRoom(const v1::WriteChunkRequest& request, BlockRange range);
+  void AskSpace(ServerId server);
+
+  const ReplicationParts& parts_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,208 @@
+#include "chunkserver/replication/write/write_forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/write/removal_path.h"
+#include "common/logging.h"
+
+namespace cairn {
+namespace {
+
+// It names the last earlier write that the member has not confirmed, so that no write is applied
+// across a gap.
+v1::ReplicateRequest RequestFor(const WriteInFlight& flight, ServerId server, Epoch epoch) {
+  const OrderedWrite& ordered = flight.write->ordered();
+  v1::ReplicateRequest request;
+  *request.mutable_write() = ordered.request;
+  request.set_must_exist(ordered.request.must_exist());
+  request.mutable_write()->mutable_chunk()->set_epoch(epoch.value);
+  request.set_version_epoch(ordered.version.epoch.value);
+  request.set_version_counter(ordered.version.counter);
+  for (const PendingWritePtr& before : flight.gate->Writes()) {
+    if (before == flight.write) break;
+    if (!before->IsUnconfirmedAt(server)) continue;
+    request.set_after_epoch(before->ordered().version.epoch.value);
+    request.set_after_counter(before->ordered().version.counter);
+  }
+  if (flight.gate->WasTrimmedSince(ordered.request.chunk().generation())) {
+    *request.mutable_trim() = AddressOf(*flight.gate->trim);
+  }
+  return request;
+}
+
+}  // namespace
+
+void WriteForwarder::Forward(const WriteInFlight& flight) {
+  flight.group->AddWrite(flight);
+  const v1::ReplicateRequest::Sync sync = flight.write->ordered().sync;
+  const std::vector<PendingWritePtr> in_flight = flight.gate->Writes();
+  for (const ServerId server : flight.write->Targets()) {
+    // The write must not overtake one that waits for its resend. And a member that cannot be
+    // reached must not hold this thread in connect().
+    const bool is_behind = std::ranges::any_of(in_flight, [&](const PendingWritePtr& other) {
+      return other != flight.write && other->HasFailedAt(server);
+    });
+    if (is_behind || parts_.peer_health.WasUnreachable(server)) {
+      PutOff(flight, server);
+    } else {
+      Send(flight, server, sync);
+    }
+  }
+  if (sync != v1::ReplicateRequest::SYNC_NONE) {
+    parts_.workers.disk.Submit([this, write = flight.write] { SyncHere(write); });
+  }
+  Settle(flight);
+}
+
+void WriteForwarder::Resume(PlacementGroup& group) {
+  for (const WriteInFlight& flight : group.WritesByVersion()) {
+    Settle(flight);
+    for (const ServerId server : flight.write->FailedTargets()) ResendLater(flight, server, 0);
+  }
+}
+
+v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group) const {
+  bool near_full = parts_.disk.space().near_full();
+  for (const ServerId server : parts_.table.Current(group).row->Active(parts_.table.self())) {
+    near_full = near_full || parts_.peer_health.IsNearFull(server);
+  }
+  v1::WriteChunkResponse answer;
+  answer.set_near_full(near_full);
+  return answer;
+}
+
+void WriteForwarder::Send(const WriteInFlight& flight, ServerId server,
+                          v1::ReplicateRequest::Sync sync) {
+  const Epoch epoch = parts_.table.Current(flight.group->id()).row->epoch;
+  v1::ReplicateRequest request = RequestFor(flight, server, epoch);
+  request.set_sync(sync);
+  const uint64_t trim = request.trim().generation();
+  parts_.peers.CallAsync(server, v1::CHUNK_REPLICATE, request, flight.write->ordered().data,
+                         Deadline::After(kReplicateDeadline),
+                         [this, flight, server, sync, trim](const Result<RawReply>& reply) {
+                           // A sync may take longer than a write, so the member is not to blame
+                           // yet.
+                           const bool slow = sync != v1::ReplicateRequest::SYNC_NONE && !reply &&
+                                             reply.error().code() == ErrorCode::kDeadlineExceeded;
+                           slow ? PutOff(flight, server) : OnReply(flight, server, trim, reply);
+                         });
+}
+
+void WriteForwarder::OnReply(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
+                             const Result<RawReply>& reply) {
+  const auto response =
+      reply.has_value() ? reply->Parse<v1::ReplicateResponse>() : Fail(reply.error());
+  if (!response.has_value()) return OnFailed(flight, server, response.error());
+  const uint64_t their_trim = std::max(sent_trim, response->trim().generation());
+  const auto confirm = [this, flight, server, their_trim, answer = *response] {
+    const bool counts = flight.write->IsTrimSufficient(their_trim);
+    counts ? OnConfirmed(flight, server, answer) : PutOff(flight, server);
+  };
+  if (!response->has_trim()) return confirm();
+  flight.gate->OrderResend([this, flight, server, confirm, trim = FileOf(response->trim())] {
+    const Status made = MakeTrim(flight, server, trim);
+    if (made.ok()) return confirm();
+    LOG_WARN("a trim that a member made cannot be made here chunk={} server={} reason={}",
+             flight.write->ordered().id, server, made);
+    PutOff(flight, server);
+  });
+}
+
+void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
+                                 const v1::ReplicateResponse& response) {
+  flight.write->NoteConfirmed(server, response.synced());
+  parts_.peer_health.Answered(*flight.group, server);
+  parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
+  Settle(flight);
+}
+
+void WriteForwarder::OnFailed(const WriteInFlight& flight, ServerId server, const Status& status) {
+  const int attempts = flight.write->NoteFailed(server);
+  const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
+  if (status.code() == ErrorCode::kStaleEpoch) parts_.table.WantRefresh();
+  if (row->IsActive(server)) parts_.peer_health.Failed(*flight.group, row->epoch, server, status);
+  ResendLater(flight, server, attempts);
+  Settle(flight);
+}
+
+// This server has missed the trim because it was being backfilled or was restarted. Other members
+// may have missed it too.
+Status WriteForwarder::MakeTrim(const WriteInFlight& flight, ServerId source,
+                                const FileState& trim) {
+  if (flight.gate->KnowsTrim(trim.generation)) return OkStatus();
+  const Assignment assignment = parts_.table.Current(flight.group->id());
+  if (assignment.role != OwnRole::kPrimary) return OkStatus();
+  const EpochBarrier::Pass pass(flight.group->barrier(), assignment.row->epoch);
+  RETURN_IF_ERROR(RemoveHere(parts_.disk, *flight.group, *flight.gate, flight.write->ordered().id,
+                             trim, /*whole=*/false));
+  for (const ServerId server : flight.write->RequireTrim(trim.generation, source)) {
+    PutOff(flight, server);
+  }
+  return OkStatus();
+}
+
+void WriteForwarder::PutOff(const WriteInFlight& flight, ServerId server) {
+  const int earlier_attempts = flight.write->NoteFailed(server) - 1;
+  ResendLater(flight, server, std::max(earlier_attempts, 0));
+}
+
+void WriteForwarder::ResendLater(const WriteInFlight& flight, ServerId server, int attempts) {
+  if (flight.write->finished()) return;
+  const auto delay = std::chrono::milliseconds(std::min(5 << std::min(attempts, 6), 300));
+  // A resend covers all failed writes, and each failure sets a timer. Only the timer of a write's
+  // latest attempt acts, or their number would multiply with every round.
+  const int made = flight.write->AttemptsAt(server);
+  parts_.workers.urgent.RunAfter(delay, [this, flight, server, made] {
+    if (flight.write->AttemptsAt(server) <= made) Resend(*flight.group, flight.gate, server);
+  });
+}
+
+void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, ServerId server) {
+  gate->OrderResend([this, &group, gate, server] {
+    for (const PendingWritePtr& write : gate->Writes()) {
+      // Only a faulty client writes one chunk in two groups. That write has timers of its own.
+      if (PgId(write->ordered().request.chunk().group()) != group.id()) continue;
+      const RequiredMembers required = group.Required();
+      if (required.assignment.role != OwnRole::kPrimary) continue;
+      if (std::ranges::count(required.servers, server) == 0) continue;
+      if (!write->BeginResend(server)) continue;
+      Send({write, gate, &group}, server, v1::ReplicateRequest::SYNC_NONE);
+    }
+  });
+}
+
+void WriteForwarder::Settle(const WriteInFlight& flight) {
+  PendingWrite& write = *flight.write;
+  const RequiredMembers required = flight.group->RequiredForWrite(write.ordered().id);
+  const GroupRow& row = *required.assignment.row;
+  if (required.assignment.role != OwnRole::kPrimary) {
+    if (!End(flight, /*is_complete=*/false)) return;
+    return write.Reject(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
+  }
+  const std::optional<WriteProgress::Verdict> verdict = write.Judge(required.servers);
+  if (!verdict) return;
+  for (const ServerId server : verdict->joined) ResendLater(flight, server, 0);
+  // Nothing is answered before the activation (rule C3). That changes the map, which resumes this.
+  if (!verdict->complete || !row.activated || !End(flight, /*is_complete=*/true)) return;
+  v1::WriteChunkResponse answer = MakeAnswer(row.id);
+  answer.set_present_blocks(flight.gate->present_blocks);
+  write.Acknowledge(std::move(answer),
+                    verdict->synced && row.epoch == write.ordered().version.epoch);
+}
+
+bool WriteForwarder::End(const WriteInFlight& flight, bool is_complete) {
+  if (!flight.write->Finish()) return false;
+  flight.group->RemoveWrite(*flight.write);
+  flight.gate->EndWrite(*flight.write, is_complete);
+  return true;
+}
+
+// If this fails, the reply says that the write is not synced, and the client's sync gets the error.
+void WriteForwarder::SyncHere(const PendingWritePtr& write) {
+  const OrderedWrite& ordered = write->ordered();
+  write->NoteSyncedHere(parts_.disk.SyncAfterWrite(ordered.id, ordered.sync).ok());
+}
+
+}  // namespace cairn

@@ -1,0 +1,44 @@
+#include "chunkserver/replication/core/block_sources.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/chunkserver/replication/core/rows.h"
+
+namespace cairn::rows {
+namespace {
+
+bool MendsDamage(const std::string& letters, ServerId server, const ChunkBlocks& theirs) {
+  return MayReplaceDamaged(Row(1, letters), Blocks("a", 5, 2), 0, {server, Listed(theirs)});
+}
+
+bool HealsSuspect(const std::string& letters, const ChunkBlocks& theirs) {
+  return MayReplaceSuspect(Row(1, letters), Blocks("a", 5, 2), 0, {kSecond, Listed(theirs)});
+}
+
+TEST(BlockSourcesTest, ABlockWithTheSameCrcMayComeFromAnyMemberThatTrustsIt) {
+  ChunkBlocks old = Blocks("a", 1, 1);
+  EXPECT_TRUE(MendsDamage("as", kSecond, old));
+  EXPECT_TRUE(HealsSuspect("as", old));
+  old.suspect[0] = true;
+  EXPECT_FALSE(MendsDamage("as", kSecond, old));
+  EXPECT_FALSE(HealsSuspect("as", old));
+  EXPECT_FALSE(MendsDamage("aa", kSecond, Blocks("", 5, 2)));
+}
+
+TEST(BlockSourcesTest, RuleC12OtherBytesMendDamageOnlyFromThePrimaryOrTheSameVersion) {
+  EXPECT_TRUE(MendsDamage("saa", kSecond, Blocks("b", 6, 2)));
+  EXPECT_FALSE(MendsDamage("saa", kThird, Blocks("b", 6, 2)));
+  EXPECT_TRUE(MendsDamage("saa", kThird, Blocks("b", 5, 2)));
+  EXPECT_FALSE(MendsDamage("saa", kThird, Blocks("b", 5, 1)));
+  EXPECT_FALSE(MendsDamage("sas", kThird, Blocks("b", 5, 2)));
+}
+
+TEST(BlockSourcesTest, OtherBytesHealASuspectBlockOnlyFromAnActiveMemberThatIsNotBehind) {
+  EXPECT_TRUE(HealsSuspect("aa", Blocks("b", 6, 2)));
+  EXPECT_FALSE(HealsSuspect("as", Blocks("b", 6, 2)));
+  EXPECT_FALSE(HealsSuspect("aa", Blocks("b", 4, 2)));
+  EXPECT_FALSE(HealsSuspect("aa", Blocks("b", 6, 1)));
+}
+
+}  // namespace
+}  // namespace cairn::rows

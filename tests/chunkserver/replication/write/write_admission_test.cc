@@ -1,0 +1,105 @@
+#include "chunkserver/replication/write/write_admission.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/chunkserver/replication/replication_cluster.h"
+
+namespace cairn {
+namespace {
+
+// Writes the second block, and repeats that as a mount would while the primary asks for room.
+ErrorCode WriteSecondBlock(ReplicationCluster& cluster) {
+  ErrorCode code = ErrorCode::kUnavailable;
+  Eventually([&] {
+    code = cluster.Write(kA, kChunk, kBlockSize, Block('y'), 2)->code();
+    return code != ErrorCode::kUnavailable;
+  });
+  return code;
+}
+
+class WriteAdmissionTest : public testing::Test {
+ protected:
+  void ServeByAll() {
+    cluster_.SetGroup({{kA}, {kB}, {kC}}, 2);
+    cluster_.WaitReady(kA);
+  }
+  ReplicationCluster cluster_;
+};
+
+TEST_F(WriteAdmissionTest, IsRefusedByOneThatIsNotThePrimary) {
+  ServeByAll();
+  EXPECT_EQ(cluster_.Write(kB, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kNotPrimary);
+}
+
+TEST_F(WriteAdmissionTest, IsRefusedBelowMinActive) {
+  cluster_.Kill(kB);
+  cluster_.Kill(kC);
+  cluster_.SetGroup({{kA}, {kB, false}, {kC, false}}, 2);
+  EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kBelowMinActive);
+}
+
+TEST(RuleC7Admission, AFullMemberRefusesBeforeTheWriteIsOrderedAnywhere) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}});
+  cluster.WaitReady(kA);
+  cluster.store(kB).SetAvailable(1000);
+  // The first write tells the primary how things are there.
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+  EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
+  EXPECT_EQ(cluster.store(kA).Bytes(kChunk), Block('x'));
+  EXPECT_TRUE(cluster.reports().empty());
+  cluster.store(kB).SetAvailable(uint64_t{1} << 40);
+  uint64_t sequence = 3;
+  EXPECT_TRUE(Eventually([&] {
+    return cluster.Write(kA, kChunk, kBlockSize, Block('z'), sequence++)->code() == ErrorCode::kOk;
+  }));
+}
+
+TEST(RuleC7Admission, AnOldReportOfAFullDiskIsCheckedBeforeItRefusesAWrite) {
+  for (const bool freed : {true, false}) {
+    ReplicationCluster cluster;
+    cluster.SetGroup({{kA}, {kB}});
+    cluster.WaitReady(kA);
+    cluster.store(kB).SetAvailable(1000);
+    ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+    if (freed) cluster.store(kB).SetAvailable(uint64_t{1} << 40);
+    const Deadline old = Deadline::After(PeerHealth::kAskSpaceEvery);
+    ASSERT_TRUE(Eventually([&] { return old.Passed(); }));
+    EXPECT_EQ(WriteSecondBlock(cluster), freed ? ErrorCode::kOk : ErrorCode::kNoSpace);
+  }
+}
+
+TEST_F(WriteAdmissionTest, WhatHasRoomIsWrittenAndHolesAreMadeThoughAllDisksAreFull) {
+  ServeByAll();
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+  for (const ServerId server : {kA, kB, kC}) cluster_.store(server).SetAvailable(1000);
+  uint64_t sequence = 2;
+  uint32_t block = 1;  // another one each time: what was written has its room
+  ASSERT_TRUE(Eventually([&] {
+    return cluster_.Write(kA, kChunk, ++block * kBlockSize, Block('y'), sequence++)->code() ==
+           ErrorCode::kNoSpace;
+  }));
+  EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('z'), sequence++)->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kB).Bytes(kChunk).substr(0, kBlockSize), Block('z'));
+  v1::WriteChunkRequest hole;
+  *hole.mutable_chunk() = cluster_.Address(kChunk);
+  hole.set_sequence(sequence);
+  hole.set_fill(v1::WriteChunkRequest::FILL_HOLE);
+  hole.set_length((block + 1) * kBlockSize);
+  EXPECT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, hole)->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk), "");
+}
+
+TEST(RuleC7Admission, WritesStopWhileAMemberHasMoreRoomThanItsStoreKeepsForOrderedOnes) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}});
+  cluster.WaitReady(kA);
+  const uint64_t kept = AdmissionReserve(*cluster.store(kB).Space());
+  cluster.store(kB).SetAvailable(kept + OwnSpace::kAdmittedUnseen);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
+  EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
+}
+
+}  // namespace
+}  // namespace cairn
