@@ -1,6 +1,7 @@
 // The state machine of one placement group on one disk. README.md of the parent folder draws it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -42,7 +43,9 @@ class GroupState {
   void FollowMap(const Assignment& assignment);
 
   // The primary has begun to compare this copy with its own. That holds until the epoch ends.
-  void AcceptBackfill(Epoch epoch) { accepted_epoch_ = epoch; }
+  void AcceptBackfill(Epoch epoch) {
+    accepted_epoch_ = std::max(accepted_epoch_, std::optional(epoch));
+  }
   bool AcceptsBackfill(Epoch epoch) const { return accepted_epoch_ == epoch; }
 
   // The rest is for the primary. In other roles it changes nothing, and knows of no backfill.

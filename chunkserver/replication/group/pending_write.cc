@@ -12,9 +12,14 @@ PendingWrite::PendingWrite(OrderedWrite ordered, const std::vector<WriteTarget>&
 }
 
 bool PendingWrite::AddCall(const WriteCall& call) {
-  absl::MutexLock lock(&mu_);
-  if (!finished_) calls_.push_back(call);
-  return !finished_;
+  {
+    absl::MutexLock lock(&mu_);
+    if (outcome_ == Outcome::kAbandoned) return false;
+    calls_.push_back(call);
+    if (outcome_ == Outcome::kOpen) return true;
+  }
+  AnswerIfDue();
+  return true;
 }
 
 std::vector<ServerId> PendingWrite::Targets() const {
@@ -62,7 +67,7 @@ int PendingWrite::NoteFailed(ServerId server) {
 
 bool PendingWrite::BeginResend(ServerId server) {
   absl::MutexLock lock(&mu_);
-  return !finished_ && progress_.BeginResend(server);
+  return outcome_ == Outcome::kOpen && progress_.BeginResend(server);
 }
 
 std::vector<ServerId> PendingWrite::RequireTrim(uint64_t generation, ServerId source) {
@@ -77,26 +82,28 @@ bool PendingWrite::IsTrimSufficient(uint64_t generation) const {
 
 std::optional<WriteProgress::Verdict> PendingWrite::Judge(const std::vector<ServerId>& required) {
   absl::MutexLock lock(&mu_);
-  if (finished_) return std::nullopt;
+  if (outcome_ != Outcome::kOpen) return std::nullopt;
   return progress_.Judge(required);
 }
 
 void PendingWrite::Withdraw() {
   absl::ReleasableMutexLock lock(&mu_);
-  finished_ = true;
+  outcome_ = Outcome::kAbandoned;
   const std::map<ServerId, BackfillHandle> counted = std::exchange(counted_, {});
   lock.Release();
   for (const auto& [server, backfill] : counted) backfill.SendEnded(true);
 }
 
-bool PendingWrite::Finish() {
+bool PendingWrite::Finish(bool is_complete) {
   absl::MutexLock lock(&mu_);
-  return !std::exchange(finished_, true);
+  if (outcome_ != Outcome::kOpen) return false;
+  outcome_ = is_complete ? Outcome::kComplete : Outcome::kAbandoned;
+  return true;
 }
 
 bool PendingWrite::finished() const {
   absl::MutexLock lock(&mu_);
-  return finished_;
+  return outcome_ != Outcome::kOpen;
 }
 
 void PendingWrite::Reject(const Status& status) {

@@ -52,7 +52,8 @@ class PendingWrite {
 
   const OrderedWrite& ordered() const { return ordered_; }
 
-  // Lets a client's call or its retry wait for the answer. Returns false if the write has finished.
+  // Lets a client's call or its retry wait for the answer. A complete write still takes calls,
+  // because its gate remembers it only a moment later (rule C8). Returns false if it has failed.
   bool AddCall(const WriteCall& call);
 
   // These are the methods of WriteProgress. After Finish() there is no resend and no verdict.
@@ -70,8 +71,9 @@ class PendingWrite {
 
   // The primary's own disk has refused the write, and no member was sent it. Nobody is answered.
   void Withdraw();
-  // Returns true for the first caller, which then calls either Reject() or Acknowledge().
-  bool Finish();
+  // Returns true for the first caller, which then calls Acknowledge() if the write is complete, and
+  // else Reject().
+  bool Finish(bool is_complete);
   bool finished() const;
   void Reject(const Status& status);
   // If the write asks for a sync, the calls are answered only after NoteSyncedHere() too.
@@ -79,6 +81,8 @@ class PendingWrite {
   void NoteSyncedHere(bool ok);
 
  private:
+  enum class Outcome { kOpen, kComplete, kAbandoned };
+
   void AnswerIfDue() ABSL_LOCKS_EXCLUDED(mu_);
 
   const OrderedWrite ordered_;
@@ -86,7 +90,7 @@ class PendingWrite {
   WriteProgress progress_ ABSL_GUARDED_BY(mu_);
   std::map<ServerId, BackfillHandle> counted_ ABSL_GUARDED_BY(mu_);
   std::vector<WriteCall> calls_ ABSL_GUARDED_BY(mu_);
-  bool finished_ ABSL_GUARDED_BY(mu_) = false;
+  Outcome outcome_ ABSL_GUARDED_BY(mu_) = Outcome::kOpen;
   bool syncing_here_ ABSL_GUARDED_BY(mu_);
   bool synced_here_ ABSL_GUARDED_BY(mu_) = false;
   bool synced_elsewhere_ ABSL_GUARDED_BY(mu_) = false;

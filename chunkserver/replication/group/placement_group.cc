@@ -50,6 +50,8 @@ Assignment PlacementGroup::FollowMap() {
   ChangePhase([&](GroupState& state) {
     assignment = table_.Current(id_);
     state.FollowMap(assignment);
+    mu_.AssertHeld();
+    if (assignment.role != OwnRole::kPrimary) failures_ = {};
   });
   return assignment;
 }

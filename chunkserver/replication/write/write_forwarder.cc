@@ -134,8 +134,9 @@ Status WriteForwarder::MakeTrim(const WriteInFlight& flight, ServerId source,
   if (flight.gate->KnowsTrim(trim.generation)) return OkStatus();
   const Assignment assignment = parts_.table.Current(flight.group->id());
   if (assignment.role != OwnRole::kPrimary) return OkStatus();
-  const EpochBarrier::Pass pass(flight.group->barrier(), assignment.row->epoch);
-  RETURN_IF_ERROR(RemoveHere(parts_.disk, *flight.group, *flight.gate, flight.write->ordered().id,
+  ASSIGN_OR_RETURN(const EpochOperation operation,
+                   parts_.groups.BeginOperation(flight.group->id(), assignment.row->epoch));
+  RETURN_IF_ERROR(RemoveHere(parts_.disk, operation.group, *flight.gate, flight.write->ordered().id,
                              trim, /*whole=*/false));
   for (const ServerId server : flight.write->RequireTrim(trim.generation, source)) {
     PutOff(flight, server);
@@ -193,7 +194,7 @@ void WriteForwarder::Settle(const WriteInFlight& flight) {
 }
 
 bool WriteForwarder::End(const WriteInFlight& flight, bool is_complete) {
-  if (!flight.write->Finish()) return false;
+  if (!flight.write->Finish(is_complete)) return false;
   flight.group->RemoveWrite(*flight.write);
   flight.gate->EndWrite(*flight.write, is_complete);
   return true;

@@ -82,6 +82,13 @@ TEST_F(GroupStateTest, AMemberIsBackfilledWithinOneEpoch) {
   EXPECT_EQ(state_.phase(), GroupPhase::kReplica);
 }
 
+TEST_F(GroupStateTest, ALateCallOfAnOlderEpochDoesNotEndABackfill) {
+  Follow(2, "sa");
+  state_.AcceptBackfill(Epoch(2));
+  state_.AcceptBackfill(Epoch(1));
+  EXPECT_EQ(state_.phase(), GroupPhase::kBackfilling);
+}
+
 TEST_F(GroupStateTest, AStrayRemembersWhetherItWasActiveUntilItLeft) {
   Follow(1, "aa");
   EXPECT_EQ(Follow(2, "la"), GroupPhase::kStray);

@@ -79,6 +79,15 @@ TEST_F(PlacementGroupTest, ACountedSendThatFailsEndsTheBackfill) {
   EXPECT_FALSE(backfill->AwaitSends(Now()));
 }
 
+TEST_F(PlacementGroupTest, FailuresFromAnEarlierTimeAsThePrimaryDoNotCountAgainstAMember) {
+  const Status silence(ErrorCode::kUnavailable, "");
+  Follow(1, "aa");
+  ASSERT_FALSE(group().NoteFailure(kSecond, silence, clock_.Now()));
+  Follow(2, "sa");
+  Follow(3, "aa");
+  EXPECT_FALSE(group().NoteFailure(kSecond, silence, clock_.Now() + std::chrono::hours(1)));
+}
+
 TEST_F(PlacementGroupTest, AThreadThatIsLateWithAChangeDoesNotUndoTheNextOne) {
   // The thread that brought epoch 1 stands still until another one has brought epoch 2.
   table_.OnChange([&](const std::vector<PgId>&) {

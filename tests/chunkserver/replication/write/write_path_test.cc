@@ -349,6 +349,26 @@ TEST(RuleC8, ARetryDuringTheWriteWaitsForItsOneRun) {
   EXPECT_EQ(cluster.store(kA).write_count(), 1);
 }
 
+TEST(RuleC8, ARetryInTheMomentInWhichItsWriteEndsIsNotRunAgain) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}});
+  cluster.WaitReady(kA);
+  cluster.network().Hold(kA, kB, v1::CHUNK_REPLICATE);
+  const AnswerPtr first = cluster.Write(kA, kChunk, 0, Block('x'), 1);
+  // The test plays a thread that ends the write, and stands still before the gate hears of that.
+  const ChunkGatePtr gate = cluster.replication(kA).parts().disk.GateOf(kChunk);
+  ASSERT_TRUE(Eventually([&] { return cluster.network().Held(kA, kB) == 1; }));
+  const PendingWritePtr write = gate->Writes().at(0);
+  ASSERT_TRUE(write->Finish(/*is_complete=*/true));
+  const AnswerPtr retry = cluster.Write(kA, kChunk, 0, Block('x'), 1);
+  gate->EndWrite(*write, /*done=*/true);
+  write->Acknowledge({}, /*synced_elsewhere=*/false);
+  cluster.network().ReleaseAll();
+  EXPECT_EQ(first->code(), ErrorCode::kOk);
+  EXPECT_EQ(retry->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster.store(kA).write_count(), 1);
+}
+
 TEST(RuleC8, ARetryAtTheNextPrimaryIsRecognised) {
   ReplicationCluster cluster;
   cluster.SetGroup({{kA}, {kB}, {kC}});
