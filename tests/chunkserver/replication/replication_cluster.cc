@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "chunkserver/service/chunk_service.h"
+#include "common/await.h"
 #include "common/crc32c.h"
 
 namespace cairn {
@@ -246,11 +247,23 @@ Result<std::vector<v1::ChunkUse>> ReplicationCluster::LookUpChunks(std::span<con
 
 uint64_t ReplicationCluster::epoch() const {
   absl::MutexLock lock(&mu_);
+  AwaitPublished();
   return group_.epoch();
+}
+
+// A test that saw an epoch before the servers did would have its next call refused as stale.
+void ReplicationCluster::AwaitPublished() const {
+  const auto published = [this] {
+    mu_.AssertReaderHeld();
+    return unpublished_epochs_ == 0;
+  };
+  CAIRN_CHECK(
+      AwaitUntil(mu_, absl::Condition(&published), Deadline::After(std::chrono::seconds(10))));
 }
 
 bool ReplicationCluster::IsActive(ServerId server) {
   absl::MutexLock lock(&mu_);
+  AwaitPublished();
   for (const v1::Member& member : group_.members()) {
     if (member.server() == server.value) return member.state() == v1::MEMBER_ACTIVE;
   }
@@ -292,8 +305,11 @@ Status ReplicationCluster::MemberSynced(PgId, Epoch epoch, ServerId member,
       row.set_state(v1::MEMBER_ACTIVE);
       row.set_incarnation(incarnation.value);
     }
+    ++unpublished_epochs_;
   }
   Publish();
+  absl::MutexLock lock(&mu_);
+  --unpublished_epochs_;
   return OkStatus();
 }
 

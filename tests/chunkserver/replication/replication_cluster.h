@@ -133,6 +133,7 @@ class ReplicationCluster {
     std::unique_ptr<Dispatcher> dispatcher;
   };
   v1::ClusterMap Map() const;
+  void AwaitPublished() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Status MemberSynced(PgId group, Epoch epoch, ServerId member, Incarnation incarnation);
   Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids);
   Status ActivateGroup(Epoch epoch, const std::vector<ServerId>& heard);
@@ -148,6 +149,7 @@ class ReplicationCluster {
   uint32_t min_active_ ABSL_GUARDED_BY(mu_) = 1;
   uint64_t scrub_order_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t copy_bytes_per_second_ ABSL_GUARDED_BY(mu_) = 0;
+  int unpublished_epochs_ ABSL_GUARDED_BY(mu_) = 0;
   bool hold_synced_ ABSL_GUARDED_BY(mu_) = false;
   bool hold_activations_ ABSL_GUARDED_BY(mu_) = false;
   std::vector<ServerId> heard_ ABSL_GUARDED_BY(mu_);
