@@ -17,6 +17,9 @@ inline constexpr uint32_t kJournalClusterVersion = 2;
 // From this version on servers may store what shows that a disk is damaged, cloned or out of date,
 // and what a mount has lost.
 inline constexpr uint32_t kFaultRecordsClusterVersion = 3;
+// From this version on, writes go along chains, replicas answer reads, and slow disks are passed
+// by.
+inline constexpr uint32_t kDataPathClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

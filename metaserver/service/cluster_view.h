@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 
+#include "cairn/v1/common.pb.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -23,13 +25,16 @@ class ClusterSpace {
   virtual bool NearFull() const = 0;
 };
 
-// Makes a pool's placement groups on first use. Thread-safe.
+// Makes a pool's placement groups on first use, and knows their slow disks. Thread-safe.
 class PlacementGroups {
  public:
   virtual ~PlacementGroups() = default;
   // `done` runs once: at once when the pool has its groups, else when they are committed.
   // kUnavailable: too few servers are alive, and how many are missing; kNotFound: no such pool.
   virtual void Ensure(PoolId pool, std::function<void(Status)> done) = 0;
+  // Takes the times in which disks have answered a mount (decision 0036).
+  virtual void NoteReadTimes(const v1::ActivityReport& /*report*/) {}
+  virtual std::set<ServerId> SlowDisks() const { return {}; }
 };
 
 }  // namespace cairn

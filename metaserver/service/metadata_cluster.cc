@@ -1,7 +1,9 @@
 #include "metaserver/service/metadata_service.h"
 
 #include <algorithm>
+#include <set>
 
+#include "common/cluster_version.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -21,10 +23,12 @@ Status ForEachRow(const ReadView& view, std::string_view prefix,
   return parsed;
 }
 
-Result<v1::ClusterMap> MapSince(const ReadView& view, uint64_t since) {
+Result<v1::ClusterMap> MapSince(const ReadView& view, uint64_t since,
+                                const std::set<ServerId>& slow) {
   v1::ClusterMap map;
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   map.set_version(state.map_version());
+  map.set_cluster_version(ClusterVersionFrom(state.cluster_version()));
   RETURN_IF_ERROR(ForEachRow<v1::Pool>(view, schema::kPoolPrefix,
                                        [&](v1::Pool& pool) { map.add_pools()->Swap(&pool); }));
   RETURN_IF_ERROR(
@@ -37,6 +41,8 @@ Result<v1::ClusterMap> MapSince(const ReadView& view, uint64_t since) {
         address.set_server(server.id());
         address.mutable_frames()->Swap(server.mutable_frames());
         address.set_incarnation(server.incarnation());
+        address.set_rack(server.rack());
+        address.set_slow(slow.contains(ServerId(server.id())));
       }));
   return map;
 }
@@ -51,10 +57,11 @@ bool HasGroups(const v1::ClusterMap& map, uint32_t pool) {
 
 void MetadataService::FetchMap(Call<v1::FetchMapRequest, v1::ClusterMap> call) {
   if (call.request().pool() == 0) {
-    return call.Finish(MapSince(*state_.View(), call.request().since()));
+    return call.Finish(MapSince(*state_.View(), call.request().since(), groups_.SlowDisks()));
   }
   groups_.Ensure(PoolId(call.request().pool()), [this, call](const Status& status) {
-    Result<v1::ClusterMap> map = MapSince(*state_.View(), call.request().since());
+    Result<v1::ClusterMap> map =
+        MapSince(*state_.View(), call.request().since(), groups_.SlowDisks());
     // New groups may need more servers than are left; files of earlier ones are read all the same.
     const bool of_use = map.has_value() && HasGroups(*map, call.request().pool());
     status.ok() || of_use ? call.Finish(std::move(map)) : call.Fail(status);

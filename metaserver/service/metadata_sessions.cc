@@ -125,6 +125,7 @@ void MetadataService::RenewSession(Call<v1::RenewSessionRequest, v1::RenewSessio
     sessions_.NoteFilesInUse(session, call.request().open_files());
   }
   if (call.request().has_activity()) sessions_.NoteActivity(session, call.request().activity());
+  groups_.NoteReadTimes(call.request().activity());
   const auto& troubles = call.request().troubles();
   sessions_.NoteTroubles(session, {troubles.begin(), troubles.end()});
   // An ordinary user of this host must not be able to raise an error in the cluster's health.

@@ -234,6 +234,7 @@ std::map<SessionId, std::vector<std::string>> SessionTable::Troubles() const {
 void SessionTable::NoteActivity(SessionId session, v1::ActivityReport report) {
   CutText(*report.mutable_version(), kLongestVersion);
   if (report.inodes_size() > kMaxReportedInodes) report.clear_inodes();
+  report.clear_disks();
   report.DiscardUnknownFields();
   auto kept = std::make_shared<const v1::ActivityReport>(report);  // A copy has no spare memory.
   absl::MutexLock lock(&mu_);

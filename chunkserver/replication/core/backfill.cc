@@ -55,7 +55,12 @@ void Backfill::AddProgress(const BackfillProgress& more) {
 // may also never finish, so it gets only a short turn while a reliable one waits.
 BackfillTurn ChooseBackfillTurn(const Assignment& assignment, ServerId member,
                                 const std::vector<ServerId>& ailing) {
-  const auto ails = [&](ServerId server) { return std::ranges::count(ailing, server) > 0; };
+  const auto ails = [&](ServerId server) {
+    return std::ranges::count(ailing, server) > 0 ||
+           std::ranges::any_of(assignment.row->members, [&](const GroupMember& each) {
+             return each.server == server && each.passed_by;
+           });
+  };
   if (!ails(member)) return BackfillTurn::kUnlimited;
   if (assignment.row->active_count() >= assignment.min_active) return BackfillTurn::kPassedBy;
   return std::ranges::all_of(assignment.row->Syncing(), ails) ? BackfillTurn::kUnlimited

@@ -19,6 +19,7 @@ struct GroupMember {
   bool active = false;
   Incarnation incarnation;  // This start of the server is the one that is active.
   bool leaving = false;     // It stops being a member once it knows of this epoch (rule C1).
+  bool passed_by = false;   // It is slow, and the group goes on without it (decision 0036).
 };
 
 // A member that was active in the last activated epoch, as it ran then.

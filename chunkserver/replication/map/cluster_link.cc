@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/await.h"
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "common/printable.h"
 
@@ -130,7 +131,10 @@ Status ClusterLink::Heartbeat() {
   const BootTime sent = clock_.Now();
   RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kLinkWait)));
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
-  // This comes before the map, whose changes start backfills.
+  // These come before the map, whose changes start backfills.
+  if (!response.provisional()) {
+    table_.SetClusterVersion(ClusterVersionFrom(response.cluster_version()));
+  }
   table_.SetAiling(std::vector<ServerId>(response.ailing().begin(), response.ailing().end()));
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who

@@ -2,6 +2,7 @@
 // placement group at which epoch, where servers listen, and how long the lease lasts.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "cairn/v1/common.pb.h"
 #include "chunkserver/replication/core/group_row.h"
 #include "common/clock.h"
+#include "common/cluster_version.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -60,6 +62,10 @@ class GroupTable {
   // Counts the whole maps that were applied.
   uint64_t refreshes() const;
 
+  // The cluster version, as the leader said last.
+  void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
+  uint32_t cluster_version() const { return cluster_version_; }
+
   // The disks that hang or are on probation, as the leader said last.
   void SetAiling(std::vector<ServerId> servers);
   std::vector<ServerId> ailing() const;
@@ -94,6 +100,7 @@ class GroupTable {
   std::function<void(const std::vector<PgId>&)> on_change_;
   std::function<void()> refresh_;
   TableObserver* observer_ = nullptr;
+  std::atomic<uint32_t> cluster_version_{kFirstClusterVersion};
   mutable absl::Mutex mu_;
   ServerId self_ ABSL_GUARDED_BY(mu_);
   Incarnation incarnation_ ABSL_GUARDED_BY(mu_);
