@@ -17,6 +17,8 @@ inline constexpr uint32_t kJournalClusterVersion = 2;
 // From this version on servers may store what shows that a disk is damaged, cloned or out of date,
 // and what a mount has lost.
 inline constexpr uint32_t kFaultRecordsClusterVersion = 3;
+// From this version on several sessions may write ranges of one file (decision 0038).
+inline constexpr uint32_t kWriteRangesClusterVersion = 3;
 // From this version on, writes go along chains, replicas answer reads, and slow disks are passed
 // by.
 inline constexpr uint32_t kDataPathClusterVersion = 3;
