@@ -22,6 +22,9 @@ inline constexpr uint32_t kWriteRangesClusterVersion = 3;
 // From this version on, writes go along chains, replicas answer reads, and slow disks are passed
 // by.
 inline constexpr uint32_t kDataPathClusterVersion = 3;
+// From this version on mounts open files under their leases, give leases back, and commit access
+// times in batches (decision 0037).
+inline constexpr uint32_t kSmallFilesClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

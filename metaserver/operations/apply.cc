@@ -4,6 +4,7 @@
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
 #include "metaserver/operations/restore.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/operations/delegable.h"
 
 namespace cairn {
@@ -40,6 +41,8 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
       return RunDelegable(command, txn);
     case v1::Command::kCommitChanges:
       return CommitChanges(command, txn);
+    case v1::Command::kCommitAccessTimes:
+      return CommitAccessTimes(command.commit_access_times(), txn);
     case v1::Command::kLock:
       return Lock(command, txn);
     case v1::Command::kCancelLock:

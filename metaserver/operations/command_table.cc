@@ -66,6 +66,8 @@ CommandTraits TraitsOf(const v1::Command& command) {
     case C::kOpenTruncate:        return {1, kChangesRows, &c.open_truncate().request().id(),
                                           {c.open_truncate().request().inode()}};
     case C::kSetLayout:           return {1, kChangesRows, nullptr, {c.set_layout().inode()}};
+    case C::kCommitAccessTimes:   return {kSmallFilesClusterVersion, kChangesRows,
+                                          &c.commit_access_times().id(), {}};
 
     // The room for these changes was checked when the session got its delegation.
     case C::kCommitChanges:       return {kDelegationsVersion, kNone, &c.commit_changes().id(), {}};

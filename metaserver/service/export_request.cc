@@ -142,6 +142,8 @@ Result<ExportRequest> ParseExportRequest(v1::Method method, std::string_view bod
       return parser.As<v1::CommitWriteRequest>(RequestKind::kWrite);
     case v1::METADATA_EXTEND:
       return parser.As<v1::ExtendRequest>(RequestKind::kWrite);
+    case v1::METADATA_COMMIT_ACCESS_TIMES:
+      return parser.As<v1::CommitAccessTimesRequest>(RequestKind::kWrite);
     default:
       return Fail(ErrorCode::kAccessDenied, "{} is not available through an export",
                   v1::Method_Name(method));

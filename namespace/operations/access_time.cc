@@ -19,6 +19,20 @@ Result<v1::Outcome> NoteReading(const v1::CommitWriteRequest& request, MetadataT
   return outcome;
 }
 
+Result<v1::Outcome> CommitAccessTimes(const v1::CommitAccessTimesRequest& request,
+                                      MetadataTransaction& txn) {
+  for (const v1::CommitAccessTimesRequest::Access& access : request.accesses()) {
+    RETURN_IF_ERROR(CheckTime(access.time()));
+    Result<v1::InodeRecord> inode = LoadInode(txn, InodeId(access.inode()));
+    if (!inode && inode.error().code() == ErrorCode::kStaleHandle) continue;
+    RETURN_IF_ERROR(inode);
+    if (!IsLater(access.time(), inode->attributes().access_time())) continue;
+    *inode->mutable_attributes()->mutable_access_time() = access.time();
+    txn.StoreAccessTime(*inode);
+  }
+  return v1::Outcome();
+}
+
 bool TakeAccessTime(const v1::CommitWriteRequest& request, v1::Attributes& attributes) {
   if (!request.has_access_time() || !IsLater(request.access_time(), attributes.access_time())) {
     return false;

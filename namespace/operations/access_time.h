@@ -12,6 +12,9 @@ namespace cairn {
 bool TellsOnlyOfReading(const v1::CommitWriteRequest& request);
 // Such a request; of an inode of any type.
 Result<v1::Outcome> NoteReading(const v1::CommitWriteRequest& request, MetadataTransaction& txn);
+// Takes the times of many reads. It passes over the inodes that are gone.
+Result<v1::Outcome> CommitAccessTimes(const v1::CommitAccessTimesRequest& request,
+                                      MetadataTransaction& txn);
 
 // False: nothing was told, or something later is known.
 bool TakeAccessTime(const v1::CommitWriteRequest& request, v1::Attributes& attributes);
