@@ -16,6 +16,7 @@
 #include "common/disk_verdict.h"
 #include "common/faulty_file.h"
 #include "common/file_env.h"
+#include "common/host_memory.h"
 #include "common/logging.h"
 #include "common/periodic_thread.h"
 #include "common/retired_mark.h"
@@ -353,7 +354,8 @@ void RunningMetaserver::MakeServices() {
       *admission_);
   sessions_ = std::make_unique<SessionTable>(clock_);
   notices_ = std::make_unique<Notices>(clock_);
-  leases_ = std::make_unique<LeaseTable>(clock_, *notices_);
+  leases_ = std::make_unique<LeaseTable>(clock_, *notices_, kMostLeases,
+                                         LeaseTable::RoomFor(HostMemoryBytes()));
   metadata_ = std::make_unique<MetadataService>(*state_, *sessions_, *notices_, *leases_,
                                                 *resources_, *resources_, *tokens_);
   const auto passed_fences = [this]() -> uint64_t {

@@ -7,6 +7,7 @@
 #include "metaserver/operations/required_version.h"
 #include "metaserver/service/export_request.h"
 #include "metaserver/service/metadata_service.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 #include "rpc/chunk_token.h"
@@ -54,6 +55,8 @@ class ExportGate::ConfinedCall final : public ServerCall {
       : gate_(gate), call_(std::move(call)), rule_(std::move(rule)), request_(std::move(request)) {}
 
   Status Check(const ReadView& view) const;
+  // One inode that has left the export must not cost a batch the access times of the others.
+  void DropAccessesOutside(const ReadView& view);
 
   std::string_view body() const override { return request_.body; }
   const Payload& payload() const override { return call_->payload(); }
@@ -75,7 +78,7 @@ class ExportGate::ConfinedCall final : public ServerCall {
   ExportGate& gate_;
   const std::shared_ptr<ServerCall> call_;
   const v1::Export rule_;
-  const ExportRequest request_;
+  ExportRequest request_;
 };
 
 // An inode that does not exist is refused here and not left to the handler: it could be made
@@ -96,6 +99,22 @@ Status ExportGate::ConfinedCall::Check(const ReadView& view) const {
   if (rights == 0 || SomeCallerMay(rule_, record.attributes(), rights)) return OkStatus();
   return Status::Error(ErrorCode::kAccessDenied, "inode {} is closed to the users of \"{}\"",
                        *request_.inode, rule_.name());
+}
+
+void ExportGate::ConfinedCall::DropAccessesOutside(const ReadView& view) {
+  v1::CommitAccessTimesRequest all;
+  CAIRN_CHECK(all.ParseFromString(request_.body));  // ParseExportRequest has written it.
+  if (all.accesses_size() > kMaxAccessTimes) return;  // The handler refuses it.
+  v1::CommitAccessTimesRequest inside;
+  *inside.mutable_id() = all.id();
+  for (const v1::CommitAccessTimesRequest::Access& access : all.accesses()) {
+    const InodeId inode(access.inode());
+    const Result<v1::InodeRecord> record = LoadInode(view, inode);
+    if (record && (Holds(inode) || CheckInside(view, *record).ok())) {
+      *inside.add_accesses() = access;
+    }
+  }
+  request_.body = inside.SerializeAsString();
 }
 
 // The token proves that this session has opened the file for writing, which the export allowed.
@@ -174,6 +193,7 @@ Result<std::shared_ptr<ServerCall>> ExportGate::Admit(v1::Method method,
   auto confined =
       std::make_shared<ConfinedCall>(*this, std::move(call), std::move(**rule), std::move(request));
   RETURN_IF_ERROR(confined->Check(*view));
+  if (method == v1::METADATA_COMMIT_ACCESS_TIMES) confined->DropAccessesOutside(*view);
   return std::shared_ptr<ServerCall>(std::move(confined));
 }
 

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "metaserver/service/metadata_service.h"
+#include "metaserver/service/reach.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
@@ -24,6 +26,9 @@ void MetadataService::GetAttributes(Call<v1::GetAttributesRequest, v1::EntryResp
     v1::EntryResponse response;
     *response.mutable_attributes() = *std::move(removed);
     return call.Reply(response);
+  }
+  if (call.request().wants_token()) {
+    AddReadToken(call.peer(), session, call.request().caller(), *entry);
   }
   AsWritten(session, *std::move(entry), answer);
 }
@@ -80,6 +85,37 @@ void MetadataService::CheckAccess(Call<v1::CheckAccessRequest, v1::CheckAccessRe
   if (!attributes) return call.Fail(attributes.error());
   status = cairn::CheckAccess(*attributes, request.caller(), request.mask() & 7);
   status.ok() ? call.Reply({}) : call.Fail(status);
+}
+
+// It recalls no lease, because others need not hear of a read before it counts.
+void MetadataService::CommitAccessTimes(
+    Call<v1::CommitAccessTimesRequest, v1::CommitAccessTimesResponse> call) {
+  const v1::CommitAccessTimesRequest& request = call.request();
+  const SessionId session(request.id().session());
+  if (Status status = Hear(call.peer(), session); !status.ok()) return call.Fail(status);
+  if (request.accesses_size() > kMaxAccessTimes) {
+    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} access times, at most {}",
+                                   request.accesses_size(), kMaxAccessTimes));
+  }
+  const std::unique_ptr<ReadView> view = state_.View();
+  const v1::Caller user = CallerOf(call.peer());
+  Reach reach(*view, user);
+  const auto may_read = [&](InodeId inode) {
+    const Result<v1::InodeRecord> record = LoadInode(*view, inode);
+    if (!record || !cairn::CheckAccess(record->attributes(), user, kMayRead).ok()) return false;
+    const bool holds = sessions_.IsReclaimed(session) && sessions_.MayHold(session, inode);
+    return holds || reach.Contains(*record).value_or(false);
+  };
+  v1::Command command;
+  v1::CommitAccessTimesRequest& allowed = *command.mutable_commit_access_times();
+  *allowed.mutable_id() = request.id();
+  for (const v1::CommitAccessTimesRequest::Access& access : request.accesses()) {
+    if (!IsTrusted(call.peer()) && !may_read(InodeId(access.inode()))) continue;
+    *allowed.add_accesses() = access;
+  }
+  Propose(std::move(command), [call](const Result<v1::Outcome>& outcome) {
+    outcome ? call.Reply({}) : call.Fail(outcome.error());
+  });
 }
 
 void MetadataService::ReadSymlink(Call<v1::ReadSymlinkRequest, v1::ReadSymlinkResponse> call) {

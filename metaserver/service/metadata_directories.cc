@@ -67,8 +67,12 @@ void MetadataService::ReadDirectory(
   // What others write is asked for all at once; the last answer replies.
   const auto response = std::make_shared<v1::ReadDirectoryResponse>(*std::move(listed));
   const std::shared_ptr<void> reply(nullptr, [call, response](void*) { call.Reply(*response); });
+  const bool adds_tokens =
+      request.wants_tokens() &&
+      cairn::CheckAccess(response->directory().attributes(), request.caller(), kMayExecute).ok();
   for (v1::DirectoryEntry& entry : *response->mutable_entries()) {
     const InodeId inode(entry.inode());
+    if (adds_tokens) AddReadToken(call.peer(), session, request.caller(), *entry.mutable_entry());
     if (!leases_.AnotherWrites(session, inode)) continue;
     entry.mutable_entry()->set_lease(v1::LEASE_NONE);
     leases_.AskWriter(session, inode, false, [this, inode, reply, &entry](const auto& written) {

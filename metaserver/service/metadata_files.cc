@@ -222,6 +222,7 @@ void MetadataService::Close(Call<v1::CloseRequest, v1::CloseResponse> call) {
     return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} ends, at most {}",
                                    request.extended_size(), kMostEnds));
   }
+  if (Status status = RegisterOpened(call.peer(), request); !status.ok()) return call.Fail(status);
   // The mount may give up waiting, and open a file again.
   const uint64_t opens = sessions_.Opens();
   if (request.extended().empty()) return CloseFiles(call, opens);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/operations/command_table.h"
 #include "metaserver/service/metadata_service.h"
@@ -16,6 +17,7 @@ namespace cairn {
 namespace {
 
 constexpr Duration kLongestListen = std::chrono::seconds(5);
+constexpr int kMostEvicted = 1000;
 
 // False also when that cannot be told.
 bool IsGone(const ReadView& view, InodeId inode) {
@@ -119,10 +121,17 @@ void MetadataService::Listen(Call<v1::ListenRequest, v1::ListenResponse> call) {
   const v1::ListenRequest& request = call.request();
   const SessionId session(request.session());
   if (Status status = Hear(call.peer(), session); !status.ok()) return call.Fail(status);
+  if (request.evicted_size() > kMostEvicted) {
+    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} leases given back, at most {}",
+                                   request.evicted_size(), kMostEvicted));
+  }
   for (const v1::RecallAnswer& answer : request.answers()) {
     if (answer.closed()) sessions_.RegisterClose(session, leases_.AskedFor(answer.number()));
-    leases_.TakeAnswer(session, answer);
+    const InodeId presumed = leases_.TakeAnswer(session, answer);
+    if (presumed != InodeId(0)) ReleaseStrangers(presumed);
   }
+  leases_.GiveBack(session,
+                   std::vector<InodeId>(request.evicted().begin(), request.evicted().end()));
   const Duration patience =
       std::min<Duration>(std::chrono::milliseconds(request.wait_ms()), kLongestListen);
   const Term term = state_.ServingTerm();
@@ -131,6 +140,12 @@ void MetadataService::Listen(Call<v1::ListenRequest, v1::ListenResponse> call) {
     news.set_reclaim(!sessions_.IsReclaimed(session));
     news.set_near_full(space_.NearFull());
     news.set_may_delegate(IsTrusted(call.peer()) && grants_.MayDelegate(session));
+    const Result<v1::StateRecord> state = LoadState(*state_.View());
+    if (state) news.set_cluster_version(ClusterVersionFrom(state->cluster_version()));
+    // What an ordinary user may do with a file depends on its being registered as open.
+    if (IsTrusted(call.peer()) && news.cluster_version() >= kSmallFilesClusterVersion) {
+      news.set_may_open_under_lease(leases_.AllowOpens(session));
+    }
     call.Reply(news);
   };
   notices_.Listen(session, patience, {std::move(answer), [call] { return call.IsAbandoned(); }});

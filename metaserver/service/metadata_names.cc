@@ -56,6 +56,7 @@ void MetadataService::Lookup(Call<v1::LookupRequest, v1::EntryResponse> call) {
   *parent.mutable_attributes() = std::move(found->parent);
   parent.set_lease(parent_lease);
   if (!entry->has_attributes()) return call.Reply(*entry);
+  if (request.wants_token()) AddReadToken(call.peer(), session, request.caller(), *entry);
   AsWritten(session, *std::move(entry),
             [call](auto result) { FinishAsSeen(call, std::move(result)); });
 }

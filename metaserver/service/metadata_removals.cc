@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "common/logging.h"
@@ -116,6 +117,7 @@ void MetadataService::Remove(InodeId victim, v1::Command command, RemovedDone do
   command.set_only_in_term(state_.ServingTerm().value);
   if (command.only_in_term() == 0) return done(Fail(ErrorCode::kNotLeader, "not leading"));
   command.set_expected_victim(victim.value);
+  for (SessionId holder : leases_.PresumedHolders(victim)) command.add_holders(holder.value);
   for (SessionId holder : sessions_.BeginRemoval(victim)) command.add_holders(holder.value);
   Propose(std::move(command), [this, victim,
                                done = std::move(done)](const Result<v1::Outcome>& outcome) {
@@ -147,7 +149,9 @@ void MetadataService::ReleaseStrangers(InodeId orphan) {
                                       [this, orphan](void*) { sessions_.EndRemoval(orphan); });
   auto row = LoadRow<v1::OrphanRecord>(*state_.View(), schema::OrphanKey(orphan));
   if (!row || !*row) return;
+  const std::vector<SessionId> presumed = leases_.PresumedHolders(orphan);
   for (uint64_t holder : (*row)->holders()) {
+    if (std::ranges::count(presumed, SessionId(holder)) > 0) continue;
     if (sessions_.MayHold(SessionId(holder), orphan)) continue;
     Propose(ReleaseCommand(orphan, holder, term),
             [this, orphan, holder, decided](const Result<v1::Outcome>& outcome) {

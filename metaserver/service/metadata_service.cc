@@ -154,6 +154,7 @@ void MetadataService::Register(Dispatcher& dispatcher) {
   Serve(dispatcher, v1::METADATA_COMMIT_WRITE, &S::CommitWrite);
   Serve(dispatcher, v1::METADATA_EXTEND, &S::Extend);
   Serve(dispatcher, v1::METADATA_COMMIT_CHANGES, &S::CommitChanges);
+  Serve(dispatcher, v1::METADATA_COMMIT_ACCESS_TIMES, &S::CommitAccessTimes);
   Serve(dispatcher, v1::METADATA_READ_DIRECTORY, &S::ReadDirectory);
   Serve(dispatcher, v1::METADATA_READ_SYMLINK, &S::ReadSymlink);
   Serve(dispatcher, v1::METADATA_STATFS, &S::StatFs);

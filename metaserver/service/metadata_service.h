@@ -159,6 +159,12 @@ class MetadataService {
   }
   Result<v1::EntryResponse> WithToken(const PeerIdentity& peer, Result<v1::EntryResponse> entry,
                                       SessionId session, uint32_t flags);
+  // Adds a token with which the session may open the file under its lease (decision 0037), if
+  // `reader` may read it and the entry has all that an open needs.
+  void AddReadToken(const PeerIdentity& peer, SessionId session, const v1::Caller& reader,
+                    v1::EntryResponse& entry);
+  // Registers the files that the session has opened with such tokens.
+  Status RegisterOpened(const PeerIdentity& peer, const v1::CloseRequest& request);
   std::string RenewedToken(const PeerIdentity& peer, const std::string& token, SessionId session,
                            const ReadView& view);
   void RenewTokens(Call<v1::RenewTokensRequest, v1::RenewTokensResponse> call);
@@ -174,6 +180,7 @@ class MetadataService {
       const Call<v1::SetAttributesRequest, v1::EntryResponse>& call,
       Result<v1::EntryResponse> entry);
   void CheckAccess(Call<v1::CheckAccessRequest, v1::CheckAccessResponse> call);
+  void CommitAccessTimes(Call<v1::CommitAccessTimesRequest, v1::CommitAccessTimesResponse> call);
   // metadata_xattrs.cc
   void GetXattr(Call<v1::GetXattrRequest, v1::GetXattrResponse> call);
   void ListXattrs(Call<v1::ListXattrsRequest, v1::ListXattrsResponse> call);

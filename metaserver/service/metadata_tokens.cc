@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "common/logging.h"
 #include "metaserver/service/metadata_service.h"
 #include "namespace/rows/rows.h"
+#include "permissions/access.h"
 #include "rpc/chunk_token.h"
 
 namespace cairn {
@@ -22,6 +24,39 @@ Result<v1::EntryResponse> MetadataService::WithToken(const PeerIdentity& peer,
   RETURN_IF_ERROR(CheckLends(peer, inode, flags & O_ACCMODE));
   entry->set_token(tokens_.Issue(session, inode, TokenRights(flags), entry->file().generation()));
   return entry;
+}
+
+void MetadataService::AddReadToken(const PeerIdentity& peer, SessionId session,
+                                   const v1::Caller& reader, v1::EntryResponse& entry) {
+  const v1::Attributes& attributes = entry.attributes();
+  const bool opens = IsTrusted(peer) && entry.lease() != v1::LEASE_NONE &&
+                     entry.file().has_layout() && attributes.links() > 0;
+  if (!opens || !cairn::CheckAccess(attributes, reader, kMayRead).ok()) return;
+  entry.set_token(
+      tokens_.Issue(session, InodeId(attributes.inode()), kTokenRead, entry.file().generation()));
+}
+
+// The token stands for the checks of an open. They are not repeated, because what was opened keeps
+// its rights.
+Status MetadataService::RegisterOpened(const PeerIdentity& peer, const v1::CloseRequest& request) {
+  if (request.opened().empty()) return OkStatus();
+  if (!IsTrusted(peer)) {
+    return Status::Error(ErrorCode::kPermission, "user {} opens nothing under lease", peer.uid);
+  }
+  if (request.opened_size() > kMostTokens) {
+    return Status::Error(ErrorCode::kTooLarge, "{} opened files, at most {}", request.opened_size(),
+                         kMostTokens);
+  }
+  const SessionId session(request.session());
+  size_t refused = 0;
+  for (const v1::OpenedFile& file : request.opened()) {
+    const std::optional<v1::TokenClaims> claims = tokens_.ClaimsOf(file.token(), session);
+    const bool proven = claims && claims->inode() == file.inode();
+    if (!proven || !sessions_.RegisterReported(session, InodeId(file.inode()))) ++refused;
+  }
+  // An error would make the mount repeat the request, and hold up its closes.
+  if (refused > 0) LOG_WARN("open files not registered session={} count={}", session, refused);
+  return OkStatus();
 }
 
 // The same rights once more, to the file as it is now. Empty: the session does not hold it open.

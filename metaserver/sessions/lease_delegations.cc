@@ -34,6 +34,7 @@ LeaseTable::Holder& LeaseTable::PutDelegated(SessionId session, InodeId inode) {
 }
 
 bool LeaseTable::IsUsedByOthers(SessionId session, InodeId inode) const {
+  if (presumed_.contains(inode)) return true;
   const auto found = objects_.find(inode);
   if (found == objects_.end()) return false;
   const Object& object = found->second;
@@ -63,7 +64,7 @@ void LeaseTable::NoteDelegatedUse(SessionId session, InodeId inode, v1::LeaseMod
     absl::MutexLock lock(&mu_);
     if (!sessions_.contains(session)) return;
     PutDelegated(session, inode).mode = mode;
-    if (sessions_.at(session).size() > most_leases_) RecallOldest(session, ready);
+    if (HasTooMany(sessions_.at(session))) RecallOldest(session, ready);
   }
   Run(ready);
 }

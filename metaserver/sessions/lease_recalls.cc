@@ -14,6 +14,8 @@ constexpr Duration kSettling = std::chrono::seconds(50);
 constexpr size_t kMostWriters = 16;  // that are passed over, in search of a lease to be given back
 // Under way; beyond, only what stands in the way of somebody is recalled.
 constexpr size_t kMostRecalls = 1000;
+// Likewise for the leases that sessions give back. Each session has one batch under way.
+constexpr size_t kMostRecallsOfReturns = 64'000;
 
 }  // namespace
 
@@ -61,10 +63,27 @@ void LeaseTable::RecallOldest(SessionId session, Ready& ready) {
     const InodeId oldest = leases.front();
     leases.splice(leases.end(), leases, leases.begin());
     Holder& holder = *Find(objects_.at(oldest), session);
-    if (holder.mode == v1::LEASE_WRITE || holder.keeps == v1::LEASE_NONE) continue;
-    if (IsDelegated(holder)) continue;
-    return Recall(oldest, holder, v1::LEASE_NONE, nullptr, ready);
+    if (IsPlainReader(holder)) return Recall(oldest, holder, v1::LEASE_NONE, nullptr, ready);
   }
+}
+
+bool LeaseTable::IsPlainReader(const Holder& holder) const {
+  return holder.mode != v1::LEASE_WRITE && holder.keeps != v1::LEASE_NONE && !IsDelegated(holder);
+}
+
+void LeaseTable::GiveBack(SessionId session, const std::vector<InodeId>& inodes) {
+  Ready ready;
+  {
+    absl::MutexLock lock(&mu_);
+    if (questions_.size() >= kMostRecallsOfReturns) return;
+    for (const InodeId inode : inodes) {
+      const auto found = objects_.find(inode);
+      Holder* holder = found == objects_.end() ? nullptr : Find(found->second, session);
+      if (holder == nullptr || !IsPlainReader(*holder)) continue;
+      Recall(inode, *holder, v1::LEASE_NONE, nullptr, ready);
+    }
+  }
+  Run(ready);
 }
 
 InodeId LeaseTable::AskedFor(uint64_t recall) const {
@@ -73,16 +92,54 @@ InodeId LeaseTable::AskedFor(uint64_t recall) const {
   return question == questions_.end() ? InodeId(0) : question->second.inode;
 }
 
-void LeaseTable::TakeAnswer(SessionId session, const v1::RecallAnswer& answer) {
+InodeId LeaseTable::TakeAnswer(SessionId session, const v1::RecallAnswer& answer) {
   notices_.Answered(session, answer.number());
   Ready ready;
   {
     absl::MutexLock lock(&mu_);
     const auto question = questions_.find(answer.number());
-    if (question == questions_.end() || question->second.holder != session) return;
-    Settle(answer.number(), answer, ready);
+    if (question == questions_.end()) return EndPresumption(session, answer.number());
+    if (question->second.holder == session) Settle(answer.number(), answer, ready);
   }
   Run(ready);
+  return InodeId(0);
+}
+
+bool LeaseTable::AllowOpens(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  if (!sessions_.contains(session)) return false;
+  openers_.try_emplace(session);
+  return true;
+}
+
+std::vector<SessionId> LeaseTable::PresumedHolders(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  std::vector<SessionId> holders;
+  const auto [first, end] = presumed_.equal_range(inode);
+  for (auto presumed = first; presumed != end; ++presumed) holders.push_back(presumed->second);
+  return holders;
+}
+
+// Notices goes on repeating the recall, so the answer comes if the session is ever heard again.
+void LeaseTable::SettleUnanswered(uint64_t recall, Ready& ready) {
+  const Question& question = questions_.at(recall);
+  const auto opener = openers_.find(question.holder);
+  if (opener != openers_.end() && question.keep == v1::LEASE_NONE) {
+    opener->second.emplace(recall, question.inode);
+    presumed_.emplace(question.inode, question.holder);
+  }
+  Settle(recall, v1::RecallAnswer(), ready);
+}
+
+InodeId LeaseTable::EndPresumption(SessionId session, uint64_t recall) {
+  const auto opener = openers_.find(session);
+  if (opener == openers_.end()) return InodeId(0);
+  const auto unanswered = opener->second.extract(recall);
+  if (unanswered.empty()) return InodeId(0);
+  auto presumed = presumed_.lower_bound(unanswered.mapped());
+  while (presumed->second != session) ++presumed;
+  presumed_.erase(presumed);
+  return unanswered.mapped();
 }
 
 void LeaseTable::Settle(uint64_t recall, const v1::RecallAnswer& answer, Ready& ready) {
@@ -154,7 +211,7 @@ std::vector<SessionId> LeaseTable::Tick() {
       }
     }
     for (const uint64_t number : void_ones) {
-      if (questions_.contains(number)) Settle(number, v1::RecallAnswer(), ready);
+      if (questions_.contains(number)) SettleUnanswered(number, ready);
     }
   }
   Run(ready);

@@ -67,6 +67,9 @@ void LeaseTable::Abandon() {
     left_over_.insert(left_over_.end(), delegation.waiters.begin(), delegation.waiters.end());
   }
   sessions_.clear();
+  lease_count_ = 0;
+  openers_.clear();
+  presumed_.clear();
   shut_out_.clear();
   strangers_.clear();
 }
@@ -113,9 +116,10 @@ v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode, Ready& ready) 
                     [](const Holder& holder) { return holder.mode == v1::LEASE_WRITE; });
     if (taken || FindDelegate(inode, session) != nullptr) return v1::LEASE_NONE;
   }
-  const bool many = leases->second.size() >= 2 * most_leases_;  // it does not answer, or writes all
+  // Such a session does not answer, or writes them all.
+  const bool many = leases->second.size() >= 2 * most_leases_ && lease_count_ >= 2 * room_;
   if (!many) Put(session, inode, v1::LEASE_READ);
-  if (leases->second.size() > most_leases_) RecallOldest(session, ready);
+  if (HasTooMany(leases->second)) RecallOldest(session, ready);
   return many ? v1::LEASE_NONE : v1::LEASE_READ;
 }
 
@@ -255,7 +259,7 @@ void LeaseTable::MakeWriter(SessionId session, InodeId inode) {
                                    [&](const Holder& holder) { return holder.session == session; });
     if (!alone) return;
     Put(session, inode, v1::LEASE_WRITE);
-    if (leases->second.size() > most_leases_) RecallOldest(session, ready);
+    if (HasTooMany(leases->second)) RecallOldest(session, ready);
   }
   Run(ready);
 }
@@ -289,6 +293,7 @@ void LeaseTable::Lower(SessionId session, InodeId inode, v1::LeaseMode mode, Rea
       leases->second.erase(holder->age);
     }
     std::erase_if(found->second.holders, [&](const Holder& h) { return h.session == session; });
+    --lease_count_;
   } else if (holder->keeps == mode) {
     holder->keeps = v1::LEASE_WRITE;  // no other recall is under way
   }
@@ -302,6 +307,7 @@ void LeaseTable::Put(SessionId session, InodeId inode, v1::LeaseMode mode) {
     holder->mode = std::max(holder->mode, mode);
   } else {
     object.holders.push_back({session, mode, v1::LEASE_WRITE, leases.insert(leases.end(), inode)});
+    ++lease_count_;
   }
 }
 
@@ -314,18 +320,43 @@ void LeaseTable::Forget(InodeId inode) {
     for (const Holder& holder : std::exchange(found->second.holders, {})) {
       const auto leases = sessions_.find(holder.session);
       if (leases != sessions_.end()) leases->second.erase(holder.age);
+      --lease_count_;
     }
     Wake(inode, ready);
   }
   Run(ready);
 }
 
+// A session may have millions, so others get the lock in between.
+void LeaseTable::DropPlainReadLeases(SessionId session) {
+  constexpr size_t kLeasesPerStep = 1024;
+  for (size_t steps = LeasesOf(session) / kLeasesPerStep; steps > 0; --steps) {
+    Ready ready;
+    {
+      absl::MutexLock lock(&mu_);
+      const auto found = sessions_.find(session);
+      if (found == sessions_.end()) return;
+      Leases& leases = found->second;
+      for (size_t i = 0; i < kLeasesPerStep && !leases.empty(); ++i) {
+        const InodeId oldest = leases.front();
+        leases.splice(leases.end(), leases, leases.begin());
+        if (!IsPlainReader(*Find(objects_.at(oldest), session))) continue;
+        Lower(session, oldest, v1::LEASE_NONE, ready);
+      }
+    }
+    Run(ready);
+  }
+}
+
 void LeaseTable::Drop(SessionId session) {
+  DropPlainReadLeases(session);
   notices_.Forget(session);
   Ready ready;
   {
     absl::MutexLock lock(&mu_);
     shut_out_.erase(session);
+    openers_.erase(session);
+    std::erase_if(presumed_, [&](const auto& presumed) { return presumed.second == session; });
     if (strangers_.erase(session) > 0) WakeHeldBack(ready);
     std::vector<uint64_t> unanswered;
     for (const auto& [number, question] : questions_) {

@@ -25,16 +25,20 @@
 
 namespace cairn {
 
-// Leases one session is to have: when it gets more the oldest are recalled. Twice what a mount
-// remembers (client/cache/metadata_cache.cc), so that as a rule it has forgotten those itself.
+// A session may always have so many leases. It may have more while the table has room, and
+// otherwise its oldest are recalled.
 inline constexpr size_t kMostLeases = 1u << 18;
 
 // Soft state of the leader. Thread-safe. Continuations run without its lock, on the thread whose
 // call made them possible. Session 0 has no leases and changes things like any other.
 class LeaseTable {
  public:
-  LeaseTable(const Clock& clock, Notices& notices, size_t most_leases = kMostLeases)
-      : clock_(clock), notices_(notices), most_leases_(most_leases) {}
+  // The table has room while all sessions together have at most `room` leases.
+  LeaseTable(const Clock& clock, Notices& notices, size_t most_leases = kMostLeases,
+             size_t room = 0)
+      : clock_(clock), notices_(notices), most_leases_(most_leases), room_(room) {}
+  // Returns the room that suits a host with so much memory: a lease takes about 256 bytes.
+  static size_t RoomFor(uint64_t memory_bytes) { return memory_bytes / 16 / 256; }
 
   // A session that keeps a Listen waiting may have leases; others have none.
   void Admit(SessionId session);
@@ -82,8 +86,12 @@ class LeaseTable {
 
   // The inode that a recall is about; 0: it is answered, or never was.
   InodeId AskedFor(uint64_t recall) const;
-  // What a session says to a recall.
-  void TakeAnswer(SessionId session, const v1::RecallAnswer& answer);
+  // What a session says to a recall. Returns the inode that it is no longer presumed to hold open
+  // because of this answer, or 0.
+  InodeId TakeAnswer(SessionId session, const v1::RecallAnswer& answer);
+  // The session no longer needs these leases. They are recalled like any other, so that none is
+  // mistaken for one that it gets meanwhile. What it writes or was delegated, it keeps.
+  void GiveBack(SessionId session, const std::vector<InodeId>& inodes);
   // The inode is gone, and was held open by nobody. It changes no more: nobody has to hear of it.
   void Forget(InodeId inode);
   // The session has ended, and nothing it wrote can arrive any more (rule L1).
@@ -99,6 +107,15 @@ class LeaseTable {
   bool IsWaiting() const;
 
   size_t LeasesOf(SessionId session) const;
+
+  // Opens under lease (decision 0037). Such a session reports an open file before it answers the
+  // recall of its lease. If the lease ends without an answer, the session is presumed to hold the
+  // file open until the answer comes (rule C11).
+
+  // Returns false if the session has no leases.
+  bool AllowOpens(SessionId session);
+  // Ask this before SessionTable, so that no session is missed while it reports and answers.
+  std::vector<SessionId> PresumedHolders(InodeId inode) const;
 
   // Delegations (decision 0019). A session changes its delegated inodes by itself, so nobody else
   // may read or change one before the session has committed its changes and returned them all. It
@@ -176,7 +193,15 @@ class LeaseTable {
   bool StrangersMatterTo(SessionId session) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void Recall(InodeId inode, Holder& holder, v1::LeaseMode keep, Told told, Ready& ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasTooMany(const Leases& leases) const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return leases.size() > most_leases_ && lease_count_ > room_;
+  }
+  // Returns whether it is a read lease that is neither delegated nor being recalled.
+  bool IsPlainReader(const Holder& holder) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void RecallOldest(SessionId session, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void SettleUnanswered(uint64_t recall, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  InodeId EndPresumption(SessionId session, uint64_t recall) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void DropPlainReadLeases(SessionId session);
   v1::LeaseMode Grant(SessionId session, InodeId inode, Ready& ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Put(SessionId session, InodeId inode, v1::LeaseMode mode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -202,10 +227,15 @@ class LeaseTable {
   const Clock& clock_;
   Notices& notices_;
   const size_t most_leases_;  // of one session
+  const size_t room_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, Object> objects_ ABSL_GUARDED_BY(mu_);
   // Who may have leases, and on what.
   absl::flat_hash_map<SessionId, Leases> sessions_ ABSL_GUARDED_BY(mu_);
+  size_t lease_count_ ABSL_GUARDED_BY(mu_) = 0;  // It counts the holders of all objects.
+  // The sessions that open files under lease, with the recalls that ended without their answer.
+  absl::flat_hash_map<SessionId, std::map<uint64_t, InodeId>> openers_ ABSL_GUARDED_BY(mu_);
+  std::multimap<InodeId, SessionId> presumed_ ABSL_GUARDED_BY(mu_);  // One for each such recall.
   std::map<SessionId, Delegation> delegations_ ABSL_GUARDED_BY(mu_);
   uint64_t last_delegation_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reign_ ABSL_GUARDED_BY(mu_) = 0;  // grows when everything begins anew

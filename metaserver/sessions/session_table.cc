@@ -113,6 +113,15 @@ void SessionTable::RegisterNew(SessionId session, InodeId inode) {
   if (entry != sessions_.end()) HoldLocked(session, entry->second, inode);
 }
 
+bool SessionTable::RegisterReported(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end()) return true;
+  if (entry->second.open.size() >= kMaxOpenFiles) return false;
+  HoldLocked(session, entry->second, inode);
+  return true;
+}
+
 bool SessionTable::RegisterClose(SessionId session, InodeId inode, uint64_t opens) {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);

@@ -56,6 +56,9 @@ class SessionTable {
   OpenResult RegisterOpen(SessionId session, InodeId inode, std::function<void()> again);
   // For an inode nobody can know of yet.
   void RegisterNew(SessionId session, InodeId inode);
+  // For a file that the session has opened under its lease, which has held every removal up.
+  // Returns false if the session holds too many.
+  bool RegisterReported(SessionId session, InodeId inode);
   // False: the session has opened it again, later than the first `opens` of all.
   bool RegisterClose(SessionId session, InodeId inode, uint64_t opens = UINT64_MAX);
   uint64_t Opens() const;  // so far, by anybody

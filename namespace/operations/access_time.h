@@ -8,6 +8,8 @@
 
 namespace cairn {
 
+inline constexpr int kMaxAccessTimes = 1000;  // One command has at most so many.
+
 // Whether the request says nothing else.
 bool TellsOnlyOfReading(const v1::CommitWriteRequest& request);
 // Such a request; of an inode of any type.

@@ -15,7 +15,8 @@ TEST(CommandVersionsTest, OnlyCommandsOfTheFirstReleaseRunInVersionOne) {
     const auto* field = operations->field(i);
     v1::Command command;
     v1::Command::GetReflection()->MutableMessage(&command, field);
-    const bool early = field->number() <= v1::Command::kRaiseClusterVersionFieldNumber;
+    const bool early = field->number() <= v1::Command::kRaiseClusterVersionFieldNumber &&
+                       !command.has_commit_access_times();
     EXPECT_EQ(RequiredVersion(command) == kFirstClusterVersion, early) << field->name();
     EXPECT_LE(RequiredVersion(command), kMaxClusterVersion) << field->name();
   }

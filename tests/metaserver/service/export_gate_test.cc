@@ -225,5 +225,46 @@ TEST_F(ExportVersionTest, NothingOfExportsEntersTheLogOfAVersionOneCluster) {
   for (const LogEntry& entry : entries_) EXPECT_EQ(entry.command.find("web"), std::string::npos);
 }
 
+TEST_F(ExportGateTest, ABatchOfAccessTimesReachesOnlyWhatIsInside) {
+  v1::Command raise;
+  raise.mutable_raise_cluster_version()->set_version(3);
+  ASSERT_EQ(state_->ProposeAndWait(raise)->code(), 0u);
+  constexpr int64_t kLater = 4'000'000'000;
+  v1::CommitAccessTimesRequest request;
+  for (const uint64_t inode : {outside_, uint64_t{999'999}, inside_}) {
+    v1::CommitAccessTimesRequest::Access& access = *request.add_accesses();
+    access.set_inode(inode);
+    access.mutable_time()->set_seconds(kLater);
+  }
+  const auto commit = [&] {
+    return CodeOf(Change<v1::CommitAccessTimesResponse>(v1::METADATA_COMMIT_ACCESS_TIMES, request));
+  };
+  const auto was_read = [&](uint64_t inode) {
+    return LoadInode(*state_->View(), InodeId(inode))->attributes().access_time().seconds() ==
+           kLater;
+  };
+  MountWeb(/*read_only=*/true);
+  EXPECT_EQ(commit(), Code::kReadOnly);
+  MountWeb();
+  EXPECT_EQ(commit(), Code::kOk);
+  EXPECT_TRUE(was_read(inside_));
+  EXPECT_FALSE(was_read(outside_));
+}
+
+TEST_F(ExportGateTest, ASquashedCallerGetsNoTokenForAFileOfRoot) {
+  const auto token = [&] {
+    v1::GetAttributesRequest request;
+    request.set_inode(inside_);
+    request.set_session(session_);
+    request.set_wants_token(true);
+    leases_->Admit(SessionId(session_));
+    return Ask<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request)->token();
+  };
+  MountWeb();
+  EXPECT_NE(token(), "");
+  MountWeb(/*read_only=*/false, v1::SQUASH_ROOT);
+  EXPECT_EQ(token(), "");
+}
+
 }  // namespace
 }  // namespace cairn::testing

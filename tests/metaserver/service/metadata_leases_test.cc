@@ -367,6 +367,115 @@ TEST_F(MetadataLeasesTest, RuleM8OfTwoWhoWroteANewLeaderKnowsTheLast) {
   EXPECT_NE(leases_->ModeOf(SessionId(a_), InodeId(inode)), v1::LEASE_WRITE);
 }
 
+TEST_F(MetadataLeasesTest, NobodyOpensUnderLeaseBeforeClusterVersion3) {
+  const auto first = Listen(a_);
+  Listen(a_);
+  EXPECT_EQ(first->Answer<v1::ListenResponse>()->cluster_version(), 1u);
+  EXPECT_FALSE(first->Answer<v1::ListenResponse>()->may_open_under_lease());
+}
+
+// Mount a has looked up a file that only root may read, and has got a token with it.
+class OpenUnderLeaseServiceTest : public MetadataLeasesTest {
+ protected:
+  void SetUp() override {
+    v1::Command raise;
+    raise.mutable_raise_cluster_version()->set_version(3);
+    ASSERT_EQ(state_->ProposeAndWait(raise)->code(), 0u);
+    tokens_->RotateIfDue();
+    v1::MakeNodeRequest make;
+    make.set_parent(1);
+    make.set_name("file");
+    make.set_mode(S_IFREG | 0600);
+    inode_ = Ask<v1::EntryResponse>(v1::METADATA_MAKE_NODE, make)->attributes().inode();
+    const auto first = Listen(a_);
+    listen_ = Listen(a_);
+    ASSERT_TRUE(first->Answer<v1::ListenResponse>()->may_open_under_lease());
+    token_ = TokensFor(0).front();
+  }
+  // Returns those of a lookup, of a request for attributes and of a listing.
+  std::vector<std::string> TokensFor(uint32_t user) {
+    v1::LookupRequest lookup;
+    lookup.set_parent(1);
+    lookup.set_name("file");
+    lookup.set_wants_token(true);
+    v1::GetAttributesRequest stat;
+    stat.set_inode(inode_);
+    stat.set_wants_token(true);
+    v1::ReadDirectoryRequest list;
+    list.set_inode(1);
+    list.set_attributes(true);
+    list.set_wants_tokens(true);
+    const auto by_user = [&](auto request) {
+      request.set_session(a_);
+      request.mutable_caller()->set_uid(user);
+      request.mutable_caller()->set_gid(user);
+      return request;
+    };
+    const auto listing = Ask<v1::ReadDirectoryResponse>(v1::METADATA_READ_DIRECTORY, by_user(list));
+    return {Ask<v1::EntryResponse>(v1::METADATA_LOOKUP, by_user(lookup))->token(),
+            Ask<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, by_user(stat))->token(),
+            listing->entries(0).entry().token()};
+  }
+  void Report(uint64_t session, uint64_t inode) {
+    v1::CloseRequest request;
+    request.set_session(session);
+    v1::OpenedFile& file = *request.add_opened();
+    file.set_inode(inode);
+    file.set_token(token_);
+    EXPECT_TRUE(Ask<v1::CloseResponse>(v1::METADATA_CLOSE, request).has_value());
+  }
+  // Returns the answer that mount a owes.
+  v1::RecallAnswer UnlinkWhileTheReaderIsSilent() {
+    const auto unlink = Send(v1::METADATA_UNLINK, UnlinkOf("file", b_));
+    for (int i = 0; i < 2; ++i) {  // The directory is recalled first.
+      clock_.Advance(timing::kMountLeaseEnded);
+      service_->TendLeases(0);
+    }
+    EXPECT_TRUE(unlink->Answer<v1::RemovedResponse>().value().still_open());
+    for (const v1::Recall& recall : Recalls(Listen(a_))) {
+      if (recall.inode() == inode_) return AnswerTo(recall);
+    }
+    ADD_FAILURE() << "the recall was not repeated";
+    return {};
+  }
+
+  uint64_t inode_ = 0;
+  std::string token_;
+  std::shared_ptr<RecordedCall> listen_;
+};
+
+TEST_F(OpenUnderLeaseServiceTest, OnlyACallerWhoMayReadGetsATokenAndItOnlyReads) {
+  for (const std::string& token : TokensFor(0)) {
+    EXPECT_EQ(tokens_->ClaimsOf(token, SessionId(a_)).value().rights(), TokenRights(O_RDONLY));
+  }
+  EXPECT_THAT(TokensFor(1000), ::testing::Each(::testing::IsEmpty()));
+}
+
+TEST_F(OpenUnderLeaseServiceTest, AReportNeedsTheSessionsOwnTokenForThatFile) {
+  Report(b_, inode_);
+  Report(a_, 1);
+  EXPECT_FALSE(sessions_->MayHold(SessionId(b_), InodeId(inode_)));
+  EXPECT_FALSE(sessions_->MayHold(SessionId(a_), InodeId(1)));
+  Report(a_, inode_);
+  EXPECT_TRUE(sessions_->MayHold(SessionId(a_), InodeId(inode_)));
+}
+
+TEST_F(OpenUnderLeaseServiceTest, RuleC11AFileThatASilentMountHasOpenedOutlivesItsName) {
+  const v1::RecallAnswer answer = UnlinkWhileTheReaderIsSilent();
+  Report(a_, inode_);
+  Listen(a_, {answer});
+  EXPECT_TRUE(Exists(inode_));
+  EXPECT_EQ(Close(inode_, a_), Code::kOk);
+  EXPECT_FALSE(Exists(inode_));
+}
+
+TEST_F(OpenUnderLeaseServiceTest, AFileThatASilentMountHasNotOpenedGoesWithItsAnswer) {
+  const v1::RecallAnswer answer = UnlinkWhileTheReaderIsSilent();
+  EXPECT_TRUE(Exists(inode_));
+  Listen(a_, {answer});
+  EXPECT_FALSE(Exists(inode_));
+}
+
 }  // namespace
 
 }  // namespace cairn::testing

@@ -161,6 +161,55 @@ TEST_F(LeaseTableTest, AWriterWhoseConnectionIsClosedIsShutOutSoon) {
   EXPECT_THAT(TickAfter(timing::kRecallClosed), ElementsAre(kA));
 }
 
+TEST_F(LeaseTableTest, ALeaseThatIsGivenBackEndsWithItsRecall) {
+  constexpr InodeId kDelegated{102};
+  table_.Grant(kA, kThis);
+  table_.Grant(kB, kThis);
+  table_.MakeWriter(kA, kThat);
+  ASSERT_NE(table_.TryDelegate(kA, kDelegated), v1::LEASE_NONE);
+  table_.GiveBack(kA, {kThat, kDelegated, kThis, kThis, InodeId(999)});
+  EXPECT_EQ(table_.LeasesOf(kA), 3u);
+  Answer(kA);
+  EXPECT_THAT(Asked(kA), IsEmpty());
+  EXPECT_EQ(table_.LeasesOf(kA), 2u);
+  EXPECT_EQ(table_.ModeOf(kA, kThis), v1::LEASE_NONE);
+  EXPECT_EQ(table_.ModeOf(kB, kThis), v1::LEASE_READ);
+}
+
+TEST_F(LeaseTableTest, ASessionExceedsItsShareWhileTheTableHasRoom) {
+  constexpr uint64_t kRoom = 3000;
+  LeaseTable small(clock_, notices_, 2, kRoom);
+  for (const SessionId session : {kA, kB}) {  // The second finds the room of the first free again.
+    small.Admit(session);
+    for (uint64_t inode = 1; inode <= kRoom; ++inode) {
+      ASSERT_EQ(small.Grant(session, InodeId(inode)), v1::LEASE_READ);
+    }
+    EXPECT_THAT(Asked(session), IsEmpty());
+    small.Grant(session, InodeId(kRoom + 1));
+    EXPECT_EQ(Asked(session).size(), 1u);
+    small.Drop(session);
+    EXPECT_EQ(small.ModeOf(session, InodeId(kRoom)), v1::LEASE_NONE);
+  }
+}
+
+TEST_F(LeaseTableTest, RuleC11ASilentReaderIsPresumedToHoldTheFileUntilItAnswersOrEnds) {
+  for (const SessionId session : {kA, kB}) ASSERT_TRUE(table_.AllowOpens(session));
+  for (const SessionId session : {kA, kB, kC}) table_.Grant(session, kThis);
+  Change("unlink", SessionId(), {kThis});
+  TickAfter(timing::kMountLeaseEnded);
+  ASSERT_TRUE(Runs("unlink"));
+  End("unlink");
+  EXPECT_THAT(table_.PresumedHolders(kThis), ::testing::UnorderedElementsAre(kA, kB));
+  EXPECT_EQ(table_.TryDelegate(kC, kThis), v1::LEASE_NONE);
+  v1::RecallAnswer answer;
+  answer.set_number(Asked(kA).at(0).number());
+  EXPECT_EQ(table_.TakeAnswer(kB, answer), InodeId(0));
+  EXPECT_EQ(table_.TakeAnswer(kA, answer), kThis);
+  EXPECT_THAT(table_.PresumedHolders(kThis), ElementsAre(kB));
+  table_.Drop(kB);
+  EXPECT_THAT(table_.PresumedHolders(kThis), IsEmpty());
+}
+
 }  // namespace
 
 }  // namespace cairn::testing
