@@ -434,7 +434,9 @@ void LocalDisk::MakeReplication() {
   options.tls = around_.tls;
   options.connect_timeout = kPeerConnectTimeout;
   options.faults = around_.faults;
-  channels_ = std::make_unique<ChannelPool>(options, "chunk-peers");
+  options.connects_in_background = true;
+  const size_t disks = std::max<size_t>(around_.config->directories.size(), 1);
+  channels_ = std::make_unique<ChannelPool>(options, "chunk-peers", DefaultBulkThreads() / disks);
   peers_ = std::make_unique<ChannelPeers>(table_, *channels_);
   link_ = std::make_unique<ClusterLink>(table_, *around_.clock, *around_.metaserver);
   table_.OnWantRefresh([this] { link_->RefreshSoon(); });

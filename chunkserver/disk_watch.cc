@@ -23,6 +23,9 @@ class WatchedFile final : public File {
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     return Watched(calls_, [&] { return below_->Read(offset, out); });
   }
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    return below_->ReadCached(offset, out);
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override {
     return Watched(calls_, [&] { return below_->Write(offset, data); });
   }

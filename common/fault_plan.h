@@ -42,6 +42,7 @@ class FaultPlan {
  public:
   void Set(std::vector<FaultRule> rules);
   void Clear() { Set({}); }
+  bool has_rules() const { return armed_; }
   // The fault for this operation, if any; counts the match.
   std::optional<FaultRule> Match(FaultOperation operation, std::string_view where);
 

@@ -44,6 +44,10 @@ class FaultyFile final : public File {
     RETURN_IF_ERROR(Consult(plan_, FaultOperation::kRead, path_).status);
     return below_->Read(offset, out);
   }
+  // Under a plan every read goes through Read, so that each meets the plan once.
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    return plan_.has_rules() ? std::nullopt : below_->ReadCached(offset, out);
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override {
     Verdict verdict = Consult(plan_, FaultOperation::kWrite, path_);
     if (verdict.torn) RETURN_IF_ERROR(below_->Write(offset, data.first(data.size() / 2)));

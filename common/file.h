@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -30,6 +31,10 @@ class File {
 
   // Reads up to out.size() bytes at `offset`; fewer only at the end of the file.
   virtual Result<size_t> Read(uint64_t offset, std::span<std::byte> out) = 0;
+  // Does the same if that needs no wait for the disk. Returns nothing if it would, or if it fails.
+  virtual std::optional<size_t> ReadCached(uint64_t /*offset*/, std::span<std::byte> /*out*/) {
+    return std::nullopt;
+  }
   // Writes all bytes. On return they are in the page cache: they survive this process, not a power
   // cut. kNoSpace: the disk is full; some of the bytes may have been written.
   virtual Status Write(uint64_t offset, std::span<const std::byte> data) = 0;

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -65,6 +66,19 @@ class PosixFile final : public File {
                           static_cast<off_t>(offset + done));
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) return Fail(Failure("read", path_));
+      if (got == 0) break;
+      done += static_cast<size_t>(got);
+    }
+    return done;
+  }
+
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    if (!CheckRange(offset, out.size(), path_).ok()) return std::nullopt;
+    size_t done = 0;
+    while (done < out.size()) {
+      const iovec rest{out.data() + done, out.size() - done};
+      const ssize_t got = preadv2(fd(), &rest, 1, static_cast<off_t>(offset + done), RWF_NOWAIT);
+      if (got < 0) return std::nullopt;
       if (got == 0) break;
       done += static_cast<size_t>(got);
     }

@@ -23,6 +23,9 @@ class ShortageWatch::WatchedFile final : public File {
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     return watch_.Note(below_->Read(offset, out));
   }
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    return below_->ReadCached(offset, out);
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override {
     return watch_.Note(below_->Write(offset, data));
   }

@@ -1,6 +1,7 @@
 #include "rpc/channel.h"
 
 #include <algorithm>
+#include <deque>
 #include <thread>
 #include <utility>
 
@@ -41,9 +42,25 @@ class FrameChannel final : public Channel {
 
   void CallAsync(v1::Method method, const google::protobuf::MessageLite& request, Payload payload,
                  Deadline deadline, Callback done) override {
-    auto connection = Connected(deadline);
+    const Result<ConnectionPointer> connection = ConnectedAtOnce(deadline);
     if (!connection.has_value()) return done(Fail(connection.error()));
+    if (*connection == nullptr) {
+      return Enqueue({method, CopyOf(request), std::move(payload), deadline, std::move(done)});
+    }
     (*connection)->CallAsync(method, request, std::move(payload), deadline, std::move(done));
+  }
+
+  std::optional<Result<RawReply>> CallOrDetach(v1::Method method,
+                                               const google::protobuf::MessageLite& request,
+                                               Deadline deadline, Deadline patience,
+                                               Callback late) override {
+    const Result<ConnectionPointer> connection = ConnectedAtOnce(deadline);
+    if (!connection.has_value()) return Result<RawReply>(Fail(connection.error()));
+    if (*connection != nullptr) {
+      return (*connection)->CallOrDetach(method, request, deadline, patience, std::move(late));
+    }
+    Enqueue({method, CopyOf(request), {}, deadline, std::move(late)});
+    return std::nullopt;
   }
 
   const Address& address() const override { return address_; }
@@ -61,9 +78,11 @@ class FrameChannel final : public Channel {
 
   void Close() override {
     std::shared_ptr<Connection> connection;
+    std::thread connector;
     {
       absl::MutexLock lock(&mu_);
       closed_ = true;
+      connector = std::move(connector_);
       connection = std::move(connection_);
       connection_ = nullptr;
       changed_.SignalAll();
@@ -71,12 +90,32 @@ class FrameChannel final : public Channel {
     if (connection != nullptr) {
       connection->Break(Status::Error(ErrorCode::kCancelled, "the channel to {} is closed", name_));
     }
+    if (connector.joinable()) connector.join();
   }
 
  private:
   using ConnectionPointer = std::shared_ptr<Connection>;
 
+  struct QueuedCall {
+    v1::Method method;
+    std::unique_ptr<google::protobuf::MessageLite> request;
+    Payload payload;
+    Deadline deadline;
+    Callback done;
+  };
+
+  static std::unique_ptr<google::protobuf::MessageLite> CopyOf(
+      const google::protobuf::MessageLite& message) {
+    std::unique_ptr<google::protobuf::MessageLite> copy(message.New());
+    copy->CheckTypeAndMergeFrom(message);
+    return copy;
+  }
+
   Result<ConnectionPointer> Connected(Deadline deadline);
+  // Returns null if the call has to queue up for the background.
+  Result<ConnectionPointer> ConnectedAtOnce(Deadline deadline);
+  void Enqueue(QueuedCall call);
+  void SendQueued();
   void Forget(const ConnectionPointer& broken);
   Result<ConnectionPointer> Connect(Deadline deadline);
   Result<ConnectionPointer> TryToConnect(Deadline deadline);
@@ -93,6 +132,9 @@ class FrameChannel final : public Channel {
   ConnectionPointer connection_ ABSL_GUARDED_BY(mu_);
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
+  std::deque<QueuedCall> queued_ ABSL_GUARDED_BY(mu_);
+  bool sends_queued_ ABSL_GUARDED_BY(mu_) = false;  // Later calls must not overtake those.
+  std::thread connector_ ABSL_GUARDED_BY(mu_);
   v1::Hello last_peer_ ABSL_GUARDED_BY(mu_);
   std::string first_cluster_ ABSL_GUARDED_BY(mu_);  // pinned, or the first that a peer named
   // Until then calls fail at once with last_failure_: a dead server must not cost every call a
@@ -123,6 +165,54 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connected(Deadline deadlin
     if (current == nullptr) return Connect(deadline);
     if (current->Usable()) return current;
     Forget(current);
+  }
+}
+
+Result<FrameChannel::ConnectionPointer> FrameChannel::ConnectedAtOnce(Deadline deadline) {
+  // A connect to a UNIX socket succeeds or fails at once.
+  if (!options_.connects_in_background || !address_.unix_path.empty()) return Connected(deadline);
+  while (true) {
+    ConnectionPointer current;
+    {
+      absl::MutexLock lock(&mu_);
+      if (sends_queued_) return nullptr;
+      current = connection_;
+      if (current == nullptr && SystemClock().Now() < retry_at_) return Fail(last_failure_);
+    }
+    if (current == nullptr || current->Usable()) return current;
+    Forget(current);
+  }
+}
+
+void FrameChannel::Enqueue(QueuedCall call) {
+  absl::ReleasableMutexLock lock(&mu_);
+  if (closed_) {
+    lock.Release();
+    return call.done(Fail(ErrorCode::kCancelled, "the channel to {} is closed", name_));
+  }
+  queued_.push_back(std::move(call));
+  if (std::exchange(sends_queued_, true)) return;
+  // The earlier thread has given up the lock for the last time, so it is about to end.
+  if (connector_.joinable()) connector_.join();
+  connector_ = std::thread([this] { SendQueued(); });
+  (void)pthread_setname_np(connector_.native_handle(), "rpc-connect");
+}
+
+void FrameChannel::SendQueued() {
+  while (true) {
+    absl::ReleasableMutexLock lock(&mu_);
+    sends_queued_ = !queued_.empty();
+    if (!sends_queued_) return;
+    QueuedCall call = std::move(queued_.front());
+    queued_.pop_front();
+    lock.Release();
+    const Result<ConnectionPointer> connection = Connected(call.deadline);
+    if (!connection.has_value()) {
+      call.done(Fail(connection.error()));
+      continue;
+    }
+    (*connection)->CallAsync(call.method, *call.request, std::move(call.payload), call.deadline,
+                             std::move(call.done));
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,13 @@ class Channel {
   virtual void CallAsync(v1::Method method, const google::protobuf::MessageLite& request,
                          Payload payload, Deadline deadline, Callback done) = 0;
 
+  // Works like CallRaw, but returns nothing once `patience` has passed. The call then goes on as if
+  // CallAsync had made it, with `late` as its callback.
+  virtual std::optional<Result<RawReply>> CallOrDetach(v1::Method method,
+                                                       const google::protobuf::MessageLite& request,
+                                                       Deadline deadline, Deadline patience,
+                                                       Callback late) = 0;
+
   template <typename Response>
   Result<Response> Call(v1::Method method, const google::protobuf::MessageLite& request,
                         Deadline deadline) {
@@ -84,6 +92,9 @@ struct ChannelOptions {
   // A peer whose host acknowledges nothing for so long is connected to anew. TCP repeats what was
   // lost at intervals that double, so this is also how late a network may be noticed to be back.
   Duration silence = std::chrono::seconds(10);
+  // If set, only CallRaw waits for a TCP connection. The other calls queue up for a thread that
+  // connects, and a call that cannot be sent is answered there. The owner must call Close().
+  bool connects_in_background = false;
   FaultPlan* faults = nullptr;
   Resolver resolver;  // null: the system's
   // Hears how each attempt to connect has ended, unless its caller's time was too short to tell.

@@ -1,7 +1,7 @@
 #include "rpc/channel_pool.h"
 
 #include <algorithm>
-
+#include <thread>
 
 namespace cairn {
 
@@ -11,8 +11,15 @@ namespace {
 constexpr Duration kMetaserverSilence = std::chrono::seconds(2);
 }  // namespace
 
-ChannelPool::ChannelPool(ChannelOptions options, std::string thread_name)
-    : poller_(Poller::Start(std::move(thread_name))), options_(std::move(options)) {}
+size_t DefaultBulkThreads() {
+  return std::min(std::thread::hardware_concurrency() / 4, 16u);
+}
+
+ChannelPool::ChannelPool(ChannelOptions options, std::string thread_name, size_t bulk_threads)
+    : thread_name_(std::move(thread_name)),
+      bulk_threads_(bulk_threads),
+      poller_(Poller::Start(thread_name_)),
+      options_(std::move(options)) {}
 
 ChannelPool::~ChannelPool() {
   Channels channels;
@@ -23,15 +30,25 @@ ChannelPool::~ChannelPool() {
   for (auto& [name, channel] : channels) channel->Close();
 }
 
-std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wanted) {
+std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wanted,
+                                          Traffic traffic) {
   absl::MutexLock lock(&mu_);
-  std::shared_ptr<Channel>& channel = channels_[{address.ToString(), wanted.value}];
+  std::shared_ptr<Channel>& channel = channels_[{address.ToString(), wanted.value, traffic}];
   if (channel != nullptr) return channel;
   ChannelOptions options = options_;
   options.hello.set_wanted_server(wanted.value);
   if (wanted == ServerId(0)) options.silence = std::min(options.silence, kMetaserverSilence);
-  channel = MakeChannel(address, std::move(options), poller_);
+  // The callers of a metaserver ask the next one if they cannot connect.
+  if (wanted == ServerId(0)) options.connects_in_background = false;
+  channel = MakeChannel(address, std::move(options),
+                        traffic == Traffic::kBulk ? NextBulkPoller() : poller_);
   return channel;
+}
+
+std::shared_ptr<Poller> ChannelPool::NextBulkPoller() {
+  if (bulk_threads_ == 0) return poller_;
+  if (bulk_pollers_.size() < bulk_threads_) bulk_pollers_.push_back(Poller::Start(thread_name_));
+  return bulk_pollers_[bulk_channels_++ % bulk_threads_];
 }
 
 void ChannelPool::SetHello(const v1::Hello& hello) {

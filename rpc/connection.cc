@@ -49,16 +49,31 @@ Status Connection::Start() {
 Result<RawReply> Connection::Call(v1::Method method, const google::protobuf::MessageLite& request,
                                   Payload payload, Deadline deadline) {
   ASSIGN_OR_RETURN(PendingPointer call, Register(deadline, nullptr));
+  return *SendAndAwait(*call, method, request, std::move(payload), nullptr);
+}
+
+std::optional<Result<RawReply>> Connection::CallOrDetach(
+    v1::Method method, const google::protobuf::MessageLite& request, Deadline deadline,
+    Deadline patience, Channel::Callback late) {
+  const Result<PendingPointer> call = Register(deadline, nullptr);
+  if (!call.has_value()) return Result<RawReply>(Fail(call.error()));
+  if (patience.at() < deadline.at()) (*call)->patience = patience;
+  return SendAndAwait(**call, method, request, {}, std::move(late));
+}
+
+std::optional<Result<RawReply>> Connection::SendAndAwait(
+    PendingCall& call, v1::Method method, const google::protobuf::MessageLite& request,
+    Payload payload, Channel::Callback late) {
   auto progress = FrameWriter::Progress::kDone;
-  Status sent = SendRequest(*call, method, request, std::move(payload), progress);
+  Status sent = SendRequest(call, method, request, std::move(payload), progress);
   if (!sent.ok()) {
     absl::MutexLock lock(&mu_);
-    pending_.erase(call->id);
+    pending_.erase(call.id);
     // Our frame may have left, and been answered, before another's failed.
-    if (call->done) return std::move(call->result);
-    return Fail(sent);
+    if (call.done) return std::move(call.result);
+    return Result<RawReply>(Fail(sent));
   }
-  return Await(*call, progress == FrameWriter::Progress::kBlocked);
+  return Await(call, progress == FrameWriter::Progress::kBlocked, std::move(late));
 }
 
 void Connection::CallAsync(v1::Method method, const google::protobuf::MessageLite& request,
@@ -76,6 +91,10 @@ void Connection::CallAsync(v1::Method method, const google::protobuf::MessageLit
     return done(Fail(sent));
   }
   if (progress == FrameWriter::Progress::kBlocked) WatchWriting();
+  LeaveToPoller(deadline);
+}
+
+void Connection::LeaveToPoller(Deadline deadline) {
   PlanExpiry(deadline.at());
   bool arm = false;
   {
@@ -138,9 +157,10 @@ Result<FrameWriter::Progress> Connection::SendFrame(OutgoingFrame frame) {
 
 // ---- Waiting -----------------------------------------------------------------------------------
 
-Result<RawReply> Connection::Await(PendingCall& call, bool owns_writing) {
+std::optional<Result<RawReply>> Connection::Await(PendingCall& call, bool owns_writing,
+                                                  Channel::Callback late) {
   mu_.Lock();
-  while (!call.done && !call.deadline.Passed()) {
+  while (!call.done && !call.patience.Passed()) {
     bool was_armed = false;
     if (TakeReading(call, was_armed)) {
       mu_.Unlock();
@@ -154,18 +174,28 @@ Result<RawReply> Connection::Await(PendingCall& call, bool owns_writing) {
       mu_.Lock();
     } else {
       waiting_.push_back(&call);
-      WaitAWhile(call.changed, mu_, call.deadline);
+      WaitAWhile(call.changed, mu_, call.patience);
       std::erase(waiting_, &call);
     }
   }
   bool leads = std::exchange(call.leads, false);
   bool done = call.done;
-  pending_.erase(call.id);
+  const bool detaches = !done && late != nullptr;
+  if (detaches) {
+    call.callback = std::move(late);
+  } else {
+    pending_.erase(call.id);
+  }
   mu_.Unlock();
   if (leads) ReleaseReading();
   if (owns_writing) WatchWriting();
   if (done) return std::move(call.result);
-  return Fail(ErrorCode::kDeadlineExceeded, "{} did not answer in time", options_.peer);
+  if (detaches) {
+    LeaveToPoller(call.deadline);
+    return std::nullopt;
+  }
+  return Result<RawReply>(
+      Fail(ErrorCode::kDeadlineExceeded, "{} did not answer in time", options_.peer));
 }
 
 bool Connection::TakeReading(PendingCall& call, bool& was_armed) {
@@ -181,15 +211,15 @@ void Connection::Lead(PendingCall& call, bool& owns_writing) {
   for (bool readable = false; !call.done; readable = true) {
     if (readable || !reader_.exhausted()) ReadAvailable(&call, completed);
     if (!completed.empty()) RunOnPoller(std::exchange(completed, {}));
-    if (call.done || call.deadline.Passed()) return;
+    if (call.done || call.patience.Passed()) return;
     auto events = static_cast<short>(owns_writing ? POLLIN | POLLOUT : POLLIN);
-    short ready = PollUntil(stream_->descriptor(), events, call.deadline);
+    short ready = PollUntil(stream_->descriptor(), events, call.patience);
     if ((ready & POLLOUT) != 0) ContinueWriting(owns_writing);
   }
 }
 
 void Connection::FinishWriting(PendingCall& call, bool& owns_writing) {
-  if (PollUntil(stream_->descriptor(), POLLOUT, call.deadline) != 0) ContinueWriting(owns_writing);
+  if (PollUntil(stream_->descriptor(), POLLOUT, call.patience) != 0) ContinueWriting(owns_writing);
 }
 
 void Connection::ContinueWriting(bool& owns_writing) {

@@ -41,6 +41,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
                         Payload payload, Deadline deadline);
   void CallAsync(v1::Method method, const google::protobuf::MessageLite& request, Payload payload,
                  Deadline deadline, Channel::Callback done);
+  std::optional<Result<RawReply>> CallOrDetach(v1::Method method,
+                                               const google::protobuf::MessageLite& request,
+                                               Deadline deadline, Deadline patience,
+                                               Channel::Callback late);
 
   // False once the connection is broken or the peer has said goodbye. When nothing is under way the
   // socket is asked, so a peer that closed meanwhile is noticed before a request is sent.
@@ -55,9 +59,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
  private:
   struct PendingCall {
     PendingCall(Deadline until, Channel::Callback then)
-        : deadline(until), callback(std::move(then)) {}
+        : deadline(until), patience(until), callback(std::move(then)) {}
     uint64_t id = 0;
     const Deadline deadline;
+    Deadline patience;              // Its caller blocks until then.
     Channel::Callback callback;     // asynchronous calls only
     std::atomic<bool> done{false};  // `result` is set; a leader looks without the lock
     bool leads = false;             // was given the reading role while it waited
@@ -76,7 +81,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
                      const google::protobuf::MessageLite& request, Payload payload,
                      FrameWriter::Progress& progress);
   Result<FrameWriter::Progress> SendFrame(OutgoingFrame frame);
-  Result<RawReply> Await(PendingCall& call, bool owns_writing);
+  // Returns nothing if the call goes on with `late` as its callback, which may be null.
+  std::optional<Result<RawReply>> SendAndAwait(PendingCall& call, v1::Method method,
+                                               const google::protobuf::MessageLite& request,
+                                               Payload payload, Channel::Callback late);
+  std::optional<Result<RawReply>> Await(PendingCall& call, bool owns_writing,
+                                        Channel::Callback late);
+  // Sees to it that the poller ends an asynchronous call, if no caller does.
+  void LeaveToPoller(Deadline deadline);
   bool TakeReading(PendingCall& call, bool& was_armed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Lead(PendingCall& call, bool& owns_writing);
   void FinishWriting(PendingCall& call, bool& owns_writing);

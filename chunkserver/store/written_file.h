@@ -35,6 +35,9 @@ class WrittenFile final : public File {
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     return below_->Read(offset, out);
   }
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    return below_->ReadCached(offset, out);
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override;
   Status Sync() override;
   Status Truncate(uint64_t size_bytes) override;
