@@ -43,6 +43,7 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
   channel.hello.set_max_version(1);
   channel.hello.set_cluster_id(options.cluster_id);
   channel.tls = options.transport.tls;
+  channel.connects_in_background = true;
   channel.on_connect = [&troubles](const Address& address, const Status& outcome, BootTime began) {
     troubles.Note(address, outcome, began);
   };
@@ -244,6 +245,7 @@ class Mount final : public MountedFileSystem {
   Status Sync(const OpenFilePtr& file, SyncScope scope);
   void EndSession();
   LockManager::Handles LockHandles();
+  ActivitySource ActivityWithDisks();
   WriteContext MakeWriteContext();
   RecallHandler::Hooks RecallHooks();
   EventListener::Handlers EventHandlers();
@@ -263,12 +265,13 @@ class Mount final : public MountedFileSystem {
   NearFull near_full_{clock_};
   ConnectFailures connect_failures_{clock_};
   std::unique_ptr<ChannelPool> channels_ =
-      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-rpc");
+      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-rpc",
+                                    options_.transport.io_threads.value_or(DefaultBulkThreads()));
   std::unique_ptr<ChannelPool> event_channels_ =
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
   Session session_{&leader_, &cache_, &delegation_,
-                   SessionOptionsFor(options_, &near_full_, &connect_failures_, activity_,
+                   SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(),
                                      [this] { return chunks_.kept().Any(); })};
   Delegation delegation_{&leader_,
                          &session_,
@@ -278,9 +281,10 @@ class Mount final : public MountedFileSystem {
   AccessTimes access_times_;
   LockManager locks_{&metadata_, LockHandles()};
 
-  ClusterMapCache map_{&metadata_, options_.transport.allow_unix};
+  ClusterMapCache map_{&metadata_, options_.transport.allow_unix, options_.transport.rack};
   LocalReads local_{options_.transport.allow_unix && options_.transport.local_reads, clock_};
-  ChunkClient chunks_{channels_.get(), &map_, &metadata_, &pool_, &near_full_, &local_};
+  ChunkClient chunks_{channels_.get(), &map_, &metadata_, &pool_, &near_full_, &local_,
+                      options_.buffers.write_window_bytes};
 
   WriteBudget budget_{options_.buffers.write_behind_bytes};
   const WriteContext write_context_ = MakeWriteContext();
@@ -325,6 +329,15 @@ LockManager::Handles Mount::LockHandles() {
     return handle ? *handle : reopener_.Newest(file);
   };
   return handles;
+}
+
+ActivitySource Mount::ActivityWithDisks() {
+  if (!activity_) return nullptr;
+  return [this] {
+    v1::ActivityReport report = activity_();
+    chunks_.balancer().Report(report);
+    return report;
+  };
 }
 
 WriteContext Mount::MakeWriteContext() {

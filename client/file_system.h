@@ -48,12 +48,18 @@ struct TransportOptions {
   std::shared_ptr<const TlsContext> tls;
   bool allow_unix = true;
   bool local_reads = true;  // This applies to chunkservers that are reached by a UNIX socket.
+  std::string rack;         // Reads prefer the copies in it.
+  // So many threads read the replies with bulk data. If unset, that follows the host's cores.
+  std::optional<size_t> io_threads;
 };
 
 struct BufferLimits {
   uint64_t write_behind_file_bytes = 64u << 20;
   uint64_t write_behind_bytes = 256u << 20;
-  uint32_t read_ahead_bytes = 32u << 20;
+  // If these two are unset, they follow what the mount measures. The window is what one file may
+  // have in flight to one disk.
+  std::optional<uint64_t> read_ahead_bytes;
+  std::optional<uint64_t> write_window_bytes;
   // A recall waits this long for the rest of an append that the kernel may have split. The rest
   // normally follows at once, but if there is none the whole time is lost.
   Duration rest_of_append = std::chrono::milliseconds(200);

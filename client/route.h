@@ -9,8 +9,19 @@ namespace cairn::client {
 struct Route {
   PgId group;
   Epoch epoch;
-  ServerId primary;
-  Address address;  // All disks of the primary's chunkserver share this address.
+  ServerId server;  // This is the primary, unless a read has chosen another copy.
+  Address address;  // All disks of a chunkserver share its address.
+};
+
+// How far a disk is from the mount. The nearer ones compare as less.
+enum class Distance { kOwnHost, kOwnRack, kFar };
+
+// An active member of a group, from which its chunks can be read.
+struct Copy {
+  Route route;
+  Distance distance = Distance::kFar;
+  bool is_primary = false;
+  bool is_slow = false;  // The leader says so.
 };
 
 }  // namespace cairn::client

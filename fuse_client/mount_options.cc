@@ -134,8 +134,47 @@ Status SetMetrics(MountArguments& arguments, std::string_view value) {
   return OkStatus();
 }
 
+// "65536", "512K", "64M", "1G".
+std::optional<uint64_t> ParseByteCount(std::string_view text) {
+  uint32_t count = 0;
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  if (error != std::errc()) return std::nullopt;
+  std::string_view unit(end, static_cast<size_t>(text.data() + text.size() - end));
+  if (unit.empty()) return count;
+  const size_t power = std::string_view("KMG").find(static_cast<char>(unit[0] & ~0x20));
+  unit.remove_prefix(1);
+  if (power == std::string_view::npos || (!unit.empty() && unit != "iB")) return std::nullopt;
+  return uint64_t{count} << (10 * (power + 1));
+}
+
+Status SetByteCount(std::optional<uint64_t>& bytes, std::string_view name, std::string_view value,
+                    uint64_t min_mib, uint64_t max_mib) {
+  bytes = ParseByteCount(value);
+  if (bytes && *bytes >= min_mib << 20 && *bytes <= max_mib << 20) return OkStatus();
+  return Status::Error(ErrorCode::kInvalidArgument, "{}={} is not a size from {}M to {}M", name,
+                       value, min_mib, max_mib);
+}
+
+Status SetIoThreads(MountArguments& arguments, std::string_view value) {
+  constexpr size_t kMaxIoThreads = 64;
+  const char* end = value.data() + value.size();
+  size_t count = 0;
+  auto [stopped, error] = std::from_chars(value.data(), end, count);
+  if (error != std::errc() || stopped != end || count > kMaxIoThreads) {
+    return Status::Error(ErrorCode::kInvalidArgument, "io_threads={} is not a number from 0 to {}",
+                         value, kMaxIoThreads);
+  }
+  arguments.mount.transport.io_threads = count;
+  return OkStatus();
+}
+
 Status ApplySetting(MountArguments& arguments, std::string_view name, std::string_view value) {
   if (name == "timeout") return SetTimeout(arguments, value);
+  BufferLimits& buffers = arguments.mount.buffers;
+  if (name == "read_ahead") return SetByteCount(buffers.read_ahead_bytes, name, value, 0, 1024);
+  if (name == "write_window") return SetByteCount(buffers.write_window_bytes, name, value, 1, 64);
+  if (name == "io_threads") return SetIoThreads(arguments, value);
+  if (name == "rack") return SetIdentifier(arguments.mount.transport.rack, name, value);
   if (name == "metrics") return SetMetrics(arguments, value);
   if (name == "sync") return SetSync(arguments, value);
   if (name == "anonuid") return SetAnonymous(arguments.squash.uid, name, value);

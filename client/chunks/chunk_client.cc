@@ -17,6 +17,8 @@ constexpr Duration kLongestRead = timing::kMemberRemoved + std::chrono::millisec
 // A primary finishes its writes once a silent member is removed.
 constexpr Duration kLongestWrite = timing::kMemberRemoved * 2;
 constexpr Duration kLongestRefresh = std::chrono::seconds(2);
+// A mount that meets no failure hears only this late of a new cluster version or a recovered disk.
+constexpr Duration kMapLifetime = std::chrono::minutes(5);
 constexpr int kReadsOfDamage = 2;
 // A write that has not got through after this time counts as kept.
 constexpr Duration kAwayAfter = std::chrono::seconds(1);
@@ -27,20 +29,29 @@ Payload Zeros(size_t length) {
   return zeros;
 }
 
-Result<Payload> VerifyRead(const ChunkFile& file, const v1::ReadChunkRequest& request,
-                           const RawReply& reply) {
+Result<Payload> VerifyRead(const ReadRange& range, bool must_exist, const RawReply& reply) {
   ASSIGN_OR_RETURN(v1::ReadChunkResponse response, reply.Parse<v1::ReadChunkResponse>());
   if (response.absent()) {
-    if (!request.must_exist()) return Zeros(request.length());
-    return Fail(ErrorCode::kIoError, "chunk {}/{} is missing", file.id().value,
-                request.chunk().index());
+    if (!must_exist) return Zeros(range.length);
+    return Fail(ErrorCode::kIoError, "chunk {}/{} is missing", range.chunk.inode.value,
+                range.chunk.index);
   }
   std::vector<uint32_t> crcs(response.crcs().begin(), response.crcs().end());
-  if (reply.payload.size() != request.length() || PieceCrcs(reply.payload.bytes(), 0) != crcs) {
+  if (reply.payload.size() != range.length || PieceCrcs(reply.payload.bytes(), 0) != crcs) {
     return Fail(ErrorCode::kCorruption, "chunk {}/{} does not match its checksums at {}",
-                file.id().value, request.chunk().index(), request.offset());
+                range.chunk.inode.value, range.chunk.index, range.offset);
   }
   return reply.payload;
+}
+
+v1::ReadChunkRequest MakeReadRequest(v1::ChunkAddress chunk, uint64_t offset, size_t length,
+                                     bool must_exist) {
+  v1::ReadChunkRequest request;
+  request.set_offset(static_cast<uint32_t>(offset % chunk.chunk_size()));
+  request.set_length(static_cast<uint32_t>(length));
+  request.set_must_exist(must_exist);
+  *request.mutable_chunk() = std::move(chunk);
+  return request;
 }
 
 std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
@@ -81,13 +92,15 @@ std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset
 }
 
 ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
-                         ThreadPool* pool, NearFull* near_full, LocalReads* local)
+                         ThreadPool* pool, NearFull* near_full, LocalReads* local,
+                         std::optional<uint64_t> write_window_bytes)
     : channels_(channels),
       map_(map),
       metadata_(metadata),
       pool_(pool),
       near_full_(near_full),
-      local_(local) {
+      local_(local),
+      windows_(write_window_bytes) {
   // A mount that restarts and resumes its session must not reuse earlier sequence numbers.
   WallTime now = SystemClock().WallNow();
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
@@ -116,7 +129,6 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
   ASSIGN_OR_RETURN(target.route, map_->Locate(file.layout(), index, deadline));
   target.address.set_group(target.route.group.value);
   target.address.set_epoch(target.route.epoch.value);
-  target.channel = channels_->Get(target.route.address, target.route.primary);
   return target;
 }
 
@@ -143,24 +155,43 @@ void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
   if (!fetched.ok()) LOG_DEBUG("cluster map not fetched cause=\"{}\"", fetched);
 }
 
+std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& range) const {
+  std::vector<Copy> copies = map_->GetCopies(route);
+  balancer_.Rank(copies, range);
+  return copies;
+}
+
+std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::vector<Copy>& copies,
+                                                  v1::ReadChunkRequest request, Deadline deadline) {
+  if (map_->ClaimRefresh(kMapLifetime)) {
+    pool_->Submit([this, layout = file.layout()] {
+      (void)map_->Refresh(clock_.Now(), layout, Deadline::After(kLongestRefresh));
+    });
+  }
+  const bool queues_up = copies.size() > 1 && TrafficOf(request.length()) == Traffic::kBulk;
+  const Duration timeout = kLongestRead + (queues_up ? balancer_.Backlog() : Duration::zero());
+  return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request), timeout,
+                                      deadline);
+}
+
 Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t length,
                                       bool must_exist, Deadline deadline) {
   const uint32_t chunk_size = file.chunk_size();
   const auto index = static_cast<uint32_t>(offset / chunk_size);
   ASSIGN_OR_RETURN(Target target, FindTarget(file, index, TokenUse::kRead, deadline));
   must_exist = must_exist && file.HasChunk(index);  // The file may have been truncated meanwhile.
-  const auto in_chunk = static_cast<uint32_t>(offset % chunk_size);
+  v1::ReadChunkRequest request =
+      MakeReadRequest(std::move(target.address), offset, length, must_exist);
+  const ReadRange range = RangeOf(request);
+  const std::vector<Copy> copies = RankCopies(target.route, range);
   std::optional<Payload> here =
-      local_->Read(target.route, target.address, in_chunk, static_cast<uint32_t>(length));
+      local_->Read(copies.front().route, request.chunk(), range.offset, range.length);
   if (here.has_value()) return *std::move(here);
-  v1::ReadChunkRequest request;
-  *request.mutable_chunk() = std::move(target.address);
-  request.set_offset(in_chunk);
-  request.set_length(static_cast<uint32_t>(length));
-  request.set_must_exist(must_exist);
-  ASSIGN_OR_RETURN(RawReply reply, target.channel->CallRaw(v1::CHUNK_READ, request, {},
-                                                           Earlier(deadline, kLongestRead)));
-  return VerifyRead(file, request, reply);
+  ASSIGN_OR_RETURN(const RawReply reply,
+                   MakeRead(file, copies, std::move(request), deadline)->Run());
+  Result<Payload> bytes = VerifyRead(range, must_exist, reply);
+  if (!bytes.has_value()) balancer_.PreferPrimary(target.route.group);
+  return bytes;
 }
 
 Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
@@ -189,31 +220,39 @@ Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t lengt
   }
 }
 
-void ChunkClient::Prefetch(ChunkFile& file, uint64_t offset, size_t length, Deadline deadline,
-                           PrefetchDone done) {
-  const uint32_t chunk_size = file.chunk_size();
-  Result<Target> target =
-      FindTarget(file, static_cast<uint32_t>(offset / chunk_size), TokenUse::kRead, deadline);
-  if (!target.has_value()) return done(std::nullopt);
-  v1::ReadChunkRequest request;
-  *request.mutable_chunk() = std::move(target->address);
-  request.set_offset(static_cast<uint32_t>(offset % chunk_size));
-  request.set_length(static_cast<uint32_t>(length));
-  request.set_must_exist(true);
-  auto finish = [length, done = std::move(done)](Result<RawReply> reply) {
+std::weak_ptr<HedgedRead> ChunkClient::Prefetch(ChunkFile& file, uint64_t offset, size_t length,
+                                                Deadline deadline, PrefetchDone done) {
+  const auto index = static_cast<uint32_t>(offset / file.chunk_size());
+  Result<Target> target = FindTarget(file, index, TokenUse::kRead, deadline);
+  if (!target.has_value()) {
+    done(std::nullopt);
+    return {};
+  }
+  v1::ReadChunkRequest request =
+      MakeReadRequest(std::move(target->address), offset, length, /*must_exist=*/true);
+  const std::vector<Copy> copies = RankCopies(target->route, RangeOf(request));
+  const std::shared_ptr<HedgedRead> read = MakeRead(file, copies, std::move(request), deadline);
+  read->Start([length, done = std::move(done)](const Result<RawReply>& reply) {
     if (!reply.has_value() || reply->payload.size() != length) return done(std::nullopt);
     const auto response = reply->Parse<v1::ReadChunkResponse>();
     if (!response.has_value() || response->absent()) return done(std::nullopt);
-    done(UnverifiedBlocks{std::move(reply->payload),
-                          {response->crcs().begin(), response->crcs().end()}});
-  };
-  target->channel->CallAsync(v1::CHUNK_READ, request, {}, Earlier(deadline, kLongestRead),
-                             std::move(finish));
+    done(UnverifiedBlocks{reply->payload, {response->crcs().begin(), response->crcs().end()}});
+  });
+  return read;
 }
 
 bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
   const Result<Route> route = map_->Get(file.layout(), index);
-  return route.has_value() && local_->WillRead(*route, {file.id(), index});
+  if (!route.has_value()) return false;
+  const ChunkId chunk{file.id(), index};
+  return local_->WillRead(RankCopies(*route, {chunk}).front().route, chunk);
+}
+
+WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index) const {
+  const Result<Route> route = map_->Get(layout, index);
+  // The first frame fetches the map. It is whole, because the primary may be on this host.
+  if (!route.has_value()) return windows_.Of(ServerId(), Distance::kOwnHost);
+  return windows_.Of(route->server, map_->GetDistance(route->server));
 }
 
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
@@ -227,8 +266,8 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
       v1::MapChunkRequest request;
       *request.mutable_chunk() = std::move(target->address);
       const uint32_t chunk_size = request.chunk().chunk_size();
-      const auto map = target->channel->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,
-                                                                   Earlier(deadline, kLongestRead));
+      const auto map = ChannelTo(target->route)->Call<v1::MapChunkResponse>(
+          v1::CHUNK_MAP, request, Earlier(deadline, kLongestRead));
       if (map.has_value()) return BitsOf(*map, chunk_size);
       status = map.error();
     } else {
@@ -281,7 +320,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     request_.set_must_exist(file_->HasChunk(index) ||
                             write_.chunk_made_in == request_.chunk().generation());
     request_.set_may_create(!request_.must_exist());
-    target->channel->CallAsync(
+    primary_ = target->route.server;
+    client_->ChannelTo(target->route, TrafficOf(write_.data.size()))->CallAsync(
         v1::CHUNK_WRITE, request_, write_.data,
         write_.keep ? Deadline::After(kLongestWrite) : Earlier(deadline_, kLongestWrite),
         [self = shared_from_this()](const Result<RawReply>& reply) {
@@ -344,6 +384,13 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void OnSuccess(const RawReply& reply) {
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
+    client_->balancer_.PreferPrimary(PgId(request_.chunk().group()));
+    // The time of a flush says nothing about the links.
+    const bool has_flushed = request_.may_create() || request_.sync();
+    if (write_.in_flight_bytes > 0 && TrafficOf(write_.data.size()) == Traffic::kBulk && !has_flushed) {
+      client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes,
+                                         SystemClock().Now() - began_);
+    }
     if (request_.may_create() && !response.index_synced()) {
       // Finding the primary may block, which the thread that brings replies must not.
       return client_->pool_->Submit(
@@ -365,7 +412,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     *sync.add_chunks() = std::move(target->address);
     sync.add_oldest_write_epochs(chunk.epoch());
     response.set_synced(true);
-    target->channel->CallAsync(
+    client_->ChannelTo(target->route)->CallAsync(
         v1::CHUNK_SYNC, sync, {}, deadline,
         [self = shared_from_this(), response](const Result<RawReply>& reply) {
           reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
@@ -430,6 +477,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   std::optional<PgId> kept_in_;
   bool was_refused_ = false;
   v1::WriteChunkRequest request_;
+  ServerId primary_;
   BootTime began_;
   Backoff backoff_;
   std::optional<uint64_t> confirmed_generation_;  // The leader was asked after a miss in it.

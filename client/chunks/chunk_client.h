@@ -1,4 +1,4 @@
-// Calls of the Chunk service. Each call finds the chunk's primary, presents the file's token and
+// Calls of the Chunk service. Each call finds the chunk's servers, presents the file's token and
 // cuts, and retries until its deadline when the placement group or the file has changed.
 #pragma once
 
@@ -11,8 +11,11 @@
 
 #include "client/chunks/chunk_file.h"
 #include "client/chunks/cluster_map.h"
+#include "client/chunks/hedged_read.h"
 #include "client/chunks/kept_writes.h"
+#include "client/chunks/read_balancer.h"
 #include "client/chunks/unsynced_chunks.h"
+#include "client/chunks/write_windows.h"
 #include "client/local_read/local_reads.h"
 #include "client/metadata/near_full.h"
 #include "common/thread_pool.h"
@@ -42,6 +45,7 @@ struct ChunkWrite {
   bool keep = false;
   // An earlier write of this generation has made the chunk, which the file may not know yet.
   std::optional<uint64_t> chunk_made_in{};
+  uint64_t in_flight_bytes = 0;  // With this write, its file has so many in flight to the primary.
 
   static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }
 };
@@ -81,15 +85,17 @@ class ChunkClient {
   using PrefetchDone = std::function<void(std::optional<UnverifiedBlocks>)>;
 
   ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataClient* metadata,
-              ThreadPool* pool, NearFull* near_full, LocalReads* local);
+              ThreadPool* pool, NearFull* near_full, LocalReads* local,
+              std::optional<uint64_t> write_window_bytes);
 
   // Reads and verifies whole blocks of one chunk, at most kMaxTransferBytes. Unwritten blocks are
   // zeros. Returns kIoError if every copy is gone or damaged.
   Result<Payload> Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
                        Deadline deadline);
-  // Tries such a read once, without waiting for the reply.
-  void Prefetch(ChunkFile& file, uint64_t offset, size_t length, Deadline deadline,
-                PrefetchDone done);
+  // Tries such a read once, without waiting for the reply. Whoever comes to need the bytes awaits
+  // the returned read, which then asks another copy if it is late.
+  std::weak_ptr<HedgedRead> Prefetch(ChunkFile& file, uint64_t offset, size_t length,
+                                     Deadline deadline, PrefetchDone done);
   // Returns whether reads of the chunk will probably come from its file on this host.
   bool ReadsLocally(const ChunkFile& file, uint32_t index) const;
   // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
@@ -105,6 +111,10 @@ class ChunkClient {
   // Does the same for many files, which share their requests.
   void SyncFiles(std::vector<FileSync>& files, Deadline deadline);
 
+  // Returns the window of the chunk's primary. It takes only leaf locks.
+  WriteWindow WindowOf(const v1::Layout& layout, uint32_t index) const;
+
+  ReadBalancer& balancer() { return balancer_; }
   KeptWrites& kept() { return kept_; }
   // Returns whether writes are kept for the group of that chunk.
   bool IsAway(const ChunkFile& file, uint32_t index) const;
@@ -113,7 +123,6 @@ class ChunkClient {
   class PendingWrite;
   struct Target {
     Route route;
-    std::shared_ptr<Channel> channel;
     v1::ChunkAddress address;
   };
   struct FailedTry {
@@ -127,6 +136,13 @@ class ChunkClient {
 
   static bool IsRetryable(const Status& status);
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  std::shared_ptr<Channel> ChannelTo(const Route& route, Traffic traffic = Traffic::kSmall) const {
+    return channels_->Get(route.address, route.server, traffic);
+  }
+  // Returns the copies that may answer, the best first.
+  std::vector<Copy> RankCopies(const Route& route, const ReadRange& range) const;
+  std::shared_ptr<HedgedRead> MakeRead(ChunkFile& file, const std::vector<Copy>& copies,
+                                       v1::ReadChunkRequest request, Deadline deadline);
   // Returns whether the leader has answered. It blocks.
   bool RefetchFile(ChunkFile& file, Deadline deadline);
   // Fetches what the failure shows to be outdated: the map, the cuts or the tokens. It may block.
@@ -145,6 +161,9 @@ class ChunkClient {
   LocalReads* const local_;
   std::atomic<uint64_t> next_sequence_;
   KeptWrites kept_{pool_};
+  SystemClock clock_;
+  ReadBalancer balancer_{clock_};
+  WriteWindows windows_;
 };
 
 }  // namespace cairn::client

@@ -102,8 +102,9 @@ Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline dea
       }
       ASSIGN_OR_RETURN(Target target,
                        FindTarget(file, static_cast<uint32_t>(index), TokenUse::kSync, deadline));
-      auto [it, added] = batch_of.try_emplace(target.channel.get(), batches.size());
-      if (added) batches.push_back({target.channel, {}, {}});
+      const std::shared_ptr<Channel> channel = ChannelTo(target.route);
+      auto [it, added] = batch_of.try_emplace(channel.get(), batches.size());
+      if (added) batches.push_back({channel, {}, {}});
       batches[it->second].Add(std::move(target.address), run.oldest);
     }
   }
@@ -161,9 +162,9 @@ std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& f
     for (const auto& [first, run] : sync->outcome.left.runs()) {
       for (auto index = static_cast<uint32_t>(first); index < run.end; ++index) {
         ASSIGN_OR_RETURN(Target target, FindTarget(*sync->file, index, TokenUse::kSync, deadline));
-        std::shared_ptr<SharedSync>& shared = by_primary[target.route.primary];
+        std::shared_ptr<SharedSync>& shared = by_primary[target.route.server];
         if (shared == nullptr) shared = std::make_shared<SharedSync>();
-        shared->channel = target.channel;
+        shared->channel = ChannelTo(target.route);
         shared->Add(sync, std::move(target.address), run.oldest);
       }
     }

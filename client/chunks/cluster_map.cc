@@ -4,8 +4,17 @@
 
 #include "common/backoff.h"
 #include "namespace/locate.h"
+#include "common/cluster_version.h"
 
 namespace cairn::client {
+namespace {
+
+bool IsOnOwnHost(const Address& address) {
+  return !address.unix_path.empty() || address.host.starts_with("127.") || address.host == "::1" ||
+         address.host == "localhost";
+}
+
+}  // namespace
 
 Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t index) {
   const GroupRange groups = GroupsOf(pool, layout.generation());
@@ -41,7 +50,49 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   if (server == servers_.end()) {
     return Fail(ErrorCode::kUnavailable, "server {} is not in the map", primary->server());
   }
-  return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()), server->second};
+  return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()), server->second.address};
+}
+
+Distance ClusterMapCache::DistanceTo(const Server& server) const {
+  if (server.on_own_host) return Distance::kOwnHost;
+  return !rack_.empty() && server.rack == rack_ ? Distance::kOwnRack : Distance::kFar;
+}
+
+Distance ClusterMapCache::GetDistance(ServerId server) const {
+  absl::MutexLock lock(&mu_);
+  const auto known = servers_.find(server.value);
+  return known == servers_.end() ? Distance::kFar : DistanceTo(known->second);
+}
+
+std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
+  absl::MutexLock lock(&mu_);
+  const v1::PlacementGroup& group = groups_.at(route.group.value);
+  std::vector<Copy> copies;
+  copies.reserve(static_cast<size_t>(group.members_size()));
+  const Server& primary = servers_.at(route.server.value);
+  copies.push_back({route, DistanceTo(primary), /*is_primary=*/true, primary.is_slow});
+  if (cluster_version_ < kDataPathClusterVersion || Epoch(group.epoch()) != route.epoch) {
+    return copies;
+  }
+  for (const v1::Member& member : group.members()) {
+    const auto known = servers_.find(member.server());
+    if (member.state() != v1::MEMBER_ACTIVE || known == servers_.end()) continue;
+    if (ServerId(member.server()) == route.server) continue;
+    const Server& server = known->second;
+    copies.push_back({{route.group, route.epoch, ServerId(member.server()), server.address},
+                      DistanceTo(server),
+                      /*is_primary=*/false,
+                      server.is_slow});
+  }
+  return copies;
+}
+
+bool ClusterMapCache::ClaimRefresh(Duration age) {
+  const BootTime now = SystemClock().Now();
+  absl::MutexLock lock(&mu_);
+  if (now - std::max(fresh_at_, refresh_claimed_) < age) return false;
+  refresh_claimed_ = now;
+  return true;
 }
 
 PgId ClusterMapCache::GetGroup(const v1::Layout& layout, uint32_t index) const {
@@ -92,9 +143,12 @@ Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadl
 }
 
 void ClusterMapCache::Apply(const v1::ClusterMap& map) {
-  std::vector<std::pair<uint32_t, Address>> addresses;
+  std::vector<std::pair<uint32_t, Server>> servers;
   for (const v1::ServerAddress& server : map.servers()) {
-    addresses.emplace_back(server.server(), ChooseAddress(server.frames(), allow_unix_));
+    Address address = ChooseAddress(server.frames(), allow_unix_);
+    const bool on_own_host = IsOnOwnHost(address);
+    servers.emplace_back(server.server(),
+                         Server{std::move(address), server.rack(), on_own_host, server.slow()});
   }
   absl::ReleasableMutexLock lock(&mu_);
   for (const v1::Pool& pool : map.pools()) pools_[pool.id()] = pool;
@@ -103,10 +157,13 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
     if (group.epoch() >= known.epoch()) known = group;
   }
   std::vector<Address> replaced;
-  for (const auto& [server, address] : addresses) {
-    Address& known = servers_.try_emplace(server, address).first->second;
-    if (known != address) replaced.push_back(std::exchange(known, address));
+  for (const auto& [id, server] : servers) {
+    Server& known = servers_.try_emplace(id, server).first->second;
+    if (known.address != server.address) replaced.push_back(known.address);
+    known = server;
+    if (server.on_own_host && rack_.empty()) rack_ = server.rack;
   }
+  cluster_version_ = std::max(cluster_version_, map.cluster_version());
   version_ = std::max(version_, map.version());
   lock.Release();
   if (!on_address_replaced_) return;

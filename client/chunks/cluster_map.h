@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <string>
+#include <vector>
 #include <memory>
 #include <utility>
 
@@ -23,8 +25,9 @@ Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t in
 // Thread-safe.
 class ClusterMapCache {
  public:
-  ClusterMapCache(MetadataClient* metadata, bool allow_unix)
-      : metadata_(metadata), allow_unix_(allow_unix) {}
+  // Without a `rack`, the mount is in that of a chunkserver on its host, if there is one.
+  ClusterMapCache(MetadataClient* metadata, bool allow_unix, std::string rack = "")
+      : metadata_(metadata), allow_unix_(allow_unix), rack_(std::move(rack)) {}
 
   // The observer gets the old address of a server that has moved, or has changed between its port
   // and its socket. It must not block. Set it before the first call.
@@ -35,6 +38,12 @@ class ClusterMapCache {
   // Returns the route from the cached map. Returns kUnavailable if the route is unknown or the
   // group has no active member, and kIoError if the group's data was declared lost.
   Result<Route> Get(const v1::Layout& layout, uint32_t index) const;
+  // Returns the copies that may answer a read which is addressed with this route. The primary is
+  // first, and it is alone while the cluster's version lets no replica answer.
+  std::vector<Copy> GetCopies(const Route& route) const;
+  Distance GetDistance(ServerId server) const;
+  // Returns true to one caller when the map is older than `age`, and that caller refreshes it.
+  bool ClaimRefresh(Duration age);
   // Returns the chunk's group even if it has no route, or 0 if the map lacks the file's pool.
   PgId GetGroup(const v1::Layout& layout, uint32_t index) const;
   // Works like Get, but fetches the map first if the pool is unknown.
@@ -46,18 +55,29 @@ class ClusterMapCache {
   void Apply(const v1::ClusterMap& map);
 
  private:
+  struct Server {
+    Address address;
+    std::string rack;
+    bool on_own_host = false;
+    bool is_slow = false;
+  };
+
+  Distance DistanceTo(const Server& server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool Knows(const v1::Layout& layout) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   MetadataClient* const metadata_;
   const bool allow_unix_;
   std::function<void(const Address&)> on_address_replaced_;
   mutable absl::Mutex mu_;
+  std::string rack_ ABSL_GUARDED_BY(mu_);
+  uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime refresh_claimed_ ABSL_GUARDED_BY(mu_);
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   bool fetching_ ABSL_GUARDED_BY(mu_) = false;
   BootTime fresh_at_ ABSL_GUARDED_BY(mu_);  // The last successful fetch was sent at this time.
   absl::flat_hash_map<uint32_t, v1::Pool> pools_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint32_t, v1::PlacementGroup> groups_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<uint32_t, Address> servers_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<uint32_t, Server> servers_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -41,7 +41,7 @@ LocalReads::Plan LocalReads::PlanRead(const Route& route, const v1::ChunkAddress
   ChunkEntry* const entry = Use(id);
   if (entry == nullptr) return {};
   if (entry->grant != nullptr && entry->grant->Fits(chunk)) {
-    return ClaimFrameRead(route.primary) ? Plan() : Plan{entry->grant, nullptr};
+    return ClaimFrameRead(route.server) ? Plan() : Plan{entry->grant, nullptr};
   }
   entry->grant.reset();
   LocalConnectionPtr connection = ConnectionTo(route);
@@ -126,14 +126,14 @@ bool LocalReads::ClaimFrameRead(ServerId server) {
 
 // Connecting under the lock is safe: a connect to a UNIX socket succeeds or fails at once.
 LocalConnectionPtr LocalReads::ConnectionTo(const Route& route) {
-  Server& server = servers_[route.primary];
+  Server& server = servers_[route.server];
   if (server.socket != route.address.unix_path) server = {route.address.unix_path, nullptr, {}, {}};
   if (server.connection != nullptr || clock_.Now() < server.connect_after) return server.connection;
-  Result<LocalConnectionPtr> connection = LocalConnection::Connect(server.socket, route.primary);
+  Result<LocalConnectionPtr> connection = LocalConnection::Connect(server.socket, route.server);
   if (connection.has_value()) {
     server.connection = *std::move(connection);
   } else {
-    LOG_DEBUG("no local reads server={} cause=\"{}\"", route.primary, connection.error());
+    LOG_DEBUG("no local reads server={} cause=\"{}\"", route.server, connection.error());
     server.connect_after = clock_.Now() + kConnectAgain;
   }
   return server.connection;
@@ -163,7 +163,7 @@ LocalGrantPtr LocalReads::FetchGrant(const Route& route, const LocalConnectionPt
     if (ChunkEntry* const entry = Use(IdOf(chunk)); entry != nullptr) {
       entry->grant = *grant;
       entry->seen_change.reset();
-      servers_[route.primary].next_frame_read = clock_.Now() + kShowEvery;
+      servers_[route.server].next_frame_read = clock_.Now() + kShowEvery;
     }
     return *grant;
   }
@@ -212,7 +212,7 @@ void LocalReads::RecordRefusal(const LocalConnection& connection, ChunkId id) {
 
 void LocalReads::ForgetConnection(const Route& route, const LocalConnection& connection) {
   absl::MutexLock lock(&mu_);
-  const auto server = servers_.find(route.primary);
+  const auto server = servers_.find(route.server);
   if (server != servers_.end() && server->second.connection.get() == &connection)
     CloseConnection(server->second);
 }

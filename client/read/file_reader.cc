@@ -9,9 +9,12 @@
 
 namespace cairn::client {
 
-ReadContext::ReadContext(ChunkClient* client, uint64_t readahead_limit, Duration read_timeout)
+ReadContext::ReadContext(ChunkClient* client, std::optional<uint64_t> readahead_limit,
+                         Duration read_timeout)
     : chunks(client),
-      max_readahead_bytes(readahead_limit),
+      fixed_readahead_bytes(readahead_limit),
+      max_file_bytes(std::max(kFileReadaheadBytes, 2 * readahead_limit.value_or(0))),
+      max_mount_bytes(std::max(kMountReadaheadBytes, 2 * max_file_bytes)),
       timeout(read_timeout),
       readahead_bytes(std::make_shared<std::atomic<uint64_t>>(0)),
       zeros(Payload::Allocate(kWindowBytes)) {
@@ -21,7 +24,9 @@ ReadContext::ReadContext(ChunkClient* client, uint64_t readahead_limit, Duration
 Result<std::vector<Payload>> FileReader::Read(ReadaheadPolicy& policy, uint64_t offset,
                                               uint64_t length) {
   const Deadline deadline = Deadline::After(context_.timeout);
-  const ReadaheadPolicy::Plan plan = policy.OnRead(offset, length, context_.max_readahead_bytes);
+  const uint64_t ahead_bytes =
+      context_.fixed_readahead_bytes.value_or(context_.chunks->balancer().ReadAheadBytes());
+  const ReadaheadPolicy::Plan plan = policy.OnRead(offset, length, ahead_bytes);
   cache_.Evict(plan.drop_begin, plan.drop_end);
   // The buffer is looked at first. A write that has left it is in whatever is read afterwards.
   const std::vector<ReadPiece> pieces = file_.PlanRead(offset, length);
@@ -54,13 +59,13 @@ void FileReader::ReadAhead(uint64_t from, uint64_t bytes, Deadline deadline) {
     }
     const uint64_t ticket = cache_.Ticket();
     if (!file_.IsStored(begin, end)) continue;
-    if (*context_.readahead_bytes + (end - begin) > kMountReadaheadBytes) return;
+    if (*context_.readahead_bytes + (end - begin) > context_.max_mount_bytes) return;
     const auto window =
         std::make_shared<ReadaheadWindow>(begin, end - begin, context_.readahead_bytes);
     if (!cache_.Add(ticket, window)) return;
-    context_.chunks->Prefetch(
+    window->SetRead(context_.chunks->Prefetch(
         file_, begin, end - begin, deadline,
-        [window](std::optional<UnverifiedBlocks> blocks) { window->Complete(std::move(blocks)); });
+        [window](std::optional<UnverifiedBlocks> blocks) { window->Complete(std::move(blocks)); }));
   }
 }
 

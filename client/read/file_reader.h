@@ -11,10 +11,12 @@ namespace cairn::client {
 
 // What all readers of a mount share.
 struct ReadContext {
-  ReadContext(ChunkClient* client, uint64_t readahead_limit, Duration read_timeout);
+  ReadContext(ChunkClient* client, std::optional<uint64_t> readahead_limit, Duration read_timeout);
 
   ChunkClient* const chunks;
-  const uint64_t max_readahead_bytes;
+  const std::optional<uint64_t> fixed_readahead_bytes;  // If unset, it follows the measured rate.
+  const uint64_t max_file_bytes;  // The windows of one file hold at most this much.
+  const uint64_t max_mount_bytes;
   const Duration timeout;
   const ByteCounter readahead_bytes;
   Payload zeros;  // All reads of holes share this window.
@@ -23,7 +25,8 @@ struct ReadContext {
 // Thread-safe.
 class FileReader {
  public:
-  FileReader(const ReadContext& context, FileWriter& file) : context_(context), file_(file) {}
+  FileReader(const ReadContext& context, FileWriter& file)
+      : context_(context), file_(file), cache_(context.max_file_bytes) {}
 
   // Reads up to the end of the file as this mount knows it. The slices share their bytes with the
   // caches. Bytes are copied only where buffered writes cover a part of a slice.

@@ -11,8 +11,8 @@ namespace cairn::client {
 
 namespace {
 
-// A sequence of reads starts with this much readahead. Each read doubles it, up to
-// BufferLimits::read_ahead_bytes (file_system.h). A read elsewhere ends the sequence.
+// A sequence of reads starts with this much readahead. Each read doubles it, up to the mount's
+// limit. A read elsewhere ends the sequence.
 constexpr uint64_t kFirstReadaheadBytes = 256u << 10;
 // The kernel sends up to this many neighbouring reads side by side, in any order.
 constexpr uint64_t kReadsOutOfOrder = 4;
@@ -52,14 +52,26 @@ ReadaheadWindow::ReadaheadWindow(uint64_t offset, size_t length, ByteCounter tot
   *total_ += length_;
 }
 
+void ReadaheadWindow::SetRead(std::weak_ptr<HedgedRead> read) {
+  absl::MutexLock lock(&mu_);
+  read_ = std::move(read);
+  requested_ = true;
+}
+
 void ReadaheadWindow::Complete(std::optional<UnverifiedBlocks> blocks) {
   absl::MutexLock lock(&mu_);
-  complete_ = true;
+  requested_ = complete_ = true;
   blocks_ = std::move(blocks);
 }
 
 Payload ReadaheadWindow::Take(uint64_t begin, uint64_t end, Deadline deadline) {
   if (begin < offset_ || end > offset_ + length_) return {};
+  std::shared_ptr<HedgedRead> read;
+  {
+    absl::MutexLock lock(&mu_);
+    if (AwaitUntil(mu_, absl::Condition(&requested_), deadline) && !complete_) read = read_.lock();
+  }
+  if (read != nullptr && !read->Await(deadline).has_value()) return {};
   absl::MutexLock lock(&mu_);
   if (!AwaitUntil(mu_, absl::Condition(&complete_), deadline) || !blocks_) return {};
   const size_t at = BlockStart(begin) - offset_;
@@ -84,7 +96,7 @@ uint64_t ReadaheadCache::Ticket() const {
 
 bool ReadaheadCache::Add(uint64_t ticket, const ReadaheadWindowPtr& window) {
   absl::MutexLock lock(&mu_);
-  if (ticket != invalidations_ || bytes_ + window->length() > kFileReadaheadBytes) return false;
+  if (ticket != invalidations_ || bytes_ + window->length() > max_bytes_) return false;
   if (!windows_.try_emplace(WindowStart(window->offset()), window).second) return false;
   bytes_ += window->length();
   return true;

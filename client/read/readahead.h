@@ -11,7 +11,7 @@
 
 namespace cairn::client {
 
-// One file and one mount hold at most this much.
+// One file and one mount hold at most this much, or more if the mount is told to read further ahead.
 inline constexpr uint64_t kFileReadaheadBytes = 64u << 20;
 inline constexpr uint64_t kMountReadaheadBytes = 256u << 20;
 
@@ -49,6 +49,8 @@ class ReadaheadWindow {
 
   uint64_t offset() const { return offset_; }
   size_t length() const { return length_; }
+  // Take hedges this read while the window is not complete.
+  void SetRead(std::weak_ptr<HedgedRead> read);
   void Complete(std::optional<UnverifiedBlocks> blocks);
   // Waits for the reply and verifies bytes [begin, end). Returns an empty payload if they lie
   // outside the window, the request failed, or a checksum differs.
@@ -59,6 +61,8 @@ class ReadaheadWindow {
   const size_t length_;
   const ByteCounter total_;
   absl::Mutex mu_;
+  std::weak_ptr<HedgedRead> read_ ABSL_GUARDED_BY(mu_);
+  bool requested_ ABSL_GUARDED_BY(mu_) = false;
   bool complete_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<UnverifiedBlocks> blocks_ ABSL_GUARDED_BY(mu_);
 };
@@ -67,6 +71,8 @@ using ReadaheadWindowPtr = std::shared_ptr<ReadaheadWindow>;
 // Thread-safe. Its lock is a leaf.
 class ReadaheadCache {
  public:
+  explicit ReadaheadCache(uint64_t max_bytes = kFileReadaheadBytes) : max_bytes_(max_bytes) {}
+
   // Returns what was read ahead in the window of `offset`, or null.
   ReadaheadWindowPtr Find(uint64_t offset) const;
   // Take a ticket before checking that no buffered write touches a window, and pass it to Add. A
@@ -82,6 +88,7 @@ class ReadaheadCache {
  private:
   void Erase(uint64_t begin, uint64_t end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const uint64_t max_bytes_;
   mutable absl::Mutex mu_;
   std::map<uint64_t, ReadaheadWindowPtr> windows_ ABSL_GUARDED_BY(mu_);  // The key is WindowStart.
   uint64_t bytes_ ABSL_GUARDED_BY(mu_) = 0;

@@ -17,8 +17,7 @@ namespace {
 
 // A longer write is buffered in pieces, and other writes may come between them.
 constexpr size_t kPieceBytes = 4u << 20;
-constexpr size_t kMaxFramesInFlight = 8;
-constexpr size_t kMaxSmallFramesInFlight = 64;  // This applies while they add up to under a window.
+constexpr size_t kMaxFramesInFlight = 64;  // Each primary also has a window of bytes.
 constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get the other half.
 // Timers end at multiples of this, so that those of many files share one wake-up.
 constexpr Duration kTimerGrid = std::chrono::milliseconds(25);
@@ -40,11 +39,6 @@ bool IsOnlySlightlyOlder(const WallTime& earlier, const WallTime& later) {
 // Returns the most that buffering so many bytes can cost.
 uint64_t MaxChargeOf(size_t bytes) {
   return bytes + kSegmentOverhead * (bytes / kWindowBytes + 2);
-}
-
-bool MaySendMore(const WriteBuffer& buffer) {
-  return buffer.in_flight() < kMaxFramesInFlight ||
-         (buffer.in_flight() < kMaxSmallFramesInFlight && buffer.in_flight_bytes() < kWindowBytes);
 }
 
 // Another mount has replaced the inline data that the commit was based on (rule L6).
@@ -287,6 +281,19 @@ void FileWriter::OnTimer() {
   if (!only_waits) ArmTimer();
 }
 
+std::optional<Segment> FileWriter::TakeFrame() {
+  std::optional<uint32_t> index;
+  WriteWindow window;
+  const auto window_at = [&](uint64_t offset) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    if (index != contents_.ChunkOf(offset)) {
+      index = contents_.ChunkOf(offset);
+      window = context_.chunks->WindowOf(contents_.map().layout(), *index);
+    }
+    return window;
+  };
+  return contents_.buffer().Take(flush_up_to_, window_at);
+}
+
 void FileWriter::Advance() {
   bool has_waiting = false;
   for (;;) {
@@ -296,8 +303,8 @@ void FileWriter::Advance() {
       WriteBuffer& buffer = contents_.buffer();
       if (contents_.FitsInline()) {
         if (buffer.oldest_write() <= flush_up_to_) contents_.QueueBufferInline();
-      } else if (MaySendMore(buffer)) {
-        frame = buffer.Take(flush_up_to_);
+      } else if (buffer.in_flight() < kMaxFramesInFlight) {
+        frame = TakeFrame();
       }
       if (frame && (IsUnreserved(frame->offset, frame->end()) || contents_.HasInlineData())) {
         intent_.Wait(*std::move(frame));
@@ -390,6 +397,7 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 void FileWriter::Send(const Segment& frame) {
   ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
   write.keep = true;
+  write.in_flight_bytes = frame.primary_bytes;
   {
     absl::MutexLock lock(&mu_);
     write.sync = frame.last_write == write_to_sync_;

@@ -246,6 +246,7 @@ class FileWriter final : public ChunkFile {
   void RequestFlush() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTimer();
+  std::optional<Segment> TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Moves every write as far as it can go without waiting.
   void Advance();
 

@@ -102,12 +102,12 @@ void WriteBuffer::Extend(Segment& segment, uint64_t offset, std::span<const std:
 }
 
 void WriteBuffer::Count(const Segment& segment) {
-  charge_ += segment.length + kSegmentOverhead;
+  charge_ += segment.length + segment.overhead;
   oldest_.insert(segment.first_write);
 }
 
 void WriteBuffer::Discount(const Segment& segment) {
-  charge_ -= segment.length + kSegmentOverhead;
+  charge_ -= segment.length + segment.overhead;
   oldest_.erase(oldest_.find(segment.first_write));
 }
 
@@ -120,20 +120,51 @@ bool WriteBuffer::Blocked(const Segment& segment) const {
   });
 }
 
-std::optional<uint64_t> WriteBuffer::Choose(uint64_t up_to) {
-  if (!by_age_.empty() && by_age_.begin()->first <= up_to) return by_age_.begin()->second;
-  return filled_.empty() ? std::nullopt : std::optional(*filled_.begin());
+std::optional<uint64_t> WriteBuffer::Choose(uint64_t up_to, WindowAt window_at) const {
+  // That is more than a buffer of whole windows has, and bounds the search among small segments.
+  int left = 128;
+  const auto has_room = [&](uint64_t offset) {
+    const WriteWindow window = window_at(offset);
+    const auto used = in_flight_bytes_.find(window.primary);
+    return used == in_flight_bytes_.end() || used->second < window.bytes;
+  };
+  for (const auto& [write, offset] : by_age_) {
+    if (write > up_to || left-- == 0) break;
+    if (has_room(offset)) return offset;
+  }
+  for (const uint64_t offset : filled_) {
+    if (left-- <= 0) break;
+    if (has_room(offset)) return offset;
+  }
+  return std::nullopt;
 }
 
-std::optional<Segment> WriteBuffer::Take(uint64_t up_to) {
-  while (std::optional<uint64_t> offset = Choose(up_to)) {
+// The rest keeps the overhead, so that a split needs no budget.
+void WriteBuffer::Split(Segment& segment, uint64_t frame_bytes) {
+  const auto length = static_cast<size_t>(frame_bytes - segment.offset % frame_bytes);
+  Segment rest = segment;
+  rest.offset += length;
+  rest.length -= length;
+  rest.bytes = segment.bytes.Slice(length, segment.bytes.size() - length);
+  segment.length = length;
+  segment.overhead = 0;
+  oldest_.insert(rest.first_write);
+  List(rest);
+  dirty_.emplace(rest.offset, std::move(rest));
+}
+
+std::optional<Segment> WriteBuffer::Take(uint64_t up_to, WindowAt window_at) {
+  while (std::optional<uint64_t> offset = Choose(up_to, window_at)) {
     auto it = dirty_.find(*offset);
     Segment& segment = it->second;
     Unlist(segment);
     if (Blocked(segment)) continue;
+    const WriteWindow window = window_at(*offset);
+    if (segment.length > window.frame_bytes) Split(segment, window.frame_bytes);
     segment.shared = true;
+    segment.primary = window.primary;
+    segment.primary_bytes = in_flight_bytes_[window.primary] += segment.length;
     Segment taken = segment;
-    in_flight_bytes_ += segment.length;
     in_flight_.insert(dirty_.extract(it));
     return taken;
   }
@@ -146,7 +177,8 @@ void WriteBuffer::Finish(uint64_t offset) {
   uint64_t begin = BlockStart(offset);
   uint64_t end = BlockEnd(it->second.end());
   Discount(it->second);
-  in_flight_bytes_ -= it->second.length;
+  const ServerId primary = it->second.primary;
+  if ((in_flight_bytes_[primary] -= it->second.length) == 0) in_flight_bytes_.erase(primary);
   in_flight_.erase(it);
   // Lists the segments that this frame blocked. Another frame may still block them.
   auto freed = dirty_.upper_bound(begin);

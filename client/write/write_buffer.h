@@ -12,6 +12,9 @@
 #include <vector>
 
 #include "client/window.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
+#include "client/chunks/chunk_client.h"
 #include "common/ids.h"
 #include "rpc/payload.h"
 
@@ -30,6 +33,10 @@ struct Segment {
   uint64_t first_write = 0;  // These two number the segment's oldest and newest write.
   uint64_t last_write = 0;
   bool shared = false;  // A reader shares the bytes, so they must be copied before a change.
+  uint64_t overhead = kSegmentOverhead;  // It is charged this besides its bytes.
+  // A frame in flight goes to this primary, which then had so many bytes of the file to answer.
+  ServerId primary{};
+  uint64_t primary_bytes = 0;
 
   uint64_t end() const { return offset + length; }
   Payload payload() const { return bytes.Slice(0, length); }
@@ -43,10 +50,17 @@ class WriteBuffer {
   // Buffers the data over any older bytes. It may span several windows.
   void Insert(uint64_t offset, std::span<const std::byte> data, uint64_t write);
 
-  // Marks a dirty segment as in flight and returns it. It picks the oldest that holds a write
-  // numbered at most `up_to`, or else one that reaches the end of its window. Returns nullopt if
-  // none may be sent now.
-  std::optional<Segment> Take(uint64_t up_to);
+  // Returns the window of the primary that takes the bytes at an offset.
+  using WindowAt = absl::FunctionRef<WriteWindow(uint64_t offset)>;
+  // Marks a dirty segment as in flight and returns it, or its first frame if it is longer than one.
+  // It picks the oldest that holds a write numbered at most `up_to`, or else one that reaches the
+  // end of its window. It passes over those whose primary has a full window, so several chunks are
+  // written at once. Returns nullopt if none may be sent now.
+  std::optional<Segment> Take(uint64_t up_to, WindowAt window_at);
+  // The same without windows, for whole segments.
+  std::optional<Segment> Take(uint64_t up_to) {
+    return Take(up_to, [](uint64_t) { return WriteWindow{ServerId(), UINT64_MAX, UINT64_MAX}; });
+  }
   // Removes a segment whose request has ended.
   // REQUIRES: a segment in flight begins at `offset`.
   void Finish(uint64_t offset);
@@ -65,7 +79,6 @@ class WriteBuffer {
   bool empty() const { return dirty_.empty() && in_flight_.empty(); }
   size_t segments() const { return dirty_.size() + in_flight_.size(); }
   size_t in_flight() const { return in_flight_.size(); }
-  uint64_t in_flight_bytes() const { return in_flight_bytes_; }
   uint64_t charge() const { return charge_; }  // Returns the memory charged, in bytes.
   // Returns the offset just past the last buffered byte, or 0 if the buffer is empty.
   uint64_t end() const;
@@ -87,7 +100,9 @@ class WriteBuffer {
   // Lists a dirty segment among those that Take may choose; Unlist takes it off.
   void List(const Segment& segment);
   void Unlist(const Segment& segment);
-  std::optional<uint64_t> Choose(uint64_t up_to);
+  std::optional<uint64_t> Choose(uint64_t up_to, WindowAt window_at) const;
+  // Leaves only one frame in the segment, and makes another of the rest. REQUIRES: it is unlisted.
+  void Split(Segment& segment, uint64_t frame_bytes);
 
   Segments dirty_;
   // Holds the offsets of dirty segments, ordered by their first write. A segment that was found
@@ -97,7 +112,7 @@ class WriteBuffer {
   Segments in_flight_;
   std::multiset<uint64_t> oldest_;  // Holds the first_write of every segment.
   uint64_t charge_ = 0;
-  uint64_t in_flight_bytes_ = 0;
+  absl::flat_hash_map<ServerId, uint64_t> in_flight_bytes_;  // by primary
 };
 
 }  // namespace cairn::client

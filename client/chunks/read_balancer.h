@@ -1,0 +1,113 @@
+// Chooses the copy that a read asks, and says when a read is late (decision 0035). It goes by how
+// the disks have answered this mount, and does no I/O.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "cairn/v1/common.pb.h"
+#include "client/route.h"
+#include "common/clock.h"
+#include "common/ids.h"
+#include "rpc/channel_pool.h"
+
+namespace cairn::client {
+
+// Bytes of one chunk.
+struct ReadRange {
+  ChunkId chunk;
+  uint32_t offset = 0;
+  uint32_t length = 0;
+};
+
+// Thread-safe. Its lock is a leaf.
+class ReadBalancer {
+ public:
+  // A sequence of reads stays with one disk for this long, so that the disk need not seek.
+  static constexpr uint32_t kStripeBytes = 4u << 20;
+  // A replica is asked when the primary has this much more to do. Until then one cache has it all.
+  static constexpr uint64_t kPrimaryBiasBytes = 3u << 20;
+  static constexpr Duration kMinPatience = std::chrono::milliseconds(50);
+  // A disk that has failed a read or was overtaken is asked last for this long. The time doubles if
+  // that happens again soon after.
+  static constexpr Duration kFirstPenalty = std::chrono::seconds(2);
+  static constexpr Duration kMaxPenalty = std::chrono::seconds(64);
+  // Replicas learn within this time that a write is on all members.
+  static constexpr Duration kCommitMarkDelay = std::chrono::seconds(1);
+  static constexpr uint64_t kMinReadAheadBytes = 32u << 20;
+  static constexpr uint64_t kMaxReadAheadBytes = 64u << 20;
+
+  // One request to one disk.
+  struct Call {
+    ServerId server;
+    bool on_own_host = false;
+    uint32_t length = 0;
+    BootTime sent;
+  };
+  enum class Outcome { kAnswered, kRefused, kUnreachable };
+
+  explicit ReadBalancer(const Clock& clock) : clock_(clock) {}
+
+  // Puts the best copy first: the nearest, and of those the least busy. Disks that are slow or have
+  // a penalty come last.
+  void Rank(std::vector<Copy>& copies, const ReadRange& range) const;
+  // The group's replicas would probably refuse, so reads begin with its primary for a moment.
+  void PreferPrimary(PgId group);
+
+  // Each call that begins must end.
+  Call Begin(const Copy& copy, const ReadRange& range);
+  void End(const Call& call, Outcome outcome);
+  // Returns for how long the call may go on before it is late, which is zero if it is. The answer
+  // changes with the other calls.
+  Duration Patience(const Call& call) const;
+  // The call was late, and another copy has answered first.
+  void NoteOvertaken(const Call& call);
+
+  // Returns how long the large reads under way will probably take.
+  Duration Backlog() const;
+  // Returns how far a sequential reader should read ahead, which is about a second.
+  uint64_t ReadAheadBytes() const;
+  // Adds how the disks have answered since the last report.
+  void Report(v1::ActivityReport& report);
+
+ private:
+  // The calls of one disk that have one kind of traffic.
+  struct Queue {
+    int calls = 0;
+    BootTime progress;  // A call has last ended then, or the first one has begun.
+    BootTime counted;   // `times` has the busy time up to here.
+    v1::CallTimes times;
+  };
+  struct Disk {
+    std::array<Queue, 2> queues;
+    uint64_t load_bytes = 0;
+    ReadRange last_read;
+    uint32_t overtaken = 0;  // since the last report
+    BootTime penalized;      // The calls that were sent before this time are the late ones.
+    Duration penalty{0};
+    BootTime penalty_end;
+  };
+
+  static Queue& QueueOf(Disk& disk, uint32_t length);
+  static void CountBusyTime(Queue& queue, BootTime now);
+  static void Penalize(Disk& disk, const Call& call, BootTime now);
+  void Learn(const Call& call, const Queue& queue, BootTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const Clock& clock_;
+  mutable absl::Mutex mu_;
+  absl::flat_hash_map<ServerId, Disk> disks_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<PgId, BootTime> primary_until_ ABSL_GUARDED_BY(mu_);
+  // Moving averages over all disks: the latency of a small read, and the time that the mount needs
+  // for a MiB of large reads, of all disks and of those on other hosts.
+  Duration small_latency_ ABSL_GUARDED_BY(mu_) = std::chrono::milliseconds(25);
+  Duration time_per_mib_ ABSL_GUARDED_BY(mu_) = std::chrono::milliseconds(40);
+  Duration remote_time_per_mib_ ABSL_GUARDED_BY(mu_) = time_per_mib_;
+  int bulk_disks_ ABSL_GUARDED_BY(mu_) = 0;  // So many have large reads under way.
+  uint64_t bulk_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace cairn::client

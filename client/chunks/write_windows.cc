@@ -1,0 +1,37 @@
+#include "client/chunks/write_windows.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "client/window.h"
+
+namespace cairn::client {
+
+WriteWindow WriteWindows::Of(ServerId primary, Distance distance) const {
+  uint64_t bytes = kMinBytes;
+  if (fixed_bytes_) {
+    bytes = *fixed_bytes_;
+  } else if (distance == Distance::kOwnHost) {
+    bytes = kOwnHostBytes;
+  } else {
+    absl::MutexLock lock(&mu_);
+    const auto path = paths_.find(primary);
+    if (path != paths_.end()) bytes = static_cast<uint64_t>(path->second.window_bytes);
+  }
+  const uint64_t frame_bytes = std::bit_floor(bytes / kFramesPerWindow);
+  return {primary, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
+}
+
+// By Little's law, the bytes in flight divided by their latency are the rate.
+void WriteWindows::NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency) {
+  constexpr double kGain = 0.25;
+  latency = std::max(latency, Duration(1));
+  absl::MutexLock lock(&mu_);
+  Path& path = paths_[primary];
+  path.min_latency = std::min(path.min_latency, latency);
+  const std::chrono::duration<double> target = kQueueDelay + 2 * path.min_latency;
+  const double wanted = static_cast<double>(in_flight_bytes) * (target / latency);
+  path.window_bytes += kGain * (std::clamp<double>(wanted, kMinBytes, kMaxBytes) - path.window_bytes);
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,53 @@
+// How much one file may have in flight to one primary, and in how large frames (decision 0034).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "client/route.h"
+#include "common/clock.h"
+#include "common/ids.h"
+
+namespace cairn::client {
+
+struct WriteWindow {
+  ServerId primary;
+  uint64_t bytes = 0;
+  uint64_t frame_bytes = 0;
+};
+
+// A window is what the disk has taken from one file in about kQueueDelay and two idle round trips.
+// That keeps its links busy, and the queues on them short. Thread-safe. Its lock is a leaf.
+class WriteWindows {
+ public:
+  static constexpr uint64_t kMinBytes = 1u << 20;
+  static constexpr uint64_t kMaxBytes = 32u << 20;
+  static constexpr uint64_t kOwnHostBytes = 8u << 20;  // There is no link to measure.
+  // A member passes a frame on only once it has all of it, so a window needs several frames.
+  static constexpr uint64_t kFramesPerWindow = 8;
+  static constexpr uint64_t kMinFrameBytes = 256u << 10;
+  static constexpr Duration kQueueDelay = std::chrono::milliseconds(50);
+
+  // All windows have `fixed_bytes`, if that is set.
+  explicit WriteWindows(std::optional<uint64_t> fixed_bytes) : fixed_bytes_(fixed_bytes) {}
+
+  WriteWindow Of(ServerId primary, Distance distance) const;
+  // A large frame was acknowledged after `latency`. When it was sent, its file had
+  // `in_flight_bytes` on their way to that primary, the frame included.
+  void NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency);
+
+ private:
+  struct Path {
+    double window_bytes = kMinBytes;
+    Duration min_latency = Duration::max();
+  };
+
+  const std::optional<uint64_t> fixed_bytes_;
+  mutable absl::Mutex mu_;
+  absl::flat_hash_map<ServerId, Path> paths_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::client
