@@ -17,5 +17,5 @@ cairn_library(cairn_client
           write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc
-          chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_windows.cc
+          chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_width.cc chunks/write_windows.cc
   DEPS cairn_delegation cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

@@ -283,7 +283,12 @@ class Mount final : public MountedFileSystem {
 
   ClusterMapCache map_{&metadata_, options_.transport.allow_unix, options_.transport.rack};
   LocalReads local_{options_.transport.allow_unix && options_.transport.local_reads, clock_};
-  ChunkClient chunks_{channels_.get(), &map_, &metadata_, &pool_, &near_full_, &local_,
+  ChunkClient chunks_{channels_.get(),
+                      &map_,
+                      &metadata_,
+                      &pool_,
+                      &near_full_,
+                      &local_,
                       options_.buffers.write_window_bytes};
 
   WriteBudget budget_{options_.buffers.write_behind_bytes};

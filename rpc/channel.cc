@@ -211,8 +211,9 @@ void FrameChannel::SendQueued() {
       call.done(Fail(connection.error()));
       continue;
     }
-    (*connection)->CallAsync(call.method, *call.request, std::move(call.payload), call.deadline,
-                             std::move(call.done));
+    (*connection)
+        ->CallAsync(call.method, *call.request, std::move(call.payload), call.deadline,
+                    std::move(call.done));
   }
 }
 

@@ -17,8 +17,6 @@ constexpr Duration kLongestRead = timing::kMemberRemoved + std::chrono::millisec
 // A primary finishes its writes once a silent member is removed.
 constexpr Duration kLongestWrite = timing::kMemberRemoved * 2;
 constexpr Duration kLongestRefresh = std::chrono::seconds(2);
-// A mount that meets no failure hears only this late of a new cluster version or a recovered disk.
-constexpr Duration kMapLifetime = std::chrono::minutes(5);
 constexpr int kReadsOfDamage = 2;
 // A write that has not got through after this time counts as kept.
 constexpr Duration kAwayAfter = std::chrono::seconds(1);
@@ -163,7 +161,7 @@ std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& r
 
 std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::vector<Copy>& copies,
                                                   v1::ReadChunkRequest request, Deadline deadline) {
-  if (map_->ClaimRefresh(kMapLifetime)) {
+  if (map_->ClaimRefresh()) {
     pool_->Submit([this, layout = file.layout()] {
       (void)map_->Refresh(clock_.Now(), layout, Deadline::After(kLongestRefresh));
     });
@@ -248,11 +246,12 @@ bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
   return local_->WillRead(RankCopies(*route, {chunk}).front().route, chunk);
 }
 
-WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index) const {
+WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index,
+                                  bool is_new_chunk) const {
   const Result<Route> route = map_->Get(layout, index);
   // The first frame fetches the map. It is whole, because the primary may be on this host.
   if (!route.has_value()) return windows_.Of(ServerId(), Distance::kOwnHost);
-  return windows_.Of(route->server, map_->GetDistance(route->server));
+  return windows_.Of(route->server, map_->GetDistance(route->server), is_new_chunk);
 }
 
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
@@ -266,8 +265,9 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
       v1::MapChunkRequest request;
       *request.mutable_chunk() = std::move(target->address);
       const uint32_t chunk_size = request.chunk().chunk_size();
-      const auto map = ChannelTo(target->route)->Call<v1::MapChunkResponse>(
-          v1::CHUNK_MAP, request, Earlier(deadline, kLongestRead));
+      const auto map =
+          ChannelTo(target->route)
+              ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request, Earlier(deadline, kLongestRead));
       if (map.has_value()) return BitsOf(*map, chunk_size);
       status = map.error();
     } else {
@@ -321,12 +321,13 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
                             write_.chunk_made_in == request_.chunk().generation());
     request_.set_may_create(!request_.must_exist());
     primary_ = target->route.server;
-    client_->ChannelTo(target->route, TrafficOf(write_.data.size()))->CallAsync(
-        v1::CHUNK_WRITE, request_, write_.data,
-        write_.keep ? Deadline::After(kLongestWrite) : Earlier(deadline_, kLongestWrite),
-        [self = shared_from_this()](const Result<RawReply>& reply) {
-          reply.has_value() ? self->OnSuccess(*reply) : self->OnFailure(reply.error());
-        });
+    client_->ChannelTo(target->route, TrafficOf(write_.data.size()))
+        ->CallAsync(
+            v1::CHUNK_WRITE, request_, write_.data,
+            write_.keep ? Deadline::After(kLongestWrite) : Earlier(deadline_, kLongestWrite),
+            [self = shared_from_this()](const Result<RawReply>& reply) {
+              reply.has_value() ? self->OnSuccess(*reply) : self->OnFailure(reply.error());
+            });
   }
 
   void Probe(BootTime now, Deadline deadline) override {
@@ -381,16 +382,22 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     return OkStatus();
   }
 
+  void Measure() {
+    const bool is_bulk = TrafficOf(write_.data.size()) == Traffic::kBulk;
+    if (!is_bulk || write_.in_flight_bytes == 0) return;
+    if (client_->map_->GetDistance(primary_) == Distance::kOwnHost) return;
+    const BootTime now = SystemClock().Now();
+    client_->windows_.CountBytes(write_.data.size(), now);
+    // The time of a flush says nothing about the links.
+    if (request_.may_create() || request_.sync()) return;
+    client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes, now - began_);
+  }
+
   void OnSuccess(const RawReply& reply) {
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
     client_->balancer_.PreferPrimary(PgId(request_.chunk().group()));
-    // The time of a flush says nothing about the links.
-    const bool has_flushed = request_.may_create() || request_.sync();
-    if (write_.in_flight_bytes > 0 && TrafficOf(write_.data.size()) == Traffic::kBulk && !has_flushed) {
-      client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes,
-                                         SystemClock().Now() - began_);
-    }
+    Measure();
     if (request_.may_create() && !response.index_synced()) {
       // Finding the primary may block, which the thread that brings replies must not.
       return client_->pool_->Submit(
@@ -412,11 +419,11 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     *sync.add_chunks() = std::move(target->address);
     sync.add_oldest_write_epochs(chunk.epoch());
     response.set_synced(true);
-    client_->ChannelTo(target->route)->CallAsync(
-        v1::CHUNK_SYNC, sync, {}, deadline,
-        [self = shared_from_this(), response](const Result<RawReply>& reply) {
-          reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
-        });
+    client_->ChannelTo(target->route)
+        ->CallAsync(v1::CHUNK_SYNC, sync, {}, deadline,
+                    [self = shared_from_this(), response](const Result<RawReply>& reply) {
+                      reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
+                    });
   }
 
   void Finish(const v1::WriteChunkResponse& response) {

@@ -112,7 +112,7 @@ class ChunkClient {
   void SyncFiles(std::vector<FileSync>& files, Deadline deadline);
 
   // Returns the window of the chunk's primary. It takes only leaf locks.
-  WriteWindow WindowOf(const v1::Layout& layout, uint32_t index) const;
+  WriteWindow WindowOf(const v1::Layout& layout, uint32_t index, bool is_new_chunk) const;
 
   ReadBalancer& balancer() { return balancer_; }
   KeptWrites& kept() { return kept_; }

@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "common/backoff.h"
-#include "namespace/locate.h"
 #include "common/cluster_version.h"
+#include "namespace/locate.h"
 
 namespace cairn::client {
 namespace {
+
+constexpr Duration kMapLifetime = std::chrono::minutes(5);
+constexpr Duration kLifetimeWithSlowDisk = std::chrono::seconds(30);
 
 bool IsOnOwnHost(const Address& address) {
   return !address.unix_path.empty() || address.host.starts_with("127.") || address.host == "::1" ||
@@ -50,7 +53,8 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   if (server == servers_.end()) {
     return Fail(ErrorCode::kUnavailable, "server {} is not in the map", primary->server());
   }
-  return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()), server->second.address};
+  return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()),
+               server->second.address};
 }
 
 Distance ClusterMapCache::DistanceTo(const Server& server) const {
@@ -87,10 +91,11 @@ std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
   return copies;
 }
 
-bool ClusterMapCache::ClaimRefresh(Duration age) {
+bool ClusterMapCache::ClaimRefresh() {
   const BootTime now = SystemClock().Now();
   absl::MutexLock lock(&mu_);
-  if (now - std::max(fresh_at_, refresh_claimed_) < age) return false;
+  const Duration lifetime = names_slow_disk_ ? kLifetimeWithSlowDisk : kMapLifetime;
+  if (now - std::max(fresh_at_, refresh_claimed_) < lifetime) return false;
   refresh_claimed_ = now;
   return true;
 }
@@ -163,6 +168,8 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
     known = server;
     if (server.on_own_host && rack_.empty()) rack_ = server.rack;
   }
+  names_slow_disk_ =
+      std::ranges::any_of(servers_, [](const auto& entry) { return entry.second.is_slow; });
   cluster_version_ = std::max(cluster_version_, map.cluster_version());
   version_ = std::max(version_, map.version());
   lock.Release();

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <functional>
-#include <string>
-#include <vector>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
@@ -42,8 +42,10 @@ class ClusterMapCache {
   // first, and it is alone while the cluster's version lets no replica answer.
   std::vector<Copy> GetCopies(const Route& route) const;
   Distance GetDistance(ServerId server) const;
-  // Returns true to one caller when the map is older than `age`, and that caller refreshes it.
-  bool ClaimRefresh(Duration age);
+  // A mount that meets no failure would never hear of a new cluster version, or that a slow disk
+  // has recovered. This returns true to one caller when the map is old, and that caller refreshes
+  // it.
+  bool ClaimRefresh();
   // Returns the chunk's group even if it has no route, or 0 if the map lacks the file's pool.
   PgId GetGroup(const v1::Layout& layout, uint32_t index) const;
   // Works like Get, but fetches the map first if the pool is unknown.
@@ -71,6 +73,7 @@ class ClusterMapCache {
   mutable absl::Mutex mu_;
   std::string rack_ ABSL_GUARDED_BY(mu_);
   uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;
+  bool names_slow_disk_ ABSL_GUARDED_BY(mu_) = false;
   BootTime refresh_claimed_ ABSL_GUARDED_BY(mu_);
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   bool fetching_ ABSL_GUARDED_BY(mu_) = false;

@@ -111,7 +111,8 @@ void HedgedRead::Send(size_t attempt) {
   const std::shared_ptr<Channel> channel = attempts_[attempt].channel.lock();
   lock.Release();
   if (channel == nullptr) return OnReply(attempt, Fail(ErrorCode::kCancelled, "the mount ends"));
-  channel->CallAsync(v1::CHUNK_READ, request_, {}, Earlier(deadline_, timeout_), CallbackOf(attempt));
+  channel->CallAsync(v1::CHUNK_READ, request_, {}, Earlier(deadline_, timeout_),
+                     CallbackOf(attempt));
 }
 
 void HedgedRead::OnReply(size_t attempt, Result<RawReply> reply) {

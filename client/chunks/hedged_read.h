@@ -18,8 +18,8 @@ namespace cairn::client {
 
 ReadRange RangeOf(const v1::ReadChunkRequest& request);
 
-// The first answer wins. Only the primary repairs and knows the cause of a failure, so the result of
-// a read that fails is its error, unless another copy says that the map is old. Thread-safe.
+// The first answer wins. Only the primary repairs and knows the cause of a failure, so the result
+// of a read that fails is its error, unless another copy says that the map is old. Thread-safe.
 class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
  public:
   using Done = std::function<void(const Result<RawReply>&)>;

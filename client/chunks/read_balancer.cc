@@ -117,7 +117,8 @@ void ReadBalancer::Learn(const Call& call, const Queue& queue, BootTime now) {
   if (!call.on_own_host) AddToAverage(remote_time_per_mib_, per_mib);
 }
 
-// The penalty runs from the end of the last late call, because until then the disk is still at them.
+// The penalty runs from the end of the last late call, because until then the disk is still at
+// them.
 void ReadBalancer::Penalize(Disk& disk, const Call& call, BootTime now) {
   if (call.sent >= disk.penalized) {
     const bool is_again = disk.penalty > Duration::zero() && now < disk.penalty_end + kMaxPenalty;

@@ -7,19 +7,29 @@
 
 namespace cairn::client {
 
-WriteWindow WriteWindows::Of(ServerId primary, Distance distance) const {
+WriteWindow WriteWindows::Of(ServerId primary, Distance distance, bool is_new_chunk) const {
   uint64_t bytes = kMinBytes;
+  bool is_narrow = false;
   if (fixed_bytes_) {
     bytes = *fixed_bytes_;
   } else if (distance == Distance::kOwnHost) {
     bytes = kOwnHostBytes;
   } else {
     absl::MutexLock lock(&mu_);
+    is_narrow = width_.is_narrow();
     const auto path = paths_.find(primary);
     if (path != paths_.end()) bytes = static_cast<uint64_t>(path->second.window_bytes);
   }
   const uint64_t frame_bytes = std::bit_floor(bytes / kFramesPerWindow);
-  return {primary, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
+  WriteWindow window{primary, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
+  // The first frame of a chunk waits for flushes and perhaps for connections, so it goes ahead.
+  if (is_narrow) window.overtaking_bytes = is_new_chunk ? 1 : 0;
+  return window;
+}
+
+void WriteWindows::CountBytes(uint64_t bytes, BootTime now) {
+  absl::MutexLock lock(&mu_);
+  width_.NoteAcknowledged(bytes, now);
 }
 
 // By Little's law, the bytes in flight divided by their latency are the rate.
@@ -31,7 +41,8 @@ void WriteWindows::NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, 
   path.min_latency = std::min(path.min_latency, latency);
   const std::chrono::duration<double> target = kQueueDelay + 2 * path.min_latency;
   const double wanted = static_cast<double>(in_flight_bytes) * (target / latency);
-  path.window_bytes += kGain * (std::clamp<double>(wanted, kMinBytes, kMaxBytes) - path.window_bytes);
+  path.window_bytes +=
+      kGain * (std::clamp<double>(wanted, kMinBytes, kMaxBytes) - path.window_bytes);
 }
 
 }  // namespace cairn::client

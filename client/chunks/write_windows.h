@@ -7,6 +7,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "client/chunks/write_width.h"
 #include "client/route.h"
 #include "common/clock.h"
 #include "common/ids.h"
@@ -17,6 +18,9 @@ struct WriteWindow {
   ServerId primary;
   uint64_t bytes = 0;
   uint64_t frame_bytes = 0;
+  // This is the window instead while older bytes of the file wait for the window of another
+  // primary.
+  uint64_t overtaking_bytes = UINT64_MAX;
 };
 
 // A window is what the disk has taken from one file in about kQueueDelay and two idle round trips.
@@ -34,10 +38,12 @@ class WriteWindows {
   // All windows have `fixed_bytes`, if that is set.
   explicit WriteWindows(std::optional<uint64_t> fixed_bytes) : fixed_bytes_(fixed_bytes) {}
 
-  WriteWindow Of(ServerId primary, Distance distance) const;
+  WriteWindow Of(ServerId primary, Distance distance, bool is_new_chunk = false) const;
   // A large frame was acknowledged after `latency`. When it was sent, its file had
   // `in_flight_bytes` on their way to that primary, the frame included.
   void NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency);
+  // A primary on another host has acknowledged so many bytes.
+  void CountBytes(uint64_t bytes, BootTime now);
 
  private:
   struct Path {
@@ -48,6 +54,7 @@ class WriteWindows {
   const std::optional<uint64_t> fixed_bytes_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<ServerId, Path> paths_ ABSL_GUARDED_BY(mu_);
+  WriteWidth width_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -11,7 +11,8 @@
 
 namespace cairn::client {
 
-// One file and one mount hold at most this much, or more if the mount is told to read further ahead.
+// One file and one mount hold at most this much, or more if the mount is told to read further
+// ahead.
 inline constexpr uint64_t kFileReadaheadBytes = 64u << 20;
 inline constexpr uint64_t kMountReadaheadBytes = 256u << 20;
 

@@ -287,7 +287,8 @@ std::optional<Segment> FileWriter::TakeFrame() {
   const auto window_at = [&](uint64_t offset) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     if (index != contents_.ChunkOf(offset)) {
       index = contents_.ChunkOf(offset);
-      window = context_.chunks->WindowOf(contents_.map().layout(), *index);
+      const bool is_new = contents_.PresenceOf(*index) != ChunkPresence::kStored;
+      window = context_.chunks->WindowOf(contents_.map().layout(), *index, is_new);
     }
     return window;
   };

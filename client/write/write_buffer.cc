@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "common/block_range.h"
 #include "common/status.h"
@@ -123,10 +124,14 @@ bool WriteBuffer::Blocked(const Segment& segment) const {
 std::optional<uint64_t> WriteBuffer::Choose(uint64_t up_to, WindowAt window_at) const {
   // That is more than a buffer of whole windows has, and bounds the search among small segments.
   int left = 128;
+  bool overtakes = false;
   const auto has_room = [&](uint64_t offset) {
     const WriteWindow window = window_at(offset);
     const auto used = in_flight_bytes_.find(window.primary);
-    return used == in_flight_bytes_.end() || used->second < window.bytes;
+    const uint64_t limit = std::exchange(overtakes, true)
+                               ? std::min(window.bytes, window.overtaking_bytes)
+                               : window.bytes;
+    return (used == in_flight_bytes_.end() ? 0 : used->second) < limit;
   };
   for (const auto& [write, offset] : by_age_) {
     if (write > up_to || left-- == 0) break;

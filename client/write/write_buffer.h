@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/window.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "client/chunks/chunk_client.h"
+#include "client/window.h"
 #include "common/ids.h"
 #include "rpc/payload.h"
 

@@ -20,6 +20,8 @@ cairn_test(cairn_client_data_test
           write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
           write/write_buffer_test.cc write/write_intent_test.cc write/sync_test.cc
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
+          chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/write_width_test.cc
+          chunks/write_windows_test.cc
   DEPS cairn_fake_cluster)
 cairn_test(cairn_delegation_test
   SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc

@@ -74,6 +74,22 @@ TEST(MountOptionsTest, ReadsTimesWithTheirUnits) {
   EXPECT_FALSE(ParseMountArguments("m1", "timeout=10ms").has_value());
 }
 
+TEST(MountOptionsTest, ReadsWindowsAndThreads) {
+  EXPECT_FALSE(ParseMountArguments("m1", "")->mount.buffers.read_ahead_bytes.has_value());
+  const MountOptions mount =
+      ParseMountArguments("m1", "read-ahead=0,write_window=16MiB,io_threads=4,rack=r1")->mount;
+  EXPECT_EQ(mount.buffers.read_ahead_bytes, 0u);
+  EXPECT_EQ(mount.buffers.write_window_bytes, 16u << 20);
+  EXPECT_EQ(mount.transport.io_threads, 4u);
+  EXPECT_EQ(mount.transport.rack, "r1");
+  EXPECT_EQ(ParseMountArguments("m1", "read_ahead=1g")->mount.buffers.read_ahead_bytes, 1u << 30);
+  for (const char* wrong :
+       {"read_ahead=", "read_ahead=-1", "read_ahead=2G", "read_ahead=4X", "read_ahead=1.5M",
+        "write_window=4K", "io_threads=65", "io_threads=x"}) {
+    EXPECT_THAT(ParseMountArguments("m1", wrong).error().message(), testing::HasSubstr(wrong));
+  }
+}
+
 TEST(MountOptionsTest, ABackslashKeepsACommaInsideItsWord) {
   auto arguments = ParseMountArguments("unix:/a\\,b/\\\\c,m2", "ca=/x\\,y/ca.crt,ro");
   ASSERT_TRUE(arguments.has_value()) << arguments.error().ToString();

@@ -67,5 +67,14 @@ TEST_F(ChannelPoolTest, AClientRefusesAnotherClusterAtAnAddressThatItHadNotReach
   EXPECT_EQ(ErrorOf(Ask(*channel, kEcho, "x")).code(), ErrorCode::kWrongCluster);
 }
 
+TEST_F(ChannelPoolTest, BulkDataHasAChannelOfItsOwn) {
+  StartServer();
+  ChannelPool pool(NewChannelOptions(), "test", /*bulk_threads=*/2);
+  auto bulk = pool.Get(ServerAddress(), ServerId(7), Traffic::kBulk);
+  EXPECT_NE(bulk, pool.Get(ServerAddress(), ServerId(7)));
+  EXPECT_EQ(bulk, pool.Get(ServerAddress(), ServerId(7), Traffic::kBulk));
+  EXPECT_EQ(Ask(*bulk, kEcho, "x"), "x");
+}
+
 }  // namespace
 }  // namespace cairn

@@ -336,5 +336,44 @@ TEST_F(TcpChannelTest, AServerThatAcceptsAndSaysNothingCostsTheDeadlineOnly) {
   EXPECT_EQ(ErrorOf(Ask(*channel, kEcho, "", {}, 100ms)).code(), ErrorCode::kDeadlineExceeded);
 }
 
+TEST_P(ChannelTest, ALateCallGoesOnWithoutItsCaller) {
+  StartServer();
+  auto channel = NewChannel();
+  absl::Notification answered;
+  const auto late = [&](const Result<RawReply>& reply) {
+    EXPECT_EQ(reply.value().payload.view(), "late");
+    answered.Notify();
+  };
+  const Deadline deadline = Deadline::After(30s);
+  EXPECT_TRUE(
+      channel->CallOrDetach(kEcho, Text("x"), deadline, deadline, late).value().has_value());
+  EXPECT_FALSE(channel->CallOrDetach(kHold, Text("x"), deadline, Deadline::After(1ms), late));
+  AwaitHeld(1);
+  TakeHeld().front()->Reply(Text("x"), Payload::CopyOf("late"));
+  EXPECT_TRUE(answered.WaitForNotificationWithTimeout(absl::Seconds(10)));
+}
+
+TEST_P(ChannelTest, CallsThatWaitForAConnectionHoldNobodyUpAndKeepTheirOrder) {
+  StartServer();
+  absl::Notification may_connect;
+  ChannelOptions options = NewChannelOptions();
+  options.connects_in_background = true;
+  if (GetParam() != Carrier::kUnix) {
+    options.on_connect = [&](const auto&...) { may_connect.WaitForNotification(); };
+  }
+  auto channel = MakeChannel(ServerAddress(), options, poller_);
+  std::vector<std::string> sent;
+  absl::BlockingCounter answers(200);
+  for (int i = 0; i < 200; ++i) {
+    if (i == 100) may_connect.Notify();
+    sent.push_back(std::to_string(i));
+    channel->CallAsync(kRecord, Text(sent.back()), {}, Deadline::After(30s),
+                       [&](const Result<RawReply>&) { answers.DecrementCount(); });
+  }
+  answers.Wait();
+  EXPECT_EQ(recorded(), sent);
+  channel->Close();
+}
+
 }  // namespace
 }  // namespace cairn

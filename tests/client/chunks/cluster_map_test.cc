@@ -139,5 +139,32 @@ TEST_F(ClusterMapTest, APoolWithoutGroupsIsAskedForHoweverFreshTheMapIs) {
   }
 }
 
+TEST_F(ClusterMapTest, ReplicasAreOfferedOnlyInAFinalizedCluster) {
+  v1::ClusterMap map = Map(1, 1, 1);
+  map.mutable_groups(0)->add_members()->set_server(3);
+  map.mutable_groups(0)->mutable_members(2)->set_state(v1::MEMBER_SYNCING);
+  map_.Apply(map);
+  const Route route = *map_.Get(Layout(), 0);
+  EXPECT_EQ(map_.GetCopies(route).size(), 1u);
+  map.set_cluster_version(3);
+  map_.Apply(map);
+  EXPECT_EQ(map_.GetCopies(route).size(), 2u);
+}
+
+TEST_F(ClusterMapTest, AMountIsInTheRackOfAChunkserverOnItsHost) {
+  v1::ClusterMap map = Map(1, 1, 1);
+  map.mutable_servers(0)->set_rack("other");
+  map.mutable_servers(1)->set_rack("own");
+  map.mutable_servers(2)->set_rack("own");
+  map.mutable_servers(2)->mutable_frames()->set_host("127.0.0.1");
+  map_.Apply(map);
+  EXPECT_EQ(map_.GetDistance(ServerId(1)), Distance::kFar);
+  EXPECT_EQ(map_.GetDistance(ServerId(2)), Distance::kOwnRack);
+  EXPECT_EQ(map_.GetDistance(ServerId(3)), Distance::kOwnHost);
+  ClusterMapCache told(nullptr, true, "other");
+  told.Apply(map);
+  EXPECT_EQ(told.GetDistance(ServerId(1)), Distance::kOwnRack);
+}
+
 }  // namespace
 }  // namespace cairn::client

@@ -139,5 +139,56 @@ TEST(WriteBuffer, ShowsTheNewestBytesWhateverIsUnderWay) {
   }
 }
 
+TEST(WriteBuffer, PassesOverAPrimaryWhoseWindowIsFull) {
+  WriteBuffer buffer;
+  buffer.Insert(0, Bytes(std::string(8 * kWindowBytes, 'x')), 1);
+  const auto window_at = [](uint64_t offset) {
+    return WriteWindow{ServerId(offset < 4 * kWindowBytes ? 1 : 2), 2 * kWindowBytes, kWindowBytes};
+  };
+  std::string taken;
+  while (const auto frame = buffer.Take(1, window_at)) {
+    taken += std::to_string(frame->offset / kWindowBytes);
+  }
+  EXPECT_EQ(taken, "0145");
+  buffer.Finish(0);
+  EXPECT_EQ(buffer.Take(1, window_at)->offset, 2 * kWindowBytes);
+}
+
+TEST(WriteBuffer, OvertakesAFullWindowOnlyAsFarAsItMay) {
+  WriteBuffer buffer;
+  buffer.Insert(0, Bytes(std::string(9 * kWindowBytes, 'x')), 1);
+  const auto window_at = [](uint64_t offset) {
+    const auto chunk = static_cast<uint32_t>(offset / (3 * kWindowBytes));
+    return WriteWindow{ServerId(chunk), 2 * kWindowBytes, kWindowBytes, chunk == 2 ? 1u : 0u};
+  };
+  std::string taken;
+  while (const auto frame = buffer.Take(1, window_at)) {
+    taken += std::to_string(frame->offset / kWindowBytes);
+  }
+  EXPECT_EQ(taken, "016");
+  buffer.Finish(0);
+  EXPECT_EQ(buffer.Take(1, window_at)->offset, 2 * kWindowBytes);
+  EXPECT_EQ(buffer.Take(1, window_at)->offset, 3 * kWindowBytes);
+}
+
+TEST(WriteBuffer, SplitsASegmentIntoFramesWithoutFurtherCharge) {
+  constexpr uint64_t kFrame = 4 * kBlockSize;
+  const auto window_at = [](uint64_t) { return WriteWindow{ServerId(1), kWindowBytes, kFrame}; };
+  WriteBuffer buffer;
+  buffer.Insert(10, Bytes(std::string(kFrame - 10, 'a') + std::string(kFrame + 5, 'b')), 1);
+  const uint64_t charge = buffer.charge();
+  const Segment first = *buffer.Take(1, window_at);
+  EXPECT_EQ(buffer.charge(), charge);
+  buffer.Insert(kFrame, Bytes("c"), 2);
+  EXPECT_EQ(first.payload().view(), std::string(kFrame - 10, 'a'));
+  EXPECT_EQ(buffer.Take(1, window_at)->payload().view(), "c" + std::string(kFrame - 1, 'b'));
+  EXPECT_EQ(buffer.Take(1, window_at)->payload().view(), "bbbbb");
+  for (const uint64_t offset : {2 * kFrame, kFrame}) buffer.Finish(offset);
+  EXPECT_EQ(buffer.oldest_write(), 1u);
+  buffer.Finish(10);
+  EXPECT_EQ(buffer.oldest_write(), kNoWrite);
+  EXPECT_EQ(buffer.charge(), 0u);
+}
+
 }  // namespace
 }  // namespace cairn::client

@@ -1,0 +1,50 @@
+#include "client/chunks/write_width.h"
+
+#include <gtest/gtest.h>
+
+namespace cairn::client {
+namespace {
+
+class WriteWidthTest : public ::testing::Test {
+ protected:
+  // Writes for so long at these rates, and returns the share of the time that was narrow.
+  double Write(int seconds, uint64_t wide_rate, uint64_t narrow_rate) {
+    constexpr int kStepsPerSecond = 100;
+    int narrow = 0;
+    for (int step = 0; step < seconds * kStepsPerSecond; ++step) {
+      narrow += width_.is_narrow() ? 1 : 0;
+      now_ = now_ + Duration(std::chrono::seconds(1)) / kStepsPerSecond;
+      width_.NoteAcknowledged(width_.is_narrow() ? narrow_rate : wide_rate, now_);
+    }
+    return static_cast<double>(narrow) / (seconds * kStepsPerSecond);
+  }
+
+  BootTime now_{std::chrono::hours(1)};
+  WriteWidth width_;
+};
+
+TEST_F(WriteWidthTest, OneChunkIsEnoughWhereTheOwnLinkIsTheLimit) {
+  Write(1, 100, 100);
+  EXPECT_GT(Write(200, 100, 100), 0.98);
+}
+
+TEST_F(WriteWidthTest, TriesBecomeRareWhereMoreChunksAreFaster) {
+  EXPECT_LT(Write(200, 100, 25), 0.02);
+  EXPECT_LT(Write(200, 100, 85), 0.03);
+}
+
+TEST_F(WriteWidthTest, AChangeOfTheRateIsNoticedWithinASecond) {
+  Write(5, 100, 100);
+  ASSERT_TRUE(width_.is_narrow());
+  EXPECT_LT(Write(1, 100, 40), 0.6);
+}
+
+TEST_F(WriteWidthTest, AfterAPauseAWriterBeginsWide) {
+  Write(5, 100, 100);
+  now_ = now_ + std::chrono::seconds(2);
+  width_.NoteAcknowledged(100, now_);
+  EXPECT_FALSE(width_.is_narrow());
+}
+
+}  // namespace
+}  // namespace cairn::client
