@@ -441,7 +441,10 @@ void LocalDisk::MakeReplication() {
   link_ = std::make_unique<ClusterLink>(table_, *around_.clock, *around_.metaserver);
   table_.OnWantRefresh([this] { link_->RefreshSoon(); });
   ChunkChanges& changes = page_ != nullptr ? *page_ : NoChunkChanges();
-  replication_ = std::make_unique<Replication>(*store_, table_, *peers_, *link_, changes);
+  // A host with more cores for each disk has faster disks, which need more requests at once.
+  const auto cores = static_cast<int>(std::thread::hardware_concurrency() / disks);
+  const int depth = std::clamp(4 * cores, DiskQueue::kMinDepth, 4 * DiskQueue::kMinDepth);
+  replication_ = std::make_unique<Replication>(*store_, table_, *peers_, *link_, changes, depth);
   scrubber_ = std::make_unique<Scrubber>(replication_->parts(), replication_->repair());
   gate_ = std::make_unique<TokenGate>(replication_->parts().fences, table_, *around_.clock);
   if (page_ != nullptr) {

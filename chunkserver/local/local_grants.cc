@@ -17,16 +17,17 @@ v1::OpenChunkResponse AnswerOf(const ChunkBlocks& blocks) {
 
 }  // namespace
 
-Status LocalGrants::CheckPrimary(const v1::ChunkAddress& chunk) const {
+Result<Assignment> LocalGrants::CheckServes(const v1::ChunkAddress& chunk) const {
   const PgId group(chunk.group());
   ASSIGN_OR_RETURN(const Assignment assignment,
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
+  if (assignment.role == OwnRole::kReplica) return assignment;
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   // The row itself is asked too, because the group hears of a new epoch a moment after the table.
   if (!assignment.row->activated || !parts_.groups.Of(*assignment.row).IsServing()) {
-    return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
+    return Fail(ErrorCode::kBusy, "group {} is still comparing its copies", group);
   }
-  return OkStatus();
+  return assignment;
 }
 
 Result<LocalGrants::Moment> LocalGrants::Look(const v1::ChunkAddress& chunk) const {
@@ -44,8 +45,14 @@ Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
   ASSIGN_OR_RETURN(grant.ticket, gate_.Admit(chunk, chunk.token(), kTokenRead));
   parts_.disk.throttle().NoteClient();
   ASSIGN_OR_RETURN(const Moment before, Look(chunk));
-  RETURN_IF_ERROR(CheckPrimary(chunk));
+  ASSIGN_OR_RETURN(const Assignment assignment, CheckServes(chunk));
   ASSIGN_OR_RETURN(SharedChunk shared, parts_.disk.store().Share(IdOf(chunk), FileOf(chunk)));
+  const GroupRow& row = *assignment.row;
+  if (assignment.role == OwnRole::kReplica &&
+      !parts_.groups.Of(row).IsCommitted(row.epoch, shared.blocks.info.version)) {
+    return Fail(ErrorCode::kNotPrimary, "only the primary of group {} can share chunk {} now",
+                row.id, IdOf(chunk));
+  }
   grant.answer = AnswerOf(shared.blocks);
   grant.file = std::move(shared.file);
   ASSIGN_OR_RETURN(const Moment after, Look(chunk));

@@ -39,7 +39,7 @@ class LocalGrants {
     friend bool operator==(const Moment&, const Moment&) = default;
   };
   Result<Moment> Look(const v1::ChunkAddress& chunk) const;
-  Status CheckPrimary(const v1::ChunkAddress& chunk) const;
+  Result<Assignment> CheckServes(const v1::ChunkAddress& chunk) const;
 
   const ReplicationParts& parts_;
   AccessGate& gate_;

@@ -9,6 +9,7 @@
 #include "chunkserver/replication/peers/peer_health.h"
 #include "chunkserver/replication/peers/peers.h"
 #include "chunkserver/replication/workers.h"
+#include "rpc/dispatcher.h"
 
 namespace cairn {
 
@@ -23,5 +24,12 @@ struct ReplicationParts {
   PeerHealth& peer_health;
   ReplicationWorkers& workers;
 };
+
+// A call that has waited for the disk is dropped if its caller has given up meanwhile.
+template <typename Request, typename Response>
+Status CheckStillWanted(const Call<Request, Response>& call) {
+  if (!call.deadline().Passed() && !call.IsAbandoned()) return OkStatus();
+  return Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up");
+}
 
 }  // namespace cairn

@@ -12,16 +12,22 @@ constexpr Duration kIdleExpireEvery = std::chrono::milliseconds(500);
 }  // namespace
 
 Replication::Replication(ChunkStore& store, GroupTable& table, Peers& peers,
-                         ClusterReports& reports, ChunkChanges& changes)
-    : disk_(store, table, changes),
+                         ClusterReports& reports, ChunkChanges& changes, int queue_depth)
+    : disk_(store, table, changes, queue_depth),
       groups_(table),
-      peer_health_(reports, workers_.urgent),
+      peer_health_(reports, peers, workers_.urgent),
       parts_{table, fences_, reports, groups_, disk_, peers, peer_health_, workers_} {}
 
 void Replication::Start() {
   parts_.table.OnChange([this](const std::vector<PgId>& ids) { GroupsChanged(ids); });
   workers_.disk.RunAfter(kSealEvery, [this] { SealIdle(); });
-  workers_.urgent.RunAfter(kExpireEvery, [this] { ExpireWaiters(); });
+  workers_.urgent.RunAfter(kExpireEvery, [this] { Tick(); });
+}
+
+// The workers come first, because they may hold chunks for which turns are waiting.
+void Replication::Stop() {
+  workers_.Stop();
+  disk_.queue().Stop();
 }
 
 void Replication::GroupsChanged(const std::vector<PgId>& ids) {
@@ -42,11 +48,11 @@ void Replication::SealIdle() {
   workers_.disk.RunAfter(kSealEvery, [this] { SealIdle(); });
 }
 
-void Replication::ExpireWaiters() {
+void Replication::Tick() {
+  marks_.FetchMissing();
   bool calls_wait = false;
   for (PlacementGroup* group : groups_.List()) calls_wait = group->ExpireWaiters() || calls_wait;
-  workers_.urgent.RunAfter(calls_wait ? kExpireEvery : kIdleExpireEvery,
-                           [this] { ExpireWaiters(); });
+  workers_.urgent.RunAfter(calls_wait ? kExpireEvery : kIdleExpireEvery, [this] { Tick(); });
 }
 
 }  // namespace cairn

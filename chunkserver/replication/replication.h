@@ -7,6 +7,7 @@
 #include "chunkserver/replication/integrity/fsck_path.h"
 #include "chunkserver/replication/parts.h"
 #include "chunkserver/replication/read/block_map_path.h"
+#include "chunkserver/replication/read/mark_exchange.h"
 #include "chunkserver/replication/read/read_path.h"
 #include "chunkserver/replication/recovery/recovery_handlers.h"
 #include "chunkserver/replication/recovery/recovery_scheduler.h"
@@ -23,17 +24,18 @@ namespace cairn {
 class Replication {
  public:
   Replication(ChunkStore& store, GroupTable& table, Peers& peers, ClusterReports& reports,
-              ChunkChanges& changes = NoChunkChanges());
+              ChunkChanges& changes = NoChunkChanges(), int queue_depth = DiskQueue::kMinDepth);
   ~Replication() { Stop(); }
 
   // Begins to follow the group table and to do periodic work.
   void Start();
   // No work is under way on return, and calls that still waited are dropped. REQUIRES: no call
   // comes in any more.
-  void Stop() { workers_.Stop(); }
+  void Stop();
 
   // The handlers of the service.
   ReadPath& reads() { return reads_; }
+  MarkExchange& marks() { return marks_; }
   BlockMapPath& block_maps() { return block_maps_; }
   WritePath& writes() { return writes_; }
   ReplicaWritePath& replica_writes() { return replica_writes_; }
@@ -51,7 +53,7 @@ class Replication {
  private:
   void GroupsChanged(const std::vector<PgId>& ids);
   void SealIdle();
-  void ExpireWaiters();
+  void Tick();
 
   OwnDisk disk_;
   GroupRegistry groups_;
@@ -64,11 +66,12 @@ class Replication {
   BlockRepair repair_{parts_};
   FsckPath fsck_{parts_};
   ReadPath reads_{parts_, repair_};
+  MarkExchange marks_{parts_};
   BlockMapPath block_maps_{parts_};
   WriteForwarder forwarder_{parts_};
   WritePath writes_{parts_, repair_, forwarder_};
   ReplicaWritePath replica_writes_{parts_, repair_};
-  SyncPath syncs_{parts_};
+  SyncPath syncs_{parts_, marks_};
   RemovalPath removals_{parts_};
   RecoveryHandlers recovery_{parts_, repair_};
   RecoveryScheduler scheduler_{parts_, repair_, forwarder_, peering_limits_};

@@ -1,5 +1,6 @@
-// The threads of one disk's replication. Handlers never wait for a peer, so work that waits runs
-// here. The pools are separate so that no kind of work can keep another from ending.
+// The threads of one disk's replication. Reads, writes and syncs run in the DiskQueue, and all
+// other work that waits runs here. The pools are separate so that no kind of work can keep another
+// from ending.
 #pragma once
 
 #include "common/thread_pool.h"
@@ -12,7 +13,7 @@ struct ReplicationWorkers {
     for (ThreadPool* pool : {&peering, &background, &urgent, &installs, &disk}) pool->Stop();
   }
 
-  ThreadPool disk{"chunk-disk", 4};         // Syncs and listings, which wait only for the disk.
+  ThreadPool disk{"chunk-disk", 4};         // Listings, removals and seals.
   ThreadPool installs{"chunk-install", 2};  // Stores what other servers copy here.
   ThreadPool urgent{"chunk-urgent", 4};     // Waits for peers on behalf of a single call.
   ThreadPool peering{"chunk-peering", 4};   // All clients of a group wait for this.

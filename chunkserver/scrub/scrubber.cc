@@ -157,6 +157,7 @@ Status Scrubber::Take(const ScrubStep& step) {
 }
 
 Status Scrubber::CheckPiece(const ScrubStep& step) {
+  parts_.disk.queue().YieldToClients();
   ASSIGN_OR_RETURN(const BlockCheck check,
                    parts_.disk.store().Check(step.chunk, step.first_block, step.count));
   const uint64_t bytes = uint64_t{check.present_blocks} * kBlockSize;

@@ -121,6 +121,9 @@ void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
         return CheckReplicaRequest(request);
       },
       [&replication](const SyncCall& call) { replication.syncs().SyncReplica(call); });
+  HandleTrusted<v1::FetchMarksRequest, v1::FetchMarksResponse>(
+      dispatcher, v1::CHUNK_FETCH_MARKS, kNothingToCheck,
+      [&replication](const FetchMarksCall& call) { replication.marks().Answer(call); });
   HandleTrusted<v1::ListChunksRequest, v1::ListChunksResponse>(
       dispatcher, v1::CHUNK_LIST_CHUNKS, kNothingToCheck,
       [&replication](const ListChunksCall& call) { replication.recovery().ListChunks(call); });

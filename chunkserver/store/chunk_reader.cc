@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "chunkserver/store/chunk_cut.h"
 #include "common/crc32c.h"
 
 namespace cairn {
@@ -73,6 +74,30 @@ Result<ChunkRead> ReadBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, ui
   std::memset(all.data() + shown, 0, all.size() - shown);
   const std::span<std::byte> last = bytes.last(shown % kBlockSize == 0 ? 0 : kBlockSize);
   if (!last.empty()) read.crcs[shown / kBlockSize] = Crc32c(last);
+  return read;
+}
+
+std::optional<ChunkRead> ReadCachedBlocks(Chunk& chunk, const FileState& file, uint32_t first,
+                                          uint32_t count) {
+  const uint32_t first_row = first / kBlocksPerRow;
+  const auto loaded = chunk.Peek(first_row, (first + count - 1) / kBlocksPerRow);
+  if (!loaded || !CheckFits(chunk.id(), loaded->row, file).ok() ||
+      MissedCut(chunk.id(), loaded->row, file)) {
+    return std::nullopt;
+  }
+  ChunkRead read{.data = Payload::Allocate(size_t{count} * kBlockSize),
+                 .crcs = std::vector<uint32_t>(count),
+                 .version = loaded->row.version};
+  const std::span<std::byte> bytes = read.data.writable();
+  const std::optional<size_t> filled =
+      loaded->file->ReadCached(uint64_t{first} * kBlockSize, bytes);
+  if (!filled) return std::nullopt;
+  std::memset(bytes.data() + *filled, 0, bytes.size() - *filled);
+  for (uint32_t i = 0; i < count; ++i) {
+    const CrcRow& row = loaded->crcs[(first + i) / kBlocksPerRow - first_row];
+    const std::span<std::byte> block = bytes.subspan(size_t{i} * kBlockSize, kBlockSize);
+    if (!SettleBlock(block, row, (first + i) % kBlocksPerRow, read.crcs[i])) return std::nullopt;
+  }
   return read;
 }
 

@@ -15,6 +15,10 @@ inline constexpr uint32_t kNoCut = UINT32_MAX;
 Result<ChunkRead> ReadBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, uint32_t count,
                              bool settle, uint32_t cut = kNoCut);
 
+// The same blocks from memory. Returns nothing if they are not all there, if one does not match, or
+// if the chunk does not fit `file` or has missed a cut.
+std::optional<ChunkRead> ReadCachedBlocks(Chunk& chunk, const FileState& file, uint32_t first,
+                                          uint32_t count);
 // The same blocks, from the disk; lists those that do not match. `settle` as above.
 Result<BlockCheck> CheckBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, uint32_t count,
                                bool settle);

@@ -43,6 +43,8 @@ class LocalChunkStore final : public ChunkStore {
 
   Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
                          uint32_t length) override;
+  std::optional<ChunkRead> ReadCached(ChunkId id, const FileState& file, uint32_t offset,
+                                      uint32_t length) override;
 
   Status Sync(std::span<const ChunkId> ids) override {
     RETURN_IF_ERROR(parts_.health.Check());
@@ -224,20 +226,38 @@ Result<ChunkRead> LocalChunkStore::ReadLocked(Chunk& chunk, const FileState& fil
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk.Row());
   if (!row) return ChunkRead{.absent = true, .data = {}, .crcs = {}};
   RETURN_IF_ERROR(CheckFits(chunk.id(), *row, file));
-  return ReadBlocks(parts_, chunk, offset / kBlockSize, length / kBlockSize, settle,
-                    MissedCut(chunk.id(), *row, file).value_or(kNoCut));
+  Result<ChunkRead> read = ReadBlocks(parts_, chunk, offset / kBlockSize, length / kBlockSize,
+                                      settle, MissedCut(chunk.id(), *row, file).value_or(kNoCut));
+  if (read.has_value()) read->version = row->version;
+  return read;
+}
+
+Status CheckRead(ChunkId id, const FileState& file, uint32_t offset, uint32_t length) {
+  RETURN_IF_ERROR(CheckChunkId(id));
+  RETURN_IF_ERROR(CheckFileState(file));
+  if (offset % kBlockSize != 0 || length % kBlockSize != 0 || length == 0 ||
+      uint64_t{offset} + length > file.chunk_size) {
+    return Status::Error(ErrorCode::kInvalidArgument, "read of {} bytes at {} of chunk {}", length,
+                         offset, id);
+  }
+  return OkStatus();
+}
+
+std::optional<ChunkRead> LocalChunkStore::ReadCached(ChunkId id, const FileState& file,
+                                                     uint32_t offset, uint32_t length) {
+  if (!parts_.health.Check().ok() || !CheckRead(id, file, offset, length).ok()) return std::nullopt;
+  const std::shared_ptr<Chunk> chunk = parts_.chunks.TryGet(id);
+  if (chunk == nullptr || !chunk->mu.ReaderTryLock()) return std::nullopt;
+  std::optional<ChunkRead> read =
+      ReadCachedBlocks(*chunk, file, offset / kBlockSize, length / kBlockSize);
+  chunk->mu.ReaderUnlock();
+  return read;
 }
 
 Result<ChunkRead> LocalChunkStore::Read(ChunkId id, const FileState& file, uint32_t offset,
                                         uint32_t length) {
   RETURN_IF_ERROR(parts_.health.Check());
-  RETURN_IF_ERROR(CheckChunkId(id));
-  RETURN_IF_ERROR(CheckFileState(file));
-  if (offset % kBlockSize != 0 || length % kBlockSize != 0 || length == 0 ||
-      uint64_t{offset} + length > file.chunk_size) {
-    return Fail(ErrorCode::kInvalidArgument, "read of {} bytes at {} of chunk {}", length, offset,
-                id);
-  }
+  RETURN_IF_ERROR(CheckRead(id, file, offset, length));
   std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
   {
     absl::ReaderMutexLock lock(&chunk->mu);

@@ -71,6 +71,7 @@ struct ChunkRead {
   bool absent = false;  // no such chunk here
   Payload data;
   std::vector<uint32_t> crcs;  // one per block of data
+  ChunkVersion version{};      // that the chunk had when it was read
 };
 
 struct ChunkInfo {
@@ -177,6 +178,12 @@ class ChunkStore {
   // kStaleGeneration as above.
   virtual Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
                                  uint32_t length) = 0;
+  // Does the same if memory has all that it takes. Returns nothing if it would have to wait for the
+  // disk or for a lock, and in every unusual case.
+  virtual std::optional<ChunkRead> ReadCached(ChunkId /*id*/, const FileState& /*file*/,
+                                              uint32_t /*offset*/, uint32_t /*length*/) {
+    return std::nullopt;
+  }
 
   // Data and index of these chunks are on disk on return; absent ones are skipped. The whole
   // index is synced, even for no chunks.

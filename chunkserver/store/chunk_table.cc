@@ -6,7 +6,7 @@
 namespace cairn {
 namespace {
 
-constexpr size_t kRowsPerChunk = 32;  // about 9 KiB
+constexpr size_t kRowsPerChunk = 64;  // all of a chunk of the default size, about 17 KiB
 constexpr size_t kMostSpared = 4;     // at a time
 
 }  // namespace
@@ -71,6 +71,18 @@ Status Chunk::StartWriteOut(uint64_t offset, uint64_t length) {
   return OkStatus();
 }
 
+std::optional<Chunk::Loaded> Chunk::Peek(uint32_t first_row, uint32_t last_row) {
+  if (!loading_.TryLock()) return std::nullopt;  // Its holder may be waiting for the disk.
+  std::optional<Loaded> loaded;
+  if (row_ && file_) loaded = Loaded{*row_, file_, {}};
+  for (uint32_t row = first_row; loaded && row <= last_row; ++row) {
+    const auto found = crcs_.find(row);
+    found == crcs_.end() ? loaded.reset() : loaded->crcs.push_back(found->second);
+  }
+  loading_.Unlock();
+  return loaded;
+}
+
 bool Chunk::HasUnsyncedFile() {
   absl::MutexLock lock(&loading_);
   return file_ != nullptr && file_->unsynced();
@@ -122,6 +134,18 @@ std::shared_ptr<Chunk> ChunkTable::Get(ChunkId id) {
   shard.by_use.push_front(chunk);
   shard.chunks[id] = shard.by_use.begin();
   Trim(shard, shard_capacity_);
+  return chunk;
+}
+
+std::shared_ptr<Chunk> ChunkTable::TryGet(ChunkId id) {
+  Shard& shard = shards_[absl::Hash<ChunkId>()(id) % kShards];
+  if (!shard.mu.TryLock()) return nullptr;  // Its holder may be closing a file.
+  std::shared_ptr<Chunk> chunk;
+  if (const auto it = shard.chunks.find(id); it != shard.chunks.end()) {
+    shard.by_use.splice(shard.by_use.begin(), shard.by_use, it->second);
+    chunk = *it->second;
+  }
+  shard.mu.Unlock();
   return chunk;
 }
 

@@ -40,6 +40,13 @@ class Chunk {
   Status DropCached(uint64_t offset, uint64_t length);
   // See File::StartWriteOut.
   Status StartWriteOut(uint64_t offset, uint64_t length);
+  struct Loaded {
+    ChunkRow row;
+    std::shared_ptr<File> file;
+    std::vector<CrcRow> crcs;
+  };
+  // Returns what a read of these rows needs, or nothing if some of it would have to be loaded.
+  std::optional<Loaded> Peek(uint32_t first_row, uint32_t last_row);
   // The file is open and has changed since its last sync. Needs no lock.
   bool HasUnsyncedFile();
 
@@ -73,6 +80,8 @@ class ChunkTable {
   ChunkTable(ChunkIndex& index, ChunkFiles& files, size_t capacity);
   // The one object of this chunk. It stays the one as long as anybody holds it.
   std::shared_ptr<Chunk> Get(ChunkId id);
+  // The same if the table has it and is not busy, and else null.
+  std::shared_ptr<Chunk> TryGet(ChunkId id);
 
  private:
   struct Shard {

@@ -1,5 +1,5 @@
 // Sends large writes to the disk while more of them arrive, so that their fsync finds little left.
-// Only a primary serves reads, so the other members then give the pages back to the kernel.
+// Reads ask the primary first, so the other members then give the pages back to the kernel.
 #pragma once
 
 #include <cstdint>

@@ -164,6 +164,7 @@ Status FakeChunkStore::Write(const ChunkWrite& write) {
 
 Result<ChunkRead> FakeChunkStore::ReadBlocks(Chunk& chunk, uint32_t first, uint32_t count) {
   ChunkRead read;
+  read.version = chunk.info.version;
   read.data = Payload::Allocate(size_t{count} * kBlockSize);
   std::memset(read.data.writable().data(), 0, read.data.size());
   for (uint32_t number = first; number < first + count; ++number) {

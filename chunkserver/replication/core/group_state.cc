@@ -1,7 +1,10 @@
 #include "chunkserver/replication/core/group_state.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
+
+#include "chunkserver/replication/core/seeded_bug.h"
 
 namespace cairn {
 
@@ -39,8 +42,35 @@ void GroupState::FinishPeering(Epoch epoch, uint64_t used_counter) {
 }
 
 std::optional<ChunkVersion> GroupState::NextVersion(Epoch epoch) {
-  if (phase() != GroupPhase::kServing) return std::nullopt;
-  return ChunkVersion{epoch, ++primary_->counter};
+  // A version of an older epoch would lie below a mark that may have been given out.
+  if (!primary_ || phase() != GroupPhase::kServing || epoch < epoch_) return std::nullopt;
+  const ChunkVersion version{epoch, ++primary_->counter};
+  primary_->open_versions.insert(version);
+  return version;
+}
+
+void GroupState::CloseVersion(ChunkVersion version) {
+  if (primary_) primary_->open_versions.erase(version);
+}
+
+std::optional<CommitMark> GroupState::OwnMark() const {
+  if (!primary_ || phase() != GroupPhase::kServing) return std::nullopt;
+  const ChunkVersion next{epoch_, primary_->counter + 1};
+  const std::set<ChunkVersion>& open = primary_->open_versions;
+  if (open.empty() || ReplicationBugIs(ReplicationBug::kMarkPassesOpenWrite)) {
+    return CommitMark{epoch_, next};
+  }
+  return CommitMark{epoch_, std::min(next, *open.begin())};
+}
+
+void GroupState::TakeMark(const CommitMark& mark) {
+  if (std::tie(mark.epoch, mark.version) > std::tie(mark_.epoch, mark_.version)) mark_ = mark;
+}
+
+// A mark of an earlier epoch does not count, because peering may be halfway through the chunk. A
+// version without an epoch is that of half a copy.
+bool GroupState::IsCommitted(Epoch epoch, ChunkVersion version) const {
+  return mark_.epoch == epoch && version.epoch != Epoch() && version < mark_.version;
 }
 
 std::vector<GroupState::Target> GroupState::ChooseTargets(const GroupRow& row, ServerId self,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "chunkserver/replication/core/backfill.h"
@@ -23,6 +24,12 @@ enum class GroupPhase {
   kWaitingForRoom,  // Peering cannot go on until this disk has room.
   kActivating,      // The copies are equal, but the epoch is not recorded as activated (rule C3).
   kServing,
+};
+
+// In this epoch, every write with a lower version is on all active members (rule C8).
+struct CommitMark {
+  Epoch epoch;
+  ChunkVersion version;
 };
 
 // Thread-compatible.
@@ -48,6 +55,17 @@ class GroupState {
   }
   bool AcceptsBackfill(Epoch epoch) const { return accepted_epoch_ == epoch; }
 
+  // A mark from the primary replaces an older one.
+  void TakeMark(const CommitMark& mark);
+  // This disk has a chunk in this version.
+  void NoteStored(ChunkVersion version) { newest_stored_ = std::max(newest_stored_, version); }
+  // Returns whether a replica may show a chunk in this version to a read of this epoch.
+  bool IsCommitted(Epoch epoch, ChunkVersion version) const;
+  // Returns whether this is a replica that has chunks which its mark does not cover.
+  bool NeedsMark() const {
+    return role_ == OwnRole::kReplica && (mark_.epoch < epoch_ || newest_stored_ >= mark_.version);
+  }
+
   // The rest is for the primary. In other roles it changes nothing, and knows of no backfill.
 
   // Returns whether the phase has changed.
@@ -55,8 +73,13 @@ class GroupState {
   // The copies are equal, and have no version with a counter above `used_counter`. This is ignored
   // if the group has moved on from `epoch`.
   void FinishPeering(Epoch epoch, uint64_t used_counter);
-  // Returns a version above all that any primary has given out, or nothing unless kServing.
+  // Returns a version above all that any primary has given out, or nothing unless kServing in
+  // this epoch. The version holds the mark back until CloseVersion.
   std::optional<ChunkVersion> NextVersion(Epoch epoch);
+  // Every required member has the write, or none was sent it.
+  void CloseVersion(ChunkVersion version);
+  // Returns nothing unless kServing.
+  std::optional<CommitMark> OwnMark() const;
 
   // Returns the other members that get a write to `id` which is being ordered now.
   std::vector<Target> ChooseTargets(const GroupRow& row, ServerId self, ChunkId id);
@@ -80,6 +103,7 @@ class GroupState {
     Copies copies = Copies::kMayDiffer;
     bool activated = false;
     uint64_t counter = 0;
+    std::set<ChunkVersion> open_versions;
     std::map<ServerId, BackfillPtr> backfills;
   };
 
@@ -90,6 +114,8 @@ class GroupState {
   std::optional<Primary> primary_;  // It is set exactly if the role is kPrimary.
   std::optional<Epoch> accepted_epoch_;
   bool was_active_ = false;
+  CommitMark mark_;
+  ChunkVersion newest_stored_;
 };
 
 }  // namespace cairn

@@ -23,6 +23,10 @@ enum class ReplicationBug {
   kRemovedComesBack,       // C9: a chunk that any member has is kept, whatever the inode says
   kAnyCopyHeals,           // C3: a torn block is taken from a copy that may have gone back in time
   kServesWithoutRoom,      // C6: a primary with a full disk serves without what does not fit
+  kUncommittedRead,        // C8: a replica answers a read whatever its mark is
+  kMarkPassesOpenWrite,    // C8: the mark does not stop at a write in flight
+  kChainTrusted,           // C7: the first member's confirmation counts for the whole chain
+  kLateRelayApplied,       // C9: a relayed write that comes after its resend is applied again
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -6,6 +6,14 @@
 
 namespace cairn {
 
+OwnDisk::OwnDisk(ChunkStore& store, GroupTable& table, ChunkChanges& changes, int queue_depth)
+    : store_(store),
+      table_(table),
+      gates_(changes,
+             [this](DiskQueue::Task turns) { queue_.Submit(DiskWork::kWrite, std::move(turns)); }),
+      space_(store),
+      queue_(clock_, queue_depth) {}
+
 void OwnDisk::StopIfFailed(const Status& status) {
   if (status.code() != ErrorCode::kDiskFailed || failed_.exchange(true)) return;
   table_.Revoke("its disk is out of use");

@@ -8,6 +8,7 @@
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/disk/copy_throttle.h"
 #include "chunkserver/replication/disk/damage_list.h"
+#include "chunkserver/replication/disk/disk_queue.h"
 #include "chunkserver/replication/disk/own_space.h"
 #include "chunkserver/replication/group/chunk_gate.h"
 #include "chunkserver/replication/map/group_table.h"
@@ -18,10 +19,10 @@ namespace cairn {
 // Thread-safe.
 class OwnDisk {
  public:
-  OwnDisk(ChunkStore& store, GroupTable& table, ChunkChanges& changes)
-      : store_(store), table_(table), gates_(changes), space_(store) {}
+  OwnDisk(ChunkStore& store, GroupTable& table, ChunkChanges& changes, int queue_depth);
 
   ChunkStore& store() { return store_; }
+  DiskQueue& queue() { return queue_; }
   OwnSpace& space() { return space_; }
   DamageList& damage() { return damage_; }
   CopyThrottle& throttle() { return throttle_; }
@@ -56,6 +57,7 @@ class OwnDisk {
   SystemClock clock_;
   CopyThrottle throttle_{clock_};
   std::atomic<bool> failed_{false};
+  DiskQueue queue_;  // It comes last, because its tasks use the rest.
 };
 
 }  // namespace cairn

@@ -9,6 +9,7 @@ namespace cairn {
 namespace {
 constexpr size_t kRememberedWrites = 16;  // per session
 constexpr size_t kRememberedSessions = 32;
+constexpr int kTurnsInARow = 16;
 }  // namespace
 
 void ChunkGate::Order(std::function<void()> turn) {
@@ -48,7 +49,18 @@ std::function<void()> ChunkGate::NextTurn() {
 }
 
 void ChunkGate::RunTurns() {
+  if (runner_ != nullptr) return (*runner_)([self = shared_from_this()] { self->RunSomeTurns(); });
   while (const std::function<void()> turn = NextTurn()) turn();
+}
+
+// A chunk that is written without a pause must not keep a thread from the other chunks.
+void ChunkGate::RunSomeTurns() {
+  for (int turns = 0; turns < kTurnsInARow; ++turns) {
+    const std::function<void()> turn = NextTurn();
+    if (!turn) return;
+    turn();
+  }
+  RunTurns();
 }
 
 bool ChunkGate::Hold(Deadline deadline) {
@@ -192,14 +204,15 @@ void ChunkGate::ForgetFinished() {
 }
 
 ChunkGatePtr ChunkGates::Get(ChunkId id) {
-  return shards_[absl::Hash<ChunkId>()(id) % kShards].Get(id, changes_);
+  return shards_[absl::Hash<ChunkId>()(id) % kShards].Get(id, changes_,
+                                                          runner_ ? &runner_ : nullptr);
 }
 
-ChunkGatePtr ChunkGates::Shard::Get(ChunkId id, ChunkChanges& changes) {
+ChunkGatePtr ChunkGates::Shard::Get(ChunkId id, ChunkChanges& changes, const TurnRunner* runner) {
   absl::MutexLock lock(&mu_);
   ChunkGatePtr& gate = gates_[id];
   if (gate != nullptr) return gate;
-  ChunkGatePtr made = gate = std::make_shared<ChunkGate>(changes);
+  ChunkGatePtr made = gate = std::make_shared<ChunkGate>(changes, runner);
   if (gates_.size() > kIdlePerShard) {
     // Nobody can take a gate that only this table knows while the shard is locked.
     absl::erase_if(gates_, [](const auto& entry) { return entry.second.use_count() == 1; });

@@ -21,14 +21,19 @@
 
 namespace cairn {
 
+// Finds a thread for work that may wait for the disk.
+using TurnRunner = std::function<void(std::function<void()>)>;
+
 // Thread-safe. Continuations run without a lock held, on the thread that made way for them.
-class ChunkGate {
+class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
  public:
   // `changes` hears of every write that is in flight, from before it is until it has ended.
-  explicit ChunkGate(ChunkChanges& changes = NoChunkChanges()) : changes_(changes) {}
+  // Without a `runner`, a turn runs on the thread that orders it or makes way for it.
+  explicit ChunkGate(ChunkChanges& changes = NoChunkChanges(), const TurnRunner* runner = nullptr)
+      : changes_(changes), runner_(runner) {}
 
-  // Runs `turn` when no other turn runs and nobody holds the chunk: at once on this thread, or
-  // later on the thread that ends what is in the way. Turns run in the order they came.
+  // Runs `turn` when no other turn runs and nobody holds the chunk. Turns run in the order they
+  // came.
   void Order(std::function<void()> turn);
   // Orders a turn that helps writes in flight to end. A hold waits for those writes, so this turn
   // goes ahead of it and of the other turns.
@@ -73,7 +78,8 @@ class ChunkGate {
 
   // The version of the chunk here, kept from the last look; confined to turns and holders.
   std::optional<ChunkVersion> known_version;
-  bool asked_store = false;  // The last request that the store knows is remembered here.
+  ChunkVersion newest_replicated;  // Unlike that, it stays when the chunk is removed.
+  bool asked_store = false;        // The last request that the store knows is remembered here.
   // So many blocks had data after the last write that this server ordered.
   std::atomic<uint32_t> present_blocks{0};
   // What the last trim that was carried out here knew of the file; confined to turns and holders.
@@ -102,11 +108,13 @@ class ChunkGate {
   // Begins to run turns if any may run: the caller then calls RunTurns() without the lock.
   bool MayRun() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RunTurns();
+  void RunSomeTurns();
   std::function<void()> NextTurn();  // empty: none may run
   void RememberFinishedLocked(const WriteKey& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool Touched(BlockRange range) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   ChunkChanges& changes_;
+  const TurnRunner* const runner_;
   mutable absl::Mutex mu_;
   bool running_ ABSL_GUARDED_BY(mu_) = false;  // a turn
   bool held_ ABSL_GUARDED_BY(mu_) = false;
@@ -128,7 +136,8 @@ using ChunkGatePtr = std::shared_ptr<ChunkGate>;
 // The gates of all chunks in use. Idle ones beyond a limit are forgotten. Thread-safe.
 class ChunkGates {
  public:
-  explicit ChunkGates(ChunkChanges& changes = NoChunkChanges()) : changes_(changes) {}
+  explicit ChunkGates(ChunkChanges& changes = NoChunkChanges(), TurnRunner runner = nullptr)
+      : changes_(changes), runner_(std::move(runner)) {}
 
   ChunkGatePtr Get(ChunkId id);
 
@@ -137,13 +146,14 @@ class ChunkGates {
   static constexpr size_t kIdlePerShard = 1024;
   class Shard {
    public:
-    ChunkGatePtr Get(ChunkId id, ChunkChanges& changes);
+    ChunkGatePtr Get(ChunkId id, ChunkChanges& changes, const TurnRunner* runner);
 
    private:
     absl::Mutex mu_;
     absl::flat_hash_map<ChunkId, ChunkGatePtr> gates_ ABSL_GUARDED_BY(mu_);
   };
   ChunkChanges& changes_;
+  const TurnRunner runner_;
   Shard shards_[kShards];
 };
 

@@ -37,6 +37,7 @@ struct OrderedWrite {
   v1::WriteChunkRequest request;
   Payload data;
   v1::ReplicateRequest::Sync sync = v1::ReplicateRequest::SYNC_NONE;
+  bool is_bulk = false;  // It takes the connections for bulk data, and a chain if there is one.
 };
 
 // A member that gets a write, and the backfill that counts the first send to it, if any.

@@ -84,6 +84,16 @@ std::optional<ChunkVersion> PlacementGroup::NextVersion(Epoch epoch) {
   return state_.NextVersion(epoch);
 }
 
+void PlacementGroup::CloseVersion(ChunkVersion version) {
+  absl::MutexLock lock(&mu_);
+  state_.CloseVersion(version);
+}
+
+std::optional<CommitMark> PlacementGroup::OwnMark() const {
+  absl::MutexLock lock(&mu_);
+  return state_.OwnMark();
+}
+
 std::vector<WriteTarget> PlacementGroup::ChooseTargets(const GroupRow& row, ChunkId id) {
   absl::MutexLock lock(&mu_);
   std::vector<WriteTarget> targets;
@@ -126,6 +136,26 @@ std::vector<WriteInFlight> PlacementGroup::WritesByVersion() const {
     return a.write->ordered().version < b.write->ordered().version;
   });
   return flights;
+}
+
+void PlacementGroup::TakeMark(const CommitMark& mark) {
+  absl::MutexLock lock(&mu_);
+  state_.TakeMark(mark);
+}
+
+void PlacementGroup::NoteStored(ChunkVersion version) {
+  absl::MutexLock lock(&mu_);
+  state_.NoteStored(version);
+}
+
+bool PlacementGroup::IsCommitted(Epoch epoch, ChunkVersion version) const {
+  absl::MutexLock lock(&mu_);
+  return state_.IsCommitted(epoch, version);
+}
+
+bool PlacementGroup::NeedsMark() const {
+  absl::MutexLock lock(&mu_);
+  return state_.NeedsMark();
 }
 
 void PlacementGroup::NoteAnswer(ServerId member) {

@@ -61,6 +61,8 @@ class PlacementGroup {
 
   // Writes on the primary.
   std::optional<ChunkVersion> NextVersion(Epoch epoch);
+  void CloseVersion(ChunkVersion version);
+  std::optional<CommitMark> OwnMark() const;
   std::vector<WriteTarget> ChooseTargets(const GroupRow& row, ChunkId id);
   // These two look at the table and the backfills at once, so a member that is just becoming active
   // is found in one of them.
@@ -70,6 +72,12 @@ class PlacementGroup {
   void AddWrite(const WriteInFlight& flight);
   void RemoveWrite(const PendingWrite& write);
   std::vector<WriteInFlight> WritesByVersion() const;
+  // Reads on a replica.
+  void TakeMark(const CommitMark& mark);
+  void NoteStored(ChunkVersion version);
+  bool IsCommitted(Epoch epoch, ChunkVersion version) const;
+  bool NeedsMark() const;
+
   // As in MemberFailures.
   void NoteAnswer(ServerId member);
   bool NoteFailure(ServerId member, const Status& status, BootTime now);

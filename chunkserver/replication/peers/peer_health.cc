@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cairn/v1/chunk.pb.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -14,18 +15,73 @@ void PeerHealth::Answered(PlacementGroup& group, ServerId server) {
 
 void PeerHealth::Failed(PlacementGroup& group, Epoch epoch, ServerId server, const Status& status) {
   const bool unreachable = IsUnreachable(status);
+  const bool is_late = status.code() == ErrorCode::kDeadlineExceeded;
   if (status.code() == ErrorCode::kNoSpace) NoteSpace(server, 0, true);
   {
     absl::MutexLock lock(&mu_);
-    peers_[server].unreachable = unreachable;
+    Peer& peer = peers_[server];
+    peer.unreachable = unreachable && !(is_late && clock_.Now() < peer.busy_until);
   }
   if (!group.NoteFailure(server, status, clock_.Now())) return;
-  LOG_WARN("member does not finish a write, reporting it group={} server={} reason={}", group.id(),
-           server, status);
+  // kBusy says that the write before this one is late.
+  const bool may_be_busy = is_late || (status.code() == ErrorCode::kBusy && WasBusy(server));
   const v1::MemberFault fault = unreachable ? v1::FAULT_UNREACHABLE : v1::FAULT_ANSWERED_ERROR;
-  workers_.Submit([this, id = group.id(), epoch, server, fault, reason = status.ToString()] {
-    reports_.ReportMember(id, epoch, server, fault, reason);
+  workers_.Submit([this, &group, epoch, server, fault, may_be_busy, reason = status.ToString()] {
+    if (may_be_busy && IsOnlyBusy(server)) return Answered(group, server);
+    LOG_WARN("member does not finish a write, reporting it group={} server={} reason={}",
+             group.id(), server, reason);
+    reports_.ReportMember(group.id(), epoch, server, fault, reason);
   });
+}
+
+// Many groups may ask about one silent server at once, and each question holds a thread.
+bool PeerHealth::IsOnlyBusy(ServerId server) {
+  constexpr Duration kAskBusyDeadline = std::chrono::milliseconds(500);
+  {
+    absl::MutexLock lock(&mu_);
+    if (clock_.Now() < peers_[server].not_busy_until) return false;
+  }
+  const auto answer = network_.Call<v1::SyncChunksResponse>(
+      server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(), Deadline::After(kAskBusyDeadline));
+  const bool is_busy = answer.has_value() && answer->busy();
+  absl::MutexLock lock(&mu_);
+  Peer& peer = peers_[server];
+  peer.busy_until = is_busy ? clock_.Now() + kRememberedFor : BootTime();
+  if (!is_busy) peer.not_busy_until = clock_.Now() + MemberFailures::kReportAfter;
+  return is_busy;
+}
+
+bool PeerHealth::WasBusy(ServerId server) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = peers_.find(server);
+  return found != peers_.end() && clock_.Now() < found->second.busy_until;
+}
+
+void PeerHealth::NoteLatency(Duration latency) {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  if (latency < peak_latency_ && now < peak_until_) return;
+  peak_latency_ = latency;
+  peak_until_ = now + kRememberedFor;
+}
+
+Duration PeerHealth::PatienceWith(ServerId server) const {
+  constexpr int kTimesThePeak = 8;
+  if (WasBusy(server)) return kMaxPatience;
+  absl::MutexLock lock(&mu_);
+  if (clock_.Now() >= peak_until_) return kMinPatience;
+  return std::clamp(kTimesThePeak * peak_latency_, kMinPatience, kMaxPatience);
+}
+
+void PeerHealth::NoteChainBroken(ServerId server) {
+  absl::MutexLock lock(&mu_);
+  peers_[server].unchained_until = clock_.Now() + kRememberedFor;
+}
+
+bool PeerHealth::MayChain(ServerId server) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = peers_.find(server);
+  return found == peers_.end() || clock_.Now() >= found->second.unchained_until;
 }
 
 bool PeerHealth::WasUnreachable(ServerId server) const {

@@ -9,6 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/group/placement_group.h"
 #include "chunkserver/replication/map/cluster_reports.h"
+#include "chunkserver/replication/peers/peers.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/thread_pool.h"
@@ -20,15 +21,32 @@ class PeerHealth {
  public:
   static constexpr Duration kAskSpaceEvery = std::chrono::seconds(1);
 
-  PeerHealth(ClusterReports& reports, ThreadPool& workers) : reports_(reports), workers_(workers) {}
+  static constexpr Duration kMinPatience = std::chrono::seconds(2);
+  static constexpr Duration kMaxPatience = std::chrono::seconds(6);
+  // What was found out about a busy server, a latency or a broken chain holds for this long.
+  static constexpr Duration kRememberedFor = std::chrono::seconds(10);
+
+  PeerHealth(ClusterReports& reports, Peers& peers, ThreadPool& workers)
+      : reports_(reports), network_(peers), workers_(workers) {}
 
   // The server has done what it was asked in this group.
   void Answered(PlacementGroup& group, ServerId server);
   // An ordered operation has failed at `server`. One that has no room counts as full until it says
-  // otherwise.
+  // otherwise. One that is late is not reported if it says that its disk is only busy.
   void Failed(PlacementGroup& group, Epoch epoch, ServerId server, const Status& status);
   // The last call did not reach the server, so nobody should wait while it is tried again.
   bool WasUnreachable(ServerId server) const;
+  bool WasBusy(ServerId server) const;
+
+  // A write was confirmed after this time.
+  void NoteLatency(Duration latency);
+  // Returns how long a write may wait for the server. That grows while writes take long or the
+  // server is busy, because a resend only adds to the load.
+  Duration PatienceWith(ServerId server) const;
+
+  // A write did not reach the server along a chain, so the next ones are sent to it directly.
+  void NoteChainBroken(ServerId server);
+  bool MayChain(ServerId server) const;
 
   // The server has said this of its own disk.
   void NoteSpace(ServerId server, uint64_t available_bytes, bool near_full);
@@ -46,13 +64,22 @@ class PeerHealth {
     bool near_full = false;
     BootTime space_heard;
     BootTime space_asked;
+    BootTime busy_until;
+    BootTime not_busy_until;
+    BootTime unchained_until;
   };
 
+  // Asks the server, and blocks meanwhile.
+  bool IsOnlyBusy(ServerId server);
+
   ClusterReports& reports_;
+  Peers& network_;
   ThreadPool& workers_;
   SystemClock clock_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<ServerId, Peer> peers_ ABSL_GUARDED_BY(mu_);
+  Duration peak_latency_ ABSL_GUARDED_BY(mu_){0};
+  BootTime peak_until_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

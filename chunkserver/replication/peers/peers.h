@@ -27,6 +27,13 @@ class Peers {
                          const google::protobuf::MessageLite& request, Payload payload,
                          Deadline deadline, Channel::Callback done) = 0;
 
+  // The same over a second connection, so that the other calls do not wait behind these. The two
+  // kinds may overtake each other.
+  virtual void CallBulkAsync(ServerId to, v1::Method method,
+                             const google::protobuf::MessageLite& request, Payload payload,
+                             Deadline deadline, Channel::Callback done) {
+    CallAsync(to, method, request, std::move(payload), deadline, std::move(done));
+  }
   // Blocks until the answer: for worker threads.
   virtual Result<RawReply> CallRaw(ServerId to, v1::Method method,
                                    const google::protobuf::MessageLite& request, Payload payload,
@@ -48,6 +55,8 @@ class ChannelPeers final : public Peers {
 
   void CallAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
                  Payload payload, Deadline deadline, Channel::Callback done) override;
+  void CallBulkAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
+                     Payload payload, Deadline deadline, Channel::Callback done) override;
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
                            Deadline deadline) override;
@@ -55,8 +64,8 @@ class ChannelPeers final : public Peers {
   void Close();
 
  private:
-  std::shared_ptr<Channel> Find(ServerId server);
-  std::shared_ptr<Channel> ChannelTo(const ServerLocation& location);
+  Result<std::shared_ptr<Channel>> Find(ServerId server, Traffic traffic);
+  std::shared_ptr<Channel> ChannelTo(const ServerLocation& location, Traffic traffic);
 
   const GroupTable& table_;
   ChannelPool& channels_;

@@ -55,7 +55,7 @@ void BlockMapPath::MapWhenClear(const MapCall& call) {
   const bool waits =
       gate->WhenClear(kWholeChunk, call.deadline(), [this, call, gate](const Status& clear) {
         if (!clear.ok()) return call.Fail(clear);
-        MapNow(call, *gate);
+        parts_.disk.queue().Submit(DiskWork::kRead, [this, call, gate] { MapNow(call, *gate); });
       });
   if (waits) {
     parts_.workers.urgent.RunAfter(call.deadline().Left(), [gate] { gate->ExpireWaiters(); });
@@ -63,6 +63,7 @@ void BlockMapPath::MapWhenClear(const MapCall& call) {
 }
 
 void BlockMapPath::MapNow(const MapCall& call, const ChunkGate& gate) {
+  if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
   const v1::ChunkAddress& chunk = call.request().chunk();
   const Result<std::optional<ChunkBlocks>> blocks = parts_.disk.store().Blocks(IdOf(chunk));
   if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call);

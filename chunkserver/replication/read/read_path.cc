@@ -4,6 +4,7 @@
 
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
+#include "common/logging.h"
 
 namespace cairn {
 namespace {
@@ -12,88 +13,139 @@ constexpr int kMostRepairs = 3;
 BlockRange RangeOf(const ReadCall& call) {
   return BlocksOf(call.request().offset(), call.request().length());
 }
+bool IsDamage(const Status& status) {
+  return status.code() == ErrorCode::kCorruption || status.code() == ErrorCode::kIoError;
+}
+
+Status AskThePrimary(const ReadCall& call) {
+  return Status::Error(ErrorCode::kNotPrimary, "only the primary of group {} can answer this read",
+                       PgId(call.request().chunk().group()));
+}
+
+void ReplyWith(const ReadCall& call, ChunkRead read) {
+  v1::ReadChunkResponse response;
+  response.set_absent(read.absent);
+  if (!read.absent) response.mutable_crcs()->Add(read.crcs.begin(), read.crcs.end());
+  call.Reply(response, read.absent ? Payload() : std::move(read.data));
+}
+
 }  // namespace
 
-Result<Assignment> ReadPath::CheckPrimary(const ReadCall& call) const {
+Result<Assignment> ReadPath::CheckActive(const ReadCall& call) const {
   const v1::ChunkAddress& chunk = call.request().chunk();
   const PgId group(chunk.group());
   ASSIGN_OR_RETURN(Assignment assignment,
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
-  RETURN_IF_ERROR(CheckIsPrimary(assignment));
+  if (assignment.role != OwnRole::kReplica) RETURN_IF_ERROR(CheckIsPrimary(assignment));
   return assignment;
 }
 
 void ReadPath::Read(const ReadCall& call) {
   parts_.disk.throttle().NoteClient();
-  const Result<Assignment> assignment = CheckPrimary(call);
+  const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
+  if (assignment->role == OwnRole::kReplica) return ReadBlocks({call, nullptr});
   PlacementGroup& group = parts_.groups.Of(*assignment->row);
   group.WhenServing(call.deadline(), [this, call](const Status& serving) {
-    serving.ok() ? Attempt(call, 0) : call.Fail(serving);
+    if (!serving.ok()) return call.Fail(serving);
+    AwaitWrites({call, parts_.disk.GateOf(IdOf(call.request().chunk()))});
   });
 }
 
-void ReadPath::Attempt(const ReadCall& call, int repairs) {
-  const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().chunk()));
-  if (ReplicationBugIs(ReplicationBug::kReadBesideWrites)) return ReadNow(call, gate, repairs);
-  const bool waits = gate->WhenClear(RangeOf(call), call.deadline(),
-                                     [this, call, gate, repairs](const Status& clear) {
-                                       if (!clear.ok()) return call.Fail(clear);
-                                       ReadNow(call, gate, repairs);
-                                     });
+void ReadPath::AwaitWrites(const Attempt& attempt) {
+  if (ReplicationBugIs(ReplicationBug::kReadBesideWrites)) return ReadBlocks(attempt);
+  const Deadline deadline = attempt.call.deadline();
+  const bool waits = attempt.gate->WhenClear(
+      RangeOf(attempt.call), deadline, [this, attempt](const Status& clear) {
+        clear.ok() ? ReadBlocks(attempt) : attempt.call.Fail(clear);
+      });
   if (waits) {
-    parts_.workers.urgent.RunAfter(call.deadline().Left(), [gate] { gate->ExpireWaiters(); });
+    parts_.workers.urgent.RunAfter(deadline.Left(),
+                                   [gate = attempt.gate] { gate->ExpireWaiters(); });
   }
 }
 
-void ReadPath::ReadNow(const ReadCall& call, const ChunkGatePtr& gate, int repairs) {
-  const v1::ReadChunkRequest& request = call.request();
-  Result<ChunkRead> read = parts_.disk.store().Read(IdOf(request.chunk()), FileOf(request.chunk()),
-                                                    request.offset(), request.length());
+void ReadPath::ReadBlocks(const Attempt& attempt) {
+  const v1::ReadChunkRequest& request = attempt.call.request();
+  if (std::optional<ChunkRead> cached = parts_.disk.store().ReadCached(
+          IdOf(request.chunk()), FileOf(request.chunk()), request.offset(), request.length())) {
+    return OnRead(attempt, *std::move(cached));
+  }
+  parts_.disk.queue().Submit(DiskWork::kRead, [this, attempt] {
+    if (const Status wanted = CheckStillWanted(attempt.call); !wanted.ok()) {
+      return attempt.call.Fail(wanted);
+    }
+    const v1::ReadChunkRequest& queued = attempt.call.request();
+    OnRead(attempt, parts_.disk.store().Read(IdOf(queued.chunk()), FileOf(queued.chunk()),
+                                             queued.offset(), queued.length()));
+  });
+}
+
+void ReadPath::OnRead(const Attempt& attempt, Result<ChunkRead> read) {
+  const ReadCall& call = attempt.call;
   // A write may have begun meanwhile: its bytes are not to be shown before it is finished.
-  const bool clear =
-      gate->IsClear(RangeOf(call)) || ReplicationBugIs(ReplicationBug::kReadBesideWrites);
-  if (!clear) return Attempt(call, repairs);
+  const bool clear = attempt.gate == nullptr || attempt.gate->IsClear(RangeOf(call)) ||
+                     ReplicationBugIs(ReplicationBug::kReadBesideWrites);
+  if (!clear) return AwaitWrites(attempt);
   // And the lease must have held while the blocks were read (rule C1).
-  const Result<Assignment> assignment = CheckPrimary(call);
+  const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
+  parts_.disk.StopIfFailed(read);
+  if (attempt.gate == nullptr) return OnReplicaRead(call, *assignment->row, std::move(read));
   // The group hears of a new epoch a moment after the table, so the row is asked too (rule C3).
   if (!assignment->row->activated) {
     return call.Fail(Status::Error(ErrorCode::kBusy, "an epoch of group {} has just begun",
-                                   PgId(request.chunk().group())));
+                                   assignment->row->id));
   }
   if (!read.has_value()) {
-    parts_.disk.StopIfFailed(read.error());
-    const ErrorCode code = read.error().code();
-    if (code == ErrorCode::kCorruption || code == ErrorCode::kIoError) {
-      return Repair(call, false, repairs);
-    }
-    if (code != ErrorCode::kDiskFailed) return call.Fail(read.error());
+    if (IsDamage(read.error())) return Repair(attempt, /*missing=*/false);
+    if (read.error().code() != ErrorCode::kDiskFailed) return call.Fail(read.error());
     return call.Fail(Status::Error(ErrorCode::kUnavailable, "{}", read.error().message()));
   }
-  const bool is_hole = !request.must_exist() || ReplicationBugIs(ReplicationBug::kMissingIsHole);
-  if (read->absent && !is_hole) return Repair(call, true, repairs);
-  v1::ReadChunkResponse response;
-  response.set_absent(read->absent);
-  if (!read->absent) response.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
-  call.Reply(response, read->absent ? Payload() : std::move(read->data));
+  const bool is_hole =
+      !call.request().must_exist() || ReplicationBugIs(ReplicationBug::kMissingIsHole);
+  if (read->absent && !is_hole) return Repair(attempt, /*missing=*/true);
+  ReplyWith(call, *std::move(read));
 }
 
-void ReadPath::Repair(const ReadCall& call, bool missing, int repairs) {
-  if (repairs >= kMostRepairs) {
-    return call.Fail(Status::Error(ErrorCode::kIoError, "chunk {} stays damaged after repair",
-                                   IdOf(call.request().chunk())));
+// A replica leaves every doubt to the primary, and mends its own damage afterwards.
+void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Result<ChunkRead> read) {
+  if (read.has_value() && !read->absent) {
+    PlacementGroup& group = parts_.groups.Of(row);
+    if (group.IsCommitted(row.epoch, read->version) ||
+        ReplicationBugIs(ReplicationBug::kUncommittedRead)) {
+      return ReplyWith(call, *std::move(read));
+    }
+    group.NoteStored(read->version);
   }
-  parts_.workers.urgent.Submit([this, call, missing, repairs] {
-    const v1::ChunkAddress& chunk = call.request().chunk();
-    const PgId group(chunk.group());
-    const Epoch epoch(chunk.epoch());
-    const Status repaired =
-        missing ? repair_.RepairMissing(group, epoch, IdOf(chunk), chunk.generation())
-                : repair_.RepairRange(group, epoch, IdOf(chunk), RangeOf(call));
-    if (!repaired.ok()) return call.Fail(repaired);
-    Attempt(call, repairs + 1);
+  call.Fail(AskThePrimary(call));
+  if (read.has_value() || !IsDamage(read.error()) || repairs_replica_.exchange(true)) return;
+  parts_.workers.urgent.Submit([this, call] {
+    const Status repaired = RepairNow(call, /*missing=*/false);
+    if (!repaired.ok()) LOG_DEBUG("a replica's blocks are not mended reason={}", repaired);
+    repairs_replica_ = false;
   });
+}
+
+void ReadPath::Repair(const Attempt& attempt, bool missing) {
+  if (attempt.repairs >= kMostRepairs) {
+    return attempt.call.Fail(Status::Error(ErrorCode::kIoError,
+                                           "chunk {} stays damaged after repair",
+                                           IdOf(attempt.call.request().chunk())));
+  }
+  parts_.workers.urgent.Submit([this, attempt, missing] {
+    const Status repaired = RepairNow(attempt.call, missing);
+    if (!repaired.ok()) return attempt.call.Fail(repaired);
+    AwaitWrites({attempt.call, attempt.gate, attempt.repairs + 1});
+  });
+}
+
+Status ReadPath::RepairNow(const ReadCall& call, bool missing) {
+  const v1::ChunkAddress& chunk = call.request().chunk();
+  const PgId group(chunk.group());
+  const Epoch epoch(chunk.epoch());
+  return missing ? repair_.RepairMissing(group, epoch, IdOf(chunk), chunk.generation())
+                 : repair_.RepairRange(group, epoch, IdOf(chunk), RangeOf(call));
 }
 
 }  // namespace cairn

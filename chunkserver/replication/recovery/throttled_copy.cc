@@ -25,6 +25,7 @@ Result<uint64_t> ThrottledCopy::Prepare(const ChunkInfo& info) {
 }
 
 Status ThrottledCopy::AwaitThrottle(uint64_t bytes) {
+  parts_.disk.queue().YieldToClients();
   const Duration wait =
       parts_.disk.throttle().Take(bytes, parts_.table.settings().copy_bytes_per_second());
   if (wait == Duration::zero() || parts_.workers.background.Pause(wait)) return OkStatus();

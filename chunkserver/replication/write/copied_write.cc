@@ -64,16 +64,15 @@ void FetchCopied(const ReplicationParts& parts, const WriteCall& call,
   if (!primary.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kNotSupported, "the source has no primary"));
   }
-  parts.peers.CallAsync(
+  parts.peers.CallBulkAsync(
       *primary, v1::CHUNK_READ, ReadOf(call.request(), source.row->epoch), {}, call.deadline(),
-      [&parts, call, write = std::move(write)](const Result<RawReply>& reply) {
+      [call, write = std::move(write)](const Result<RawReply>& reply) {
         const Result<WriteCall> filled = FilledWith(call, reply);
         if (!filled.has_value()) {
           return call.Fail(Status::Error(ErrorCode::kNotSupported, "the source was not read: {}",
                                          filled.error()));
         }
-        // The disk is not for the thread that brings answers.
-        parts.workers.disk.Submit(call.deadline(), [write, filled = *filled] { write(filled); });
+        write(*filled);
       });
 }
 

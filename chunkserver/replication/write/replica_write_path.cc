@@ -5,6 +5,7 @@
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/write/chain_relay.h"
 #include "chunkserver/replication/write/removal_path.h"
 
 namespace cairn {
@@ -25,11 +26,25 @@ bool IsRemoved(const ChunkGate& gate, const ChunkWrite& write) {
   return gate.WasTrimmedSince(write.file.generation) && EndAfterTrim(*gate.trim, write) == 0;
 }
 
+// A relayed write can arrive long after the primary has sent it again, and after its chunk was
+// removed. It must not bring the chunk back (rule C9).
+bool IsLateRelay(const ReplicateCall& call, const EpochOperation& operation, const ChunkGate& gate,
+                 ChunkVersion version) {
+  if (call.request().primary() == 0 || ReplicationBugIs(ReplicationBug::kLateRelayApplied)) {
+    return false;
+  }
+  return version <= gate.newest_replicated ||
+         operation.group.IsCommitted(operation.assignment.row->epoch, version);
+}
+
 }  // namespace
 
 void ReplicaWritePath::Replicate(const ReplicateCall& call) {
+  const Result<ReplicateCall> own =
+      call.request().chain().empty() ? call : RelayWrite(parts_, call);
+  if (!own.has_value()) return call.Fail(own.error());
   const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().write().chunk()));
-  gate->Order([this, call, gate] { Turn(call, gate, 0); });
+  gate->Order([this, own = *own, gate] { Turn(own, gate, 0); });
 }
 
 void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs) {
@@ -41,7 +56,8 @@ void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate,
   if (!here.has_value()) return call.Fail(here.error());
   const std::vector<uint32_t> crcs = ToVector(call.request().write().crcs());
   const ChunkWrite write = WriteOf(call, crcs);
-  if (write.version <= *here) return Confirm(call, *gate);
+  if (write.version <= *here || IsLateRelay(call, *operation, *gate, write.version))
+    return Confirm(call, *gate);
   if (call.request().must_exist() && !IsRemoved(*gate, write) && parts_.disk.LacksChunk(write.id)) {
     return FetchAndRetry(call, gate, repairs);
   }
@@ -50,7 +66,8 @@ void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate,
                             : parts_.disk.store().Write(write);
   parts_.disk.StopIfFailed(status);
   if (!status.ok()) return RepairAndRetry(call, gate, repairs, status);
-  gate->known_version = write.version;
+  gate->known_version = gate->newest_replicated = write.version;
+  operation->group.NoteStored(write.version);
   // Should this server become the primary, all that it has by then is finished.
   gate->RememberFinished({write.session, write.sequence});
   Confirm(call, *gate);
@@ -60,7 +77,9 @@ Result<ChunkVersion> ReplicaWritePath::Prepare(const ReplicateCall& call,
                                                const EpochOperation& operation, ChunkGate& gate) {
   const v1::ReplicateRequest& request = call.request();
   const ChunkId id = IdOf(request.write().chunk());
-  RETURN_IF_ERROR(CheckTakesChanges(operation, ServerId(call.peer().hello.server())));
+  RETURN_IF_ERROR(CheckTakesChanges(operation, OrderedBy(call)));
+  RETURN_IF_ERROR(CheckSentByMember(*operation.assignment.row, parts_.table.self(),
+                                    ServerId(call.peer().hello.server())));
   if (request.has_trim() && !gate.KnowsTrim(request.trim().generation())) {
     RETURN_IF_ERROR(RemoveHere(parts_.disk, operation.group, gate, id, FileOf(request.trim()),
                                /*whole=*/false));
@@ -110,7 +129,7 @@ void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate)
   if (gate.WasTrimmedSince(chunk.generation())) *response.mutable_trim() = AddressOf(*gate.trim);
   if (call.request().sync() == v1::ReplicateRequest::SYNC_NONE) return call.Reply(response);
   response.set_synced(true);
-  parts_.workers.disk.Submit([this, call, id = IdOf(chunk), response] {
+  parts_.disk.queue().SubmitFromTask(DiskWork::kSync, [this, call, id = IdOf(chunk), response] {
     const Status synced = parts_.disk.SyncAfterWrite(id, call.request().sync());
     synced.ok() ? call.Reply(response) : call.Fail(synced);
   });
@@ -137,7 +156,7 @@ void ReplicaWritePath::FetchAndRetry(const ReplicateCall& call, const ChunkGateP
 Status ReplicaWritePath::FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate) {
   const v1::ChunkAddress& chunk = call.request().write().chunk();
   const ChunkId id = IdOf(chunk);
-  const ServerId primary(call.peer().hello.server());
+  const ServerId primary = OrderedBy(call);
   const HeldChunk held(gate, Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
   ASSIGN_OR_RETURN(const EpochOperation operation,

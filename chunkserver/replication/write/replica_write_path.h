@@ -17,7 +17,8 @@ class ReplicaWritePath {
       : parts_(parts), repair_(repair) {}
 
   // Applies what the primary has ordered, in order and without gaps. A version that the chunk has
-  // already is confirmed and not written again. kBusy: an earlier write has not come yet.
+  // already is confirmed and not written again. kBusy: an earlier write has not come yet. A write
+  // with a chain is passed on first.
   void Replicate(const ReplicateCall& call);
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "chunkserver/replication/core/seeded_bug.h"
@@ -106,7 +107,7 @@ void SyncPath::AwaitWrites(const OperationPtr& operation) {
       if (--operation->parts > 0) return;
     }
     SyncOthers(operation);
-    parts_.workers.disk.Submit([this, operation] { SyncHere(operation); });
+    parts_.disk.queue().Submit(DiskWork::kSync, [this, operation] { SyncHere(operation); });
   };
   for (const ChunkId id : ids) {
     const ChunkGatePtr gate = parts_.disk.GateOf(id);
@@ -119,6 +120,9 @@ void SyncPath::AwaitWrites(const OperationPtr& operation) {
 }
 
 void SyncPath::SyncHere(const OperationPtr& operation) {
+  if (const Status wanted = CheckStillWanted(operation->call); !wanted.ok()) {
+    return operation->Finish(wanted);
+  }
   const Status status = parts_.disk.store().Sync(IdsOf(operation->call.request()));
   parts_.disk.StopIfFailed(status);
   if (!status.ok()) {
@@ -158,9 +162,12 @@ void SyncPath::SendTo(const OperationPtr& operation, ServerId server) {
       *request.add_chunks() = chunk;
     }
   }
+  std::set<PgId> marked;
   for (v1::ChunkAddress& chunk : *request.mutable_chunks()) {
     const Assignment assignment = parts_.table.Current(PgId(chunk.group()));
     if (assignment.row != nullptr) chunk.set_epoch(assignment.row->epoch.value);
+    if (!marked.insert(PgId(chunk.group())).second) continue;
+    if (const auto mark = marks_.MarkOf(PgId(chunk.group()))) *request.add_marks() = *mark;
   }
   parts_.peers.CallAsync(server, v1::CHUNK_SYNC_REPLICA, request, {},
                          Deadline::After(kSyncReplicaDeadline),
@@ -256,17 +263,27 @@ void SyncPath::Retry(const OperationPtr& operation) {
 
 void SyncPath::SyncReplica(const SyncCall& call) {
   if (const Status status = CheckMember(call.request()); !status.ok()) return call.Fail(status);
+  for (const v1::CommitMark& mark : call.request().marks()) {
+    marks_.Take(mark, ServerId(call.peer().hello.server()));
+  }
   auto work = [this, call] {
+    if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
     const Status status = parts_.disk.store().Sync(IdsOf(call.request()));
     parts_.disk.StopIfFailed(status);
     if (!status.ok()) return call.Fail(status);
-    v1::SyncChunksResponse response;
-    response.set_available_bytes(parts_.disk.space().available_bytes());
-    response.set_near_full(parts_.disk.space().near_full());
-    call.Reply(response);
+    call.Reply(DescribeDisk());
   };
-  if (call.request().chunks().empty()) return work();
-  parts_.workers.disk.Submit(call.deadline(), work);
+  // A request without chunks only asks how the disk is, and must not wait for it.
+  if (call.request().chunks().empty()) return call.Reply(DescribeDisk());
+  parts_.disk.queue().Submit(DiskWork::kSync, work);
+}
+
+v1::SyncChunksResponse SyncPath::DescribeDisk() const {
+  v1::SyncChunksResponse response;
+  response.set_available_bytes(parts_.disk.space().available_bytes());
+  response.set_near_full(parts_.disk.space().near_full());
+  response.set_busy(parts_.disk.queue().HasWrittenWithin(MemberFailures::kReportAfter));
+  return response;
 }
 
 }  // namespace cairn

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/mark_exchange.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -17,7 +18,7 @@ class SyncPath {
  public:
   static constexpr Duration kSyncReplicaDeadline = std::chrono::seconds(10);
 
-  explicit SyncPath(const ReplicationParts& parts) : parts_(parts) {}
+  SyncPath(const ReplicationParts& parts, MarkExchange& marks) : parts_(parts), marks_(marks) {}
 
   // From a client: chunks of groups this server is the primary of.
   void Sync(const SyncCall& call);
@@ -34,6 +35,7 @@ class SyncPath {
   // REQUIRES: a request for the group has passed its checks.
   PlacementGroup& GroupOf(PgId id) const;
   void AwaitWrites(const OperationPtr& operation);
+  v1::SyncChunksResponse DescribeDisk() const;
   void SyncHere(const OperationPtr& operation);
   void SyncOthers(const OperationPtr& operation);
   void SendTo(const OperationPtr& operation, ServerId server);
@@ -43,6 +45,7 @@ class SyncPath {
   void Retry(const OperationPtr& operation);
 
   const ReplicationParts& parts_;
+  MarkExchange& marks_;
 };
 
 }  // namespace cairn

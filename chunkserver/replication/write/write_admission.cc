@@ -12,8 +12,8 @@ constexpr Duration kAskDeadline = std::chrono::seconds(2);
 
 }  // namespace
 
-Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
-                             BlockRange range) {
+Status WriteAdmission::CheckSessionAndGroup(const Assignment& assignment,
+                                            const v1::WriteChunkRequest& request) const {
   const GroupRow& group = *assignment.row;
   // The write may have been let in under an earlier lease, and the fence may have passed in the gap
   // between the two (rule L1).
@@ -24,7 +24,13 @@ Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkR
                          "group {} has {} active copies, writes need {}", group.id,
                          group.active_count(), assignment.min_active);
   }
-  const Status room = CheckRoom(group);
+  return OkStatus();
+}
+
+Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
+                             BlockRange range) {
+  RETURN_IF_ERROR(CheckSessionAndGroup(assignment, request));
+  const Status room = CheckRoom(*assignment.row);
   return room.ok() || TakesRoom(request, range) ? room : OkStatus();
 }
 

@@ -18,6 +18,9 @@ class WriteAdmission {
   // no room, and passes full disks.
   Status Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
                BlockRange range);
+  // Makes those of the checks that need no disk.
+  Status CheckSessionAndGroup(const Assignment& assignment,
+                              const v1::WriteChunkRequest& request) const;
 
  private:
   Status CheckRoom(const GroupRow& group);

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/replication/write/removal_path.h"
+#include "common/cluster_version.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -12,7 +14,21 @@ namespace {
 
 // It names the last earlier write that the member has not confirmed, so that no write is applied
 // across a gap.
-v1::ReplicateRequest RequestFor(const WriteInFlight& flight, ServerId server, Epoch epoch) {
+v1::ChainHop HopTo(ServerId server, const PendingWritePtr& write,
+                   const std::vector<PendingWritePtr>& in_flight) {
+  v1::ChainHop hop;
+  hop.set_server(server.value);
+  for (const PendingWritePtr& before : in_flight) {
+    if (before == write) break;
+    if (!before->IsUnconfirmedAt(server)) continue;
+    hop.set_after_epoch(before->ordered().version.epoch.value);
+    hop.set_after_counter(before->ordered().version.counter);
+  }
+  return hop;
+}
+
+v1::ReplicateRequest RequestFor(const WriteInFlight& flight, std::span<const ServerId> chain,
+                                Epoch epoch) {
   const OrderedWrite& ordered = flight.write->ordered();
   v1::ReplicateRequest request;
   *request.mutable_write() = ordered.request;
@@ -20,11 +36,12 @@ v1::ReplicateRequest RequestFor(const WriteInFlight& flight, ServerId server, Ep
   request.mutable_write()->mutable_chunk()->set_epoch(epoch.value);
   request.set_version_epoch(ordered.version.epoch.value);
   request.set_version_counter(ordered.version.counter);
-  for (const PendingWritePtr& before : flight.gate->Writes()) {
-    if (before == flight.write) break;
-    if (!before->IsUnconfirmedAt(server)) continue;
-    request.set_after_epoch(before->ordered().version.epoch.value);
-    request.set_after_counter(before->ordered().version.counter);
+  const std::vector<PendingWritePtr> in_flight = flight.gate->Writes();
+  const v1::ChainHop first = HopTo(chain.front(), flight.write, in_flight);
+  request.set_after_epoch(first.after_epoch());
+  request.set_after_counter(first.after_counter());
+  for (const ServerId server : chain.subspan(1)) {
+    *request.add_chain() = HopTo(server, flight.write, in_flight);
   }
   if (flight.gate->WasTrimmedSince(ordered.request.chunk().generation())) {
     *request.mutable_trim() = AddressOf(*flight.gate->trim);
@@ -38,20 +55,27 @@ void WriteForwarder::Forward(const WriteInFlight& flight) {
   flight.group->AddWrite(flight);
   const v1::ReplicateRequest::Sync sync = flight.write->ordered().sync;
   const std::vector<PendingWritePtr> in_flight = flight.gate->Writes();
+  const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
+  const bool may_chain =
+      flight.write->ordered().is_bulk && parts_.table.cluster_version() >= kDataPathClusterVersion;
+  std::vector<ServerId> chain;
   for (const ServerId server : flight.write->Targets()) {
-    // The write must not overtake one that waits for its resend. And a member that cannot be
-    // reached must not hold this thread in connect().
+    // The write must not overtake one that waits for its resend, nor pile up at a silent member.
     const bool is_behind = std::ranges::any_of(in_flight, [&](const PendingWritePtr& other) {
       return other != flight.write && other->HasFailedAt(server);
     });
     if (is_behind || parts_.peer_health.WasUnreachable(server)) {
       PutOff(flight, server);
+    } else if (may_chain && row->IsActive(server) && parts_.peer_health.MayChain(server)) {
+      chain.push_back(server);
     } else {
-      Send(flight, server, sync);
+      Send(flight, {server}, sync);
     }
   }
+  if (!chain.empty()) Send(flight, std::move(chain), sync);
   if (sync != v1::ReplicateRequest::SYNC_NONE) {
-    parts_.workers.disk.Submit([this, write = flight.write] { SyncHere(write); });
+    parts_.disk.queue().SubmitFromTask(DiskWork::kSync,
+                                       [this, write = flight.write] { SyncHere(write); });
   }
   Settle(flight);
 }
@@ -73,35 +97,65 @@ v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group) const {
   return answer;
 }
 
-void WriteForwarder::Send(const WriteInFlight& flight, ServerId server,
+void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> chain,
                           v1::ReplicateRequest::Sync sync) {
+  const OrderedWrite& ordered = flight.write->ordered();
+  const ServerId first = chain.front();
   const Epoch epoch = parts_.table.Current(flight.group->id()).row->epoch;
-  v1::ReplicateRequest request = RequestFor(flight, server, epoch);
+  v1::ReplicateRequest request = RequestFor(flight, chain, epoch);
   request.set_sync(sync);
-  const uint64_t trim = request.trim().generation();
-  parts_.peers.CallAsync(server, v1::CHUNK_REPLICATE, request, flight.write->ordered().data,
-                         Deadline::After(kReplicateDeadline),
-                         [this, flight, server, sync, trim](const Result<RawReply>& reply) {
-                           // A sync may take longer than a write, so the member is not to blame
-                           // yet.
-                           const bool slow = sync != v1::ReplicateRequest::SYNC_NONE && !reply &&
-                                             reply.error().code() == ErrorCode::kDeadlineExceeded;
-                           slow ? PutOff(flight, server) : OnReply(flight, server, trim, reply);
-                         });
+  Duration patience{0};
+  for (const ServerId server : chain) {
+    patience = std::max(patience, parts_.peer_health.PatienceWith(server));
+  }
+  const BootTime sent = SystemClock().Now();
+  const Deadline deadline = Deadline::After(patience);
+  const auto done = [this, flight, chain = std::move(chain), sync, sent,
+                     trim = request.trim().generation()](const Result<RawReply>& reply) {
+    const auto response = reply ? reply->Parse<v1::ReplicateResponse>() : Fail(reply.error());
+    if (response.has_value()) {
+      // A flush or a broken chain says nothing about the queues.
+      if (sync == v1::ReplicateRequest::SYNC_NONE && !response->has_next_failure()) {
+        parts_.peer_health.NoteLatency(SystemClock().Now() - sent);
+      }
+      return OnChainAnswer(flight, chain, trim, *response);
+    }
+    for (const ServerId later : std::span(chain).subspan(1)) PutOff(flight, later);
+    // A sync may take longer than a write, so the member is not to blame yet.
+    const bool is_slow = sync != v1::ReplicateRequest::SYNC_NONE &&
+                         response.error().code() == ErrorCode::kDeadlineExceeded;
+    is_slow ? PutOff(flight, chain.front()) : OnFailed(flight, chain.front(), response.error());
+  };
+  if (ordered.is_bulk) {
+    parts_.peers.CallBulkAsync(first, v1::CHUNK_REPLICATE, request, ordered.data, deadline, done);
+  } else {
+    parts_.peers.CallAsync(first, v1::CHUNK_REPLICATE, request, ordered.data, deadline, done);
+  }
 }
 
-void WriteForwarder::OnReply(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
-                             const Result<RawReply>& reply) {
-  const auto response =
-      reply.has_value() ? reply->Parse<v1::ReplicateResponse>() : Fail(reply.error());
-  if (!response.has_value()) return OnFailed(flight, server, response.error());
-  const uint64_t their_trim = std::max(sent_trim, response->trim().generation());
-  const auto confirm = [this, flight, server, their_trim, answer = *response] {
+// Hearsay blames nobody. A member behind a break gets a resend, and is judged by that.
+void WriteForwarder::OnChainAnswer(const WriteInFlight& flight, std::span<const ServerId> chain,
+                                   uint64_t sent_trim, const v1::ReplicateResponse& response) {
+  OnAnswer(flight, chain.front(), sent_trim, response);
+  const std::span<const ServerId> rest = chain.subspan(1);
+  if (rest.empty()) return;
+  if (response.has_next() || ReplicationBugIs(ReplicationBug::kChainTrusted)) {
+    return OnChainAnswer(flight, rest, sent_trim, response.next());
+  }
+  const auto code = static_cast<ErrorCode>(response.next_failure().code());
+  if (!IsOnlyLate(Status(code, ""))) parts_.peer_health.NoteChainBroken(rest.front());
+  for (const ServerId later : rest) PutOff(flight, later);
+}
+
+void WriteForwarder::OnAnswer(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
+                              const v1::ReplicateResponse& response) {
+  const uint64_t their_trim = std::max(sent_trim, response.trim().generation());
+  const auto confirm = [this, flight, server, their_trim, answer = response] {
     const bool counts = flight.write->IsTrimSufficient(their_trim);
     counts ? OnConfirmed(flight, server, answer) : PutOff(flight, server);
   };
-  if (!response->has_trim()) return confirm();
-  flight.gate->OrderResend([this, flight, server, confirm, trim = FileOf(response->trim())] {
+  if (!response.has_trim()) return confirm();
+  flight.gate->OrderResend([this, flight, server, confirm, trim = FileOf(response.trim())] {
     const Status made = MakeTrim(flight, server, trim);
     if (made.ok()) return confirm();
     LOG_WARN("a trim that a member made cannot be made here chunk={} server={} reason={}",
@@ -112,9 +166,10 @@ void WriteForwarder::OnReply(const WriteInFlight& flight, ServerId server, uint6
 
 void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
                                  const v1::ReplicateResponse& response) {
-  flight.write->NoteConfirmed(server, response.synced());
+  // Another thread may answer the write as soon as it is confirmed, and that answer tells the room.
   parts_.peer_health.Answered(*flight.group, server);
   parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
+  flight.write->NoteConfirmed(server, response.synced());
   Settle(flight);
 }
 
@@ -169,7 +224,7 @@ void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, Ser
       if (required.assignment.role != OwnRole::kPrimary) continue;
       if (std::ranges::count(required.servers, server) == 0) continue;
       if (!write->BeginResend(server)) continue;
-      Send({write, gate, &group}, server, v1::ReplicateRequest::SYNC_NONE);
+      Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE);
     }
   });
 }
@@ -195,6 +250,7 @@ void WriteForwarder::Settle(const WriteInFlight& flight) {
 
 bool WriteForwarder::End(const WriteInFlight& flight, bool is_complete) {
   if (!flight.write->Finish(is_complete)) return false;
+  if (is_complete) flight.group->CloseVersion(flight.write->ordered().version);
   flight.group->RemoveWrite(*flight.write);
   flight.gate->EndWrite(*flight.write, is_complete);
   return true;

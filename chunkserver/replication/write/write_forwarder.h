@@ -1,9 +1,12 @@
-// Sends an ordered write from the primary to the other members, and answers it once every required
-// member has it.
+// Sends an ordered write from the primary to the other members, a large one along a chain, and
+// answers it once every required member has it.
 //
 // An ordered write is never abandoned (rule C7). A member that fails is sent it again until it has
 // the write or an epoch has removed the member. Until then nobody reads those blocks.
 #pragma once
+
+#include <span>
+#include <vector>
 
 #include "chunkserver/replication/group/placement_group.h"
 #include "chunkserver/replication/parts.h"
@@ -13,8 +16,6 @@ namespace cairn {
 // No method waits for a peer's answer. Thread-safe.
 class WriteForwarder {
  public:
-  static constexpr Duration kReplicateDeadline = std::chrono::seconds(2);
-
   explicit WriteForwarder(const ReplicationParts& parts) : parts_(parts) {}
 
   // REQUIRES: this is the turn in which the write was ordered, and it is on this disk.
@@ -27,11 +28,15 @@ class WriteForwarder {
   v1::WriteChunkResponse MakeAnswer(PgId group) const;
 
  private:
-  // Only the first send may ask for a sync, so a slow disk cannot keep a write from finishing.
-  void Send(const WriteInFlight& flight, ServerId server, v1::ReplicateRequest::Sync sync);
+  // Sends the write to the first member of `chain`, which passes it on to the others. Only the
+  // first send may ask for a sync, so a slow disk cannot keep a write from finishing.
+  void Send(const WriteInFlight& flight, std::vector<ServerId> chain,
+            v1::ReplicateRequest::Sync sync);
   // `sent_trim` is the generation of the trim that went with the write.
-  void OnReply(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
-               const Result<RawReply>& reply);
+  void OnChainAnswer(const WriteInFlight& flight, std::span<const ServerId> chain,
+                     uint64_t sent_trim, const v1::ReplicateResponse& response);
+  void OnAnswer(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
+                const v1::ReplicateResponse& response);
   void OnConfirmed(const WriteInFlight& flight, ServerId server,
                    const v1::ReplicateResponse& response);
   void OnFailed(const WriteInFlight& flight, ServerId server, const Status& status);

@@ -25,14 +25,15 @@ v1::ReplicateRequest::Sync SyncFor(const v1::WriteChunkRequest& request) {
   return request.may_create() ? v1::ReplicateRequest::SYNC_INDEX : v1::ReplicateRequest::SYNC_NONE;
 }
 
-OrderedWrite OrderedAt(const WriteCall& call, ChunkVersion version) {
+OrderedWrite OrderedAt(const WriteCall& call, ChunkVersion version, bool is_bulk) {
   OrderedWrite write{.id = IdOf(call.request().chunk()),
                      .version = version,
                      .range = RangeOf(call),
                      .key = KeyOf(call),
                      .request = call.request(),
                      .data = call.payload(),
-                     .sync = SyncFor(call.request())};
+                     .sync = SyncFor(call.request()),
+                     .is_bulk = is_bulk};
   write.request.mutable_chunk()->clear_token();  // Members believe their primary.
   return write;
 }
@@ -48,7 +49,7 @@ void WritePath::Write(const WriteCall& call) {
   const Result<Assignment> assignment =
       parts_.table.CheckLeaseAndEpoch(PgId(chunk.group()), Epoch(chunk.epoch()));
   if (!assignment.has_value()) return call.Fail(assignment.error());
-  const Status admitted = admission_.Admit(*assignment, call.request(), RangeOf(call));
+  const Status admitted = admission_.CheckSessionAndGroup(*assignment, call.request());
   if (!admitted.ok()) return call.Fail(admitted);
   PlacementGroup& group = parts_.groups.Of(*assignment->row);
   group.WhenServing(call.deadline(), [this, call](const Status& serving) {
@@ -81,13 +82,14 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repair
   if (!version.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
   }
-  const auto write =
-      std::make_shared<PendingWrite>(OrderedAt(call, *version), group.ChooseTargets(row, id));
+  const auto write = std::make_shared<PendingWrite>(OrderedAt(call, *version, IsBulk(call, *gate)),
+                                                    group.ChooseTargets(row, id));
   write->AddCall(call);
   // This comes before the bytes change, so that no read takes them for settled (rule C8).
   gate->AddWrite(write);
   if (const Status written = WriteHere(write->ordered()); !written.ok()) {
     write->Withdraw();
+    group.CloseVersion(*version);
     gate->EndWrite(*write, /*done=*/false);
     return OnOwnWriteFailed(call, gate, repairs, written);
   }
@@ -95,6 +97,13 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repair
   if (call.request().may_create()) parts_.disk.damage().RemoveBlocks(id, 0, 0);
   gate->present_blocks = parts_.disk.store().PresentBlocks(id).value_or(0);
   forwarder_.Forward({write, gate, &group});
+}
+
+// A small write takes the way of a large one before it, because it must not overtake that.
+bool WritePath::IsBulk(const WriteCall& call, const ChunkGate& gate) const {
+  if (call.payload().size() >= min_bulk_bytes_) return true;
+  const std::vector<PendingWritePtr> in_flight = gate.Writes();
+  return !in_flight.empty() && in_flight.back()->ordered().is_bulk;
 }
 
 bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
@@ -121,9 +130,7 @@ bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
 Status WritePath::CheckMayOrder(const WriteCall& call, const Assignment& assignment,
                                 const ChunkGate& gate) {
   const v1::ChunkAddress& chunk = call.request().chunk();
-  if (call.deadline().Passed()) {
-    return Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up");
-  }
+  RETURN_IF_ERROR(CheckStillWanted(call));
   // The store knows only of trims that found something to cut.
   if (gate.WasTrimmedSince(chunk.generation())) {
     return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was trimmed", IdOf(chunk));

@@ -19,9 +19,13 @@ class WritePath {
   // REQUIRES: the request has passed the checks of service/request_checks.h.
   void Write(const WriteCall& call);
 
+  // Tests lower this before the first write, so that theirs go along chains.
+  void set_min_bulk_bytes(size_t bytes) { min_bulk_bytes_ = bytes; }
+
  private:
   // `repairs` counts the turns of this call that have ended in a repair.
   void Turn(const WriteCall& call, const ChunkGatePtr& gate, int repairs);
+  bool IsBulk(const WriteCall& call, const ChunkGate& gate) const;
   // Returns whether the call repeats a known write, and is thereby dealt with.
   bool AnswerRetry(const WriteCall& call, ChunkGate& gate);
   Status CheckMayOrder(const WriteCall& call, const Assignment& assignment, const ChunkGate& gate);
@@ -34,6 +38,8 @@ class WritePath {
   BlockRepair& repair_;
   WriteForwarder& forwarder_;
   WriteAdmission admission_;
+  // Below this, a further hop costs more time than sending the bytes twice.
+  size_t min_bulk_bytes_ = 32u << 10;
 };
 
 }  // namespace cairn

@@ -73,6 +73,18 @@ TEST_F(LocalGrantsTest, NoGrantUnderAnotherEpochOrFromAnotherRole) {
   EXPECT_EQ(Code(), ErrorCode::kNotPrimary);
 }
 
+TEST_F(LocalGrantsTest, RuleC8AReplicaGivesAChunkOnlyBelowItsMark) {
+  cluster_.SetGroup({{kB}, {kA}});
+  cluster_.WaitReady(kB);
+  ASSERT_EQ(cluster_.Write(kB, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  EXPECT_EQ(Code(), ErrorCode::kNotPrimary);
+  const CommitMark mark = cluster_.replication(kB).parts().groups.Find(kGroup)->OwnMark().value();
+  cluster_.replication(kA).parts().groups.Find(kGroup)->TakeMark(mark);
+  EXPECT_EQ(Code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster_.Write(kB, kChunk, 0, Block('b'), 2)->code(), ErrorCode::kOk);
+  EXPECT_EQ(Code(), ErrorCode::kNotPrimary);
+}
+
 TEST_F(LocalGrantsTest, NoGrantBeforeTheEpochIsActivated) {
   Serve();
   ASSERT_EQ(Write(0, Block('a')), ErrorCode::kOk);

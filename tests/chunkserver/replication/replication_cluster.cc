@@ -76,7 +76,8 @@ struct ReplicationCluster::Reports final : ClusterReports {
   ReplicationCluster& cluster;
 };
 
-ReplicationCluster::ReplicationCluster() : reports_(std::make_unique<Reports>(*this)) {
+ReplicationCluster::ReplicationCluster(uint32_t cluster_version)
+    : cluster_version_(cluster_version), reports_(std::make_unique<Reports>(*this)) {
   for (const ServerId id : {kA, kB, kC}) servers_[id] = std::make_unique<Server>();
   for (const ServerId id : {kA, kB, kC}) Start(id);
 }
@@ -116,6 +117,7 @@ void ReplicationCluster::Start(ServerId id) {
   server.dispatcher = std::make_unique<Dispatcher>();
   server.table = std::make_unique<GroupTable>(clock_);
   server.table->Watch(server.page);
+  server.table->SetClusterVersion(cluster_version_);
   server.table->SetSelf(id, Incarnation(++server.incarnation));
   server.table->ExtendLease(clock_.Now() + timing::kChunkLease);
   server.peers = std::make_unique<InProcessPeers>(network_, id);
@@ -374,6 +376,8 @@ AnswerPtr ReplicationCluster::Call(ServerId at, v1::Method method,
       request, std::move(payload), peer, Deadline::After(patience),
       [answer](Result<RawReply> reply) { answer->Set(std::move(reply)); });
   servers_.at(at)->dispatcher->Dispatch(method, std::move(call));
+  // A test that makes the disk wait says so, and then must not wait for it here.
+  if (awaits_disks_) replication(at).parts().disk.queue().AwaitIdle(Deadline::After(kPatience));
   return answer;
 }
 

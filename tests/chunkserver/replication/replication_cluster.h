@@ -50,7 +50,8 @@ bool Eventually(const std::function<bool()>& condition);
 
 class ReplicationCluster {
  public:
-  ReplicationCluster();
+  // By default it is not finalized, so that no write takes a chain and no mark is fetched.
+  explicit ReplicationCluster(uint32_t cluster_version = kDataPathClusterVersion - 1);
   ~ReplicationCluster();
 
   struct Row {
@@ -105,6 +106,8 @@ class ReplicationCluster {
 
   // Who those below come from, as far as the carrier can tell.
   void CallAs(PeerIdentity caller) { caller_ = std::move(caller); }
+  // Those below return once the called disk is idle, unless this was called.
+  void DoNotAwaitDisks() { awaits_disks_ = false; }
   // As a client with session 99.
   AnswerPtr Write(ServerId at, ChunkId id, uint32_t offset, const std::string& bytes,
                   uint64_t sequence, std::optional<uint64_t> epoch = std::nullopt);
@@ -138,6 +141,8 @@ class ReplicationCluster {
   Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids);
   Status ActivateGroup(Epoch epoch, const std::vector<ServerId>& heard);
 
+  const uint32_t cluster_version_;
+  bool awaits_disks_ = true;
   ManualClock clock_;
   PeerIdentity caller_;
   Network network_;

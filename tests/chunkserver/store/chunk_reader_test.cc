@@ -142,5 +142,44 @@ TEST_F(ScrubCheckTest, TheMarkOfAScrubOutlivesTheProcess) {
   EXPECT_EQ(*store_->LoadScrubMark(), mark);
 }
 
+class CachedReadTest : public StoreTest {
+ protected:
+  std::optional<ChunkRead> Cached() { return store_->ReadCached(kChunk, file_, 0, 2 * kBlockSize); }
+};
+
+TEST_F(CachedReadTest, GivesWhatAReadGivesOnceTheChunkIsLoaded) {
+  ASSERT_TRUE(Fill(0, 100, 'a').ok());
+  CloseAndOpen();
+  EXPECT_FALSE(Cached().has_value());
+  const ChunkRead read = Read(0, 2 * kBlockSize).value();
+  const ChunkRead cached = Cached().value();
+  EXPECT_EQ(cached.data.view(), read.data.view());
+  EXPECT_EQ(cached.crcs, read.crcs);
+  EXPECT_EQ(cached.version, store_->Info(kChunk).value().value().version);
+  EXPECT_EQ(read.version, cached.version);
+}
+
+TEST_F(CachedReadTest, LeavesDamageAndMissedCutsToARead) {
+  ASSERT_TRUE(Fill(0, 2 * kBlockSize, 'a').ok());
+  FlipByte(kBlockSize);
+  EXPECT_FALSE(Cached().has_value());
+  EXPECT_EQ(store_->Counters().checksum_errors, 0u);
+  FlipByte(kBlockSize);
+  ASSERT_TRUE(Cached().has_value());
+  Cut(10);
+  EXPECT_FALSE(Cached().has_value());
+}
+
+TEST_F(CachedReadTest, DoesNotWaitForAWrite) {
+  ASSERT_TRUE(Fill(0, 2 * kBlockSize, 'a').ok());
+  bool answered = true;
+  watcher_ = [&](const DiskOperation&, bool) {
+    std::thread([&] { answered = Cached().has_value(); }).join();
+  };
+  ASSERT_TRUE(Fill(0, kBlockSize, 'b').ok());
+  watcher_ = [](const DiskOperation&, bool) {};
+  EXPECT_FALSE(answered);
+}
+
 }  // namespace
 }  // namespace cairn

@@ -31,6 +31,10 @@ class WatchedFile final : public File {
   Result<size_t> Read(uint64_t offset, std::span<std::byte> out) override {
     return below_->Read(offset, out);
   }
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    const Result<size_t> read = below_->Read(offset, out);  // Not every file system can tell.
+    return read.has_value() ? std::optional(*read) : std::nullopt;
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override {
     return Watched(watcher_, {"write", path_}, [&] { return below_->Write(offset, data); });
   }

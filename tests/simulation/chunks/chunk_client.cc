@@ -165,7 +165,11 @@ void ChunkClient::DoSomething(InodeId inode) {
     is_over = Write(id);
   } else {
     const size_t first = random_.Below(kBlocksInUse.size());
-    Read(id, kBlocksInUse[first], static_cast<uint32_t>(random_.Between(1, 3)));
+    const auto blocks = static_cast<uint32_t>(random_.Between(1, 3));
+    // A second look right after the first is the likeliest to find a copy that is behind.
+    do {
+      if (!ReadAnyCopy(id, kBlocksInUse[first], blocks)) Read(id, kBlocksInUse[first], blocks);
+    } while (state_ == State::kServed && random_.Chance(250));
   }
   const auto held = file.holders.find(holder);
   if (is_over && held != file.holders.end()) file.holders.erase(held);
@@ -294,6 +298,34 @@ void ChunkClient::CheckFailedWrite(const v1::WriteChunkRequest& request, const S
   const bool was_cut = truth_.file(id.inode).generation != request.chunk().generation();
   if (code == ErrorCode::kChunkMissing && (is_damaged || was_cut)) return;
   world_.violations.Add("write", fmt::format("chunk {}: {}", id, status));
+}
+
+bool ChunkClient::ReadAnyCopy(ChunkId id, uint32_t block, uint32_t blocks) {
+  if (!random_.Chance(world_.plan.replica_reads)) return false;
+  const v1::PlacementGroup row = RowOf(truth_.GroupOf(id));
+  // One that is not active must refuse, so it is asked too.
+  const ServerId server(row.members(random_.Between(0, row.members_size() - 1)).server());
+  v1::ReadChunkRequest request;
+  request.set_offset(block * kBlockSize);
+  request.set_length(blocks * kBlockSize);
+  request.set_must_exist(truth_.file(id.inode).runs.contains(id.index));
+  v1::ChunkAddress& chunk = *request.mutable_chunk() = truth_.AddressOf(id);
+  chunk.set_epoch(row.epoch());
+  chunk.set_session(session_.value);
+  chunk.set_token(TokenFor(id.inode));
+  asked_ = world_.now();
+  const Result<RawReply> reply = wires_.CallAndWait(port_, keeper_.Locate(server), v1::CHUNK_READ,
+                                                    request, {}, Deadline::After(kCallWait));
+  if (!reply.has_value()) return state_ == State::kGone;
+  if (IsServedInVain(reply, id)) return true;
+  world_.trace.Line([&] {
+    return fmt::format("client {} read chunk {} at {} + {} from server {} in epoch {}", session_,
+                       id, request.offset(), request.length(), server, row.epoch());
+  });
+  const v1::Member* primary = PrimaryOf(row);
+  if (primary == nullptr || ServerId(primary->server()) != server) truth_.CountReplicaRead();
+  truth_.Read(id, request.offset(), request.length(), reply->payload.view(), asked_);
+  return true;
 }
 
 void ChunkClient::Read(ChunkId id, uint32_t block, uint32_t blocks) {

@@ -46,6 +46,8 @@ class ChunkClient {
   // False: it was given up, and may still take effect.
   bool Write(ChunkId id);
   v1::WriteChunkRequest::Fill ChooseFill();
+  // Now and then asks any member, once. Returns false if the primary is to be asked instead.
+  bool ReadAnyCopy(ChunkId id, uint32_t block, uint32_t blocks);
   void Read(ChunkId id, uint32_t block, uint32_t blocks);
   void NoteWritten(const v1::WriteChunkRequest& request, const AcknowledgedWrite& write,
                    const v1::WriteChunkResponse& response);

@@ -38,6 +38,10 @@ class ChunkDisk::HandleFile final : public File {
     }
     return length;
   }
+  std::optional<size_t> ReadCached(uint64_t offset, std::span<std::byte> out) override {
+    const Result<size_t> read = Read(offset, out);
+    return read.has_value() ? std::optional(*read) : std::nullopt;
+  }
   Status Write(uint64_t offset, std::span<const std::byte> data) override {
     if (!*alive_) return Dead();
     ASSIGN_OR_RETURN(const uint64_t size_bytes, below_->Size());

@@ -22,6 +22,21 @@ void ChunkFaults::Start() {
   for (size_t kind = 0; kind < kChunkFaultKinds; ++kind) Loop(static_cast<ChunkFault>(kind));
   // Disks also hang in a third of the runs in which processes are paused.
   if (world_.plan.between(ChunkFault::kPause) != Time(0) && world_.plan.seed % 3 == 1) LoopHangs();
+  if (world_.plan.slow_members != Time(0)) LoopSlowLinks();
+}
+
+void ChunkFaults::LoopSlowLinks() {
+  world_.scheduler.After(random_.Around(world_.plan.slow_members), [this] {
+    if (ended_) return;
+    if (const ChunkMachine* victim = Victim()) {
+      const Node node = victim->node();
+      wires_.SetSlow(node, random_.Between(Time(50ms), Time(2500ms)));
+      world_.trace.Line([&] { return fmt::format("server {} has a slow link", victim->server()); });
+      world_.scheduler.After(random_.Between(Time(2s), Time(15s)),
+                             [this, node] { wires_.SetSlow(node, Time(0)); });
+    }
+    LoopSlowLinks();
+  });
 }
 
 void ChunkFaults::LoopHangs() {

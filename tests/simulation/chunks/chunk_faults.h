@@ -22,6 +22,7 @@ class ChunkFaults {
   void Loop(ChunkFault fault);
   void Do(ChunkFault fault);
   void LoopHangs();
+  void LoopSlowLinks();
   ChunkMachine* Victim();
   void StartLater(ChunkMachine& machine, Time longest);
   void LosePower(ChunkMachine& machine);

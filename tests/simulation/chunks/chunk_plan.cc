@@ -13,6 +13,7 @@ constexpr uint64_t kPlanStream = 0xc41;
 constexpr uint64_t kSessionStream = 0xc42;
 constexpr uint64_t kDamageStream = 0xc43;
 constexpr uint64_t kDamagedMemberPlanStream = 0xc44;
+constexpr uint64_t kDataPathStream = 0xc45;
 
 void DrawFaults(ChunkPlan& plan, Random& random) {
   const std::array<Time, kChunkFaultKinds> usual = {12s, 15s, 25s, 20s, 40s, 15s,
@@ -54,6 +55,14 @@ void DrawDamage(ChunkPlan& plan, Random random) {
   plan.faults[static_cast<size_t>(ChunkFault::kBitFlip)] = random.Between(Time(100ms), Time(2s));
 }
 
+// One seed in eight has a cluster that is not finalized, where replicas refuse every read.
+void DrawDataPath(ChunkPlan& plan, Random random) {
+  if (random.Chance(125)) plan.cluster_version = kDataPathClusterVersion - 1;
+  plan.replica_reads = random.Between(200, 900);
+  plan.min_bulk_bytes = static_cast<size_t>(random.Between(1, 16)) * 512;
+  if (random.Chance(400)) plan.slow_members = random.Between(Time(5s), Time(25s));
+}
+
 // In one seed of four. The seeds in regressions.txt are of the others: they draw what they drew.
 void DrawFills(ChunkPlan& plan) {
   if (plan.seed % 8 == 1 || plan.seed % 8 == 7) plan.fills = 300;
@@ -88,6 +97,7 @@ ChunkPlan DrawPlan(uint64_t seed, Time length) {
   DrawFaults(plan, random);
   DrawSessions(plan, Random(seed, kSessionStream));
   DrawDamage(plan, Random(seed, kDamageStream));
+  DrawDataPath(plan, Random(seed, kDataPathStream));
   Random member(seed, kDamagedMemberPlanStream);
   if (plan.copies == 3 && member.Chance(400)) {
     plan.damage = DrawDamageCase(member);
@@ -130,6 +140,10 @@ std::string ToString(const ChunkPlan& plan) {
         fmt::format(", session ends / {} s, zombies {}/1000", plan.session_ends / 1s, plan.zombies);
   }
   text += fmt::format(", scrub in {} s, mismatches pass {}/1000", plan.scrub / 1s, plan.passing);
+  text += fmt::format(", version {}, replica reads {}/1000, chains from {} bytes",
+                      plan.cluster_version, plan.replica_reads, plan.min_bulk_bytes);
+  if (plan.slow_members != Time(0))
+    text += fmt::format(", slow link / {} s", plan.slow_members / 1s);
   for (size_t kind = 0; kind < kChunkFaultKinds; ++kind) {
     if (plan.faults[kind] == Time(0)) continue;
     text += fmt::format(", {} / {} s", FaultName(static_cast<ChunkFault>(kind)),

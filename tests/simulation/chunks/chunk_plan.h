@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "common/cluster_version.h"
 #include "tests/common/shortage_episode.h"
 #include "tests/simulation/chunks/damage_case.h"
 #include "tests/simulation/scheduler.h"
@@ -57,6 +58,10 @@ struct ChunkPlan {
   Time scrub{};       // within so long everything is read once
   int passing = 0;    // of 1000 looks at blocks, so many meet a mismatch that passes
   int stalls = 0;     // of 1000 writes, so many wait for the disk for seconds
+  uint32_t cluster_version = kDataPathClusterVersion;
+  int replica_reads = 500;       // of 1000 reads, so many ask any active member first
+  size_t min_bulk_bytes = 4096;  // writes from this size on go along a chain
+  Time slow_members{};  // around so much between two times that a machine's link crawls; 0: never
   Time cold_after{};  // nobody writes to every second file any more, so that it is sealed; 0: never
 
   // It comes after `length`, when the other faults are over and the cluster has recovered.

@@ -45,10 +45,11 @@ class ChunkProcess::PeerTie final : public Peers {
       : wires_(wires), port_(std::move(port)), table_(table) {}
   void CallAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
                  Payload payload, Deadline deadline, Channel::Callback done) override {
-    const std::optional<ServerLocation> location = table_.Locate(to);
-    if (!location.has_value()) return done(Fail(ErrorCode::kUnavailable, "address not known"));
-    wires_.Call(port_, {location->frames.port(), to}, method, request, std::move(payload), deadline,
-                std::move(done));
+    Send(Traffic::kSmall, to, method, request, std::move(payload), deadline, std::move(done));
+  }
+  void CallBulkAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
+                     Payload payload, Deadline deadline, Channel::Callback done) override {
+    Send(Traffic::kBulk, to, method, request, std::move(payload), deadline, std::move(done));
   }
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
@@ -60,6 +61,15 @@ class ChunkProcess::PeerTie final : public Peers {
   }
 
  private:
+  void Send(Traffic traffic, ServerId to, v1::Method method,
+            const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
+            Channel::Callback done) {
+    const std::optional<ServerLocation> location = table_.Locate(to);
+    if (!location.has_value()) return done(Fail(ErrorCode::kUnavailable, "address not known"));
+    wires_.Call(port_, {location->frames.port(), to}, method, request, std::move(payload), deadline,
+                std::move(done), traffic);
+  }
+
   Wires& wires_;
   const PortPtr port_;
   const GroupTable& table_;
@@ -132,6 +142,7 @@ void ChunkProcess::StartReplication() {
   table_->OnWantRefresh([this] { link_->RefreshSoon(); });
   peers_ = std::make_unique<PeerTie>(wires_, port_, *table_);
   replication_ = std::make_unique<Replication>(*slow_, *table_, *peers_, *link_);
+  replication_->writes().set_min_bulk_bytes(world_.plan.min_bulk_bytes);
   scrubber_ = std::make_unique<Scrubber>(replication_->parts(), replication_->repair());
   dispatcher_ = std::make_unique<Dispatcher>();
   gate_ = std::make_unique<TokenGate>(replication_->parts().fences, *table_, clock_);

@@ -17,6 +17,7 @@ ChunkSeedTotals RunSeeds(
     totals.failed += result.violation ? 1 : 0;
     totals.writes += result.writes;
     totals.reads += result.reads;
+    totals.replica_reads += result.replica_reads;
     totals.flips += result.flips;
     totals.damaged += result.damaged ? 1 : 0;
     totals.simulated_seconds += static_cast<double>(result.length.count()) / 1e9;

@@ -208,6 +208,7 @@ ChunkRunResult ChunkSimulation::Run() {
   result.length = world_.now();
   result.writes = truth_.writes();
   result.reads = truth_.reads();
+  result.replica_reads = truth_.replica_reads();
   result.flips = damage_.flips();
   result.damaged = damaged_.has_value() && damaged_->has_struck();
   for (const auto& [id, group] : keeper_.groups()) result.epochs += group.epoch();

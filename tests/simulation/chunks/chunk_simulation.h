@@ -22,6 +22,7 @@ struct ChunkRunResult {
   Time length{};
   uint64_t writes = 0;  // acknowledged
   uint64_t reads = 0;
+  uint64_t replica_reads = 0;
   uint64_t epochs = 0;
   uint64_t flips = 0;
   bool damaged = false;  // The plan's damage case has found something to damage.

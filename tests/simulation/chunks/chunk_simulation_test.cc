@@ -80,6 +80,7 @@ TEST_F(ChunkSimulationTest, NoSeedBreaksAPromise) {
   // A cluster that does nothing breaks no promise either.
   EXPECT_GT(totals.writes, totals.runs * 50);
   EXPECT_GT(totals.reads, totals.runs * 50);
+  EXPECT_GT(totals.replica_reads, totals.runs * 5);
 }
 
 }  // namespace

@@ -96,6 +96,8 @@ class FileTruth {
 
   uint64_t NewTag() { return ++last_tag_; }
   uint64_t reads() const { return reads_; }
+  void CountReplicaRead() { ++replica_reads_; }
+  uint64_t replica_reads() const { return replica_reads_; }
   uint64_t writes() const { return writes_; }
 
  private:
@@ -106,6 +108,7 @@ class FileTruth {
   uint64_t last_inode_ = 100;
   uint64_t last_tag_ = 0;
   uint64_t reads_ = 0;
+  uint64_t replica_reads_ = 0;
   uint64_t writes_ = 0;
   std::map<InodeId, SimulatedFile> files_;
   std::map<ChunkId, std::map<uint32_t, BlockTruth>> sectors_;

@@ -17,12 +17,14 @@ int Run(const SeedRange& range) {
   });
   const std::chrono::duration<double> passed = std::chrono::steady_clock::now() - begin;
   std::printf(
-      "%llu seeds from %llu: %llu failed, %llu writes acknowledged, %llu reads, %llu flips, "
+      "%llu seeds from %llu: %llu failed, %llu writes acknowledged, %llu reads "
+      "(%llu from replicas), %llu flips, "
       "%llu damaged members, %.1f s; "
       "%.0f simulated seconds per second\n",
       static_cast<unsigned long long>(totals.runs), static_cast<unsigned long long>(range.first),
       static_cast<unsigned long long>(totals.failed),
       static_cast<unsigned long long>(totals.writes), static_cast<unsigned long long>(totals.reads),
+      static_cast<unsigned long long>(totals.replica_reads),
       static_cast<unsigned long long>(totals.flips),
       static_cast<unsigned long long>(totals.damaged), passed.count(),
       totals.simulated_seconds / passed.count());

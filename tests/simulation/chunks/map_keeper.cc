@@ -159,6 +159,7 @@ void MapKeeper::Heartbeat(const HeartbeatCall& call) {
   v1::HeartbeatResponse response;
   *response.mutable_changes() = ChangesSince(call.request().map_version());
   for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
+  response.set_cluster_version(world_.plan.cluster_version);
   sessions_.Tell(call.request(), response);
   call.Reply(response);
 }

@@ -22,11 +22,13 @@ constexpr uint64_t kRareBudget =
 // frequent, so that it is found whatever the seeds happen to draw.
 enum class Runs {
   kUsual,
-  kOneChunk,   // all clients use one chunk, and primaries die
-  kStalls,     // the same, and now and then a write waits for its disk beyond the next epoch
-  kSessions,   // sessions end all the time, few notice, and servers are out of reach for a while
-  kNewChunks,  // sessions end all the time, and many writes are the first of their chunk
+  kOneChunk,    // all clients use one chunk, and primaries die
+  kStalls,      // the same, and now and then a write waits for its disk beyond the next epoch
+  kSessions,    // sessions end all the time, few notice, and servers are out of reach for a while
+  kNewChunks,   // sessions end all the time, and many writes are the first of their chunk
   kCutServers,  // servers are cut off for longer than their leases, and nothing else happens
+  kSlowLinks,   // all clients use one chunk, mostly read it from any member, and links crawl
+  kLateRelays,  // files come and go quickly, and frames are often very late
   kOlderDisk,   // after a power cut of all, the source's disk is an older image
   kOlderFullDisk,
   kUnreadableFile  // after a power cut of all, the source cannot read one of its files
@@ -52,6 +54,29 @@ ChunkPlan WithNewChunks(ChunkPlan plan) {
   plan.disk_latency = 100us;
   plan.session_ends = 1s;
   plan.zombies = 900;
+  return plan;
+}
+
+// Only a write that makes its chunk can bring it back, and only if its relay comes after the resend
+// and the removal.
+ChunkPlan WithChains(ChunkPlan plan, Runs runs) {
+  plan.cluster_version = kDataPathClusterVersion;
+  plan.copies = 3;
+  plan.min_bulk_bytes = 1;
+  plan.damage.reset();
+  plan.cold_after = plan.session_ends = Time(0);
+  if (runs == Runs::kSlowLinks) {
+    plan.slow_members = 5s;
+    plan.writes = 60;
+    plan.replica_reads = 900;
+  } else {
+    plan.slow_members = Time(0);
+    plan.clients = 1;
+    plan.removals = 300;
+    plan.writes = 600;
+    plan.syncs = plan.loss = 0;
+    plan.long_delays = 20;
+  }
   return plan;
 }
 
@@ -83,6 +108,9 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   }
   plan.faults = {};
   plan.think_time = 10ms;
+  if (bug.runs == Runs::kSlowLinks || bug.runs == Runs::kLateRelays) {
+    return WithChains(plan, bug.runs);
+  }
   if (bug.runs == Runs::kNewChunks) return WithNewChunks(plan);
   every(ChunkFault::kCut, 5s);
   if (bug.runs == Runs::kSessions) {
@@ -161,6 +189,13 @@ const Bug kBugs[] = {
      Runs::kOneChunk},
     {"C8ReadBesideWrites", ReplicationBug::kReadBesideWrites, ChunkBug::kNone, kRareBudget,
      Runs::kOneChunk},
+    {"C8UncommittedRead", ReplicationBug::kUncommittedRead, ChunkBug::kNone, kBudget,
+     Runs::kSlowLinks},
+    {"C8MarkPassesOpenWrite", ReplicationBug::kMarkPassesOpenWrite, ChunkBug::kNone, kRareBudget,
+     Runs::kSlowLinks},
+    {"C7ChainTrusted", ReplicationBug::kChainTrusted, ChunkBug::kNone, kBudget, Runs::kSlowLinks},
+    {"C9LateRelayApplied", ReplicationBug::kLateRelayApplied, ChunkBug::kNone, kRareBudget,
+     Runs::kLateRelays},
     {"C9CutsForgotten", ReplicationBug::kNone, ChunkBug::kCutsForgotten},
     {"C9RemovalOfAnyAge", ReplicationBug::kNone, ChunkBug::kRemovalOfAnyAge},
     {"C10MissingIsHole", ReplicationBug::kMissingIsHole},
@@ -198,6 +233,14 @@ TEST(NoSeededChunkBugTest, NothingIsFoundWhereSessionsEndAllTheTime) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereMostWritesBeginAChunk) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kNewChunks}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereLinksCrawl) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kSlowLinks}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereRelaysAreLate) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kLateRelays}, kBudget));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCutOff) {

@@ -32,6 +32,10 @@ class SlowStore final : public ChunkStore {
   Status Write(const ChunkWrite& write) override;
   Result<ChunkRead> Read(ChunkId id, const FileState& file, uint32_t offset,
                          uint32_t length) override;
+  std::optional<ChunkRead> ReadCached(ChunkId id, const FileState& file, uint32_t offset,
+                                      uint32_t length) override {
+    return random_.Chance(400) ? below_.ReadCached(id, file, offset, length) : std::nullopt;
+  }
   Status Sync(std::span<const ChunkId> ids) override;
   Status SyncAll() override;
   Status Remove(ChunkId id, const FileState& file, bool whole) override;

@@ -12,6 +12,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   Node to = 0;
   ServerId wanted;
   v1::Method method = v1::METHOD_NONE;
+  Traffic traffic = Traffic::kSmall;
   std::string body;
   Payload payload;
   Time sent{};
@@ -94,7 +95,7 @@ void Wires::Unplug(Node node, bool breaks) {
     const std::shared_ptr<Exchange> exchange = weak.lock();
     if (exchange == nullptr || exchange->ended) continue;
     if (Loses(node, exchange->caller->node())) continue;
-    world_.scheduler.At(ArrivalOn(node, exchange->caller->node()), [exchange] {
+    world_.scheduler.At(ArrivalOn(node, exchange->caller->node(), exchange->traffic), [exchange] {
       exchange->End(Fail(ErrorCode::kUnavailable, "the connection broke"));
     });
   }
@@ -104,23 +105,28 @@ bool Wires::Loses(Node from, Node to) {
   return cut_.contains({from, to}) || (!calm_ && random_.Chance(world_.plan.loss));
 }
 
-Time Wires::ArrivalOn(Node from, Node to) {
+Time Wires::ArrivalOn(Node from, Node to, Traffic traffic) {
   const bool late = !calm_ && random_.Chance(world_.plan.long_delays);
   const Time delay = late ? random_.Between(Time(100ms), Time(4s))
                           : 20us + random_.Between(Time(0), world_.plan.max_delay);
-  Time& last = last_arrival_[{from, to}];
-  last = std::max(last, world_.now() + delay);
+  // Heartbeats are too small to suffer from a link that crawls.
+  const bool may_crawl = !calm_ && from != kMetaserver && to != kMetaserver;
+  const Time crawl = may_crawl ? std::max(slow_[from], slow_[to]) : Time(0);
+  const Time longer = crawl == Time(0) ? crawl : random_.Between(crawl / 2, crawl);
+  Time& last = last_arrival_[{from, to, traffic}];
+  last = std::max(last, world_.now() + delay + longer);
   return last;
 }
 
 void Wires::Call(const PortPtr& from, Callee to, v1::Method method,
                  const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
-                 Channel::Callback done) {
+                 Channel::Callback done, Traffic traffic) {
   auto exchange = std::make_shared<Exchange>();
   exchange->caller = from;
   exchange->to = to.node;
   exchange->wanted = to.server;
   exchange->method = method;
+  exchange->traffic = traffic;
   exchange->body = request.SerializeAsString();
   exchange->payload = std::move(payload);
   exchange->sent = world_.now();
@@ -134,7 +140,8 @@ void Wires::Call(const PortPtr& from, Callee to, v1::Method method,
     exchange->End(Fail(ErrorCode::kDeadlineExceeded, "no answer in time"));
   });
   if (Loses(from->node(), to.node)) return;
-  world_.scheduler.At(ArrivalOn(from->node(), to.node), [this, exchange] { Deliver(exchange); });
+  world_.scheduler.At(ArrivalOn(from->node(), to.node, traffic),
+                      [this, exchange] { Deliver(exchange); });
 }
 
 void Wires::Deliver(const std::shared_ptr<Exchange>& exchange) {
@@ -165,7 +172,7 @@ void Wires::Answer(const std::shared_ptr<Exchange>& exchange, Result<RawReply> r
   const Node to = exchange->caller->node();
   if (exchange->ended || Loses(exchange->to, to)) return;
   const auto shared = std::make_shared<const Result<RawReply>>(std::move(reply));
-  world_.scheduler.At(ArrivalOn(exchange->to, to), [this, exchange, to, shared] {
+  world_.scheduler.At(ArrivalOn(exchange->to, to, exchange->traffic), [this, exchange, to, shared] {
     if (!cut_.contains({exchange->to, to})) exchange->End(*shared);
   });
 }

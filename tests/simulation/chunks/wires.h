@@ -14,6 +14,7 @@
 
 #include "common/ids.h"
 #include "rpc/channel.h"
+#include "rpc/channel_pool.h"
 #include "rpc/dispatcher.h"
 #include "tests/simulation/chunks/chunk_world.h"
 
@@ -75,7 +76,7 @@ class Wires {
 
   void Call(const PortPtr& from, Callee to, v1::Method method,
             const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
-            Channel::Callback done);
+            Channel::Callback done, Traffic traffic = Traffic::kSmall);
   // For fibers: waits for the answer.
   Result<RawReply> CallAndWait(const PortPtr& from, Callee to, v1::Method method,
                                const google::protobuf::MessageLite& request, Payload payload,
@@ -83,6 +84,8 @@ class Wires {
 
   void Cut(Node from, Node to) { cut_.insert({from, to}); }
   void Heal(Node from, Node to) { cut_.erase({from, to}); }
+  // Frames from and to the node take up to `delay` longer, unless that is zero.
+  void SetSlow(Node node, Time delay) { slow_[node] = delay; }
   // Nothing goes wrong any more.
   void Calm();
 
@@ -90,7 +93,7 @@ class Wires {
   friend class Exchange;
   friend class WireCall;
   bool Loses(Node from, Node to);
-  Time ArrivalOn(Node from, Node to);
+  Time ArrivalOn(Node from, Node to, Traffic traffic);
   void Deliver(const std::shared_ptr<Exchange>& exchange);
   void Answer(const std::shared_ptr<Exchange>& exchange, Result<RawReply> reply);
 
@@ -99,7 +102,8 @@ class Wires {
   bool calm_ = false;
   std::map<Node, PortPtr> ports_;
   std::set<std::pair<Node, Node>> cut_;
-  std::map<std::pair<Node, Node>, Time> last_arrival_;
+  std::map<Node, Time> slow_;
+  std::map<std::tuple<Node, Node, Traffic>, Time> last_arrival_;
 };
 
 }  // namespace cairn::simulation::chunks

@@ -40,6 +40,38 @@ TEST_F(GroupStateTest, APrimaryServesAfterPeeringAndActivation) {
   EXPECT_TRUE(state_.NextVersion(Epoch(2)));
 }
 
+TEST_F(GroupStateTest, RuleC8TheMarkStopsAtTheOldestWriteInFlight) {
+  Follow(2, "aa?");
+  EXPECT_FALSE(state_.OwnMark());
+  Serve(2, "aa");
+  const ChunkVersion first = state_.NextVersion(Epoch(2)).value();
+  const ChunkVersion second = state_.NextVersion(Epoch(2)).value();
+  state_.CloseVersion(second);
+  EXPECT_EQ(state_.OwnMark().value().version, first);
+  Follow(3, "aa");
+  EXPECT_EQ(state_.OwnMark().value().version, first);
+  state_.CloseVersion(first);
+  EXPECT_GT(state_.OwnMark().value().version, second);
+}
+
+TEST_F(GroupStateTest, RuleC8NoVersionIsGivenOutBelowAMark) {
+  Serve(2, "aa");
+  Follow(3, "aa");
+  const ChunkVersion mark = state_.OwnMark().value().version;
+  EXPECT_FALSE(state_.NextVersion(Epoch(2)));
+  EXPECT_GE(state_.NextVersion(Epoch(3)).value(), mark);
+}
+
+TEST_F(GroupStateTest, RuleC8AMarkHoldsOnlyInItsEpochAndNeverGoesBack) {
+  state_.TakeMark({Epoch(2), {Epoch(2), 5}});
+  state_.TakeMark({Epoch(2), {Epoch(2), 3}});
+  EXPECT_TRUE(state_.IsCommitted(Epoch(2), {Epoch(2), 4}));
+  EXPECT_TRUE(state_.IsCommitted(Epoch(2), {Epoch(1), 9}));
+  EXPECT_FALSE(state_.IsCommitted(Epoch(2), {Epoch(2), 5}));
+  EXPECT_FALSE(state_.IsCommitted(Epoch(3), {Epoch(2), 4}));
+  EXPECT_FALSE(state_.IsCommitted(Epoch(2), {}));
+}
+
 TEST_F(GroupStateTest, RuleC6AnActivatedEpochDoesNotReplacePeering) {
   EXPECT_EQ(Follow(2, "aa"), GroupPhase::kPeering);
 }

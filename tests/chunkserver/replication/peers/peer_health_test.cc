@@ -36,8 +36,20 @@ class PeerHealthTest : public testing::Test {
   PlacementGroup group_{kGroup, table_};
   RecordedReports reports_;
   ThreadPool workers_{"test", 1};
-  PeerHealth health_{reports_, workers_};
+  Network network_;
+  InProcessPeers peers_{network_, kA};
+  PeerHealth health_{reports_, peers_, workers_};
 };
+
+TEST_F(PeerHealthTest, ThePatienceFollowsTheLongestRecentLatency) {
+  health_.NoteLatency(std::chrono::milliseconds(5));
+  EXPECT_EQ(health_.PatienceWith(kB), PeerHealth::kMinPatience);
+  health_.NoteLatency(std::chrono::milliseconds(500));
+  health_.NoteLatency(std::chrono::milliseconds(5));
+  EXPECT_EQ(health_.PatienceWith(kB), std::chrono::seconds(4));
+  health_.NoteLatency(std::chrono::seconds(3));
+  EXPECT_EQ(health_.PatienceWith(kB), PeerHealth::kMaxPatience);
+}
 
 TEST_F(PeerHealthTest, AMemberThatSaysItCannotIsReportedAtOnceAndNotAgainAtOnce) {
   Fail(ErrorCode::kCorruption);

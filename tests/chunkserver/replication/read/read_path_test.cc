@@ -46,7 +46,7 @@ TEST(RuleC8, AReadBehindAWriteThatDoesNotEndGivesUpAtItsDeadline) {
   EXPECT_FALSE(write->done());
 }
 
-TEST(RuleC8, OnlyThePrimaryAnswersReads) {
+TEST(RuleC8, OnlyThePrimaryAnswersReadsBeforeTheClusterIsFinalized) {
   ReplicationCluster cluster;
   cluster.SetGroup({{kA}, {kB}});
   cluster.WaitReady(kA);

@@ -86,7 +86,7 @@ class MemberProbesTest : public testing::Test {
   ScriptedPeers peers_;
   NoReports reports_;
   ThreadPool workers_{"test"};
-  PeerHealth health_{reports_, workers_};
+  PeerHealth health_{reports_, peers_, workers_};
   MemberProbes probes_{health_};
 };
 

@@ -1,0 +1,115 @@
+#include "chunkserver/replication/disk/disk_queue.h"
+
+#include <utility>
+
+#include "common/await.h"
+
+namespace cairn {
+namespace {
+
+// So many quarters of the threads may do each kind of DiskWork.
+constexpr std::array<int, 3> kQuartersOfThreads = {2, 1, 3};
+constexpr Duration kIdleWait = std::chrono::hours(1);
+
+}  // namespace
+
+void DiskQueue::Submit(DiskWork kind, Task task) {
+  Add(kind, std::move(task), /*wakes_thread=*/true);
+}
+
+void DiskQueue::SubmitFromTask(DiskWork kind, Task task) {
+  Add(kind, std::move(task), /*wakes_thread=*/false);
+}
+
+void DiskQueue::Add(DiskWork kind, Task task, bool wakes_thread) {
+  const BootTime due = clock_.Now() + (kind == DiskWork::kRead ? kReadHandicap : Duration::zero());
+  absl::ReleasableMutexLock lock(&mu_);
+  if (stopped_) {
+    lock.Release();
+    return task();
+  }
+  lanes_[static_cast<size_t>(kind)].waiting.push_back({kind, due, std::move(task)});
+  if (wakes_thread) StartJobs();
+}
+
+std::optional<DiskQueue::Job> DiskQueue::TakeJob() {
+  if (running_ >= depth_) return std::nullopt;
+  Lane* first = nullptr;
+  for (size_t kind = 0; kind < lanes_.size(); ++kind) {
+    Lane& lane = lanes_[kind];
+    if (lane.waiting.empty() || lane.running >= depth_ * kQuartersOfThreads[kind] / 4) continue;
+    if (first == nullptr || lane.waiting.front().due < first->waiting.front().due) first = &lane;
+  }
+  if (first == nullptr) return std::nullopt;
+  Job job = std::move(first->waiting.front());
+  first->waiting.pop_front();
+  ++first->running;
+  ++running_;
+  return job;
+}
+
+void DiskQueue::StartJobs() {
+  while (std::optional<Job> job = TakeJob()) {
+    if (idle_.empty()) {
+      Worker& worker = workers_.emplace_back();
+      worker.thread = Thread("chunk-io", [this, &worker] { Work(worker); });
+      idle_.push_back(&worker);
+    }
+    idle_.back()->job = std::move(job);
+    idle_.pop_back();
+  }
+}
+
+void DiskQueue::Work(Worker& worker) {
+  while (std::optional<Job> job = AwaitJob(worker)) {
+    job->task();
+    job->task = nullptr;  // It may own anything, so it goes before the lock is taken.
+    EndJob(worker, job->kind);
+  }
+}
+
+std::optional<DiskQueue::Job> DiskQueue::AwaitJob(Worker& worker) {
+  const auto is_needed = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return worker.job.has_value() || stopped_;
+  };
+  absl::MutexLock lock(&mu_);
+  while (!is_needed()) AwaitUntil(mu_, is_needed, Deadline::After(kIdleWait));
+  return std::exchange(worker.job, std::nullopt);
+}
+
+void DiskQueue::EndJob(Worker& worker, DiskWork kind) {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  --lanes_[static_cast<size_t>(kind)].running;
+  --running_;
+  if (kind != DiskWork::kRead) last_written_ = now;
+  idle_.push_back(&worker);
+  StartJobs();
+}
+
+bool DiskQueue::AwaitIdle(Deadline deadline) {
+  const auto is_idle = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return running_ == 0; };
+  absl::MutexLock lock(&mu_);
+  return is_idle() || AwaitUntil(mu_, is_idle, deadline);
+}
+
+bool DiskQueue::HasWrittenWithin(Duration time) const {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  return last_written_.has_value() && now - *last_written_ < time;
+}
+
+void DiskQueue::Stop() {
+  const auto is_idle = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return running_ == 0; };
+  std::list<Worker> workers;
+  {
+    absl::MutexLock lock(&mu_);
+    while (!is_idle()) AwaitUntil(mu_, is_idle, Deadline::After(kIdleWait));
+    stopped_ = true;
+    workers.swap(workers_);
+    idle_.clear();
+  }
+  for (Worker& worker : workers) worker.thread.Join();
+}
+
+}  // namespace cairn
