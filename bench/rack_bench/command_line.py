@@ -28,6 +28,7 @@ from .targets import TARGETS
 from .workloads import WORKLOADS, Bench, Row
 
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
+DELAY_PACKAGES = ("vde-wirefilter", "vdeplug")
 QUICK_SCALE = 0.05
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
@@ -45,6 +46,8 @@ def make_parser() -> argparse.ArgumentParser:
                         metavar="WORKLOADS")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--mbit", type=int, default=200, help="the speed of each link")
+    parser.add_argument("--delay", type=int, default=0, metavar="MS",
+                        help="delay each packet between clients and servers, in both directions")
     parser.add_argument("--quick", action="store_true", help="only show that everything runs")
     parser.add_argument("--install", action="store_true", help="install missing Debian packages")
     parser.add_argument("--json", type=pathlib.Path, help="save every single figure there")
@@ -52,7 +55,7 @@ def make_parser() -> argparse.ArgumentParser:
 
 
 def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Iterator[Row]:
-    with Rack(options.mbit) as rack:
+    with Rack(options.mbit, options.delay) as rack:
         rack.connect()
         disks = SlowDisks(rack) if "disks" in workloads else None
         target = TARGETS[name](rack, options.bin.resolve())
@@ -84,6 +87,8 @@ def prepare(options: argparse.Namespace) -> None:
     if "cairn" in options.targets and not (options.bin / "cairn").is_file():
         raise Failure(f"{options.bin} has no program `cairn`: build it, or give --bin")
     needed = [*PACKAGES, *(each for name in options.targets for each in TARGETS[name].packages)]
+    if options.delay:
+        needed += DELAY_PACKAGES
     if options.install:
         packages.install(needed)
     if missing := packages.missing(needed):

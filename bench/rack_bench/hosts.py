@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -20,9 +21,9 @@ SWITCH = "switch"
 class Rack(contextlib.ExitStack):
     """Leaving it undoes all that was done on it, in the opposite order."""
 
-    def __init__(self, mbit: int) -> None:
+    def __init__(self, mbit: int, delay_ms: int) -> None:
         super().__init__()
-        self.mbit = mbit
+        self.mbit, self.delay_ms = mbit, delay_ms
         self.link_mib_s = mbit * 1e6 / 8 * GOODPUT / MIB
         self.prefix = f"rack{os.getpid()}-"
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="rack.", dir="/var/tmp"))
@@ -33,12 +34,14 @@ class Rack(contextlib.ExitStack):
     def connect(self) -> None:
         self._add_namespace(SWITCH)
         self._ip(SWITCH, "link", "add", "bridge", "up", "type", "bridge")
+        client_bridge = self._add_delayed_bridge() if self.delay_ms else "bridge"
         for host, address in self.address.items():
             self._add_namespace(host)
             (self.root / host / "disk").mkdir(parents=True)
             self._ip(SWITCH, "link", "add", host, "type", "veth", "peer", "name", "eth0", "netns",
                      self.prefix + host)
-            self._ip(SWITCH, "link", "set", host, "master", "bridge", "up")
+            bridge = client_bridge if host in CLIENTS else "bridge"
+            self._ip(SWITCH, "link", "set", host, "master", bridge, "up")
             self._ip(host, "link", "set", "lo", "up")
             self._ip(host, "link", "set", "eth0", "up")
             self._ip(host, "addr", "add", f"{address}/24", "dev", "eth0")
@@ -72,6 +75,23 @@ class Rack(contextlib.ExitStack):
     def received_bytes(self, host: str) -> int:
         counters = run(*self.enter(host), "cat", "/proc/net/dev").split("eth0:")[1]
         return int(counters.split()[0])
+
+    def _add_delayed_bridge(self) -> str:
+        """Joins a second bridge to the first by a wire that delays each packet, and names it."""
+        self._ip(SWITCH, "link", "add", "far", "up", "type", "bridge")
+        for tap, bridge in (("tap0", "bridge"), ("tap1", "far")):
+            self._ip(SWITCH, "tuntap", "add", tap, "mode", "tap")
+            self._ip(SWITCH, "link", "set", tap, "master", bridge, "txqueuelen", "10000", "up")
+        self.start("wire", SWITCH, "dpipe", "vde_plug", "tap://tap0", "=", "wirefilter", "--delay",
+                   self.delay_ms, "=", "vde_plug", "tap://tap1")
+        # The wire is three processes, which would outlive the first.
+        self.callback(self._end_processes_of, SWITCH)
+        return "far"
+
+    def _end_processes_of(self, host: str) -> None:
+        for pid in run("ip", "netns", "pids", self.prefix + host).split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
 
     def _add_namespace(self, host: str) -> None:
         run("ip", "netns", "add", self.prefix + host)

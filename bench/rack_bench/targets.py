@@ -10,7 +10,8 @@ import time
 
 from comparison.processes import Failure, run, wait_until
 
-from .hosts import SERVERS, Rack
+from .files import write
+from .hosts import MIB, SERVERS, Rack
 
 COPIES = 3
 
@@ -73,6 +74,7 @@ class Cairn(Target):
         wait_until(lambda: self._ask("server", "ls").count(" up ") == len(SERVERS), 30,
                    "the chunkservers")
         wait_until(lambda: self._ask("health").startswith("healthy"), 120, "health")
+        write(self.mount("c1") / "probe", MIB)  # The first chunk makes the placement groups.
 
     def mount_command(self, host: str, place: pathlib.Path) -> list[object]:
         return [self.programs / "cairn", "mount", "-f", place, "-o", "no_unix,no_local_reads",

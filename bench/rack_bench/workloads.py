@@ -63,8 +63,14 @@ def large_writes(bench: Bench) -> Iterator[Row]:
     yield Row("one client writes, MiB/s", mib / seconds, bench.links())
     mib = bench.scaled(96)
     paths = [bench.target.mount(host) / f"of-{host}" for host in CLIENTS]
+    before = [bench.target.rack.received_bytes(host) for host in SERVERS]
     seconds = timed(at_once, lambda path: write(path, mib * MIB), paths)
+    received = [bench.target.rack.received_bytes(host) - earlier
+                for host, earlier in zip(SERVERS, before, strict=True)]
     yield Row("four clients write, MiB/s", 4 * mib / seconds, bench.links(len(SERVERS) / COPIES))
+    # So few chunks never fall evenly on the servers. Bytes that were sent twice do not count.
+    busiest_mib = COPIES * 4 * mib * max(received) / sum(received)
+    yield Row("the same, on the busiest server's link, MiB/s", busiest_mib / seconds, bench.links())
 
 
 def large_read(bench: Bench) -> Iterator[Row]:
