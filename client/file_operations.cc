@@ -124,9 +124,28 @@ std::optional<FileOperations::Opened> FileOperations::OpenCached(SessionId sessi
   *record.mutable_attributes() = cached->attributes();
   // A refusal is left to the metaserver.
   if (!CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)).ok()) return std::nullopt;
-  const FileStatePtr file = mount_.files.Reopen(inode, session, flags);
+  FileStatePtr file = mount_.files.Reopen(inode, session, flags);
+  if (file == nullptr && !Writes(flags) && (flags & kOpenForMount) == 0) {
+    file = OpenUnderLease(session, who, *cached);
+  }
   if (file == nullptr) return std::nullopt;
   return MakeHandle(file, *std::move(cached), flags);
+}
+
+FileStatePtr FileOperations::OpenUnderLease(SessionId session, const Identity& who,
+                                            const v1::EntryResponse& cached) {
+  const InodeId inode(cached.attributes().inode());
+  if (cached.token().empty() || !cached.file().has_layout()) return nullptr;
+  if (mount_.metadata.delegation().AnswersAtOnce(inode)) return nullptr;
+  if (!mount_.session.opens().BeginUnderLease(session, inode, cached.token())) return nullptr;
+  const absl::Cleanup release = [&] { mount_.session.Release(session, inode); };
+  // The lease is checked after the hold is taken, so whatever ends it later finds the hold.
+  if (!mount_.cache.MayRead(inode, cached.attributes().version())) return nullptr;
+  if (!mount_.session.may_open_under_lease()) return nullptr;
+  const Result<FileStatePtr> file = mount_.files.Acquire(cached, session);
+  if (!file) return nullptr;
+  (*file)->writer().tokens().Learn(cached.token(), O_RDONLY, ToCaller(who));
+  return *file;
 }
 
 Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata,
@@ -137,6 +156,7 @@ Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata
   request.set_inode(inode.value);
   request.set_flags(RequestFlagsOf(flags));
   const FileStatePtr truncated = (flags & O_TRUNC) != 0 ? mount_.files.Find(inode) : nullptr;
+  const uint64_t ticket = mount_.cache.Ticket();
   std::pair<v1::EntryResponse, SessionId> reply;
   const auto send = [&]() -> Status {
     ASSIGN_OR_RETURN(reply,
@@ -147,6 +167,11 @@ Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata
     return OkStatus();
   };
   RETURN_IF_ERROR(truncated != nullptr ? truncated->writer().WithWritesPaused(send) : send());
+  // A token that only reads lets the next open do without the leader.
+  if (!Writes(flags) && (flags & O_TRUNC) == 0 && reply.first.token() != kDeferredToken &&
+      mount_.session.may_open_under_lease()) {
+    mount_.cache.Learn(ticket, reply.first);
+  }
   return FinishOpen(std::move(reply.first), reply.second, who, flags);
 }
 
@@ -161,6 +186,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
     file = mount_.files.Acquire(response, session);
   }
   RETURN_IF_ERROR(file);
+  mount_.session.opens().OnOpened(session, inode);
   FileWriter& writer = (*file)->writer();
   // The intent is set before the token, which lets other threads open the file from the cache.
   if (response.created() && Writes(flags)) writer.OnCreated(token != kDeferredToken);

@@ -49,9 +49,14 @@ class FileOperations {
   // Waits as long as the timeout of `metadata`.
   Result<Opened> OpenThrough(MetadataClient& metadata, SessionId current, const Identity& who,
                              InodeId inode, int flags);
-  // Opens a file without a round trip, if it is open already and its cached attributes allow it.
+  // Opens a file without a round trip, if its cached attributes allow it and it is open already or
+  // can be opened under its lease.
   std::optional<Opened> OpenCached(SessionId session, const Identity& who, InodeId inode,
                                    int flags);
+  // Opens a file for reading with the token of its cached entry, and leaves it to the session to
+  // tell the leader (decision 0037). Returns null if the leader must be asked.
+  FileStatePtr OpenUnderLease(SessionId session, const Identity& who,
+                              const v1::EntryResponse& cached);
   Result<Opened> SendOpen(MetadataClient& metadata, const Identity& who, InodeId inode, int flags);
   Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
                             int flags);

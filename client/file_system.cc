@@ -18,6 +18,7 @@
 #include "client/range_operations.h"
 #include "client/write_back.h"
 #include "common/hash.h"
+#include "common/host_memory.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -27,6 +28,7 @@ namespace {
 
 constexpr int kFlushThreads = 4;  // Many small files are committed side by side.
 constexpr Duration kTokenRenewalTimeout = std::chrono::seconds(10);
+constexpr Duration kReportOpenTimeout = std::chrono::seconds(1);  // Then the recall is repeated.
 // An unmount spends at most so long on each of these.
 constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
 constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
@@ -68,7 +70,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
 
 class Mount final : public MountedFileSystem {
  public:
-  Mount(MountOptions options, ActivitySource activity);
+  Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity);
   ~Mount() override;
   Status Start();
 
@@ -249,18 +251,19 @@ class Mount final : public MountedFileSystem {
   WriteContext MakeWriteContext();
   RecallHandler::Hooks RecallHooks();
   EventListener::Handlers EventHandlers();
-  void OnAccessTimeCommitted(InodeId inode, const v1::EntryResponse& entry);
+  void OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Time& time);
   // These two schedule their own next run.
   void RenewTokensOfOpenFiles();
   void CloseUnusedFiles();
 
   const MountOptions options_;
+  const CacheLimits limits_;
   const ActivitySource activity_;
   const SystemClock clock_;
   ThreadPool pool_{"client-flush", kFlushThreads};
 
   KernelInvalidator kernel_{clock_};
-  MetadataCache cache_{clock_, &kernel_};
+  MetadataCache cache_{clock_, &kernel_, limits_.metadata_bytes};
 
   NearFull near_full_{clock_};
   ConnectFailures connect_failures_{clock_};
@@ -295,7 +298,7 @@ class Mount final : public MountedFileSystem {
   const WriteContext write_context_ = MakeWriteContext();
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
   UnsyncedFiles unsynced_{&session_, [this](size_t files) { write_back_.OnFileAdded(files); }};
-  FileTable files_{write_context_, read_context_, &session_, &cache_, &unsynced_};
+  FileTable files_{write_context_, read_context_, &session_, &cache_, &unsynced_, limits_};
   RecallHandler recalls_{&cache_, RecallHooks()};
   EventListener events_;
 
@@ -309,8 +312,9 @@ class Mount final : public MountedFileSystem {
   std::once_flag end_once_;
 };
 
-Mount::Mount(MountOptions options, ActivitySource activity)
+Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity)
     : options_(std::move(options)),
+      limits_(limits),
       activity_(std::move(activity)),
       access_times_(options_.access_times, &leader_, &session_, &cache_, &pool_,
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
@@ -366,6 +370,10 @@ RecallHandler::Hooks Mount::RecallHooks() {
   hooks.find_file = [this](InodeId inode) { return files_.Find(inode); };
   hooks.close_if_idle = [this](InodeId inode) { return files_.CloseIfIdle(inode); };
   hooks.send_answer = [this](v1::RecallAnswer answer) { events_.Answer(std::move(answer)); };
+  hooks.is_unreported = [this](InodeId inode) { return session_.opens().IsUnreported(inode); };
+  hooks.report_open = [this](InodeId inode) {
+    return session_.ReportOpens(inode, Deadline::After(kReportOpenTimeout)).ok();
+  };
   return hooks;
 }
 
@@ -376,11 +384,15 @@ EventListener::Handlers Mount::EventHandlers() {
   handlers.missed_recalls = [this] {
     for (const FileStatePtr& file : files_.All()) kernel_.OnPagesWithoutLease(file->pages());
   };
+  handlers.is_in_use = [this](InodeId inode) {
+    const FileStatePtr file = files_.Find(inode);
+    return file != nullptr && file->writer().HasHandles();
+  };
   return handlers;
 }
 
-void Mount::OnAccessTimeCommitted(InodeId inode, const v1::EntryResponse& entry) {
-  if (const FileStatePtr file = files_.Find(inode)) file->writer().Learn(entry);
+void Mount::OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Time& time) {
+  if (const FileStatePtr file = files_.Find(inode)) file->writer().LearnAccessTime(version, time);
 }
 
 Status Mount::Start() {
@@ -496,7 +508,11 @@ Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions
     return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
   }
   if (options.client_id.empty()) options.client_id = RandomHex(16);
-  auto mount = std::make_unique<client::Mount>(std::move(options), std::move(activity));
+  BufferLimits& buffers = options.buffers;
+  const client::CacheLimits limits = client::DivideCacheMemory(
+      buffers.metadata_cache_bytes.value_or(client::DefaultCacheMemory(HostMemoryBytes())));
+  buffers.unsynced_files = std::min(buffers.unsynced_files, limits.unsynced_files);
+  auto mount = std::make_unique<client::Mount>(std::move(options), limits, std::move(activity));
   RETURN_IF_ERROR(mount->Start());
   return std::unique_ptr<MountedFileSystem>(std::move(mount));
 }

@@ -73,6 +73,9 @@ struct BufferLimits {
   // the work already. It syncs the oldest ones earlier if there are more than so many.
   Duration unsynced_age = 2 * timing::kSealIdle;
   size_t unsynced_files = 1u << 16;
+  // This bounds all that the mount keeps for each file that is not open: attributes, names, tokens
+  // and the versions of the kernel's pages. If unset, it follows the host's memory.
+  std::optional<uint64_t> metadata_cache_bytes;
 };
 
 struct MountOptions {
@@ -152,6 +155,11 @@ class KernelCache {
   virtual ~KernelCache() = default;
   // Invalidates the attributes that the kernel requested before this call. It does not block.
   virtual void ForgetAttributes(InodeId inode) = 0;
+  // Returns the thread whose request the calling thread serves, or 0 if that is not known.
+  virtual uint32_t Requester() { return 0; }
+  // That request has changed the directory. The kernel drops what changes by itself when it gets
+  // the reply, so the attributes are invalidated only if it gets an error or nothing.
+  virtual void ForgetAttributesUnlessReplied(InodeId directory) { ForgetAttributes(directory); }
   // Invalidates all pages of the file that were read before. It may wait for calls in flight.
   virtual void ForgetPages(InodeId inode) = 0;
   // Invalidates only [begin, end). The kernel first writes back changes made there through mmap(2).

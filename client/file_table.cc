@@ -9,9 +9,6 @@ namespace cairn::client {
 
 namespace {
 
-constexpr size_t kMaxIdleFiles = 1 << 13;
-constexpr size_t kMaxClosedFiles = 1 << 16;
-
 uint64_t AllocatedBytesOf(const v1::EntryResponse& entry) {
   if (!entry.has_file()) return 0;
   const v1::FileMap& map = entry.file();
@@ -24,11 +21,13 @@ uint64_t AllocatedBytesOf(const v1::EntryResponse& entry) {
 }  // namespace
 
 FileTable::FileTable(const WriteContext& write, const ReadContext& read, Session* session,
-                     MetadataCache* leases, UnsyncedFiles* unsynced)
+                     MetadataCache* leases, UnsyncedFiles* unsynced, const CacheLimits& limits)
     : context_{write, read, [this](FileState& file) { OnMaybeIdle(file); }},
       session_(session),
       leases_(leases),
-      unsynced_(unsynced) {}
+      unsynced_(unsynced),
+      limits_(limits),
+      page_versions_(limits.page_versions) {}
 
 Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionId session) {
   const InodeId inode(entry.attributes().inode());
@@ -67,6 +66,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
 }
 
 void FileTable::Restore(FileState& file) {
+  file.pages()->OnOpen(page_versions_.Take(file.session(), file.id()));
   const bool was_unsynced = unsynced_->HandOver(file.writer());
   const auto closed = closed_.find(file.id());
   if (closed == closed_.end()) {
@@ -76,7 +76,6 @@ void FileTable::Restore(FileState& file) {
     return file.writer().InheritUnsynced(all);
   }
   const FileWriter::IdleState& state = closed->second.state;
-  if (closed->second.session == file.session()) file.pages()->OnOpen(closed->second.pages_version);
   // Own writes that UnsyncedFiles no longer lists have been synced since the close.
   if (!was_unsynced) file.writer().InheritUnsynced(state.unsynced.WithoutOwnWrites());
   if (!state.unreported_error.ok()) file.writer().RecordError(state.unreported_error);
@@ -150,7 +149,7 @@ void FileTable::OnMaybeIdle(FileState& file) {
     if (current != nullptr) OnMaybeIdle(*current);
   } else if (MayStayOpen(inode, *state)) {
     MakeIdle(inode);
-    if (idle_.size() <= kMaxIdleFiles) return;
+    if (idle_.size() <= limits_.idle_files) return;
     const InodeId oldest = idle_order_.front();
     lock.Release();
     CloseIfIdle(oldest);
@@ -164,7 +163,8 @@ void FileTable::OnMaybeIdle(FileState& file) {
 
 bool FileTable::MayStayOpen(InodeId inode, const FileWriter::IdleState& state) const {
   return leases_->MayRead(inode) && state.intent == IntentState::kNone &&
-         state.unreported_error.ok() && state.attributes.links() > 0;
+         state.unreported_error.ok() && state.attributes.links() > 0 &&
+         !session_->opens().IsUnreported(inode);
 }
 
 bool FileTable::CloseIfIdle(InodeId inode, bool by_caller) {
@@ -216,9 +216,12 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
   if (state.attributes.links() > 0) {
     ForgetClosed(inode);
     if (!state.unreported_error.ok()) ++closed_with_error_;
-    closed_[inode] = {std::move(state), file.pages()->version(), file.session(),
+    if (file.session() == session_->Current()) {
+      page_versions_.Put(file.session(), inode, file.pages()->version());
+    }
+    closed_[inode] = {std::move(state), file.session(),
                       closed_order_.insert(closed_order_.end(), inode)};
-    if (closed_.size() > kMaxClosedFiles) ForgetClosed(closed_order_.front());
+    if (closed_.size() > limits_.closed_files) ForgetClosed(closed_order_.front());
   } else {
     leases_->Removed(inode);
   }
@@ -234,6 +237,7 @@ void FileTable::OnUnlinked(InodeId inode) {
 
 void FileTable::OnRemoved(InodeId inode) {
   absl::MutexLock lock(&mu_);
+  page_versions_.Take(SessionId(), inode);
   ForgetClosed(inode);
 }
 

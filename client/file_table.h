@@ -1,7 +1,8 @@
 // The files that this mount has open at the metaserver, and a record of those it closed lately.
 //
 // A file is active while it has handles or uncommitted writes. After that it is idle if it is under
-// lease, so that the next open costs no round trip. Otherwise it is closed.
+// lease and the leader knows that it is open, so that the next open costs no round trip. Otherwise
+// it is closed.
 #pragma once
 
 #include <list>
@@ -9,8 +10,10 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "client/cache_limits.h"
 #include "client/file_state.h"
 #include "client/metadata/session.h"
+#include "client/page_versions.h"
 #include "client/unsynced_files.h"
 
 namespace cairn::client {
@@ -19,7 +22,7 @@ namespace cairn::client {
 class FileTable {
  public:
   FileTable(const WriteContext& write, const ReadContext& read, Session* session,
-            MetadataCache* leases, UnsyncedFiles* unsynced);
+            MetadataCache* leases, UnsyncedFiles* unsynced, const CacheLimits& limits);
 
   // Adds a handle to a file that was just opened under `session`. Returns kBusy if this mount has
   // changed the file since the entry was made, kIoError if a later session has opened it, and
@@ -57,8 +60,7 @@ class FileTable {
   };
   struct ClosedFile {
     FileWriter::IdleState state;
-    uint64_t pages_version = 0;
-    SessionId session;  // The attributes and both versions may have been lost with it.
+    SessionId session;  // The attributes may have been lost with it.
     std::list<InodeId>::iterator position;
   };
 
@@ -76,8 +78,10 @@ class FileTable {
   Session* const session_;
   MetadataCache* const leases_;
   UnsyncedFiles* const unsynced_;
+  const CacheLimits limits_;
 
   mutable absl::Mutex mu_;
+  PageVersions page_versions_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, FileStatePtr> active_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, IdleFile> idle_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, ClosedFile> closed_ ABSL_GUARDED_BY(mu_);

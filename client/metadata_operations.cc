@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
 #include "namespace/names.h"
@@ -112,19 +113,26 @@ Result<v1::EntryResponse> MetadataOperations::FetchEntry(const Identity& who, In
   request.set_name(std::string(name));
   request.set_session(mount_.session.Current().value);
   request.set_may_be_absent(true);
+  request.set_wants_token(mount_.session.may_open_under_lease());
   return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_LOOKUP, request);
 }
 
-Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode) {
+Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode,
+                                                              const Identity* reader) {
   v1::GetAttributesRequest request;
+  if (reader != nullptr && mount_.session.may_open_under_lease()) {
+    request.set_wants_token(true);
+    *request.mutable_caller() = ToCaller(*reader);
+  }
   request.set_inode(inode.value);
   request.set_session(mount_.session.Current().value);
   return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
 }
 
-Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode) {
+Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode,
+                                                             const Identity* reader) {
   if (std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode)) return *std::move(cached);
-  if (FindInUse(inode) == nullptr) return FetchAttributes(inode);
+  if (FindInUse(inode) == nullptr) return FetchAttributes(inode, reader);
   // The kernel may apply a reply long after it was sent. Only a recall makes it discard one that is
   // outdated by then, and with an outdated size it reads and writes an open file wrongly.
   v1::GetAttributesRequest request;
@@ -168,7 +176,8 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   if (const std::optional<DelegatedName> known = FindKnownName(parent, name)) {
     RETURN_IF_ERROR(cairn::CheckAccess(known->directory, ToCaller(who), kMayExecute));
     if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
-    Result<v1::EntryResponse> entry = FindAttributes(known->child);
+    if (mount_.cache.VersionOf(known->child) == 0) PrefetchAround(who, parent, name);
+    Result<v1::EntryResponse> entry = FindAttributes(known->child, &who);
     // If the inode is gone, the name was removed too or now refers to another inode.
     if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
   }
@@ -178,6 +187,32 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such name");
   if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
   return found;
+}
+
+void MetadataOperations::PrefetchAround(const Identity& who, InodeId parent,
+                                        std::string_view name) {
+  const auto page = mount_.cache.NoteMissingInode(parent, name);
+  if (!page) return;
+  v1::ReadDirectoryRequest request;
+  request.set_inode(parent.value);
+  request.set_cookie(page->cookie);
+  request.set_limit(page->entries);
+  request.set_attributes(true);
+  (void)FetchListing(who, std::move(request));  // After a failure each name is asked for alone.
+}
+
+Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(
+    const Identity& who, v1::ReadDirectoryRequest request) {
+  *request.mutable_caller() = ToCaller(who);
+  request.set_session(mount_.session.Current().value);
+  request.set_wants_tokens(request.attributes() && mount_.session.may_open_under_lease());
+  const uint64_t ticket = mount_.cache.Ticket();
+  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadDirectoryResponse>(
+                                      v1::METADATA_READ_DIRECTORY, request));
+  if (response.directory().has_attributes()) {
+    mount_.cache.Learn(ticket, response, InodeId(request.inode()));
+  }
+  return response;
 }
 
 void MetadataOperations::CacheName(const google::protobuf::RepeatedPtrField<v1::Witness>& also,
@@ -322,6 +357,10 @@ template <typename Request>
 Result<v1::RemovedResponse> MetadataOperations::Remove(MetadataClient& admitted, v1::Method method,
                                                        Request request, InodeId parent,
                                                        std::string_view name) {
+  // The name may stand for any file that is open under lease, and that must outlive it (rule C11).
+  mount_.session.opens().BeginRemoval();
+  const absl::Cleanup end_removal = [this] { mount_.session.opens().EndRemoval(); };
+  RETURN_IF_ERROR(mount_.session.ReportOpens(InodeId(), Deadline::After(admitted.timeout())));
   const InodeId victim = FindKnownName(parent, name).value_or(DelegatedName()).child;
   const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
   if (closed) request.set_closed(victim.value);
@@ -443,19 +482,14 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
                                                                      uint32_t limit,
                                                                      bool attributes) {
   v1::ReadDirectoryRequest request;
-  *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
   request.set_cookie(cookie);
   request.set_limit(std::clamp(limit, 1u, kMostEntries));
   request.set_attributes(attributes);
   request.set_by_open_handle(true);
-  request.set_session(mount_.session.Current().value);
-  const uint64_t ticket = mount_.cache.Ticket();
-  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadDirectoryResponse>(
-                                      v1::METADATA_READ_DIRECTORY, request));
+  ASSIGN_OR_RETURN(auto response, FetchListing(who, std::move(request)));
   // A reply without attributes means that the directory was removed.
   if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
-  mount_.cache.Learn(ticket, response, inode);
   if (!who.keeps_access_time) {
     mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
   }

@@ -50,7 +50,8 @@ class MetadataOperations {
 
   // Checks, without a round trip, that the name is valid and the mount is writable.
   Status CheckChange(std::string_view name) const;
-  Result<v1::EntryResponse> FetchAttributes(InodeId inode);
+  // With a `reader`, the reply may bring a token to open the file.
+  Result<v1::EntryResponse> FetchAttributes(InodeId inode, const Identity* reader = nullptr);
   // Returns the entry as programs are to see it, with this mount's uncommitted changes on top.
   Entry ToEntry(v1::EntryResponse response) const;
   // Records what `name` stands for at the directory's version in `also`. A child of 0 means that
@@ -64,7 +65,13 @@ class MetadataOperations {
   void NoteIfDirectory(const v1::EntryResponse& entry, InodeId parent, std::string_view name) const;
   // These two try the cache first.
   Result<v1::EntryResponse> FindEntry(const Identity& who, InodeId parent, std::string_view name);
-  Result<v1::EntryResponse> FindAttributes(InodeId inode);
+  Result<v1::EntryResponse> FindAttributes(InodeId inode, const Identity* reader = nullptr);
+  // The kernel lists most of a large directory without attributes. Once a program works through
+  // such names, this fetches their attributes and tokens a page at a time.
+  void PrefetchAround(const Identity& who, InodeId parent, std::string_view name);
+  // Completes and sends the request, and caches the reply.
+  Result<v1::ReadDirectoryResponse> FetchListing(const Identity& who,
+                                                 v1::ReadDirectoryRequest request);
   // Returns the file if programs have it open and recalls arrive, and null otherwise.
   FileStatePtr FindInUse(InodeId inode) const;
   Result<v1::EntryResponse> FetchEntry(const Identity& who, InodeId parent, std::string_view name);

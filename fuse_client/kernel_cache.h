@@ -17,6 +17,10 @@ class KernelCacheOf final : public KernelCache {
     constexpr off_t kNoPages = -1;
     (void)fuse_lowlevel_notify_inval_inode(session_, inode.value, kNoPages, 0);
   }
+  uint32_t Requester() override { return KernelLink::CallingThread(); }
+  void ForgetAttributesUnlessReplied(InodeId directory) override {
+    KernelLink::ForgetAttributesUnlessReplied(directory);
+  }
   // Waits for pages that are locked: for reads and writes of the file that are under way. Never
   // call it where one of those waits for the caller.
   void ForgetPages(InodeId inode) override {

@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <tuple>
+#include <utility>
 
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_messages.h"
@@ -28,6 +29,7 @@ constexpr uint64_t kWanted = uint64_t{FUSE_PARALLEL_DIROPS} | uint64_t{FUSE_HAND
 // libfuse serves a request on the thread that has read it.
 thread_local uint32_t calling_thread = 0;
 thread_local uint32_t calling_user = Squash::kNobody;
+thread_local std::vector<InodeId> changed_directories;
 
 // The part of a message behind its header; null: it is shorter than that.
 template <typename Body>
@@ -70,6 +72,24 @@ uint32_t KernelLink::CallingThread() {
 
 uint32_t KernelLink::CallingUser() {
   return calling_user;
+}
+
+void KernelLink::ForgetAttributesUnlessReplied(InodeId directory) {
+  changed_directories.push_back(directory);
+}
+
+void KernelLink::ForgetAttributes(const std::vector<InodeId>& inodes) const {
+  if (stopped_) return;
+  const int saved_errno = errno;
+  for (const InodeId inode : inodes) {
+    fuse_notify_inval_inode_out body{
+        .ino = inode == root_ ? kKernelRoot : inode.value, .off = -1, .len = 0};
+    fuse_out_header header{
+        .len = sizeof(header) + sizeof(body), .error = FUSE_NOTIFY_INVAL_INODE, .unique = 0};
+    const std::array<iovec, 2> pieces{{{&header, sizeof(header)}, {&body, sizeof(body)}}};
+    std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
+  }
+  errno = saved_errno;
 }
 
 Status KernelLink::Install(fuse_session* session, const std::string& device) {
@@ -136,7 +156,13 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
   if (request.has_value() && link.meter_ != nullptr) {
     link.meter_->Record(request->opcode, request->inode, SystemClock().Now() - request->began, all);
   }
-  return ::writev(descriptor, pieces, count);
+  if (call == 0 || changed_directories.empty()) return ::writev(descriptor, pieces, count);
+  const std::vector<InodeId> changed = std::exchange(changed_directories, {});
+  const bool is_error = static_cast<const fuse_out_header*>(pieces[0].iov_base)->error != 0;
+  if (is_error) link.ForgetAttributes(changed);
+  const ssize_t written = ::writev(descriptor, pieces, count);
+  if (written < 0) link.ForgetAttributes(changed);  // The caller was killed.
+  return written;
 }
 
 void KernelLink::AdaptRequest(std::span<std::byte> message) {

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstddef>
 #include <span>
+#include <vector>
 #include <string>
 
 #include "common/ids.h"
@@ -55,6 +56,8 @@ class KernelLink {
   static uint32_t CallingThread();
   // Returns the user who made that request, as it was before any squashing.
   static uint32_t CallingUser();
+  // Implements that method of KernelCache. REQUIRES: this thread is going to reply to its request.
+  static void ForgetAttributesUnlessReplied(InodeId directory);
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
@@ -75,6 +78,7 @@ class KernelLink {
  private:
   static ssize_t Read(int descriptor, void* buffer, size_t size, void* user_data);
   static ssize_t Write(int descriptor, iovec* pieces, int count, void* user_data);
+  void ForgetAttributes(const std::vector<InodeId>& inodes) const;
   bool HasQueuedRequests() const;
   void NoteOffer(std::span<const std::byte> message);
   void AcceptOffer(const iovec& answer) const;

@@ -173,6 +173,9 @@ Status ApplySetting(MountArguments& arguments, std::string_view name, std::strin
   BufferLimits& buffers = arguments.mount.buffers;
   if (name == "read_ahead") return SetByteCount(buffers.read_ahead_bytes, name, value, 0, 1024);
   if (name == "write_window") return SetByteCount(buffers.write_window_bytes, name, value, 1, 64);
+  if (name == "metadata_cache") {
+    return SetByteCount(buffers.metadata_cache_bytes, name, value, 32, 1U << 20);
+  }
   if (name == "io_threads") return SetIoThreads(arguments, value);
   if (name == "rack") return SetIdentifier(arguments.mount.transport.rack, name, value);
   if (name == "metrics") return SetMetrics(arguments, value);

@@ -10,6 +10,8 @@ namespace cairn::client {
 namespace {
 
 constexpr size_t kMaxTracked = 1u << 15;  // Invalidating each of them takes 2 us.
+constexpr uint32_t kNoThread = 0;
+constexpr uint32_t kSeveralThreads = UINT32_MAX;  // An unknown thread counts as several.
 constexpr int kInvalidationThreads = 8;
 // Dropping pages takes microseconds, unless they are locked or dirty.
 constexpr Duration kProgressInterval = std::chrono::milliseconds(50);
@@ -117,7 +119,14 @@ bool KernelInvalidator::IsCacheable(const v1::Attributes& attributes) {
   return !S_ISREG(attributes.mode()) || (attributes.mode() & (S_ISUID | S_ISGID)) == 0;
 }
 
+uint32_t KernelInvalidator::Requester() {
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  const uint32_t thread = kernel_ == nullptr ? 0 : kernel_->Requester();
+  return thread == 0 ? kSeveralThreads : thread;
+}
+
 bool KernelInvalidator::TrackAttributes(InodeId inode) {
+  const uint32_t thread = Requester();
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
   if (now - rotated_ >= timing::kMountLease) {
@@ -125,19 +134,42 @@ bool KernelInvalidator::TrackAttributes(InodeId inode) {
     rotated_ = now;
   }
   if (tracked_.size() >= kMaxTracked && !tracked_.contains(inode)) return false;
-  tracked_.insert(inode);
+  uint32_t& receiver = tracked_[inode];
+  receiver = receiver == kNoThread || receiver == thread ? thread : kSeveralThreads;
   return true;
 }
 
 void KernelInvalidator::OnAllLeasesLost() {
-  absl::flat_hash_set<InodeId> inodes;
+  Receivers inodes;
   {
     absl::MutexLock lock(&mu_);
     inodes = std::exchange(tracked_, {});
     inodes.insert(tracked_before_.begin(), tracked_before_.end());
     tracked_before_.clear();
   }
-  for (const InodeId inode : inodes) DropAttributes(inode);
+  for (const auto& [inode, receiver] : inodes) DropAttributes(inode);
+}
+
+// The kernel drops the times, size and link count of a directory that it has changed. Newer ones
+// keep the mode and the owner, and after an invalidation they would ask for those before the next
+// call. It is needed only to void an older reply that another thread has yet to apply.
+void KernelInvalidator::OnOwnChangeOf(const v1::Attributes& changed) {
+  const InodeId inode(changed.inode());
+  const uint32_t thread = Requester();
+  if (!S_ISDIR(changed.mode()) || thread == kSeveralThreads) return DropAttributes(inode);
+  bool may_be_overtaken = false;
+  {
+    absl::MutexLock lock(&mu_);
+    for (Receivers* receivers : {&tracked_, &tracked_before_}) {
+      const auto found = receivers->find(inode);
+      if (found == receivers->end()) continue;
+      const uint32_t receiver = std::exchange(found->second, kNoThread);
+      may_be_overtaken |= receiver != kNoThread && receiver != thread;
+    }
+  }
+  if (may_be_overtaken) return DropAttributes(inode);
+  absl::ReaderMutexLock lock(&kernel_mu_);
+  if (kernel_ != nullptr) kernel_->ForgetAttributesUnlessReplied(inode);
 }
 
 void KernelInvalidator::OnOwnChange(v1::Method method, const v1::EntryResponse& reply) {
@@ -147,12 +179,12 @@ void KernelInvalidator::OnOwnChange(v1::Method method, const v1::EntryResponse& 
       method == v1::METADATA_OPEN) {
     return;
   }
-  for (const v1::Witness& other : reply.also()) DropAttributes(InodeId(other.attributes().inode()));
+  for (const v1::Witness& other : reply.also()) OnOwnChangeOf(other.attributes());
   if (!reply.created()) DropAttributes(InodeId(reply.attributes().inode()));
 }
 
 void KernelInvalidator::OnOwnChange(v1::Method, const v1::RemovedResponse& reply) {
-  for (const v1::Witness& other : reply.also()) DropAttributes(InodeId(other.attributes().inode()));
+  for (const v1::Witness& other : reply.also()) OnOwnChangeOf(other.attributes());
   DropAttributes(InodeId(reply.inode()));
 }
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
@@ -134,6 +134,12 @@ class KernelInvalidator {
   bool BeforeSync(const std::vector<KernelPagesPtr>& files, Deadline deadline);
 
  private:
+  // Maps each inode to the thread that has received its attributes since an own change last
+  // invalidated them. That may also be kNoThread or kSeveralThreads.
+  using Receivers = absl::flat_hash_map<InodeId, uint32_t>;
+
+  uint32_t Requester();
+  void OnOwnChangeOf(const v1::Attributes& changed);
   void DropAttributes(InodeId inode);
   bool DropUnlockedPages(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count,
                          Deadline limit);
@@ -144,9 +150,9 @@ class KernelInvalidator {
 
   const Clock& clock_;
   absl::Mutex mu_;
-  // Each set covers the length of one lease. Attributes from before both have expired.
-  absl::flat_hash_set<InodeId> tracked_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_set<InodeId> tracked_before_ ABSL_GUARDED_BY(mu_);
+  // Each table covers the length of one lease. Attributes from before both have expired.
+  Receivers tracked_ ABSL_GUARDED_BY(mu_);
+  Receivers tracked_before_ ABSL_GUARDED_BY(mu_);
   BootTime rotated_ ABSL_GUARDED_BY(mu_){};
   absl::Mutex kernel_mu_;  // Calls to the kernel share it, so that SetKernel waits for them.
   KernelCache* kernel_ ABSL_GUARDED_BY(kernel_mu_) = nullptr;

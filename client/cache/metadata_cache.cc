@@ -5,21 +5,31 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/hash.h"
+#include "namespace/times.h"
+
 namespace cairn::client {
 
 namespace {
-constexpr size_t kMostNodes = 1u << 17;
-constexpr size_t kMostNames = 1u << 19;
-constexpr size_t kMostNamesOfOne = kMostNames / 2;  // Further names of a directory are not cached.
+// Each of these takes so much memory besides its text, with its share of the hash table.
+constexpr size_t kNodeBytes = 192;
+constexpr size_t kNameBytes = 96;
+constexpr size_t kBarePageBytes = 64;
+// Further evicted leases stay until the leader needs their room.
+constexpr size_t kMostEvicted = 1U << 18;
+// Listing a page costs about as much as several dozen lookups.
+constexpr uint32_t kMissesBeforeListing = 8;
+// A token is valid for an hour, and the file is to be read with it.
+constexpr Duration kTokenUsable = std::chrono::minutes(50);
 // A read recalls no leases, so cached access times go stale. Entries expire after this time,
 // because a program that deletes long-unread files must see the reads of other mounts.
 constexpr Duration kReadByOthers = std::chrono::hours(1);
 constexpr size_t kMostEvents = 1u << 13;
 
-// Omits a map with inline data, as a listing does. Open files keep their own inline data, and the
-// other files are too many to cache it for.
-v1::FileMap WithoutContents(const v1::FileMap& file) {
-  return file.inline_data().empty() ? file : v1::FileMap();
+v1::EntryResponse ParseCached(const std::string& serialized) {
+  v1::EntryResponse entry;
+  CAIRN_CHECK(entry.ParseFromString(serialized));
+  return entry;
 }
 
 // This build of abseil has its own string_view type.
@@ -45,9 +55,9 @@ v1::LeaseMode MetadataCache::LeftOf(uint64_t ticket, InodeId inode, v1::LeaseMod
 // them out of the cache, so that version must outlast the node.
 void MetadataCache::PutWithoutLease(const v1::Attributes& attributes, ReplyTo source) {
   const InodeId inode(attributes.inode());
-  const auto found = nodes_.find(inode);
-  if (found == nodes_.end() && source == ReplyTo::kQuery) return;
-  const uint64_t cached = found == nodes_.end() ? 0 : found->second.entry.attributes().version();
+  const Node* node = FindNode(inode);
+  if (node == nullptr && source == ReplyTo::kQuery) return;
+  const uint64_t cached = node == nullptr ? 0 : node->version;
   History& history = NoteEvent(inode);
   history.version = std::max({history.version, cached, attributes.version()});
   Erase(inode);
@@ -58,54 +68,114 @@ bool MetadataCache::IsOutdated(const v1::Attributes& attributes) const {
   return history != history_.end() && attributes.version() < history->second.version;
 }
 
-void MetadataCache::Put(uint64_t ticket, const v1::Attributes& attributes, const v1::FileMap* file,
-                        v1::LeaseMode mode, ReplyTo source) {
-  if (ticket < lost_before_) return;
+MetadataCache::Node* MetadataCache::PutLease(uint64_t ticket, const v1::Attributes& attributes,
+                                             v1::LeaseMode mode, ReplyTo source) {
+  if (ticket < lost_before_) return nullptr;
   const InodeId inode(attributes.inode());
   mode = LeftOf(ticket, inode, mode);
-  if (mode == v1::LEASE_NONE) return PutWithoutLease(attributes, source);
-  if (IsOutdated(attributes)) return;
+  if (mode == v1::LEASE_NONE) PutWithoutLease(attributes, source);
+  if (mode == v1::LEASE_NONE || IsOutdated(attributes)) return nullptr;
   auto [place, fresh] = nodes_.try_emplace(inode);
-  Node& node = place->second;
   if (fresh) {
-    node.age = ages_.insert(ages_.end(), inode);
+    place->second = by_use_.insert(by_use_.end(), {.inode = inode});
   } else {
-    ages_.splice(ages_.end(), ages_, node.age);
+    by_use_.splice(by_use_.end(), by_use_, place->second);
   }
+  Node& node = *place->second;
   if (mode == v1::LEASE_WRITE && node.mode != mode) node.writes_since = attributes.version();
   node.mode = mode;
   node.learned = clock_.Now();
-  const uint64_t known = node.entry.attributes().version();
-  if (!fresh && known > attributes.version()) return;
-  *node.entry.mutable_attributes() = attributes;
-  if (file != nullptr) {
-    *node.entry.mutable_file() = WithoutContents(*file);
-  } else if (attributes.version() > known + 1) {
-    node.entry.clear_file();  // More has changed than the name that this reply reports.
+  return node.version > attributes.version() ? nullptr : &node;
+}
+
+void MetadataCache::Put(uint64_t ticket, const v1::EntryResponse& entry, ReplyTo source) {
+  if (!entry.has_attributes()) return;
+  Node* node = PutLease(ticket, entry.attributes(), entry.lease(), source);
+  if (node == nullptr) return;
+  v1::EntryResponse cached = ParseCached(node->entry);
+  if (source == ReplyTo::kQuery && !entry.token().empty()) {
+    cached.set_token(entry.token());
+    node->token_learned = node->learned;
   }
-  while (nodes_.size() > kMostNodes || (names_ > kMostNames && nodes_.size() > 1)) {
-    Erase(ages_.front());
+  // A listing leaves out the contents of a small file, and its layout with them.
+  const bool knows_more = entry.attributes().version() == node->version &&
+                          cached.file().has_layout() && !entry.file().has_layout();
+  if (entry.has_file() && !knows_more) {
+    // Without a token the next open asks the leader, and gets the contents then.
+    const bool omits = cached.token().empty() && !entry.file().inline_data().empty();
+    *cached.mutable_file() = omits ? v1::FileMap::default_instance() : entry.file();
+  } else if (entry.attributes().version() > node->version + 1) {
+    cached.clear_file();
   }
+  *cached.mutable_attributes() = entry.attributes();
+  Store(*node, cached);
+}
+
+void MetadataCache::Put(uint64_t ticket, const v1::Witness& witness, ReplyTo source) {
+  if (!witness.has_attributes()) return;
+  Node* node = PutLease(ticket, witness.attributes(), witness.lease(), source);
+  if (node == nullptr) return;
+  v1::EntryResponse cached = ParseCached(node->entry);
+  // More may have changed than the name that this reply reports.
+  if (witness.attributes().version() > node->version + 1) cached.clear_file();
+  if (witness.attributes().version() != node->version && !cached.file().inline_data().empty()) {
+    cached.mutable_file()->Clear();
+  }
+  *cached.mutable_attributes() = witness.attributes();
+  Store(*node, cached);
+}
+
+void MetadataCache::Store(Node& node, const v1::EntryResponse& entry) {
+  std::string serialized = entry.SerializeAsString();
+  entry_bytes_ = entry_bytes_ - node.entry.size() + serialized.size();
+  node.entry.swap(serialized);  // An assignment might keep a larger buffer.
+  node.version = entry.attributes().version();
+}
+
+// Directories are used all the time, so their names would crowd the files out without a limit.
+void MetadataCache::EvictExcess() {
+  const auto is_full = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return nodes_.size() * kNodeBytes + entry_bytes_ + name_bytes_ > max_bytes_ ||
+           name_bytes_ > max_bytes_ / 2;
+  };
+  while (nodes_.size() > 1 && is_full()) {
+    const InodeId oldest = by_use_.front().inode;
+    if (evicted_.size() < kMostEvicted) evicted_.push_back(oldest);
+    Erase(oldest);
+  }
+}
+
+std::vector<InodeId> MetadataCache::TakeEvicted(size_t least, size_t most) {
+  absl::MutexLock lock(&mu_);
+  std::vector<InodeId> inodes;
+  if (evicted_.size() < least) return inodes;
+  for (; !evicted_.empty() && inodes.size() < most; evicted_.pop_front()) {
+    if (!nodes_.contains(evicted_.front())) inodes.push_back(evicted_.front());
+  }
+  return inodes;
 }
 
 void MetadataCache::Learn(uint64_t ticket, const v1::EntryResponse& entry, ReplyTo source) {
   absl::MutexLock lock(&mu_);
-  if (entry.has_attributes()) {
-    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease(),
-        source);
-  }
-  for (const v1::Witness& witness : entry.also()) {
-    Put(ticket, witness.attributes(), nullptr, witness.lease(), source);
-  }
+  Put(ticket, entry, source);
+  for (const v1::Witness& witness : entry.also()) Put(ticket, witness, source);
+  EvictExcess();
+}
+
+void MetadataCache::LearnAccessTime(InodeId inode, uint64_t version, const v1::Time& time) {
+  absl::MutexLock lock(&mu_);
+  Node* node = FindNode(inode);
+  if (node == nullptr || node->entry.empty() || node->version != version) return;
+  v1::EntryResponse cached = ParseCached(node->entry);
+  if (!IsLater(time, cached.attributes().access_time())) return;
+  *cached.mutable_attributes()->mutable_access_time() = time;
+  Store(*node, cached);
 }
 
 void MetadataCache::Learn(uint64_t ticket, const v1::RemovedResponse& removed, ReplyTo source) {
   absl::MutexLock lock(&mu_);
-  for (const v1::Witness& witness : removed.also()) {
-    if (witness.has_attributes()) {
-      Put(ticket, witness.attributes(), nullptr, witness.lease(), source);
-    }
-  }
+  for (const v1::Witness& witness : removed.also()) Put(ticket, witness, source);
+  EvictExcess();
   // The inode that lost a name has a new link count, which the reply does not contain.
   if (removed.inode() == 0) return;
   NoteDowngrade(InodeId(removed.inode()), v1::LEASE_NONE);
@@ -121,14 +191,17 @@ void MetadataCache::Removed(InodeId inode) {
 void MetadataCache::LearnName(InodeId directory, uint64_t version, std::string_view name,
                               InodeId child) {
   absl::MutexLock lock(&mu_);
-  const auto found = nodes_.find(directory);
-  if (found == nodes_.end()) return;
-  Node& node = found->second;
-  names_ -= node.names.erase(Key(name));
-  if (!node.entry.has_attributes()) return;  // DropEntries has left its version unknown.
+  Node* node = FindNode(directory);
+  if (node == nullptr) return;
+  if (node->names != nullptr && node->names->children.erase(Key(name)) > 0) {
+    node->names->bytes -= kNameBytes + name.size();
+    name_bytes_ -= kNameBytes + name.size();
+  }
+  if (node->entry.empty()) return;  // DropEntries has left its version unknown.
   // The reply to a newer change by this mount arrived first, and it may have changed this name.
-  if (version < node.entry.attributes().version()) return;
-  AddName(node, name, child);
+  if (version < node->version) return;
+  AddName(*node, name, child);
+  EvictExcess();
 }
 
 MetadataCache::NameBeforeChange MetadataCache::BeforeChange(InodeId directory,
@@ -137,9 +210,8 @@ MetadataCache::NameBeforeChange MetadataCache::BeforeChange(InodeId directory,
   NameBeforeChange before{directory, ticket_, std::nullopt, std::nullopt};
   const Node* node = FindFresh(directory);
   if (node == nullptr) return before;
-  before.version = node->entry.attributes().version();
-  const auto child = node->names.find(Key(name));
-  if (child != node->names.end()) before.child = child->second;
+  before.version = node->version;
+  before.child = ChildOf(*node, name);
   return before;
 }
 
@@ -154,74 +226,118 @@ bool MetadataCache::IsOnlyChange(const NameBeforeChange& before,
          std::any_of(reply.also().begin(), reply.also().end(), is_next_version);
 }
 
+// One directory gets half of the room for names, and its further names are not cached.
 void MetadataCache::AddName(Node& node, std::string_view name, InodeId child) {
-  if (node.names.size() >= kMostNamesOfOne) return;
-  if (node.names.try_emplace(Key(name), child).second) ++names_;
+  if (node.names == nullptr) node.names = std::make_unique<Names>();
+  if (node.names->bytes >= max_bytes_ / 4) return;
+  if (!node.names->children.try_emplace(Key(name), child).second) return;
+  node.names->bytes += kNameBytes + name.size();
+  name_bytes_ += kNameBytes + name.size();
+}
+
+void MetadataCache::AddBarePage(Node& node, const v1::ReadDirectoryResponse& listing) {
+  const auto count = static_cast<uint32_t>(listing.entries_size());
+  if (count <= kMissesBeforeListing || listing.entries(0).has_entry()) return;
+  if (node.names->bytes >= max_bytes_ / 4) return;
+  const BarePage page{.first_cookie = listing.entries(0).cookie(), .entries = count};
+  const uint64_t last_cookie = listing.entries().rbegin()->cookie();
+  if (!node.names->bare_pages.try_emplace(last_cookie, page).second) return;
+  node.names->bytes += kBarePageBytes;
+  name_bytes_ += kBarePageBytes;
+}
+
+std::optional<MetadataCache::ListingPage> MetadataCache::NoteMissingInode(InodeId directory,
+                                                                          std::string_view name) {
+  absl::MutexLock lock(&mu_);
+  const Node* node = FindNode(directory);
+  if (node == nullptr || node->names == nullptr) return std::nullopt;
+  const uint64_t cookie = NameHash(name);
+  const auto found = node->names->bare_pages.lower_bound(cookie);
+  if (found == node->names->bare_pages.end()) return std::nullopt;
+  BarePage& page = found->second;
+  if (cookie < page.first_cookie || ++page.misses != kMissesBeforeListing) return std::nullopt;
+  return ListingPage{std::max<uint64_t>(page.first_cookie, 1) - 1, page.entries};
 }
 
 void MetadataCache::Learn(uint64_t ticket, const v1::ReadDirectoryResponse& listing,
                           InodeId directory) {
   absl::MutexLock lock(&mu_);
-  const v1::Witness& witness = listing.directory();
-  if (witness.has_attributes()) {
-    Put(ticket, witness.attributes(), nullptr, witness.lease(), ReplyTo::kQuery);
-  }
-  const auto found = nodes_.find(directory);
-  const bool current = found != nodes_.end() &&
-                       witness.attributes().version() == found->second.entry.attributes().version();
-  for (const v1::DirectoryEntry& item : listing.entries()) {
-    if (current) AddName(found->second, item.name(), InodeId(item.inode()));
+  Put(ticket, listing.directory(), ReplyTo::kQuery);
+  Node* node = FindNode(directory);
+  if (node != nullptr && listing.directory().attributes().version() == node->version) {
+    for (const v1::DirectoryEntry& item : listing.entries()) {
+      AddName(*node, item.name(), InodeId(item.inode()));
+    }
+    AddBarePage(*node, listing);
   }
   for (const v1::DirectoryEntry& item : listing.entries()) {
-    const v1::EntryResponse& entry = item.entry();
-    if (!entry.has_attributes()) continue;
-    Put(ticket, entry.attributes(), entry.has_file() ? &entry.file() : nullptr, entry.lease(),
-        ReplyTo::kQuery);
+    Put(ticket, item.entry(), ReplyTo::kQuery);
   }
+  EvictExcess();
 }
 
 bool MetadataCache::IsFresh() const {
   return clock_.Now() - renewed_ < timing::kMountLease;
 }
 
+MetadataCache::Node* MetadataCache::FindNode(InodeId inode) const {
+  const auto found = nodes_.find(inode);
+  return found == nodes_.end() ? nullptr : &*found->second;
+}
+
 const MetadataCache::Node* MetadataCache::FindFresh(InodeId inode) const {
   const auto found = nodes_.find(inode);
-  if (found == nodes_.end() || !found->second.entry.has_attributes() || !IsFresh()) return nullptr;
-  return &found->second;
+  if (found == nodes_.end() || found->second->entry.empty() || !IsFresh()) return nullptr;
+  by_use_.splice(by_use_.end(), by_use_, found->second);
+  return &*found->second;
 }
 
 std::optional<v1::EntryResponse> MetadataCache::Find(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(inode);
-  const bool usable = node != nullptr && clock_.Now() - node->learned < kReadByOthers &&
-                      (node->entry.has_file() || !S_ISREG(node->entry.attributes().mode()));
-  return usable ? std::optional(node->entry) : std::nullopt;
+  const BootTime now = clock_.Now();
+  if (node == nullptr || now - node->learned >= kReadByOthers) return std::nullopt;
+  v1::EntryResponse entry = ParseCached(node->entry);
+  if (!entry.has_file() && S_ISREG(entry.attributes().mode())) return std::nullopt;
+  if (now - node->token_learned >= kTokenUsable) entry.clear_token();
+  return entry;
 }
 
 std::optional<v1::Attributes> MetadataCache::FindAttributes(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(inode);
-  return node == nullptr ? std::nullopt : std::optional(node->entry.attributes());
+  if (node == nullptr) return std::nullopt;
+  return std::move(*ParseCached(node->entry).mutable_attributes());
+}
+
+std::optional<InodeId> MetadataCache::ChildOf(const Node& node, std::string_view name) {
+  if (node.names == nullptr) return std::nullopt;
+  const auto child = node.names->children.find(Key(name));
+  return child == node.names->children.end() ? std::nullopt : std::optional(child->second);
 }
 
 std::optional<InodeId> MetadataCache::FindName(InodeId directory, std::string_view name) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(directory);
-  if (node == nullptr) return std::nullopt;
-  const auto child = node->names.find(Key(name));
-  return child == node->names.end() ? std::nullopt : std::optional(child->second);
+  return node == nullptr ? std::nullopt : ChildOf(*node, name);
+}
+
+uint64_t MetadataCache::VersionOf(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const Node* node = FindNode(inode);
+  return node == nullptr ? 0 : node->version;
 }
 
 bool MetadataCache::MayRead(InodeId inode, uint64_t version) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(inode);
-  return node != nullptr && node->entry.attributes().version() <= version;
+  return node != nullptr && node->version <= version;
 }
 
 Duration MetadataCache::TimeLeft(InodeId inode, uint64_t version) const {
   absl::MutexLock lock(&mu_);
   const Node* node = FindFresh(inode);
-  if (node == nullptr || node->entry.attributes().version() != version) return Duration::zero();
+  if (node == nullptr || node->version != version) return Duration::zero();
   return std::max(Duration::zero(), timing::kMountLease - (clock_.Now() - renewed_));
 }
 
@@ -242,21 +358,21 @@ bool MetadataCache::IsRenewedFor(Duration time) const {
 
 bool MetadataCache::MayWrite(InodeId inode, uint64_t version) const {
   absl::MutexLock lock(&mu_);
-  const auto found = nodes_.find(inode);
-  return found != nodes_.end() && found->second.mode == v1::LEASE_WRITE &&
-         found->second.writes_since <= version;
+  const Node* node = FindNode(inode);
+  return node != nullptr && node->mode == v1::LEASE_WRITE && node->writes_since <= version;
 }
 
 void MetadataCache::DropNames(Node& node) {
-  names_ -= node.names.size();
-  node.names.clear();
+  if (node.names != nullptr) name_bytes_ -= node.names->bytes;
+  node.names.reset();
 }
 
 void MetadataCache::Erase(InodeId inode) {
   const auto found = nodes_.find(inode);
   if (found == nodes_.end()) return;
-  DropNames(found->second);
-  ages_.erase(found->second.age);
+  DropNames(*found->second);
+  entry_bytes_ -= found->second->entry.size();
+  by_use_.erase(found->second);
   nodes_.erase(found);
 }
 
@@ -284,8 +400,7 @@ void MetadataCache::Downgrade(InodeId inode, v1::LeaseMode keep) {
     absl::MutexLock lock(&mu_);
     NoteDowngrade(inode, keep);
     if (keep != v1::LEASE_NONE) {
-      const auto found = nodes_.find(inode);
-      if (found != nodes_.end()) found->second.mode = std::min(found->second.mode, keep);
+      if (Node* node = FindNode(inode)) node->mode = std::min(node->mode, keep);
       return;
     }
     Erase(inode);
@@ -316,8 +431,8 @@ void MetadataCache::Forget(v1::LeaseMode most) {
     }
     renewed_ = {};
     std::vector<InodeId> forgotten;
-    for (const auto& [inode, node] : nodes_) {
-      if (node.mode <= most) forgotten.push_back(inode);
+    for (const Node& node : by_use_) {
+      if (node.mode <= most) forgotten.push_back(node.inode);
     }
     for (const InodeId inode : forgotten) Erase(inode);
   }
@@ -336,8 +451,8 @@ void MetadataCache::DropEntries() {
   {
     absl::MutexLock lock(&mu_);
     unknown_before_ = ++ticket_;
-    for (auto& [inode, node] : nodes_) {
-      node.entry.Clear();
+    for (Node& node : by_use_) {
+      Store(node, v1::EntryResponse::default_instance());
       DropNames(node);
     }
   }

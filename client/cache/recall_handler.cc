@@ -48,6 +48,13 @@ void RecallHandler::Handle(const v1::Recall& recall) {
   // The downgrade comes first. A write checks the lease under its file's lock, so it is either
   // refused or seen by the checks below.
   cache_->Downgrade(inode, recall.keep());
+  // The change may remove the file, so the leader must know that it is open (rule C11). An open
+  // under lease checks the lease last, so it either fails that check or is seen here.
+  if (recall.keep() == v1::LEASE_NONE && hooks_.is_unreported && hooks_.is_unreported(inode)) {
+    return clean_pool_.Submit([this, recall, inode] {
+      if (hooks_.report_open(inode)) Handle(recall);
+    });
+  }
   KernelInvalidator* kernel = cache_->kernel();
   if (recall.keep() == v1::LEASE_NONE && kernel != nullptr && !kernel->RecallNames(inode)) {
     return kernel->WhenNamesExpire(inode, Deadline::After(timing::kRecall),

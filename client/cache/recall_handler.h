@@ -36,11 +36,14 @@ class RecallableFile {
 class RecallHandler {
  public:
   using FilePtr = std::shared_ptr<RecallableFile>;
-  // None of these may block.
+  // None of these may block, except the last.
   struct Hooks {
     std::function<FilePtr(InodeId)> find_file;   // Returns null if the inode is not open.
     std::function<bool(InodeId)> close_if_idle;  // Returns whether it closed the file.
     std::function<void(v1::RecallAnswer)> send_answer;
+    // Returns whether the file is open and the leader does not know that yet. It may be null.
+    std::function<bool(InodeId)> is_unreported = nullptr;
+    std::function<bool(InodeId)> report_open = nullptr;  // Returns whether the leader knows now.
   };
 
   RecallHandler(MetadataCache* cache, Hooks hooks);

@@ -205,8 +205,11 @@ uint64_t DelegationState::BeginClose(v1::CloseRequest& request) {
     rest.add_inodes(inode);
     if (extended.contains(inode)) rest.add_extended(inode);
   }
+  // These were delegated after they were opened, so their rows show them as closed (rule C11).
+  for (const v1::OpenedFile& file : request.opened()) Drop(InodeId(file.inode()));
+  rest.mutable_opened()->Swap(request.mutable_opened());
   request = std::move(rest);
-  if (request.inodes().empty()) return 0;
+  if (request.inodes().empty() && request.opened().empty()) return 0;
   ++direct_requests_;
   return dropped_through_;
 }

@@ -5,6 +5,7 @@
 
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
+#include "common/cluster_version.h"
 
 namespace cairn::client {
 
@@ -12,11 +13,16 @@ namespace {
 
 constexpr int64_t kDaySeconds = int64_t{24} * 60 * 60;
 constexpr Duration kCommitDelay = std::chrono::seconds(1);
-// Commits pause after this many: reading a whole tree must not make the metaservers write as much
-// as creating it.
-constexpr int kAccessTimesPerBatch = 100;
-// Each costs as much as several queued changes, so fewer are sent while the mount has such changes.
-constexpr int kAccessTimesPerBusyBatch = 10;
+// One log entry takes so many, and other changes wait while it is applied.
+constexpr size_t kAccessTimesPerEntry = 500;
+// Commits pause after so many log entries: reading a whole tree must not make the metaservers write
+// as much as creating it. They pause earlier while the mount has queued changes.
+struct CommitPace {
+  int entries;
+  int entries_while_busy;
+};
+constexpr CommitPace kPaceOfBatches{10, 1};
+constexpr CommitPace kPaceOfSingleTimes{100, 10};
 constexpr size_t kMaxPending = 1u << 16;  // Reads of further inodes are not recorded.
 
 }  // namespace
@@ -69,7 +75,7 @@ void AccessTimes::Committed(InodeId inode, const v1::Time& time) {
 void AccessTimes::Forget(InodeId inode, const Deadline& deadline) {
   absl::MutexLock lock(&mu_);
   pending_.erase(inode);
-  auto settled = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_ != inode; };
+  auto settled = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !committing_.contains(inode); };
   (void)AwaitUntil(mu_, settled, deadline);
 }
 
@@ -78,29 +84,87 @@ void AccessTimes::OnRemoved(InodeId inode) {
   pending_.erase(inode);
 }
 
-bool AccessTimes::CommitOne() {
-  v1::CommitWriteRequest request;
-  InodeId inode;
+bool AccessTimes::CanBatch() {
+  return metadata_.session().cluster_version() >= kSmallFilesClusterVersion;
+}
+
+size_t AccessTimes::CountPending() const {
+  absl::MutexLock lock(&mu_);
+  return pending_.size();
+}
+
+bool AccessTimes::CommitNext() {
+  const bool batches = CanBatch();
+  std::vector<Access> accesses;
   {
     absl::MutexLock lock(&mu_);
-    auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_ == InodeId{}; };
+    auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_.empty(); };
     if (!AwaitUntil(mu_, alone, Deadline::After(kCommitTimeout)) || pending_.empty()) return false;
-    inode = committing_ = pending_.begin()->first;
-    request.set_inode(inode.value);
-    *request.mutable_access_time() = ToTime(pending_.begin()->second);
+    for (const auto& [inode, time] : pending_) {
+      committing_.insert(inode);
+      Access& access = accesses.emplace_back();
+      access.set_inode(inode.value);
+      *access.mutable_time() = ToTime(time);
+      if (!batches || accesses.size() == kAccessTimesPerEntry) break;
+    }
   }
-  const auto entry = metadata_.Change<v1::EntryResponse>(v1::METADATA_COMMIT_WRITE, request);
-  if (entry.has_value()) on_committed_(inode, *entry);
-  const bool again = !entry.has_value() && IsTransient(entry.error().code());
-  if (!again) Committed(inode, request.access_time());
+  v1::CommitAccessTimesRequest request;
+  bool done = true;
+  for (Access& access : accesses) {
+    // The time of a delegated inode belongs into the mount's own rows and its queue.
+    if (!batches || metadata_.delegation().AnswersAtOnce(InodeId(access.inode()))) {
+      done = done && CommitAlone(access);
+    } else {
+      *request.add_accesses() = std::move(access);
+    }
+  }
+  done = done && (request.accesses().empty() || CommitTogether(request));
   absl::MutexLock lock(&mu_);
-  committing_ = InodeId{};
-  return !again;
+  committing_.clear();
+  return done;
+}
+
+bool AccessTimes::CommitAlone(const Access& access) {
+  const InodeId inode(access.inode());
+  v1::CommitWriteRequest request;
+  request.set_inode(inode.value);
+  *request.mutable_access_time() = access.time();
+  const auto entry = metadata_.Change<v1::EntryResponse>(v1::METADATA_COMMIT_WRITE, request);
+  if (!entry && IsTransient(entry.error().code())) return false;
+  if (entry) on_committed_(inode, entry->attributes().version(), entry->attributes().access_time());
+  Committed(inode, access.time());
+  return true;
+}
+
+bool AccessTimes::CommitTogether(const v1::CommitAccessTimesRequest& request) {
+  // The leader must know the inodes. None is delegated, so the wait is the same for each.
+  const InodeId first(request.accesses(0).inode());
+  if (!metadata_.delegation().AwaitChangesOf(first, Deadline::After(kCommitTimeout))) return false;
+  std::vector<uint64_t> versions;
+  for (const Access& access : request.accesses()) {
+    versions.push_back(metadata_.leases().VersionOf(InodeId(access.inode())));
+  }
+  const auto reply =
+      metadata_.Change<v1::CommitAccessTimesResponse>(v1::METADATA_COMMIT_ACCESS_TIMES, request);
+  if (!reply && IsTransient(reply.error().code())) return false;
+  auto version = versions.begin();
+  for (const Access& access : request.accesses()) {
+    const InodeId inode(access.inode());
+    if (reply) {
+      metadata_.leases().LearnAccessTime(inode, *version, access.time());
+      on_committed_(inode, *version, access.time());
+    }
+    Committed(inode, access.time());
+    ++version;
+  }
+  return true;
 }
 
 void AccessTimes::CommitSome() {
-  for (int sent = 1; CommitOne() && sent < kAccessTimesPerBatch; ++sent) {
-    if (sent < kAccessTimesPerBusyBatch) continue;
+  const CommitPace pace = CanBatch() ? kPaceOfBatches : kPaceOfSingleTimes;
+  for (int sent = 1; CommitNext() && sent < pace.entries; ++sent) {
+    if (CanBatch() && CountPending() < kAccessTimesPerEntry) break;  // The rest waits for more.
+    if (sent < pace.entries_while_busy) continue;
     if (metadata_.delegation().SessionAtRisk() != SessionId()) break;
   }
   {
@@ -112,7 +176,7 @@ void AccessTimes::CommitSome() {
 }
 
 void AccessTimes::CommitAll(const Deadline& deadline) {
-  while (!deadline.Passed() && CommitOne()) {
+  while (!deadline.Passed() && CommitNext()) {
   }
 }
 

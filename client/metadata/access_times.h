@@ -1,12 +1,14 @@
 // Access times that the mount has not committed yet. A read costs no round trip: its time goes with
-// the next commit of written data, or by itself a second later.
+// the next commit of written data, or in a batch a second later.
 #pragma once
 
 #include <functional>
 #include <optional>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "client/file_system.h"
@@ -30,8 +32,9 @@ bool IsAccessTimeDue(AccessTimeRule rule, const InodeTimes& times, const WallTim
 // Thread-safe; its lock is a leaf.
 class AccessTimes {
  public:
-  // Receives the metaserver's reply to each access time that is committed by itself.
-  using OnCommitted = std::function<void(InodeId, const v1::EntryResponse&)>;
+  // Receives each access time that is committed without data, with the version of the inode that
+  // is known to have it.
+  using OnCommitted = std::function<void(InodeId, uint64_t version, const v1::Time&)>;
 
   AccessTimes(AccessTimeRule rule, LeaderChannel* leader, Session* session, MetadataCache* leases,
               ThreadPool* pool, OnCommitted on_committed)
@@ -63,9 +66,16 @@ class AccessTimes {
   // The timeout is short because no caller needs these commits and they must not delay an unmount.
   static constexpr Duration kCommitTimeout = std::chrono::seconds(2);
 
+  using Access = v1::CommitAccessTimesRequest::Access;
+
+  bool CanBatch();
+  size_t CountPending() const;
   void CommitSome();
-  // Returns false if nothing is pending or the commit must be retried later.
-  bool CommitOne();
+  // These three return false if the commit must be retried later, and the first also if nothing is
+  // pending. It takes a batch, or one time if the cluster version has no batches.
+  bool CommitNext();
+  bool CommitAlone(const Access& access);
+  bool CommitTogether(const v1::CommitAccessTimesRequest& request);
 
   AccessTimeRule rule_;
   MetadataClient metadata_;
@@ -73,7 +83,7 @@ class AccessTimes {
   ThreadPool* const pool_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<InodeId, WallTime> pending_ ABSL_GUARDED_BY(mu_);
-  InodeId committing_ ABSL_GUARDED_BY(mu_);  // It is 0 if no commit is in flight.
+  absl::flat_hash_set<InodeId> committing_ ABSL_GUARDED_BY(mu_);  // Their commit is in flight.
   bool armed_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -245,7 +245,8 @@ Result<Delegation::DirectRequest> Delegation::Close(v1::CloseRequest& request, D
   FollowSession();
   if (SessionId(request.session()) != state_.session()) return DirectRequest();
   const uint64_t change = state_.BeginClose(request);
-  return request.inodes().empty() ? DirectRequest() : HoldDirect(change, deadline);
+  if (request.inodes().empty() && request.opened().empty()) return DirectRequest();
+  return HoldDirect(change, deadline);
 }
 
 bool Delegation::AnswersAtOnce(InodeId inode) const {

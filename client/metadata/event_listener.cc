@@ -7,6 +7,7 @@
 
 #include "client/metadata/delegation.h"
 #include "common/backoff.h"
+#include "common/cluster_version.h"
 
 namespace cairn::client {
 
@@ -15,6 +16,7 @@ namespace {
 constexpr Duration kWait = std::chrono::seconds(1);
 constexpr Duration kAnswerTime = std::chrono::seconds(1);  // The reply may take this much longer.
 constexpr Duration kListenRetryDelay = std::chrono::milliseconds(50);
+constexpr int kEvictedPerRequest = 1000;
 }  // namespace
 
 EventListener::EventListener(ChannelPool* channels, LeaderChannel* leader, Session* session,
@@ -50,7 +52,7 @@ void EventListener::Answer(v1::RecallAnswer answer) {
 bool EventListener::AwaitNextRequest() {
   absl::MutexLock lock(&mu_);
   auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return stopping_ || !waiting_ || !answers_.empty();
+    return stopping_ || (dispatching_ == 0 && (!waiting_ || !answers_.empty()));
   };
   while (!AwaitUntil(mu_, due, Deadline::After(kWait))) {
   }
@@ -82,19 +84,36 @@ void EventListener::Run() {
   }
 }
 
+// The reply recalls these leases at once. A request with answers takes only a full batch, or each
+// few evictions would cost a round trip.
+void EventListener::AddEvicted(v1::ListenRequest& request) {
+  const size_t least = request.answers().empty() ? 1 : kEvictedPerRequest;
+  const std::vector<InodeId> evicted = leases_->TakeEvicted(least, kEvictedPerRequest);
+  if (session_->cluster_version() < kSmallFilesClusterVersion) return;
+  for (const InodeId inode : evicted) {
+    if (!handlers_.is_in_use || !handlers_.is_in_use(inode)) request.add_evicted(inode.value);
+  }
+}
+
 void EventListener::Send(Sent sent, Duration wait) {
   v1::ListenRequest request;
   request.set_session(sent.session.value);
   request.set_wait_ms(
       static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(wait).count()));
   for (const v1::RecallAnswer& answer : sent.answers) *request.add_answers() = answer;
+  AddEvicted(request);
   sent.at = SystemClock().Now();
   sent.at_by_silence_clock = session_->SilenceClockNow();
   channels_->Get(leader_->LeaderAddress())
       ->CallAsync(v1::METADATA_LISTEN, request, {}, Deadline::After(wait + kAnswerTime),
                   [this, sent = std::move(sent)](const Result<RawReply>& reply) {
+                    {
+                      absl::MutexLock lock(&mu_);
+                      ++dispatching_;
+                    }
                     OnReply(sent, reply);
                     absl::MutexLock lock(&mu_);
+                    --dispatching_;
                     --in_flight_;
                   });
 }
@@ -105,6 +124,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
   if (!response.has_value()) return OnFailure(sent, response.error());
   session_->OnHeard(sent.session, sent.at_by_silence_clock);
   session_->delegation().OnListenReply(sent.session, response->may_delegate());
+  session_->OnLeaderFeatures(response->cluster_version(), response->may_open_under_lease());
   leases_->lapses().OnReply(sent.at, response->term());
   DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.
   bool missed = false;

@@ -27,6 +27,8 @@ class EventListener {
     // Runs before leases become valid again after a period in which recalls may have been missed.
     // It may be null.
     std::function<void()> missed_recalls;
+    // Returns whether programs have the inode open, so that its lease is kept. It may be null.
+    std::function<bool(InodeId)> is_in_use = nullptr;
   };
 
   // The listener needs its own `channels`: on a shared connection its waiting request would keep
@@ -53,6 +55,7 @@ class EventListener {
   // Waits until the next request is due. Returns false if Stop() was called.
   bool AwaitNextRequest();
   void Send(Sent sent, Duration wait);
+  void AddEvicted(v1::ListenRequest& request);
   void OnReply(const Sent& sent, const Result<RawReply>& reply);
   void OnFailure(const Sent& sent, const Status& status);
   void DispatchEvents(const v1::ListenResponse& response);
@@ -68,6 +71,7 @@ class EventListener {
   uint64_t serial_ ABSL_GUARDED_BY(mu_) = 0;   // It identifies the newest request.
   bool waiting_ ABSL_GUARDED_BY(mu_) = false;  // The newest request has no reply yet.
   bool hurry_ ABSL_GUARDED_BY(mu_) = true;     // The next request asks for a reply at once.
+  int dispatching_ ABSL_GUARDED_BY(mu_) = 0;   // The answers to one reply leave together.
   int in_flight_ ABSL_GUARDED_BY(mu_) = 0;
   bool missed_ ABSL_GUARDED_BY(mu_) = false;  // Recalls may have been missed.
   BootTime retry_at_ ABSL_GUARDED_BY(mu_){};

@@ -6,11 +6,18 @@
 
 namespace cairn::client {
 
+namespace {
+constexpr size_t kMostUnreported = 1000;  // One request reports them all.
+// The leader refuses opens at twice as many, and an open under lease could not fail any more.
+constexpr size_t kMostHoldsUnderLease = 1U << 19;
+}  // namespace
+
 void OpenRegistry::Reset(SessionId session) {
   absl::MutexLock lock(&mu_);
   if (session_ == session) return;
   session_ = session;
   holds_.clear();
+  unreported_.clear();
   queue_.clear();
   extended_.clear();
   tainted_.clear();
@@ -25,13 +32,72 @@ Status OpenRegistry::Begin(InodeId inode, Deadline deadline) {
     return Status::Error(ErrorCode::kDeadlineExceeded, "closing inode {} is not answered",
                          inode.value);
   }
-  ++holds_[inode];
+  Hold& hold = holds_[inode];
+  ++hold.count;
+  hold.needs_close = true;
   return OkStatus();
 }
 
 void OpenRegistry::Retain(InodeId inode) {
   absl::MutexLock lock(&mu_);
-  ++holds_[inode];
+  ++holds_[inode].count;
+}
+
+bool OpenRegistry::BeginUnderLease(SessionId session, InodeId inode, const std::string& token) {
+  absl::MutexLock lock(&mu_);
+  if (session != session_ || removals_ > 0) return false;
+  if (closing_.contains(inode) || closing_alone_.contains(inode)) return false;
+  if (unreported_.size() >= kMostUnreported || holds_.size() >= kMostHoldsUnderLease) return false;
+  const auto [hold, fresh] = holds_.try_emplace(inode);
+  // After an ordinary open such a file can stay idle, with the tokens for both reading and writing.
+  if (!fresh && !unreported_.contains(inode)) return false;
+  ++hold->second.count;
+  if (fresh) hold->second.needs_close = queue_.contains(inode);
+  unreported_.try_emplace(inode, token);
+  return true;
+}
+
+void OpenRegistry::OnOpened(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  if (session == session_ && unreported_.erase(inode) > 0) holds_.at(inode).needs_close = true;
+}
+
+bool OpenRegistry::IsUnreported(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return unreported_.contains(inode);
+}
+
+size_t OpenRegistry::unreported() const {
+  absl::MutexLock lock(&mu_);
+  return unreported_.size();
+}
+
+void OpenRegistry::AddUnreported(v1::CloseRequest& request) {
+  absl::MutexLock lock(&mu_);
+  if (SessionId(request.session()) != session_) return;
+  for (const auto& [inode, token] : unreported_) {
+    holds_.at(inode).needs_close = true;
+    v1::OpenedFile& file = *request.add_opened();
+    file.set_inode(inode.value);
+    file.set_token(token);
+  }
+}
+
+// A file that was closed and opened again meanwhile counts as reported, for no Close was sent.
+void OpenRegistry::OnReported(const v1::CloseRequest& request) {
+  absl::MutexLock lock(&mu_);
+  if (SessionId(request.session()) != session_) return;
+  for (const v1::OpenedFile& file : request.opened()) unreported_.erase(InodeId(file.inode()));
+}
+
+void OpenRegistry::BeginRemoval() {
+  absl::MutexLock lock(&mu_);
+  ++removals_;
+}
+
+void OpenRegistry::EndRemoval() {
+  absl::MutexLock lock(&mu_);
+  --removals_;
 }
 
 void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent) {
@@ -40,15 +106,17 @@ void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent)
   if (intent == IntentState::kActive) extended_.insert(inode);
   if (intent == IntentState::kTainted) tainted_.insert(inode);
   auto it = holds_.find(inode);
-  if (it == holds_.end() || --it->second > 0) return;
+  if (it == holds_.end() || --it->second.count > 0) return;
+  if (it->second.needs_close) queue_.insert(inode);
   holds_.erase(it);
-  queue_.insert(inode);
+  unreported_.erase(inode);
 }
 
 bool OpenRegistry::CloseAlone(InodeId inode) {
   absl::MutexLock lock(&mu_);
   const auto hold = holds_.find(inode);
-  const bool alone = hold != holds_.end() && hold->second == 1 && !closing_.contains(inode);
+  const bool alone = hold != holds_.end() && hold->second.count == 1 &&
+                     !closing_.contains(inode) && !unreported_.contains(inode);
   if (!alone || !closing_alone_.insert(inode).second) return false;
   holds_.erase(hold);
   return true;
@@ -122,11 +190,14 @@ bool OpenRegistry::any_extended() const {
                          ABSL_SHARED_LOCKS_REQUIRED(mu_) { return IsExtended(inode); });
 }
 
-std::vector<InodeId> OpenRegistry::Held() const {
+std::vector<InodeId> OpenRegistry::Held() {
   absl::MutexLock lock(&mu_);
   std::vector<InodeId> held;
   held.reserve(holds_.size());
-  for (const auto& [inode, count] : holds_) held.push_back(inode);
+  for (auto& [inode, hold] : holds_) {
+    hold.needs_close = true;
+    held.push_back(inode);
+  }
   return held;
 }
 

@@ -3,12 +3,14 @@
 
 #include <atomic>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/metadata.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
@@ -37,6 +39,23 @@ class OpenRegistry {
   // registry keeps `intent` until a Close has reported it, even if the file is opened again.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
 
+  // Opens under lease (decision 0037). Such a hold is unreported until a Close request has named
+  // it. If it is released before that, the leader hears of neither the open nor the close.
+
+  // Takes a hold, and keeps `token` for the report. Returns false if the leader must be asked.
+  bool BeginUnderLease(SessionId session, InodeId inode, const std::string& token);
+  // The leader has answered an open of the inode.
+  void OnOpened(SessionId session, InodeId inode);
+  bool IsUnreported(InodeId inode) const;
+  size_t unreported() const;
+  // Adds the unreported holds to the request of their session.
+  void AddUnreported(v1::CloseRequest& request);
+  void OnReported(const v1::CloseRequest& request);
+  // These enclose a request that removes a name. No recall precedes a mount's own change, so
+  // nothing is opened under lease meanwhile.
+  void BeginRemoval();
+  void EndRemoval();
+
   // Releases the only hold of an inode, for a request that closes it as a side effect. Opens wait
   // until FinishAlone(). Returns false if the inode has another hold or is being closed.
   bool CloseAlone(InodeId inode);
@@ -57,19 +76,27 @@ class OpenRegistry {
   // Returns whether any handle of the session may have left uncommitted bytes past the file's size.
   // The write intent then lasts as long as the session (rule L5).
   bool IsTainted(SessionId session, InodeId inode) const;
-  std::vector<InodeId> Held() const;
+  // Returns all held inodes, for a leader that is to hear of them.
+  std::vector<InodeId> Held();
   // Sets how many held files are idle: they have no handle and are kept for the next open.
   void SetIdleCount(size_t count) { idle_.store(count, std::memory_order_relaxed); }
   // Returns the number of held files that are not idle, for operators.
   size_t CountInUse() const;
 
  private:
+  struct Hold {
+    uint64_t count = 0;
+    bool needs_close = true;  // The leader may have heard of it.
+  };
+
   bool IsExtended(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   std::atomic<size_t> idle_{0};
   mutable absl::Mutex mu_;
   SessionId session_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<InodeId, uint64_t> holds_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, Hold> holds_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, std::string> unreported_ ABSL_GUARDED_BY(mu_);  // With their tokens.
+  size_t removals_ ABSL_GUARDED_BY(mu_) = 0;
   absl::flat_hash_set<InodeId> queue_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_alone_ ABSL_GUARDED_BY(mu_);

@@ -229,6 +229,22 @@ void Session::Release(SessionId session, InodeId inode, IntentState intent) {
   absl::MutexLock lock(&mu_);  // This wakes the thread, whose condition reads the queue.
 }
 
+Status Session::ReportOpens(InodeId inode, Deadline deadline) {
+  const auto is_reported = [&] {
+    return inode == InodeId() ? opens_.unreported() == 0 : !opens_.IsUnreported(inode);
+  };
+  if (is_reported()) return OkStatus();
+  absl::MutexLock lock(&mu_);
+  report_now_ = true;
+  // The opens of a lost session are nothing that the leader could still hear of.
+  const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return current_ == SessionId{} || is_reported();
+  };
+  const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return stopping_ || done(); };
+  if (AwaitUntil(mu_, ended, deadline) && done()) return OkStatus();
+  return Status(ErrorCode::kDeadlineExceeded, "no metaserver takes the report of open files");
+}
+
 void Session::RunRenewalLoop() {
   pthread_setname_np(pthread_self(), "client-session");
   const Duration look_interval =
@@ -240,16 +256,18 @@ void Session::RunRenewalLoop() {
     {
       absl::MutexLock lock(&mu_);
       auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-        return stopping_ || check_soon_ || opens_.queued() > 0;
+        return stopping_ || check_soon_ || opens_.queued() > 0 ||
+               (current_ != SessionId{} && opens_.unreported() > 0);
       };
       const Deadline next = Earlier(renew, look.Left());
       AwaitUntil(mu_, due, next);
       auto urgent = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-        return stopping_ || opens_.queued() >= kMostCloses;
+        return stopping_ || report_now_ || opens_.queued() >= kMostCloses;
       };
       AwaitUntil(mu_, urgent, Earlier(next, kCloseDelay));
       if (stopping_) return;
       check = std::exchange(check_soon_, false);
+      report_now_ = false;
     }
     bool has_news = false;
     if (look.Passed()) {
@@ -336,13 +354,15 @@ bool Session::SendCloses(SessionId session) {
   v1::CloseRequest request;
   request.set_session(session.value);
   for (InodeId inode : opens_.TakeClosable(kMostCloses)) request.add_inodes(inode.value);
-  if (request.inodes_size() == 0 || session == SessionId{}) {
+  opens_.AddUnreported(request);
+  if ((request.inodes().empty() && request.opened().empty()) || session == SessionId{}) {
     opens_.FinishClose(true);
     return false;
   }
   const std::vector<InodeId> extended = opens_.ClosingExtended();
   for (const InodeId inode : extended) request.add_extended(inode.value);
-  const Status closed = DeliverCloses(std::move(request));
+  const Status closed = DeliverCloses(request);
+  if (closed.ok()) opens_.OnReported(request);
   // Even a failed request may have ended some intents.
   for (const InodeId ended : extended) leases_->Downgrade(ended, v1::LEASE_READ);
   opens_.FinishClose(closed.ok());
@@ -353,7 +373,7 @@ bool Session::SendCloses(SessionId session) {
 Status Session::DeliverCloses(v1::CloseRequest request) {
   const Deadline deadline = Deadline::After(kSessionRequestTimeout);
   ASSIGN_OR_RETURN(const Delegation::DirectRequest direct, delegation_->Close(request, deadline));
-  if (request.inodes().empty()) return OkStatus();
+  if (request.inodes().empty() && request.opened().empty()) return OkStatus();
   std::optional<HeldNumber> number;
   if (request.extended_size() > 0) {
     request.mutable_end_id()->set_session(request.session());

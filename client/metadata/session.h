@@ -2,6 +2,8 @@
 // and reports the open inodes again after a metaserver has restarted.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -79,6 +81,18 @@ class Session {
 
   // Releases a hold on the inode. The Close is sent later, in a batch.
   void Release(SessionId session, InodeId inode, IntentState intent = IntentState::kNone);
+  // Waits until the leader knows of the open under lease of this inode, or of all for 0. Without
+  // this call it hears of them with the next batch of closes.
+  Status ReportOpens(InodeId inode, Deadline deadline);
+
+  // The leader says these two in every reply to a Listen. One of release 0.2 or older says neither.
+  void OnLeaderFeatures(uint32_t cluster_version, bool may_open_under_lease) {
+    cluster_version_ = cluster_version;
+    may_open_under_lease_ = may_open_under_lease;
+  }
+  uint32_t cluster_version() const { return cluster_version_; }
+  bool may_open_under_lease() const { return may_open_under_lease_; }
+
   Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
   RequestNumbers& numbers() { return numbers_; }
@@ -108,7 +122,7 @@ class Session {
   // Opens a session if there is none and a loss waits to be reported.
   void EnsureForLosses(Deadline deadline);
   void ReportLastLosses(Deadline deadline);
-  // Returns false if the request failed or there was nothing to send.
+  // It also reports opens. Returns false if the request failed or there was nothing to send.
   bool SendCloses(SessionId session);
   Status DeliverCloses(v1::CloseRequest request);
 
@@ -119,6 +133,8 @@ class Session {
   std::function<void(SessionId)> before_loss_;
   std::function<void()> after_loss_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
+  std::atomic<uint32_t> cluster_version_{0};
+  std::atomic<bool> may_open_under_lease_{false};
   OpenRegistry opens_;
   RequestNumbers numbers_;
   const SystemClock clock_;
@@ -138,6 +154,7 @@ class Session {
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;  // No further session may begin.
   bool check_soon_ ABSL_GUARDED_BY(mu_) = false;
+  bool report_now_ ABSL_GUARDED_BY(mu_) = false;  // A caller waits in ReportOpens.
   std::thread thread_;
 };
 

@@ -1079,6 +1079,17 @@ void FileWriter::Revalidate(const v1::EntryResponse& entry) {
   Update(entry, Origin::kLease);
 }
 
+void FileWriter::LearnAccessTime(uint64_t version, const v1::Time& time) {
+  absl::MutexLock lock(&mu_);
+  const v1::Attributes& known = contents_.attributes();
+  if (known.version() != version || FromTime(time) <= FromTime(known.access_time())) return;
+  v1::EntryResponse entry;
+  *entry.mutable_attributes() = known;
+  *entry.mutable_attributes()->mutable_access_time() = time;
+  *entry.mutable_file() = contents_.map();
+  contents_.Update(entry);
+}
+
 FileWriter::Reconciled FileWriter::Reconcile(v1::EntryResponse& entry) {
   absl::MutexLock lock(&mu_);
   Update(entry);

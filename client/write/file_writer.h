@@ -188,6 +188,8 @@ class FileWriter final : public ChunkFile {
   void LearnOwnChange(const v1::EntryResponse& entry);
   // For a reply that brings a lease. Cached contents are dropped if its version differs at all.
   void Revalidate(const v1::EntryResponse& entry);
+  // The leader has taken this access time. Another version than `version` may have a chosen one.
+  void LearnAccessTime(uint64_t version, const v1::Time& time);
 
   struct Reconciled {
     uint64_t allocated_bytes = 0;

@@ -19,6 +19,10 @@ class FakeKernel final : public KernelCache {
     absl::MutexLock lock(&mu_);
     forgotten_.push_back(inode);
   }
+  uint32_t Requester() override { return requester; }
+  void ForgetAttributesUnlessReplied(InodeId) override { ++left_to_reply; }
+  std::atomic<uint32_t> requester{0};
+  std::atomic<int> left_to_reply{0};
   void ForgetPages(InodeId) override {
     if (write_back) std::thread(write_back).join();  // it waits for calls of its own
     absl::MutexLock lock(&mu_);

@@ -90,6 +90,12 @@ TEST(MountOptionsTest, ReadsWindowsAndThreads) {
   }
 }
 
+TEST(MountOptionsTest, TheMetadataCacheHasAtLeast32MiB) {
+  EXPECT_EQ(ParseMountArguments("m1", "metadata_cache=8G")->mount.buffers.metadata_cache_bytes,
+            uint64_t{8} << 30);
+  EXPECT_FALSE(ParseMountArguments("m1", "metadata_cache=31M").has_value());
+}
+
 TEST(MountOptionsTest, ABackslashKeepsACommaInsideItsWord) {
   auto arguments = ParseMountArguments("unix:/a\\,b/\\\\c,m2", "ca=/x\\,y/ca.crt,ro");
   ASSERT_TRUE(arguments.has_value()) << arguments.error().ToString();

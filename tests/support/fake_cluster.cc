@@ -27,6 +27,9 @@ FakeCluster::FakeCluster(const FakeClusterOptions& options)
       metaservers_(directory_, options.metaservers,
                    [this](Dispatcher& all) { metadata_.Register(all); }),
       chunks_(&script_) {
+  v1::Command raise;
+  raise.mutable_raise_cluster_version()->set_version(options.cluster_version);
+  metadata_.ApplySilently(raise);
   if (options.has_token_key) metadata_.RotateTokenKey();
   for (uint32_t server = 1; server <= servers_; ++server) {
     auto dispatcher = std::make_unique<Dispatcher>();

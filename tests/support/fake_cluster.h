@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/file_system.h"
+#include "common/cluster_version.h"
 #include "rpc/server.h"
 #include "tests/support/fake_chunks.h"
 #include "tests/support/fake_faults.h"
@@ -22,6 +23,7 @@ struct FakeClusterOptions {
   uint32_t metaservers = 1;
   bool has_token_key = true;
   std::chrono::seconds clock_offset{0};  // The metaservers' clock is so far ahead of the mounts'.
+  uint32_t cluster_version = kMaxClusterVersion;  // It is at least 2.
 };
 
 // Its chunks have kMinChunkSize bytes.

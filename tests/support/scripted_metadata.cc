@@ -284,6 +284,18 @@ bool ScriptedMetadata::IsOpen(InodeId inode) const {
   });
 }
 
+uint64_t ScriptedMetadata::LogEntries() const {
+  absl::MutexLock lock(&mu_);
+  return entries_.size();
+}
+
+size_t ScriptedMetadata::Leases() const {
+  absl::MutexLock lock(&mu_);
+  size_t leases = 0;
+  for (const SessionId session : Sessions()) leases += leader_->leases().LeasesOf(session);
+  return leases;
+}
+
 std::set<uint64_t> ScriptedMetadata::Extended() const {
   absl::MutexLock lock(&mu_);
   std::set<uint64_t> inodes;

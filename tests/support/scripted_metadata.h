@@ -83,6 +83,8 @@ class ScriptedMetadata {
   v1::LockRecord Locks(InodeId inode) const;
   // Returns whether a session has told this leader that it holds the inode open.
   bool IsOpen(InodeId inode) const;
+  uint64_t LogEntries() const;
+  size_t Leases() const;  // This counts those of all sessions.
   // Returns the inodes that a session writes, and the chunks past the size that it has announced.
   std::set<uint64_t> Extended() const;
   uint64_t AnnouncedChunks(InodeId inode) const;

@@ -105,6 +105,36 @@ TEST_F(KernelAttributesTest, AreForgottenWithEveryChangeOfThisMount) {
   EXPECT_THAT(kernel_.Forgotten(), ElementsAre(kToldFile));
 }
 
+TEST_F(KernelAttributesTest, OfAChangedDirectoryAreInvalidatedOnlyIfAnotherThreadHasGotThem) {
+  const auto receive = [&](uint32_t thread) {
+    kernel_.requester = thread;
+    invalidator_.TrackAttributes(kToldDirectory);
+  };
+  const auto invalidates = [&](uint32_t thread) {
+    kernel_.requester = thread;
+    v1::RemovedResponse removed;
+    v1::Attributes& directory = *removed.add_also()->mutable_attributes();
+    directory.set_inode(kToldDirectory.value);
+    directory.set_mode(S_IFDIR);
+    invalidator_.OnOwnChange(v1::METADATA_UNLINK, removed);
+    return !kernel_.Forgotten().empty();
+  };
+  receive(7);
+  EXPECT_FALSE(invalidates(7));
+  EXPECT_FALSE(invalidates(8));
+  EXPECT_EQ(kernel_.left_to_reply, 2);
+  receive(8);
+  receive(7);
+  EXPECT_TRUE(invalidates(7));
+  receive(8);
+  clock_.Advance(timing::kMountLease);
+  receive(7);
+  EXPECT_TRUE(invalidates(7));
+  receive(0);
+  EXPECT_TRUE(invalidates(7));
+  EXPECT_TRUE(invalidates(0));
+}
+
 TEST_F(KernelAttributesTest, AreToldOfSoManyInodesOnlyAtATime) {
   uint64_t told = 0;
   while (invalidator_.TrackAttributes(InodeId(told + 1))) ++told;

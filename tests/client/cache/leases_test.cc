@@ -565,7 +565,7 @@ TEST_F(LeasedTest, TheKernelIsToldOfWritesWhenTheyBeginAndNothingFromTheBackgrou
   ASSERT_TRUE(Write(file, 100000, "more").ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   EXPECT_EQ(Read(file, 100000, 10), "more");
-  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 2)) << "the access time";
+  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_ACCESS_TIMES, 1));
   EXPECT_THAT(kernel.Forgotten(), ::testing::IsEmpty());
   AttributeChanges change;
   change.mode = 0600;

@@ -30,7 +30,7 @@ class MetadataCacheTest : public ::testing::Test {
   }
 
   cairn::ManualClock clock_;
-  MetadataCache cache_{clock_};
+  MetadataCache cache_{clock_, nullptr, 1U << 20};
 };
 
 TEST_F(MetadataCacheTest, WhatIsUnderLeaseIsAnsweredUntilItIsRecalled) {
@@ -174,17 +174,57 @@ TEST_F(MetadataCacheTest, ADirectoryOfUnknownVersionLearnsNoName) {
 }
 
 TEST_F(MetadataCacheTest, ALargeDirectoryLeavesRoomForTheNamesOfOthers) {
-  constexpr uint64_t kMost = 1u << 18;
+  constexpr uint64_t kTooMany = 20'000;
   Learn(kDirectory, 5);
   Learn(kFile, 5);  // another directory
   cache_.LearnName(kFile, 5, "a", InodeId(4));
-  for (uint64_t i = 0; i <= kMost; ++i) {
+  for (uint64_t i = 0; i <= kTooMany; ++i) {
     cache_.LearnName(kDirectory, 5, std::to_string(i), InodeId(10 + i));
   }
   Learn(kDirectory, 5);
-  EXPECT_TRUE(cache_.FindName(kDirectory, std::to_string(kMost - 1)).has_value());
-  EXPECT_FALSE(cache_.FindName(kDirectory, std::to_string(kMost)).has_value());
+  EXPECT_TRUE(cache_.FindName(kDirectory, "2000").has_value());
+  EXPECT_FALSE(cache_.FindName(kDirectory, std::to_string(kTooMany)).has_value());
   EXPECT_TRUE(cache_.FindName(kFile, "a").has_value());
+}
+
+TEST_F(MetadataCacheTest, TheLeastRecentlyUsedInodesAreEvictedAndNamedOnce) {
+  constexpr uint64_t kFirst = 10;
+  constexpr uint64_t kCount = 10'000;
+  Learn(kDirectory, 5);
+  for (uint64_t inode = kFirst; inode < kFirst + kCount; ++inode) {
+    Learn(InodeId(inode), 5);
+    ASSERT_TRUE(cache_.MayRead(kDirectory));
+  }
+  Learn(InodeId(kFirst), 5);
+  EXPECT_THAT(cache_.TakeEvicted(kCount, kCount), ::testing::IsEmpty());
+  EXPECT_THAT(cache_.TakeEvicted(1, 1), ::testing::ElementsAre(InodeId(kFirst + 1)));
+  const std::vector<InodeId> rest = cache_.TakeEvicted(1, kCount);
+  EXPECT_GT(rest.size(), kCount / 3);
+  for (const InodeId inode : rest) ASSERT_FALSE(cache_.MayRead(inode));
+  EXPECT_TRUE(cache_.MayRead(InodeId(kFirst + 2 + rest.size())));
+}
+
+TEST_F(MetadataCacheTest, TheContentsOfASmallFileAreKeptWithATokenWhileThatIsYoung) {
+  v1::EntryResponse small = EntryOf(kFile, 5);
+  small.mutable_file()->mutable_layout()->set_pool(1);
+  small.mutable_file()->set_inline_data("text");
+  small.set_token("of a change");
+  cache_.Learn(cache_.Ticket(), small, MetadataCache::ReplyTo::kOwnChange);
+  EXPECT_EQ(cache_.Find(kFile)->token(), "");
+  EXPECT_FALSE(cache_.Find(kFile)->file().has_layout());
+  small.set_token("of a query");
+  cache_.Learn(cache_.Ticket(), small);
+  v1::EntryResponse listed = EntryOf(kFile, 5);
+  listed.mutable_file();
+  cache_.Learn(cache_.Ticket(), listed);
+  EXPECT_EQ(cache_.Find(kFile)->token(), "of a query");
+  EXPECT_EQ(cache_.Find(kFile)->file().inline_data(), "text");
+  listed.mutable_attributes()->set_version(6);
+  cache_.Learn(cache_.Ticket(), listed);
+  EXPECT_FALSE(cache_.Find(kFile)->file().has_layout());
+  clock_.Advance(std::chrono::minutes(50));
+  cache_.Renew(clock_.Now(), 1);
+  EXPECT_EQ(cache_.Find(kFile)->token(), "");
 }
 
 // A program that deletes what was not read for days looks at the access time.

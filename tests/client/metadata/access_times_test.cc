@@ -54,8 +54,7 @@ TEST_F(AccessTimesTest, AReadIsSeenAtOnceAndToldLater) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(Read(file, 0, 4), "text");
   EXPECT_GT(ShownSeconds(), 0);
   EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return SecondsAtServer() > 0; }));
-  EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_COMMIT_WRITE, 1));  // once answered
-  EXPECT_EQ(cluster_.script().Count(v1::METADATA_COMMIT_WRITE), 1u);
+  EXPECT_THAT(cluster_.script().events(), ::testing::ElementsAre(v1::METADATA_COMMIT_ACCESS_TIMES));
   EXPECT_EQ(ShownSeconds(), SecondsAtServer());
 }
 

@@ -109,5 +109,38 @@ TEST_F(OpenRegistryTest, HoldsOfAnEarlierSessionAreVoid) {
   EXPECT_THAT(registry_.Held(), ElementsAre(kOpened));
 }
 
+TEST_F(OpenRegistryTest, AnOpenUnderLeaseNeedsACloseOnlyOnceTheLeaderMayKnowIt) {
+  v1::CloseRequest request;
+  request.set_session(kSession.value);
+  const std::vector<std::function<void()>> ways_to_tell = {
+      [&] { registry_.AddUnreported(request); }, [&] { registry_.Held(); },
+      [&] { registry_.OnOpened(kSession, kOpened); }};
+  ASSERT_TRUE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+  registry_.Release(kSession, kOpened);
+  EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
+  for (const auto& tell : ways_to_tell) {
+    ASSERT_TRUE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+    tell();
+    registry_.Release(kSession, kOpened);
+    // This open takes the queued Close back, and must queue it again.
+    ASSERT_TRUE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+    EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
+    registry_.Release(kSession, kOpened);
+    EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
+    EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+    registry_.FinishClose(true);
+  }
+}
+
+TEST_F(OpenRegistryTest, RuleC11NothingIsOpenedUnderLeaseDuringAnOwnRemovalOrInALostSession) {
+  registry_.BeginRemoval();
+  EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+  registry_.EndRemoval();
+  EXPECT_TRUE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+  registry_.Reset(SessionId(kSession.value + 1));
+  EXPECT_EQ(registry_.unreported(), 0u);
+  EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+}
+
 }  // namespace
 }  // namespace cairn::client
