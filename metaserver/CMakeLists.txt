@@ -20,6 +20,7 @@ cairn_library(cairn_metadata
           operations/set_export.cc service/export_gate.cc service/export_request.cc service/export_scope.cc
           operations/restore.cc operations/commit_changes.cc service/delegation_grants.cc
           service/metadata_delegations.cc sessions/lease_delegations.cc service/loss_reports.cc
+          service/metadata_extend.cc sessions/lease_ranges.cc sessions/range_table.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
 # Cluster: membership, placement, administration.

@@ -415,7 +415,7 @@ void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
   overviews_->Register(services_);
   dashboard_ = std::make_unique<Dashboard>(DashboardParts{
       state_.get(), group_.get(), overviews_.get(), channels_.get(), call_metrics_.get(),
-      config.http_paths});
+      config.http_paths, leases_.get()});
   diagnostics_ =
       std::make_unique<Diagnostics>(config.description, config.log.level, dashboard_->MakeProbes());
   diagnostics_->Register(services_);

@@ -9,6 +9,13 @@
 
 namespace cairn {
 
+// Returns whether a write at `time` is older than one that another mount has committed. A modify
+// time beyond the change time was set by a program, and any write replaces it.
+inline bool IsOvertaken(const v1::Time& time, const v1::Attributes& attributes) {
+  return IsLater(attributes.modify_time(), time) &&
+         !IsLater(attributes.modify_time(), attributes.change_time());
+}
+
 // `end` is the offset behind the last written byte. Without `modify_time` the times stay.
 inline void OverlayUncommitted(uint64_t end, const std::optional<v1::Time>& modify_time,
                                v1::Attributes& attributes) {

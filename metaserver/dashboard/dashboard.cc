@@ -260,6 +260,9 @@ Status Dashboard::CheckReady() const {
 Probes Dashboard::MakeProbes() {
   const auto collect = [this](Scrape& scrape) {
     scrape.Add(*parts_.calls);
+    scrape.AddCounter("cairn_write_ranges_total",
+                      "Leases on ranges that went to mounts that write one file at the same time.",
+                      static_cast<double>(parts_.leases->ranges_granted()));
     Result<v1::Overview> overview = parts_.overviews->BuildOverview();
     if (!overview) return;
     // A follower that has a leader leaves the judgement of the group to it.

@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "metaserver/dashboard/overview_service.h"
+#include "metaserver/sessions/lease_table.h"
 #include "monitoring/probes.h"
 #include "rpc/channel_pool.h"
 
@@ -24,6 +25,7 @@ struct DashboardParts {
   ChannelPool* channels = nullptr;
   const OperationMetrics* calls = nullptr;
   int paths_shown = 0;  // Of each health item. Everybody who reaches the port may read them.
+  const LeaseTable* leases = nullptr;
 };
 
 // Thread-safe. Its parts must outlive it.

@@ -60,11 +60,6 @@ v1::OpenRequest OpenOf(const PeerIdentity& peer, const v1::CreateRequest& create
   return open;
 }
 
-Status AnotherRequest(const v1::RequestId& id) {
-  return Status::Error(ErrorCode::kInvalidArgument, "request {} of session {} was another one",
-                       id.sequence(), id.session());
-}
-
 // The answer to what was asked of `inode`.
 Result<v1::EntryResponse> AnswerOf(uint64_t inode, const v1::RequestId& id,
                                    Result<v1::EntryResponse> entry) {
@@ -80,6 +75,11 @@ Result<v1::EntryResponse> Refusal(SessionTable::OpenResult result) {
 }
 
 }  // namespace
+
+Status AnotherRequest(const v1::RequestId& id) {
+  return Status::Error(ErrorCode::kInvalidArgument, "request {} of session {} was another one",
+                       id.sequence(), id.session());
+}
 
 void MetadataService::Create(const Call<v1::CreateRequest, v1::EntryResponse>& call,
                              int tries_left) {
@@ -165,7 +165,15 @@ Status MetadataService::CheckLends(const PeerIdentity& peer, InodeId inode, uint
 }
 
 void MetadataService::OpenInode(const v1::OpenRequest& request, const EntryDone& done) {
-  leases_.AskWriter(SessionId(request.id().session()), InodeId(request.inode()), true,
+  const SessionId session(request.id().session());
+  const InodeId inode(request.inode());
+  // One more writer of a shared file reads nothing, so the others need not stop. A sharer has no
+  // outdated pages, and may need this open's token to answer a recall (rule L4).
+  const bool only_writes = (request.flags() & O_ACCMODE) == O_WRONLY;
+  if (only_writes ? leases_.CountSharers(inode) > 0 : leases_.Shares(session, inode)) {
+    return OpenSettled(request, done);
+  }
+  leases_.AskWriter(session, inode, true,
                     [this, request, done](const auto&) { OpenSettled(request, done); });
 }
 
@@ -306,6 +314,7 @@ void MetadataService::CommitWrite(Call<v1::CommitWriteRequest, v1::EntryResponse
   v1::Command command;
   *command.mutable_commit_write() = request;
   command.mutable_commit_write()->clear_token();
+  command.mutable_commit_write()->set_shared(leases_.Shares(session, inode));
   if (!TellsOnlyOfReading(request) && !IsTrusted(call.peer())) {
     command.mutable_commit_write()->set_clear_set_id(true);
   }
@@ -319,28 +328,6 @@ void MetadataService::CommitWrite(Call<v1::CommitWriteRequest, v1::EntryResponse
   leases_.BeginCommit(
       session, inode, [this, command = std::move(command), answer](const auto& change) mutable {
         Propose(std::move(command), [answer, change](const auto& outcome) { answer(outcome); });
-      });
-}
-
-void MetadataService::Extend(Call<v1::ExtendRequest, v1::EntryResponse> call) {
-  const v1::ExtendRequest& request = call.request();
-  const Status status = AdmitWriter(call.peer(), SessionId(request.id().session()),
-                                    InodeId(request.inode()), request.token());
-  if (!status.ok()) return call.Fail(status);
-  const SessionId session(request.id().session());
-  const InodeId inode(request.inode());
-  // With chunks there are bytes that wait to get there.
-  leases_.BeginWriting(
-      session, inode, request.has_chunks(),
-      [this, call, session, inode](LeaseTable::Change change) {
-        v1::Command command;
-        *command.mutable_extend() = call.request();
-        command.mutable_extend()->clear_token();
-        Propose(std::move(command), [this, call, session, inode, change](const auto& outcome) {
-          if (!outcome) return call.Fail(outcome.error());
-          leases_.MakeWriter(session, inode);
-          call.Finish(AnswerOf(inode.value, call.request().id(), EntryAnswer(session, *outcome)));
-        });
       });
 }
 

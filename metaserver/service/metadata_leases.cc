@@ -29,6 +29,13 @@ bool IsGone(const ReadView& view, InodeId inode) {
   return orphan && (!*orphan || (*orphan)->holders().empty());
 }
 
+// Unless the file is shared, all but the last session have been recalled and have committed.
+std::vector<SessionId> PossibleWriters(const v1::ExtendRecord& record) {
+  const auto& sessions = record.sessions();
+  const bool all = record.shared() || sessions.empty();
+  return std::vector<SessionId>(all ? sessions.begin() : sessions.end() - 1, sessions.end());
+}
+
 }  // namespace
 
 void LayOver(const v1::RecallAnswer& written, v1::Attributes& attributes) {
@@ -82,11 +89,13 @@ void MetadataService::AsWritten(SessionId session, v1::EntryResponse entry, cons
 // What the writer does not report any more it has committed since `entry` was read.
 void MetadataService::ShowWritten(InodeId inode, const v1::RecallAnswer& written,
                                   v1::EntryResponse& entry) const {
+  const bool shared = leases_.CountSharers(inode) > 0;
   if (Result<v1::InodeRecord> record = LoadInode(*state_.View(), inode)) {
     v1::EntryResponse newest = EntryOf(*std::move(record));
     entry.mutable_attributes()->Swap(newest.mutable_attributes());
     if (entry.has_file()) entry.mutable_file()->Swap(newest.mutable_file());
   }
+  if (shared) entry.set_committed_size(entry.attributes().size());
   LayOver(written, *entry.mutable_attributes());
   entry.set_lease(v1::LEASE_NONE);
 }
@@ -156,6 +165,7 @@ void MetadataService::RestoreLeases(Term term) {
   const std::unique_ptr<ReadView> view = state_.View();
   std::vector<SessionId> readers;
   std::vector<std::pair<SessionId, InodeId>> writers;
+  std::vector<std::pair<SessionId, InodeId>> sharers;
   Status status =
       ScanRows<v1::SessionRecord>(*view, schema::kSessionPrefix, schema::kSessionPrefix,
                                   [&](std::string_view, const v1::SessionRecord& session) {
@@ -166,10 +176,10 @@ void MetadataService::RestoreLeases(Term term) {
     status = ScanRows<v1::ExtendRecord>(
         *view, schema::kExtendPrefix, schema::kExtendPrefix,
         [&](std::string_view key, const v1::ExtendRecord& record) {
-          // Of several the others have been recalled: what they wrote is with the servers.
-          const SessionId last(record.sessions().empty() ? 0 : *record.sessions().rbegin());
-          if (std::binary_search(readers.begin(), readers.end(), last)) {
-            writers.emplace_back(last, InodeId(schema::KeyNumber(key.substr(1))));
+          for (const SessionId session : PossibleWriters(record)) {
+            if (!std::binary_search(readers.begin(), readers.end(), session)) continue;
+            (record.shared() ? sharers : writers)
+                .emplace_back(session, InodeId(schema::KeyNumber(key.substr(1))));
           }
           return true;
         });
@@ -191,7 +201,8 @@ void MetadataService::RestoreLeases(Term term) {
   auto delegated = LoadDelegated(*view);
   if (status.ok() && !delegated) status = delegated.error();
   if (!status.ok()) LOG_ERROR("leases not known error={}", status);
-  leases_.Restore(term, readers, writers, std::move(delegated).value_or(decltype(writers)()));
+  leases_.Restore(term, readers, writers, std::move(delegated).value_or(decltype(writers)()),
+                  sharers);
 }
 
 // Its fence is no later than the newest there is.

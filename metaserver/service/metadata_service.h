@@ -141,8 +141,14 @@ class MetadataService {
   Status CheckLends(const PeerIdentity& peer, InodeId inode, uint32_t flags) const;
   Status AdmitReader(const PeerIdentity& peer, SessionId session, InodeId inode);
   void CommitWrite(Call<v1::CommitWriteRequest, v1::EntryResponse> call);
-  void Extend(Call<v1::ExtendRequest, v1::EntryResponse> call);
   Result<v1::EntryResponse> StillThere(const v1::OpenRequest& request);
+  // metadata_extend.cc
+  enum class ExtendGrant { kFile, kRange, kOnlyChunks };
+  void Extend(Call<v1::ExtendRequest, v1::EntryResponse> call);
+  void ProposeExtend(const Call<v1::ExtendRequest, v1::EntryResponse>& call, ExtendGrant grant,
+                     const LeaseTable::Change& change);
+  void FinishExtend(const Call<v1::ExtendRequest, v1::EntryResponse>& call,
+                    const std::optional<v1::WriteRange>& range);
   // metadata_locks.cc
   Status AdmitLock(const PeerIdentity& peer, SessionId session, InodeId inode);
   void Lock(Call<v1::LockRequest, v1::LockResponse> call);
@@ -238,6 +244,8 @@ void FinishAsSeen(const Call<Request, v1::EntryResponse>& call, Result<v1::Entry
   if (entry) entry = AsPeerMaySee(call.peer(), *std::move(entry));
   call.Finish(entry);
 }
+// The error for a request whose number has the outcome of a different one.
+Status AnotherRequest(const v1::RequestId& id);
 // Lays what its writer has not committed yet over it.
 void LayOver(const v1::RecallAnswer& written, v1::Attributes& attributes);
 

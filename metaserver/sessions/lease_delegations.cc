@@ -43,7 +43,7 @@ bool LeaseTable::IsUsedByOthers(SessionId session, InodeId inode) const {
                            std::ranges::any_of(object.holders, is_other, &Holder::session);
   const auto question = asked_.lower_bound({inode, 0});
   const bool is_recalled = question != asked_.end() && question->first == inode;
-  return has_readers || is_recalled || !object.queue.empty() ||
+  return has_readers || is_recalled || object.ranges != nullptr || !object.queue.empty() ||
          std::ranges::any_of(object.changers, is_other);
 }
 
@@ -64,6 +64,7 @@ void LeaseTable::NoteDelegatedUse(SessionId session, InodeId inode, v1::LeaseMod
     absl::MutexLock lock(&mu_);
     if (!sessions_.contains(session)) return;
     PutDelegated(session, inode).mode = mode;
+    DropRanges(objects_.at(inode), session);  // A new leader may have taken it for a sharer.
     if (HasTooMany(sessions_.at(session))) RecallOldest(session, ready);
   }
   Run(ready);

@@ -1,8 +1,10 @@
 // The questions to those who have a lease, and their answers.
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "metaserver/sessions/lease_table.h"
+#include "namespace/times.h"
 
 namespace cairn {
 
@@ -17,6 +19,27 @@ constexpr size_t kMostRecalls = 1000;
 // Likewise for the leases that sessions give back. Each session has one batch under way.
 constexpr size_t kMostRecallsOfReturns = 64'000;
 
+// Returns a function that takes `count` answers, and then tells their largest size and latest time.
+LeaseTable::Told AfterAllAnswers(size_t count, LeaseTable::Told told) {
+  struct Answers {
+    absl::Mutex mu;
+    size_t count ABSL_GUARDED_BY(mu) = 0;
+    v1::RecallAnswer merged ABSL_GUARDED_BY(mu);
+  };
+  return [count, told = std::move(told),
+          answers = std::make_shared<Answers>()](const v1::RecallAnswer& answer) {
+    absl::ReleasableMutexLock lock(&answers->mu);
+    answers->merged.set_size(std::max(answers->merged.size(), answer.size()));
+    if (IsLater(answer.modify_time(), answers->merged.modify_time())) {
+      *answers->merged.mutable_modify_time() = answer.modify_time();
+    }
+    if (++answers->count < count) return;
+    const v1::RecallAnswer merged = answers->merged;
+    lock.Release();
+    told(merged);
+  };
+}
+
 }  // namespace
 
 void LeaseTable::AskWriter(SessionId session, InodeId inode, bool settle, Told told) {
@@ -29,12 +52,17 @@ void LeaseTable::AskWriter(SessionId session, InodeId inode, bool settle, Told t
       RecallDelegation(delegate->session, inode, again, ready);
       asked = true;
     } else if (const auto found = objects_.find(inode); found != objects_.end()) {
+      std::vector<std::pair<Holder*, v1::LeaseMode>> writers;
       for (Holder& holder : found->second.holders) {
-        if (holder.session == session || holder.mode != v1::LEASE_WRITE) continue;
-        Recall(inode, holder, settle ? v1::LEASE_READ : v1::LEASE_WRITE, told, ready);
-        asked = true;
-        break;  // there is one at most
+        if (settle && HoldsRanges(found->second, holder.session)) {
+          writers.emplace_back(&holder, v1::LEASE_NONE);
+        } else if (holder.session != session && holder.mode == v1::LEASE_WRITE) {
+          writers.emplace_back(&holder, settle ? v1::LEASE_READ : v1::LEASE_WRITE);
+        }
       }
+      const Told collect = writers.size() > 1 ? AfterAllAnswers(writers.size(), told) : told;
+      for (const auto& [holder, keep] : writers) Recall(inode, *holder, keep, collect, ready);
+      asked = !writers.empty();
     }
   }
   Run(ready);

@@ -28,7 +28,15 @@ bool LeaseTable::WaitsToFlush(const Object& object, SessionId session) {
   });
 }
 
+// A writer goes ahead of whoever wants its lease: what it buffers has to get out first. A request
+// for a range is for new bytes, so it queues, and shows that the two write at the same time.
+bool LeaseTable::GoesAheadAsWriter(const Operation& operation, Object& object) {
+  if (!IsWriter(object, operation.session) || HoldsRanges(object, operation.session)) return false;
+  return !operation.range || Find(object, operation.session)->keeps != v1::LEASE_NONE;
+}
+
 bool LeaseTable::MayBegin(const Operation& operation, const Object& object) {
+  if (operation.range) return object.changers.empty() && InTheWayOfRange(operation, object).empty();
   const bool clear =
       std::all_of(object.holders.begin(), object.holders.end(), [&](const Holder& holder) {
         return holder.session == operation.session ||
@@ -76,7 +84,8 @@ void LeaseTable::Abandon() {
 
 void LeaseTable::Restore(Term term, const std::vector<SessionId>& readers,
                          const std::vector<std::pair<SessionId, InodeId>>& writers,
-                         const std::vector<std::pair<SessionId, InodeId>>& delegated) {
+                         const std::vector<std::pair<SessionId, InodeId>>& delegated,
+                         const std::vector<std::pair<SessionId, InodeId>>& sharers) {
   Abandon();
   absl::MutexLock lock(&mu_);
   // An answer to a recall of an earlier term must not be taken for one of this.
@@ -84,6 +93,9 @@ void LeaseTable::Restore(Term term, const std::vector<SessionId>& readers,
   strangers_ = {readers.begin(), readers.end()};
   strangers_until_ = clock_.Now() + timing::kMountLeaseEnded;
   for (const auto& [session, inode] : writers) Put(session, inode, v1::LEASE_WRITE);
+  for (const auto& [session, inode] : sharers) {
+    PutSharer(session, inode).JoinWithUnknownRanges(session);
+  }
   for (const auto& [session, inode] : delegated) RestoreDelegation(session, inode);
 }
 
@@ -106,7 +118,7 @@ v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode, Ready& ready) 
     Object& object = found->second;
     if (const Holder* holder = Find(object, session); holder != nullptr) {
       leases->second.splice(leases->second.end(), leases->second, holder->age);
-      return std::min(holder->mode, holder->keeps);
+      return UsableMode(object, *holder);
     }
     const auto is_own = [&](SessionId changer) { return changer == session; };
     const bool taken =
@@ -128,7 +140,7 @@ v1::LeaseMode LeaseTable::ModeOf(SessionId session, InodeId inode) const {
   const auto found = objects_.find(inode);
   if (found == objects_.end()) return v1::LEASE_NONE;
   for (const Holder& holder : found->second.holders) {
-    if (holder.session == session) return std::min(holder.mode, holder.keeps);
+    if (holder.session == session) return UsableMode(found->second, holder);
   }
   return v1::LEASE_NONE;
 }
@@ -178,15 +190,20 @@ void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {
   for (; operation->begun < operation->inodes.size(); ++operation->begun) {
     const InodeId inode = operation->inodes[operation->begun];
     Object& object = objects_[inode];
-    // A writer goes ahead of whoever wants its lease: what it buffers has to get out first.
-    const bool begins = IsWriter(object, operation->session) ||
-                        (object.queue.empty() && MayBegin(*operation, object));
+    // Nobody caches a shared file, and no change begins before the sharer has committed.
+    if (operation->flushes && !operation->alone && HoldsRanges(object, operation->session)) {
+      operation->inodes.clear();
+      break;
+    }
+    const bool as_writer = GoesAheadAsWriter(*operation, object);
+    const bool begins = as_writer || (object.queue.empty() && MayBegin(*operation, object));
     if (!begins) {
       const bool goes_ahead = operation->flushes && Find(object, operation->session) != nullptr;
       object.queue.insert(goes_ahead ? object.queue.begin() : object.queue.end(), operation);
-      if (goes_ahead || object.queue.size() == 1) Wake(inode, ready);
+      if (goes_ahead || object.queue.size() == 1 || operation->range) Wake(inode, ready);
       return;
     }
+    if (operation->range) *operation->shares = !as_writer && WouldShare(*operation, object);
     object.changers.push_back(operation->session);
     object.removals += operation->removes ? 1 : 0;
     object.alone = object.alone || operation->alone;
@@ -215,12 +232,14 @@ void LeaseTable::Wake(InodeId inode, Ready& ready) {
       return RecallDelegation(delegate->session, inode, nullptr, ready);
     }
     if (!MayBegin(*operation, object)) {
+      if (operation->range) return RecallForRange(*operation, object, ready);
       for (Holder& holder : object.holders) {
         if (holder.session == operation->session || holder.keeps == v1::LEASE_NONE) continue;
         Recall(inode, holder, v1::LEASE_NONE, nullptr, ready);
       }
       if (!MayBegin(*operation, object)) return;
     }
+    if (operation->range) *operation->shares = WouldShare(*operation, object);
     object.queue.pop_front();
     object.changers.push_back(operation->session);
     object.removals += operation->removes ? 1 : 0;
@@ -259,17 +278,27 @@ void LeaseTable::MakeWriter(SessionId session, InodeId inode) {
                                    [&](const Holder& holder) { return holder.session == session; });
     if (!alone) return;
     Put(session, inode, v1::LEASE_WRITE);
+    DropRanges(objects_.at(inode), session);
     if (HasTooMany(leases->second)) RecallOldest(session, ready);
   }
   Run(ready);
 }
 
 void LeaseTable::StopWriting(SessionId session, InodeId inode) {
-  absl::MutexLock lock(&mu_);
-  const auto found = objects_.find(inode);
-  if (found == objects_.end()) return;
-  Holder* holder = Find(found->second, session);
-  if (holder != nullptr && holder->mode == v1::LEASE_WRITE) holder->mode = v1::LEASE_READ;
+  Ready ready;
+  {
+    absl::MutexLock lock(&mu_);
+    const auto found = objects_.find(inode);
+    if (found == objects_.end()) return;
+    Holder* holder = Find(found->second, session);
+    if (holder == nullptr || holder->mode != v1::LEASE_WRITE) return;
+    if (!HoldsRanges(found->second, session)) {
+      holder->mode = v1::LEASE_READ;
+    } else if (holder->keeps != v1::LEASE_NONE) {  // A late answer would end its next ranges.
+      Lower(session, inode, v1::LEASE_NONE, ready);
+    }
+  }
+  Run(ready);
 }
 
 bool LeaseTable::AnotherWrites(SessionId session, InodeId inode) const {
@@ -288,6 +317,7 @@ void LeaseTable::Lower(SessionId session, InodeId inode, v1::LeaseMode mode, Rea
   Holder* holder = Find(found->second, session);
   if (holder == nullptr) return;
   holder->mode = std::min(holder->mode, mode);
+  DropRanges(found->second, session);
   if (holder->mode == v1::LEASE_NONE) {
     if (const auto leases = sessions_.find(session); leases != sessions_.end()) {
       leases->second.erase(holder->age);
@@ -317,6 +347,7 @@ void LeaseTable::Forget(InodeId inode) {
     absl::MutexLock lock(&mu_);
     const auto found = objects_.find(inode);
     if (found == objects_.end()) return;
+    found->second.ranges.reset();
     for (const Holder& holder : std::exchange(found->second.holders, {})) {
       const auto leases = sessions_.find(holder.session);
       if (leases != sessions_.end()) leases->second.erase(holder.age);

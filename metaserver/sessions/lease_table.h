@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "metaserver/sessions/notices.h"
+#include "metaserver/sessions/range_table.h"
 
 namespace cairn {
 
@@ -50,7 +52,8 @@ class LeaseTable {
   // rows; one that was shut out is to be dropped like any other.
   void Restore(Term term, const std::vector<SessionId>& readers,
                const std::vector<std::pair<SessionId, InodeId>>& writers,
-               const std::vector<std::pair<SessionId, InodeId>>& delegated = {});
+               const std::vector<std::pair<SessionId, InodeId>>& delegated = {},
+               const std::vector<std::pair<SessionId, InodeId>>& sharers = {});
 
   // A lease to read, for an answer whose view is taken after this call. LEASE_NONE: somebody else
   // writes or changes it, or the session does not answer its recalls. A writer keeps what it has.
@@ -74,12 +77,12 @@ class LeaseTable {
   // REQUIRES: inside its BeginWriting, or the inode is new and known to nobody. Does nothing if
   // others have not let go yet.
   void MakeWriter(SessionId session, InodeId inode);
-  // All it wrote is committed: it goes on reading.
+  // All it wrote is committed: it goes on reading, unless it had only ranges.
   void StopWriting(SessionId session, InodeId inode);
 
   // Size and time that another session's writer has not committed yet. `told` runs when it has said
   // them, or there is none. `settle`: it first brings everything to the servers, and writes no
-  // more.
+  // more. Of a shared file all holders are asked, and `settle` includes `session` itself.
   using Told = std::function<void(const v1::RecallAnswer&)>;
   void AskWriter(SessionId session, InodeId inode, bool settle, Told told);
   bool AnotherWrites(SessionId session, InodeId inode) const;
@@ -117,6 +120,24 @@ class LeaseTable {
   // Ask this before SessionTable, so that no session is missed while it reports and answers.
   std::vector<SessionId> PresumedHolders(InodeId inode) const;
 
+  // Shared files (decision 0038). A sharer may write its ranges and may cache nothing. It counts as
+  // a writer here, its replies say LEASE_NONE, and its commits wait for no other sharer.
+
+  // As BeginWriting, for a session that needs only `range`. If `shares`, other sharers may be left,
+  // and MakeSharer is to follow. Otherwise nobody else has a lease.
+  void BeginWritingRange(SessionId session, InodeId inode, const v1::WriteRange& range,
+                         std::function<void(Change, bool shares)> go);
+  // These two return at least `range`, or nullopt if the session must begin anew.
+  // REQUIRES: inside its BeginWritingRange, and the inode's row names the session as a sharer.
+  std::optional<v1::WriteRange> MakeSharer(SessionId session, InodeId inode,
+                                           const v1::WriteRange& range);
+  // Gives a sharer one more range. It neither waits nor recalls.
+  std::optional<v1::WriteRange> TryAddRange(SessionId session, InodeId inode,
+                                            const v1::WriteRange& range);
+  bool Shares(SessionId session, InodeId inode) const;
+  size_t CountSharers(InodeId inode, SessionId except = SessionId()) const;
+  uint64_t ranges_granted() const;
+
   // Delegations (decision 0019). A session changes its delegated inodes by itself, so nobody else
   // may read or change one before the session has committed its changes and returned them all. It
   // keeps its ordinary leases on them, and those are recalled only afterwards.
@@ -153,6 +174,9 @@ class LeaseTable {
     bool flushes = false;         // it brings out what the session has written
     bool removes = false;         // It was begun by BeginRemoval.
     size_t begun = 0;             // of the inodes
+    // BeginWritingRange sets these two. `*shares` is decided when the operation begins.
+    std::optional<v1::WriteRange> range{};
+    std::shared_ptr<bool> shares{};
     std::function<void(Change)> go;
   };
   using OperationPointer = std::shared_ptr<Operation>;
@@ -162,6 +186,7 @@ class LeaseTable {
     bool alone = false;               // it is one that lets no other begin
     int removals = 0;                 // So many of the changes were begun by BeginRemoval.
     std::list<OperationPointer> queue;  // empty nearly always, and then it takes no memory
+    std::unique_ptr<RangeTable> ranges;  // It is null unless a holder is a sharer.
   };
   // A recall under way.
   struct Question {
@@ -219,6 +244,20 @@ class LeaseTable {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndDelegation(SessionId session, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FindSilentDelegates(std::vector<SessionId>& to_shut_out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  static bool HoldsRanges(const Object& object, SessionId session);
+  static v1::LeaseMode UsableMode(const Object& object, const Holder& holder);
+  static void DropRanges(Object& object, SessionId session);
+  static bool WouldShare(const Operation& operation, const Object& object);
+  static std::vector<SessionId> InTheWayOfRange(const Operation& operation, const Object& object);
+  void RecallForRange(const Operation& operation, Object& object, Ready& ready)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  RangeTable& PutSharer(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  std::optional<v1::WriteRange> AddRange(SessionId session, Object& object,
+                                         const v1::WriteRange& range)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  static bool GoesAheadAsWriter(const Operation& operation, Object& object);
   static Holder* Find(Object& object, SessionId session);
   static bool IsWriter(const Object& object, SessionId session);
   static bool WaitsToFlush(const Object& object, SessionId session);
@@ -239,6 +278,7 @@ class LeaseTable {
   std::map<SessionId, Delegation> delegations_ ABSL_GUARDED_BY(mu_);
   uint64_t last_delegation_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reign_ ABSL_GUARDED_BY(mu_) = 0;  // grows when everything begins anew
+  uint64_t ranges_granted_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t last_recall_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Question> questions_ ABSL_GUARDED_BY(mu_);    // recalls under way, by number
   std::set<std::pair<InodeId, uint64_t>> asked_ ABSL_GUARDED_BY(mu_);  // their inodes and numbers

@@ -9,6 +9,7 @@
 #include "namespace/operations/xattrs.h"
 #include "namespace/runs.h"
 #include "namespace/times.h"
+#include "namespace/uncommitted.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -64,14 +65,22 @@ bool AddWritten(const v1::CommitWriteRequest& request, uint64_t limit_bytes, v1:
   return AddRuns(*file.mutable_runs(), written);
 }
 
-}  // namespace
+// The holders of ranges commit in any order, so that neither the time nor the room may go back.
+v1::CommitWriteRequest MergedWithOthers(v1::CommitWriteRequest request,
+                                        const v1::InodeRecord& inode) {
+  const v1::Attributes& attributes = inode.attributes();
+  if (request.has_modify_time() && IsOvertaken(request.modify_time(), attributes)) {
+    *request.mutable_modify_time() = attributes.modify_time();
+  }
+  for (v1::SparseChunk& chunk : *request.mutable_present()) {
+    const uint32_t counted = CountedBlocks(inode.file(), chunk.index(), attributes.size());
+    chunk.set_blocks(std::max(chunk.blocks(), counted));
+  }
+  return request;
+}
 
-Result<v1::Outcome> CommitWrite(const v1::Command& command, MetadataTransaction& txn) {
-  const v1::CommitWriteRequest& request = command.commit_write();
-  if (TellsOnlyOfReading(request)) return NoteReading(request, txn);
-  ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadRegularFile(txn, InodeId(request.inode())));
-  RETURN_IF_ERROR(CheckNotLeaving(txn, inode));
-  RETURN_IF_ERROR(CheckRequest(request, inode));
+Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWriteRequest& request,
+                               v1::InodeRecord& inode, MetadataTransaction& txn) {
   v1::Outcome outcome;
   outcome.set_inode(request.inode());
 
@@ -120,6 +129,18 @@ Result<v1::Outcome> CommitWrite(const v1::Command& command, MetadataTransaction&
   }
   txn.StoreInode(inode);
   return outcome;
+}
+
+}  // namespace
+
+Result<v1::Outcome> CommitWrite(const v1::Command& command, MetadataTransaction& txn) {
+  const v1::CommitWriteRequest& request = command.commit_write();
+  if (TellsOnlyOfReading(request)) return NoteReading(request, txn);
+  ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadRegularFile(txn, InodeId(request.inode())));
+  RETURN_IF_ERROR(CheckNotLeaving(txn, inode));
+  RETURN_IF_ERROR(CheckRequest(request, inode));
+  if (!request.shared()) return TakeWrites(command, request, inode, txn);
+  return TakeWrites(command, MergedWithOthers(request, inode), inode, txn);
 }
 
 }  // namespace cairn

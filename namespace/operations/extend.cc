@@ -37,7 +37,8 @@ Result<v1::Outcome> Extend(const v1::Command& command, MetadataTransaction& txn)
     ASSIGN_OR_RETURN(cut, CutStrays(SessionId(request.id().session()), inode, txn));
   }
   if (cut) txn.StoreInode(inode);
-  RETURN_IF_ERROR(AddExtender(id, SessionId(request.id().session()), request.chunks(), txn));
+  RETURN_IF_ERROR(
+      AddExtender(id, SessionId(request.id().session()), request.chunks(), txn, request.shared()));
   v1::Outcome outcome;
   outcome.set_inode(id.value);
   return outcome;

@@ -43,11 +43,12 @@ Result<bool> AnyLives(const Sessions& sessions, const MetadataTransaction& txn) 
 }  // namespace
 
 Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
-                   MetadataTransaction& txn) {
+                   MetadataTransaction& txn, bool shared) {
   const std::string key = schema::ExtendKey(inode);
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, key));
   v1::ExtendRecord record = std::move(row).value_or(v1::ExtendRecord());
   AddSession(*record.mutable_sessions(), session);
+  record.set_shared(shared);
   if (chunks.count() > 0) AddChunks(chunks, *record.mutable_runs());
   txn.Put(key, record);
   return OkStatus();

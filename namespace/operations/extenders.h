@@ -16,8 +16,9 @@ namespace cairn {
 inline constexpr int kMaxExtendRuns = 64;
 
 // `session` may write chunks [first, first + count) past the size; none of them: only within it.
+// `shared`: every session of the row may hold ranges from now on (rule L15).
 Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
-                   MetadataTransaction& txn);
+                   MetadataTransaction& txn, bool shared = false);
 
 // All that `session` wrote past the size is committed. True: that left nobody but sessions that are
 // gone, so `inode` was cut and has to be stored.

@@ -76,6 +76,15 @@ uint32_t BlocksInside(uint32_t index, uint64_t size_bytes, uint32_t chunk_size) 
   return static_cast<uint32_t>((inside + kBlockSize - 1) / kBlockSize);
 }
 
+uint32_t CountedBlocks(const v1::FileMap& file, uint32_t index, uint64_t size_bytes) {
+  if (!HasChunk(file.runs(), index)) return 0;
+  const auto listed = std::partition_point(
+      file.sparse().begin(), file.sparse().end(),
+      [index](const v1::SparseChunk& chunk) { return chunk.index() < index; });
+  if (listed != file.sparse().end() && listed->index() == index) return listed->blocks();
+  return BlocksInside(index, size_bytes, file.layout().chunk_size());
+}
+
 void CutSparse(uint64_t size_bytes, v1::FileMap& file) {
   Sparse& sparse = *file.mutable_sparse();
   const uint32_t chunk_size = file.layout().chunk_size();

@@ -15,6 +15,8 @@ inline constexpr int kMaxSparseChunks = 4096;
 
 // How many blocks of chunk `index` lie inside a file of `size_bytes`.
 uint32_t BlocksInside(uint32_t index, uint64_t size_bytes, uint32_t chunk_size);
+// Returns how many blocks of chunk `index` count for st_blocks.
+uint32_t CountedBlocks(const v1::FileMap& file, uint32_t index, uint64_t size_bytes);
 
 // The file was cut to `size_bytes`: what lay behind takes no room any more.
 void CutSparse(uint64_t size_bytes, v1::FileMap& file);

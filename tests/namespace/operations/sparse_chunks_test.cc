@@ -15,12 +15,13 @@ class SparseChunksTest : public NamespaceTest {
     uint32_t index;
     uint32_t blocks;
   };
-  Code Commit(uint64_t end, std::initializer_list<Present> present) {
+  Code Commit(uint64_t end, std::initializer_list<Present> present, bool shared = false) {
     v1::Command command;
     v1::CommitWriteRequest& request = *command.mutable_commit_write();
     request.set_inode(fs_.Resolve("/x").value);
     request.set_end(end);
     request.set_generation(fs_.Inode("/x").file().generation());
+    request.set_shared(shared);
     for (const Present& chunk : present) {
       request.add_runs()->set_first(chunk.index);
       request.mutable_runs()->rbegin()->set_count(1);
@@ -54,6 +55,13 @@ TEST_P(SparseChunksTest, WhatHoldsFewerBlocksIsListedUntilItIsFull) {
   EXPECT_EQ(Sparse(), "0:1 2:7");
   Commit(3 * kChunk, {{0, kAll}});
   EXPECT_EQ(Sparse(), "2:7");
+}
+
+TEST_P(SparseChunksTest, ALateCommitOfASharerLowersNoCount) {
+  fs_.MakeFile("/x");
+  Commit(3 * kChunk, {{0, kAll}, {2, 7}}, /*shared=*/true);
+  Commit(3 * kChunk, {{0, 5}, {1, 4}, {2, 3}}, /*shared=*/true);
+  EXPECT_EQ(Sparse(), "1:4 2:7");
 }
 
 TEST_P(SparseChunksTest, AFileMadeLongerByAHoleTakesNoMoreRoom) {
