@@ -98,7 +98,22 @@ Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId
 Result<FileOperations::Opened> FileOperations::OpenForMount(const Identity& who, InodeId inode,
                                                             int flags, Deadline deadline) {
   MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
-  return OpenThrough(metadata, mount_.session.Current(), who, inode, flags | kOpenForMount);
+  Result<Opened> opened =
+      OpenThrough(metadata, mount_.session.Current(), who, inode, flags | kOpenForMount);
+  if (!opened || !Writes(flags) || mount_.cache.MayRead(inode)) return opened;
+  // The open may have left the file's sharers alone, but the caller must see their writes (L1).
+  FileHandle& handle = FileHandle::Of(opened->file);
+  v1::GetAttributesRequest request;
+  request.set_inode(inode.value);
+  request.set_session(handle.session.value);
+  request.set_to_read(true);
+  const auto entry = metadata.Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
+  if (!entry) {
+    Release(handle);
+    return Fail(entry.error());
+  }
+  handle.writer().Revalidate(*entry);
+  return opened;
 }
 
 Result<FileOperations::Opened> FileOperations::OpenThrough(MetadataClient& metadata,
@@ -199,8 +214,10 @@ FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
   if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
-  const bool keep_cache =
-      (flags & kOpenForMount) == 0 && file->pages()->OnOpen(response.attributes().version());
+  // An open that only writes does not wait for sharers, so the version may not show their writes.
+  const bool knows_version = (flags & O_ACCMODE) != O_WRONLY || mount_.cache.MayRead(file->id());
+  const bool keep_cache = (flags & kOpenForMount) == 0 &&
+                          file->pages()->OnOpen(response.attributes().version()) && knows_version;
   if (!keep_cache) file->reader().Invalidate();
   Entry entry = names_.ToEntry(std::move(response));
   entry.keep_cache = keep_cache;
@@ -313,7 +330,8 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   FileState& file = handle.file();
   const ByteRange bytes{offset, offset + data.size()};
   RETURN_IF_ERROR(writeback ? file.WithWritebackLease(std::cref(write), bytes)
-                            : file.WithWriteLease(std::cref(write), bytes));
+                  : append  ? file.WithWriteLease(std::cref(write), bytes)
+                            : file.WithRangeLease(std::cref(write), bytes));
   if (!writeback) file.OnFilled(bytes);
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());

@@ -73,6 +73,15 @@ Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRang
   }
 }
 
+Status FileState::WithRangeLease(const std::function<Status()>& write, ByteRange bytes) {
+  for (;;) {
+    Status status = write();
+    if (status.code() != ErrorCode::kWouldBlock) return status;
+    const KernelPages::LeaseWait wait(*pages_, bytes);
+    RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/false, bytes));
+  }
+}
+
 // A recall does wait for a writeback, which never queues behind other mounts.
 Status FileState::WithWritebackLease(const std::function<Status()>& write, ByteRange bytes) {
   // A recall takes pages without a lease. After a lapse, only the metaserver knows whether another

@@ -53,6 +53,8 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
   // as often as it must. The kernel may have the pages of `locked` locked meanwhile.
   Status WithWriteLease(const std::function<Status()>& change, ByteRange locked = {});
+  // The same for a `write` at a known offset, for which a lease on `bytes` alone is enough.
+  Status WithRangeLease(const std::function<Status()>& write, ByteRange bytes);
   // The same for a `write` of the mapped pages that hold `bytes`.
   Status WithWritebackLease(const std::function<Status()>& write, ByteRange bytes);
 

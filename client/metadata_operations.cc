@@ -10,6 +10,7 @@
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
 #include "namespace/names.h"
+#include "namespace/uncommitted.h"
 #include "permissions/access.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
@@ -81,7 +82,15 @@ Status MetadataOperations::CheckChange(std::string_view name) const {
 }
 
 FileWriter::Reconciled MetadataOperations::Reconcile(v1::EntryResponse& response) const {
+  // What this mount knows of the file may be newer, but lacks the writes of the other sharers.
+  std::optional<v1::Attributes> shared;
+  if (response.has_committed_size()) shared = response.attributes();
   const FileWriter::Reconciled shown = mount_.files.Reconcile(response);
+  if (shared) {
+    const bool later = IsLater(shared->modify_time(), response.attributes().modify_time());
+    OverlayUncommitted(shared->size(), later ? std::optional(shared->modify_time()) : std::nullopt,
+                       *response.mutable_attributes());
+  }
   mount_.access_times.Overlay(*response.mutable_attributes());
   return shown;
 }

@@ -362,6 +362,11 @@ bool MetadataCache::MayWrite(InodeId inode, uint64_t version) const {
   return node != nullptr && node->mode == v1::LEASE_WRITE && node->writes_since <= version;
 }
 
+bool MetadataCache::IsUnrecalled(uint64_t ticket, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return LeftOf(ticket, inode, v1::LEASE_WRITE) == v1::LEASE_WRITE;
+}
+
 void MetadataCache::DropNames(Node& node) {
   if (node.names != nullptr) name_bytes_ -= node.names->bytes;
   node.names.reset();

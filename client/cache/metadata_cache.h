@@ -98,6 +98,8 @@ class MetadataCache {
   // version that the caller knows. The caller must have applied the reply that granted the lease,
   // because other mounts may have extended the file before the grant.
   bool MayWrite(InodeId inode, uint64_t version = UINT64_MAX) const;
+  // Returns whether all that a reply has granted to a request with this ticket still counts.
+  bool IsUnrecalled(uint64_t ticket, InodeId inode) const;
 
   // Reduces the lease to at most `keep`, after a recall or when writing ends.
   void Downgrade(InodeId inode, v1::LeaseMode keep);

@@ -19,6 +19,8 @@ bool FileContents::Update(const v1::EntryResponse& entry) {
     commits_.CutAt(cut.length(), map.layout().chunk_size());
   }
   attributes_ = entry.attributes();
+  // A write beyond the committed size needs a reservation, whatever others have written (rule L5).
+  if (entry.has_committed_size()) attributes_.set_size(entry.committed_size());
   map_ = map;
   committed_chunks_ = RunSet(map.runs());
   return true;

@@ -153,13 +153,19 @@ bool FileWriter::MayOverdraw(uint64_t offset, size_t length, Deadline deadline) 
 Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline) {
   const auto has_room = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     const WriteBuffer& buffer = contents_.buffer();
+    // While commits are paused, such a write could not answer a recall (see WithCommitsPaused).
+    if (commit_pauses_ > 0 && ranges_.Covers(offset, offset + length)) return false;
     return !writes_paused_ &&
            (buffer.empty() || buffer.charge() + MaxChargeOf(length) <= context_.file_buffer_bytes);
   };
   if (!AwaitUntil(mu_, has_room, deadline)) return TimedOut("the file's write buffer is full");
   if (kind.writeback) RETURN_IF_ERROR(owner_.CheckPages(offset, offset + length));
   const bool continues = kind.append && rest_of_append_.has_value();
-  if (!continues && !(kind.writeback && accepts_writeback_)) RETURN_IF_ERROR(CheckLease());
+  if (!kind.append && ranges_.Covers(offset, offset + length) && HasRanges()) {
+    contents_.set_inline_forbidden(true);  // Inline data would replace the whole file (rule L6).
+  } else if (!continues && !(kind.writeback && accepts_writeback_)) {
+    RETURN_IF_ERROR(CheckLease());
+  }
   if (kind.append) offset = contents_.Size();
   const uint64_t limit = MaxFileSize(contents_.chunk_size());
   if (offset <= limit && length <= limit - offset) return OkStatus();
@@ -178,7 +184,21 @@ bool FileWriter::HasLease() const {
   return CheckLease().ok();
 }
 
-Status FileWriter::AcquireLease(bool for_writeback) {
+// Like CheckLease, this runs under the lock. A last commit counts as a recall.
+bool FileWriter::HasRanges() const {
+  return !ranges_.empty() && context_.metadata->leases().IsUnrecalled(ranges_.ticket(), id());
+}
+
+// Returns false if a recall has overtaken the reply.
+bool FileWriter::TakeRange(uint64_t ticket, const v1::WriteRange& range) {
+  if (!context_.metadata->leases().IsUnrecalled(ticket, id())) return false;
+  if (!HasRanges()) ranges_.Clear();
+  ranges_.Add(ticket, range.begin(), range.end());
+  shares_ = true;
+  return true;
+}
+
+Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> enough) {
   const Deadline deadline = Deadline::After(context_.timeout);
   // A dirty page was written already, so it must not queue behind mounts that wait for the lease
   // (rule L4). A request that names chunks, even none, does not queue.
@@ -186,20 +206,34 @@ Status FileWriter::AcquireLease(bool for_writeback) {
   if (for_writeback) chunks.emplace();
   Backoff backoff;
   do {
+    v1::ExtendRequest request;
+    uint64_t ticket = 0;
     {
       // A last commit that is in flight would end the intent that begins here.
       absl::MutexLock lock(&mu_);
       const auto not_ending = [this]()
                                   ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !intent_.ending(); };
       AwaitUntil(mu_, not_ending, deadline);
+      ticket = context_.metadata->leases().Ticket();
+      if (enough && enough->begin < enough->end &&
+          enough->end <= MaxFileSize(contents_.chunk_size())) {
+        request.mutable_range()->set_begin(enough->begin);
+        request.mutable_range()->set_end(enough->end);
+        request.set_holds_ranges(HasRanges());
+      }
     }
-    ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks));
+    ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks, std::move(request)));
     absl::MutexLock lock(&mu_);
     Update(entry, Origin::kLease);
     intent_.Begin();
     if (for_writeback && accepts_writeback_) return OkStatus();
     // The lease may be recalled already, and a new leader grants none at first.
-    if (context_.metadata->leases().MayWrite(id())) return OkStatus();
+    if (entry.has_range() && TakeRange(ticket, entry.range())) return OkStatus();
+    if (context_.metadata->leases().MayWrite(id())) {
+      ranges_.Clear();
+      shares_ = false;
+      return OkStatus();
+    }
   } while (backoff.Sleep(deadline));
   return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is written by others", id());
 }
@@ -207,6 +241,7 @@ Status FileWriter::AcquireLease(bool for_writeback) {
 void FileWriter::AcceptWriteback(bool accept) {
   absl::MutexLock lock(&mu_);
   accepts_writeback_ = accept;
+  if (!HasRanges()) ranges_.Clear();
 }
 
 // Only the time between the two parts is short. Either part may wait long inside the mount.
@@ -384,8 +419,8 @@ void FileWriter::OnReserved(const Status& status) {
   Advance();
 }
 
-Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRun>& chunks) {
-  v1::ExtendRequest request;
+Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRun>& chunks,
+                                                 v1::ExtendRequest request) {
   request.set_inode(id().value);
   if (chunks) *request.mutable_chunks() = *chunks;
   request.set_token(tokens().For(TokenUse::kWrite));
@@ -816,7 +851,12 @@ Status FileWriter::WithCommitsPaused(bool sets_modify_time, const std::function<
   bool superseded = false;
   uint64_t newest = 0;
   {
-    absl::MutexLock lock(&mu_);
+    absl::ReleasableMutexLock lock(&mu_);
+    // The change waits for the other sharers to commit, and one of them may wait for this one.
+    if (shares_ && !Clean()) {
+      lock.Release();
+      return WithWritesPaused(change);
+    }
     ++commit_pauses_;
     const auto quiet = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
       return !contents_.commits().committing();
@@ -1104,6 +1144,7 @@ void FileWriter::Overlay(v1::Attributes& attributes) const {
   std::optional<v1::Time> modify_time;
   if (next_effects_.set_modify_time || in_flight_effects_.set_modify_time) {
     modify_time = ToTime(modify_time_);
+    if (shares_ && IsOvertaken(*modify_time, attributes)) modify_time.reset();
   }
   OverlayUncommitted(contents_.UncommittedEnd(), modify_time, attributes);
 }

@@ -17,6 +17,7 @@
 #include "client/chunks/chunk_client.h"
 #include "client/metadata/access_times.h"
 #include "client/write/file_contents.h"
+#include "client/write/range_lease.h"
 #include "client/write/write_budget.h"
 #include "client/write/write_errors.h"
 #include "client/write/write_intent.h"
@@ -77,9 +78,10 @@ class FileWriter final : public ChunkFile {
   // kWouldBlock, and then nothing of a write of up to 4 MiB was buffered. Returns kFileTooBig
   // beyond the last chunk.
   Status Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data);
-  // Asks the metaserver for the write lease, which also brings the true size.
-  Status AcquireLease(bool for_writeback);
-  bool HasLease() const;
+  // Asks the metaserver for the write lease, which also brings the true size. If `enough` is given
+  // and other mounts write too, it may get a lease on those bytes instead (rule L15).
+  Status AcquireLease(bool for_writeback, std::optional<ByteRange> enough = std::nullopt);
+  bool HasLease() const;  // A range does not count.
   // While the lease is being given back, the kernel's dirty pages are accepted without it (rule
   // L4).
   void AcceptWriteback(bool accept);
@@ -244,6 +246,8 @@ class FileWriter final : public ChunkFile {
   Status Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Status CheckLease() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool HasRanges() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool TakeRange(uint64_t ticket, const v1::WriteRange& range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void NoteModified(bool clear_set_id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RequestFlush() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -260,7 +264,8 @@ class FileWriter final : public ChunkFile {
   void OnReserved(const Status& status);
   // Somebody waits for frames that wait for a queued reservation.
   void HurryReservation() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  Result<v1::EntryResponse> SendExtend(const std::optional<v1::ChunkRun>& chunks);
+  Result<v1::EntryResponse> SendExtend(const std::optional<v1::ChunkRun>& chunks,
+                                       v1::ExtendRequest request = {});
 
   // Sent and acknowledged.
   void Send(const Segment& frame);
@@ -321,6 +326,8 @@ class FileWriter final : public ChunkFile {
   BootTime foreign_write_seen_ ABSL_GUARDED_BY(mu_){};
   WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
+  RangeLease ranges_ ABSL_GUARDED_BY(mu_);
+  bool shares_ ABSL_GUARDED_BY(mu_) = false;  // The last lease that it got was on a range.
 
   // Writes are numbered from 1, and round_end_ <= flush_up_to_ <= last_write_. Writes up to
   // flush_up_to_ are to be sent. A commit is due when those up to round_end_ are acknowledged.

@@ -19,6 +19,7 @@ cairn_test(cairn_client_data_test
           write/file_contents_test.cc write/file_writer_test.cc write/flush_test.cc write/small_files_test.cc
           write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
           write/write_buffer_test.cc write/write_intent_test.cc write/sync_test.cc
+          write/range_lease_test.cc write/shared_files_test.cc
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
           chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/write_width_test.cc
           chunks/write_windows_test.cc

@@ -11,7 +11,8 @@ import threading
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from harness import SOURCE, binaries, cluster, main, run, wait_until  # noqa: E402, F401
+import http_pages  # noqa: E402
+from harness import SOURCE, Cluster, binaries, cluster, main, run, wait_until  # noqa: E402, F401
 
 FAULT_EVERY = 10.0  # seconds
 
@@ -33,11 +34,26 @@ def options(description):
     return parser
 
 
+class RangeCount:
+    """Sums the leases on ranges that metaservers have granted. It stays None with `--on`."""
+
+    def __init__(self) -> None:
+        self.count: int | None = None
+
+    def collect(self, c: Cluster, metaservers: list[int]) -> None:
+        """Call it once in the life of each process, at its end."""
+        origins = http_pages.origins(c)
+        self.count = (self.count or 0) + sum(
+            int(http_pages.metrics(origins[f"meta{number}"])["cairn_write_ranges_total"])
+            for number in metaservers)
+
+
 class Faults:
     """Kills the leading metaserver, then a chunkserver, and so on; each is started again."""
 
-    def __init__(self, c, seed):
+    def __init__(self, c, seed, ranges):
         self.count = 0
+        self._ranges = ranges
         self._cluster = c
         self._chance = random.Random(seed)
         self._stop = threading.Event()
@@ -65,6 +81,7 @@ class Faults:
         c = self._cluster
         if self.count % 2 == 0:
             kind, number = "meta", c.leader()
+            self._ranges.collect(c, [number])
         else:
             c.wait_healthy(ignore=("META_BEHIND",))  # one chunkserver at a time: two are a majority
             kind, number = "chunk", self._chance.randint(1, 3)
@@ -75,23 +92,26 @@ class Faults:
 
 
 @contextlib.contextmanager
-def places(chosen):
+def places(chosen, ranges=None):
     """(directories of one cluster's mounts, a directory on the local disk)"""
     with tempfile.TemporaryDirectory(prefix="cairn-local-") as local:
         os.chmod(local, 0o755)
-        with mounts_of(chosen) as mounts:
+        with mounts_of(chosen, ranges) as mounts:
             yield mounts, pathlib.Path(local)
 
 
 @contextlib.contextmanager
-def mounts_of(chosen):
+def mounts_of(chosen, ranges=None):
+    ranges = ranges or RangeCount()
     if chosen.on:
         yield [pathlib.Path(place) for place in chosen.on]
         return
     with cluster(mounts=chosen.mounts) as c:
         os.chmod(c.root, 0o755)
-        with Faults(c, chosen.seed) if chosen.faults else contextlib.nullcontext() as faults:
+        striking = Faults(c, chosen.seed, ranges) if chosen.faults else contextlib.nullcontext()
+        with striking as faults:
             yield c.mounts
+        ranges.collect(c, [c.leader()])
         if faults:
             print(f"{faults.count} servers were killed meanwhile")
 

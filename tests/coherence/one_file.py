@@ -3,11 +3,14 @@
 import errno
 import mmap
 import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import kernel_calls
 from patterns import pattern
 
 PAGE = mmap.PAGESIZE
+RACE_RECORDS = 16
 
 
 class Memory:
@@ -35,6 +38,10 @@ class Memory:
 
     def call_write(self, offset, length, tag):
         return self._put(offset, pattern(tag, length))
+
+    def call_race(self, offset: int, length: int, tag: int) -> int:
+        return sum(self.call_write(offset + number * length, length, tag + number)
+                   for number in range(RACE_RECORDS))
 
     def call_append(self, length, tag):
         return self._put(len(self.content), pattern(tag, length))
@@ -76,6 +83,7 @@ class OneFile:
     def __init__(self, path):
         self._path = path
         self._open = os.open(path, os.O_RDWR | os.O_CREAT, 0o644)
+        self.all_mounts = [self]
 
     def call(self, _, name, arguments):
         try:
@@ -88,6 +96,19 @@ class OneFile:
 
     def call_write(self, offset, length, tag):
         return os.pwrite(self._open, pattern(tag, length), offset)
+
+    def call_race(self, offset: int, length: int, tag: int) -> int:
+        """All mounts write alternate records at the same time, which gets them leases on ranges."""
+        mounts = len(self.all_mounts)
+        start = threading.Barrier(mounts)
+
+        def write_records(rank: int) -> int:
+            start.wait(60)
+            return sum(self.all_mounts[rank].call_write(offset + n * length, length, tag + n)
+                       for n in range(rank, RACE_RECORDS, mounts))
+
+        with ThreadPoolExecutor(mounts) as threads:
+            return sum(threads.map(write_records, range(mounts)))
 
     def call_append(self, length, tag):
         appending = os.open(self._path, os.O_WRONLY | os.O_APPEND)

@@ -1,5 +1,6 @@
 """A million random reads, writes, truncations, mappings, punches and copies on one file, each
-compared with bytes in memory; two mounts take turns. What differs is made small and printed.
+compared with bytes in memory; two mounts take turns, and now and then write at the same time. What
+differs is made small and printed.
 
   one_file_test.py [--runs N] [--steps N] [--seed S] [--seconds S] [--mounts 1|2] [--faults]
   one_file_test.py --without map_read map_write punch ...
@@ -10,15 +11,15 @@ import os
 import random
 import sys
 
-from clusters import options, places, small_chunks
+from clusters import RangeCount, options, places, small_chunks
 from hunt import Difference, compare, explore, play_isolated, replay
-from one_file import Memory, OneFile
+from one_file import RACE_RECORDS, Memory, OneFile
 from steps import Step
 
 MOST_BYTES = 5 << 19  # two and a half chunks
 WEIGHTS = {"read": 20, "map_read": 15, "write": 20, "append": 4, "map_write": 15, "truncate": 5,
            "allocate": 2, "reserve": 2, "punch": 5, "zero": 4, "copy": 5, "size": 10, "reopen": 4,
-           "fsync": 1, "forget": 3}
+           "fsync": 1, "forget": 3, "race": 4}
 
 
 class Turns:
@@ -32,7 +33,20 @@ class Turns:
         self._mount = 0
 
     def steps(self, count):
-        return [self._next(tag) for tag in range(count)]
+        steps = []
+        while len(steps) < count:
+            steps.append(self._next(len(steps)))
+            if steps[-1].call == "race" and "write" in self._calls:
+                steps += self._writes_after(steps[-1], len(steps))
+        return steps[:count]
+
+    def _writes_after(self, race: Step, tag: int) -> list[Step]:
+        """The mounts still hold ranges. These writes fall into them or behind them."""
+        offset, length, _ = race.arguments
+        return [Step(self._chance.randrange(self._mounts), "root", "write",
+                     [offset + self._chance.randrange(2 * RACE_RECORDS * length),
+                      self._chance.randint(1, 2 * length), tag + number])
+                for number in range(self._chance.randrange(6))]
 
     def _next(self, tag):
         if self._chance.random() < 0.3:
@@ -44,6 +58,8 @@ class Turns:
         offset, length = self._range()
         if call == "append":
             return [length // 8, tag]
+        if call == "race":
+            return [offset, max(1, length // 4), tag]
         if call in ("write", "map_write"):
             return [offset, length, tag]
         if call == "truncate":
@@ -81,6 +97,8 @@ class OneFileGame:
 
         def run(progress):
             memory, sides = Memory(), [OneFile(path) for path in paths]
+            for side in sides:
+                side.all_mounts = sides
             try:
                 return compare(steps, [memory] * len(sides), sides, progress) or \
                     self._compare_at_end(len(steps), memory, sides, paths)
@@ -104,10 +122,14 @@ def main():
     parser.add_argument("--without", nargs="+", default=[], choices=list(WEIGHTS), metavar="CALL")
     chosen = parser.parse_args()
     calls = [call for call in WEIGHTS if call not in chosen.without]
-    with places(chosen) as (mounts, _):
+    ranges = RangeCount()
+    with places(chosen, ranges) as (mounts, _):
         game = OneFileGame(small_chunks(mounts, chosen), calls)
         same = replay(game, chosen.replay) if chosen.replay else \
             explore(game, chosen.runs, chosen.steps, chosen.seed, chosen.seconds)
+    if ranges.count is not None and chosen.mounts > 1 and "race" in calls and not chosen.replay:
+        print(f"the mounts got {ranges.count} leases on ranges")
+        same = same and ranges.count > 0
     sys.exit(0 if same else 1)
 
 

@@ -247,7 +247,32 @@ bool ScriptedMetadata::RefuseLeases(InodeId inode) {
   return Recall(inode, v1::LEASE_NONE);
 }
 
+void ScriptedMetadata::ShareDuring(InodeId inode, const std::function<void()>& writes) {
+  constexpr SessionId kOther{1'000'000};
+  CAIRN_REQUIRE(Recall(inode, v1::LEASE_NONE));
+  {
+    v1::WriteRange range;
+    range.set_begin(uint64_t{1} << 40);
+    range.set_end(range.begin() + 1);
+    absl::MutexLock lock(&mu_);
+    LeaseTable& leases = leader_->leases();
+    leases.Admit(kOther);
+    leases.BeginWriting(kOther, inode, /*flushes=*/false, [&](const auto&) {
+      CAIRN_REQUIRE(leases.MakeSharer(kOther, inode, range).has_value());
+    });
+    CAIRN_REQUIRE(leases.Shares(kOther, inode));
+  }
+  writes();
+  absl::MutexLock lock(&mu_);
+  leader_->leases().Drop(kOther);
+}
+
 // ---- What the leader knows ----
+
+size_t ScriptedMetadata::Sharers(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return leader_->leases().CountSharers(inode);
+}
 
 bool ScriptedMetadata::IsRecalling() const {
   absl::MutexLock lock(&mu_);

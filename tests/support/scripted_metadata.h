@@ -75,10 +75,13 @@ class ScriptedMetadata {
   bool Recall(InodeId inode, v1::LeaseMode keep) { return AwaitAnswer(BeginRecall(inode, keep)); }
   // Recalls all leases on the inode for a change that never ends, so none is granted again.
   bool RefuseLeases(InodeId inode);
+  // Another client holds a far range of the file while `writes` runs, so mounts get ranges too.
+  void ShareDuring(InodeId inode, const std::function<void()>& writes);
 
   // ---- What the leader knows ----
 
   bool IsRecalling() const;
+  size_t Sharers(InodeId inode) const;
   v1::InodeRecord Inode(InodeId inode) const;  // It is empty if there is no such inode.
   v1::LockRecord Locks(InodeId inode) const;
   // Returns whether a session has told this leader that it holds the inode open.
