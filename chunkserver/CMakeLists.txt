@@ -10,6 +10,7 @@ cairn_library(cairn_chunkstore
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
           call_watch.cc disk_watch.cc hung_disks.cc
+          speed/device_speed.cc speed/link_speed.cc speed/speed_tester.cc speed/timed_peers.cc
           local/local_door.cc local/local_grants.cc
           local/local_page.cc
           replication/core/backfill.cc replication/core/block_sources.cc replication/core/chunk_copy.cc

@@ -13,6 +13,7 @@ Result<ChunkserverConfig> ToChunkserverConfig(const HostConfig& host) {
   config.listen = host.address("listen");
   config.host = host.text("host");
   config.rack = host.text("rack");
+  config.speed_tests = host.number("speed_tests") != 0;
   config.unix_socket = host.text("unix_socket");
   config.tls = host.Tls();
   config.log = host.Log();

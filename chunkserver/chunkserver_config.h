@@ -20,6 +20,7 @@ struct ChunkserverConfig {
   std::vector<Address> metaservers;  // metaservers: their gRPC addresses
   std::string host;                  // host: how others reach this one; default gethostname()
   std::string rack;                  // rack: servers of one rack may fail together; may be empty
+  bool speed_tests = true;           // speed_tests: its speed is compared with that of others
   TlsFiles tls;                      // [tls] ca, certificate, key
   LogOptions log;                    // [log] file, level
   Address http_listen;      // http_listen; empty: off

@@ -18,6 +18,10 @@
 #include "chunkserver/service/chunk_service.h"
 #include "chunkserver/service/fault_service.h"
 #include "chunkserver/service/token_gate.h"
+#include "chunkserver/speed/device_speed.h"
+#include "chunkserver/speed/link_speed.h"
+#include "chunkserver/speed/speed_tester.h"
+#include "chunkserver/speed/timed_peers.h"
 #include "chunkserver/store/index_database.h"
 #include "common/ballast_files.h"
 #include "common/cluster_version.h"
@@ -83,6 +87,9 @@ class LocalDisk final : public DiskServer {
   Status RememberDamage(const Status& cause);
   DiskVerdict End(const Status& failure);
   void KeepBallast(const DiskSpace& space, uint64_t writable_bytes);
+  ChannelOptions PeerOptions() const;
+  std::shared_ptr<Channel> ConnectAnew(ServerId peer) const;
+  void MeasureDevice(v1::SpeedTestResult& result) const;
   void MakeReplication();
   v1::JoinRequest MakeJoinRequest(const DiskJoin& join) const;
   Status SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
@@ -127,6 +134,8 @@ class LocalDisk final : public DiskServer {
   std::unique_ptr<ClusterLink> link_;
   std::unique_ptr<ChannelPool> channels_;
   std::unique_ptr<ChannelPeers> peers_;
+  std::unique_ptr<TimedPeers> timed_peers_;
+  std::unique_ptr<SpeedTester> tester_;  // null: the disk takes no speed tests
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<TokenGate> gate_;
@@ -356,6 +365,8 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   joiner_->AddStamp(vitals);
   AddGroups(vitals);
   *vitals.mutable_activity() = activity_.Report();
+  timed_peers_->MoveTimesTo(*vitals.mutable_activity());
+  if (tester_ != nullptr) tester_->AddTo(vitals);
   vitals.set_hung_ms(static_cast<uint64_t>(HungFor() / std::chrono::milliseconds(1)));
   return vitals;
 }
@@ -392,6 +403,7 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   }
   joiner_->Heard(answer);
   gate_->Hear(answer);
+  if (tester_ != nullptr) tester_->Hear(table_.self(), answer);
   return replication_->parts().fences.Take(answer);
 }
 
@@ -428,29 +440,64 @@ void LocalDisk::AddGroups(v1::HeartbeatRequest& vitals) {
   }
 }
 
-void LocalDisk::MakeReplication() {
+ChannelOptions LocalDisk::PeerOptions() const {
   ChannelOptions options;
   options.hello = MakeHello();
   options.tls = around_.tls;
   options.connect_timeout = kPeerConnectTimeout;
   options.faults = around_.faults;
+  return options;
+}
+
+std::shared_ptr<Channel> LocalDisk::ConnectAnew(ServerId peer) const {
+  const std::optional<ServerLocation> location = table_.Locate(peer);
+  if (!location.has_value()) return nullptr;
+  ChannelOptions options = PeerOptions();
+  options.hello.set_wanted_server(peer.value);
+  options.connect_timeout = kEchoWait;
+  return MakeChannel(ChooseAddress(location->frames), std::move(options), channels_->poller());
+}
+
+void LocalDisk::MeasureDevice(v1::SpeedTestResult& result) const {
+  if (has_ended_) return;
+  const DeviceSpeed device(path_, *around_.clock, [this] { return LoadDeviceWork(path_); });
+  if (const auto reads = device.MeasureReads()) *result.mutable_reads() = *reads;
+  if (const auto flushes = device.MeasureFlushes()) *result.mutable_flushes() = *flushes;
+  for (const PgId group : table_.Kept()) {
+    result.set_stored_bytes(result.stored_bytes() + store_->Usage(group).bytes());
+  }
+}
+
+void LocalDisk::MakeReplication() {
+  ChannelOptions options = PeerOptions();
   options.connects_in_background = true;
   const size_t disks = std::max<size_t>(around_.config->directories.size(), 1);
   channels_ = std::make_unique<ChannelPool>(options, "chunk-peers", DefaultBulkThreads() / disks);
   peers_ = std::make_unique<ChannelPeers>(table_, *channels_);
   link_ = std::make_unique<ClusterLink>(table_, *around_.clock, *around_.metaserver);
   table_.OnWantRefresh([this] { link_->RefreshSoon(); });
+  timed_peers_ = std::make_unique<TimedPeers>(*peers_, *around_.clock);
+  if (around_.config->speed_tests) {
+    tester_ = std::make_unique<SpeedTester>(
+        SpeedTester::Parts{[this](ServerId peer) { return ConnectAnew(peer); },
+                           [this](v1::SpeedTestResult& result) { MeasureDevice(result); },
+                           [this] { return LoadTraffic(activity_); },
+                           [this] { link_->RefreshSoon(); }},
+        *around_.clock);
+  }
   ChunkChanges& changes = page_ != nullptr ? *page_ : NoChunkChanges();
   // A host with more cores for each disk has faster disks, which need more requests at once.
   const auto cores = static_cast<int>(std::thread::hardware_concurrency() / disks);
   const int depth = std::clamp(4 * cores, DiskQueue::kMinDepth, 4 * DiskQueue::kMinDepth);
-  replication_ = std::make_unique<Replication>(*store_, table_, *peers_, *link_, changes, depth);
+  replication_ =
+      std::make_unique<Replication>(*store_, table_, *timed_peers_, *link_, changes, depth);
   scrubber_ = std::make_unique<Scrubber>(replication_->parts(), replication_->repair());
   gate_ = std::make_unique<TokenGate>(replication_->parts().fences, table_, *around_.clock);
   if (page_ != nullptr) {
     grants_ = std::make_unique<LocalGrants>(replication_->parts(), *gate_, *page_);
   }
   RegisterChunkService(dispatcher_, *replication_, *gate_);
+  RegisterEcho(dispatcher_, activity_);
   RegisterFaultService(dispatcher_, *around_.faults);
   if (around_.diagnostics != nullptr) around_.diagnostics->Register(dispatcher_);
   if (around_.call_metrics != nullptr) {
@@ -513,6 +560,7 @@ void LocalDisk::StopWorkers() {
   if (channels_ == nullptr) return;  // stopped already, or never opened
   // First, so that no worker goes on waiting for a peer.
   peers_->Close();
+  if (tester_ != nullptr) tester_->Stop();
   scrubber_->Stop();
   replication_->Stop();
   // Answers of peers may still come in: after this none does.

@@ -101,6 +101,13 @@ std::vector<ConfigKey> ChunkserverKeys() {
        .default_rule = "none",
        .example = R"("rack1")",
        .help = "A name shared by servers that may fail together. Copies are spread over racks."},
+      {.name = "speed_tests",
+       .type = ConfigType::kNumber,
+       .fallback = int64_t{1},
+       .least = 0,
+       .most = 1,
+       .help = "With 0, this server is never compared with others, and never counts as slow. Set "
+               "that if its disks or its link are known to be slower than most."},
       {.name = "unix_socket",
        .default_rule = "none",
        .example = R"("/run/cairn/chunkserver.sock")",

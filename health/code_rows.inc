@@ -33,4 +33,5 @@
 {"MOUNT_TROUBLE", "warning", "", "Every client must resolve and reach all metaservers and chunkservers by their names. Check names, firewall and certificates on that client. Resume a mount that has halted. Manual: operations/sessions.md#resume-a-mount-after-a-loss"},
 {"NEAR_FULL", "warning", "", "Delete files, or add a disk or a chunkserver."},
 {"SERVER_FLAPPING", "warning", "", "Check its log, its network and the memory of its host."},
+{"SERVER_SLOW", "warning", "", "Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers"},
 {"WRITES_LOST", "warning", "", "'cairn events' and the mount's log name the files. Write them again. The item goes by itself. Manual: operations/mounting.md#lost-writes"},

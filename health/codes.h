@@ -38,6 +38,7 @@ enum class HealthCode {
   kMountTrouble,
   kNearFull,
   kServerFlapping,
+  kServerSlow,
   kWritesLost,
 };
 

@@ -30,6 +30,7 @@ cairn_library(cairn_metacluster
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
           cluster/lock_release.cc cluster/map_cache.cc
           cluster/ailing_health.cc cluster/probation.cc placement/plan_shunning.cc
+          cluster/slow_disks.cc cluster/speed_comparison.cc cluster/wait_times.cc placement/plan_slow_members.cc
           cluster/member_monitor.cc cluster/member_reports.cc
           cluster/membership.cc cluster/metaserver_address.cc cluster/metaserver_findings.cc
           cluster/metaserver_group.cc cluster/mount_health.cc

@@ -13,6 +13,7 @@ void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
   whole.set_up(whole.up() && disk.up());
   whole.set_hung_ms(std::max(whole.hung_ms(), disk.hung_ms()));
   whole.set_probation_ms(std::max(whole.probation_ms(), disk.probation_ms()));
+  if (disk.has_slow()) *whole.mutable_slow() = disk.slow();
   whole.set_silent_ms(std::min(whole.silent_ms(), disk.silent_ms()));
   whole.set_total_bytes(whole.total_bytes() + disk.total_bytes());
   whole.set_available_bytes(whole.available_bytes() + disk.available_bytes());
@@ -30,6 +31,7 @@ bool AreAlike(const std::vector<v1::ChunkserverStatus>& disks) {
     return disk.up() == disks.front().up() && disk.state() == disks.front().state() &&
            (disk.hung_ms() > 0) == (disks.front().hung_ms() > 0) &&
            (disk.probation_ms() > 0) == (disks.front().probation_ms() > 0) &&
+           disk.has_slow() == disks.front().has_slow() &&
            disk.maintenance_until().seconds() == disks.front().maintenance_until().seconds();
   });
 }
@@ -68,18 +70,21 @@ std::string StateText(const ChunkserverView& view, WallTime now) {
   size_t up = 0;
   size_t hung = 0;
   size_t flapping = 0;
+  size_t slow = 0;
   size_t draining = 0;
   size_t in_maintenance = 0;
   for (const v1::ChunkserverStatus& disk : view.disks) {
     up += disk.up() ? 1 : 0;
     hung += disk.hung_ms() > 0 ? 1 : 0;
     flapping += disk.probation_ms() > 0 ? 1 : 0;
+    slow += disk.has_slow() ? 1 : 0;
     draining += disk.state() == v1::SERVER_DRAINING ? 1 : 0;
     in_maintenance += InMaintenance(disk, now) ? 1 : 0;
   }
   std::string text = fmt::format("{} of {} up", up, view.disks.size());
   if (hung > 0) text += fmt::format(", {} hung", hung);
   if (flapping > 0) text += fmt::format(", {} flapping", flapping);
+  if (slow > 0) text += fmt::format(", {} slow", slow);
   if (draining > 0) text += fmt::format(", {} draining", draining);
   if (in_maintenance > 0) text += fmt::format(", {} in maintenance", in_maintenance);
   return text;

@@ -31,6 +31,7 @@ std::string ServerStateText(const v1::ChunkserverStatus& server, WallTime now) {
   const std::string down =
       fmt::format("down {:.1f} s", static_cast<double>(server.silent_ms()) / 1000);
   std::string trouble = server.up() ? "" : down;
+  if (server.up() && server.has_slow()) trouble = "slow";
   if (server.probation_ms() > 0) trouble = server.up() ? "flapping" : "flapping, " + down;
   if (server.hung_ms() > 0) trouble = fmt::format("hung {} s", server.hung_ms() / 1000);
   const std::string also = trouble.empty() ? "" : ", " + trouble;
@@ -48,6 +49,7 @@ bool InMaintenance(const v1::ChunkserverStatus& server, WallTime now) {
 Colour ServerColour(const v1::ChunkserverStatus& server, WallTime now) {
   if (InMaintenance(server, now)) return Colour::kWarning;
   if (!server.up() || server.hung_ms() > 0 || server.probation_ms() > 0) return Colour::kBad;
+  if (server.has_slow()) return Colour::kWarning;
   return server.state() == v1::SERVER_DRAINING ? Colour::kWarning : Colour::kNone;
 }
 

@@ -24,6 +24,7 @@ export interface Disk {
   silent_ms: Int64;
   hung_ms?: Int64;
   probation_ms?: Int64;
+  slow?: {measure: 'SPEED_LINK'|'SPEED_READS'|'SPEED_FLUSHES', own: Int64, peers: Int64};
   total_bytes: Int64;
   available_bytes: Int64;
   stored_bytes: Int64;

@@ -6,6 +6,7 @@
 
 #include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/repair_state.h"
 
 namespace cairn {
 namespace {
@@ -52,7 +53,64 @@ void DiagnoseFlapping(const MapSnapshot& map, const ServersHealth& servers,
   }
 }
 
+std::string SlowWritesText(const MapSnapshot& map, const std::vector<ServerId>& slow) {
+  int passed_by = 0;
+  int active = 0;
+  for (const auto& [id, group] : map.groups) {
+    for (const v1::Member& member : group.members()) {
+      if (std::ranges::count(slow, ServerId(member.server())) == 0) continue;
+      passed_by += member.passed_by() ? 1 : 0;
+      active += member.state() == v1::MEMBER_ACTIVE ? 1 : 0;
+    }
+  }
+  if (active == 0) return "writes do not wait for it";
+  const std::string waiting = fmt::format(
+      "writes still wait for it in {}, for lack of other copies or of a disk to take its place",
+      GroupsText(active));
+  return passed_by == 0 ? waiting
+                        : fmt::format("{}, and go on without it in {}", waiting, passed_by);
+}
+
+// A chunkserver is named as a whole if its link is slow.
+void DiagnoseSlow(const MapSnapshot& map, const ServersHealth& servers,
+                  const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
+  const auto add = [&](const std::string& name, const v1::SlowFinding& finding,
+                       const std::vector<ServerId>& slow) {
+    items.push_back(
+        MakeHealthItem(HealthCode::kServerSlow, name,
+                       fmt::format("on {}: {}; {}", map.servers.at(slow.front()).host(),
+                                   SlowFindingText(finding), SlowWritesText(map, slow))));
+  };
+  for (const auto& [chunkserver, members] : disks.all()) {
+    std::vector<ServerId> behind_link;
+    const v1::SlowFinding* link = nullptr;
+    for (const ServerId disk : members) {
+      const auto found = servers.find(disk);
+      if (found == servers.end() || !found->second.slow) continue;
+      if (found->second.view.presence == ServerView::Presence::kGone) continue;
+      const v1::SlowFinding& finding = *found->second.slow;
+      if (finding.measure() != v1::SPEED_LINK) {
+        add(disks.NameOf(disk), finding, {disk});
+        continue;
+      }
+      link = &finding;
+      behind_link.push_back(disk);
+    }
+    if (link != nullptr) add(fmt::format("chunkserver {}", chunkserver), *link, behind_link);
+  }
+}
+
 }  // namespace
+
+std::string SlowFindingText(const v1::SlowFinding& finding) {
+  if (finding.measure() == v1::SPEED_LINK) {
+    return fmt::format("its link carries {}/s, and those of its peers at least {}/s",
+                       BytesText(finding.own()), BytesText(finding.peers()));
+  }
+  return fmt::format(
+      "its disk does {} operations a second while it {}, and those of its peers at least {}",
+      finding.own(), finding.measure() == v1::SPEED_READS ? "reads" : "flushes", finding.peers());
+}
 
 void DiagnoseAiling(const MapSnapshot& map, const ServersHealth& servers,
                     std::vector<v1::HealthItem>& items) {
@@ -63,6 +121,7 @@ void DiagnoseAiling(const MapSnapshot& map, const ServersHealth& servers,
     items.push_back(HungItem(disks.NameOf(disk), record.host(), found->second));
   }
   DiagnoseFlapping(map, servers, disks, items);
+  DiagnoseSlow(map, servers, disks, items);
 }
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
@@ -24,6 +25,8 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   // All pools share the disks: the room is what files of the default pool would find in it.
   Result<Space> CurrentSpace() const override;
   bool NearFull() const override;
+  void NoteReadTimes(const v1::ActivityReport& report) override { registry_.NoteReadTimes(report); }
+  std::set<ServerId> SlowDisks() const override { return registry_.Slow(); }
 
  private:
   struct Shares {

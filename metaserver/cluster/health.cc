@@ -34,6 +34,7 @@ struct Shortage {
   std::map<ServerId, int> down;     // server -> groups that miss it
   std::map<ServerId, int> syncing;  // server -> groups it catches up in
   std::map<ServerId, int> ailing;   // server -> groups that pass it by
+  std::map<ServerId, int> slow;     // the same, for its speed
 };
 
 struct GroupCounts {
@@ -50,7 +51,9 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
     const ServerId server(member.server());
     const ServerView view = HealthOf(servers, server).view;
     if (MayServe(member, view)) continue;
-    auto& present = view.ailing() ? shortage.ailing : shortage.syncing;
+    auto& present = member.passed_by() ? shortage.slow
+                    : view.wavers()    ? shortage.ailing
+                                       : shortage.syncing;
     (view.presence == Presence::kAlive ? present : shortage.down)[server]++;
   }
 }
@@ -66,6 +69,9 @@ std::string Reasons(const Shortage& shortage, const ChunkserverDisks& disks) {
   }
   for (const auto& [server, groups] : shortage.ailing) {
     reasons.push_back(InGroups(disks.NameOf(server) + " is unreliable", groups));
+  }
+  for (const auto& [server, groups] : shortage.slow) {
+    reasons.push_back(InGroups(disks.NameOf(server) + " is slow", groups));
   }
   for (const auto& [server, groups] : shortage.syncing) {
     reasons.push_back(InGroups(disks.NameOf(server) + " is catching up", groups));
@@ -255,7 +261,7 @@ ServersHealth LookAtServers(const MapSnapshot& map, const ServerRegistry& regist
   ServersHealth servers;
   for (const auto& [id, record] : map.servers) {
     ServerHealth health{registry.View(record), registry.Silence(id), registry.Counters(id),
-                        registry.RefusalOf(id)};
+                        registry.RefusalOf(id), registry.SlowFindingOf(id)};
     // After a start the monitor is patient (rule M8); who looks wants to know who is there.
     if (health.silence > timing::kMemberRemoved) health.view.presence = Presence::kGone;
     servers.emplace(id, std::move(health));

@@ -20,6 +20,7 @@ struct ServerHealth {
   Duration silence{0};
   ServerCounters counters;
   std::optional<Refusal> refusal{};
+  std::optional<v1::SlowFinding> slow{};
 };
 using ServersHealth = std::map<ServerId, ServerHealth>;
 

@@ -223,6 +223,8 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   }
   RETURN_IF_ERROR(CheckChunkserverVersion(request.max_cluster_version(), *map));
   ASSIGN_OR_RETURN(const bool renew_stamp, disk_guard_.CheckHeartbeat(request, *map));
+  // This comes first, so that a new leader never takes a slow disk for alive and sound.
+  if (map->cluster_version >= kDataPathClusterVersion) registry_.NoteSpeeds(request, *record);
   RETURN_IF_ERROR(registry_.NoteHeartbeat(request, *record));
   // Read after it counts as heard: the lease must come with every removal that went before.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, maps_.Get());
@@ -231,6 +233,7 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   response.set_cluster_version(now->cluster_version);
   response.set_renew_stamp(renew_stamp);
   for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
+  registry_.TellSpeeds(ServerId(request.server()), response);
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());

@@ -13,6 +13,7 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxDamagedListed = 1000;
+constexpr int kMostTimedDisks = 1 << 16;
 constexpr Duration kRefusalSettles = std::chrono::seconds(1);
 constexpr Duration kRefusalEnds = std::chrono::seconds(5);
 // A report of a hang outlasts the silence of a shunning. After that the disk is simply down.
@@ -34,6 +35,7 @@ void ServerRegistry::Restart() {
   absl::MutexLock lock(&mu_);
   entries_.clear();
   ailing_.clear();
+  slow_ = {};
   patient_since_ = last_look_ = clock_.Now();
 }
 
@@ -50,6 +52,7 @@ void ServerRegistry::NoteLook(Duration rested) {
     if (SilenceOf(&entry) > timing::kMemberRemoved) NoteLeft(entry);
   }
   ListAiling();
+  slow_.Tick(now);
 }
 
 void ServerRegistry::NoteHeard(Entry& entry, const v1::ServerRecord& record) {
@@ -94,6 +97,10 @@ bool ServerRegistry::Ails(const Entry& entry) const {
   ServerView view;
   AddAilments(entry, view);
   return view.ailing();
+}
+
+void ServerRegistry::RestoreGrace(ServerId server, Entry& entry) {
+  entry.skips_grace = entry.skips_grace && (Ails(entry) || slow_.FindingOf(server, clock_.Now()));
 }
 
 void ServerRegistry::ListAiling() {
@@ -152,7 +159,7 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
   entry.incarnation = incarnation;
   if (entry.shunned) return;
   NoteHeard(entry, record);
-  entry.skips_grace = entry.skips_grace && Ails(entry);
+  RestoreGrace(ServerId(record.id()), entry);
   ListAiling();
 }
 
@@ -196,11 +203,42 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
   entry.counters.certificate = request.certificate();
   entry.counters.activity = request.activity();
+  entry.counters.activity.clear_disks();
   entry.counters.fences_known = request.fences_known();
   entry.counters.hung_ms = std::min(request.hung_ms(), kLongestHangMs);
   entry.shunned_for_hang = entry.shunned_for_hang && request.hung_ms() > 0;
-  entry.skips_grace = entry.skips_grace && Ails(entry);
+  RestoreGrace(server, entry);
   return OkStatus();
+}
+
+void ServerRegistry::NoteSpeeds(const v1::HeartbeatRequest& request,
+                                const v1::ServerRecord& record) {
+  if (request.incarnation() != record.incarnation()) return;
+  absl::MutexLock lock(&mu_);
+  if (!CheckWelcomeLocked(ServerId(record.id()), Incarnation(request.incarnation())).ok()) return;
+  slow_.NoteHeartbeat(request, {ChunkserverOf(record), record.host(), record.rack()}, clock_.Now());
+}
+
+void ServerRegistry::NoteReadTimes(const v1::ActivityReport& report) {
+  // Heartbeats wait for the lock, so the work under it is bounded.
+  if (report.disks().empty() || report.disks_size() > kMostTimedDisks) return;
+  absl::MutexLock lock(&mu_);
+  slow_.NoteWaits(WaitTimes::Caller::kMount, report, clock_.Now());
+}
+
+void ServerRegistry::TellSpeeds(ServerId server, v1::HeartbeatResponse& response) const {
+  absl::ReaderMutexLock lock(&mu_);
+  slow_.Tell(server, clock_.Now(), response);
+}
+
+std::optional<v1::SlowFinding> ServerRegistry::SlowFindingOf(ServerId server) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return slow_.FindingOf(server, clock_.Now());
+}
+
+std::set<ServerId> ServerRegistry::Slow() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return slow_.List();
 }
 
 void ServerRegistry::Shun(ServerId server, const std::string& reason) {
@@ -313,6 +351,11 @@ ServerView ServerRegistry::ViewLocked(const v1::ServerRecord& record) const {
   ServerView view{Presence::kQuiet, Incarnation(record.incarnation()), record.boot_id()};
   view.damaged_in = Incarnation(record.damage().incarnation());
   if (entry != nullptr) AddAilments(*entry, view);
+  if (const auto finding = slow_.FindingOf(ServerId(record.id()), clock_.Now())) {
+    view.slow = true;
+    const Duration slow_for = std::chrono::milliseconds(finding->slow_ms());
+    view.ailing_for = std::max(view.ailing_for, slow_for);
+  }
   const Refusal* refusal = CurrentRefusal(entry);
   view.stays_away = refusal != nullptr && (refusal->kind == Refusal::Kind::kFailed ||
                                            refusal->kind == Refusal::Kind::kOlderCopy);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@
 #include "common/status.h"
 #include "metaserver/cluster/copy_tally.h"
 #include "metaserver/cluster/probation.h"
+#include "metaserver/cluster/slow_disks.h"
 #include "metaserver/placement/plan_members.h"
 
 namespace cairn {
@@ -109,6 +111,13 @@ class ServerRegistry {
   void NoteRefusal(ServerId server, Refusal refusal);
   std::optional<Refusal> RefusalOf(ServerId server) const;
 
+  // Decision 0036. Takes what a heartbeat says about speeds, unless it is not welcome.
+  void NoteSpeeds(const v1::HeartbeatRequest& request, const v1::ServerRecord& record);
+  void NoteReadTimes(const v1::ActivityReport& report);
+  void TellSpeeds(ServerId server, v1::HeartbeatResponse& response) const;
+  std::optional<v1::SlowFinding> SlowFindingOf(ServerId server) const;
+  std::set<ServerId> Slow() const;
+
   ServerView View(const v1::ServerRecord& record) const;
   // The disks that hang or are on probation, as of the last look or join.
   std::vector<ServerId> Ailing() const;
@@ -142,6 +151,7 @@ class ServerRegistry {
   bool HasLeftAlone(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void AddAilments(const Entry& entry, ServerView& view) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool Ails(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void RestoreGrace(ServerId server, Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ListAiling() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   const Refusal* CurrentRefusal(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Duration SilenceOf(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -158,6 +168,7 @@ class ServerRegistry {
   BootTime last_look_ ABSL_GUARDED_BY(mu_);
   std::map<ServerId, Entry> entries_ ABSL_GUARDED_BY(mu_);
   std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
+  SlowDisks slow_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

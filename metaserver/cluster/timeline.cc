@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/disk_room.h"
+#include "metaserver/cluster/ailing_health.h"
 #include "metaserver/cluster/chunkserver_disks.h"
 #include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/outcome.h"
@@ -17,6 +18,8 @@ namespace {
 
 constexpr char kServerDownEvent[] = "SERVER_DOWN";
 constexpr char kServerUpEvent[] = "SERVER_UP";
+constexpr char kServerSlowEvent[] = "SERVER_SLOW";
+constexpr char kServerKeepsUpEvent[] = "SERVER_KEEPS_UP";
 constexpr char kDiskFullEvent[] = "DISK_FULL";
 constexpr char kDiskHasRoomEvent[] = "DISK_HAS_ROOM";
 // A disk that stays nearly full must have room for so long, or it would flood the timeline.
@@ -55,10 +58,13 @@ void AddEventTo(v1::Command& command, const char* severity, const char* code, st
 
 Status Timeline::ReplayEvents() {
   down_.clear();
+  slow_.clear();
   full_.clear();
   const auto replay = [&](std::string_view, const v1::EventRecord& event) {
     if (event.code() == kServerDownEvent) down_.insert(event.subject());
     if (event.code() == kServerUpEvent) down_.erase(event.subject());
+    if (event.code() == kServerSlowEvent) slow_.insert(event.subject());
+    if (event.code() == kServerKeepsUpEvent) slow_.erase(event.subject());
     if (event.code() == kDiskFullEvent) full_[event.subject()] = 0;
     if (event.code() == kDiskHasRoomEvent) full_.erase(event.subject());
     return true;
@@ -84,6 +90,24 @@ void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {
     } else if (presence == ServerView::Presence::kAlive && down_.erase(name) > 0) {
       AddEventTo(command, "info", kServerUpEvent, name,
                  fmt::format("on {}: it is back", record.host()));
+    }
+  }
+}
+
+void Timeline::AddSpeedEvents(const MapSnapshot& map, v1::Command& command) {
+  if (slow_.empty() && registry_.Slow().empty()) return;
+  const ChunkserverDisks disks(map);
+  for (const auto& [id, record] : map.servers) {
+    if (command.note_repair().events_size() == kEventsPerTick) return;
+    if (registry_.View(record).presence != ServerView::Presence::kAlive) continue;
+    const std::string name = disks.NameOf(id);
+    const std::optional<v1::SlowFinding> finding = registry_.SlowFindingOf(id);
+    if (finding && slow_.insert(name).second) {
+      AddEventTo(command, "warning", kServerSlowEvent, name,
+                 fmt::format("on {}: {}", record.host(), SlowFindingText(*finding)));
+    } else if (!finding && slow_.erase(name) > 0) {
+      AddEventTo(command, "info", kServerKeepsUpEvent, name,
+                 fmt::format("on {}: it no longer counts as slow", record.host()));
     }
   }
 }
@@ -123,6 +147,7 @@ Status Timeline::Tick(ServerId self) {
                fmt::format("it leads in term {}", term));
   }
   AddServerEvents(*map, command);
+  AddSpeedEvents(*map, command);
   AddRoomEvents(*map, command);
   if (!command.has_note_repair()) return OkStatus();
   Status recorded = StatusOfOutcome(state_.ProposeAndWait(std::move(command)));

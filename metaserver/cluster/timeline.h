@@ -1,5 +1,6 @@
 // Records the events that only the leader can see: that it took office, that a chunkserver went
-// down or came back, that a disk became full or has room again, and what operators asked for.
+// down or came back, that a disk became slow or full or is so no more, and what operators asked
+// for.
 //
 // They travel in a NoteRepairCommand without a repair record. Every released version applies that
 // in the same way, so the members of a mixed group keep equal states.
@@ -30,6 +31,7 @@ class Timeline {
  private:
   Status ReplayEvents();
   void AddServerEvents(const MapSnapshot& map, v1::Command& command);
+  void AddSpeedEvents(const MapSnapshot& map, v1::Command& command);
   void AddRoomEvents(const MapSnapshot& map, v1::Command& command);
 
   ReplicatedState& state_;
@@ -37,6 +39,7 @@ class Timeline {
   ServerRegistry& registry_;
   Term announced_;
   std::set<std::string> down_;  // the subjects whose last event says that they are down
+  std::set<std::string> slow_;  // the same for slow ones
   // The subjects whose last event says that they are full, and for how many ticks they were not.
   std::map<std::string, int> full_;
 };

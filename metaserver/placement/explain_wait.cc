@@ -111,8 +111,8 @@ std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& gro
   if (copies.serving == 0) return "no copy is up";
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    const bool coming =
-        member.state() == v1::MEMBER_SYNCING && target != nullptr && target->view.reliable();
+    const bool coming = member.state() == v1::MEMBER_SYNCING && !member.passed_by() &&
+                        target != nullptr && target->view.answers() && !target->view.wavers();
     if (coming) return "";
   }
   const std::string absence = ExplainAbsence(shape, copies, policy);

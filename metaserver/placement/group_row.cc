@@ -58,6 +58,10 @@ bool MayServe(const v1::Member& member, const ServerView& view) {
 void Activate(v1::PlacementGroup& group) {
   RecordActive(group);
   auto& members = *group.mutable_members();
+  for (v1::Member& member : members) {
+    const bool stays = member.state() == v1::MEMBER_LEAVING && member.passed_by();
+    if (stays) member.set_state(v1::MEMBER_SYNCING);
+  }
   members.erase(
       std::remove_if(members.begin(), members.end(),
                      [](const v1::Member& member) { return member.state() == v1::MEMBER_LEAVING; }),
@@ -68,12 +72,14 @@ void MakeActive(v1::Member& member, const ServerView& view) {
   member.set_state(v1::MEMBER_ACTIVE);
   member.set_incarnation(view.incarnation.value);
   member.set_boot_id(view.boot_id);
+  member.set_passed_by(false);
 }
 
 void MakeInactive(v1::Member& member, v1::MemberState state) {
   member.set_state(state);
   member.set_incarnation(0);
   member.clear_boot_id();
+  member.set_passed_by(false);
 }
 
 void BeginEpoch(const v1::PlacementGroup& before, v1::PlacementGroup& next) {

@@ -28,10 +28,13 @@ struct ServerView {
   bool hung = false;              // It says that a call of its disk does not return.
   bool shunned_for_hang = false;  // It has been shunned since this hang was reported.
   Duration probation{0};          // It keeps leaving, and has to stay this long to be trusted.
-  Duration ailing_for{0};         // Since its hang began, or since it first left.
+  Duration ailing_for{0};         // Since its hang began, it first left, or it was found slow.
+  bool slow = false;              // Tests show that it is much slower than its peers.
 
-  // Groups do without it where they can (decision 0032).
-  bool ailing() const { return hung || probation > Duration::zero(); }
+  // It cannot be counted on to answer (decision 0032).
+  bool wavers() const { return hung || probation > Duration::zero(); }
+  // Groups do without it where they can (decisions 0032 and 0036).
+  bool ailing() const { return wavers() || slow; }
   bool answers() const { return presence == Presence::kAlive && !hung; }
   bool reliable() const { return presence == Presence::kAlive && !ailing(); }
 };
@@ -55,11 +58,12 @@ inline bool IsDamaged(const v1::Member& member, const ServerView& view) {
 inline bool IsActivated(const v1::PlacementGroup& group) {
   return group.activated_epoch() == group.epoch();
 }
-// Records the group's epoch as activated; its leaving members are out of it.
+// Records the group's epoch as activated; its leaving members are out of it, except that those
+// which are passed by become syncing members.
 void Activate(v1::PlacementGroup& group);
 
 void MakeActive(v1::Member& member, const ServerView& view);
-// In `state`, which is not active: it loses its incarnation and boot id.
+// In `state`, which is not active: it loses its incarnation and boot id, and is not passed by.
 void MakeInactive(v1::Member& member, v1::MemberState state);
 
 // `next` becomes the epoch after `before`, of which it takes what was activated. It counts as

@@ -68,9 +68,12 @@ std::optional<Source> ChooseReliableSource(const v1::PlacementGroup& group,
   return reliable ? reliable : ChooseSource(group, views);
 }
 
-// A hung member may never confirm that it leaves. Its lease has ended now, which is as good (C1).
+// A hung or slow member may never confirm that it leaves. Its lease has ended now, which is as good
+// (C1).
 bool MustSync(const v1::Member& member, const ServerView& view) {
-  if (member.state() == v1::MEMBER_LEAVING) return view.hung && view.presence == Presence::kGone;
+  if (member.state() == v1::MEMBER_LEAVING) {
+    return (view.hung || view.slow) && view.presence == Presence::kGone;
+  }
   return member.state() == v1::MEMBER_ACTIVE && !MayServe(member, view);
 }
 

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "common/hash.h"
+#include "metaserver/placement/plan_slow_members.h"
 #include "metaserver/placement/target_loads.h"
 
 namespace cairn {
@@ -30,16 +31,16 @@ bool Stays(const PlacementTarget& target) {
   return target.view.reliable() && !target.draining;
 }
 
-bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy) {
-  if (target.draining || target.in_maintenance) return false;
-  const uint64_t used = target.total_bytes - std::min(target.total_bytes, target.available_bytes);
-  return target.total_bytes == 0 || used / policy.full_percent < target.total_bytes / 100;
+PlacementTarget AsIfNotSlow(PlacementTarget target) {
+  target.view.slow = false;
+  if (!target.view.wavers()) target.view.ailing_for = Duration::zero();
+  return target;
 }
 
 class Planner {
  public:
   Planner(const ClusterShape& shape, const MovePolicy& policy)
-      : shape_(shape), policy_(policy), loads_(shape) {}
+      : shape_(shape), policy_(policy), loads_(shape), slow_members_(shape, loads_, policy) {}
 
   std::vector<v1::PlacementGroup> Plan();
 
@@ -70,6 +71,7 @@ class Planner {
   const ClusterShape& shape_;
   const MovePolicy& policy_;
   TargetLoads loads_;
+  const SlowMembers slow_members_;
   std::map<uint32_t, uint32_t> copies_in_;
   std::map<uint32_t, uint32_t> copies_out_;
   uint32_t under_way_ = 0;
@@ -85,15 +87,17 @@ Situation Planner::Assess(const v1::PlacementGroup& group) const {
     situation.bytes = size->second.bytes;
   }
   for (const v1::Member& member : group.members()) {
-    const PlacementTarget& target = TargetOf(member.server());
-    if (!MayServe(member, target.view)) continue;
-    ++situation.serving;
-    if (Stays(target)) ++situation.settled;
+    if (MayServe(member, TargetOf(member.server()).view)) ++situation.serving;
   }
+  const bool last_copy = IsLastCopy(situation.serving, situation.wanted);
+  const auto count = [&](const v1::Member& member, const PlacementTarget& target) {
+    if (MayServe(member, target.view) && Stays(target)) ++situation.settled;
+    if (CountsAsCopy(member, target, last_copy, policy_)) ++situation.counted;
+  };
   for (const v1::Member& member : group.members()) {
     const PlacementTarget& target = TargetOf(member.server());
-    const bool last_copy = IsLastCopy(situation.serving, situation.wanted);
-    if (CountsAsCopy(member, target, last_copy, policy_)) ++situation.counted;
+    const bool is_tolerated = target.view.slow && slow_members_.AreNeeded(group);
+    is_tolerated ? count(member, AsIfNotSlow(target)) : count(member, target);
   }
   return situation;
 }
@@ -131,6 +135,10 @@ std::vector<v1::PlacementGroup> Planner::Plan() {
   for (const Situation& situation : situations) {
     all_well = all_well && situation.wanted > 0 && situation.settled >= situation.wanted;
     if (situation.wanted == 0 || situation.serving == 0) continue;
+    if (std::optional<v1::PlacementGroup> next = slow_members_.Plan(*situation.group)) {
+      Emit(*situation.group, *std::move(next));
+      continue;
+    }
     if (!Shrink(situation) && situation.counted < situation.wanted) Grow(situation);
   }
   if (all_well && updates_.empty()) Rebalance(situations);
@@ -183,16 +191,18 @@ bool Planner::LetLeave(const Situation& situation) {
   return true;
 }
 
-// Draining and ailing servers first; then whoever shares rack or host with another member; then the
-// most loaded. The primary last of equals, for a change of primary makes clients wait.
+// Draining and ailing servers first, of those the slow ones last; then whoever shares rack or host
+// with another member; then the most loaded. The primary last of equals, for a change of primary
+// makes clients wait.
 std::optional<uint32_t> Planner::ChooseLeaver(const v1::PlacementGroup& group) const {
-  std::optional<std::tuple<bool, int, double, bool, uint64_t>> best;
+  std::optional<std::tuple<bool, bool, int, double, bool, uint64_t>> best;
   std::optional<uint32_t> leaver;
   const v1::Member* primary = PrimaryOf(group);
   for (const v1::Member& member : group.members()) {
     if (member.state() != v1::MEMBER_ACTIVE) continue;
     const PlacementTarget& target = TargetOf(member.server());
-    const std::tuple rank(target.draining || target.view.ailing(), loads_.Neighbours(group, target),
+    const std::tuple rank(target.draining || target.view.wavers(), target.view.slow,
+                          loads_.Neighbours(group, target),
                           loads_.LoadOf(PoolId(group.pool()), target.id), &member != primary,
                           MixBits((uint64_t{group.id()} << 32) | member.server()));
     if (best.has_value() && rank <= *best) continue;
@@ -298,12 +308,15 @@ bool Planner::EvenPrimaries(const Situation& situation) {
   const auto leads_of = [&](const v1::Member& member) {
     return loads_.PrimariesOf(PoolId(group.pool()), ServerId(member.server()));
   };
+  const auto rank_of = [&](const v1::Member& member) {
+    return std::pair(TargetOf(member.server()).view.slow, leads_of(member));
+  };
   const int leads = leads_of(*PrimaryOf(group));
   v1::PlacementGroup next = group;
   auto& members = *next.mutable_members();
   const auto fewest = std::min_element(
       members.begin(), members.end(),
-      [&](const auto& a, const auto& b) { return leads_of(a) < leads_of(b); });
+      [&](const auto& a, const auto& b) { return rank_of(a) < rank_of(b); });
   if (leads_of(*fewest) + 1 >= leads) return false;
   std::swap(*fewest, *members.begin());
   loads_.MovePrimary(PoolId(group.pool()), ServerId(PrimaryOf(group)->server()),
@@ -325,6 +338,12 @@ bool CountsAsCopy(const v1::Member& member, const PlacementTarget& target, bool 
   if (target.view.reliable()) return true;
   if (last_copy || target.skip_grace) return false;
   return target.in_maintenance || std::max(target.silence, target.view.ailing_for) < policy.grace;
+}
+
+bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy) {
+  if (target.draining || target.in_maintenance) return false;
+  const uint64_t used = target.total_bytes - std::min(target.total_bytes, target.available_bytes);
+  return target.total_bytes == 0 || used / policy.full_percent < target.total_bytes / 100;
 }
 
 bool MayTakeGroups(const PlacementTarget& target, const MovePolicy& policy) {

@@ -76,6 +76,8 @@ constexpr bool IsLastCopy(uint32_t serving, uint32_t wanted) {
 // How many active members the group needs for writes.
 uint32_t MinActiveOf(const ClusterShape& shape, const v1::PlacementGroup& group);
 
+// The server has room, and no operator keeps new groups from it.
+bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy);
 // May the server take one more group?
 bool MayTakeGroups(const PlacementTarget& target, const MovePolicy& policy);
 

@@ -124,6 +124,7 @@ void AdminService::AddChunkservers(const MapSnapshot& map, const ServersHealth& 
     status.set_silent_ms(Milliseconds(health.silence));
     status.set_hung_ms(health.view.hung ? health.counters.hung_ms : 0);
     status.set_probation_ms(Milliseconds(health.view.probation));
+    if (health.slow) *status.mutable_slow() = *health.slow;
     status.set_total_bytes(health.counters.total_bytes);
     status.set_available_bytes(health.counters.available_bytes);
     status.set_stored_bytes(stored[id.value]);

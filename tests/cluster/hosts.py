@@ -91,6 +91,17 @@ class Hosts:
         self._nft(f"add rule bridge cairn forward iifname {one} oifname {two} drop")
         self._nft(f"add rule bridge cairn forward iifname {two} oifname {one} drop")
 
+    def limit(self, name: str, mbit: int) -> None:
+        """The host's link carries so many Mbit/s in each direction."""
+        host = self.host_of(name)
+        for namespace, device in ((host, "eth0"), (SWITCH, host)):
+            run("tc", "-n", self.prefix + namespace, "qdisc", "replace", "dev", device, "root",
+                "tbf", "rate", f"{mbit}mbit", "burst", "128k", "latency", "20ms")
+
+    def received_bytes(self, name: str) -> int:
+        counters = run(*self.enter(name), "cat", "/proc/net/dev").stdout.split("eth0:")[1]
+        return int(counters.split()[0])
+
     def block_port(self, name, port):
         """A firewall drops what the host sends to that TCP port of any other."""
         self._nft(f"add rule bridge cairn forward iifname {self.host_of(name)} "

@@ -34,10 +34,12 @@ cairn_test(cairn_metaguard_test
           ${tests}/cluster/stamp_check_test.cc ${tests}/operations/note_fault_test.cc
           ${tests}/session_ticker_test.cc
   DEPS cairn_metacluster)
-# Disks that hang or keep leaving.
+# Disks that hang, keep leaving or are slow.
 cairn_test(cairn_ailing_test
   SOURCES ${tests}/cluster/ailing_health_test.cc ${tests}/cluster/fake_state.cc ${tests}/cluster/probation_test.cc
-          ${tests}/placement/plan_shunning_test.cc
+          ${tests}/placement/plan_shunning_test.cc ${tests}/placement/plan_slow_members_test.cc
+          ${tests}/cluster/slow_disks_test.cc ${tests}/cluster/speed_comparison_test.cc
+          ${tests}/cluster/wait_times_test.cc
   DEPS cairn_metacluster)
 # Data that lacks copies, and the files that it belongs to.
 cairn_test(cairn_risks_test

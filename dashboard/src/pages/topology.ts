@@ -23,6 +23,7 @@ function stateOf(disk: Disk): {tone: Tone, word: string} {
   if (!disk.up) return {tone: 'error', word: `down ${duration(Number(disk.silent_ms) / 1000)}`};
   if (Number(disk.hung_ms) > 0) return {tone: 'error', word: 'hung'};
   if (Number(disk.probation_ms) > 0) return {tone: 'error', word: 'flapping'};
+  if (disk.slow) return {tone: 'warning', word: 'slow'};
   if (disk.state === 'SERVER_DRAINING') return {tone: 'warning', word: 'draining'};
   if (fillOf(disk) > NEAR_FULL) return {tone: 'warning', word: 'nearly full'};
   if (Number(disk.checksum_errors) > 0) return {tone: 'warning', word: 'checksum errors'};
@@ -54,11 +55,21 @@ function fillBar(disk: Disk) {
     <small>${percent} % of ${bytes(disk.total_bytes)} used</small>`;
 }
 
+function slowFigures({up, slow}: Disk) {
+  if (!up || !slow) return nothing;
+  const [own, peers] = [Number(slow.own), Number(slow.peers)];
+  const work = slow.measure === 'SPEED_READS' ? 'reads' : 'flushes';
+  return html`<small>${slow.measure === 'SPEED_LINK' ?
+      `link ${rate(own)}, peers ${rate(peers)}` :
+      `${work}: ${count(own)} operations/s, peers ${count(peers)}`}</small>`;
+}
+
 function diskTile(disk: Disk, name: string, held?: string, rates?: Rates) {
   const {tone, word} = stateOf(disk);
   return html`
     <li class="disk ${tone}" id="disk-${disk.server}">
       <div class="title"><b>${name}</b>${badge(tone, word)}</div>
+      ${slowFigures(disk)}
       ${fillBar(disk)}
       <small>${disk.up ? `${bytes(disk.stored_bytes)} in chunks` : held}</small>
       <small>${disk.up && rates ? `out ${rate(rates.read_bytes_per_second)}, ` +

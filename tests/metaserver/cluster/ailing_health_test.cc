@@ -1,6 +1,7 @@
-// Drives the leader's whole handling of hung and flapping disks, up to what health says.
+// Drives the leader's whole handling of hung, flapping and slow disks, up to what health says.
 #include "metaserver/cluster/ailing_health.h"
 
+#include "common/cluster_version.h"
 #include "metaserver/cluster/fence_watch.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"
 
@@ -27,6 +28,26 @@ class AilingHealthTest : public ClusterFixture {
       for (const uint32_t server : servers) servers_[server].running = true;
       Pass(5s);
     }
+  }
+  void RaiseVersion() {
+    for (auto& [number, server] : servers_) server.max_cluster_version = kDataPathClusterVersion;
+    for (uint32_t version = 2; version <= kDataPathClusterVersion; ++version) {
+      v1::Command command;
+      command.mutable_raise_cluster_version()->set_version(version);
+      ASSERT_THAT(StatusOfPropose(command), IsOk());
+    }
+    maps_->Invalidate();
+  }
+  void MakeSlow(uint32_t server, v1::SpeedMeasure measure, uint64_t own, uint64_t peers) {
+    v1::SlowFinding& finding = servers_[server].slow.emplace();
+    finding.set_measure(measure);
+    finding.set_own(own);
+    finding.set_peers(peers);
+  }
+  std::string Text() {
+    std::vector<v1::HealthItem> items;
+    DiagnoseAiling(*Map(), LookAtServers(*Map(), *registry_), items);
+    return items.size() == 1 ? items[0].text() : "";
   }
   int ReplacedGroups() {
     const auto map = Map();
@@ -119,6 +140,63 @@ TEST_F(AilingHealthTest, ANewLeaderHearsOfAHangButForgetsAProbation) {
   RestartMetaserver();
   Pass(1s);
   EXPECT_THAT(Named(), ElementsAre("DISK_HUNG chunkserver 3"));
+}
+
+TEST_F(AilingHealthTest, ASlowDiskIsNamedWithItsFiguresAndPassedByAlsoByTheNextLeader) {
+  Build(4, 3);
+  RaiseVersion();
+  MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
+  Pass(1s);
+  EXPECT_THAT(Named(), ElementsAre("SERVER_SLOW chunkserver 2"));
+  EXPECT_EQ(Text(),
+            "on host2: its link carries 1.0 MiB/s, and those of its peers at least 24.0 MiB/s; "
+            "writes do not wait for it");
+  EXPECT_EQ(ActiveGroups(2), 0);
+  EXPECT_THAT(resources_->SlowDisks(), ElementsAre(ServerId(2)));
+  const uint64_t version = Map()->version;
+  RestartMetaserver();
+  Pass(20s);
+  EXPECT_EQ(Map()->version, version);
+  Kill(2);
+  Pass(5s);
+  EXPECT_THAT(Named(), IsEmpty());
+}
+
+TEST_F(AilingHealthTest, HealthSaysThatWritesWaitForASlowDiskThatCannotBeReplaced) {
+  Build(3, 3);
+  RaiseVersion();
+  MakeSlow(2, v1::SPEED_READS, 100, 4000);
+  Pass(1s);
+  EXPECT_THAT(Text(), ::testing::StartsWith(fmt::format(
+                          "on host2: its disk does 100 operations a second while it reads, and "
+                          "those of its peers at least 4000; writes still wait for it in {} ",
+                          Groups())));
+  EXPECT_THAT(Beat(1)->ailing(), IsEmpty());
+}
+
+TEST_F(AilingHealthTest, NoDiskIsSlowBeforeTheClusterVersionAllowsIt) {
+  Build(4, 3);
+  MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
+  Pass(5s);
+  EXPECT_THAT(Named(), IsEmpty());
+}
+
+TEST_F(AilingHealthTest, RuleC1ASlowDiskThatDoesNotConfirmItsLeavingLosesItsLease) {
+  Build(4, 3);
+  RaiseVersion();
+  primaries_serve_ = false;
+  MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
+  Pass(5s);
+  EXPECT_THAT(Beat(2), IsOk());
+  Pass(2s);
+  EXPECT_THAT(Beat(2), StatusIs(ErrorCode::kUnavailable));
+  const auto state = [this] {
+    const v1::PlacementGroup group = GroupWith(1, 2);
+    return FindMember(group, ServerId(2))->state();
+  };
+  EXPECT_EQ(state(), v1::MEMBER_LEAVING);
+  Pass(4s);
+  EXPECT_EQ(state(), v1::MEMBER_SYNCING);
 }
 
 }  // namespace

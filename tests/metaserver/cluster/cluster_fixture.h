@@ -67,6 +67,8 @@ class ClusterFixture : public ::testing::Test {
     uint64_t fences_known = 0;
     uint64_t fences_finished = 0;
     uint64_t hung_ms = 0;
+    uint32_t max_cluster_version = 0;
+    std::optional<v1::SlowFinding> slow;  // as an earlier leader has told it
   };
 
   v1::JoinRequest JoinRequestOf(uint32_t number) {
@@ -116,7 +118,12 @@ class ClusterFixture : public ::testing::Test {
     request.set_available_bytes(servers_[number].available_bytes);
     request.set_fences_known(servers_[number].fences_known);
     request.set_fences_finished(servers_[number].fences_finished);
+    request.set_max_cluster_version(servers_[number].max_cluster_version);
     request.set_hung_ms(servers_[number].hung_ms);
+    if (const auto& slow = servers_[number].slow) {
+      request.set_takes_speed_tests(true);
+      *request.mutable_slow() = *slow;
+    }
     return membership_->Heartbeat(request);
   }
 
