@@ -39,6 +39,10 @@ class Target(abc.ABC):
         """Returns how often the cluster has gone on without a server, if it can tell."""
         return None
 
+    def list_slow_servers(self) -> set[str] | None:
+        """Returns the hosts that the cluster calls slow, if it can tell."""
+        return None
+
     def mount(self, host: str, number: int = 0) -> pathlib.Path:
         """Mounts anew, so that the client has nothing cached."""
         name = f"{host}-mount{number}"
@@ -82,6 +86,12 @@ class Cairn(Target):
 
     def count_dropped_copies(self) -> int:
         return self._ask("events").count("COPIES_MISSING")
+
+    def list_slow_servers(self) -> set[str]:
+        items = json.loads(self._ask("health", "--json"))
+        texts = [item["text"] for item in items if item["code"] == "SERVER_SLOW"]
+        return {host for host in SERVERS
+                if any(text.startswith(f"on {self.rack.address[host]}:") for text in texts)}
 
     def _metaservers(self) -> str:
         return ",".join(self.rack.address[host] for host in SERVERS[:3])

@@ -170,6 +170,15 @@ def frozen_server(bench: Bench) -> Iterator[Row]:
     yield Row("one server frozen: slowest read of 4 MiB, s", longest)
 
 
+def named_slow(bench: Bench, what: str, culprit: str | None) -> Iterator[Row]:
+    named = bench.target.list_slow_servers()
+    if named is None:
+        return
+    if culprit is not None:
+        yield Row(f"{what}: it is named (1 is yes)", int(culprit in named))
+    yield Row(f"{what}: servers that are named wrongly", len(named - {culprit}))
+
+
 def slow_link(bench: Bench) -> Iterator[Row]:
     """One server's link falls to a twentieth. Writes get 20 s to find that out."""
     names = bench.store_parts()
@@ -183,6 +192,7 @@ def slow_link(bench: Bench) -> Iterator[Row]:
         count = bench.scaled(18)
         seconds = sum(timed(write, place / f"late{number}", 4 * MIB) for number in range(count))
         yield Row("one server at a twentieth: write, MiB/s", 4 * count / seconds, bench.links())
+        yield from named_slow(bench, "one server at a twentieth", "s5")
 
 
 def read_blocks(path: pathlib.Path, size: int, seconds: float) -> list[float]:
@@ -216,6 +226,7 @@ def slow_disks(bench: Bench) -> Iterator[Row]:
             count = sum(len(reader.result()) for reader in readers)
         yield Row(f"{what}: uncached blocks, reads/s", count / seconds)
         yield Row(f"{what}: a cached block, 9th decile, ms", ninth_decile_ms(cached))
+        yield from named_slow(bench, what, hosts[0] if len(hosts) == 1 else None)
         now = bench.target.count_dropped_copies()
         if now is not None and dropped is not None:
             yield Row(f"{what}: times that copies were dropped", now - dropped)
