@@ -115,8 +115,8 @@ void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent)
 bool OpenRegistry::CloseAlone(InodeId inode) {
   absl::MutexLock lock(&mu_);
   const auto hold = holds_.find(inode);
-  const bool alone = hold != holds_.end() && hold->second.count == 1 &&
-                     !closing_.contains(inode) && !unreported_.contains(inode);
+  const bool alone = hold != holds_.end() && hold->second.count == 1 && !closing_.contains(inode) &&
+                     !unreported_.contains(inode);
   if (!alone || !closing_alone_.insert(inode).second) return false;
   holds_.erase(hold);
   return true;

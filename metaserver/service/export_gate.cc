@@ -103,7 +103,7 @@ Status ExportGate::ConfinedCall::Check(const ReadView& view) const {
 
 void ExportGate::ConfinedCall::DropAccessesOutside(const ReadView& view) {
   v1::CommitAccessTimesRequest all;
-  CAIRN_CHECK(all.ParseFromString(request_.body));  // ParseExportRequest has written it.
+  CAIRN_CHECK(all.ParseFromString(request_.body));    // ParseExportRequest has written it.
   if (all.accesses_size() > kMaxAccessTimes) return;  // The handler refuses it.
   v1::CommitAccessTimesRequest inside;
   *inside.mutable_id() = all.id();
