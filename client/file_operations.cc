@@ -214,8 +214,8 @@ FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
   if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
-  // An open that only writes does not wait for sharers, so the version may not show their writes.
-  const bool knows_version = (flags & O_ACCMODE) != O_WRONLY || mount_.cache.MayRead(file->id());
+  // Without a lease the version may not show what sharers write, and nobody would recall the pages.
+  const bool knows_version = mount_.cache.MayRead(file->id());
   const bool keep_cache = (flags & kOpenForMount) == 0 &&
                           file->pages()->OnOpen(response.attributes().version()) && knows_version;
   if (!keep_cache) file->reader().Invalidate();

@@ -167,8 +167,8 @@ Status MetadataService::CheckLends(const PeerIdentity& peer, InodeId inode, uint
 void MetadataService::OpenInode(const v1::OpenRequest& request, const EntryDone& done) {
   const SessionId session(request.id().session());
   const InodeId inode(request.inode());
-  // One more writer of a shared file reads nothing, so the others need not stop. A sharer has no
-  // outdated pages, and may need this open's token to answer a recall (rule L4).
+  // One more writer of a shared file reads nothing, so the others need not stop. A sharer may need
+  // this open's token to answer a recall (rule L4). Neither gets a lease, so neither keeps pages.
   const bool only_writes = (request.flags() & O_ACCMODE) == O_WRONLY;
   if (only_writes ? leases_.CountSharers(inode) > 0 : leases_.Shares(session, inode)) {
     return OpenSettled(request, done);

@@ -74,6 +74,14 @@ void LeaseTable::RecallForRange(const Operation& operation, Object& object, Read
   }
 }
 
+// Sharers use up their shares together, so each flushes at once and not only when its turn comes.
+void LeaseTable::RecallIfTooManyRanges(SessionId session, InodeId inode, Ready& ready) {
+  Object& object = objects_.at(inode);
+  if (object.ranges == nullptr || !object.ranges->HasTooMany(session)) return;
+  Holder& holder = *Find(object, session);
+  if (holder.keeps != v1::LEASE_NONE) Recall(inode, holder, v1::LEASE_NONE, nullptr, ready);
+}
+
 void LeaseTable::BeginWritingRange(SessionId session, InodeId inode, const v1::WriteRange& range,
                                    std::function<void(Change, bool shares)> go) {
   const auto shares = std::make_shared<bool>(false);

@@ -198,6 +198,7 @@ void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {
     const bool as_writer = GoesAheadAsWriter(*operation, object);
     const bool begins = as_writer || (object.queue.empty() && MayBegin(*operation, object));
     if (!begins) {
+      if (operation->range) RecallIfTooManyRanges(operation->session, inode, ready);
       const bool goes_ahead = operation->flushes && Find(object, operation->session) != nullptr;
       object.queue.insert(goes_ahead ? object.queue.begin() : object.queue.end(), operation);
       if (goes_ahead || object.queue.size() == 1 || operation->range) Wake(inode, ready);

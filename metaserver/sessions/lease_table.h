@@ -252,6 +252,8 @@ class LeaseTable {
   static std::vector<SessionId> InTheWayOfRange(const Operation& operation, const Object& object);
   void RecallForRange(const Operation& operation, Object& object, Ready& ready)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecallIfTooManyRanges(SessionId session, InodeId inode, Ready& ready)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   RangeTable& PutSharer(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::optional<v1::WriteRange> AddRange(SessionId session, Object& object,
                                          const v1::WriteRange& range)

@@ -78,6 +78,13 @@ TEST_F(SharedFilesTest, RuleL15ARangeThatARecallHasOvertakenIsNotUsed) {
   EXPECT_EQ(Contents(1), "aaaabbbblate");
 }
 
+TEST_F(SharedFilesTest, RuleL2AnOpenByASharerKeepsNoPages) {
+  for (const int flags : {O_RDWR, O_RDWR, O_RDONLY, O_WRONLY}) {
+    EXPECT_FALSE(Open(inode_, flags).entry.keep_cache);
+  }
+  EXPECT_EQ(Sharers(), 2u);
+}
+
 TEST_F(SharedFilesTest, ARecordInTurnCostsOneRoundTripAndAnOverwriteNone) {
   for (const size_t mount : {0u, 1u}) EXPECT_THAT(On(mount).Fsync(files_[mount]), IsOk());
   const uint64_t before = Extends();
@@ -163,6 +170,7 @@ TEST_F(SharedFilesTest, RuleL1ADescriptorThatSleptDoesNotComeBackBesideSharers) 
   const OpenFilePtr slept = Open(inode_, O_WRONLY).file;
   EXPECT_EQ(Contents(1), "aaaabbbb");
   EXPECT_EQ(Contents(0), "aaaabbbb");
+  Close(std::move(files_[0]));  // Opening this one again would recall the sharers.
   cluster_.StopMetaserver();
   clock_.Advance(std::chrono::seconds(45));
   cluster_.metadata().DropSessions();

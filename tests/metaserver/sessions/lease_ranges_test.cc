@@ -154,6 +154,24 @@ TEST_F(LeaseRangesTest, ASharerThatGoesOnAloneGetsTheFileBack) {
   EXPECT_EQ(Got(kA), "file");
 }
 
+TEST_F(LeaseRangesTest, SharersThatHaveUsedTheirSharesFlushSideBySide) {
+  constexpr uint64_t kSharers = 256;
+  Share();
+  for (uint64_t id = 4; id < kSharers + 2; ++id) {
+    table_.Admit(SessionId(id));
+    Request(SessionId(id), id);
+  }
+  for (uint64_t i = 0; i <= kMaxRangesOfFile / kSharers; ++i) {
+    Request(kA, 1000 + 2 * i);
+    Request(kB, 1001 + 2 * i);
+  }
+  EXPECT_TRUE(IsRecalled(kA) && IsRecalled(kB));
+  Answer(kB);
+  Answer(kA);
+  EXPECT_EQ(Got(kA), "range");
+  EXPECT_EQ(Got(kB), "range");
+}
+
 TEST_F(LeaseRangesTest, ALastCommitFreesTheRangesUnlessTheyAreBeingRecalled) {
   Share();
   table_.StopWriting(kA, kThis);
