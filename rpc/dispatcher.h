@@ -45,6 +45,10 @@ class ServerCall {
   virtual Deadline deadline() const = 0;
   // The peer has hung up: nobody will hear the answer. Only frames tell.
   virtual bool IsAbandoned() const { return false; }
+  // The call waits only for another server now. It no longer counts towards what makes the server
+  // stop reading its connection, or servers that call each other in a circle could all stop.
+  virtual void StopCounting() {}
+
   // From any thread; the bytes are on their way or queued on return, never blocks on the peer.
   virtual void Reply(const google::protobuf::MessageLite& response, Payload payload) = 0;
   virtual void Fail(const Status& status) = 0;
@@ -62,6 +66,7 @@ class Call {
   const PeerIdentity& peer() const { return call_->peer(); }
   Deadline deadline() const { return call_->deadline(); }
   bool IsAbandoned() const { return call_->IsAbandoned(); }
+  void StopCounting() const { call_->StopCounting(); }
 
   void Reply(const Response& response, Payload payload = {}) const {
     call_->Reply(response, std::move(payload));

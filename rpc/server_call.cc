@@ -30,7 +30,8 @@ void FrameCall::Reply(const google::protobuf::MessageLite& response, Payload pay
   header.method = request_.header.method;
   header.request_id = request_.header.request_id;
   auto frame = MakeFrame(header, response, std::move(payload));
-  frame.has_value() ? connection_->Answer(*std::move(frame), bytes_) : SendFailure(frame.error());
+  frame.has_value() ? connection_->Answer(*std::move(frame), bytes_.exchange(0))
+                    : SendFailure(frame.error());
 }
 
 void FrameCall::Fail(const Status& status) {
@@ -45,7 +46,7 @@ void FrameCall::SendFailure(const Status& status) {
   header.request_id = request_.header.request_id;
   header.code = static_cast<uint16_t>(status.code());
   auto frame = MakeFrame(header, MakeDetail(status), {});
-  connection_->Answer(*std::move(frame), bytes_);
+  connection_->Answer(*std::move(frame), bytes_.exchange(0));
 }
 
 }  // namespace cairn

@@ -22,6 +22,7 @@ class FrameCall final : public ServerCall {
   const PeerIdentity& peer() const override { return connection_->peer(); }
   Deadline deadline() const override { return deadline_; }
   bool IsAbandoned() const override { return connection_->IsClosed(); }
+  void StopCounting() override { connection_->StopCounting(bytes_.exchange(0)); }
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override;
   void Fail(const Status& status) override;
 
@@ -31,7 +32,7 @@ class FrameCall final : public ServerCall {
 
   const std::shared_ptr<ServerConnection> connection_;
   const Frame request_;
-  const size_t bytes_;
+  std::atomic<size_t> bytes_;
   const Deadline deadline_;
   std::atomic<bool> answered_{false};
 };

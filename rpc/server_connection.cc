@@ -195,6 +195,11 @@ void ServerConnection::Answer(OutgoingFrame frame, size_t request_bytes) {
   ResumeIfPaused();
 }
 
+void ServerConnection::StopCounting(size_t request_bytes) {
+  unanswered_bytes_ -= request_bytes;
+  ResumeIfPaused();
+}
+
 void ServerConnection::Send(OutgoingFrame frame) {
   bool dropped = false;
   bool cut = CutByFault(FaultOperation::kSend, dropped);

@@ -70,6 +70,8 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
 
   // From any thread. Dropped quietly once the connection is closed.
   void Answer(OutgoingFrame frame, size_t request_bytes);
+  // From any thread. So many bytes of a request count as answered already.
+  void StopCounting(size_t request_bytes);
   const PeerIdentity& peer() const { return peer_; }
   bool IsClosed() const { return closed_; }  // from any thread
 

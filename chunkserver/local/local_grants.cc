@@ -49,7 +49,7 @@ Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
   ASSIGN_OR_RETURN(SharedChunk shared, parts_.disk.store().Share(IdOf(chunk), FileOf(chunk)));
   const GroupRow& row = *assignment.row;
   if (assignment.role == OwnRole::kReplica &&
-      !parts_.groups.Of(row).IsCommitted(row.epoch, shared.blocks.info.version)) {
+      !parts_.groups.Of(row).MayShow(row.epoch, shared.blocks.info.version)) {
     return Fail(ErrorCode::kNotPrimary, "only the primary of group {} can share chunk {} now",
                 row.id, IdOf(chunk));
   }

@@ -336,6 +336,21 @@ TEST_F(TcpChannelTest, AServerThatAcceptsAndSaysNothingCostsTheDeadlineOnly) {
   EXPECT_EQ(ErrorOf(Ask(*channel, kEcho, "", {}, 100ms)).code(), ErrorCode::kDeadlineExceeded);
 }
 
+TEST_P(ChannelTest, CallsThatHaveStoppedCountingDoNotPauseTheirConnection) {
+  StartServer();
+  auto channel = NewChannel();
+  const Payload large = Payload::CopyOf(std::string(kMaxPayloadBytes, 'x'));
+  std::vector<std::shared_ptr<ServerCall>> calls;
+  for (int i = 0; i < 20; ++i) {  // A connection is paused beyond 16 of them.
+    channel->CallAsync(kHold, Text("x"), large, Deadline::After(60s), [](const auto&) {});
+    AwaitHeld(1);
+    calls.push_back(TakeHeld().at(0));
+    calls.back()->StopCounting();
+  }
+  calls.clear();
+  EXPECT_EQ(Ask(*channel, kEcho, "x"), "x");
+}
+
 TEST_P(ChannelTest, ALateCallGoesOnWithoutItsCaller) {
   StartServer();
   auto channel = NewChannel();

@@ -59,8 +59,17 @@ class GroupState {
   void TakeMark(const CommitMark& mark);
   // This disk has a chunk in this version.
   void NoteStored(ChunkVersion version) { newest_stored_ = std::max(newest_stored_, version); }
-  // Returns whether a replica may show a chunk in this version to a read of this epoch.
+  // A repair puts a block from this version into a chunk that keeps its older one.
+  void NoteBorrowed(ChunkVersion version) {
+    newest_borrowed_ = std::max(newest_borrowed_, version);
+    NoteStored(version);
+  }
+  // Returns whether the mark of this epoch covers the version.
   bool IsCommitted(Epoch epoch, ChunkVersion version) const;
+  // Returns whether a replica may show a chunk in this version to a read of this epoch.
+  bool MayShow(Epoch epoch, ChunkVersion version) const {
+    return IsCommitted(epoch, version) && newest_borrowed_ < mark_.version;
+  }
   // Returns whether this is a replica that has chunks which its mark does not cover.
   bool NeedsMark() const {
     return role_ == OwnRole::kReplica && (mark_.epoch < epoch_ || newest_stored_ >= mark_.version);
@@ -116,6 +125,7 @@ class GroupState {
   bool was_active_ = false;
   CommitMark mark_;
   ChunkVersion newest_stored_;
+  ChunkVersion newest_borrowed_;
 };
 
 }  // namespace cairn

@@ -27,4 +27,9 @@ bool MemberFailures::NoteFailure(ServerId member, const Status& status, BootTime
   return true;
 }
 
+bool MemberFailures::IsPastExcuse(ServerId member, BootTime now) const {
+  const auto found = failing_.find(member);
+  return found != failing_.end() && now - found->second.since >= kExcusedFor;
+}
+
 }  // namespace cairn

@@ -24,10 +24,14 @@ class MemberFailures {
   // for the metaserver meanwhile, which then removes it without having to believe anybody.
   static constexpr Duration kReportAfter = std::chrono::seconds(2);
   static constexpr Duration kReportEvery = std::chrono::seconds(1);
+  // A member that only says that it is busy is believed for this long.
+  static constexpr Duration kExcusedFor = std::chrono::seconds(30);
 
   void NoteAnswer(ServerId member) { failing_.erase(member); }
   // Returns whether the member is to be reported now.
   bool NoteFailure(ServerId member, const Status& status, BootTime now);
+  // Returns whether the member has failed for so long that being busy is no excuse.
+  bool IsPastExcuse(ServerId member, BootTime now) const;
 
  private:
   struct Failing {

@@ -78,11 +78,9 @@ std::optional<DiskQueue::Job> DiskQueue::AwaitJob(Worker& worker) {
 }
 
 void DiskQueue::EndJob(Worker& worker, DiskWork kind) {
-  const BootTime now = clock_.Now();
   absl::MutexLock lock(&mu_);
   --lanes_[static_cast<size_t>(kind)].running;
   --running_;
-  if (kind != DiskWork::kRead) last_written_ = now;
   idle_.push_back(&worker);
   StartJobs();
 }
@@ -93,10 +91,10 @@ bool DiskQueue::AwaitIdle(Deadline deadline) {
   return is_idle() || AwaitUntil(mu_, is_idle, deadline);
 }
 
-bool DiskQueue::HasWrittenWithin(Duration time) const {
-  const BootTime now = clock_.Now();
+void DiskQueue::YieldToClients() {
+  const auto has_room = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return running_ < depth_ / 4; };
   absl::MutexLock lock(&mu_);
-  return last_written_.has_value() && now - *last_written_ < time;
+  if (!has_room()) AwaitUntil(mu_, has_room, Deadline::After(kBackgroundPatience));
 }
 
 void DiskQueue::Stop() {

@@ -41,10 +41,9 @@ class DiskQueue {
 
   // Waits until no task runs. Returns false if the deadline passes first.
   bool AwaitIdle(Deadline deadline);
-  // Repair and scrub have threads of their own, and call this before each step.
-  void YieldToClients() { AwaitIdle(Deadline::After(kBackgroundPatience)); }
-  // Returns whether a write or a sync has ended within this time.
-  bool HasWrittenWithin(Duration time) const;
+  // Repair and scrub have threads of their own, and call this before each step. It waits while a
+  // quarter of the threads work for clients, but at most for kBackgroundPatience.
+  void YieldToClients();
 
   // Waits until all tasks have run. Later ones run on the thread that submits them.
   void Stop();
@@ -78,7 +77,6 @@ class DiskQueue {
   mutable absl::Mutex mu_;
   std::array<Lane, 3> lanes_ ABSL_GUARDED_BY(mu_);  // by DiskWork
   int running_ ABSL_GUARDED_BY(mu_) = 0;
-  std::optional<BootTime> last_written_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::list<Worker> workers_ ABSL_GUARDED_BY(mu_);
   std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);  // The last has the warmest caches.

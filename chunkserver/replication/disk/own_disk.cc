@@ -35,6 +35,7 @@ Status OwnDisk::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
   Status status =
       sync == v1::ReplicateRequest::SYNC_CHUNK ? store_.Sync({&id, 1}) : store_.Sync({});
   StopIfFailed(status);
+  if (status.ok()) NoteWritten();
   return status;
 }
 

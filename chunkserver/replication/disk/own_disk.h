@@ -37,6 +37,13 @@ class OwnDisk {
   }
   bool has_failed() const { return failed_; }
 
+  // The store has carried out a write or a sync.
+  void NoteWritten() { last_written_ = clock_.Now(); }
+  bool HasWrittenWithin(Duration time) const {
+    const BootTime last = last_written_;
+    return last != BootTime() && clock_.Now() - last < time;
+  }
+
   // Returns false also if the store fails, because the next use of the chunk reports that.
   bool LacksChunk(ChunkId id);
   // Returns whether the chunk has suspect blocks that must stay as they are until another member
@@ -57,6 +64,7 @@ class OwnDisk {
   SystemClock clock_;
   CopyThrottle throttle_{clock_};
   std::atomic<bool> failed_{false};
+  std::atomic<BootTime> last_written_{BootTime()};
   DiskQueue queue_;  // It comes last, because its tasks use the rest.
 };
 

@@ -153,6 +153,16 @@ bool PlacementGroup::IsCommitted(Epoch epoch, ChunkVersion version) const {
   return state_.IsCommitted(epoch, version);
 }
 
+void PlacementGroup::NoteBorrowed(ChunkVersion version) {
+  absl::MutexLock lock(&mu_);
+  state_.NoteBorrowed(version);
+}
+
+bool PlacementGroup::MayShow(Epoch epoch, ChunkVersion version) const {
+  absl::MutexLock lock(&mu_);
+  return state_.MayShow(epoch, version);
+}
+
 bool PlacementGroup::NeedsMark() const {
   absl::MutexLock lock(&mu_);
   return state_.NeedsMark();
@@ -166,6 +176,11 @@ void PlacementGroup::NoteAnswer(ServerId member) {
 bool PlacementGroup::NoteFailure(ServerId member, const Status& status, BootTime now) {
   absl::MutexLock lock(&mu_);
   return failures_.NoteFailure(member, status, now);
+}
+
+bool PlacementGroup::IsPastExcuse(ServerId member, BootTime now) const {
+  absl::MutexLock lock(&mu_);
+  return failures_.IsPastExcuse(member, now);
 }
 
 bool PlacementGroup::RequestRecovery() {

@@ -76,11 +76,14 @@ class PlacementGroup {
   void TakeMark(const CommitMark& mark);
   void NoteStored(ChunkVersion version);
   bool IsCommitted(Epoch epoch, ChunkVersion version) const;
+  void NoteBorrowed(ChunkVersion version);
+  bool MayShow(Epoch epoch, ChunkVersion version) const;
   bool NeedsMark() const;
 
   // As in MemberFailures.
   void NoteAnswer(ServerId member);
   bool NoteFailure(ServerId member, const Status& status, BootTime now);
+  bool IsPastExcuse(ServerId member, BootTime now) const;
 
   // Recovery on the primary. The first three are the methods of JobSchedule.
   bool RequestRecovery();

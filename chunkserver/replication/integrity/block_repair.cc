@@ -128,6 +128,8 @@ Status BlockRepair::CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t 
   RETURN_IF_ERROR(FetchInto(group, own.info.id, copy, block, bytes));
   const uint32_t crc = copy.blocks.crcs(static_cast<int>(block));
   if (crc != own.crcs[block]) {
+    // The block may be that of a write in flight, which no read must see yet (rule C8).
+    parts_.groups.Of(group).NoteBorrowed(InfoOf(copy.blocks.summary()).version);
     own.info.last_session = SessionId();
     own.info.last_sequence = 0;
     ChunkGate& gate = *parts_.disk.GateOf(own.info.id);

@@ -15,23 +15,26 @@ void PeerHealth::Answered(PlacementGroup& group, ServerId server) {
 
 void PeerHealth::Failed(PlacementGroup& group, Epoch epoch, ServerId server, const Status& status) {
   const bool unreachable = IsUnreachable(status);
-  const bool is_late = status.code() == ErrorCode::kDeadlineExceeded;
   if (status.code() == ErrorCode::kNoSpace) NoteSpace(server, 0, true);
   {
     absl::MutexLock lock(&mu_);
     Peer& peer = peers_[server];
-    peer.unreachable = unreachable && !(is_late && clock_.Now() < peer.busy_until);
+    peer.unreachable = unreachable && clock_.Now() >= peer.busy_until;
   }
   if (!group.NoteFailure(server, status, clock_.Now())) return;
-  // kBusy says that the write before this one is late.
-  const bool may_be_busy = is_late || (status.code() == ErrorCode::kBusy && WasBusy(server));
+  // A connection that is full refuses like a broken one, and kBusy says that an earlier write is
+  // late.
+  const bool may_be_busy =
+      (unreachable || (status.code() == ErrorCode::kBusy && WasBusy(server))) &&
+      !group.IsPastExcuse(server, clock_.Now());
   const v1::MemberFault fault = unreachable ? v1::FAULT_UNREACHABLE : v1::FAULT_ANSWERED_ERROR;
-  workers_.Submit([this, &group, epoch, server, fault, may_be_busy, reason = status.ToString()] {
-    if (may_be_busy && IsOnlyBusy(server)) return Answered(group, server);
-    LOG_WARN("member does not finish a write, reporting it group={} server={} reason={}",
-             group.id(), server, reason);
-    reports_.ReportMember(group.id(), epoch, server, fault, reason);
-  });
+  workers_.Submit(
+      [this, id = group.id(), epoch, server, fault, may_be_busy, reason = status.ToString()] {
+        if (may_be_busy && IsOnlyBusy(server)) return;
+        LOG_WARN("member does not finish a write, reporting it group={} server={} reason={}", id,
+                 server, reason);
+        reports_.ReportMember(id, epoch, server, fault, reason);
+      });
 }
 
 // Many groups may ask about one silent server at once, and each question holds a thread.
@@ -47,6 +50,7 @@ bool PeerHealth::IsOnlyBusy(ServerId server) {
   absl::MutexLock lock(&mu_);
   Peer& peer = peers_[server];
   peer.busy_until = is_busy ? clock_.Now() + kRememberedFor : BootTime();
+  if (is_busy) peer.unreachable = false;
   if (!is_busy) peer.not_busy_until = clock_.Now() + MemberFailures::kReportAfter;
   return is_busy;
 }

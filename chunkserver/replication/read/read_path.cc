@@ -112,7 +112,7 @@ void ReadPath::OnRead(const Attempt& attempt, Result<ChunkRead> read) {
 void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Result<ChunkRead> read) {
   if (read.has_value() && !read->absent) {
     PlacementGroup& group = parts_.groups.Of(row);
-    if (group.IsCommitted(row.epoch, read->version) ||
+    if (group.MayShow(row.epoch, read->version) ||
         ReplicationBugIs(ReplicationBug::kUncommittedRead)) {
       return ReplyWith(call, *std::move(read));
     }

@@ -23,6 +23,7 @@ class RelayedCall final : public ServerCall {
   void Fail(const Status& status) override { call_.Fail(status); }
 
   void Reply(const google::protobuf::MessageLite& response, Payload /*payload*/) override {
+    call_.StopCounting();  // The queue to the next member has a limit of its own.
     absl::ReleasableMutexLock lock(&mu_);
     answer_.CheckTypeAndMergeFrom(response);
     stored_ = SystemClock().Now();

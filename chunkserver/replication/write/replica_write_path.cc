@@ -66,6 +66,7 @@ void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate,
                             : parts_.disk.store().Write(write);
   parts_.disk.StopIfFailed(status);
   if (!status.ok()) return RepairAndRetry(call, gate, repairs, status);
+  parts_.disk.NoteWritten();
   gate->known_version = gate->newest_replicated = write.version;
   operation->group.NoteStored(write.version);
   // Should this server become the primary, all that it has by then is finished.

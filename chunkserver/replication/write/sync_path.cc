@@ -271,6 +271,7 @@ void SyncPath::SyncReplica(const SyncCall& call) {
     const Status status = parts_.disk.store().Sync(IdsOf(call.request()));
     parts_.disk.StopIfFailed(status);
     if (!status.ok()) return call.Fail(status);
+    parts_.disk.NoteWritten();
     call.Reply(DescribeDisk());
   };
   // A request without chunks only asks how the disk is, and must not wait for it.
@@ -282,7 +283,7 @@ v1::SyncChunksResponse SyncPath::DescribeDisk() const {
   v1::SyncChunksResponse response;
   response.set_available_bytes(parts_.disk.space().available_bytes());
   response.set_near_full(parts_.disk.space().near_full());
-  response.set_busy(parts_.disk.queue().HasWrittenWithin(MemberFailures::kReportAfter));
+  response.set_busy(parts_.disk.HasWrittenWithin(MemberFailures::kReportAfter));
   return response;
 }
 

@@ -144,6 +144,7 @@ Status WritePath::WriteHere(const OrderedWrite& write) {
   here.version = write.version;
   Status status = parts_.disk.store().Write(here);
   parts_.disk.StopIfFailed(status);
+  if (status.ok()) parts_.disk.NoteWritten();
   return status;
 }
 

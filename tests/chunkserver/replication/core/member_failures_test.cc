@@ -41,5 +41,16 @@ TEST(OutcomeIsUnknown, WhereTheCallMayHaveBeenCarriedOut) {
   }
 }
 
+TEST(MemberExcuseTest, RuleC7BeingBusyIsNoExcuseForEver) {
+  MemberFailures failures;
+  const ServerId member(2);
+  const BootTime start{std::chrono::hours(1)};
+  failures.NoteFailure(member, Status(ErrorCode::kDeadlineExceeded, ""), start);
+  EXPECT_FALSE(failures.IsPastExcuse(member, start + MemberFailures::kExcusedFor / 2));
+  EXPECT_TRUE(failures.IsPastExcuse(member, start + MemberFailures::kExcusedFor));
+  failures.NoteAnswer(member);
+  EXPECT_FALSE(failures.IsPastExcuse(member, start + MemberFailures::kExcusedFor));
+}
+
 }  // namespace
 }  // namespace cairn::rows

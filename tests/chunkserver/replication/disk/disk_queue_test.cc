@@ -116,19 +116,6 @@ TEST_F(DiskQueueTest, BackgroundWorkWaitsForClientsButNotForEver) {
   EXPECT_TRUE(patience.Passed());
 }
 
-TEST_F(DiskQueueTest, OnlyWritesAndSyncsThatEndShowThatTheDiskWrites) {
-  const Duration second = std::chrono::seconds(1);
-  Note(DiskWork::kRead, 'r');
-  ASSERT_TRUE(queue_.AwaitIdle(Deadline::After(10 * second)));
-  Occupy(DiskWork::kWrite, 0);
-  EXPECT_FALSE(queue_.HasWrittenWithin(second));
-  Release(0);
-  ASSERT_TRUE(queue_.AwaitIdle(Deadline::After(10 * second)));
-  EXPECT_TRUE(queue_.HasWrittenWithin(second));
-  clock_.Advance(second);
-  EXPECT_FALSE(queue_.HasWrittenWithin(second));
-}
-
 TEST_F(DiskQueueTest, StoppingDropsNoTask) {
   for (int i = 0; i < 100; ++i) Note(DiskWork::kSync, 's');
   queue_.Stop();
@@ -187,14 +174,17 @@ class LateMemberTest : public testing::Test {
 
 TEST_F(LateMemberTest, IsNotReportedWhileItsDiskFinishesWrites) {
   EXPECT_TRUE(TimeOutUntil([&] {
-    cluster_.replication(kB).parts().disk.queue().Submit(DiskWork::kWrite, [] {});
+    cluster_.replication(kB).parts().disk.NoteWritten();
     return cluster_.replication(kA).parts().peer_health.WasBusy(kB);
   }));
   EXPECT_TRUE(cluster_.reports().empty());
 }
 
 TEST_F(LateMemberTest, IsReportedIfItsDiskFinishesNone) {
+  cluster_.store(kB).FailWrites(Status(ErrorCode::kBusy, "for ever"));
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('n'), 1);
   EXPECT_TRUE(TimeOutUntil([&] { return !cluster_.reports().empty(); }));
+  EXPECT_FALSE(cluster_.replication(kA).parts().peer_health.WasBusy(kB));
 }
 
 }  // namespace

@@ -101,6 +101,21 @@ TEST_F(ReplicaReadTest, AReplicaLeavesADamagedBlockToThePrimaryAndMendsIt) {
   EXPECT_TRUE(ComesToShow(kB, 'o'));
 }
 
+TEST_F(ReplicaReadTest, RuleC8ABlockThatARepairTookFromAWriteInFlightIsNotShown) {
+  ASSERT_TRUE(ComesToShow(kB, 'o'));
+  for (const ServerId server : {kB, kC}) {
+    cluster_.store(server).Corrupt(kChunk, 0);
+    cluster_.network().Hold(kA, server, v1::CHUNK_REPLICATE);
+  }
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('n'), 2);
+  const Epoch epoch(cluster_.epoch());
+  ASSERT_TRUE(cluster_.replication(kB).repair().RepairRange(kGroup, epoch, kChunk, {0, 1}).ok());
+  ASSERT_EQ(cluster_.store(kB).Bytes(kChunk), Block('n'));
+  EXPECT_EQ(ByteAt(kB), '-');
+  cluster_.network().ReleaseAll();
+  EXPECT_TRUE(ComesToShow(kB, 'n'));
+}
+
 TEST_F(ReplicaReadTest, ARequestForTooManyMarksIsRefused) {
   v1::FetchMarksRequest request;
   for (int i = 0; i <= MarkExchange::kMaxGroupsPerRequest; ++i) request.add_groups(kGroup.value);
