@@ -166,7 +166,10 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
       (void)map_->Refresh(clock_.Now(), layout, Deadline::After(kLongestRefresh));
     });
   }
-  const bool queues_up = copies.size() > 1 && TrafficOf(request.length()) == Traffic::kBulk;
+  const bool is_bulk = TrafficOf(request.length()) == Traffic::kBulk;
+  if (!is_bulk && copies.front().distance != Distance::kOwnHost)
+    windows_.NoteSmallRead(clock_.Now());
+  const bool queues_up = copies.size() > 1 && is_bulk;
   const Duration timeout = kLongestRead + (queues_up ? balancer_.Backlog() : Duration::zero());
   return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request), timeout,
                                       deadline);
@@ -388,9 +391,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (client_->map_->GetDistance(primary_) == Distance::kOwnHost) return;
     const BootTime now = SystemClock().Now();
     client_->windows_.CountBytes(write_.data.size(), now);
-    // The time of a flush says nothing about the links.
-    if (request_.may_create() || request_.sync()) return;
-    client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes, now - began_);
+    client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes, now - began_,
+                                       request_.may_create() || request_.sync());
   }
 
   void OnSuccess(const RawReply& reply) {

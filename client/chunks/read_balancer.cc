@@ -44,15 +44,17 @@ void ReadBalancer::Rank(std::vector<Copy>& copies, const ReadRange& range) const
   absl::MutexLock lock(&mu_);
   const auto until = primary_until_.find(copies.front().route.group);
   const bool wants_primary = until != primary_until_.end() && now < until->second;
+  const uint64_t bias = bulk_bytes_ > kPrimaryBiasBytes ? 0 : kPrimaryBiasBytes;
   const auto rank = [&](const Copy& copy) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     const auto known = disks_.find(copy.route.server);
     const Disk& disk = known == disks_.end() ? unused : known->second;
     // Copies on this host share its processors and its cache, so spreading reads gains nothing.
     const bool spreads = copy.distance != Distance::kOwnHost;
     const uint64_t load = spreads ? disk.load_bytes : 0;
-    return std::tuple(copy.is_slow || now < disk.penalty_end, wants_primary && !copy.is_primary,
-                      copy.distance, spreads && !ContinuesStripe(disk.last_read, range),
-                      load + (copy.is_primary ? 0 : kPrimaryBiasBytes), !copy.is_primary);
+    return std::tuple(copy.is_slow || disk.late_calls > 0 || now < disk.penalty_end,
+                      wants_primary && !copy.is_primary, copy.distance,
+                      spreads && !ContinuesStripe(disk.last_read, range),
+                      load + (copy.is_primary ? 0 : bias), !copy.is_primary);
   };
   std::ranges::sort(copies, {}, rank);
 }
@@ -80,6 +82,7 @@ ReadBalancer::Call ReadBalancer::Begin(const Copy& copy, const ReadRange& range)
   if (queue.calls++ == 0) queue.progress = now;
   if (IsBulkRead(range.length)) {
     bulk_bytes_ += range.length;
+    queue.bytes += range.length;
     if (queue.calls == 1) ++bulk_disks_;
   }
   return {copy.route.server, copy.distance == Distance::kOwnHost, range.length, now};
@@ -92,7 +95,10 @@ void ReadBalancer::End(const Call& call, Outcome outcome) {
   Queue& queue = QueueOf(disk, call.length);
   const bool was_late = call.sent < disk.penalized;
   if (outcome == Outcome::kAnswered && !was_late) Learn(call, queue, now);
-  if (outcome == Outcome::kUnreachable || was_late) Penalize(disk, call, now);
+  if (outcome == Outcome::kUnreachable || was_late) {
+    Penalize(disk, call, now);
+    disk.late_calls = std::max(disk.late_calls - 1, 0);
+  }
   CountBusyTime(queue, now);
   if (outcome != Outcome::kRefused) {
     queue.times.set_calls(queue.times.calls() + 1);
@@ -104,6 +110,7 @@ void ReadBalancer::End(const Call& call, Outcome outcome) {
   disk.load_bytes -= LoadOfRead(call.length);
   if (IsBulkRead(call.length)) {
     bulk_bytes_ -= call.length;
+    queue.bytes -= call.length;
     if (queue.calls == 0) --bulk_disks_;
   }
 }
@@ -124,17 +131,25 @@ void ReadBalancer::Penalize(Disk& disk, const Call& call, BootTime now) {
     const bool is_again = disk.penalty > Duration::zero() && now < disk.penalty_end + kMaxPenalty;
     disk.penalty = is_again ? std::min(2 * disk.penalty, kMaxPenalty) : kFirstPenalty;
     disk.penalized = now + Duration(1);
+    disk.late_calls = disk.queues[0].calls + disk.queues[1].calls;
   }
   disk.penalty_end = now + disk.penalty;
 }
 
+// While other disks keep the mount's link busy, a second request would only take their place. TCP
+// also lets one connection of a full link stand still for a while.
 Duration ReadBalancer::Patience(const Call& call) const {
   absl::MutexLock lock(&mu_);
   const Disk& disk = disks_.at(call.server);
-  if (call.sent < disk.penalized) return Duration::zero();
-  const bool is_bulk = IsBulkRead(call.length);
-  const BootTime since = is_bulk ? disk.queues[1].progress : call.sent;
-  const Duration usual = is_bulk ? 3 * time_per_mib_ * bulk_disks_ : 4 * small_latency_;
+  BootTime since = call.sent;
+  Duration usual = 4 * small_latency_;
+  if (IsBulkRead(call.length)) {
+    const Queue& queue = disk.queues[1];
+    const auto others_mib = static_cast<int64_t>((bulk_bytes_ - queue.bytes) / kMibBytes);
+    since = queue.progress;
+    usual =
+        3 * time_per_mib_ * bulk_disks_ + std::min(time_per_mib_ * others_mib, kMaxExtraPatience);
+  }
   return std::max(since + std::max(usual, kMinPatience) - clock_.Now(), Duration::zero());
 }
 

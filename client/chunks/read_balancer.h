@@ -28,10 +28,13 @@ struct ReadRange {
 class ReadBalancer {
  public:
   // A sequence of reads stays with one disk for this long, so that the disk need not seek.
-  static constexpr uint32_t kStripeBytes = 4u << 20;
-  // A replica is asked when the primary has this much more to do. Until then one cache has it all.
-  static constexpr uint64_t kPrimaryBiasBytes = 3u << 20;
+  static constexpr uint32_t kStripeBytes = 2U << 20;
+  // A replica is asked when the primary has this much more to do, so that one cache has it all.
+  // That ends once the mount has more large reads than this under way, because speed counts then.
+  static constexpr uint64_t kPrimaryBiasBytes = 3U << 20;
   static constexpr Duration kMinPatience = std::chrono::milliseconds(50);
+  // A large read gets up to this much longer while other disks have work to do.
+  static constexpr Duration kMaxExtraPatience = std::chrono::seconds(1);
   // A disk that has failed a read or was overtaken is asked last for this long. The time doubles if
   // that happens again soon after.
   static constexpr Duration kFirstPenalty = std::chrono::seconds(2);
@@ -78,8 +81,9 @@ class ReadBalancer {
   // The calls of one disk that have one kind of traffic.
   struct Queue {
     int calls = 0;
-    BootTime progress;  // A call has last ended then, or the first one has begun.
-    BootTime counted;   // `times` has the busy time up to here.
+    uint64_t bytes = 0;  // Only large reads are counted.
+    BootTime progress;   // A call has last ended then, or the first one has begun.
+    BootTime counted;    // `times` has the busy time up to here.
     v1::CallTimes times;
   };
   struct Disk {
@@ -88,6 +92,7 @@ class ReadBalancer {
     ReadRange last_read;
     uint32_t overtaken = 0;  // since the last report
     BootTime penalized;      // The calls that were sent before this time are the late ones.
+    int late_calls = 0;      // So many of those have not ended.
     Duration penalty{0};
     BootTime penalty_end;
   };

@@ -1,5 +1,5 @@
-// Finds out whether one chunk at a time fills the mount's own link (decision 0034). If it does,
-// more chunks only lengthen the queue on that link, in which the mount's small calls wait too.
+// Decides when writes make way for the mount's small reads (decision 0034). If its own link is the
+// limit, one chunk with half a window fills it too, and leaves no queue in which those would wait.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,9 @@
 
 namespace cairn::client {
 
-// It measures the rate with many chunks, and then tries one. It stays with one while the rate is
-// the same. Each try that fails doubles the time until the next. Thread-compatible.
+// It measures the rate with many chunks, and tries one when small reads come. It stays with one
+// while the rate is about the same. Each try that fails doubles the time until the next.
+// Thread-compatible.
 class WriteWidth {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(250);
@@ -19,14 +20,16 @@ class WriteWidth {
   static constexpr int kMaxNarrowIntervals = 240;
 
   bool is_narrow() const { return is_narrow_; }
+  void NoteSmallRead(BootTime now) { last_small_read_ = now; }
   void NoteAcknowledged(uint64_t bytes, BootTime now);
 
  private:
-  void EndWideInterval(double rate);
-  void EndNarrowInterval(double rate);
+  void Begin(bool is_narrow, BootTime now);
+  void EndNarrowInterval(double rate, BootTime now);
 
   BootTime interval_began_;
   BootTime last_acknowledged_;
+  BootTime last_small_read_;
   uint64_t bytes_ = 0;
   bool is_narrow_ = false;
   int intervals_ = 0;  // since the last change of is_narrow_

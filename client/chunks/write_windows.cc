@@ -22,9 +22,16 @@ WriteWindow WriteWindows::Of(ServerId primary, Distance distance, bool is_new_ch
   }
   const uint64_t frame_bytes = std::bit_floor(bytes / kFramesPerWindow);
   WriteWindow window{primary, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
+  if (!is_narrow) return window;
+  window.bytes = bytes / 2 / window.frame_bytes * window.frame_bytes;
   // The first frame of a chunk waits for flushes and perhaps for connections, so it goes ahead.
-  if (is_narrow) window.overtaking_bytes = is_new_chunk ? 1 : 0;
+  window.overtaking_bytes = is_new_chunk ? 1 : 0;
   return window;
+}
+
+void WriteWindows::NoteSmallRead(BootTime now) {
+  absl::MutexLock lock(&mu_);
+  width_.NoteSmallRead(now);
 }
 
 void WriteWindows::CountBytes(uint64_t bytes, BootTime now) {
@@ -33,7 +40,8 @@ void WriteWindows::CountBytes(uint64_t bytes, BootTime now) {
 }
 
 // By Little's law, the bytes in flight divided by their latency are the rate.
-void WriteWindows::NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency) {
+void WriteWindows::NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency,
+                                    bool has_flushed) {
   constexpr double kGain = 0.25;
   latency = std::max(latency, Duration(1));
   absl::MutexLock lock(&mu_);
@@ -41,6 +49,7 @@ void WriteWindows::NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, 
   path.min_latency = std::min(path.min_latency, latency);
   const std::chrono::duration<double> target = kQueueDelay + 2 * path.min_latency;
   const double wanted = static_cast<double>(in_flight_bytes) * (target / latency);
+  if (has_flushed && wanted < path.window_bytes) return;
   path.window_bytes +=
       kGain * (std::clamp<double>(wanted, kMinBytes, kMaxBytes) - path.window_bytes);
 }

@@ -27,7 +27,7 @@ struct WriteWindow {
 // That keeps its links busy, and the queues on them short. Thread-safe. Its lock is a leaf.
 class WriteWindows {
  public:
-  static constexpr uint64_t kMinBytes = 1u << 20;
+  static constexpr uint64_t kMinBytes = 2U << 20;
   static constexpr uint64_t kMaxBytes = 32u << 20;
   static constexpr uint64_t kOwnHostBytes = 8u << 20;  // There is no link to measure.
   // A member passes a frame on only once it has all of it, so a window needs several frames.
@@ -40,10 +40,14 @@ class WriteWindows {
 
   WriteWindow Of(ServerId primary, Distance distance, bool is_new_chunk = false) const;
   // A large frame was acknowledged after `latency`. When it was sent, its file had
-  // `in_flight_bytes` on their way to that primary, the frame included.
-  void NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency);
+  // `in_flight_bytes` on their way to that primary, the frame included. If the latency includes a
+  // flush, the window can only grow.
+  void NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency,
+                        bool has_flushed = false);
   // A primary on another host has acknowledged so many bytes.
   void CountBytes(uint64_t bytes, BootTime now);
+  // A read of a few blocks goes to another host.
+  void NoteSmallRead(BootTime now);
 
  private:
   struct Path {

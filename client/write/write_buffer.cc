@@ -165,7 +165,9 @@ std::optional<Segment> WriteBuffer::Take(uint64_t up_to, WindowAt window_at) {
     Unlist(segment);
     if (Blocked(segment)) continue;
     const WriteWindow window = window_at(*offset);
-    if (segment.length > window.frame_bytes) Split(segment, window.frame_bytes);
+    // The last bytes before a flush stay whole, because each frame may cost the servers a sync.
+    const bool is_full = segment.end() % kWindowBytes == 0;
+    if (is_full && segment.length > window.frame_bytes) Split(segment, window.frame_bytes);
     segment.shared = true;
     segment.primary = window.primary;
     segment.primary_bytes = in_flight_bytes_[window.primary] += segment.length;

@@ -52,10 +52,10 @@ class WriteBuffer {
 
   // Returns the window of the primary that takes the bytes at an offset.
   using WindowAt = absl::FunctionRef<WriteWindow(uint64_t offset)>;
-  // Marks a dirty segment as in flight and returns it, or its first frame if it is longer than one.
-  // It picks the oldest that holds a write numbered at most `up_to`, or else one that reaches the
-  // end of its window. It passes over those whose primary has a full window, so several chunks are
-  // written at once. Returns nullopt if none may be sent now.
+  // Marks a dirty segment as in flight and returns it, or its first frame if it is part of a
+  // stream. It picks the oldest that holds a write numbered at most `up_to`, or else one that
+  // reaches the end of its window. It passes over those whose primary has a full window, so several
+  // chunks are written at once. Returns nullopt if none may be sent now.
   std::optional<Segment> Take(uint64_t up_to, WindowAt window_at);
   // The same without windows, for whole segments.
   std::optional<Segment> Take(uint64_t up_to) {

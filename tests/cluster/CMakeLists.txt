@@ -22,6 +22,7 @@ cairn_cluster_test(one_layout ci SCRIPT layout CASES a_directory_decides_for_wha
 cairn_cluster_test(linearizability_checker ci)
 cairn_cluster_test(linearizability_recorder ci)
 cairn_cluster_test(ailing full)
+cairn_cluster_test(any_copy full)
 cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)

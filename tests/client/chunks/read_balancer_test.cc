@@ -58,12 +58,13 @@ TEST_F(ReadBalancerTest, TheOwnHostComesBeforeTheOwnRackAndThatBeforeThePrimary)
 
 TEST_F(ReadBalancerTest, ALongReadIsSpreadInStripesAndAShortOneIsNot) {
   std::string servers;
-  for (uint32_t number = 0; number < 16; ++number) {
+  for (uint32_t number = 0; number < 12; ++number) {
     const Copy best = Best(Mib(number));
     balancer_.Begin(best, Mib(number));
     servers += std::to_string(best.route.server.value);
   }
-  EXPECT_THAT(servers, ::testing::AnyOf("1111222233331111", "1111333322221111"));
+  EXPECT_THAT(servers,
+              ::testing::AnyOf("111122332233", "111133223322", "111122333322", "111133222233"));
 }
 
 TEST_F(ReadBalancerTest, CopiesOnTheOwnHostAreNotSpread) {
@@ -110,6 +111,15 @@ TEST_F(ReadBalancerTest, AQueueThatMovesIsNotLateAndOneThatStandsIs) {
   EXPECT_EQ(balancer_.Patience(calls.back()), Duration::zero());
 }
 
+TEST_F(ReadBalancerTest, AReadIsNotLateWhileOtherDisksKeepTheLinkBusy) {
+  const ReadBalancer::Call stuck = balancer_.Begin(copies_[0], Mib(0));
+  for (uint32_t number = 1; number < 100; ++number) balancer_.Begin(copies_[1], Mib(number));
+  clock_.Advance(ReadBalancer::kMaxExtraPatience);
+  EXPECT_GT(balancer_.Patience(stuck), Duration::zero());
+  clock_.Advance(ReadBalancer::kMaxExtraPatience);
+  EXPECT_EQ(balancer_.Patience(stuck), Duration::zero());
+}
+
 TEST_F(ReadBalancerTest, WhereAllDisksAreSlowASlowAnswerIsNotLate) {
   Answer(Small(), Ms(300), 30);
   EXPECT_GT(balancer_.Patience(balancer_.Begin(copies_[1], Small())), Ms(900));
@@ -117,11 +127,10 @@ TEST_F(ReadBalancerTest, WhereAllDisksAreSlowASlowAnswerIsNotLate) {
   EXPECT_EQ(balancer_.Patience(balancer_.Begin(copies_[1], Small())), ReadBalancer::kMinPatience);
 }
 
-TEST_F(ReadBalancerTest, AnOvertakenDisksOtherReadsAreLateAndItIsAvoidedUntilTheyEnd) {
+TEST_F(ReadBalancerTest, AnOvertakenDiskIsAvoidedUntilItsLateReadsHaveEnded) {
   const ReadBalancer::Call first = balancer_.Begin(copies_[0], Mib(0));
   const ReadBalancer::Call second = balancer_.Begin(copies_[0], Mib(1));
   balancer_.NoteOvertaken(first);
-  EXPECT_EQ(balancer_.Patience(second), Duration::zero());
   clock_.Advance(2 * ReadBalancer::kFirstPenalty);
   EXPECT_NE(Chosen(), 1U);
   balancer_.End(first, Outcome::kAnswered);

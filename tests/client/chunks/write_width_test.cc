@@ -14,14 +14,26 @@ class WriteWidthTest : public ::testing::Test {
     for (int step = 0; step < seconds * kStepsPerSecond; ++step) {
       narrow += width_.is_narrow() ? 1 : 0;
       now_ = now_ + Duration(std::chrono::seconds(1)) / kStepsPerSecond;
+      if (reads_) width_.NoteSmallRead(now_);
       width_.NoteAcknowledged(width_.is_narrow() ? narrow_rate : wide_rate, now_);
     }
     return static_cast<double>(narrow) / (seconds * kStepsPerSecond);
   }
 
   BootTime now_{std::chrono::hours(1)};
+  bool reads_ = true;
   WriteWidth width_;
 };
+
+TEST_F(WriteWidthTest, WritesMakeWayOnlyWhileThereAreSmallReads) {
+  reads_ = false;
+  EXPECT_EQ(Write(5, 100, 100), 0);
+  reads_ = true;
+  EXPECT_GT(Write(1, 100, 100), 0.95);
+  reads_ = false;
+  Write(2, 100, 100);
+  EXPECT_FALSE(width_.is_narrow());
+}
 
 TEST_F(WriteWidthTest, OneChunkIsEnoughWhereTheOwnLinkIsTheLimit) {
   Write(1, 100, 100);
@@ -30,7 +42,7 @@ TEST_F(WriteWidthTest, OneChunkIsEnoughWhereTheOwnLinkIsTheLimit) {
 
 TEST_F(WriteWidthTest, TriesBecomeRareWhereMoreChunksAreFaster) {
   EXPECT_LT(Write(200, 100, 25), 0.02);
-  EXPECT_LT(Write(200, 100, 85), 0.03);
+  EXPECT_LT(Write(200, 100, 70), 0.03);
 }
 
 TEST_F(WriteWidthTest, AChangeOfTheRateIsNoticedWithinASecond) {

@@ -171,18 +171,18 @@ TEST(WriteBuffer, OvertakesAFullWindowOnlyAsFarAsItMay) {
   EXPECT_EQ(buffer.Take(1, window_at)->offset, 3 * kWindowBytes);
 }
 
-TEST(WriteBuffer, SplitsASegmentIntoFramesWithoutFurtherCharge) {
-  constexpr uint64_t kFrame = 4 * kBlockSize;
-  const auto window_at = [](uint64_t) { return WriteWindow{ServerId(1), kWindowBytes, kFrame}; };
+TEST(WriteBuffer, SplitsAFullSegmentIntoFramesWithoutFurtherCharge) {
+  constexpr uint64_t kFrame = kWindowBytes / 2;
+  const auto window_at = [](uint64_t) { return WriteWindow{ServerId(1), 8 * kFrame, kFrame}; };
   WriteBuffer buffer;
-  buffer.Insert(10, Bytes(std::string(kFrame - 10, 'a') + std::string(kFrame + 5, 'b')), 1);
+  buffer.Insert(10, Bytes(std::string(kFrame - 10, 'a') + std::string(2 * kFrame + 5, 'b')), 1);
   const uint64_t charge = buffer.charge();
   const Segment first = *buffer.Take(1, window_at);
   EXPECT_EQ(buffer.charge(), charge);
   buffer.Insert(kFrame, Bytes("c"), 2);
-  EXPECT_EQ(first.payload().view(), std::string(kFrame - 10, 'a'));
-  EXPECT_EQ(buffer.Take(1, window_at)->payload().view(), "c" + std::string(kFrame - 1, 'b'));
-  EXPECT_EQ(buffer.Take(1, window_at)->payload().view(), "bbbbb");
+  EXPECT_TRUE(first.payload().view() == std::string(kFrame - 10, 'a'));
+  EXPECT_TRUE(buffer.Take(1, window_at)->payload().view() == "c" + std::string(kFrame - 1, 'b'));
+  EXPECT_EQ(buffer.Take(1, window_at)->length, kFrame + 5);
   for (const uint64_t offset : {2 * kFrame, kFrame}) buffer.Finish(offset);
   EXPECT_EQ(buffer.oldest_write(), 1u);
   buffer.Finish(10);
