@@ -207,17 +207,21 @@ void MetadataOperations::PrefetchAround(const Identity& who, InodeId parent,
   request.set_cookie(page->cookie);
   request.set_limit(page->entries);
   request.set_attributes(true);
-  (void)FetchListing(who, std::move(request));  // After a failure each name is asked for alone.
+  // A listing waits for the writers of all its files. After a failure each name is asked for alone.
+  constexpr Duration kPatience = std::chrono::milliseconds(500);
+  (void)FetchListing(who, std::move(request), kPatience);
 }
 
-Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(
-    const Identity& who, v1::ReadDirectoryRequest request) {
+Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(const Identity& who,
+                                                                   v1::ReadDirectoryRequest request,
+                                                                   Duration timeout) {
   *request.mutable_caller() = ToCaller(who);
   request.set_session(mount_.session.Current().value);
   request.set_wants_tokens(request.attributes() && mount_.session.may_open_under_lease());
   const uint64_t ticket = mount_.cache.Ticket();
-  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::ReadDirectoryResponse>(
-                                      v1::METADATA_READ_DIRECTORY, request));
+  ASSIGN_OR_RETURN(auto response,
+                   mount_.metadata.Query<v1::ReadDirectoryResponse>(
+                       v1::METADATA_READ_DIRECTORY, request, Deadline::After(timeout)));
   if (response.directory().has_attributes()) {
     mount_.cache.Learn(ticket, response, InodeId(request.inode()));
   }
@@ -366,18 +370,22 @@ template <typename Request>
 Result<v1::RemovedResponse> MetadataOperations::Remove(MetadataClient& admitted, v1::Method method,
                                                        Request request, InodeId parent,
                                                        std::string_view name) {
-  // The name may stand for any file that is open under lease, and that must outlive it (rule C11).
-  mount_.session.opens().BeginRemoval();
-  const absl::Cleanup end_removal = [this] { mount_.session.opens().EndRemoval(); };
-  RETURN_IF_ERROR(mount_.session.ReportOpens(InodeId(), Deadline::After(admitted.timeout())));
-  const InodeId victim = FindKnownName(parent, name).value_or(DelegatedName()).child;
+  // A file that is open under lease must outlive its name (rule C11). An unknown name may stand for
+  // any of them. A known one changes only after a recall, which has its new file reported.
+  OpenRegistry& opens = mount_.session.opens();
+  opens.BeginRemoval();
+  bool answered = true;
+  const absl::Cleanup end_removal = [&] { opens.EndRemoval(answered); };
+  const std::optional<DelegatedName> known = FindKnownName(parent, name);
+  const InodeId victim = known ? known->child : InodeId();
+  if (!known || victim != InodeId()) {
+    RETURN_IF_ERROR(mount_.session.ReportOpens(victim, Deadline::After(admitted.timeout())));
+  }
   const bool closed = mount_.files.CloseIfIdle(victim, /*by_caller=*/true);
   if (closed) request.set_closed(victim.value);
   auto removed = admitted.Change<v1::RemovedResponse>(method, std::move(request));
-  if (closed) {
-    const bool told = removed.has_value() || !IsTransient(removed.error().code());
-    mount_.session.opens().FinishAlone(victim, told);
-  }
+  answered = removed.has_value() || !IsTransient(removed.error().code());
+  if (closed) opens.FinishAlone(victim, answered);
   if (removed && removed->links() == 0) mount_.files.OnUnlinked(InodeId(removed->inode()));
   const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
   if (gone) {
@@ -496,7 +504,7 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   request.set_limit(std::clamp(limit, 1u, kMostEntries));
   request.set_attributes(attributes);
   request.set_by_open_handle(true);
-  ASSIGN_OR_RETURN(auto response, FetchListing(who, std::move(request)));
+  ASSIGN_OR_RETURN(auto response, FetchListing(who, std::move(request), mount_.metadata.timeout()));
   // A reply without attributes means that the directory was removed.
   if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
   if (!who.keeps_access_time) {

@@ -71,7 +71,8 @@ class MetadataOperations {
   void PrefetchAround(const Identity& who, InodeId parent, std::string_view name);
   // Completes and sends the request, and caches the reply.
   Result<v1::ReadDirectoryResponse> FetchListing(const Identity& who,
-                                                 v1::ReadDirectoryRequest request);
+                                                 v1::ReadDirectoryRequest request,
+                                                 Duration timeout);
   // Returns the file if programs have it open and recalls arrive, and null otherwise.
   FileStatePtr FindInUse(InodeId inode) const;
   Result<v1::EntryResponse> FetchEntry(const Identity& who, InodeId parent, std::string_view name);

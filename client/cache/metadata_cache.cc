@@ -132,11 +132,14 @@ void MetadataCache::Store(Node& node, const v1::EntryResponse& entry) {
   node.version = entry.attributes().version();
 }
 
-// Directories are used all the time, so their names would crowd the files out without a limit.
 void MetadataCache::EvictExcess() {
+  // Directories are used all the time, so their names would crowd the files out without a limit.
+  // The search passes many files, so it frees enough not to be repeated soon.
+  if (name_bytes_ > max_bytes_ / 2) {
+    for (auto node = by_use_.begin(); name_bytes_ > max_bytes_ / 8 * 3; ++node) DropNames(*node);
+  }
   const auto is_full = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return nodes_.size() * kNodeBytes + entry_bytes_ + name_bytes_ > max_bytes_ ||
-           name_bytes_ > max_bytes_ / 2;
+    return nodes_.size() * kNodeBytes + entry_bytes_ + name_bytes_ > max_bytes_;
   };
   while (nodes_.size() > 1 && is_full()) {
     const InodeId oldest = by_use_.front().inode;

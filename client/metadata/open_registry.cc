@@ -45,7 +45,7 @@ void OpenRegistry::Retain(InodeId inode) {
 
 bool OpenRegistry::BeginUnderLease(SessionId session, InodeId inode, const std::string& token) {
   absl::MutexLock lock(&mu_);
-  if (session != session_ || removals_ > 0) return false;
+  if (session != session_ || removals_ > 0 || !unanswered_removal_.Passed()) return false;
   if (closing_.contains(inode) || closing_alone_.contains(inode)) return false;
   if (unreported_.size() >= kMostUnreported || holds_.size() >= kMostHoldsUnderLease) return false;
   const auto [hold, fresh] = holds_.try_emplace(inode);
@@ -95,9 +95,12 @@ void OpenRegistry::BeginRemoval() {
   ++removals_;
 }
 
-void OpenRegistry::EndRemoval() {
+void OpenRegistry::EndRemoval(bool answered) {
+  // The leader ends the sessions that hold a change up within two minutes.
+  constexpr Duration kLongestWaitAtLeader = std::chrono::minutes(10);
   absl::MutexLock lock(&mu_);
   --removals_;
+  if (!answered) unanswered_removal_ = Deadline::After(kLongestWaitAtLeader);
 }
 
 void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent) {

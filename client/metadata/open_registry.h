@@ -52,9 +52,10 @@ class OpenRegistry {
   void AddUnreported(v1::CloseRequest& request);
   void OnReported(const v1::CloseRequest& request);
   // These enclose a request that removes a name. No recall precedes a mount's own change, so
-  // nothing is opened under lease meanwhile.
+  // nothing is opened under lease meanwhile. A request without an answer may still be waiting at
+  // the leader, so the pause then goes on for some minutes.
   void BeginRemoval();
-  void EndRemoval();
+  void EndRemoval(bool answered);
 
   // Releases the only hold of an inode, for a request that closes it as a side effect. Opens wait
   // until FinishAlone(). Returns false if the inode has another hold or is being closed.
@@ -97,6 +98,7 @@ class OpenRegistry {
   absl::flat_hash_map<InodeId, Hold> holds_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, std::string> unreported_ ABSL_GUARDED_BY(mu_);  // With their tokens.
   size_t removals_ ABSL_GUARDED_BY(mu_) = 0;
+  Deadline unanswered_removal_ ABSL_GUARDED_BY(mu_) = Deadline::After(Duration::zero());
   absl::flat_hash_set<InodeId> queue_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_alone_ ABSL_GUARDED_BY(mu_);

@@ -94,7 +94,9 @@ Status ExportGate::ConfinedCall::Check(const ReadView& view) const {
   if (!request_.inode) return OkStatus();
   if (request_.write_token) return CheckWriteToken(*request_.inode, *request_.write_token);
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(view, *request_.inode));
-  if (!Holds(*request_.inode)) RETURN_IF_ERROR(CheckInside(view, record));
+  const bool exceeds_report =
+      request_.writes && gate_.sessions_.IsOnlyReported(request_.session, *request_.inode);
+  if (!Holds(*request_.inode) || exceeds_report) RETURN_IF_ERROR(CheckInside(view, record));
   const uint32_t rights = request_.vouched_rights;
   if (rights == 0 || SomeCallerMay(rule_, record.attributes(), rights)) return OkStatus();
   return Status::Error(ErrorCode::kAccessDenied, "inode {} is closed to the users of \"{}\"",

@@ -22,6 +22,7 @@ Result<v1::EntryResponse> MetadataService::WithToken(const PeerIdentity& peer,
   if (!entry || !entry->has_file()) return entry;
   const InodeId inode(entry->attributes().inode());
   RETURN_IF_ERROR(CheckLends(peer, inode, flags & O_ACCMODE));
+  if ((TokenRights(flags) & kTokenWrite) != 0) sessions_.NoteOpenForWriting(session, inode);
   entry->set_token(tokens_.Issue(session, inode, TokenRights(flags), entry->file().generation()));
   return entry;
 }
@@ -67,6 +68,7 @@ std::string MetadataService::RenewedToken(const PeerIdentity& peer, const std::s
   const Result<v1::InodeRecord> inode = LoadInode(view, InodeId(claims->inode()));
   if (!inode) return {};
   const bool writes = (claims->rights() & kTokenWrite) != 0;
+  if (writes && sessions_.IsOnlyReported(session, InodeId(claims->inode()))) return {};
   if (writes && !CheckLends(peer, InodeId(claims->inode()), O_WRONLY).ok()) return {};
   return tokens_.Issue(session, InodeId(claims->inode()), claims->rights(),
                        inode->file().generation());

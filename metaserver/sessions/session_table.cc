@@ -118,8 +118,21 @@ bool SessionTable::RegisterReported(SessionId session, InodeId inode) {
   const auto entry = sessions_.find(session);
   if (entry == sessions_.end()) return true;
   if (entry->second.open.size() >= kMaxOpenFiles) return false;
+  if (!entry->second.open.contains(inode)) entry->second.only_reported.insert(inode);
   HoldLocked(session, entry->second, inode);
   return true;
+}
+
+bool SessionTable::IsOnlyReported(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  return entry != sessions_.end() && entry->second.only_reported.contains(inode);
+}
+
+void SessionTable::NoteOpenForWriting(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.only_reported.erase(inode);
 }
 
 bool SessionTable::RegisterClose(SessionId session, InodeId inode, uint64_t opens) {
@@ -130,6 +143,7 @@ bool SessionTable::RegisterClose(SessionId session, InodeId inode, uint64_t open
   if (open == entry->second.open.end()) return true;
   if (open->second > opens) return false;
   entry->second.open.erase(open);
+  entry->second.only_reported.erase(inode);
   LetGoLocked(session, inode);
   return true;
 }

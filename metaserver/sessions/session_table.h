@@ -59,6 +59,10 @@ class SessionTable {
   // For a file that the session has opened under its lease, which has held every removal up.
   // Returns false if the session holds too many.
   bool RegisterReported(SessionId session, InodeId inode);
+  // The leader has checked no open of such a file, so the hold gives no right to change it, until
+  // NoteOpenForWriting().
+  bool IsOnlyReported(SessionId session, InodeId inode) const;
+  void NoteOpenForWriting(SessionId session, InodeId inode);
   // False: the session has opened it again, later than the first `opens` of all.
   bool RegisterClose(SessionId session, InodeId inode, uint64_t opens = UINT64_MAX);
   uint64_t Opens() const;  // so far, by anybody
@@ -104,6 +108,7 @@ class SessionTable {
     uint64_t files_in_use = UINT64_MAX;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
+    absl::flat_hash_set<InodeId> only_reported;   // They are among `open`.
     std::vector<std::string> troubles;
     std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
     BootTime activity_heard;

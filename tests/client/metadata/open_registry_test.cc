@@ -135,10 +135,16 @@ TEST_F(OpenRegistryTest, AnOpenUnderLeaseNeedsACloseOnlyOnceTheLeaderMayKnowIt) 
 TEST_F(OpenRegistryTest, RuleC11NothingIsOpenedUnderLeaseDuringAnOwnRemovalOrInALostSession) {
   registry_.BeginRemoval();
   EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
-  registry_.EndRemoval();
+  registry_.EndRemoval(/*answered=*/true);
   EXPECT_TRUE(registry_.BeginUnderLease(kSession, kOpened, "token"));
   registry_.Reset(SessionId(kSession.value + 1));
   EXPECT_EQ(registry_.unreported(), 0u);
+  EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
+}
+
+TEST_F(OpenRegistryTest, RuleC11NothingIsOpenedUnderLeaseAfterARemovalWithoutAnAnswer) {
+  registry_.BeginRemoval();
+  registry_.EndRemoval(/*answered=*/false);
   EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
 }
 

@@ -1,5 +1,7 @@
 #include "metaserver/service/export_gate.h"
 
+#include <fcntl.h>
+
 #include "rpc/chunk_token.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/service/service_test.h"
@@ -249,6 +251,32 @@ TEST_F(ExportGateTest, ABatchOfAccessTimesReachesOnlyWhatIsInside) {
   EXPECT_EQ(commit(), Code::kOk);
   EXPECT_TRUE(was_read(inside_));
   EXPECT_FALSE(was_read(outside_));
+}
+
+TEST_F(ExportGateTest, AFileThatIsReportedOpenAfterItWasMovedOutCanOnlyBeRead) {
+  MountWeb();
+  const uint64_t mount = session_;
+  const std::string token = Open(inside_, mount).value().token();
+  ASSERT_EQ(Close(inside_, mount), Code::kOk);
+  Become(v1::ROLE_ADMIN, "admin");
+  session_ = admin_;
+  ASSERT_EQ(Move(web_, "inside", 1), Code::kOk);
+
+  Become(v1::ROLE_CLIENT, "web");
+  session_ = mount;
+  v1::CloseRequest report;
+  report.set_session(mount);
+  v1::OpenedFile& file = *report.add_opened();
+  file.set_inode(inside_);
+  file.set_token(token);
+  ASSERT_EQ(CodeOf(Ask<v1::CloseResponse>(v1::METADATA_CLOSE, report)), Code::kOk);
+  EXPECT_EQ(CodeOf(Open(inside_, mount, O_RDONLY)), Code::kOk);
+  EXPECT_EQ(CodeOf(Open(inside_, mount)), Code::kAccessDenied);
+  EXPECT_EQ(LinkInto(web_, "back", inside_), Code::kAccessDenied);
+  v1::RenewTokensRequest renew;
+  renew.set_session(mount);
+  renew.add_tokens(token);
+  EXPECT_EQ(Ask<v1::RenewTokensResponse>(v1::METADATA_RENEW_TOKENS, renew).value().tokens(0), "");
 }
 
 TEST_F(ExportGateTest, ASquashedCallerGetsNoTokenForAFileOfRoot) {
