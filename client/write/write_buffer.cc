@@ -185,7 +185,8 @@ void WriteBuffer::Finish(uint64_t offset) {
   uint64_t end = BlockEnd(it->second.end());
   Discount(it->second);
   const ServerId primary = it->second.primary;
-  if ((in_flight_bytes_[primary] -= it->second.length) == 0) in_flight_bytes_.erase(primary);
+  in_flight_bytes_[primary] -= it->second.length;
+  if (in_flight_bytes_[primary] == 0) in_flight_bytes_.erase(primary);
   in_flight_.erase(it);
   // Lists the segments that this frame blocked. Another frame may still block them.
   auto freed = dirty_.upper_bound(begin);

@@ -61,8 +61,8 @@ GroupRowPtr GroupRowOf(const v1::PlacementGroup& message) {
   for (const v1::Member& member : message.members()) {
     if (member.state() == v1::MEMBER_NONE) continue;
     row->members.push_back({ServerId(member.server()), member.state() == v1::MEMBER_ACTIVE,
-                            Incarnation(member.incarnation()),
-                            member.state() == v1::MEMBER_LEAVING, member.passed_by()});
+                            Incarnation(member.incarnation()), member.state() == v1::MEMBER_LEAVING,
+                            member.passed_by()});
   }
   row->last_activated = Epoch(message.activated_epoch());
   for (const v1::Member& member : message.activated()) {

@@ -49,7 +49,9 @@ std::function<void()> ChunkGate::NextTurn() {
 }
 
 void ChunkGate::RunTurns() {
-  if (runner_ != nullptr) return (*runner_)([self = shared_from_this()] { self->RunSomeTurns(); });
+  if (runner_ != nullptr) {
+    return (*runner_)([self = weak_from_this().lock()] { self->RunSomeTurns(); });
+  }
   while (const std::function<void()> turn = NextTurn()) turn();
 }
 
