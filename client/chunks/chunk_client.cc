@@ -320,9 +320,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     }
     *request_.mutable_chunk() = std::move(target->address);
     request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
-    request_.set_must_exist(file_->HasChunk(index) ||
-                            write_.chunk_made_in == request_.chunk().generation());
-    request_.set_may_create(!request_.must_exist());
+    const bool exists =
+        file_->HasChunk(index) || write_.chunk_made_in == request_.chunk().generation();
+    request_.set_must_exist(exists || write_.is_shared);
+    request_.set_may_create(!exists);
     primary_ = target->route.server;
     client_->ChannelTo(target->route, TrafficOf(write_.data.size()))
         ->CallAsync(

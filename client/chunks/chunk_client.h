@@ -45,6 +45,7 @@ struct ChunkWrite {
   bool keep = false;
   // An earlier write of this generation has made the chunk, which the file may not know yet.
   std::optional<uint64_t> chunk_made_in{};
+  bool is_shared = false;        // Other mounts write the file too, and may have made the chunk.
   uint64_t in_flight_bytes = 0;  // With this write, its file has so many in flight to the primary.
 
   static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }

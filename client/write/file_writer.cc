@@ -437,6 +437,7 @@ void FileWriter::Send(const Segment& frame) {
   {
     absl::MutexLock lock(&mu_);
     write.sync = frame.last_write == write_to_sync_;
+    write.is_shared = shares_;
   }
   context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout),
                          [this, frame](const Status& status, const WriteAck& ack) {

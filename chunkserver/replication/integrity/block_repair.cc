@@ -253,7 +253,8 @@ Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from
   return OkStatus();
 }
 
-Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64_t generation) {
+Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64_t generation,
+                                  bool may_be_new) {
   HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
   ASSIGN_OR_RETURN(const Assignment assignment, parts_.table.CheckLeaseAndEpoch(group_id, epoch));
@@ -269,6 +270,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
   bool may_exist = copies.active_silent;
   for (const BlockSource& copy : copies.found) {
     if (copy.blocks.absent()) continue;
+    may_be_new = false;
     const Status copied = CopyWhole(*assignment.row, copy);
     if (copied.ok()) {
       LOG_WARN("missing chunk replaced by a copy chunk={} pg={}", id, group_id);
@@ -283,6 +285,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
     return Status::Error(ErrorCode::kUnavailable,
                          "chunk {} is missing here and could not be copied from a member", id);
   }
+  if (may_be_new) return OkStatus();
   parts_.disk.damage().AddChunk(id, group_id);
   LOG_ERROR("chunk has no good copy on any active member chunk={} pg={}", id, group_id);
   return Status::Error(ErrorCode::kIoError, "chunk {} is missing inside the written runs", id);

@@ -30,8 +30,9 @@ class BlockRepair {
   // The chunk is absent here and must exist (rule C10): copied whole from an active member that has
   // it. kIoError: no active member has it, or a good copy of it. kUnavailable: one did not answer,
   // or it could not be put in place here. kStaleGeneration: it was removed since the reader knew
-  // the file in `generation`.
-  Status RepairMissing(PgId group, Epoch epoch, ChunkId id, uint64_t generation);
+  // the file in `generation`. With `may_be_new` it is no error if all active members lack it.
+  Status RepairMissing(PgId group, Epoch epoch, ChunkId id, uint64_t generation,
+                       bool may_be_new = false);
 
   // Copies a chunk that is absent here whole from `from`; nothing if it is absent there too.
   // kCorruption: it is damaged there. kNoSpace. kUnavailable: `from` did not answer.

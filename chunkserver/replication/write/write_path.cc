@@ -75,15 +75,17 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repair
   if (AnswerRetry(call, *gate)) return;
   const Status allowed = CheckMayOrder(call, operation->assignment, *gate);
   if (!allowed.ok()) return call.Fail(allowed);
-  if (call.request().must_exist() && parts_.disk.LacksChunk(id)) {
-    return FetchMissing(call, gate, repairs);
-  }
+  const bool is_missing = call.request().must_exist() && parts_.disk.LacksChunk(id);
+  const bool is_new = is_missing && call.request().may_create() && repairs > 0;  // All lack it.
+  if (is_missing && !is_new) return FetchMissing(call, gate, repairs);
   const std::optional<ChunkVersion> version = group.NextVersion(row.epoch);
   if (!version.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
   }
-  const auto write = std::make_shared<PendingWrite>(OrderedAt(call, *version, IsBulk(call, *gate)),
-                                                    group.ChooseTargets(row, id));
+  OrderedWrite ordered = OrderedAt(call, *version, IsBulk(call, *gate));
+  if (is_new) ordered.request.clear_must_exist();
+  const auto write =
+      std::make_shared<PendingWrite>(std::move(ordered), group.ChooseTargets(row, id));
   write->AddCall(call);
   // This comes before the bytes change, so that no read takes them for settled (rule C8).
   gate->AddWrite(write);
@@ -152,10 +154,11 @@ Status WritePath::WriteHere(const OrderedWrite& write) {
 void WritePath::FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, int repairs) {
   parts_.workers.urgent.Submit([this, call, gate, repairs] {
     const v1::ChunkAddress& chunk = call.request().chunk();
-    const Status fetched = repairs < kRepairTries
-                               ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()),
-                                                       IdOf(chunk), chunk.generation())
-                               : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
+    const Status fetched =
+        repairs < kRepairTries
+            ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()), IdOf(chunk),
+                                    chunk.generation(), call.request().may_create())
+            : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
     // The mount may have missed a truncation, and this code makes it ask before it gives up.
     if (fetched.code() == ErrorCode::kIoError) {
       return call.Fail(Status(ErrorCode::kChunkMissing, fetched.message()));

@@ -19,7 +19,8 @@ class WritePathTest : public testing::Test {
     cluster_.WaitReady(kA);
   }
   // Writes the second block of the chunk, as a mount does that knows whether the chunk exists.
-  AnswerPtr WriteSecondBlock(bool must_exist) {
+  AnswerPtr WriteSecondBlock(bool must_exist) { return WriteSecondBlock(must_exist, !must_exist); }
+  AnswerPtr WriteSecondBlock(bool must_exist, bool may_create) {
     const std::string bytes = Block('y');
     v1::WriteChunkRequest request;
     *request.mutable_chunk() = cluster_.Address(kChunk);
@@ -27,7 +28,7 @@ class WritePathTest : public testing::Test {
     request.set_sequence(2);
     request.add_crcs(Crc32c(bytes.data(), bytes.size()));
     request.set_must_exist(must_exist);
-    request.set_may_create(!must_exist);
+    request.set_may_create(may_create);
     return cluster_.Call(kA, v1::CHUNK_WRITE, request, Payload::CopyOf(bytes));
   }
   static bool SaysIndexSynced(const AnswerPtr& answer) {
@@ -47,6 +48,23 @@ TEST_F(WritePathTest, RuleC10APrimaryFetchesAChunkThatItLacksBeforeItWrites) {
   EXPECT_EQ(WriteSecondBlock(true)->code(), ErrorCode::kOk);
   for (const ServerId server : {kA, kB, kC}) {
     EXPECT_EQ(cluster_.store(server).Bytes(kChunk), Block('x') + Block('y'));
+  }
+}
+
+TEST_F(WritePathTest, RuleC10ASharerDoesNotStartAChunkAfreshThatAnotherHasMade) {
+  WriteFirstBlockAndLoseItAt({kA, kC});
+  EXPECT_EQ(WriteSecondBlock(/*must_exist=*/true, /*may_create=*/true)->code(), ErrorCode::kOk);
+  for (const ServerId server : {kA, kB, kC}) {
+    EXPECT_EQ(cluster_.store(server).Bytes(kChunk), Block('x') + Block('y'));
+  }
+}
+
+TEST_F(WritePathTest, ASharerStartsAChunkThatNoMemberHas) {
+  ServeByAll();
+  EXPECT_TRUE(SaysIndexSynced(WriteSecondBlock(/*must_exist=*/true, /*may_create=*/true)));
+  for (const ServerId server : {kA, kB, kC}) {
+    EXPECT_EQ(cluster_.store(server).Bytes(kChunk).substr(kBlockSize), Block('y'));
+    EXPECT_TRUE(cluster_.replication(server).parts().disk.damage().List().empty());
   }
 }
 
