@@ -34,8 +34,10 @@ bool GroupActivation::MayBeActivated(const v1::ActivateGroupsRequest::Group& ask
   return std::all_of(group->members().begin(), group->members().end(), [&](const auto& member) {
     if (member.state() != v1::MEMBER_LEAVING) return true;
     const auto& heard = asked.heard();
-    return std::find(heard.begin(), heard.end(), member.server()) != heard.end() ||
-           HasLeft(*group, ServerId(member.server()), map);
+    if (HasLeft(*group, ServerId(member.server()), map)) return true;
+    const bool knows = std::find(heard.begin(), heard.end(), member.server()) != heard.end();
+    registry_.NoteLeaverAsked(ServerId(member.server()), knows);
+    return knows;
   });
 }
 

@@ -15,7 +15,6 @@
 #include "metaserver/placement/plan_members.h"
 #include "metaserver/placement/plan_moves.h"
 #include "metaserver/placement/plan_shunning.h"
-#include "metaserver/placement/plan_slow_members.h"
 
 namespace cairn {
 namespace {
@@ -24,7 +23,6 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(100);
 constexpr Duration kIdleLookEvery = timing::kChunkHeartbeat;
 constexpr Duration kIdleAfter = std::chrono::seconds(5);
 constexpr Duration kMovesEvery = std::chrono::milliseconds(200);
-constexpr Duration kLeaverPatience = std::chrono::seconds(5);
 constexpr size_t kMaxUpdatesPerCommand = 1000;
 
 std::string MembersText(const v1::PlacementGroup& group) {
@@ -143,23 +141,9 @@ Status MemberMonitor::TickMoves(Term term, const MapSnapshot& map) {
   next_moves_ = now + kMovesEvery;
   const ClusterShape shape = LookAtShape(map, registry_, clock_.WallNow());
   for (const ServerId server : PlanShunning(shape)) registry_.Shun(server, "its disk hangs");
-  ShunSlowLeavers(shape, now);
   std::vector<v1::PlacementGroup> updates = PlanMoves(shape, MovePolicy());
   if (updates.empty()) return TickGenerations(term, map);
   return ProposeUpdates(term, std::move(updates));
-}
-
-// A disk may be too slow to confirm that it leaves. The end of its lease is as good (rule C1).
-void MemberMonitor::ShunSlowLeavers(const ClusterShape& shape, BootTime now) {
-  std::map<ServerId, std::pair<int, BootTime>> leavers;
-  for (const auto& [server, groups] : CountSlowLeavers(shape)) {
-    const auto before = slow_leavers_.find(server);
-    const bool is_stuck = before != slow_leavers_.end() && before->second.first == groups;
-    const BootTime since = is_stuck ? before->second.second : now;
-    leavers[server] = {groups, since};
-    if (now - since >= kLeaverPatience) registry_.Shun(server, "it is too slow to leave a group");
-  }
-  slow_leavers_ = std::move(leavers);
 }
 
 // The groups of the new generation are made when the first file asks for them.

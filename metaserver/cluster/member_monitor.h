@@ -15,7 +15,6 @@
 #include "common/status.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
-#include "metaserver/placement/plan_moves.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {
@@ -53,7 +52,6 @@ class MemberMonitor {
   Result<bool> TickMembers(Term term, const MapSnapshot& map,
                            const std::map<ServerId, ServerView>& views);
   Status TickMoves(Term term, const MapSnapshot& map);
-  void ShunSlowLeavers(const ClusterShape& shape, BootTime now);
   // When nothing moves: a cluster that has grown gets more groups for its new files.
   Status TickGenerations(Term term, const MapSnapshot& map);
   void ReleaseGone(const std::map<ServerId, ServerView>& views);
@@ -65,8 +63,6 @@ class MemberMonitor {
   BootTime busy_until_{};
   BootTime next_moves_{};  // no look for moves before
   Signature settled_;      // nothing was to be done when things looked like this
-  // For each slow disk, how many groups wait for it to leave, and since when that is so.
-  std::map<ServerId, std::pair<int, BootTime>> slow_leavers_;
   PeriodicThread thread_;
 };
 

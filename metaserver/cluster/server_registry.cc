@@ -14,6 +14,7 @@ namespace {
 
 constexpr int kMaxDamagedListed = 1000;
 constexpr int kMostTimedDisks = 1 << 16;
+constexpr Duration kLeaverPatience = std::chrono::seconds(5);
 constexpr Duration kRefusalSettles = std::chrono::seconds(1);
 constexpr Duration kRefusalEnds = std::chrono::seconds(5);
 // A report of a hang outlasts the silence of a shunning. After that the disk is simply down.
@@ -239,6 +240,23 @@ std::optional<v1::SlowFinding> ServerRegistry::SlowFindingOf(ServerId server) co
 std::set<ServerId> ServerRegistry::Slow() const {
   absl::ReaderMutexLock lock(&mu_);
   return slow_.List();
+}
+
+void ServerRegistry::NoteLeaverAsked(ServerId server, bool has_confirmed) {
+  {
+    absl::MutexLock lock(&mu_);
+    const BootTime now = clock_.Now();
+    const auto found = entries_.find(server);
+    if (found == entries_.end()) return;
+    Entry& entry = found->second;
+    if (has_confirmed || !slow_.FindingOf(server, now)) return entry.first_unconfirmed.reset();
+    const bool goes_on = entry.first_unconfirmed && now - entry.last_unconfirmed < kLeaverPatience;
+    const BootTime first = goes_on ? *entry.first_unconfirmed : now;
+    entry.first_unconfirmed = first;
+    entry.last_unconfirmed = now;
+    if (now - first < kLeaverPatience) return;
+  }
+  Shun(server, "it is too slow to confirm that it leaves a group");
 }
 
 void ServerRegistry::Shun(ServerId server, const std::string& reason) {

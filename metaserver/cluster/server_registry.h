@@ -117,6 +117,9 @@ class ServerRegistry {
   void TellSpeeds(ServerId server, v1::HeartbeatResponse& response) const;
   std::optional<v1::SlowFinding> SlowFindingOf(ServerId server) const;
   std::set<ServerId> Slow() const;
+  // A primary has asked a leaving member whether it knows of that. A slow one that keeps failing to
+  // answer is shunned, because the end of its lease is as good (rule C1).
+  void NoteLeaverAsked(ServerId server, bool has_confirmed);
 
   ServerView View(const v1::ServerRecord& record) const;
   // The disks that hang or are on probation, as of the last look or join.
@@ -145,6 +148,8 @@ class ServerRegistry {
     std::optional<Refusal> refusal;
     BootTime first_refused;
     BootTime last_refused;
+    std::optional<BootTime> first_unconfirmed;  // of its leavings
+    BootTime last_unconfirmed;
   };
   void NoteHeard(Entry& entry, const v1::ServerRecord& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void NoteLeft(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

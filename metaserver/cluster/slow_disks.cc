@@ -25,8 +25,16 @@ constexpr Duration kEarliestRetest = std::chrono::seconds(5);
 constexpr Duration kLatestRetest = std::chrono::seconds(60);
 constexpr uint64_t kLongestSlowMs = uint64_t{1} << 40;  // It still fits a Duration.
 
+// A disk whose copies have moved away has nothing to seek, so only a refill shows whether it reads
+// well again. That is costly, and must soon become rare.
+Duration TrialAfter(uint32_t relapses, v1::SpeedMeasure measure) {
+  const uint32_t doublings = measure == v1::SPEED_READS ? 4 * relapses : relapses;
+  return std::min<Duration>(SlowDisks::kShortestTrial * (1 << doublings), SlowDisks::kLongestTrial);
+}
+
 bool ServesMuch(const v1::ActivityReport& activity) {
-  const uint64_t bytes = activity.recent().read_bytes() + activity.recent().written_bytes();
+  const uint64_t bytes =
+      std::max(activity.recent().read_bytes(), activity.recent().written_bytes());
   return bytes > kMuchBytesPerMs * activity.interval_ms();
 }
 
@@ -47,7 +55,8 @@ bool SlowDisks::Disk::IsSuspect(BootTime now) const {
 
 void SlowDisks::Disk::BecomeSlow(const SpeedComparison& shown, BootTime now) {
   if (slow) return;
-  const bool is_relapse = taken_back && now - *taken_back <= kRelapseWithin;
+  const Duration memory = shown.measure == v1::SPEED_READS ? kLongestTrial : kRelapseWithin;
+  const bool is_relapse = taken_back && now - *taken_back <= memory;
   relapses = is_relapse ? std::min(relapses + 1, kMostRelapses) : 0;
   slow = Slow{shown, now, now, std::nullopt};
   slow_tests = 0;
@@ -122,7 +131,11 @@ void SlowDisks::Tick(BootTime now) {
     }
   }
   for (auto& [id, disk] : disks_) {
-    if (disk.slow && now - disk.slow->confirmed > kFindingLasts) TakeBack(id, now);
+    if (disk.slow &&
+        now - disk.slow->confirmed >
+            std::max(kFindingLasts, TrialAfter(disk.relapses, disk.slow->shown.measure))) {
+      TakeBack(id, now);
+    }
     if (disk.serves_much && disk.slow_tests == 0) disk.suspicion = 0;
     if (!disk.IsSuspect(now)) disk.slow_tests = 0;
   }
@@ -142,7 +155,7 @@ void SlowDisks::JudgeSuspect(ServerId id, const std::vector<SpeedComparison>& co
     disk.suspected = now;
     if (++disk.slow_tests < kSlowTestsInARow) return;
     const std::vector<ServerId> sharing = DisksThatShare(id, shown->measure);
-    if (HasRoomForSlow(sharing.size(), now)) {
+    if (HasRoomForSlow(sharing, now)) {
       for (const ServerId each : sharing) disks_.at(each).BecomeSlow(*shown, now);
       return;
     }
@@ -163,10 +176,11 @@ void SlowDisks::JudgeSlow(ServerId id, const std::vector<SpeedComparison>& compa
   Slow& slow = *disk.slow;
   const v1::SpeedMeasure measure = slow.shown.measure;
   const auto same = std::ranges::find(comparisons, measure, &SpeedComparison::measure);
-  const Duration trial = kShortestTrial * (1 << disk.relapses);
+  const Duration trial = TrialAfter(disk.relapses, measure);
   Duration pause = (now - slow.since) / kRetestDivisor;
   if (const SpeedComparison* shown = FindSlow(comparisons)) {
     for (const ServerId each : DisksThatShare(id, shown->measure)) {
+      if (shown->measure == measure) disks_.at(each).BecomeSlow(*shown, now);
       std::optional<Slow>& other = disks_.at(each).slow;
       if (other) other = Slow{*shown, other->since, now, std::nullopt};
     }
@@ -190,13 +204,14 @@ std::vector<ServerId> SlowDisks::DisksThatShare(ServerId id, v1::SpeedMeasure me
 }
 
 // Where many disks are slow, the cluster has two kinds of them, and needs both.
-bool SlowDisks::HasRoomForSlow(size_t more, BootTime now) const {
+bool SlowDisks::HasRoomForSlow(const std::vector<ServerId>& found, BootTime now) const {
+  const size_t more = found.size();
   size_t present = 0;
   size_t slow = 0;
   for (const auto& [id, disk] : disks_) {
     if (!disk.IsPresent(now)) continue;
     ++present;
-    if (disk.slow) ++slow;
+    if (disk.slow && std::ranges::count(found, id) == 0) ++slow;
   }
   return slow == 0 ? 2 * more < present : 3 * (slow + more) <= present;
 }

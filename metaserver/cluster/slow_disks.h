@@ -32,11 +32,13 @@ struct DiskSite {
 class SlowDisks {
  public:
   static constexpr int kSlowTestsInARow = 3;
-  // A slow disk must test well for this long. Each relapse doubles that.
+  // A slow disk must test well for this long. Each relapse doubles that, and one in reading
+  // makes it 16 times as long.
   static constexpr Duration kShortestTrial = std::chrono::seconds(15);
+  static constexpr Duration kLongestTrial = std::chrono::hours(7 * 24);
   static constexpr uint32_t kMostRelapses = 5;
   static constexpr Duration kRelapseWithin = std::chrono::hours(1);
-  // A disk that no test has shown slow for this long is taken back in any case.
+  // A disk that no test has shown slow for this long, and for its trial, is taken back in any case.
   static constexpr Duration kFindingLasts = std::chrono::minutes(10);
 
   // The first heartbeat of a disk also tells what an earlier leader has found.
@@ -89,7 +91,7 @@ class SlowDisks {
   void JudgeSlow(ServerId id, const std::vector<SpeedComparison>& comparisons, BootTime now);
   // Returns the disk, and for a link the other disks of its chunkserver too.
   std::vector<ServerId> DisksThatShare(ServerId id, v1::SpeedMeasure measure) const;
-  bool HasRoomForSlow(size_t more, BootTime now) const;
+  bool HasRoomForSlow(const std::vector<ServerId>& found, BootTime now) const;
   void TakeBack(ServerId id, BootTime now);
   std::optional<ServerId> ChooseDisk(BootTime now) const;
   std::optional<ServerId> ChoosePeer(const std::vector<ServerId>& chosen, BootTime now) const;

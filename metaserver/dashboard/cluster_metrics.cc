@@ -45,6 +45,19 @@ void AddHealthMetrics(const v1::Overview& overview, Scrape& scrape) {
   }
 }
 
+void AddSlowMetric(const v1::ChunkserverStatus& disk, Scrape& scrape) {
+  const v1::SlowFinding& slow = disk.slow();
+  if (!disk.up() || slow.peers() == 0) return;
+  const char* measure = slow.measure() == v1::SPEED_LINK    ? "link"
+                        : slow.measure() == v1::SPEED_READS ? "reads"
+                                                            : "flushes";
+  const Gauges gauges(
+      scrape,
+      {{"disk", std::to_string(disk.server())}, {"host", disk.host()}, {"measure", measure}});
+  gauges.Add("cairn_disk_slow_ratio", "The speed of a slow disk, divided by that of its peers.",
+             static_cast<double>(slow.own()) / static_cast<double>(slow.peers()));
+}
+
 void AddDiskMetrics(const v1::GetStatusResponse& status, Scrape& scrape) {
   for (const v1::ChunkserverStatus& each : status.chunkservers()) {
     const Gauges disk(
@@ -54,6 +67,7 @@ void AddDiskMetrics(const v1::GetStatusResponse& status, Scrape& scrape) {
     disk.Add("cairn_disk_size_bytes", "The size of the disk.", each.total_bytes());
     disk.Add("cairn_disk_available_bytes", "The room left on the disk.", each.available_bytes());
     disk.Add("cairn_disk_stored_bytes", "The bytes of chunks on the disk.", each.stored_bytes());
+    AddSlowMetric(each, scrape);
   }
 }
 

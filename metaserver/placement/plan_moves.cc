@@ -40,7 +40,7 @@ PlacementTarget AsIfNotSlow(PlacementTarget target) {
 class Planner {
  public:
   Planner(const ClusterShape& shape, const MovePolicy& policy)
-      : shape_(shape), policy_(policy), loads_(shape), slow_members_(shape, loads_, policy) {}
+      : shape_(shape), policy_(policy), loads_(shape), slow_members_(shape, policy) {}
 
   std::vector<v1::PlacementGroup> Plan();
 
@@ -191,9 +191,9 @@ bool Planner::LetLeave(const Situation& situation) {
   return true;
 }
 
-// Draining and ailing servers first, of those the slow ones last; then whoever shares rack or host
-// with another member; then the most loaded. The primary last of equals, for a change of primary
-// makes clients wait.
+// Draining and wavering servers first; then slow ones that are not needed; then whoever shares rack
+// or host with another member; then the most loaded. The primary last of equals, for a change of
+// primary makes clients wait.
 std::optional<uint32_t> Planner::ChooseLeaver(const v1::PlacementGroup& group) const {
   std::optional<std::tuple<bool, bool, int, double, bool, uint64_t>> best;
   std::optional<uint32_t> leaver;
@@ -201,7 +201,8 @@ std::optional<uint32_t> Planner::ChooseLeaver(const v1::PlacementGroup& group) c
   for (const v1::Member& member : group.members()) {
     if (member.state() != v1::MEMBER_ACTIVE) continue;
     const PlacementTarget& target = TargetOf(member.server());
-    const std::tuple rank(target.draining || target.view.wavers(), target.view.slow,
+    const std::tuple rank(target.draining || target.view.wavers(),
+                          target.view.slow && !slow_members_.AreNeeded(group),
                           loads_.Neighbours(group, target),
                           loads_.LoadOf(PoolId(group.pool()), target.id), &member != primary,
                           MixBits((uint64_t{group.id()} << 32) | member.server()));

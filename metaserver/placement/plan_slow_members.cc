@@ -2,8 +2,31 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
+
+#include "metaserver/placement/target_loads.h"
 
 namespace cairn {
+namespace {
+
+// A passing by begins only if the spare disks stay this far below the limit of placement.
+constexpr uint64_t kSpareMarginPercent = 5;
+
+double RoomOfSpare(const PlacementTarget& target, const MovePolicy& policy) {
+  if (target.total_bytes == 0) return std::numeric_limits<double>::infinity();
+  const auto kept_free_percent =
+      static_cast<double>(100 + kSpareMarginPercent - policy.full_percent);
+  return static_cast<double>(target.available_bytes) -
+         static_cast<double>(target.total_bytes) * kept_free_percent / 100;
+}
+
+}  // namespace
+
+SlowMembers::SlowMembers(const ClusterShape& shape, const MovePolicy& policy)
+    : shape_(shape), policy_(policy) {
+  const auto is_slow = [](const auto& target) { return target.second.view.slow; };
+  if (std::ranges::any_of(shape.targets, is_slow)) ListSpares();
+}
 
 const PlacementTarget* SlowMembers::FindTarget(const v1::Member& member) const {
   const auto found = shape_.targets.find(ServerId(member.server()));
@@ -20,31 +43,105 @@ bool SlowMembers::IsPromptCopy(const v1::Member& member) const {
   return target != nullptr && target->view.reliable() && MayServe(member, target->view);
 }
 
-bool SlowMembers::CanBeReplaced(const v1::PlacementGroup& group, QuietDisks quiet) const {
+bool SlowMembers::IsUsable(const PlacementTarget& target, Purpose purpose) {
+  const ServerView::Presence presence = target.view.presence;
+  const bool is_there = presence == ServerView::Presence::kAlive ||
+                        (presence == ServerView::Presence::kQuiet && purpose == Purpose::kToGoOn);
+  return is_there && !target.view.ailing() && !target.draining;
+}
+
+void SlowMembers::ListSpares() {
+  Spares& to_begin = spares_[Purpose::kToBegin];
+  Spares& to_go_on = spares_[Purpose::kToGoOn];
+  double room_bytes = 0;
+  for (const auto& [id, target] : shape_.targets) {
+    if (!IsUsable(target, Purpose::kToGoOn) || !IsOpenForGroups(target, policy_)) continue;
+    const ServerId chunkserver = target.chunkserver == ServerId() ? id : target.chunkserver;
+    to_go_on[chunkserver].push_back(&target);
+    if (!IsUsable(target, Purpose::kToBegin) || RoomOfSpare(target, policy_) <= 0) continue;
+    to_begin[chunkserver].push_back(&target);
+    room_bytes += RoomOfSpare(target, policy_);
+  }
+  for (const auto& [id, group] : *shape_.groups) {
+    const auto size = shape_.sizes.find(id);
+    if (size == shape_.sizes.end()) continue;
+    for (const v1::Member& member : group.members()) {
+      if (IsSlow(member)) room_bytes -= static_cast<double>(size->second.bytes);
+    }
+  }
+  spares_have_room_ = room_bytes >= 0;
+}
+
+std::optional<int> SlowMembers::Spread(const v1::PlacementGroup& group, Disks chosen, size_t copies,
+                                       Purpose purpose) const {
+  const auto nearness_to = [&](size_t count, const PlacementTarget& disk) {
+    int sum = 0;
+    for (size_t i = 0; i < count; ++i) sum += NearnessOf(*chosen[i], disk);
+    return sum;
+  };
+  while (chosen.size() < copies) {
+    const PlacementTarget* farthest = nullptr;
+    int least = std::numeric_limits<int>::max();
+    const auto consider = [&](const PlacementTarget* disk) {
+      if (std::ranges::count(chosen, disk) > 0) return false;
+      const int nearness = nearness_to(chosen.size(), *disk);
+      if (nearness < least) farthest = disk;
+      least = std::min(least, nearness);
+      return true;
+    };
+    for (const v1::Member& member : group.members()) {
+      const PlacementTarget* target = FindTarget(member);
+      if (target != nullptr && IsUsable(*target, purpose)) consider(target);
+    }
+    // One disk stands for all of its chunkserver.
+    for (const auto& [chunkserver, disks] : spares_.at(purpose)) {
+      if (least == 0) break;
+      for (const PlacementTarget* disk : disks) {
+        if (consider(disk)) break;
+      }
+    }
+    if (farthest == nullptr) return std::nullopt;
+    chosen.push_back(farthest);
+  }
+  int sum = 0;
+  for (size_t i = 0; i < copies; ++i) sum += nearness_to(i, *chosen[i]);
+  return sum;
+}
+
+bool SlowMembers::CanBeReplaced(const v1::PlacementGroup& group, Purpose purpose) const {
   const auto pool = shape_.pools->find(PoolId(group.pool()));
   if (pool == shape_.pools->end()) return false;
-  int nearest_allowed = std::numeric_limits<int>::max();
-  for (const v1::Member& member : group.members()) {
-    if (!IsSlow(member)) continue;
-    nearest_allowed = std::min(nearest_allowed, loads_.Neighbours(group, *FindTarget(member)));
-  }
-  uint32_t copies = 0;
-  for (const auto& [id, target] : shape_.targets) {
-    const ServerView::Presence presence = target.view.presence;
-    const bool is_there = presence == ServerView::Presence::kAlive ||
-                          (presence == ServerView::Presence::kQuiet && quiet == QuietDisks::kCount);
-    if (!is_there || target.view.ailing() || target.draining) continue;
-    const bool counts =
-        FindMember(group, id) != nullptr ||
-        (IsOpenForGroups(target, policy_) && loads_.Neighbours(group, target) <= nearest_allowed);
-    if (counts && ++copies >= pool->second.copies()) return true;
-  }
-  return false;
+  const size_t copies = pool->second.copies();
+  const std::optional<int> without = Spread(group, {}, copies, purpose);
+  if (!without || *without == 0) return without.has_value();
+  return std::ranges::none_of(group.members(), [&](const v1::Member& member) {
+    return IsSlow(member) &&
+           Spread(group, {FindTarget(member)}, copies, purpose).value_or(*without) < *without;
+  });
 }
 
 bool SlowMembers::AreNeeded(const v1::PlacementGroup& group) const {
   const auto is_slow = [this](const v1::Member& member) { return IsSlow(member); };
-  return std::ranges::any_of(group.members(), is_slow) && !CanBeReplaced(group, QuietDisks::kCount);
+  if (std::ranges::none_of(group.members(), is_slow)) return false;
+  const auto [known, is_new] = needed_.try_emplace(PgId(group.id()));
+  if (is_new) known->second = !CanBeReplaced(group, Purpose::kToGoOn);
+  return known->second;
+}
+
+bool SlowMembers::MayPassBy(const v1::PlacementGroup& group) const {
+  uint32_t prompt_copies = 0;
+  std::set<std::string> prompt_hosts;
+  std::set<std::string> hosts;
+  for (const v1::Member& member : group.members()) {
+    if (IsSlow(member) || IsPromptCopy(member)) hosts.insert(FindTarget(member)->host);
+    if (!IsPromptCopy(member)) continue;
+    ++prompt_copies;
+    prompt_hosts.insert(FindTarget(member)->host);
+  }
+  const bool gathers_on_one_host =
+      prompt_copies > 1 && prompt_hosts.size() == 1 && hosts.size() > 1;
+  return prompt_copies >= MinActiveOf(shape_, group) && !gathers_on_one_host && spares_have_room_ &&
+         !AreNeeded(group) && CanBeReplaced(group, Purpose::kToBegin);
 }
 
 bool SlowMembers::HandOver(v1::PlacementGroup& group) const {
@@ -61,18 +158,14 @@ bool SlowMembers::HandOver(v1::PlacementGroup& group) const {
 std::optional<v1::PlacementGroup> SlowMembers::Plan(const v1::PlacementGroup& group) const {
   const auto is_concerned = [this](const auto& each) { return each.passed_by() || IsSlow(each); };
   if (std::ranges::none_of(group.members(), is_concerned)) return std::nullopt;
-  const auto prompt_copies = std::ranges::count_if(
-      group.members(), [this](const v1::Member& member) { return IsPromptCopy(member); });
-  const bool may_pass_by =
-      prompt_copies >= MinActiveOf(shape_, group) && CanBeReplaced(group, QuietDisks::kDoNotCount);
-  const bool are_needed = AreNeeded(group);
   v1::PlacementGroup next = group;
   bool changed = false;
   for (v1::Member& member : *next.mutable_members()) {
     const PlacementTarget* target = FindTarget(member);
     // A new leader learns from a disk's first heartbeat whether it is slow.
     if (target == nullptr || target->view.presence != ServerView::Presence::kAlive) continue;
-    const bool passed_by = target->view.slow && (member.passed_by() ? !are_needed : may_pass_by);
+    const bool passed_by =
+        target->view.slow && (member.passed_by() ? !AreNeeded(group) : MayPassBy(group));
     if (passed_by == member.passed_by()) continue;
     if (member.state() == v1::MEMBER_ACTIVE) MakeInactive(member, v1::MEMBER_LEAVING);
     member.set_passed_by(passed_by);
@@ -80,20 +173,6 @@ std::optional<v1::PlacementGroup> SlowMembers::Plan(const v1::PlacementGroup& gr
   }
   changed = HandOver(next) || changed;
   return changed ? std::optional(std::move(next)) : std::nullopt;
-}
-
-std::map<ServerId, int> CountSlowLeavers(const ClusterShape& shape) {
-  std::map<ServerId, int> leavers;
-  for (const auto& [id, group] : *shape.groups) {
-    if (IsActivated(group) || group.lost()) continue;
-    for (const v1::Member& member : group.members()) {
-      const auto target = shape.targets.find(ServerId(member.server()));
-      if (member.state() != v1::MEMBER_LEAVING || target == shape.targets.end()) continue;
-      const ServerView& view = target->second.view;
-      if (view.slow && view.presence == ServerView::Presence::kAlive) ++leavers[target->first];
-    }
-  }
-  return leavers;
 }
 
 }  // namespace cairn

@@ -3,21 +3,20 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "common/ids.h"
 #include "metaserver/placement/plan_moves.h"
-#include "metaserver/placement/target_loads.h"
 
 namespace cairn {
 
 // Confined to one plan. Its arguments must outlive it.
 class SlowMembers {
  public:
-  SlowMembers(const ClusterShape& shape, const TargetLoads& loads, const MovePolicy& policy)
-      : shape_(shape), loads_(loads), policy_(policy) {}
+  SlowMembers(const ClusterShape& shape, const MovePolicy& policy);
 
-  // Returns whether the group has slow members and cannot have all its copies without them. A disk
-  // that is nearer to the other members does not count, so speed never costs a failure domain.
+  // Returns whether the group has slow members, and without them cannot have all its copies or
+  // cannot have them as far apart. Speed thus never costs a failure domain.
   bool AreNeeded(const v1::PlacementGroup& group) const;
 
   // Returns the group's next members, in the same epoch, or nothing if they stay as they are.
@@ -29,21 +28,30 @@ class SlowMembers {
   std::optional<v1::PlacementGroup> Plan(const v1::PlacementGroup& group) const;
 
  private:
-  // A late heartbeat must neither begin nor end a passing by.
-  enum class QuietDisks { kCount, kDoNotCount };
+  using Disks = std::vector<const PlacementTarget*>;
+  // The disks that may take a copy, by chunkserver.
+  using Spares = std::map<ServerId, Disks>;
+  // A late heartbeat, or a disk that is nearly too full, neither begins nor ends a passing by.
+  enum class Purpose { kToBegin, kToGoOn };
 
   const PlacementTarget* FindTarget(const v1::Member& member) const;
   bool IsSlow(const v1::Member& member) const;
   bool IsPromptCopy(const v1::Member& member) const;
-  bool CanBeReplaced(const v1::PlacementGroup& group, QuietDisks quiet) const;
+  static bool IsUsable(const PlacementTarget& target, Purpose purpose);
+  void ListSpares();
+  // Adds the farthest disks to `chosen` until they are `copies`, and returns how near all pairs of
+  // them are in sum. Returns nothing if there are too few.
+  std::optional<int> Spread(const v1::PlacementGroup& group, Disks chosen, size_t copies,
+                            Purpose purpose) const;
+  bool CanBeReplaced(const v1::PlacementGroup& group, Purpose purpose) const;
+  bool MayPassBy(const v1::PlacementGroup& group) const;
   bool HandOver(v1::PlacementGroup& group) const;
 
   const ClusterShape& shape_;
-  const TargetLoads& loads_;
   const MovePolicy& policy_;
+  std::map<Purpose, Spares> spares_;
+  bool spares_have_room_ = false;  // for all that the slow disks hold
+  mutable std::map<PgId, bool> needed_;
 };
-
-// Returns for each slow disk that is heard how many groups wait for it to leave, if any do.
-std::map<ServerId, int> CountSlowLeavers(const ClusterShape& shape);
 
 }  // namespace cairn

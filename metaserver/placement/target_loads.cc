@@ -10,12 +10,6 @@ constexpr int kSameChunkserver = 10000;
 constexpr int kSameHost = 100;
 constexpr int kSameRack = 1;
 
-int NearnessOf(const PlacementTarget& a, const PlacementTarget& b) {
-  if (a.chunkserver != ServerId() && a.chunkserver == b.chunkserver) return kSameChunkserver;
-  if (!a.host.empty() && a.host == b.host) return kSameHost;
-  return !a.rack.empty() && a.rack == b.rack ? kSameRack : 0;
-}
-
 // Its place is about to be free: nobody need keep away from it.
 bool IsOnItsWayOut(const PlacementTarget& target) {
   const bool gone = target.view.presence == ServerView::Presence::kGone;
@@ -35,6 +29,12 @@ double AverageBytes(const ClusterShape& shape) {
 }
 
 }  // namespace
+
+int NearnessOf(const PlacementTarget& a, const PlacementTarget& b) {
+  if (a.chunkserver != ServerId() && a.chunkserver == b.chunkserver) return kSameChunkserver;
+  if (!a.host.empty() && a.host == b.host) return kSameHost;
+  return !a.rack.empty() && a.rack == b.rack ? kSameRack : 0;
+}
 
 TargetLoads::TargetLoads(const ClusterShape& shape) : shape_(shape) {
   const double average = AverageBytes(shape);

@@ -11,6 +11,9 @@
 
 namespace cairn {
 
+// Is 0 for two servers that share nothing, and grows from rack over host to process.
+int NearnessOf(const PlacementTarget& a, const PlacementTarget& b);
+
 // Confined to one plan.
 class TargetLoads {
  public:

@@ -236,11 +236,11 @@ groups:
           summary: "A chunkserver keeps leaving and coming back."
           description: "Check its log, its network and the memory of its host."
       - alert: CairnServerSlow
-        expr: max by (job) (cairn_health_items{code="SERVER_SLOW"}) > 0
+        expr: max by (job, disk, host, measure) (cairn_disk_slow_ratio)
         for: 1m
         labels: {code: SERVER_SLOW, severity: warning}
         annotations:
-          summary: "A chunkserver's link or disk is much slower than those of its peers."
+          summary: "Disk {{ $labels.disk }} on {{ $labels.host }} is slow ({{ $labels.measure }}): it reaches {{ $value | humanizePercentage }} of the speed of its peers."
           description: "Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers"
       - alert: CairnUnderReplicated
         expr: max by (job) (cairn_health_items{code="UNDER_REPLICATED"}) > 0

@@ -57,3 +57,17 @@ tests:
             exp_annotations:
               summary: No leader is scraped, so nothing is known of the chunkservers.
               description: Check that a majority of the metaservers run, and that this host reaches all of them.
+  - name: a slow disk is named with its figure
+    interval: 10s
+    input_series:
+      - {series: 'cairn_disk_slow_ratio{job="cairn", disk="5", host="node5", measure="link"}', values: 0.05+0x10}
+    alert_rule_test:
+      - alertname: CairnServerSlow
+        eval_time: 80s
+        exp_alerts:
+          - exp_labels: {job: cairn, disk: "5", host: node5, measure: link, code: SERVER_SLOW, severity: warning}
+            exp_annotations:
+              summary: "Disk 5 on node5 is slow (link): it reaches 5% of the speed of its peers."
+              description: >-
+                Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again
+                and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers

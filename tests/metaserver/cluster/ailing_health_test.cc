@@ -186,9 +186,13 @@ TEST_F(AilingHealthTest, RuleC1ASlowDiskThatDoesNotConfirmItsLeavingLosesItsLeas
   RaiseVersion();
   primaries_serve_ = false;
   MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
-  Pass(5s);
+  Pass(10s);  // Nobody has asked it yet.
+  primaries_serve_ = true;
+  leavers_confirm_ = false;
+  Pass(4s);
   EXPECT_THAT(Beat(2), IsOk());
   Pass(2s);
+  primaries_serve_ = false;
   EXPECT_THAT(Beat(2), StatusIs(ErrorCode::kUnavailable));
   const auto state = [this] {
     const v1::PlacementGroup group = GroupWith(1, 2);

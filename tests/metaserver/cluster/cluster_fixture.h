@@ -152,7 +152,7 @@ class ClusterFixture : public ::testing::Test {
       request.add_groups()->set_group(id.value);
       request.mutable_groups(0)->set_epoch(group.epoch());
       for (const v1::Member& member : group.members()) {
-        if (member.state() == v1::MEMBER_LEAVING) {
+        if (member.state() == v1::MEMBER_LEAVING && leavers_confirm_) {
           request.mutable_groups(0)->add_heard(member.server());
         }
       }
@@ -232,6 +232,7 @@ class ClusterFixture : public ::testing::Test {
   std::unique_ptr<ClusterResources> resources_;
   std::unique_ptr<GroupActivation> activation_;
   bool primaries_serve_ = true;
+  bool leavers_confirm_ = true;
   std::map<uint32_t, Chunkserver> servers_;
   int wakes_ = 0;
   Status reach_;  // what trying to reach an accused server gives

@@ -248,6 +248,20 @@ TEST_F(SlowDisksTest, EachRelapseDoublesTheTrial) {
   EXPECT_LT(MendAndWait(5), 30s);
 }
 
+TEST_F(SlowDisksTest, ADiskThatReadsWellOnlyWhileItIsEmptyIsSoonRefilledOnlyRarely) {
+  Build(6);
+  for (const Duration trial : {15s, 240s, 3840s}) {
+    disks_[5].reads = 100;
+    Pass(7s, {5});
+    ASSERT_THAT(Slow(), ElementsAre(5));
+    disks_[5].reads = 5000;
+    Pass(trial - 7s);
+    EXPECT_THAT(Slow(), ElementsAre(5));
+    Pass(2min);
+    EXPECT_THAT(Slow(), IsEmpty());
+  }
+}
+
 TEST_F(SlowDisksTest, ALinkThatComesAndGoesStaysSlow) {
   Build(6);
   FindSlowLink(5);

@@ -1,11 +1,11 @@
 // Drives the whole planner of moves, with disks that are slow.
 #include "metaserver/placement/plan_slow_members.h"
 
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
 #include "metaserver/placement/plan_members.h"
+#include "metaserver/placement/target_loads.h"
 
 namespace cairn {
 namespace {
@@ -82,7 +82,6 @@ TEST_F(SlowMembersTest, RuleC1ASlowMemberLeavesBeforeItIsPassedBy) {
   EXPECT_EQ(Members(), "1 2 3:leaving:passed");
   EXPECT_FALSE(IsActivated(group_));
   EXPECT_FALSE(Step());
-  EXPECT_THAT(CountSlowLeavers(shape_), ::testing::ElementsAre(std::pair(ServerId(3), 1)));
   EXPECT_EQ(Settle(), "1 2 3:syncing:passed");
   EXPECT_EQ(group_.activated_size(), 2);
 }
@@ -131,6 +130,30 @@ TEST_F(SlowMembersTest, SpeedNeverCostsAFailureDomain) {
   MakeSlow(1, 1h);
   Target(4).host = Target(2).host;
   EXPECT_EQ(Settle(), "2 1 3");
+}
+
+TEST_F(SlowMembersTest, AMemberTooManyOnOneHostIsNoSubstitute) {
+  Target(4).host = Target(2).host;
+  v1::Member& member = *group_.add_members();
+  member.set_server(4);
+  MakeActive(member, View(4));
+  MakeSlow(1, 1h);
+  const std::string members = Settle();
+  EXPECT_TRUE(members == "2 1 3" || members == "3 1 4") << members;
+}
+
+TEST_F(SlowMembersTest, APassingByBeginsOnlyWithRoomToSpareAndThenGoesOn) {
+  MakeSlow(1);
+  for (uint32_t id = 2; id <= 4; ++id) Target(id).total_bytes = 1000;
+  Target(4).available_bytes = 140;
+  EXPECT_EQ(Settle(), "2 1 3");
+  Target(4).available_bytes = 300;
+  shape_.sizes[PgId(1)].bytes = 200;
+  EXPECT_EQ(Settle(), "2 1 3");
+  shape_.sizes[PgId(1)].bytes = 100;
+  EXPECT_EQ(Settle(), "2 1:syncing:passed 3");
+  Target(4).available_bytes = 140;
+  EXPECT_EQ(Settle(), "2 1:syncing:passed 3");
 }
 
 TEST_F(SlowMembersTest, ItCatchesUpIfThePlaceForAnotherCopyIsLost) {
