@@ -19,6 +19,7 @@ std::string ToString(const v1::PlacementGroup& group) {
                         member.state() == v1::MEMBER_ACTIVE    ? ""
                         : member.state() == v1::MEMBER_LEAVING ? "(leaving)"
                                                                : "(syncing)");
+    if (member.passed_by()) text += "(passed by)";
   }
   return text;
 }
@@ -31,6 +32,7 @@ MapKeeper::MapKeeper(ChunkWorld& world, Wires& wires)
       clock_(world, domain_),
       port_(std::make_shared<Port>(world, domain_, kMetaserver)),
       registry_(clock_),
+      slow_random_(world.plan.seed, 0x510e),
       sessions_(world, clock_, registry_, servers_, groups_,
                 [this](std::function<void()> work) { Later(std::move(work)); }) {}
 
@@ -74,6 +76,13 @@ void MapKeeper::AddGroup(const v1::PlacementGroup& group) {
   groups_[PgId(group.id())] = group;
   groups_[PgId(group.id())].set_changed_at(version_);
   Activate(groups_[PgId(group.id())]);
+}
+
+ServerView MapKeeper::View(ServerId server) const {
+  ServerView view = registry_.View(servers_.at(server));
+  view.slow = slow_ == server;
+  if (view.slow) view.ailing_for = std::max(view.ailing_for, clock_.Now() - slow_since_);
+  return view;
 }
 
 bool MapKeeper::IsQuiet(PgId id) const {
@@ -213,7 +222,17 @@ ClusterShape MapKeeper::Shape() const {
   return shape;
 }
 
+void MapKeeper::ChooseSlowServer() {
+  const bool has_slow_servers =
+      world_.plan.slow_members != Time(0) && world_.plan.cluster_version >= kDataPathClusterVersion;
+  if (!drains_ || !has_slow_servers || !slow_random_.Chance(slow_ ? 20 : 50)) return;
+  const auto at = slow_random_.Between(0, static_cast<int>(servers_.size()) - 1);
+  slow_ = slow_ ? std::nullopt : std::optional(std::next(servers_.begin(), at)->first);
+  slow_since_ = clock_.Now();
+}
+
 void MapKeeper::Move() {
+  ChooseSlowServer();
   if (drains_ && random_.Chance(4)) {
     const auto at = random_.Between(0, static_cast<int>(servers_.size()) - 1);
     draining_ = std::next(servers_.begin(), at)->first;
@@ -228,6 +247,7 @@ void MapKeeper::Move() {
 
 void MapKeeper::EndDrains() {
   drains_ = false;
+  slow_.reset();
   draining_.reset();
 }
 

@@ -37,7 +37,7 @@ class MapKeeper {
   const v1::PlacementGroup& group(PgId id) const { return groups_.at(id); }
   const std::map<ServerId, v1::ServerRecord>& servers() const { return servers_; }
   Callee Locate(ServerId server) const { return {servers_.at(server).frames().port(), server}; }
-  ServerView View(ServerId server) const { return registry_.View(servers_.at(server)); }
+  ServerView View(ServerId server) const;
   // Every active member is up as it became active (as Reaper::GroupIsQuiet).
   bool IsQuiet(PgId id) const;
 
@@ -53,7 +53,7 @@ class MapKeeper {
   bool IsActiveAnywhere(ServerId server) const;
   // Everything is to be scrubbed at once.
   void OrderScrub() { ++scrub_order_; }
-  // Nobody is drained any more.
+  // Nobody is drained any more, and nobody counts as slow.
   void EndDrains();
   // Hears of each epoch when it is recorded as activated.
   void OnActivated(std::function<void(PgId)> hook) { activated_ = std::move(hook); }
@@ -89,6 +89,8 @@ class MapKeeper {
   void PutInPlace(ServerId server, ServerId replacement);
   // Repair, balance and now and then a server that is drained.
   void Move();
+  // The verdict is drawn, because it must be safe whichever server it hits.
+  void ChooseSlowServer();
   ClusterShape Shape() const;
   void Look();
   std::optional<v1::PlacementGroup> FirstBack(const v1::PlacementGroup& group) const;
@@ -117,6 +119,9 @@ class MapKeeper {
   uint64_t scrub_order_ = 0;
   std::optional<ServerId> draining_;
   bool drains_ = true;
+  Random slow_random_;
+  std::optional<ServerId> slow_;
+  BootTime slow_since_;
   SessionKeeper sessions_;
   std::function<v1::ChunkUse(ChunkId)> use_of_;
   std::function<void(PgId)> activated_ = [](PgId) {};
