@@ -15,6 +15,7 @@ NAMES = {code.name for code in CODES}
 OTHER_MEANINGS = {
     ("cli/repair/scrub_status.cc", "LOST"),  # the title of a column
     ("metaserver/cluster/chunk_check.cc", "LOST"),  # a finding of fsck
+    ("metaserver/cluster/timeline.cc", "SERVER_SLOW"),  # an event
     ("metaserver/operations/join_server.cc", "DISK_DAMAGED"),  # an event
     ("metaserver/operations/note_fault.cc", "META_OUTDATED"),  # an event
     ("metaserver/service/loss_reports.h", "WRITES_LOST"),  # an event
