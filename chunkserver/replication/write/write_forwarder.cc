@@ -101,8 +101,8 @@ void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> cha
                           v1::ReplicateRequest::Sync sync) {
   const OrderedWrite& ordered = flight.write->ordered();
   const ServerId first = chain.front();
-  const Epoch epoch = parts_.table.Current(flight.group->id()).row->epoch;
-  v1::ReplicateRequest request = RequestFor(flight, chain, epoch);
+  const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
+  v1::ReplicateRequest request = RequestFor(flight, chain, row->epoch);
   request.set_sync(sync);
   Duration patience{0};
   for (const ServerId server : chain) {
@@ -126,7 +126,9 @@ void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> cha
                          response.error().code() == ErrorCode::kDeadlineExceeded;
     is_slow ? PutOff(flight, chain.front()) : OnFailed(flight, chain.front(), response.error());
   };
-  if (ordered.is_bulk) {
+  // Writes end without a syncing member, so a later one cannot name them as missing. One connection
+  // keeps them in order. An overtaken write would be confirmed and never applied.
+  if (ordered.is_bulk || !row->IsActive(first)) {
     parts_.peers.CallBulkAsync(first, v1::CHUNK_REPLICATE, request, ordered.data, deadline, done);
   } else {
     parts_.peers.CallAsync(first, v1::CHUNK_REPLICATE, request, ordered.data, deadline, done);
