@@ -204,7 +204,8 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   const v1::ChunkAddress& address = request.chunk();
   RETURN_IF_ERROR(CheckToken(address, address.token(), kTokenWrite));
   RETURN_IF_ERROR(Check(address, server));
-  if (request.must_exist() && !chunks_.contains({address.inode(), address.index()})) {
+  const bool must_exist = request.must_exist() && !request.may_create();
+  if (must_exist && !chunks_.contains({address.inode(), address.index()})) {
     return Fail(ErrorCode::kChunkMissing, "absent");
   }
   if (request.length() > 0) return Reshape(request);
