@@ -8,18 +8,19 @@ from harness import cluster, main
 FILES = 24
 
 
-def write_synced(path, data):
-    with open(path, "wb") as file:
+def write_settled(c, name, data):
+    """The read makes the writes finish. The sync then tells the replicas that they have."""
+    with open(c.mounts[0] / name, "wb", buffering=0) as file:
         file.write(data)
-        file.flush()
+        assert (c.mounts[2] / name).read_bytes() == data
         os.fsync(file.fileno())
 
 
 def one_copy_answers_before_the_cluster_has_noticed_that_the_others_froze():
-    with cluster(mounts=2) as c:
+    with cluster(mounts=3) as c:
         contents = {f"file{number}": os.urandom(300_000) for number in range(FILES)}
         for name, data in contents.items():
-            write_synced(c.mounts[0] / name, data)
+            write_settled(c, name, data)
         assert sorted(os.listdir(c.mounts[1])) == sorted(contents)
         pids = [c.pid(f"chunk{number}") for number in (1, 2)]
         for pid in pids:
