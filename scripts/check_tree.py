@@ -174,7 +174,6 @@ COVERED_BY = {
     "rpc/tls_stream.cc": "tests/rpc/tls_test.cc",
     "monitoring/probes.cc": "tests/monitoring/http_server_test.cc",
     # Only real processes show these.
-    "metaserver/dashboard/cluster_metrics.cc": "tests/cluster/monitoring_test.py",
     "metaserver/dashboard/overview_service.cc": "tests/cluster/monitoring_test.py",
     "chunkserver/main.cc": "tests/cluster/smoke_test.py",
     "chunkserver/replication/peers/peers.cc": "tests/cluster/smoke_test.py",
