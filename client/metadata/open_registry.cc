@@ -96,7 +96,7 @@ void OpenRegistry::BeginRemoval() {
 }
 
 void OpenRegistry::EndRemoval(bool answered) {
-  // The leader ends the sessions that hold a change up within two minutes.
+  // This is far longer than the leader lets a silent session hold a change up.
   constexpr Duration kLongestWaitAtLeader = std::chrono::minutes(10);
   absl::MutexLock lock(&mu_);
   --removals_;

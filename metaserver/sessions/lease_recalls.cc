@@ -16,7 +16,7 @@ constexpr Duration kSettling = std::chrono::seconds(50);
 constexpr size_t kMostWriters = 16;  // that are passed over, in search of a lease to be given back
 // Under way; beyond, only what stands in the way of somebody is recalled.
 constexpr size_t kMostRecalls = 1000;
-// Likewise for the leases that sessions give back. Each session has one batch under way.
+// Likewise for the leases that sessions give back. This counts the recalls of all sessions.
 constexpr size_t kMostRecallsOfReturns = 64'000;
 
 // Returns a function that takes `count` answers, and then tells their largest size and latest time.
