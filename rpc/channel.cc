@@ -36,6 +36,7 @@ class FrameChannel final : public Channel {
 
   Result<RawReply> CallRaw(v1::Method method, const google::protobuf::MessageLite& request,
                            Payload payload, Deadline deadline) override {
+    RETURN_IF_ERROR(AwaitQueued(deadline));
     ASSIGN_OR_RETURN(auto connection, Connected(deadline));
     return connection->Call(method, request, std::move(payload), deadline);
   }
@@ -116,6 +117,7 @@ class FrameChannel final : public Channel {
   Result<ConnectionPointer> ConnectedAtOnce(Deadline deadline);
   void Enqueue(QueuedCall call);
   void SendQueued();
+  Status AwaitQueued(Deadline deadline);
   void Forget(const ConnectionPointer& broken);
   Result<ConnectionPointer> Connect(Deadline deadline);
   Result<ConnectionPointer> TryToConnect(Deadline deadline);
@@ -202,7 +204,7 @@ void FrameChannel::SendQueued() {
   while (true) {
     absl::ReleasableMutexLock lock(&mu_);
     sends_queued_ = !queued_.empty();
-    if (!sends_queued_) return;
+    if (!sends_queued_) return changed_.SignalAll();
     QueuedCall call = std::move(queued_.front());
     queued_.pop_front();
     lock.Release();
@@ -215,6 +217,18 @@ void FrameChannel::SendQueued() {
         ->CallAsync(call.method, *call.request, std::move(call.payload), call.deadline,
                     std::move(call.done));
   }
+}
+
+Status FrameChannel::AwaitQueued(Deadline deadline) {
+  if (!options_.connects_in_background) return OkStatus();
+  absl::MutexLock lock(&mu_);
+  while (sends_queued_ && !closed_) {
+    if (deadline.Passed()) {
+      return Status::Error(ErrorCode::kDeadlineExceeded, "no connection to {} in time", name_);
+    }
+    WaitAWhile(changed_, mu_, deadline);
+  }
+  return OkStatus();
 }
 
 void FrameChannel::Forget(const ConnectionPointer& broken) {

@@ -385,6 +385,8 @@ TEST_P(ChannelTest, CallsThatWaitForAConnectionHoldNobodyUpAndKeepTheirOrder) {
     channel->CallAsync(kRecord, Text(sent.back()), {}, Deadline::After(30s),
                        [&](const Result<RawReply>&) { answers.DecrementCount(); });
   }
+  sent.push_back("blocking");
+  EXPECT_TRUE(channel->CallRaw(kRecord, Text(sent.back()), {}, Deadline::After(30s)).has_value());
   answers.Wait();
   EXPECT_EQ(recorded(), sent);
   channel->Close();
