@@ -33,7 +33,7 @@ cairn_library(cairn_chunkreplication
           replication/write/copied_write.cc replication/write/removal_path.cc replication/write/replica_write_path.cc
           replication/write/sync_path.cc replication/write/write_admission.cc replication/write/write_forwarder.cc
           replication/write/write_path.cc replication/write/chain_relay.cc replication/disk/disk_queue.cc
-          replication/read/mark_exchange.cc
+          replication/read/mark_exchange.cc replication/group/arrival_order.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc disk_keeper.cc failed_disks.cc

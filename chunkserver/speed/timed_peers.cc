@@ -66,9 +66,10 @@ void TimedPeers::CallBulkAsync(ServerId to, v1::Method method,
 
 Result<RawReply> TimedPeers::CallRaw(ServerId to, v1::Method method,
                                      const google::protobuf::MessageLite& request, Payload payload,
-                                     Deadline deadline) {
+                                     Deadline deadline, Traffic traffic) {
   const Sent sent = Begin(to, method, request, payload);
-  Result<RawReply> reply = below_.CallRaw(to, method, request, std::move(payload), deadline);
+  Result<RawReply> reply =
+      below_.CallRaw(to, method, request, std::move(payload), deadline, traffic);
   if (IsTimed(method)) End(sent, reply);
   return reply;
 }

@@ -24,7 +24,7 @@ class TimedPeers final : public Peers {
                      Payload payload, Deadline deadline, Channel::Callback done) override;
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
-                           Deadline deadline) override;
+                           Deadline deadline, Traffic traffic) override;
 
   // Adds the calls that have ended since the last time.
   void MoveTimesTo(v1::ActivityReport& report);

@@ -7,11 +7,11 @@
 
 namespace cairn {
 
-uint64_t EndAfterTrim(const FileState& trim, const ChunkWrite& write) {
-  const uint64_t start = uint64_t{write.id.index} * trim.chunk_size;
+uint64_t EndAfterTrim(const FileState& trim, ChunkId id, uint64_t generation) {
+  const uint64_t start = uint64_t{id.index} * trim.chunk_size;
   uint64_t end = trim.chunk_size;
   for (const FileCut& cut : trim.cuts) {
-    if (cut.generation <= write.file.generation) continue;
+    if (cut.generation <= generation) continue;
     end = std::min(end, cut.length > start ? cut.length - start : 0);
   }
   return end;

@@ -9,7 +9,10 @@
 namespace cairn {
 
 // Returns where the chunk ends after those cuts of `trim` that the writer did not know.
-uint64_t EndAfterTrim(const FileState& trim, const ChunkWrite& write);
+uint64_t EndAfterTrim(const FileState& trim, ChunkId id, uint64_t generation);
+inline uint64_t EndAfterTrim(const FileState& trim, const ChunkWrite& write) {
+  return EndAfterTrim(trim, write.id, write.file.generation);
+}
 
 // Returns the part of `write` before `end`. `crcs` gets its CRCs, and must outlive the result.
 // REQUIRES: the write begins before `end`, and its bytes match its CRCs.

@@ -215,9 +215,15 @@ ChunkGatePtr ChunkGates::Shard::Get(ChunkId id, ChunkChanges& changes, const Tur
   ChunkGatePtr& gate = gates_[id];
   if (gate != nullptr) return gate;
   ChunkGatePtr made = gate = std::make_shared<ChunkGate>(changes, runner);
-  if (gates_.size() > kIdlePerShard) {
+  if (gates_.size() > kept_ + kIdlePerShard) {
+    const BootTime now = SystemClock().Now();
     // Nobody can take a gate that only this table knows while the shard is locked.
-    absl::erase_if(gates_, [](const auto& entry) { return entry.second.use_count() == 1; });
+    absl::erase_if(gates_, [now](const auto& entry) {
+      const BootTime trimmed_at = entry.second->trimmed_at;
+      return entry.second.use_count() == 1 &&
+             (trimmed_at == BootTime() || now - trimmed_at > kTrimMemory);
+    });
+    kept_ = gates_.size();
   }
   return made;
 }

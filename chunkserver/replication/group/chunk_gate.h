@@ -85,6 +85,7 @@ class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
   // What the last trim that was carried out here knew of the file; confined to turns and holders.
   // The primary may have ordered writes before it that have not come yet.
   std::optional<FileState> trim;
+  std::atomic<BootTime> trimmed_at{BootTime()};
   bool KnowsTrim(uint64_t generation) const {
     return trim.has_value() && trim->generation >= generation;
   }
@@ -136,6 +137,10 @@ using ChunkGatePtr = std::shared_ptr<ChunkGate>;
 // The gates of all chunks in use. Idle ones beyond a limit are forgotten. Thread-safe.
 class ChunkGates {
  public:
+  // A gate stays for this long after a trim, because an older write may still be on its way. The
+  // primary waits for those only for kHoldWait, and the trim is repeated if that was too short.
+  static constexpr Duration kTrimMemory = std::chrono::seconds(30);
+
   explicit ChunkGates(ChunkChanges& changes = NoChunkChanges(), TurnRunner runner = nullptr)
       : changes_(changes), runner_(std::move(runner)) {}
 
@@ -151,6 +156,7 @@ class ChunkGates {
    private:
     absl::Mutex mu_;
     absl::flat_hash_map<ChunkId, ChunkGatePtr> gates_ ABSL_GUARDED_BY(mu_);
+    size_t kept_ ABSL_GUARDED_BY(mu_) = 0;  // by the last sweep
   };
   ChunkChanges& changes_;
   const TurnRunner runner_;

@@ -56,4 +56,10 @@ Result<EpochOperation> GroupRegistry::BeginOperation(PgId id, Epoch epoch) {
   return EpochOperation{*group, std::move(assignment), std::move(pass)};
 }
 
+Arrival GroupRegistry::NoteArrival(PgId id, std::optional<ChunkId> chunk) {
+  const Assignment assignment = table_.Current(id);
+  if (assignment.role != OwnRole::kSyncing) return nullptr;
+  return std::make_shared<const ArrivalOrder::Ticket>(Of(*assignment.row).arrivals(), chunk);
+}
+
 }  // namespace cairn

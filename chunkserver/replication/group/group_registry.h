@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -42,6 +43,8 @@ class GroupRegistry {
 
   // Fails as GroupTable::CheckLeaseAndEpoch() does.
   Result<EpochOperation> BeginOperation(PgId id, Epoch epoch);
+  // Must be called on the thread that has read the call. Returns null unless this disk is syncing.
+  Arrival NoteArrival(PgId id, std::optional<ChunkId> chunk);
 
  private:
   const GroupTable& table_;

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "chunkserver/replication/core/job_schedule.h"
 #include "chunkserver/replication/core/member_failures.h"
 #include "chunkserver/replication/core/witnesses.h"
+#include "chunkserver/replication/group/arrival_order.h"
 #include "chunkserver/replication/group/backfill_handle.h"
 #include "chunkserver/replication/group/chunk_gate.h"
 #include "chunkserver/replication/group/epoch_barrier.h"
@@ -49,6 +51,7 @@ class PlacementGroup {
   bool IsServing() const { return phase() == GroupPhase::kServing; }
   bool was_active() const;
   EpochBarrier& barrier() { return barrier_; }
+  const std::shared_ptr<ArrivalOrder>& arrivals() const { return arrivals_; }
 
   // Takes the row that the table has now, so calls may come in any order, and returns it.
   Assignment FollowMap();
@@ -120,6 +123,7 @@ class PlacementGroup {
   const PgId id_;
   const GroupTable& table_;
   EpochBarrier barrier_;
+  const std::shared_ptr<ArrivalOrder> arrivals_ = std::make_shared<ArrivalOrder>();
   PeeringHistory peering_history_;
 
   mutable absl::Mutex mu_;  // It is acquired before the table's.

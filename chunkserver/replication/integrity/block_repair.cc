@@ -85,7 +85,7 @@ Result<ChunkRead> BlockRepair::AskForBlocks(ServerId from, const v1::FetchBlocks
     read = FetchFromStore(parts_.disk.store(), request);
     parts_.disk.StopIfFailed(read);
   } else if (auto reply = parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, request, {},
-                                               Deadline::After(kPeerWait))) {
+                                               Deadline::After(kPeerWait), Traffic::kBulk)) {
     ASSIGN_OR_RETURN(const auto response, reply->Parse<v1::FetchBlocksResponse>());
     read->crcs = ToVector(response.crcs());
     read->data = std::move(reply->payload);

@@ -42,9 +42,7 @@ void ChannelPeers::CallBulkAsync(ServerId to, v1::Method method,
 
 Result<RawReply> ChannelPeers::CallRaw(ServerId to, v1::Method method,
                                        const google::protobuf::MessageLite& request,
-                                       Payload payload, Deadline deadline) {
-  const Traffic traffic =
-      method == v1::CHUNK_FETCH_BLOCKS ? Traffic::kBulk : TrafficOf(payload.size());
+                                       Payload payload, Deadline deadline, Traffic traffic) {
   ASSIGN_OR_RETURN(const std::shared_ptr<Channel> channel, Find(to, traffic));
   return channel->CallRaw(method, request, std::move(payload), deadline);
 }

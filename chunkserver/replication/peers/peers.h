@@ -37,12 +37,12 @@ class Peers {
   // Blocks until the answer: for worker threads.
   virtual Result<RawReply> CallRaw(ServerId to, v1::Method method,
                                    const google::protobuf::MessageLite& request, Payload payload,
-                                   Deadline deadline) = 0;
+                                   Deadline deadline, Traffic traffic) = 0;
 
   template <typename Response>
   Result<Response> Call(ServerId to, v1::Method method,
                         const google::protobuf::MessageLite& request, Deadline deadline) {
-    ASSIGN_OR_RETURN(RawReply reply, CallRaw(to, method, request, {}, deadline));
+    ASSIGN_OR_RETURN(RawReply reply, CallRaw(to, method, request, {}, deadline, Traffic::kSmall));
     return reply.Parse<Response>();
   }
 };
@@ -59,7 +59,7 @@ class ChannelPeers final : public Peers {
                      Payload payload, Deadline deadline, Channel::Callback done) override;
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
-                           Deadline deadline) override;
+                           Deadline deadline, Traffic traffic) override;
   // Fails what is under way and refuses what comes.
   void Close();
 

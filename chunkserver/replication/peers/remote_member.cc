@@ -24,8 +24,11 @@ Result<Response> RemoteMember::Call(v1::Method method, Request request, Duration
   request.set_group(row_->id.value);
   request.set_epoch(row_->epoch.value);
   copied_bytes_ += data.size();
+  // Nothing may overtake the writes that a syncing member is sent (rule C6).
+  const bool is_syncing = std::ranges::count(row_->Syncing(), server_) > 0;
+  const Traffic traffic = is_syncing ? Traffic::kBulk : TrafficOf(data.size());
   const Result<RawReply> reply =
-      peers_.CallRaw(server_, method, request, std::move(data), deadline);
+      peers_.CallRaw(server_, method, request, std::move(data), deadline, traffic);
   Result<Response> response = reply.has_value() ? reply->Parse<Response>() : Fail(reply.error());
   last_answer_ = internal::StatusOf(response);
   return response;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "chunkserver/replication/core/chunk_difference.h"
+#include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
 
 namespace cairn {
@@ -46,12 +47,14 @@ void RecoveryHandlers::ListChunks(const ListChunksCall& call) {
 }
 
 void RecoveryHandlers::ListBlocks(const ListBlocksCall& call) {
-  parts_.workers.disk.Submit(call.deadline(), [this, call] {
+  const ChunkId id{InodeId(call.request().inode()), call.request().index()};
+  const Arrival arrival = parts_.groups.NoteArrival(PgId(call.request().group()), id);
+  parts_.workers.disk.Submit(call.deadline(), [this, call, id, arrival] {
     const v1::ListBlocksRequest& request = call.request();
-    const Status allowed = CheckMember(PgId(request.group()), Epoch(request.epoch()), call.peer());
+    Status allowed = CheckMember(PgId(request.group()), Epoch(request.epoch()), call.peer());
+    if (allowed.ok()) allowed = WaitForEarlier(arrival, call.deadline());
     if (!allowed.ok()) return call.Fail(allowed);
-    const Result<std::optional<ChunkBlocks>> blocks =
-        parts_.disk.store().Blocks({InodeId(request.inode()), request.index()});
+    const Result<std::optional<ChunkBlocks>> blocks = parts_.disk.store().Blocks(id);
     if (!blocks.has_value()) return call.Fail(blocks.error());
     v1::ListBlocksResponse response;
     response.set_absent(!blocks->has_value());
@@ -80,8 +83,11 @@ void RecoveryHandlers::FetchBlocks(const FetchBlocksCall& call) {
 }
 
 void RecoveryHandlers::InstallBlocks(const InstallBlocksCall& call) {
-  parts_.workers.installs.Submit(call.deadline(), [this, call] {
-    const Status installed = Install(call);
+  const Arrival arrival =
+      parts_.groups.NoteArrival(PgId(call.request().group()), InfoOf(call.request().summary()).id);
+  parts_.workers.installs.Submit(call.deadline(), [this, call, arrival] {
+    Status installed = WaitForEarlier(arrival, call.deadline());
+    if (installed.ok()) installed = Install(call);
     parts_.disk.StopIfFailed(installed);
     installed.ok() ? call.Reply({}) : call.Fail(installed);
   });
@@ -102,6 +108,9 @@ Status RecoveryHandlers::Install(const InstallBlocksCall& call) {
   RETURN_IF_ERROR(CheckTakesChanges(operation, ServerId(call.peer().hello.server())));
   if (assignment.role == OwnRole::kPrimary) return NoBackfillBegun(install.group);
   if (request.only_mend()) RETURN_IF_ERROR(CheckUnchanged(install.info));
+  if (assignment.role != OwnRole::kSyncing && !request.only_mend()) {
+    RETURN_IF_ERROR(CheckNotOvertaken(call, *assignment.row, held.gate()));
+  }
   held.gate().NoteReplaced();
   if (request.remove()) return parts_.disk.store().DropAside(install.info.id);
   install.chunk_size = request.chunk_size();
@@ -151,8 +160,30 @@ Status RecoveryHandlers::CheckUnchanged(const ChunkInfo& expected) {
   return Status::Error(ErrorCode::kBusy, "chunk {} has changed here", expected.id);
 }
 
+// The primary may have given up waiting for this piece, and have let clients change the chunk
+// since.
+Status RecoveryHandlers::CheckNotOvertaken(const InstallBlocksCall& call, const GroupRow& group,
+                                           const ChunkGate& gate) {
+  const ChunkInfo coming = InfoOf(call.request().summary());
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, parts_.disk.store().Info(coming.id));
+  const bool was_written =
+      here.has_value() && here->version.epoch == group.epoch && here->version > coming.version;
+  const uint64_t end = uint64_t{call.request().first_block()} * kBlockSize + call.payload().size();
+  const bool was_trimmed = group.activated && gate.trim.has_value() &&
+                           end > EndAfterTrim(*gate.trim, coming.id, coming.generation);
+  if (!was_written && !was_trimmed) return OkStatus();
+  return Status::Error(ErrorCode::kBusy, "chunk {} has changed here", coming.id);
+}
+
 void RecoveryHandlers::BeginCatchUp(const BeginCatchUpCall& call) {
-  parts_.workers.installs.Submit(call.deadline(), [this, call] {
+  // The calls of an abandoned backfill must have ended before the next one begins.
+  const bool begins = !call.request().only_hear() && !call.request().finish();
+  const Arrival arrival =
+      begins ? parts_.groups.NoteArrival(PgId(call.request().group()), std::nullopt) : nullptr;
+  parts_.workers.installs.Submit(call.deadline(), [this, call, arrival] {
+    if (const Status waited = WaitForEarlier(arrival, call.deadline()); !waited.ok()) {
+      return call.Fail(waited);
+    }
     const Result<v1::BeginCatchUpResponse> response = BeginOrFinish(call);
     response.has_value() ? call.Reply(*response) : call.Fail(response.error());
   });

@@ -37,6 +37,8 @@ class RecoveryHandlers {
   Status KeepIfOverruled(const v1::InstallBlocksRequest& request);
   Status FetchIfMissing(const GroupRow& group, ChunkId id);
   Status CheckUnchanged(const ChunkInfo& expected);
+  Status CheckNotOvertaken(const InstallBlocksCall& call, const GroupRow& group,
+                           const ChunkGate& gate);
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;

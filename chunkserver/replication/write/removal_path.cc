@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "chunkserver/replication/core/wire.h"
@@ -36,6 +37,7 @@ Status RemoveHere(OwnDisk& disk, PlacementGroup& group, ChunkGate& gate, ChunkId
   disk.StopIfFailed(removed);
   RETURN_IF_ERROR(removed);
   if (!whole && !gate.KnowsTrim(file.generation)) gate.trim = file;
+  if (!whole) gate.trimmed_at = SystemClock().Now();
   if (whole) gate.removed_generation = file.generation;
   gate.NoteChanged();
   disk.damage().Remove(id);
@@ -44,7 +46,17 @@ Status RemoveHere(OwnDisk& disk, PlacementGroup& group, ChunkGate& gate, ChunkId
 }
 
 void RemovalPath::Remove(const RemoveCall& call) {
-  parts_.workers.disk.Submit([this, call] {
+  std::vector<Arrival> arrivals;
+  for (const v1::ChunkAddress& chunk : call.request().chunks()) {
+    Arrival arrival = parts_.groups.NoteArrival(PgId(chunk.group()), IdOf(chunk));
+    if (arrival != nullptr) arrivals.push_back(std::move(arrival));
+  }
+  parts_.workers.disk.Submit([this, call, arrivals = std::move(arrivals)]() mutable {
+    // Each ticket goes once it has waited, because a chunk may be named twice.
+    for (Arrival& arrival : arrivals) {
+      const Status waited = WaitForEarlier(std::exchange(arrival, nullptr), call.deadline());
+      if (!waited.ok()) return call.Fail(waited);
+    }
     std::vector<ChunkId> ids;
     for (const v1::ChunkAddress& chunk : call.request().chunks()) {
       const Status removed = RemoveOne(chunk, call.request().whole());
@@ -98,13 +110,14 @@ void RemovalPath::ForwardRemoval(const RemoveCall& call) {
   if (forwards.empty()) return call.Reply({});
   const auto left = std::make_shared<Outstanding>(forwards.size());
   for (const auto& [server, forward] : forwards) {
-    parts_.peers.CallAsync(server, v1::CHUNK_REMOVE, forward, {},
-                           Deadline::After(std::chrono::seconds(2)),
-                           [call, left](const Result<RawReply>& reply) {
-                             const std::optional<Status> all = left->Ended(reply);
-                             if (!all.has_value()) return;
-                             all->ok() ? call.Reply({}) : call.Fail(*all);
-                           });
+    // It must not overtake the writes that this member was sent (rule C6).
+    parts_.peers.CallBulkAsync(server, v1::CHUNK_REMOVE, forward, {},
+                               Deadline::After(std::chrono::seconds(2)),
+                               [call, left](const Result<RawReply>& reply) {
+                                 const std::optional<Status> all = left->Ended(reply);
+                                 if (!all.has_value()) return;
+                                 all->ok() ? call.Reply({}) : call.Fail(*all);
+                               });
   }
 }
 

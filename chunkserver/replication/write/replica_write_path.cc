@@ -43,11 +43,20 @@ void ReplicaWritePath::Replicate(const ReplicateCall& call) {
   const Result<ReplicateCall> own =
       call.request().chain().empty() ? call : RelayWrite(parts_, call);
   if (!own.has_value()) return call.Fail(own.error());
-  const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().write().chunk()));
-  gate->Order([this, own = *own, gate] { Turn(own, gate, 0); });
+  const v1::ChunkAddress& chunk = call.request().write().chunk();
+  const Attempt attempt{*own, parts_.disk.GateOf(IdOf(chunk)),
+                        parts_.groups.NoteArrival(PgId(chunk.group()), IdOf(chunk))};
+  attempt.gate->Order([this, attempt] { Turn(attempt); });
 }
 
-void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs) {
+void ReplicaWritePath::OrderAgain(Attempt attempt) {
+  ++attempt.repairs;
+  attempt.gate->Order([this, attempt] { Turn(attempt); });
+}
+
+void ReplicaWritePath::Turn(const Attempt& attempt) {
+  const ReplicateCall& call = attempt.call;
+  const ChunkGatePtr& gate = attempt.gate;
   const v1::ChunkAddress& chunk = call.request().write().chunk();
   const Result<EpochOperation> operation =
       parts_.groups.BeginOperation(PgId(chunk.group()), Epoch(chunk.epoch()));
@@ -59,13 +68,13 @@ void ReplicaWritePath::Turn(const ReplicateCall& call, const ChunkGatePtr& gate,
   if (write.version <= *here || IsLateRelay(call, *operation, *gate, write.version))
     return Confirm(call, *gate);
   if (call.request().must_exist() && !IsRemoved(*gate, write) && parts_.disk.LacksChunk(write.id)) {
-    return FetchAndRetry(call, gate, repairs);
+    return FetchAndRetry(attempt);
   }
   const Status status = gate->WasTrimmedSince(write.file.generation)
                             ? WriteTrimmed(write, *gate->trim)
                             : parts_.disk.store().Write(write);
   parts_.disk.StopIfFailed(status);
-  if (!status.ok()) return RepairAndRetry(call, gate, repairs, status);
+  if (!status.ok()) return RepairAndRetry(attempt, status);
   parts_.disk.NoteWritten();
   gate->known_version = gate->newest_replicated = write.version;
   operation->group.NoteStored(write.version);
@@ -138,19 +147,17 @@ void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate)
 
 // A write that started the chunk afresh would turn its other blocks into zeros (rule C10). The
 // primary's copy has this write already, and perhaps later ones.
-void ReplicaWritePath::FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate,
-                                     int repairs) {
-  const ChunkId id = IdOf(call.request().write().chunk());
-  if (repairs >= kReplicaRepairTries) {
-    return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing here", id));
+void ReplicaWritePath::FetchAndRetry(const Attempt& attempt) {
+  const ChunkId id = IdOf(attempt.call.request().write().chunk());
+  if (attempt.repairs >= kReplicaRepairTries) {
+    return attempt.call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing here", id));
   }
-  parts_.workers.urgent.Submit([this, call, gate, id, repairs] {
+  parts_.workers.urgent.Submit([this, attempt, id] {
     // A copy fails if a later write changes the chunk meanwhile. The primary then sends this write
     // again, and reports this member only if that goes on.
-    if (const Status fetched = FetchFromPrimary(call, gate); !fetched.ok()) {
-      return call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing: {}", id, fetched));
-    }
-    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+    const Status fetched = FetchFromPrimary(attempt.call, attempt.gate);
+    if (fetched.ok()) return OrderAgain(attempt);
+    attempt.call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing: {}", id, fetched));
   });
 }
 
@@ -170,20 +177,23 @@ Status ReplicaWritePath::FetchFromPrimary(const ReplicateCall& call, const Chunk
   return gate->trim ? parts_.disk.store().Remove(id, *gate->trim, /*whole=*/false) : OkStatus();
 }
 
-void ReplicaWritePath::RepairAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate,
-                                      int repairs, const Status& status) {
-  gate->known_version.reset();
-  if (repairs >= kReplicaRepairTries ||
-      !MetDamagedBlock(status, call.request().write(), call.payload())) {
-    return call.Fail(status);
+void ReplicaWritePath::RepairAndRetry(const Attempt& attempt, const Status& status) {
+  attempt.gate->known_version.reset();
+  if (attempt.repairs >= kReplicaRepairTries ||
+      !MetDamagedBlock(status, attempt.call.request().write(), attempt.call.payload())) {
+    return attempt.call.Fail(status);
   }
-  parts_.workers.urgent.Submit([this, call, gate, repairs] {
+  parts_.workers.urgent.Submit([this, attempt] {
+    const ReplicateCall& call = attempt.call;
     const v1::WriteChunkRequest& write = call.request().write();
     const Status mended = repair_.RepairRange(
         PgId(write.chunk().group()), Epoch(write.chunk().epoch()), IdOf(write.chunk()),
         BlocksOf(write.offset(), LengthOf(write, call.payload())));
     if (!mended.ok()) return call.Fail(mended);
-    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+    if (attempt.arrival == nullptr) return OrderAgain(attempt);
+    // On a syncing member a later write may have been applied meanwhile, and this one would then
+    // pass for applied too (rule C6).
+    call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} had to be repaired", IdOf(write.chunk())));
   });
 }
 

@@ -22,8 +22,16 @@ class ReplicaWritePath {
   void Replicate(const ReplicateCall& call);
 
  private:
-  // `repairs` counts the turns of this call that have ended in a repair.
-  void Turn(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs);
+  // One call on its way through the chunk's gate.
+  struct Attempt {
+    ReplicateCall call;
+    ChunkGatePtr gate;
+    Arrival arrival;
+    int repairs = 0;  // So many of its turns have ended in a repair.
+  };
+
+  void Turn(const Attempt& attempt);
+  void OrderAgain(Attempt attempt);
   // Makes the trim that comes with the write, and returns the version that the chunk has here.
   Result<ChunkVersion> Prepare(const ReplicateCall& call, const EpochOperation& operation,
                                ChunkGate& gate);
@@ -34,10 +42,9 @@ class ReplicaWritePath {
   Status TakeVersion(const ChunkWrite& write);
   void Confirm(const ReplicateCall& call, const ChunkGate& gate);
 
-  void FetchAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs);
+  void FetchAndRetry(const Attempt& attempt);
   Status FetchFromPrimary(const ReplicateCall& call, const ChunkGatePtr& gate);
-  void RepairAndRetry(const ReplicateCall& call, const ChunkGatePtr& gate, int repairs,
-                      const Status& status);
+  void RepairAndRetry(const Attempt& attempt, const Status& status);
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;

@@ -107,7 +107,23 @@ void Network::Hold(ServerId from, ServerId to, v1::Method method) {
 
 void Network::ReleaseAll() {
   absl::MutexLock lock(&mu_);
-  for (auto& [ends, link] : links_) link->held.reset();
+  for (auto& [ends, link] : links_) {
+    link->held.reset();
+    if (!link->held_bulk) continue;
+    for (Frame& frame : *link->held_bulk) link->frames.push_back(std::move(frame));
+    link->held_bulk.reset();
+  }
+}
+
+void Network::HoldBulk(ServerId from, ServerId to) {
+  absl::MutexLock lock(&mu_);
+  LinkOf(from, to).held_bulk.emplace();
+}
+
+int Network::HeldBulk(ServerId from, ServerId to) {
+  absl::MutexLock lock(&mu_);
+  const Link& link = LinkOf(from, to);
+  return link.held_bulk ? static_cast<int>(link.held_bulk->size()) : 0;
 }
 
 void Network::LoseAnswers(ServerId from, ServerId to, v1::Method method, int count) {
@@ -128,13 +144,14 @@ int Network::Held(ServerId from, ServerId to) {
   return static_cast<int>(link.frames.size());
 }
 
-void Network::Send(ServerId from, ServerId to, v1::Method method, std::shared_ptr<ServerCall> call,
-                   const Channel::Callback& fail) {
+void Network::Send(ServerId from, ServerId to, v1::Method method, Traffic traffic,
+                   std::shared_ptr<ServerCall> call, const Channel::Callback& fail) {
   {
     absl::MutexLock lock(&mu_);
     Link& link = LinkOf(from, to);
     if (!link.cut && servers_[to] != nullptr && servers_[from] != nullptr) {
-      link.frames.push_back({method, std::move(call), fail});
+      const bool waits = traffic == Traffic::kBulk && link.held_bulk;
+      (waits ? *link.held_bulk : link.frames).push_back({method, std::move(call), fail});
       return;
     }
   }
@@ -152,6 +169,18 @@ bool Network::LetAnswerPass(ServerId from, ServerId to, v1::Method method) {
 void InProcessPeers::CallAsync(ServerId to, v1::Method method,
                                const google::protobuf::MessageLite& request, Payload payload,
                                Deadline deadline, Channel::Callback done) {
+  Send(Traffic::kSmall, to, method, request, std::move(payload), deadline, std::move(done));
+}
+
+void InProcessPeers::CallBulkAsync(ServerId to, v1::Method method,
+                                   const google::protobuf::MessageLite& request, Payload payload,
+                                   Deadline deadline, Channel::Callback done) {
+  Send(Traffic::kBulk, to, method, request, std::move(payload), deadline, std::move(done));
+}
+
+void InProcessPeers::Send(Traffic traffic, ServerId to, v1::Method method,
+                          const google::protobuf::MessageLite& request, Payload payload,
+                          Deadline deadline, Channel::Callback done) {
   PeerIdentity peer;
   peer.hello.set_server(self_.value);
   // Whoever comes first, answer or failure, ends the call.
@@ -172,7 +201,7 @@ void InProcessPeers::CallAsync(ServerId to, v1::Method method,
     end(Fail(ErrorCode::kUnavailable, "the connection to server {} broke", to));
   };
   auto call = std::make_shared<DirectCall>(request, std::move(payload), peer, deadline, answered);
-  network_.Send(self_, to, method, std::move(call), end);
+  network_.Send(self_, to, method, traffic, std::move(call), end);
 }
 
 void InProcessPeers::Close() {
@@ -187,13 +216,13 @@ void InProcessPeers::Close() {
 
 Result<RawReply> InProcessPeers::CallRaw(ServerId to, v1::Method method,
                                          const google::protobuf::MessageLite& request,
-                                         Payload payload, Deadline deadline) {
+                                         Payload payload, Deadline deadline, Traffic traffic) {
   struct Wait {
     absl::Mutex mu;
     std::optional<Result<RawReply>> reply ABSL_GUARDED_BY(mu);
   };
   auto wait = std::make_shared<Wait>();
-  CallAsync(to, method, request, std::move(payload), deadline, [wait](Result<RawReply> reply) {
+  Send(traffic, to, method, request, std::move(payload), deadline, [wait](Result<RawReply> reply) {
     absl::MutexLock lock(&wait->mu);
     wait->reply = std::move(reply);
   });

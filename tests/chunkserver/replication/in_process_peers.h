@@ -52,6 +52,9 @@ class Network {
   void Cut(ServerId from, ServerId to, bool cut = true);
   // Frames of `method` wait on this link, and all behind them.
   void Hold(ServerId from, ServerId to, v1::Method method);
+  // Frames of the bulk connection wait, and the others overtake them.
+  void HoldBulk(ServerId from, ServerId to);
+  int HeldBulk(ServerId from, ServerId to);
   void ReleaseAll();
   // The next `count` answers to `method` on this link are lost, the requests are handled.
   void LoseAnswers(ServerId from, ServerId to, v1::Method method, int count);
@@ -59,7 +62,7 @@ class Network {
   int Held(ServerId from, ServerId to);
   bool IsIdle(ServerId from, ServerId to);
 
-  void Send(ServerId from, ServerId to, v1::Method method,
+  void Send(ServerId from, ServerId to, v1::Method method, Traffic traffic,
             std::shared_ptr<ServerCall> call, const Channel::Callback& fail);
   // False: the answer is lost.
   bool LetAnswerPass(ServerId from, ServerId to, v1::Method method);
@@ -73,6 +76,7 @@ class Network {
   struct Link {
     std::deque<Frame> frames;
     std::optional<v1::Method> held;
+    std::optional<std::deque<Frame>> held_bulk;
     bool cut = false;
     bool delivering = false;
     std::map<int, int> lost_answers;
@@ -92,9 +96,11 @@ class InProcessPeers final : public Peers {
   InProcessPeers(Network& network, ServerId self) : network_(network), self_(self) {}
   void CallAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
                  Payload payload, Deadline deadline, Channel::Callback done) override;
+  void CallBulkAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
+                     Payload payload, Deadline deadline, Channel::Callback done) override;
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
-                           Deadline deadline) override;
+                           Deadline deadline, Traffic traffic) override;
   // No callback runs after it returns: what is still to come is dropped.
   void Close();
 
@@ -104,6 +110,10 @@ class InProcessPeers final : public Peers {
     bool closed ABSL_GUARDED_BY(mu) = false;
     int running ABSL_GUARDED_BY(mu) = 0;
   };
+  void Send(Traffic traffic, ServerId to, v1::Method method,
+            const google::protobuf::MessageLite& request, Payload payload, Deadline deadline,
+            Channel::Callback done);
+
   Network& network_;
   const ServerId self_;
   const std::shared_ptr<Callbacks> callbacks_ = std::make_shared<Callbacks>();

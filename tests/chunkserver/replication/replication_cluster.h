@@ -50,8 +50,8 @@ bool Eventually(const std::function<bool()>& condition);
 
 class ReplicationCluster {
  public:
-  // By default it is not finalized, so that no write takes a chain and no mark is fetched.
-  explicit ReplicationCluster(uint32_t cluster_version = kDataPathClusterVersion - 1);
+  // Before kDataPathClusterVersion no write takes a chain and no mark is fetched.
+  explicit ReplicationCluster(uint32_t cluster_version = kMaxClusterVersion);
   ~ReplicationCluster();
 
   struct Row {

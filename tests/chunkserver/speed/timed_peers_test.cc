@@ -35,7 +35,7 @@ class TimedPeersTest : public ::testing::Test, private Peers {
  private:
   void CallAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
                  Payload payload, Deadline deadline, Channel::Callback done) override {
-    done(CallRaw(to, method, request, std::move(payload), deadline));
+    done(CallRaw(to, method, request, std::move(payload), deadline, Traffic::kSmall));
   }
   void CallBulkAsync(ServerId to, v1::Method method, const google::protobuf::MessageLite& request,
                      Payload payload, Deadline deadline, Channel::Callback done) override {
@@ -43,7 +43,7 @@ class TimedPeersTest : public ::testing::Test, private Peers {
     CallAsync(to, method, request, std::move(payload), deadline, std::move(done));
   }
   Result<RawReply> CallRaw(ServerId, v1::Method, const google::protobuf::MessageLite&, Payload,
-                           Deadline) override {
+                           Deadline, Traffic) override {
     clock_.Advance(30ms);
     return reply_;
   }
@@ -87,8 +87,8 @@ TEST_F(TimedPeersTest, OfAllFailuresOnlyATimeoutCounts) {
 
 TEST_F(TimedPeersTest, OfTheCallsOfABackfillOnlyThoseWithBlocksCount) {
   for (const v1::Method method : {v1::CHUNK_BEGIN_CATCH_UP, v1::CHUNK_INSTALL_BLOCKS}) {
-    EXPECT_TRUE(
-        timed_.CallRaw(ServerId(2), method, v1::InstallBlocksRequest(), {}, Deadline::After(1s)));
+    EXPECT_TRUE(timed_.CallRaw(ServerId(2), method, v1::InstallBlocksRequest(), {},
+                               Deadline::After(1s), Traffic::kSmall));
   }
   EXPECT_EQ(Times(), "server: 2 small { calls: 1 wait_us: 30000 }");
 }

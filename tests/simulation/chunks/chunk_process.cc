@@ -53,11 +53,11 @@ class ChunkProcess::PeerTie final : public Peers {
   }
   Result<RawReply> CallRaw(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
-                           Deadline deadline) override {
+                           Deadline deadline, Traffic traffic) override {
     const std::optional<ServerLocation> location = table_.Locate(to);
     if (!location.has_value()) return Fail(ErrorCode::kUnavailable, "address not known");
     return wires_.CallAndWait(port_, {location->frames.port(), to}, method, request,
-                              std::move(payload), deadline);
+                              std::move(payload), deadline, traffic);
   }
 
  private:

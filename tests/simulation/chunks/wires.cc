@@ -179,10 +179,11 @@ void Wires::Answer(const std::shared_ptr<Exchange>& exchange, Result<RawReply> r
 
 Result<RawReply> Wires::CallAndWait(const PortPtr& from, Callee to, v1::Method method,
                                     const google::protobuf::MessageLite& request, Payload payload,
-                                    Deadline deadline) {
+                                    Deadline deadline, Traffic traffic) {
   const auto reply = std::make_shared<std::optional<Result<RawReply>>>();
-  Call(from, to, method, request, std::move(payload), deadline,
-       [reply](Result<RawReply> answer) { *reply = std::move(answer); });
+  Call(
+      from, to, method, request, std::move(payload), deadline,
+      [reply](Result<RawReply> answer) { *reply = std::move(answer); }, traffic);
   const std::function<bool()> answered = [&] { return reply->has_value(); };
   while (!reply->has_value()) world_.fibers.Wait(answered, std::nullopt);
   return std::move(**reply);

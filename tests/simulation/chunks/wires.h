@@ -80,7 +80,7 @@ class Wires {
   // For fibers: waits for the answer.
   Result<RawReply> CallAndWait(const PortPtr& from, Callee to, v1::Method method,
                                const google::protobuf::MessageLite& request, Payload payload,
-                               Deadline deadline);
+                               Deadline deadline, Traffic traffic = Traffic::kSmall);
 
   void Cut(Node from, Node to) { cut_.insert({from, to}); }
   void Heal(Node from, Node to) { cut_.erase({from, to}); }

@@ -18,7 +18,7 @@ class ScriptedPeers final : public Peers {
     done(Fail(ErrorCode::kUnimplemented, ""));
   }
   Result<RawReply> CallRaw(ServerId, v1::Method, const google::protobuf::MessageLite&, Payload,
-                           Deadline) override {
+                           Deadline, Traffic) override {
     absl::MutexLock lock(&mu_);
     ++calls_;
     const auto released = [this] {

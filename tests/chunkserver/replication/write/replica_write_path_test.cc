@@ -68,13 +68,13 @@ class TrimTest : public ReplicaWriteTest {
     ASSERT_TRUE(cluster_.reports().empty());
     Trim(kA, length);
   }
-  void Trim(ServerId at, uint64_t length) {
+  void Trim(ServerId at, uint64_t length, uint64_t generation = 2) {
     v1::RemoveChunksRequest request;
     v1::ChunkAddress& chunk = *request.add_chunks();
     chunk = cluster_.Address(kChunk);
-    chunk.set_generation(2);
+    chunk.set_generation(generation);
     v1::Cut& cut = *chunk.add_cuts();
-    cut.set_generation(2);
+    cut.set_generation(generation);
     cut.set_length(length);
     EXPECT_EQ(cluster_.Call(at, v1::CHUNK_REMOVE, request)->code(), ErrorCode::kOk);
   }
@@ -133,6 +133,37 @@ TEST_F(ReplicaWriteTest, APrimaryThatDoesNotServeYetRemovesNothing) {
   cluster_.network().Cut(kB, kA, false);
   cluster_.WaitReady(kB);
   EXPECT_EQ(cluster_.Remove(kB, kChunk)->code(), ErrorCode::kOk);
+}
+
+TEST_F(TrimTest, ATrimIsRememberedWhileManyOtherChunksAreUsed) {
+  Trim(kB, 0);
+  OwnDisk& disk = cluster_.replication(kB).parts().disk;
+  for (uint64_t inode = 100; inode < 40'000; ++inode) (void)disk.GateOf({InodeId(inode), 0});
+  EXPECT_EQ(Replicate(1, 0, 'a'), ErrorCode::kOk);
+  EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
+}
+
+TEST_F(TrimTest, APieceOfACopyThatComesLateUndoesNeitherAWriteNorATrim) {
+  ASSERT_EQ(Replicate(1, 0, 'a'), ErrorCode::kOk);
+  v1::InstallBlocksRequest piece;
+  piece.set_group(kGroup.value);
+  piece.set_epoch(cluster_.epoch());
+  piece.set_chunk_size(kTestChunkSize);
+  piece.add_crcs(Crc32c(Block('a').data(), kBlockSize));
+  *piece.mutable_summary() = SummaryOf(**cluster_.store(kB).Info(kChunk));
+  const auto install = [&] {
+    return cluster_.Call(kB, v1::CHUNK_INSTALL_BLOCKS, piece, Payload::CopyOf(Block('a')), kA)
+        ->code();
+  };
+  Trim(kB, kBlockSize);  // It takes nothing of the piece.
+  EXPECT_EQ(install(), ErrorCode::kOk);
+  ASSERT_EQ(Replicate(2, 0, 'b'), ErrorCode::kOk);
+  EXPECT_EQ(install(), ErrorCode::kBusy);
+  EXPECT_EQ(Install(kB, kA), ErrorCode::kBusy);
+  EXPECT_TRUE(cluster_.store(kB).Bytes(kChunk) == Block('b'));
+  Trim(kB, 0, /*generation=*/3);
+  EXPECT_EQ(install(), ErrorCode::kBusy);
+  EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
 }
 
 TEST_F(ReplicaWriteTest, OnlyThePrimaryReplicates) {
