@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "client/file_locks.h"
+#include "client/window.h"
 #include "common/descriptor.h"
 #include "common/logging.h"
 #include "common/mount_table.h"
@@ -109,7 +110,7 @@ class Arguments {
 void RaiseKernelReadahead(dev_t device) {
   std::ofstream setting(
       fmt::format("/sys/class/bdi/{}:{}/read_ahead_kb", major(device), minor(device)));
-  setting << 4 * kMaxTransferBytes / 1024 << std::flush;
+  setting << client::kKernelReadaheadBytes / 1024 << std::flush;
 }
 
 // Looks at the mount as any program would, from a thread of its own, and tells that it answers; one

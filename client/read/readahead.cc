@@ -18,6 +18,10 @@ constexpr uint64_t kFirstReadaheadBytes = 256u << 10;
 constexpr uint64_t kReadsOutOfOrder = 4;
 // The kernel has taken what lies this far behind a sequential read.
 constexpr uint64_t kKeepBehind = 2 * kWindowBytes;
+// Once the kernel streams whole windows, any two of its reads may lie this far apart.
+constexpr uint64_t kStreamDisorder = 2 * kKernelReadaheadBytes + kWindowBytes;
+// A stream ends with so many smaller reads in a row.
+constexpr int kSmallerReadsInStream = 8;
 
 }  // namespace
 
@@ -29,19 +33,24 @@ ReadaheadPolicy::Plan ReadaheadPolicy::OnRelease() {
 ReadaheadPolicy::Plan ReadaheadPolicy::OnRead(uint64_t offset, uint64_t length,
                                               uint64_t max_bytes) {
   absl::MutexLock lock(&mu_);
-  uint64_t near = kReadsOutOfOrder * length;
+  const uint64_t near = stream_reads_ > 0 ? kStreamDisorder : kReadsOutOfOrder * length;
   bool sequential = offset <= next_offset_ + near && offset + near >= next_offset_;
   if (!sequential) {
     Plan plan{0, kept_begin_, kept_end_};
     next_offset_ = offset + length;
     ahead_ = 0;
+    stream_reads_ = 0;
     kept_begin_ = kept_end_ = WindowStart(offset);
     return plan;
   }
   next_offset_ = std::max(next_offset_, offset + length);
   ahead_ = std::min(max_bytes, ahead_ == 0 ? kFirstReadaheadBytes : ahead_ * 2);
   kept_end_ = std::max(kept_end_, next_offset_ + ahead_);
-  uint64_t passed = WindowStart(offset - std::min(offset, kKeepBehind));
+  const bool streams = length == kWindowBytes && ahead_ >= 2 * kKernelReadaheadBytes;
+  stream_reads_ = streams ? kSmallerReadsInStream : std::max(stream_reads_ - 1, 0);
+  const uint64_t behind = stream_reads_ > 0 ? kStreamDisorder : kKeepBehind;
+  kept_begin_ = std::min(kept_begin_, WindowStart(offset));
+  const uint64_t passed = WindowStart(offset - std::min(offset, behind));
   Plan plan{ahead_, kept_begin_, std::max(passed, kept_begin_)};
   kept_begin_ = plan.drop_end;
   return plan;

@@ -33,6 +33,7 @@ class ReadaheadPolicy {
   absl::Mutex mu_;
   uint64_t next_offset_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t ahead_ ABSL_GUARDED_BY(mu_) = 0;
+  int stream_reads_ ABSL_GUARDED_BY(mu_) = 0;  // So many more reads count as part of a stream.
   // The cache may hold this range for the handle.
   uint64_t kept_begin_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t kept_end_ ABSL_GUARDED_BY(mu_) = 0;

@@ -44,6 +44,34 @@ TEST_F(ReadaheadTest, DoublesForASequenceAndEndsWithAJump) {
   EXPECT_EQ(policy.OnRead(kWindowBytes, 100, limit).bytes, 0u);
 }
 
+// Dropping what was read ahead would fetch all of it a second time.
+TEST_F(ReadaheadTest, AStreamOutlastsTheDisorderOfTheKernelsReads) {
+  ReadaheadPolicy policy;
+  const auto read = [&](uint64_t window) {
+    return policy.OnRead(window * kWindowBytes, kWindowBytes, kFileReadaheadBytes);
+  };
+  for (uint64_t window = 0; window < 20; ++window) read(window);
+  for (const uint64_t window : {27U, 26U, 25U, 24U, 23U, 22U, 21U, 20U}) {
+    const ReadaheadPolicy::Plan plan = read(window);
+    EXPECT_EQ(plan.bytes, kFileReadaheadBytes);
+    EXPECT_LE(plan.drop_end, 20 * kWindowBytes);
+  }
+  EXPECT_EQ(read(50).bytes, 0U);
+  EXPECT_EQ(read(58).bytes, 0U);
+}
+
+TEST_F(ReadaheadTest, SmallReadsFarApartEndAStream) {
+  ReadaheadPolicy policy;
+  uint64_t offset = 0;
+  for (; offset < 20 * kWindowBytes; offset += kWindowBytes) {
+    policy.OnRead(offset, kWindowBytes, kFileReadaheadBytes);
+  }
+  for (int reads = 0; reads < 10; ++reads) {
+    policy.OnRead(offset += kWindowBytes, 4096, kFileReadaheadBytes);
+  }
+  EXPECT_EQ(policy.OnRead(offset + kWindowBytes, 4096, kFileReadaheadBytes).bytes, 0U);
+}
+
 }  // namespace
 
 }  // namespace cairn::client
