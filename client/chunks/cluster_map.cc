@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/chunks/own_host.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
 #include "namespace/locate.h"
@@ -11,11 +12,6 @@ namespace {
 
 constexpr Duration kMapLifetime = std::chrono::minutes(5);
 constexpr Duration kLifetimeWithSlowDisk = std::chrono::seconds(30);
-
-bool IsOnOwnHost(const Address& address) {
-  return !address.unix_path.empty() || address.host.starts_with("127.") || address.host == "::1" ||
-         address.host == "localhost";
-}
 
 }  // namespace
 
@@ -151,7 +147,7 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
   std::vector<std::pair<uint32_t, Server>> servers;
   for (const v1::ServerAddress& server : map.servers()) {
     Address address = ChooseAddress(server.frames(), allow_unix_);
-    const bool on_own_host = IsOnOwnHost(address);
+    const bool on_own_host = !address.unix_path.empty() || IsOnOwnHost(server.frames());
     servers.emplace_back(server.server(),
                          Server{std::move(address), server.rack(), on_own_host, server.slow()});
   }

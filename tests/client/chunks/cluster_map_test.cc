@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/boot_id.h"
 #include "common/hash.h"
 #include "tests/client/bare_session.h"
 
@@ -149,6 +150,21 @@ TEST_F(ClusterMapTest, ReplicasAreOfferedOnlyInAFinalizedCluster) {
   map.set_cluster_version(3);
   map_.Apply(map);
   EXPECT_EQ(map_.GetCopies(route).size(), 2u);
+}
+
+TEST_F(ClusterMapTest, AChunkserverOnThisKernelIsOnTheOwnHostUnlessItsAddressIsForeign) {
+  v1::ClusterMap map = Map(1, 1, 1);
+  map.mutable_servers(0)->mutable_frames()->set_boot_id(BootId());
+  map.mutable_servers(1)->mutable_frames()->set_boot_id("another");
+  map.mutable_servers(2)->mutable_frames()->set_boot_id(BootId());
+  map.mutable_servers(2)->mutable_frames()->set_host("203.0.113.7");
+  map_.Apply(map);
+  EXPECT_EQ(map_.GetDistance(ServerId(1)), Distance::kOwnHost);
+  EXPECT_EQ(map_.GetDistance(ServerId(2)), Distance::kFar);
+  EXPECT_EQ(map_.GetDistance(ServerId(3)), Distance::kFar);
+  map.mutable_servers(2)->mutable_frames()->set_host("0x7f.1");  // The loopback interface has it.
+  map_.Apply(map);
+  EXPECT_EQ(map_.GetDistance(ServerId(3)), Distance::kOwnHost);
 }
 
 TEST_F(ClusterMapTest, AMountIsInTheRackOfAChunkserverOnItsHost) {
