@@ -17,6 +17,7 @@ constexpr uint64_t kFullClosedFiles = 1U << 16;
 constexpr uint64_t kFullUnsyncedFiles = 1U << 16;
 constexpr uint64_t kFullFilesBytes =
     kFullIdleFiles * 4096 + kFullClosedFiles * 640 + kFullUnsyncedFiles * 2560;
+constexpr uint64_t kMillionPageVersionsBytes = (1U << 20) * PageVersions::kBytesPerFile;
 
 }  // namespace
 
@@ -26,7 +27,9 @@ CacheLimits DivideCacheMemory(uint64_t bytes) {
   const auto share_of = [&](uint64_t full) {
     return std::max<uint64_t>(1, full * for_files / kFullFilesBytes);
   };
-  const uint64_t for_pages = (bytes - for_files) / 6;
+  // Pages that are not kept cost more than attributes that are not, so small hosts favour them.
+  const uint64_t rest = bytes - for_files;
+  const uint64_t for_pages = std::clamp(kMillionPageVersionsBytes, rest / 6, rest / 3);
   return {.metadata_bytes = bytes - for_files - for_pages,
           .page_versions = for_pages / PageVersions::kBytesPerFile,
           .idle_files = share_of(kFullIdleFiles),

@@ -15,6 +15,10 @@ TEST(CacheLimitsTest, AHostOf16GiBKeepsAMillionFiles) {
   EXPECT_GE(limits.page_versions, 1'000'000U);
 }
 
+TEST(CacheLimitsTest, ASmallHostKeepsThePagesOfAMillionFiles) {
+  EXPECT_GE(DivideCacheMemory(DefaultCacheMemory(kGibibyte)).page_versions, 1'000'000U);
+}
+
 TEST(CacheLimitsTest, ASmallHostKeepsAllIdleAndUnsyncedFiles) {
   const CacheLimits limits = DivideCacheMemory(DefaultCacheMemory(kGibibyte));
   EXPECT_EQ(limits.idle_files, 8192U);
