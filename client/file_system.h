@@ -57,7 +57,7 @@ struct BufferLimits {
   uint64_t write_behind_file_bytes = 64u << 20;
   uint64_t write_behind_bytes = 256u << 20;
   // If these two are unset, they follow what the mount measures. The window is what one file may
-  // have in flight to one disk.
+  // have in flight to one placement group.
   std::optional<uint64_t> read_ahead_bytes;
   std::optional<uint64_t> write_window_bytes;
   // A recall waits this long for the rest of an append that the kernel may have split. The rest

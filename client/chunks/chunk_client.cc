@@ -253,8 +253,8 @@ WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index,
                                   bool is_new_chunk) const {
   const Result<Route> route = map_->Get(layout, index);
   // The first frame fetches the map. It is whole, because the primary may be on this host.
-  if (!route.has_value()) return windows_.Of(ServerId(), Distance::kOwnHost);
-  return windows_.Of(route->server, map_->GetDistance(route->server), is_new_chunk);
+  if (!route.has_value()) return windows_.Of({}, Distance::kOwnHost);
+  return windows_.Of({route->server, route->group}, map_->GetDistance(route->server), is_new_chunk);
 }
 
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,

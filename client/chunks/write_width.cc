@@ -50,10 +50,15 @@ void WriteWidth::EndNarrowInterval(double rate, BootTime now) {
   const auto differs = [this](double narrow, double share) {
     return std::abs(narrow - wide_rate_) > share * wide_rate_;
   };
+  const bool is_far_off = differs(rate, kIntervalTolerance);
   const bool has_failed =
-      differs(rate, kIntervalTolerance) ||
-      (intervals_ >= kIntervalsOfAverage && differs(narrow_rate_, kAverageTolerance));
+      is_far_off || (intervals_ >= kIntervalsOfAverage && differs(narrow_rate_, kAverageTolerance));
   if (!has_failed && intervals_ < kMaxNarrowIntervals) return;
+  if (has_failed && !is_far_off && narrow_rate_ < wide_rate_ && narrow_eighths_ < kMostEighths) {
+    ++narrow_eighths_;
+    return Begin(/*is_narrow=*/true, now);
+  }
+  if (!has_failed) narrow_eighths_ = std::max(narrow_eighths_ - 1, kFewestEighths);
   const bool has_lasted = intervals_ > 2 * kIntervalsOfAverage;
   wide_intervals_ =
       has_lasted ? kMinWideIntervals : std::min(2 * wide_intervals_, kMaxWideIntervals);

@@ -7,23 +7,25 @@
 
 namespace cairn::client {
 
-WriteWindow WriteWindows::Of(ServerId primary, Distance distance, bool is_new_chunk) const {
+WriteWindow WriteWindows::Of(WriteLane lane, Distance distance, bool is_new_chunk) const {
   uint64_t bytes = kMinBytes;
-  bool is_narrow = false;
+  uint64_t narrow_eighths = 0;
   if (fixed_bytes_) {
     bytes = *fixed_bytes_;
   } else if (distance == Distance::kOwnHost) {
     bytes = kOwnHostBytes;
+    lane.second = PgId();  // More in flight would only cost memory there.
   } else {
     absl::MutexLock lock(&mu_);
-    is_narrow = width_.is_narrow();
-    const auto path = paths_.find(primary);
+    if (width_.is_narrow()) narrow_eighths = static_cast<uint64_t>(width_.narrow_eighths());
+    const auto path = paths_.find(lane.first);
     if (path != paths_.end()) bytes = static_cast<uint64_t>(path->second.window_bytes);
   }
   const uint64_t frame_bytes = std::bit_floor(bytes / kFramesPerWindow);
-  WriteWindow window{primary, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
-  if (!is_narrow) return window;
-  window.bytes = bytes / 2 / window.frame_bytes * window.frame_bytes;
+  WriteWindow window{lane, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
+  if (narrow_eighths == 0) return window;
+  static_assert(kFramesPerWindow == 8);
+  window.bytes = narrow_eighths * frame_bytes;
   // The first frame of a chunk waits for flushes and perhaps for connections, so it goes ahead.
   window.overtaking_bytes = is_new_chunk ? 1 : 0;
   return window;

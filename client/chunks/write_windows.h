@@ -1,8 +1,10 @@
-// How much one file may have in flight to one primary, and in how large frames (decision 0034).
+// How much one file may have in flight to one placement group, and in how large frames (decision
+// 0034).
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
@@ -14,12 +16,15 @@
 
 namespace cairn::client {
 
+// The frames that share a window. Groups have their own, because a primary's groups have other
+// replicas, and one that is busy must not hold up the rest.
+using WriteLane = std::pair<ServerId, PgId>;
+
 struct WriteWindow {
-  ServerId primary;
+  WriteLane lane;
   uint64_t bytes = 0;
   uint64_t frame_bytes = 0;
-  // This is the window instead while older bytes of the file wait for the window of another
-  // primary.
+  // This is the window instead while older bytes of the file wait for another window.
   uint64_t overtaking_bytes = UINT64_MAX;
 };
 
@@ -38,9 +43,9 @@ class WriteWindows {
   // All windows have `fixed_bytes`, if that is set.
   explicit WriteWindows(std::optional<uint64_t> fixed_bytes) : fixed_bytes_(fixed_bytes) {}
 
-  WriteWindow Of(ServerId primary, Distance distance, bool is_new_chunk = false) const;
+  WriteWindow Of(WriteLane lane, Distance distance, bool is_new_chunk = false) const;
   // A large frame was acknowledged after `latency`. When it was sent, its file had
-  // `in_flight_bytes` on their way to that primary, the frame included. If the latency includes a
+  // `in_flight_bytes` on their way in that lane, the frame included. If the latency includes a
   // flush, the window can only grow.
   void NoteAcknowledged(ServerId primary, uint64_t in_flight_bytes, Duration latency,
                         bool has_flushed = false);

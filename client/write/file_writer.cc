@@ -17,7 +17,7 @@ namespace {
 
 // A longer write is buffered in pieces, and other writes may come between them.
 constexpr size_t kPieceBytes = 4u << 20;
-constexpr size_t kMaxFramesInFlight = 64;  // Each primary also has a window of bytes.
+constexpr size_t kMaxFramesInFlight = 64;  // Each lane also has a window of bytes.
 constexpr Duration kFlushInterval = timing::kFlushDelay / 2;  // The servers get the other half.
 // Timers end at multiples of this, so that those of many files share one wake-up.
 constexpr Duration kTimerGrid = std::chrono::milliseconds(25);
@@ -433,7 +433,7 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 void FileWriter::Send(const Segment& frame) {
   ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
   write.keep = true;
-  write.in_flight_bytes = frame.primary_bytes;
+  write.in_flight_bytes = frame.lane_bytes;
   {
     absl::MutexLock lock(&mu_);
     write.sync = frame.last_write == write_to_sync_;

@@ -127,7 +127,7 @@ std::optional<uint64_t> WriteBuffer::Choose(uint64_t up_to, WindowAt window_at) 
   bool overtakes = false;
   const auto has_room = [&](uint64_t offset) {
     const WriteWindow window = window_at(offset);
-    const auto used = in_flight_bytes_.find(window.primary);
+    const auto used = in_flight_bytes_.find(window.lane);
     const uint64_t limit = std::exchange(overtakes, true)
                                ? std::min(window.bytes, window.overtaking_bytes)
                                : window.bytes;
@@ -169,8 +169,8 @@ std::optional<Segment> WriteBuffer::Take(uint64_t up_to, WindowAt window_at) {
     const bool is_full = segment.end() % kWindowBytes == 0;
     if (is_full && segment.length > window.frame_bytes) Split(segment, window.frame_bytes);
     segment.shared = true;
-    segment.primary = window.primary;
-    segment.primary_bytes = in_flight_bytes_[window.primary] += segment.length;
+    segment.lane = window.lane;
+    segment.lane_bytes = in_flight_bytes_[window.lane] += segment.length;
     Segment taken = segment;
     in_flight_.insert(dirty_.extract(it));
     return taken;
@@ -184,9 +184,9 @@ void WriteBuffer::Finish(uint64_t offset) {
   uint64_t begin = BlockStart(offset);
   uint64_t end = BlockEnd(it->second.end());
   Discount(it->second);
-  const ServerId primary = it->second.primary;
-  in_flight_bytes_[primary] -= it->second.length;
-  if (in_flight_bytes_[primary] == 0) in_flight_bytes_.erase(primary);
+  const WriteLane lane = it->second.lane;
+  in_flight_bytes_[lane] -= it->second.length;
+  if (in_flight_bytes_[lane] == 0) in_flight_bytes_.erase(lane);
   in_flight_.erase(it);
   // Lists the segments that this frame blocked. Another frame may still block them.
   auto freed = dirty_.upper_bound(begin);

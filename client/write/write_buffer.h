@@ -34,9 +34,9 @@ struct Segment {
   uint64_t last_write = 0;
   bool shared = false;  // A reader shares the bytes, so they must be copied before a change.
   uint64_t overhead = kSegmentOverhead;  // It is charged this besides its bytes.
-  // A frame in flight goes to this primary, which then had so many bytes of the file to answer.
-  ServerId primary{};
-  uint64_t primary_bytes = 0;
+  // A frame in flight has taken this lane, which then had so many bytes of the file.
+  WriteLane lane{};
+  uint64_t lane_bytes = 0;
 
   uint64_t end() const { return offset + length; }
   Payload payload() const { return bytes.Slice(0, length); }
@@ -50,16 +50,16 @@ class WriteBuffer {
   // Buffers the data over any older bytes. It may span several windows.
   void Insert(uint64_t offset, std::span<const std::byte> data, uint64_t write);
 
-  // Returns the window of the primary that takes the bytes at an offset.
+  // Returns the window of the lane that takes the bytes at an offset.
   using WindowAt = absl::FunctionRef<WriteWindow(uint64_t offset)>;
   // Marks a dirty segment as in flight and returns it, or its first frame if it is part of a
   // stream. It picks the oldest that holds a write numbered at most `up_to`, or else one that
-  // reaches the end of its window. It passes over those whose primary has a full window, so several
+  // reaches the end of its window. It passes over those whose lane has a full window, so several
   // chunks are written at once. Returns nullopt if none may be sent now.
   std::optional<Segment> Take(uint64_t up_to, WindowAt window_at);
   // The same without windows, for whole segments.
   std::optional<Segment> Take(uint64_t up_to) {
-    return Take(up_to, [](uint64_t) { return WriteWindow{ServerId(), UINT64_MAX, UINT64_MAX}; });
+    return Take(up_to, [](uint64_t) { return WriteWindow{{}, UINT64_MAX, UINT64_MAX}; });
   }
   // Removes a segment whose request has ended.
   // REQUIRES: a segment in flight begins at `offset`.
@@ -112,7 +112,7 @@ class WriteBuffer {
   Segments in_flight_;
   std::multiset<uint64_t> oldest_;  // Holds the first_write of every segment.
   uint64_t charge_ = 0;
-  absl::flat_hash_map<ServerId, uint64_t> in_flight_bytes_;  // by primary
+  absl::flat_hash_map<WriteLane, uint64_t> in_flight_bytes_;
 };
 
 }  // namespace cairn::client

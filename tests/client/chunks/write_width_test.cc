@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 namespace cairn::client {
 namespace {
 
@@ -15,13 +17,17 @@ class WriteWidthTest : public ::testing::Test {
       narrow += width_.is_narrow() ? 1 : 0;
       now_ = now_ + Duration(std::chrono::seconds(1)) / kStepsPerSecond;
       if (reads_) width_.NoteSmallRead(now_);
-      width_.NoteAcknowledged(width_.is_narrow() ? narrow_rate : wide_rate, now_);
+      const uint64_t rate =
+          narrow_rate * static_cast<uint64_t>(std::min(width_.narrow_eighths(), needed_eighths_)) /
+          static_cast<uint64_t>(needed_eighths_);
+      width_.NoteAcknowledged(width_.is_narrow() ? rate : wide_rate, now_);
     }
     return static_cast<double>(narrow) / (seconds * kStepsPerSecond);
   }
 
   BootTime now_{std::chrono::hours(1)};
   bool reads_ = true;
+  int needed_eighths_ = 1;  // With fewer, the narrow rate is not reached.
   WriteWidth width_;
 };
 
@@ -38,6 +44,14 @@ TEST_F(WriteWidthTest, WritesMakeWayOnlyWhileThereAreSmallReads) {
 TEST_F(WriteWidthTest, OneChunkIsEnoughWhereTheOwnLinkIsTheLimit) {
   Write(1, 100, 100);
   EXPECT_GT(Write(200, 100, 100), 0.98);
+}
+
+TEST_F(WriteWidthTest, ALongerChainGetsAsMuchOfTheWindowAsItNeeds) {
+  Write(5, 100, 100);
+  EXPECT_EQ(width_.narrow_eighths(), WriteWidth::kFewestEighths);
+  needed_eighths_ = 3;
+  EXPECT_EQ(Write(20, 100, 100), 1);
+  EXPECT_EQ(width_.narrow_eighths(), 3);
 }
 
 TEST_F(WriteWidthTest, TriesBecomeRareWhereMoreChunksAreFaster) {

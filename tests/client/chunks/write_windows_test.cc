@@ -15,14 +15,14 @@ class WriteWindowsTest : public ::testing::Test {
   // Keeps the window full on a path of this rate and round trip.
   WriteWindow Settle(double mib_per_second, Duration round_trip) {
     for (int frames = 0; frames < 100; ++frames) {
-      const WriteWindow window = windows_.Of(kPrimary, Distance::kFar);
+      const WriteWindow window = windows_.Of({kPrimary, PgId()}, Distance::kFar);
       const uint64_t in_flight = frames == 0 ? window.frame_bytes : window.bytes;
       const std::chrono::duration<double> queued(static_cast<double>(in_flight) / kMib /
                                                  mib_per_second);
       windows_.NoteAcknowledged(kPrimary, in_flight,
                                 std::max(round_trip, std::chrono::ceil<Duration>(queued)));
     }
-    return windows_.Of(kPrimary, Distance::kFar);
+    return windows_.Of({kPrimary, PgId()}, Distance::kFar);
   }
 
   WriteWindows windows_{std::nullopt};
@@ -49,15 +49,15 @@ TEST_F(WriteWindowsTest, TheWindowShrinksWhenTheDiskSlowsDownAndOthersKeepTheirs
   Settle(1000, std::chrono::milliseconds(2));
   windows_.NoteAcknowledged(ServerId(2), kMib, std::chrono::milliseconds(1));
   EXPECT_EQ(Settle(1, std::chrono::milliseconds(2)).bytes, WriteWindows::kMinBytes);
-  EXPECT_GT(windows_.Of(ServerId(2), Distance::kFar).bytes, 8 * kMib);
+  EXPECT_GT(windows_.Of({ServerId(2), PgId()}, Distance::kFar).bytes, 8 * kMib);
 }
 
 TEST_F(WriteWindowsTest, TheOwnHostAndAFixedWindowIgnoreWhatIsMeasured) {
   Settle(1, std::chrono::milliseconds(2));
-  EXPECT_EQ(windows_.Of(kPrimary, Distance::kOwnHost).frame_bytes, kWindowBytes);
+  EXPECT_EQ(windows_.Of({kPrimary, PgId()}, Distance::kOwnHost).frame_bytes, kWindowBytes);
   WriteWindows fixed(4 * kMib);
   fixed.NoteAcknowledged(kPrimary, kMib, std::chrono::seconds(1));
-  EXPECT_EQ(fixed.Of(kPrimary, Distance::kFar).bytes, 4 * kMib);
+  EXPECT_EQ(fixed.Of({kPrimary, PgId()}, Distance::kFar).bytes, 4 * kMib);
 }
 
 }  // namespace

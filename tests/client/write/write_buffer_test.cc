@@ -143,7 +143,8 @@ TEST(WriteBuffer, PassesOverAPrimaryWhoseWindowIsFull) {
   WriteBuffer buffer;
   buffer.Insert(0, Bytes(std::string(8 * kWindowBytes, 'x')), 1);
   const auto window_at = [](uint64_t offset) {
-    return WriteWindow{ServerId(offset < 4 * kWindowBytes ? 1 : 2), 2 * kWindowBytes, kWindowBytes};
+    return WriteWindow{
+        {ServerId(offset < 4 * kWindowBytes ? 1 : 2), PgId()}, 2 * kWindowBytes, kWindowBytes};
   };
   std::string taken;
   while (const auto frame = buffer.Take(1, window_at)) {
@@ -159,7 +160,8 @@ TEST(WriteBuffer, OvertakesAFullWindowOnlyAsFarAsItMay) {
   buffer.Insert(0, Bytes(std::string(9 * kWindowBytes, 'x')), 1);
   const auto window_at = [](uint64_t offset) {
     const auto chunk = static_cast<uint32_t>(offset / (3 * kWindowBytes));
-    return WriteWindow{ServerId(chunk), 2 * kWindowBytes, kWindowBytes, chunk == 2 ? 1u : 0u};
+    return WriteWindow{
+        {ServerId(chunk), PgId()}, 2 * kWindowBytes, kWindowBytes, chunk == 2 ? 1u : 0u};
   };
   std::string taken;
   while (const auto frame = buffer.Take(1, window_at)) {
@@ -173,7 +175,9 @@ TEST(WriteBuffer, OvertakesAFullWindowOnlyAsFarAsItMay) {
 
 TEST(WriteBuffer, SplitsAFullSegmentIntoFramesWithoutFurtherCharge) {
   constexpr uint64_t kFrame = kWindowBytes / 2;
-  const auto window_at = [](uint64_t) { return WriteWindow{ServerId(1), 8 * kFrame, kFrame}; };
+  const auto window_at = [](uint64_t) {
+    return WriteWindow{{ServerId(1), PgId()}, 8 * kFrame, kFrame};
+  };
   WriteBuffer buffer;
   buffer.Insert(10, Bytes(std::string(kFrame - 10, 'a') + std::string(2 * kFrame + 5, 'b')), 1);
   const uint64_t charge = buffer.charge();
