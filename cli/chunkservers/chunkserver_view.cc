@@ -13,7 +13,7 @@ void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
   whole.set_up(whole.up() && disk.up());
   whole.set_hung_ms(std::max(whole.hung_ms(), disk.hung_ms()));
   whole.set_probation_ms(std::max(whole.probation_ms(), disk.probation_ms()));
-  if (disk.has_slow()) *whole.mutable_slow() = disk.slow();
+  if (disk.up() && disk.has_slow()) *whole.mutable_slow() = disk.slow();
   whole.set_silent_ms(std::min(whole.silent_ms(), disk.silent_ms()));
   whole.set_total_bytes(whole.total_bytes() + disk.total_bytes());
   whole.set_available_bytes(whole.available_bytes() + disk.available_bytes());
@@ -77,7 +77,7 @@ std::string StateText(const ChunkserverView& view, WallTime now) {
     up += disk.up() ? 1 : 0;
     hung += disk.hung_ms() > 0 ? 1 : 0;
     flapping += disk.probation_ms() > 0 ? 1 : 0;
-    slow += disk.has_slow() ? 1 : 0;
+    slow += disk.up() && disk.has_slow() ? 1 : 0;
     draining += disk.state() == v1::SERVER_DRAINING ? 1 : 0;
     in_maintenance += InMaintenance(disk, now) ? 1 : 0;
   }

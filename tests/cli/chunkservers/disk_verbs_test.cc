@@ -94,6 +94,15 @@ TEST_F(DiskVerbsTest, AChunkserverIsOneLineWithTheSumOfItsDisks) {
   EXPECT_THAT(out_.str(), HasSubstr("\"server\":4,"));
 }
 
+TEST_F(DiskVerbsTest, ADiskCountsAsSlowOnlyWhileItIsUp) {
+  ChangeServerOf(4, [](auto& disk) { disk.mutable_slow()->set_measure(v1::SPEED_READS); });
+  EXPECT_EQ(Ask({"server", "ls"}), 0);
+  EXPECT_THAT(out_.str(), HasSubstr("slow"));
+  ChangeServerOf(4, [](auto& disk) { disk.set_up(false); });
+  EXPECT_EQ(Ask({"server", "ls"}), 0);
+  EXPECT_THAT(out_.str(), HasSubstr("1 of 2 up  "));
+}
+
 TEST_F(DiskVerbsTest, ShowTellsSumsAndDisks) {
   EXPECT_EQ(Ask({"server", "show", "3"}), 0) << err_.str();
   EXPECT_THAT(out_.str(), HasSubstr("disks       2\n"));
