@@ -10,4 +10,5 @@ cairn_test(cairn_disk_watch_test
   DEPS cairn_replication_cluster)
 cairn_test(cairn_speed_test
   SOURCES speed/device_speed_test.cc speed/link_speed_test.cc speed/speed_tester_test.cc speed/timed_peers_test.cc
+          speed/kernel_texts_test.cc
   DEPS cairn_chunkreplication)

@@ -48,6 +48,7 @@ Seeds TextSeeds() {
       {"mount_options",
        {"m1,[::1]:7400:/home\nrw,noatime,nosuid,timeout=2m,sync=close,ca=/a\\,b,allow_other",
         "unix:/run/m.sock\nroot_squash,anonuid=99,anongid=99,no-unix,log-level=debug,x-a,remount",
+        "m1\nread_ahead=64M,write_window=4M,metadata_cache=2G,io_threads=4,rack=r1",
         "m1\nno_all_squash,relatime,dirsync,ro,no_allow_other,cert=c,key=k,client_id=1,user=u"}}};
 }
 
