@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
+#include <ctime>
 
 #include "tests/raft/storage/log_words.h"
 
@@ -150,11 +150,11 @@ TEST_F(RuleM5Scan, ATailThatLooksLikeLongRecordsEverywhereIsSearchedInSeconds) {
       bytes_.append(reinterpret_cast<const char*>(&number), sizeof(number));
     }
   }
-  const auto begun = std::chrono::steady_clock::now();
+  const std::clock_t begun = std::clock();  // Other work on the machine does not count.
   EXPECT_EQ(Scan().offsets.size(), 1u);
   EXPECT_EQ(HighestTrace(bytes_, LogIndex(10), Term(UINT64_MAX), SegmentSeed(kHeader)),
             LogIndex(10));
-  EXPECT_LT(std::chrono::steady_clock::now() - begun, std::chrono::seconds(20));
+  EXPECT_LT(std::clock() - begun, 20 * CLOCKS_PER_SEC);
 }
 
 TEST_F(SegmentScanTest, SurvivesAnyBytes) {
