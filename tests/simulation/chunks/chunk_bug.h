@@ -8,6 +8,7 @@ namespace cairn::simulation::chunks {
 enum class ChunkBug {
   kNone,
   kRemovedTooEarly,       // C1: a member is taken out while a lease of it may still run
+  kPassedByAtOnce,        // C1: a slow member is passed by without leaving first
   kRestartUnnoticed,      // C2: a restarted server comes back as if it had not been away
   kAnySourceWillDo,       // C3: whoever is back first becomes the source
   kActiveUnsynced,        // C4: what was copied to a member is not on its disk

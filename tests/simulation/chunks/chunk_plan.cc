@@ -63,7 +63,7 @@ void DrawDataPath(ChunkPlan& plan, Random random) {
   if (random.Chance(400)) plan.slow_members = random.Between(Time(5s), Time(25s));
 }
 
-// In one seed of four. The seeds in regressions.txt are of the others: they draw what they drew.
+// In one seed of four.
 void DrawFills(ChunkPlan& plan) {
   if (plan.seed % 8 == 1 || plan.seed % 8 == 7) plan.fills = 300;
 }

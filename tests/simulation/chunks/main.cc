@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "common/mutex_checks.h"
 #include "tests/simulation/chunks/chunk_seeds.h"
 
 namespace cairn::simulation::chunks {
@@ -35,6 +36,7 @@ int Run(const SeedRange& range) {
 }  // namespace cairn::simulation::chunks
 
 int main(int count, char** words) {
+  cairn::SkipLockOrderChecks();  // chunk_simulation_test keeps them.
   const auto range = cairn::simulation::ParseSeedRange("chunk_simulation", count, words);
   return range ? cairn::simulation::chunks::Run(*range) : 2;
 }

@@ -242,7 +242,15 @@ void MapKeeper::Move() {
   if (!random_.Chance(300)) return;
   MovePolicy policy;
   policy.grace = std::chrono::seconds(6);
-  for (const v1::PlacementGroup& next : PlanMoves(Shape(), policy)) Commit(next, [](bool) {});
+  for (v1::PlacementGroup& next : PlanMoves(Shape(), policy)) {
+    for (v1::Member& member : *next.mutable_members()) {
+      // A bug: nobody waits until a slow member knows that it is out.
+      if (ChunkBugIs(ChunkBug::kPassedByAtOnce) && member.passed_by()) {
+        member.set_state(v1::MEMBER_SYNCING);
+      }
+    }
+    Commit(next, [](bool) {});
+  }
 }
 
 void MapKeeper::EndDrains() {

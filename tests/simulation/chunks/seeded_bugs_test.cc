@@ -22,14 +22,16 @@ constexpr uint64_t kRareBudget =
 // frequent, so that it is found whatever the seeds happen to draw.
 enum class Runs {
   kUsual,
-  kOneChunk,    // all clients use one chunk, and primaries die
-  kStalls,      // the same, and now and then a write waits for its disk beyond the next epoch
-  kSessions,    // sessions end all the time, few notice, and servers are out of reach for a while
-  kNewChunks,   // sessions end all the time, and many writes are the first of their chunk
-  kCutServers,  // servers are cut off for longer than their leases, and nothing else happens
-  kSlowLinks,   // all clients use one chunk, mostly read it from any member, and links crawl
-  kLateRelays,  // files come and go quickly, and frames are often very late
-  kOlderDisk,   // after a power cut of all, the source's disk is an older image
+  kOneChunk,     // all clients use one chunk, and primaries die
+  kStalls,       // the same, and now and then a write waits for its disk beyond the next epoch
+  kSessions,     // sessions end all the time, few notice, and servers are out of reach for a while
+  kNewChunks,    // sessions end all the time, and many writes are the first of their chunk
+  kCutServers,   // servers are cut off for longer than their leases, and nothing else happens
+  kSlowLinks,    // all clients use one chunk, mostly read it from any member, and links crawl
+  kLateRelays,   // files come and go quickly, and frames are often very late
+  kBackfills,    // members return all the time, while writes stall and files are cut
+  kSlowServers,  // servers are called slow, and there are spare ones
+  kOlderDisk,    // after a power cut of all, the source's disk is an older image
   kOlderFullDisk,
   kUnreadableFile  // after a power cut of all, the source cannot read one of its files
 };
@@ -80,6 +82,41 @@ ChunkPlan WithChains(ChunkPlan plan, Runs runs) {
   return plan;
 }
 
+ChunkPlan WithBackfills(ChunkPlan plan) {
+  plan.faults[static_cast<size_t>(ChunkFault::kQuickRestart)] = 2s;
+  plan.servers = plan.copies = 3;
+  plan.min_active = 1;
+  plan.chunks = 10;
+  plan.writes = 700;
+  plan.truncates = 100;
+  plan.stalls = 20;
+  plan.disk_latency = 20ms;
+  plan.loss = plan.long_delays = 0;
+  plan.damage.reset();
+  plan.cold_after = plan.session_ends = plan.slow_members = Time(0);
+  return plan;
+}
+
+// Only a reader that has not heard of the new epoch asks the member that was passed by, so clients
+// are many and idle.
+ChunkPlan WithSlowServers(ChunkPlan plan) {
+  plan = WithChains(plan, Runs::kSlowLinks);
+  plan.servers = 5;
+  plan.min_active = 1;
+  plan.slow_members = 1000s;  // No link really crawls, so writes go on.
+  plan.seed *= 2;             // Only then are groups moved.
+  plan.clients = 8;
+  plan.think_time = 300ms;
+  plan.length = 200s;
+  plan.writes = 300;
+  plan.truncates = plan.removals = plan.long_delays = 0;
+  plan.replica_reads = 1000;
+  plan.syncs = plan.loss = 0;
+  plan.max_delay = 1ms;
+  plan.disk_latency = 100us;
+  return plan;
+}
+
 ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   if (bug.runs == Runs::kOlderDisk || bug.runs == Runs::kOlderFullDisk) {
     const bool full = bug.runs == Runs::kOlderFullDisk;
@@ -111,6 +148,8 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
   if (bug.runs == Runs::kSlowLinks || bug.runs == Runs::kLateRelays) {
     return WithChains(plan, bug.runs);
   }
+  if (bug.runs == Runs::kBackfills) return WithBackfills(plan);
+  if (bug.runs == Runs::kSlowServers) return WithSlowServers(plan);
   if (bug.runs == Runs::kNewChunks) return WithNewChunks(plan);
   every(ChunkFault::kCut, 5s);
   if (bug.runs == Runs::kSessions) {
@@ -162,6 +201,8 @@ const Bug kBugs[] = {
      Runs::kSessions},
     {"C1RemovedTooEarly", ReplicationBug::kNone, ChunkBug::kRemovedTooEarly, kRareBudget,
      Runs::kCutServers},
+    {"C1PassedByAtOnce", ReplicationBug::kNone, ChunkBug::kPassedByAtOnce, kRareBudget,
+     Runs::kSlowServers},
     {"C2RestartUnnoticed", ReplicationBug::kNone, ChunkBug::kRestartUnnoticed},
     {"C3PowerLossForgotten", ReplicationBug::kPowerLossForgotten},
     {"C3AnySourceWillDo", ReplicationBug::kNone, ChunkBug::kAnySourceWillDo, kRareBudget},
@@ -241,6 +282,14 @@ TEST(NoSeededChunkBugTest, NothingIsFoundWhereLinksCrawl) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereRelaysAreLate) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kLateRelays}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereMembersReturnAllTheTime) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kBackfills}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCalledSlow) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kSlowServers}, kBudget / 2));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCutOff) {
