@@ -8,7 +8,7 @@
 namespace cairn::client {
 
 WriteWindow WriteWindows::Of(WriteLane lane, Distance distance, bool is_new_chunk) const {
-  uint64_t bytes = kMinBytes;
+  uint64_t bytes = kFirstBytes;
   uint64_t narrow_eighths = 0;
   if (fixed_bytes_) {
     bytes = *fixed_bytes_;
@@ -25,7 +25,7 @@ WriteWindow WriteWindows::Of(WriteLane lane, Distance distance, bool is_new_chun
   WriteWindow window{lane, bytes, std::clamp(frame_bytes, kMinFrameBytes, kWindowBytes)};
   if (narrow_eighths == 0) return window;
   static_assert(kFramesPerWindow == 8);
-  window.bytes = narrow_eighths * frame_bytes;
+  window.bytes = narrow_eighths * std::max(frame_bytes, kMinFrameBytes);
   // The first frame of a chunk waits for flushes and perhaps for connections, so it goes ahead.
   window.overtaking_bytes = is_new_chunk ? 1 : 0;
   return window;

@@ -32,7 +32,9 @@ struct WriteWindow {
 // That keeps its links busy, and the queues on them short. Thread-safe. Its lock is a leaf.
 class WriteWindows {
  public:
-  static constexpr uint64_t kMinBytes = 2U << 20;
+  static constexpr uint64_t kFirstBytes = 2U << 20;
+  // A chain needs about this much. More would make busy links so late that writes are sent again.
+  static constexpr uint64_t kMinBytes = 1U << 20;
   static constexpr uint64_t kMaxBytes = 32u << 20;
   static constexpr uint64_t kOwnHostBytes = 8u << 20;  // There is no link to measure.
   // A member passes a frame on only once it has all of it, so a window needs several frames.
@@ -56,7 +58,7 @@ class WriteWindows {
 
  private:
   struct Path {
-    double window_bytes = kMinBytes;
+    double window_bytes = kFirstBytes;
     Duration min_latency = Duration::max();
   };
 
