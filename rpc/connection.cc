@@ -29,7 +29,12 @@ Connection::Connection(std::unique_ptr<Stream> stream, Options options)
       stream_(std::move(stream)),
       writer_(*stream_, kMaxQueuedBytes) {}
 
+// After a goodbye the channel drops it at once, perhaps with calls that still wait for an answer.
 Connection::~Connection() {
+  absl::ReleasableMutexLock lock(&mu_);
+  const bool has_calls = !pending_.empty();
+  lock.Release();
+  if (has_calls) Break(Status::Error(ErrorCode::kUnavailable, "{} was given up", options_.peer));
   options_.poller->Unwatch(stream_->descriptor());
   int descriptor = writable_descriptor_.load();
   if (descriptor < 0) return;
