@@ -9,8 +9,6 @@
 namespace cairn::client {
 
 inline constexpr uint64_t kWindowBytes = kMaxTransferBytes;
-// The mount asks the kernel to read this far ahead, and it has two such stretches under way.
-inline constexpr uint64_t kKernelReadaheadBytes = 4 * kWindowBytes;
 static_assert(kMinChunkSize % kWindowBytes == 0);
 
 constexpr uint64_t WindowStart(uint64_t offset) {

@@ -15,7 +15,6 @@
 #include <thread>
 
 #include "client/file_locks.h"
-#include "client/window.h"
 #include "common/descriptor.h"
 #include "common/logging.h"
 #include "common/mount_table.h"
@@ -107,10 +106,11 @@ class Arguments {
 
 // The kernel reads ahead 128 KiB unless told otherwise; only root may tell it. It is a matter of
 // speed alone, so a refusal is not an error. Must not be asked before the mount answers.
+// The amount is kKernelReadaheadBytes of client/read/readahead.cc.
 void RaiseKernelReadahead(dev_t device) {
   std::ofstream setting(
       fmt::format("/sys/class/bdi/{}:{}/read_ahead_kb", major(device), minor(device)));
-  setting << client::kKernelReadaheadBytes / 1024 << std::flush;
+  setting << 4 * kMaxTransferBytes / 1024 << std::flush;
 }
 
 // Looks at the mount as any program would, from a thread of its own, and tells that it answers; one

@@ -109,6 +109,9 @@ COVERED_BY = {
     "client/delegation/delegated_rows.cc": "tests/client/delegation/delegation_state_test.cc",
     "client/delegation/local_namespace.cc": "tests/client/metadata/delegation_test.cc",
     "client/delegation/lost_changes.cc": "tests/client/delegation/delegation_state_test.cc",
+    "chunkserver/replication/group/arrival_order.cc":
+        "tests/chunkserver/replication/recovery/backfill_order_test.cc",
+    "client/chunks/own_host.cc": "tests/client/chunks/cluster_map_test.cc",
     "client/file_state.cc": "tests/client/cache/leases_test.cc",
     "client/file_table.cc": "tests/client/file_system_test.cc",
     "client/unsynced_files.cc": "tests/client/write_back_test.cc",

@@ -18,6 +18,8 @@ constexpr uint64_t kFirstReadaheadBytes = 256u << 10;
 constexpr uint64_t kReadsOutOfOrder = 4;
 // The kernel has taken what lies this far behind a sequential read.
 constexpr uint64_t kKeepBehind = 2 * kWindowBytes;
+// The mount asks the kernel to read this far ahead, and it has two such stretches under way.
+constexpr uint64_t kKernelReadaheadBytes = 4 * kWindowBytes;
 // Once the kernel streams whole windows, any two of its reads may lie this far apart.
 constexpr uint64_t kStreamDisorder = 2 * kKernelReadaheadBytes + kWindowBytes;
 // A stream ends with so many smaller reads in a row.

@@ -2,18 +2,26 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <iostream>
 #include <random>
 #include <string>
 
 #include "chunkserver/speed/device_speed.h"
 #include "chunkserver/speed/link_speed.h"
-#include "tests/metaserver/seed.h"
+#include "common/hash.h"
 
 namespace cairn {
 namespace {
 
 class KernelTextsTest : public ::testing::Test {
  protected:
+  static uint64_t ChooseSeed() {
+    const char* given = std::getenv("CAIRN_SEED");
+    const uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : RandomBits();
+    std::cout << "CAIRN_SEED=" << seed << '\n';
+    return seed;
+  }
   std::string Damage(std::string text) {
     for (uint64_t edits = random_() % 6; edits > 0; --edits) {
       const size_t at = random_() % (text.size() + 1);
@@ -23,7 +31,7 @@ class KernelTextsTest : public ::testing::Test {
   }
 
   static constexpr int kRounds = 5000;
-  std::mt19937_64 random_{testing::TestSeed()};
+  std::mt19937_64 random_{ChooseSeed()};
 };
 
 TEST_F(KernelTextsTest, ADevicesWorkNeedsSevenNumbers) {
