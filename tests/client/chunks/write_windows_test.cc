@@ -52,6 +52,14 @@ TEST_F(WriteWindowsTest, TheWindowShrinksWhenTheDiskSlowsDownAndOthersKeepTheirs
   EXPECT_GT(windows_.Of({ServerId(2), PgId()}, Distance::kFar).bytes, 8 * kMib);
 }
 
+TEST_F(WriteWindowsTest, TheGroupsOfAPrimaryShareAWindowOnlyOnTheOwnHost) {
+  const auto lane_of = [this](uint32_t group, Distance distance) {
+    return windows_.Of({kPrimary, PgId(group)}, distance).lane;
+  };
+  EXPECT_FALSE(lane_of(1, Distance::kFar) == lane_of(2, Distance::kFar));
+  EXPECT_TRUE(lane_of(1, Distance::kOwnHost) == lane_of(2, Distance::kOwnHost));
+}
+
 TEST_F(WriteWindowsTest, TheOwnHostAndAFixedWindowIgnoreWhatIsMeasured) {
   Settle(1, std::chrono::milliseconds(2));
   EXPECT_EQ(windows_.Of({kPrimary, PgId()}, Distance::kOwnHost).frame_bytes, kWindowBytes);
