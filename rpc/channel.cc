@@ -36,9 +36,15 @@ class FrameChannel final : public Channel {
 
   Result<RawReply> CallRaw(v1::Method method, const google::protobuf::MessageLite& request,
                            Payload payload, Deadline deadline) override {
-    RETURN_IF_ERROR(AwaitQueued(deadline));
-    ASSIGN_OR_RETURN(auto connection, Connected(deadline));
-    return connection->Call(method, request, std::move(payload), deadline);
+    return TryCall(method, request, std::move(payload), deadline).reply;
+  }
+
+  Attempt TryCall(v1::Method method, const google::protobuf::MessageLite& request, Payload payload,
+                  Deadline deadline) override {
+    const Status turn = AwaitQueued(deadline);
+    const Result<ConnectionPointer> connection = turn.ok() ? Connected(deadline) : Fail(turn);
+    if (!connection.has_value()) return {Fail(connection.error()), /*may_have_arrived=*/false};
+    return {(*connection)->Call(method, request, std::move(payload), deadline)};
   }
 
   void CallAsync(v1::Method method, const google::protobuf::MessageLite& request, Payload payload,

@@ -50,6 +50,16 @@ class Channel {
   virtual Result<RawReply> CallRaw(v1::Method method, const google::protobuf::MessageLite& request,
                                    Payload payload, Deadline deadline) = 0;
 
+  struct Attempt {
+    Result<RawReply> reply;
+    bool may_have_arrived = true;  // It is false if there was no connection to send it on.
+  };
+  // Works like CallRaw, for a caller who must know whether a failed request may have run.
+  virtual Attempt TryCall(v1::Method method, const google::protobuf::MessageLite& request,
+                          Payload payload, Deadline deadline) {
+    return {CallRaw(method, request, std::move(payload), deadline)};
+  }
+
   // Returns once the request is on its way or queued (connecting may block, bounded by the
   // deadline). `done` runs exactly once, on a thread of the poller or, when sending fails, on this
   // one; it must not block.

@@ -60,8 +60,9 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
   bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {
-    Result<RawReply> reply = leader_is_slow ? TrySlowLeader(channel, method, request, deadline)
-                                            : Try(channel, method, request, deadline);
+    auto [reply, may_have_arrived] =
+        leader_is_slow ? Channel::Attempt{TrySlowLeader(channel, method, request, deadline)}
+                       : Try(channel, method, request, deadline);
     // A running mount waits for another leader or a renewed certificate, as it does in an outage.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && learned_) {
       reply = Fail(Status(ErrorCode::kUnavailable, reply.error().message()));
@@ -79,7 +80,7 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
       return {std::move(reply), repeated};
     }
     const ErrorCode code = reply.error().code();
-    repeated = repeated || code != ErrorCode::kNotLeader;
+    repeated = repeated || (may_have_arrived && code != ErrorCode::kNotLeader);
     if (on_trouble_) on_trouble_();
     ChannelPointer next = Next(channel, code == ErrorCode::kNotLeader, retry, deadline);
     if (next == nullptr) {
@@ -92,7 +93,7 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
   }
 }
 
-Result<RawReply> LeaderChannel::Try(const ChannelPointer& channel, v1::Method method,
+Channel::Attempt LeaderChannel::Try(const ChannelPointer& channel, v1::Method method,
                                     const google::protobuf::MessageLite& request,
                                     Deadline deadline) {
   Duration timeout = kLongestTry;
@@ -100,7 +101,7 @@ Result<RawReply> LeaderChannel::Try(const ChannelPointer& channel, v1::Method me
     absl::MutexLock lock(&mu_);
     if (members_.servers() > 1) timeout = kLeaderSilenceTimeout;
   }
-  return channel->CallRaw(method, request, {}, Earlier(deadline, timeout));
+  return channel->TryCall(method, request, {}, Earlier(deadline, timeout));
 }
 
 Result<RawReply> LeaderChannel::TrySlowLeader(const ChannelPointer& channel, v1::Method method,

@@ -65,7 +65,7 @@ class LeaderChannel {
   };
 
   ChannelPointer Current();
-  Result<RawReply> Try(const ChannelPointer& channel, v1::Method method,
+  Channel::Attempt Try(const ChannelPointer& channel, v1::Method method,
                        const google::protobuf::MessageLite& request, Deadline deadline);
   // Tries a server that is alive but slow. Waits until it replies or no longer leads.
   Result<RawReply> TrySlowLeader(const ChannelPointer& channel, v1::Method method,

@@ -69,6 +69,16 @@ TEST_F(LeaderChannelTest, GoesWhereTheFollowerPoints) {
   EXPECT_GE(troubles_, 1);
 }
 
+TEST_F(LeaderChannelTest, ARequestThatFoundNoConnectionDoesNotCountAsRepeated) {
+  metas().Stop(1);
+  metas().Lead(2);
+  const client::LeaderChannel::Answer answer =
+      Link({1, 2, 3}).Call(v1::METADATA_STATFS, v1::StatFsRequest(), Deadline::After(20s));
+  EXPECT_TRUE(answer.reply.has_value());
+  EXPECT_GE(troubles_, 1);
+  EXPECT_FALSE(answer.repeated);
+}
+
 TEST_F(LeaderChannelTest, AMetaserverThatAnswersAtItsSocketCountsAsReachedAtItsPort) {
   std::vector<Address> reached;
   Link({2}).OnReached([&](const Address& address) { reached.push_back(address); });
