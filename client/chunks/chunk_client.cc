@@ -431,8 +431,11 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   void Finish(const v1::WriteChunkResponse& response) {
     const v1::ChunkAddress& chunk = request_.chunk();
-    End(OkStatus(),
-        {chunk.generation(), Epoch(chunk.epoch()), response.present_blocks(), response.synced()});
+    End(OkStatus(), {.generation = chunk.generation(),
+                     .epoch = Epoch(chunk.epoch()),
+                     .present_blocks = response.present_blocks(),
+                     .synced = response.synced(),
+                     .version = {Epoch(response.version_epoch()), response.version_counter()}});
   }
 
   // Either the file was truncated meanwhile, or every copy is gone. Only the leader can tell.

@@ -58,6 +58,7 @@ struct WriteAck {
   bool synced = false;          // The write is on disk on every active member.
   // Nothing was written: the file was cut, and the bytes now lie past its size (rule L5).
   bool needs_reservation = false;
+  ChunkVersion version{};  // It dates `present_blocks`. A server of release 0.2 does not tell it.
 };
 
 struct UnverifiedBlocks {

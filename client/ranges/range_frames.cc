@@ -30,14 +30,14 @@ struct FramesInFlight {
 
 void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Status& status,
              const WriteAck& ack) {
-  UncommittedWrites written;
-  const bool is_stored = status.ok() && !ack.needs_reservation;
-  if (is_stored) written = file.OnDirectWriteAck(offset, ack);
   const uint64_t chunk = offset / file.chunk_size();
+  // Under this lock the counts of blocks reach the outcome in the order in which the file saw them.
   absl::MutexLock lock(&all.mu);
-  if (is_stored) all.made = {chunk, ack.generation};
+  if (status.ok() && !ack.needs_reservation) {
+    all.outcome.written.Add(file.OnDirectWriteAck(offset, ack));
+    all.made = {chunk, ack.generation};
+  }
   --all.count;
-  all.outcome.written.Add(written);
   all.outcome.needs_reservation |= ack.needs_reservation;
   if (ack.needs_reservation) {
     all.Fail(offset, Status::Error(ErrorCode::kBusy, "inode {} was cut meanwhile", file.id()));

@@ -473,7 +473,12 @@ void FileWriter::QueueForCommit(const Segment& frame, const WriteAck& ack) {
   UncommittedWrites writes;
   writes.end = frame.end();
   writes.runs.Add(index);
-  if (ack.present_blocks > 0) writes.present[index] = ack.present_blocks;
+  const uint32_t blocks = block_counts_.Note(index, ack.version, ack.present_blocks);
+  if (blocks > 0) writes.present[index] = blocks;
+  const uint64_t chunk_begin = uint64_t{index} * contents_.chunk_size();
+  if (!contents_.buffer().Touches(chunk_begin, chunk_begin + contents_.chunk_size())) {
+    block_counts_.Forget(index);
+  }
   writes.first_write = frame.first_write;
   writes.last_write = frame.last_write;
   contents_.ClipToCutsSince(ack.generation, writes);
@@ -908,6 +913,7 @@ Status FileWriter::WithDirectWrite(const std::function<Status()>& change) {
     if (status.ok()) status = change();
     absl::MutexLock lock(&mu_);
     direct_write_ = kNoWrite;
+    block_counts_.ForgetAll();
     return status;
   });
 }
@@ -942,7 +948,7 @@ UncommittedWrites FileWriter::OnDirectWriteAck(uint64_t offset, const WriteAck& 
   const uint32_t index = contents_.ChunkOf(offset);
   UncommittedWrites writes;
   writes.runs.Add(index);
-  writes.present[index] = ack.present_blocks;
+  writes.present[index] = block_counts_.Note(index, ack.version, ack.present_blocks);
   contents_.ClipToCutsSince(ack.generation, writes);
   AddUnsynced(index, ack.epoch);
   last_progress_ = SystemClock().Now();

@@ -326,6 +326,7 @@ class FileWriter final : public ChunkFile {
   BootTime foreign_write_seen_ ABSL_GUARDED_BY(mu_){};
   WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
+  NewestBlockCounts block_counts_ ABSL_GUARDED_BY(mu_);
   RangeLease ranges_ ABSL_GUARDED_BY(mu_);
   bool shares_ ABSL_GUARDED_BY(mu_) = false;  // The last lease that it got was on a range.
 

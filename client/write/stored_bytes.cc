@@ -6,6 +6,12 @@
 
 namespace cairn::client {
 
+uint32_t NewestBlockCounts::Note(uint32_t index, ChunkVersion version, uint32_t blocks) {
+  Count& newest = newest_[index];
+  if (version == ChunkVersion() || version >= newest.version) newest = {version, blocks};
+  return newest.blocks;
+}
+
 PresentBlocks PresentIn(const v1::FileMap& file) {
   PresentBlocks present;
   for (const v1::SparseChunk& chunk : file.sparse()) present[chunk.index()] = chunk.blocks();

@@ -5,12 +5,32 @@
 #include <map>
 
 #include "cairn/v1/common.pb.h"
+#include "common/ids.h"
 #include "namespace/run_set.h"
 
 namespace cairn::client {
 
 // Maps a chunk's index to the number of blocks that it holds.
 using PresentBlocks = std::map<uint32_t, uint32_t>;
+
+// The answers to a chunk's writes arrive in any order, and each tells how many blocks it held then.
+// Thread-compatible.
+class NewestBlockCounts {
+ public:
+  // Notes an answer, and returns the newest count of its chunk. One without a version is the
+  // newest.
+  uint32_t Note(uint32_t index, ChunkVersion version, uint32_t blocks);
+  // These are for chunks that have no write in flight.
+  void Forget(uint32_t index) { newest_.erase(index); }
+  void ForgetAll() { newest_.clear(); }
+
+ private:
+  struct Count {
+    ChunkVersion version;
+    uint32_t blocks = 0;
+  };
+  std::map<uint32_t, Count> newest_;
+};
 
 PresentBlocks PresentIn(const v1::FileMap& file);
 

@@ -226,6 +226,7 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   }
   chunk.present.insert(static_cast<uint32_t>((request.offset() + data.size() - 1) / kBlockSize));
   response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
+  response.set_version_counter(++last_version_);
   chunk.synced = request.sync() && syncs_writes_;
   response.set_synced(chunk.synced);
   response.set_index_synced(request.may_create() && syncs_index_);
@@ -266,6 +267,7 @@ Result<v1::WriteChunkResponse> FakeChunks::Reshape(const v1::WriteChunkRequest& 
   }
   v1::WriteChunkResponse response;
   response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
+  response.set_version_counter(++last_version_);
   response.set_index_synced(request.may_create() && syncs_index_);
   return response;
 }

@@ -82,6 +82,7 @@ class FakeChunks {
   bool syncs_index_ = true;
   uint64_t bytes_written_ = 0;
   uint64_t writes_run_ = 0;
+  uint64_t last_version_ = 0;
 };
 
 }  // namespace cairn::testing

@@ -87,13 +87,17 @@ void WriteForwarder::Resume(PlacementGroup& group) {
   }
 }
 
-v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group) const {
+v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group, ChunkVersion version,
+                                                  uint32_t present_blocks) const {
   bool near_full = parts_.disk.space().near_full();
   for (const ServerId server : parts_.table.Current(group).row->Active(parts_.table.self())) {
     near_full = near_full || parts_.peer_health.IsNearFull(server);
   }
   v1::WriteChunkResponse answer;
   answer.set_near_full(near_full);
+  answer.set_present_blocks(present_blocks);
+  answer.set_version_epoch(version.epoch.value);
+  answer.set_version_counter(version.counter);
   return answer;
 }
 
@@ -244,10 +248,9 @@ void WriteForwarder::Settle(const WriteInFlight& flight) {
   for (const ServerId server : verdict->joined) ResendLater(flight, server, 0);
   // Nothing is answered before the activation (rule C3). That changes the map, which resumes this.
   if (!verdict->complete || !row.activated || !End(flight, /*is_complete=*/true)) return;
-  v1::WriteChunkResponse answer = MakeAnswer(row.id);
-  answer.set_present_blocks(flight.gate->present_blocks);
-  write.Acknowledge(std::move(answer),
-                    verdict->synced && row.epoch == write.ordered().version.epoch);
+  const ChunkVersion version = write.ordered().version;
+  write.Acknowledge(MakeAnswer(row.id, version, flight.gate->present_blocks),
+                    verdict->synced && row.epoch == version.epoch);
 }
 
 bool WriteForwarder::End(const WriteInFlight& flight, bool is_complete) {

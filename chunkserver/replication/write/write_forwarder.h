@@ -25,7 +25,8 @@ class WriteForwarder {
 
   // Returns the answer to a write, which warns the writer before a disk of the group is full. The
   // write that meets the full disk then waits for its own answer.
-  v1::WriteChunkResponse MakeAnswer(PgId group) const;
+  v1::WriteChunkResponse MakeAnswer(PgId group, ChunkVersion version,
+                                    uint32_t present_blocks) const;
 
  private:
   // Sends the write to the first member of `chain`, which passes it on to the others. Only the

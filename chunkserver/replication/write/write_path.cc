@@ -123,9 +123,9 @@ bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
   }
   // The group has peered, so all active members have what this one has finished.
   if (!gate.WasFinished(key)) return false;
-  v1::WriteChunkResponse answer = forwarder_.MakeAnswer(PgId(call.request().chunk().group()));
-  answer.set_present_blocks(parts_.disk.store().PresentBlocks(id).value_or(0));
-  call.Reply(answer);
+  const ChunkInfo now = parts_.disk.store().Info(id).value_or(std::nullopt).value_or(ChunkInfo());
+  const PgId group(call.request().chunk().group());
+  call.Reply(forwarder_.MakeAnswer(group, now.version, now.present_blocks));
   return true;
 }
 

@@ -4,6 +4,8 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include <thread>
+
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -32,6 +34,30 @@ TEST_F(FileRangesTest, AllocationTakesRoomAndMakesTheFileLonger) {
   EXPECT_EQ(SizeAtServer(), 5'000'000u);
   EXPECT_EQ(RoomTaken(), (5'000'000 + kBlockSize - 1) / kBlockSize * kBlockSize);
   EXPECT_EQ(Read(file, 0, 8), std::string("begin\0\0\0", 8));
+  Close(file);
+}
+
+TEST_F(FileRangesTest, TheRoomIsRightIfTheFirstWriteIsAnsweredLast) {
+  const OpenFilePtr file = Create("a");
+  const uint64_t far = 100 * kBlockSize;
+  ASSERT_TRUE(Write(file, 2 * far, Pattern(kBlockSize)).ok());
+  ASSERT_TRUE(mount_->Fsync(file).ok());
+  const auto answer_first_last = [&](const std::function<void()>& two_writes) {
+    cluster_.script().ForgetEvents();
+    cluster_.script().Add({.method = v1::CHUNK_WRITE, .run_first = true, .hold = true});
+    const std::jthread writer(two_writes);
+    EXPECT_TRUE(cluster_.script().AwaitCount(v1::CHUNK_WRITE, 2));
+    cluster_.script().LetGo();
+  };
+  answer_first_last([&] {
+    EXPECT_TRUE(Write(file, 0, Pattern(kBlockSize)).ok());
+    EXPECT_TRUE(Write(file, far, Pattern(2 * kBlockSize)).ok());
+    EXPECT_TRUE(mount_->Fsync(file).ok());
+  });
+  EXPECT_EQ(RoomTaken(), 4 * kBlockSize);
+  // The edge of the hole gets zeros, and then the whole block goes.
+  answer_first_last([&] { EXPECT_TRUE(Allocate(file, kPunchHole, far + 1, far - 1).ok()); });
+  EXPECT_EQ(RoomTaken(), 3 * kBlockSize);
   Close(file);
 }
 

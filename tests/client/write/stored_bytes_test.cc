@@ -22,5 +22,14 @@ TEST(StoredBytesTest, ListedChunksTakeWhatTheyHoldAlsoBehindTheEnd) {
   EXPECT_EQ(StoredBytes(runs, {{0, 3}, {3, 10}}, kChunk, 2 * kChunk), kChunk + 13 * kBlockSize);
 }
 
+TEST(StoredBytesTest, ALateAnswerDoesNotBringAnOlderCountBack) {
+  NewestBlockCounts counts;
+  EXPECT_EQ(counts.Note(0, {Epoch(2), 1}, 7), 7u);
+  EXPECT_EQ(counts.Note(0, {Epoch(1), 9}, 3), 7u);
+  EXPECT_EQ(counts.Note(1, {Epoch(1), 9}, 3), 3u);
+  EXPECT_EQ(counts.Note(0, {Epoch(2), 2}, 0), 0u) << "a hole may make it smaller";
+  EXPECT_EQ(counts.Note(0, {}, 5), 5u) << "a server of release 0.2 tells no version";
+}
+
 }  // namespace
 }  // namespace cairn::client

@@ -153,6 +153,22 @@ TEST_F(WritePathTest, FillsReachEveryActiveMember) {
   }
 }
 
+TEST_F(WritePathTest, DatesItsCountOfBlocksAlsoForARetry) {
+  ServeByAll();
+  const auto write = [&](uint32_t block, uint64_t sequence) {
+    const auto reply = cluster_.Write(kA, kChunk, block * kBlockSize, Block('x'), sequence)->Get();
+    const auto answer = reply.value().Parse<v1::WriteChunkResponse>().value();
+    const ChunkVersion version{Epoch(answer.version_epoch()), answer.version_counter()};
+    return std::pair(version, answer.present_blocks());
+  };
+  const auto first = write(0, 1);
+  const auto second = write(1, 2);
+  EXPECT_GT(first.first, ChunkVersion());
+  EXPECT_GT(second.first, first.first);
+  EXPECT_EQ(second.second, 2u);
+  EXPECT_EQ(write(0, 1), second);
+}
+
 TEST_F(WritePathTest, SaysWhetherADiskOfTheGroupIsNearlyFull) {
   ServeByAll();
   const auto near_full = [&](uint64_t sequence) {
