@@ -15,7 +15,7 @@ cairn_library(cairn_client
           ranges/range_frames.cc ranges/range_writer.cc read/file_reader.cc read/hole_finder.cc read/readahead.cc
           write/commit_queue.cc write/file_contents.cc write/file_writer.cc write/small_writes.cc
           write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
-          write/range_lease.cc
+          write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_width.cc chunks/write_windows.cc

@@ -1,0 +1,325 @@
+// The part of FileWriter that knows the file: its lost writes, its handles and its attributes.
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/metadata/conversions.h"
+#include "client/write/file_writer.h"
+#include "common/logging.h"
+#include "namespace/uncommitted.h"
+
+namespace cairn::client {
+
+namespace {
+
+LossCause CauseOfLoss(const ChunkFile& file, MetadataClient& metadata, const Status& error) {
+  if (error.code() == ErrorCode::kNoSpace) return v1::MountLoss::CAUSE_NO_SPACE;
+  const bool alive = metadata.session().Current() == file.session();
+  return alive ? v1::MountLoss::CAUSE_REFUSED : v1::MountLoss::CAUSE_SESSION_LOST;
+}
+
+}  // namespace
+
+// ---- Lost writes ----
+
+WriteErrors::Cursor FileWriter::ErrorCursorForNewHandle() const {
+  absl::MutexLock lock(&mu_);
+  return errors_.CursorForNewHandle();
+}
+
+Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
+  absl::MutexLock lock(&mu_);
+  Status error = errors_.Take(cursor);
+  if (!error.ok()) losses().OnToldToProgram(id());
+  return error;
+}
+
+bool FileWriter::HasErrorSince(WriteErrors::Cursor cursor) const {
+  absl::MutexLock lock(&mu_);
+  return errors_.count() != cursor;
+}
+
+Status FileWriter::TakeUnreportedError() {
+  absl::MutexLock lock(&mu_);
+  return errors_.TakeUnreported();
+}
+
+Status FileWriter::FlushAndTakeError() {
+  WriteErrors::Cursor cursor = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    cursor = errors_.CursorForNewHandle();
+    (void)errors_.TakeUnreported();  // The cursor reports it, so the next handle must not.
+  }
+  Status flushed = Flush();
+  RETURN_IF_ERROR(TakeError(cursor));
+  return flushed;
+}
+
+void FileWriter::RecordError(const Status& error) {
+  absl::MutexLock lock(&mu_);
+  errors_.Record(error);
+}
+
+void FileWriter::OnPageRefused(const Status& cause) {
+  absl::MutexLock lock(&mu_);
+  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+}
+
+void FileWriter::RecordLoss(const Status& cause) {
+  if (abandoned()) return;
+  errors_.Record(cause);
+  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+}
+
+void FileWriter::RecordPowerLoss(const Status& cause) {
+  LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), cause);
+  errors_.Record(cause);
+  if (!unlinked_) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
+}
+
+// ---- Handles ----
+
+void FileWriter::AddHandle() {
+  absl::MutexLock lock(&mu_);
+  ++handles_;
+  set_abandoned(false);
+}
+
+void FileWriter::OnCreated(bool committed) {
+  absl::MutexLock lock(&mu_);
+  committed ? intent_.BeginWithNewFile() : intent_.Begin();
+}
+
+void FileWriter::InheritTaintedIntent() {
+  absl::MutexLock lock(&mu_);
+  intent_.Begin();
+  intent_.Taint();
+}
+
+void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
+  absl::MutexLock lock(&mu_);
+  unsynced_.AddAll(chunks);
+  ++acknowledgements_;
+}
+
+void FileWriter::OnClose() {
+  absl::MutexLock lock(&mu_);
+  closing_ = handles_ == 1;
+}
+
+void FileWriter::RemoveHandle() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (--handles_ == 0) rest_of_append_.reset();
+    set_abandoned(unlinked_ && handles_ == 0);
+  }
+  owner_.OnMaybeIdle();
+}
+
+void FileWriter::OnUnlinked() {
+  absl::MutexLock lock(&mu_);
+  unlinked_ = true;
+  set_abandoned(handles_ == 0);
+}
+
+bool FileWriter::IsUnlinked() const {
+  absl::MutexLock lock(&mu_);
+  return unlinked_;
+}
+
+bool FileWriter::HasHandles() const {
+  absl::MutexLock lock(&mu_);
+  return handles_ > 0;
+}
+
+std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
+  absl::MutexLock lock(&mu_);
+  if (handles_ > 0 || !Clean() || commit_pauses_ > 0) return std::nullopt;
+  return IdleState{contents_.attributes(), intent_.state(), unsynced_, errors_.unreported()};
+}
+
+// ---- Replies of the metaserver ----
+
+void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
+  const uint64_t version = entry.attributes().version();
+  const uint64_t expected =
+      contents_.attributes().version() + (origin == Origin::kOwnChange ? 1 : 0);
+  const bool was_cut = entry.file().generation() > contents_.map().generation();
+  if (origin == Origin::kOwnChange) owner_.OnOwnChange(version);
+  const bool is_own = origin == Origin::kOwnChange && version == expected;
+  if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
+  if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
+  if (!is_own && Clean() && contents_.IsWrittenBy(entry.attributes())) {
+    foreign_write_seen_ = context_.metadata->session().SilenceClockNow();
+    if (origin != Origin::kOwnChange && !CheckLease().ok()) owner_.OnForeignWrite();
+  }
+  const bool updated = contents_.Update(entry);
+  if (updated) contents_outdated_ = false;
+  if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {
+    owner_.OnContentsChanged(0, UINT64_MAX);
+  }
+}
+
+void FileWriter::Learn(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry);
+}
+
+void FileWriter::LearnOwnChange(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry, Origin::kOwnChange);
+}
+
+void FileWriter::Revalidate(const v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry, Origin::kLease);
+}
+
+void FileWriter::LearnAccessTime(uint64_t version, const v1::Time& time) {
+  absl::MutexLock lock(&mu_);
+  const v1::Attributes& known = contents_.attributes();
+  if (known.version() != version || FromTime(time) <= FromTime(known.access_time())) return;
+  v1::EntryResponse entry;
+  *entry.mutable_attributes() = known;
+  *entry.mutable_attributes()->mutable_access_time() = time;
+  *entry.mutable_file() = contents_.map();
+  contents_.Update(entry);
+}
+
+FileWriter::Reconciled FileWriter::Reconcile(v1::EntryResponse& entry) {
+  absl::MutexLock lock(&mu_);
+  Update(entry);
+  // A listing brings the attributes of a small file without its contents.
+  contents_outdated_ = entry.attributes().version() > contents_.attributes().version();
+  if (!contents_outdated_) *entry.mutable_attributes() = contents_.attributes();
+  Overlay(*entry.mutable_attributes());
+  return {contents_.AllocatedBytes(), Clean() && !contents_outdated_};
+}
+
+void FileWriter::Overlay(v1::Attributes& attributes) const {
+  std::optional<v1::Time> modify_time;
+  if (next_effects_.set_modify_time || in_flight_effects_.set_modify_time) {
+    modify_time = ToTime(modify_time_);
+    if (shares_ && IsOvertaken(*modify_time, attributes)) modify_time.reset();
+  }
+  OverlayUncommitted(contents_.UncommittedEnd(), modify_time, attributes);
+}
+
+// ---- Queries ----
+
+v1::Layout FileWriter::layout() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.map().layout();
+}
+
+uint32_t FileWriter::chunk_size() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.chunk_size();
+}
+
+v1::ChunkAddress FileWriter::AddressOf(uint32_t index) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.AddressOf(index);
+}
+
+bool FileWriter::HasChunk(uint32_t index) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.PresenceOf(index) == ChunkPresence::kStored;
+}
+
+bool FileWriter::NeedsReservation(uint64_t offset, uint64_t end) const {
+  absl::MutexLock lock(&mu_);
+  return IsUnreserved(offset, end);
+}
+
+uint64_t FileWriter::Size() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.Size();
+}
+
+bool FileWriter::IsClean() const {
+  absl::MutexLock lock(&mu_);
+  return Clean();
+}
+
+bool FileWriter::HasUnreportedError() const {
+  absl::MutexLock lock(&mu_);
+  return !errors_.unreported().ok();
+}
+
+bool FileWriter::HasInlineData() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.HasInlineData();
+}
+
+bool FileWriter::HasSetId() const {
+  absl::MutexLock lock(&mu_);
+  return (contents_.attributes().mode() & (S_ISUID | S_ISGID)) != 0;
+}
+
+uint64_t FileWriter::WriteCount() const {
+  absl::MutexLock lock(&mu_);
+  return last_write_;
+}
+
+IntentState FileWriter::intent_state() const {
+  absl::MutexLock lock(&mu_);
+  return intent_.state();
+}
+
+InodeTimes FileWriter::Times() const {
+  absl::MutexLock lock(&mu_);
+  InodeTimes times = TimesOf(contents_.attributes());
+  if (next_effects_.set_modify_time) times.modify = modify_time_;
+  return times;
+}
+
+BootTime FileWriter::ForeignWriteSeen() const {
+  absl::MutexLock lock(&mu_);
+  return foreign_write_seen_;
+}
+
+uint64_t FileWriter::ContentsVersion() const {
+  absl::MutexLock lock(&mu_);
+  return contents_outdated_ ? 0 : contents_.attributes().version();
+}
+
+v1::Attributes FileWriter::CommittedAttributes() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.attributes();
+}
+
+RunSet FileWriter::CommittedChunks() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.committed_chunks();
+}
+
+std::optional<v1::Attributes> FileWriter::DirtyAttributes() const {
+  absl::MutexLock lock(&mu_);
+  if (Clean()) return std::nullopt;
+  v1::Attributes attributes = contents_.attributes();
+  Overlay(attributes);
+  return attributes;
+}
+
+std::vector<ReadPiece> FileWriter::PlanRead(uint64_t offset, uint64_t length) {
+  absl::MutexLock lock(&mu_);
+  const uint64_t size = contents_.Size();
+  if (offset >= size) return {};
+  return contents_.PlanRead(offset, offset + std::min(length, size - offset));
+}
+
+bool FileWriter::IsStored(uint64_t begin, uint64_t end) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.PresenceOf(begin / contents_.chunk_size()) == ChunkPresence::kStored &&
+         !contents_.buffer().Touches(begin, end);
+}
+
+KnownExtents FileWriter::ExtentsFrom(uint64_t offset) const {
+  absl::MutexLock lock(&mu_);
+  return contents_.ExtentsFrom(offset);
+}
+
+}  // namespace cairn::client
