@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/core/witnesses.h"
+
 namespace cairn::simulation::chunks {
 namespace {
 constexpr uint64_t kMostStepsAtOnce = 200'000;
@@ -137,6 +139,10 @@ void ChunkSimulation::Settle() {
     return std::all_of(clients_.begin(), clients_.end(), [](const auto& c) { return c->done(); });
   };
   if (!RunUntilTrue(all_done, kCalmDown, "a client still waits")) return;
+  // A dead disk may have the chunk of a block in doubt, and its group waits long for it.
+  const auto all_replaced = [this] { return !keeper_.HasReplacedMember(); };
+  const Time longest = kCalmDown + WitnessPatience().holder;
+  if (!RunUntilTrue(all_replaced, longest, "a dead disk stays a member")) return;
   const auto whole = [this] { return rules_.IsWhole(); };
   if (!RunUntilTrue(whole, kCalmDown, "a group lacks a member")) return;
   const auto cleared = [this] {

@@ -342,6 +342,15 @@ void MapKeeper::PutInPlace(ServerId server, ServerId replacement) {
   }
 }
 
+bool MapKeeper::HasReplacedMember() const {
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [server, replacement] : replaced_) {
+      if (FindMember(group, server) != nullptr) return true;
+    }
+  }
+  return false;
+}
+
 bool MapKeeper::IsActiveAnywhere(ServerId server) const {
   for (const auto& [id, group] : groups_) {
     const v1::Member* member = FindMember(group, server);

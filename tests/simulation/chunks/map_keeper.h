@@ -51,6 +51,7 @@ class MapKeeper {
   void GiveUp(ServerId server, ServerId replacement);
   // Active, or a source should those that are active be lost.
   bool IsActiveAnywhere(ServerId server) const;
+  bool HasReplacedMember() const;
   // Everything is to be scrubbed at once.
   void OrderScrub() { ++scrub_order_; }
   // Nobody is drained any more, and nobody counts as slow.
