@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 
 from harness import cluster, main, wait_until
 
@@ -168,6 +169,10 @@ def fill_up(directory):
 def reserved_room_can_be_written_when_the_cluster_is_full_and_holes_give_it_back():
     with cluster(chunkservers=3, copies=3) as c:
         c.give_disks(512)
+        # A server's first report may still count room that its start has taken for a moment.
+        kept = 64 * MIB + 512 * MIB // 20
+        wait_until(lambda: available(c) >= shutil.disk_usage(c.loops[0]).free - kept, 10,
+                   "df to show the empty disks")
         path = c.mount / "reserved"
         with open(path, "w+b", buffering=0) as file:
             before = available(c)
