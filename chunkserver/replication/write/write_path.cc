@@ -123,7 +123,13 @@ bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
   }
   // The group has peered, so all active members have what this one has finished.
   if (!gate.WasFinished(key)) return false;
-  const ChunkInfo now = parts_.disk.store().Info(id).value_or(std::nullopt).value_or(ChunkInfo());
+  const Result<std::optional<ChunkInfo>> info = parts_.disk.store().Info(id);
+  if (!info.has_value()) {
+    // The write is done, so the mount must ask again and not take it for lost.
+    call.Fail(Status(ErrorCode::kUnavailable, info.error().message()));
+    return true;
+  }
+  const ChunkInfo now = info->value_or(ChunkInfo());
   const PgId group(call.request().chunk().group());
   call.Reply(forwarder_.MakeAnswer(group, now.version, now.present_blocks));
   return true;
