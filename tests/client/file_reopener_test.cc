@@ -142,6 +142,8 @@ TEST_F(RuleL1Sleep, AFileThatIsGoneOrForbiddenStaysDead) {
     chmod.set_mode(0600);
     RequireOk(cluster_.metadata().Call<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES, chmod));
   });
+  // A change that was sent on the broken connection would not be repeated.
+  ASSERT_THAT(mount_->Space(), IsOk());
   Close(Synced("removed"));
   for (const OpenFilePtr& file : {removed, unnamed, forbidden}) ExpectToBeDead(file);
   EXPECT_EQ(Read(allowed, 0, 6), "before");

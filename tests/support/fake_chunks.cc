@@ -219,7 +219,11 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   Cut(chunk, address);
   v1::WriteChunkResponse response;
   response.set_near_full(near_full_);
-  if (!chunk.requests.insert({address.session(), request.sequence()}).second) return response;
+  if (!chunk.requests.insert({address.session(), request.sequence()}).second) {
+    response.set_present_blocks(static_cast<uint32_t>(chunk.present.size()));
+    response.set_version_counter(last_version_);
+    return response;
+  }
   std::memcpy(chunk.bytes.data() + request.offset(), data.bytes().data(), data.size());
   for (size_t at = request.offset(); at < request.offset() + data.size(); at += kBlockSize) {
     chunk.present.insert(static_cast<uint32_t>(at / kBlockSize));

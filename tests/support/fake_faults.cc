@@ -45,6 +45,14 @@ void FaultScript::LetGo() {
   for (const auto& answer : held) answer();
 }
 
+void FaultScript::LetGoInReverse() {
+  {
+    absl::MutexLock lock(&mu_);
+    std::ranges::reverse(held_);
+  }
+  LetGo();
+}
+
 size_t FaultScript::held() const {
   absl::MutexLock lock(&mu_);
   return held_.size();

@@ -31,6 +31,7 @@ class FaultScript {
 
   void Hold(std::function<void()> answer);
   void LetGo();
+  void LetGoInReverse();
   size_t held() const;
 
   void Saw(v1::Method method);

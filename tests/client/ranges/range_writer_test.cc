@@ -43,11 +43,10 @@ TEST_F(FileRangesTest, TheRoomIsRightIfTheFirstWriteIsAnsweredLast) {
   ASSERT_TRUE(Write(file, 2 * far, Pattern(kBlockSize)).ok());
   ASSERT_TRUE(mount_->Fsync(file).ok());
   const auto answer_first_last = [&](const std::function<void()>& two_writes) {
-    cluster_.script().ForgetEvents();
-    cluster_.script().Add({.method = v1::CHUNK_WRITE, .run_first = true, .hold = true});
+    cluster_.script().Add({v1::CHUNK_WRITE, OkStatus(), /*run_first=*/true, /*hold=*/true, 2});
     const std::jthread writer(two_writes);
-    EXPECT_TRUE(cluster_.script().AwaitCount(v1::CHUNK_WRITE, 2));
-    cluster_.script().LetGo();
+    EXPECT_TRUE(cluster_.script().AwaitHeld(2));
+    cluster_.script().LetGoInReverse();
   };
   answer_first_last([&] {
     EXPECT_TRUE(Write(file, 0, Pattern(kBlockSize)).ok());
