@@ -36,6 +36,15 @@ int WriteProgress::AttemptsAt(ServerId server) const {
   return target == nullptr ? 0 : target->attempts;
 }
 
+void WriteProgress::NoteRelayed(ServerId server) {
+  if (Target* target = Find(server)) target->send = Send::kRelayed;
+}
+
+bool WriteProgress::IsRelayedTo(ServerId server) const {
+  const Target* target = Find(server);
+  return target != nullptr && target->send == Send::kRelayed;
+}
+
 void WriteProgress::NoteConfirmed(ServerId server, bool synced) {
   if (Target* target = Find(server)) {
     *target = {server, Send::kConfirmed, target->attempts + 1, synced};

@@ -28,6 +28,9 @@ class WriteProgress {
   bool IsUnconfirmedAt(ServerId server) const;
   int AttemptsAt(ServerId server) const;
 
+  // The attempt that is in flight reaches `server` through another member.
+  void NoteRelayed(ServerId server);
+  bool IsRelayedTo(ServerId server) const;
   // Each of these two ends an attempt.
   void NoteConfirmed(ServerId server, bool synced);
   void NoteFailed(ServerId server);
@@ -42,7 +45,7 @@ class WriteProgress {
   Verdict Judge(const std::vector<ServerId>& required);
 
  private:
-  enum class Send { kInFlight, kFailed, kConfirmed };
+  enum class Send { kInFlight, kRelayed, kFailed, kConfirmed };
   struct Target {
     ServerId server;
     Send send = Send::kInFlight;

@@ -65,6 +65,16 @@ int PendingWrite::NoteFailed(ServerId server) {
   return attempts;
 }
 
+void PendingWrite::NoteRelayed(ServerId server) {
+  absl::MutexLock lock(&mu_);
+  progress_.NoteRelayed(server);
+}
+
+bool PendingWrite::IsRelayedTo(ServerId server) const {
+  absl::MutexLock lock(&mu_);
+  return progress_.IsRelayedTo(server);
+}
+
 bool PendingWrite::BeginResend(ServerId server) {
   absl::MutexLock lock(&mu_);
   return outcome_ == Outcome::kOpen && progress_.BeginResend(server);

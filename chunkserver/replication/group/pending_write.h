@@ -63,6 +63,8 @@ class PendingWrite {
   bool HasFailedAt(ServerId server) const;
   bool IsUnconfirmedAt(ServerId server) const;
   int AttemptsAt(ServerId server) const;
+  void NoteRelayed(ServerId server);
+  bool IsRelayedTo(ServerId server) const;
   void NoteConfirmed(ServerId server, bool synced);
   int NoteFailed(ServerId server);  // Returns AttemptsAt(server).
   bool BeginResend(ServerId server);

@@ -27,6 +27,30 @@ v1::ChainHop HopTo(ServerId server, const PendingWritePtr& write,
   return hop;
 }
 
+// Where the earlier writes of a chunk are that one member has not confirmed. The member refuses a
+// write that overtakes them, and its bytes have then filled the links for nothing.
+struct EarlierWrites {
+  bool wait_for_resend = false;
+  bool are_relayed = false;
+  bool go_directly = false;  // Only large ones count, because a chain does not overtake small ones.
+};
+
+EarlierWrites FindEarlier(ServerId server, const PendingWritePtr& write,
+                          const std::vector<PendingWritePtr>& in_flight) {
+  EarlierWrites earlier;
+  for (const PendingWritePtr& before : in_flight) {
+    if (before == write) break;
+    if (before->IsRelayedTo(server)) {
+      earlier.are_relayed = true;
+    } else if (before->HasFailedAt(server)) {
+      earlier.wait_for_resend = true;
+    } else if (before->ordered().is_bulk && before->IsUnconfirmedAt(server)) {
+      earlier.go_directly = true;
+    }
+  }
+  return earlier;
+}
+
 v1::ReplicateRequest RequestFor(const WriteInFlight& flight, std::span<const ServerId> chain,
                                 Epoch epoch) {
   const OrderedWrite& ordered = flight.write->ordered();
@@ -60,13 +84,17 @@ void WriteForwarder::Forward(const WriteInFlight& flight) {
       flight.write->ordered().is_bulk && parts_.table.cluster_version() >= kDataPathClusterVersion;
   std::vector<ServerId> chain;
   for (const ServerId server : flight.write->Targets()) {
-    // The write must not overtake one that waits for its resend, nor pile up at a silent member.
-    const bool is_behind = std::ranges::any_of(in_flight, [&](const PendingWritePtr& other) {
-      return other != flight.write && other->HasFailedAt(server);
-    });
-    if (is_behind || parts_.peer_health.WasUnreachable(server)) {
+    const EarlierWrites earlier = FindEarlier(server, flight.write, in_flight);
+    const bool joins_chain = may_chain && row->IsActive(server) &&
+                             parts_.peer_health.MayChain(server) &&
+                             (chain.empty() || !earlier.go_directly);
+    const bool is_relayed = joins_chain && !chain.empty();
+    const bool would_overtake = earlier.wait_for_resend || (earlier.are_relayed && !is_relayed);
+    // Writes must not pile up at a silent member either.
+    if (would_overtake || parts_.peer_health.WasUnreachable(server)) {
       PutOff(flight, server);
-    } else if (may_chain && row->IsActive(server) && parts_.peer_health.MayChain(server)) {
+    } else if (joins_chain) {
+      if (is_relayed) flight.write->NoteRelayed(server);
       chain.push_back(server);
     } else {
       Send(flight, {server}, sync);
@@ -108,10 +136,10 @@ void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> cha
   const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
   v1::ReplicateRequest request = RequestFor(flight, chain, row->epoch);
   request.set_sync(sync);
+  // Each hop has a queue of its own, and perhaps a connection to make.
   Duration patience{0};
-  for (const ServerId server : chain) {
-    patience = std::max(patience, parts_.peer_health.PatienceWith(server));
-  }
+  for (const ServerId server : chain) patience += parts_.peer_health.PatienceWith(server);
+  patience = std::min(patience, PeerHealth::kMaxPatience);
   const BootTime sent = SystemClock().Now();
   const Deadline deadline = Deadline::After(patience);
   const auto done = [this, flight, chain = std::move(chain), sync, sent,
@@ -223,12 +251,18 @@ void WriteForwarder::ResendLater(const WriteInFlight& flight, ServerId server, i
 
 void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, ServerId server) {
   gate->OrderResend([this, &group, gate, server] {
+    bool is_behind_relay = false;
     for (const PendingWritePtr& write : gate->Writes()) {
       // Only a faulty client writes one chunk in two groups. That write has timers of its own.
       if (PgId(write->ordered().request.chunk().group()) != group.id()) continue;
       const RequiredMembers required = group.Required();
       if (required.assignment.role != OwnRole::kPrimary) continue;
       if (std::ranges::count(required.servers, server) == 0) continue;
+      is_behind_relay = is_behind_relay || write->IsRelayedTo(server);
+      if (is_behind_relay && write->HasFailedAt(server)) {
+        constexpr int kAsAfterAttempts = 3;
+        return ResendLater({write, gate, &group}, server, kAsAfterAttempts);
+      }
       if (!write->BeginResend(server)) continue;
       Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE);
     }
