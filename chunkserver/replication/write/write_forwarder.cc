@@ -83,13 +83,15 @@ void WriteForwarder::Forward(const WriteInFlight& flight) {
   const bool may_chain =
       flight.write->ordered().is_bulk && parts_.table.cluster_version() >= kDataPathClusterVersion;
   std::vector<ServerId> chain;
+  bool is_shorter = false;  // The chain lacks a member that earlier writes still pass.
   for (const ServerId server : flight.write->Targets()) {
     const EarlierWrites earlier = FindEarlier(server, flight.write, in_flight);
     const bool joins_chain = may_chain && row->IsActive(server) &&
                              parts_.peer_health.MayChain(server) &&
                              (chain.empty() || !earlier.go_directly);
     const bool is_relayed = joins_chain && !chain.empty();
-    const bool would_overtake = earlier.wait_for_resend || (earlier.are_relayed && !is_relayed);
+    is_shorter = is_shorter || (earlier.are_relayed && !is_relayed);
+    const bool would_overtake = earlier.wait_for_resend || (earlier.are_relayed && is_shorter);
     // Writes must not pile up at a silent member either.
     if (would_overtake || parts_.peer_health.WasUnreachable(server)) {
       PutOff(flight, server);
@@ -110,8 +112,22 @@ void WriteForwarder::Forward(const WriteInFlight& flight) {
 
 void WriteForwarder::Resume(PlacementGroup& group) {
   for (const WriteInFlight& flight : group.WritesByVersion()) {
+    GiveUpOldChain(flight);
     Settle(flight);
     for (const ServerId server : flight.write->FailedTargets()) ResendLater(flight, server, 0);
+  }
+}
+
+// A chain answers as a whole, and may wait for a member that the new epoch has dropped.
+void WriteForwarder::GiveUpOldChain(const WriteInFlight& flight) {
+  PendingWrite& write = *flight.write;
+  const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
+  if (row == nullptr || row->epoch == write.ordered().version.epoch) return;
+  const std::vector<ServerId> targets = write.Targets();
+  if (std::ranges::none_of(targets, [&](ServerId each) { return write.IsRelayedTo(each); })) return;
+  for (const ServerId server : targets) {
+    const bool is_awaited = row->IsActive(server) && write.IsUnconfirmedAt(server);
+    if (is_awaited || write.IsRelayedTo(server)) write.NoteFailed(server);
   }
 }
 
@@ -203,8 +219,13 @@ void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
   // Another thread may answer the write as soon as it is confirmed, and that answer tells the room.
   parts_.peer_health.Answered(*flight.group, server);
   parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
+  const bool was_relayed = flight.write->IsRelayedTo(server);
   flight.write->NoteConfirmed(server, response.synced());
   Settle(flight);
+  const auto waits = [server](const PendingWritePtr& other) { return other->HasFailedAt(server); };
+  if (was_relayed && std::ranges::any_of(flight.gate->Writes(), waits)) {
+    Resend(*flight.group, flight.gate, server);
+  }
 }
 
 void WriteForwarder::OnFailed(const WriteInFlight& flight, ServerId server, const Status& status) {
@@ -251,18 +272,13 @@ void WriteForwarder::ResendLater(const WriteInFlight& flight, ServerId server, i
 
 void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, ServerId server) {
   gate->OrderResend([this, &group, gate, server] {
-    bool is_behind_relay = false;
     for (const PendingWritePtr& write : gate->Writes()) {
       // Only a faulty client writes one chunk in two groups. That write has timers of its own.
       if (PgId(write->ordered().request.chunk().group()) != group.id()) continue;
       const RequiredMembers required = group.Required();
       if (required.assignment.role != OwnRole::kPrimary) continue;
       if (std::ranges::count(required.servers, server) == 0) continue;
-      is_behind_relay = is_behind_relay || write->IsRelayedTo(server);
-      if (is_behind_relay && write->HasFailedAt(server)) {
-        constexpr int kAsAfterAttempts = 3;
-        return ResendLater({write, gate, &group}, server, kAsAfterAttempts);
-      }
+      if (write->IsRelayedTo(server)) return;  // The later ones are sent when its relay has ended.
       if (!write->BeginResend(server)) continue;
       Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE);
     }

@@ -34,6 +34,7 @@ class WriteForwarder {
   void Send(const WriteInFlight& flight, std::vector<ServerId> chain,
             v1::ReplicateRequest::Sync sync);
   // `sent_trim` is the generation of the trim that went with the write.
+  void GiveUpOldChain(const WriteInFlight& flight);
   void OnChainAnswer(const WriteInFlight& flight, std::span<const ServerId> chain,
                      uint64_t sent_trim, const v1::ReplicateResponse& response);
   void OnAnswer(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,

@@ -77,17 +77,33 @@ TEST_F(ChainTest, ABrokenLinkBetweenReplicasIsBridgedAndBlamesNobody) {
 TEST_F(ChainTest, AWriteThatLeavesTheChainWaitsForThoseThatAreStillInIt) {
   Hold(kB, kC);
   Hold(kA, kC);
-  const Deadline relay_may_end = Deadline::After(PeerHealth::kMinPatience);
   const AnswerPtr relayed = cluster_.Write(kA, kChunk, 0, Large('x'), 1);
   ASSERT_TRUE(AreHeld(kB, kC, 1));
   cluster_.replication(kA).parts().peer_health.NoteChainBroken(kC);
   const AnswerPtr direct = cluster_.Write(kA, kChunk, 0, Large('y'), 2);
   ASSERT_TRUE(Eventually([&] { return cluster_.store(kB).Bytes(kChunk) == Large('y'); }));
-  const int sent = cluster_.network().Held(kA, kC);
-  EXPECT_TRUE(sent == 0 || relay_may_end.Passed()) << "it has overtaken the earlier write";
+  EXPECT_EQ(cluster_.network().Held(kA, kC), 0) << "it has overtaken the earlier write";
   cluster_.network().ReleaseAll();
   ASSERT_EQ(direct->code(), ErrorCode::kOk);
   EXPECT_EQ(cluster_.store(kC).Bytes(kChunk), Large('y'));
+}
+
+TEST_F(ChainTest, ANewEpochDoesNotWaitForASilentFirstMember) {
+  Hold(kA, kB);
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Large('x'), 1);
+  ASSERT_TRUE(AreHeld(kA, kB, 1));
+  cluster_.SetGroup({{kA}, {kC}});
+  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk), Large('x'));
+}
+
+TEST_F(ChainTest, ANewEpochDoesNotWaitForASilentLastMember) {
+  Hold(kB, kC);
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Large('x'), 1);
+  ASSERT_TRUE(AreHeld(kB, kC, 1));
+  cluster_.SetGroup({{kA}, {kB}});
+  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), Large('x'));
 }
 
 TEST_F(ChainTest, RuleC7TheLastMemberIsReportedForItsOwnFailure) {
