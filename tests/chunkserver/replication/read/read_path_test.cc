@@ -47,7 +47,7 @@ TEST(RuleC8, AReadBehindAWriteThatDoesNotEndGivesUpAtItsDeadline) {
 }
 
 TEST(RuleC8, OnlyThePrimaryAnswersReadsBeforeTheClusterIsFinalized) {
-  ReplicationCluster cluster;
+  ReplicationCluster cluster(kDataPathClusterVersion - 1);
   cluster.SetGroup({{kA}, {kB}});
   cluster.WaitReady(kA);
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
