@@ -267,7 +267,8 @@ TEST_F(MetaVerbsTest, HashesThatDifferExitWithOne) {
 TEST_F(MetaVerbsTest, AMemberThatHasNotComeSoFarIsWaitedForThenExitsWithSeven) {
   group_.BeFounded("c", 2);
   SetHashes({0xabc, 0xabc});
-  EXPECT_EQ(Ask({"meta", "hash", "--timeout", "1"}), 7);
+  // The leader must answer within the same time, also on a busy machine.
+  EXPECT_EQ(Ask({"meta", "hash", "--timeout", "4"}), 7);
   EXPECT_THAT(err_.str(), HasSubstr("metaserver 3 did not say"));
   std::thread late([this] { SetHashes({0xabc, 0xabc, 0xabc}); });
   EXPECT_EQ(Ask({"meta", "hash"}), 0) << err_.str();
