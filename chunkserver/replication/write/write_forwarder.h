@@ -33,8 +33,8 @@ class WriteForwarder {
   // first send may ask for a sync, so a slow disk cannot keep a write from finishing.
   void Send(const WriteInFlight& flight, std::vector<ServerId> chain,
             v1::ReplicateRequest::Sync sync);
-  // `sent_trim` is the generation of the trim that went with the write.
   void GiveUpOldChain(const WriteInFlight& flight);
+  // `sent_trim` is the generation of the trim that went with the write.
   void OnChainAnswer(const WriteInFlight& flight, std::span<const ServerId> chain,
                      uint64_t sent_trim, const v1::ReplicateResponse& response);
   void OnAnswer(const WriteInFlight& flight, ServerId server, uint64_t sent_trim,
