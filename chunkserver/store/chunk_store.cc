@@ -114,6 +114,7 @@ class LocalChunkStore final : public ChunkStore {
   Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after,
                                               size_t limit) override;
   GroupUsage Usage(PgId group) override { return parts_.usage.Of(group); }
+  std::vector<PgId> StoredGroups() override { return parts_.usage.Groups(); }
   Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) override {
     RETURN_IF_ERROR(parts_.health.Check());
     std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);

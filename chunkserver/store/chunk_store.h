@@ -230,6 +230,8 @@ class ChunkStore {
                                                       size_t limit) = 0;
   // How much of the group is here.
   virtual GroupUsage Usage(PgId group) = 0;
+  // The groups that have chunks here, in no order.
+  virtual std::vector<PgId> StoredGroups() { return {}; }
   virtual Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) = 0;
   // The chunk's file as it is, for a reader who checks the blocks himself: what he reads is right
   // as long as no change begins. Does not wait: kBusy when the chunk is being changed, missed a cut

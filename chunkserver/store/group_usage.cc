@@ -36,4 +36,12 @@ GroupUsage GroupUsages::Of(PgId group) const {
   return found == groups_.end() ? GroupUsage() : found->second;
 }
 
+std::vector<PgId> GroupUsages::Groups() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<PgId> groups;
+  groups.reserve(groups_.size());
+  for (const auto& [group, usage] : groups_) groups.push_back(group);
+  return groups;
+}
+
 }  // namespace cairn

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
@@ -30,6 +31,7 @@ class GroupUsages {
   void Replace(ChunkId id, const std::optional<ChunkRow>& before,
                const std::optional<ChunkRow>& now);
   GroupUsage Of(PgId group) const;
+  std::vector<PgId> Groups() const;
 
  private:
   mutable absl::Mutex mu_;

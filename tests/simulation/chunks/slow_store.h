@@ -54,6 +54,7 @@ class SlowStore final : public ChunkStore {
   }
   Result<bool> SetAside(ChunkId id, PgId group) override { return below_.SetAside(id, group); }
   GroupUsage Usage(PgId group) override { return below_.Usage(group); }
+  std::vector<PgId> StoredGroups() override { return below_.StoredGroups(); }
   Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<BlockCheck> Check(ChunkId id, uint32_t first_block, uint32_t count) override;
