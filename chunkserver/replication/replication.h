@@ -72,7 +72,7 @@ class Replication {
   WritePath writes_{parts_, repair_, forwarder_};
   ReplicaWritePath replica_writes_{parts_, repair_};
   SyncPath syncs_{parts_, marks_};
-  RemovalPath removals_{parts_};
+  RemovalPath removals_{parts_, repair_};
   RecoveryHandlers recovery_{parts_, repair_};
   RecoveryScheduler scheduler_{parts_, repair_, forwarder_, peering_limits_};
   SurplusChunks surplus_{parts_};

@@ -56,6 +56,7 @@ std::set<uint32_t> BlockDoubts::Suspects(ChunkId id) const {
 }
 
 std::vector<ChunkId> BlockDoubts::SuspectChunks(PgId group) const {
+  if (!any_) return {};
   absl::MutexLock lock(&mu_);
   std::vector<ChunkId> ids;
   for (const auto& [id, doubts] : chunks_) {

@@ -26,8 +26,11 @@ bool OwnDisk::LacksChunk(ChunkId id) {
 }
 
 bool OwnDisk::AwaitsOtherMember(const GroupRow& row, ChunkId id) {
-  if (row.active_count() > 1 || row.members.size() == 1) return false;
-  return std::ranges::count(store_.Suspects(row.id), id) > 0;
+  return row.active_count() <= 1 && MustHealFirst(row, id);
+}
+
+bool OwnDisk::MustHealFirst(const GroupRow& row, ChunkId id) {
+  return row.members.size() > 1 && std::ranges::count(store_.Suspects(row.id), id) > 0;
 }
 
 Status OwnDisk::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {

@@ -49,6 +49,9 @@ class OwnDisk {
   // Returns whether the chunk has suspect blocks that must stay as they are until another member
   // answers, because this server is the only active one. A change could adopt them.
   bool AwaitsOtherMember(const GroupRow& row, ChunkId id);
+  // Returns whether the chunk has suspect blocks that a change would adopt although another member
+  // may have them whole. In a group that serves, those were torn by a write that found no room.
+  bool MustHealFirst(const GroupRow& row, ChunkId id);
   // Makes a write as durable as it asks to be.
   Status SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync);
   // Visits the chunks of the group in the order of their ids, until `visit` fails.

@@ -301,6 +301,11 @@ Status BlockRepair::HealSuspects(const GroupRow& group, const WitnessPatience& p
   return OkStatus();
 }
 
+Status BlockRepair::HealTornChunk(const GroupRow& group, ChunkId id) {
+  std::set<ServerId> hung;
+  return HealChunk(group, id, Duration::zero(), WitnessPatience(), hung);
+}
+
 Status BlockRepair::HealChunk(const GroupRow& group, ChunkId id, Duration waited,
                               const WitnessPatience& patience, std::set<ServerId>& hung) {
   HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));

@@ -45,6 +45,8 @@ class BlockRepair {
   // fetched or stored, or the group has waited only briefly for a member, which may be starting
   // too. Only the group's recovery job may call this.
   Status HealSuspects(const GroupRow& group, const WitnessPatience& patience);
+  // The same for one chunk of a group that serves. Any thread may call it.
+  Status HealTornChunk(const GroupRow& group, ChunkId id);
 
   // The blocks from `first` that have `crcs` at `from`, which may be this server. kCorruption: it
   // does not have them so. Any other failure, which says nothing about its blocks: kUnavailable.

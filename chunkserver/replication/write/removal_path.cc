@@ -90,7 +90,11 @@ Status RemovalPath::RemoveOne(const v1::ChunkAddress& chunk, bool whole) {
     return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
   }
   if (!whole && assignment.role == OwnRole::kPrimary &&
-      parts_.disk.AwaitsOtherMember(*assignment.row, id)) {
+      parts_.disk.MustHealFirst(*assignment.row, id)) {
+    if (!parts_.disk.AwaitsOtherMember(*assignment.row, id)) {
+      parts_.workers.urgent.Submit(
+          [this, row = assignment.row, id] { (void)repair_.HealTornChunk(*row, id).ok(); });
+    }
     return Status::Error(ErrorCode::kBusy, "chunk {} waits for another member", id);
   }
   return RemoveHere(parts_.disk, operation.group, held.gate(), id, FileOf(chunk), whole);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cairn/v1/chunk.pb.h"
+#include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
 #include "rpc/dispatcher.h"
 
@@ -17,7 +18,8 @@ Status RemoveHere(OwnDisk& disk, PlacementGroup& group, ChunkGate& gate, ChunkId
 // Thread-safe.
 class RemovalPath {
  public:
-  explicit RemovalPath(const ReplicationParts& parts) : parts_(parts) {}
+  RemovalPath(const ReplicationParts& parts, BlockRepair& repair)
+      : parts_(parts), repair_(repair) {}
 
   // The chunks are gone, or trimmed, here and on disk on ok; if this server is the primary of their
   // group also at members that are about to become active.
@@ -31,6 +33,7 @@ class RemovalPath {
   void ForwardRemoval(const RemoveCall& call);
 
   const ReplicationParts& parts_;
+  BlockRepair& repair_;
 };
 
 }  // namespace cairn

@@ -75,6 +75,8 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repair
   if (AnswerRetry(call, *gate)) return;
   const Status allowed = CheckMayOrder(call, operation->assignment, *gate);
   if (!allowed.ok()) return call.Fail(allowed);
+  if (parts_.disk.MustHealFirst(row, id))
+    return Heal(call, gate, operation->assignment.row, repairs);
   const bool is_missing = call.request().must_exist() && parts_.disk.LacksChunk(id);
   const bool is_new = is_missing && call.request().may_create() && repairs > 0;  // All lack it.
   if (is_missing && !is_new) return FetchMissing(call, gate, repairs);
@@ -170,6 +172,18 @@ void WritePath::FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, in
       return call.Fail(Status(ErrorCode::kChunkMissing, fetched.message()));
     }
     if (!fetched.ok()) return call.Fail(fetched);
+    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+  });
+}
+
+// This copy alone would keep what is left of a write that was refused (rule C6).
+void WritePath::Heal(const WriteCall& call, const ChunkGatePtr& gate, const GroupRowPtr& row,
+                     int repairs) {
+  parts_.workers.urgent.Submit([this, call, gate, row, repairs] {
+    const Status healed = repairs < kRepairTries
+                              ? repair_.HealTornChunk(*row, IdOf(call.request().chunk()))
+                              : Status(ErrorCode::kUnavailable, "the chunk stays in doubt");
+    if (!healed.ok()) return call.Fail(healed);
     gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
   });
 }

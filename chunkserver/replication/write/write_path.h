@@ -31,6 +31,7 @@ class WritePath {
   Status CheckMayOrder(const WriteCall& call, const Assignment& assignment, const ChunkGate& gate);
   Status WriteHere(const OrderedWrite& write);
   void FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, int repairs);
+  void Heal(const WriteCall& call, const ChunkGatePtr& gate, const GroupRowPtr& row, int repairs);
   void OnOwnWriteFailed(const WriteCall& call, const ChunkGatePtr& gate, int repairs,
                         const Status& status);
 

@@ -72,6 +72,22 @@ TEST_F(RemovalPathTest, AMemberThatIsAwayDelaysNoRemoval) {
   EXPECT_EQ(cluster_.Remove(kA, kChunk)->code(), ErrorCode::kOk);
 }
 
+TEST_F(RemovalPathTest, ABlockThatARefusedWriteHasTornIsHealedBeforeATrim) {
+  cluster_.SetGroup({{kA}, {kB}});
+  cluster_.WaitReady(kA);
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  cluster_.store(kA).MakeSuspect(kChunk, 0, 'x');
+  v1::RemoveChunksRequest request;
+  v1::ChunkAddress& chunk = *request.add_chunks() = cluster_.Address(kChunk);
+  chunk.set_generation(chunk.generation() + 1);
+  chunk.add_cuts()->set_generation(chunk.generation());
+  chunk.mutable_cuts(0)->set_length(uint64_t{kChunk.index} * chunk.chunk_size() + 100);
+  EXPECT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, request)->code(), ErrorCode::kBusy);
+  ASSERT_TRUE(Eventually(
+      [&] { return cluster_.Call(kA, v1::CHUNK_REMOVE, request)->code() == ErrorCode::kOk; }));
+  EXPECT_EQ(cluster_.store(kA).Bytes(kChunk).substr(0, 100), std::string(100, 'a'));
+}
+
 TEST_F(RemovalPathTest, ARemovalUnderAnOldEpochIsRefused) {
   cluster_.SetGroup({{kA}, {kB}});
   cluster_.WaitReady(kA);

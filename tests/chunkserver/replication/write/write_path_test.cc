@@ -456,5 +456,16 @@ TEST_F(WritePathTest, OverADamagedBlockMendsItFromACopyFirst) {
   }
 }
 
+TEST(RuleC6, ABlockThatARefusedWriteHasTornIsHealedBeforeTheNextOne) {
+  ReplicationCluster cluster;
+  cluster.SetGroup({{kA}, {kB}});
+  cluster.WaitReady(kA);
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+  cluster.store(kA).MakeSuspect(kChunk, 0, 'x');
+  ASSERT_EQ(cluster.Write(kA, kChunk, 0, "b", 2)->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster.store(kA).Bytes(kChunk), "b" + Block('a').substr(1));
+  EXPECT_EQ(cluster.store(kB).Bytes(kChunk), cluster.store(kA).Bytes(kChunk));
+}
+
 }  // namespace
 }  // namespace cairn
