@@ -402,6 +402,7 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
     if (!kept.ok()) LOG_WARN("a disk has no spare identity directory={} reason={}", path_, kept);
   }
   joiner_->Heard(answer);
+  replication_->parts().disk.space().SetHasRoomElsewhere(answer.has_room_elsewhere());
   gate_->Hear(answer);
   if (tester_ != nullptr) tester_->Hear(table_.self(), answer);
   return replication_->parts().fences.Take(answer);
@@ -413,10 +414,16 @@ void LocalDisk::AddDamage(v1::HeartbeatRequest& vitals) {
     damaged.set_inode(id.inode.value);
     damaged.set_index(id.index);
     damaged.set_group(group.value);
+    table_.WantUnsettled({group});
   }
 }
 
 void LocalDisk::AddGroups(v1::HeartbeatRequest& vitals) {
+  const std::vector<PgId> stored = store_->StoredGroups();
+  table_.WantUnsettled(stored);
+  uint64_t stored_bytes = 0;
+  for (const PgId group : stored) stored_bytes += store_->Usage(group).bytes();
+  vitals.set_stored_bytes(stored_bytes);
   const std::vector<PgId> led = table_.Led();
   for (const PgId group : led) {
     const GroupUsage usage = store_->Usage(group);

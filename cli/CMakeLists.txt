@@ -29,6 +29,7 @@ cairn_library(cairn_cli
     mounts/mount_sync.cc mounts/sync.cc
     output/interruption.cc output/output.cc output/progress_line.cc output/progress_report.cc
     output/quantities.cc output/watch.cc
+    repair/repair_grace.cc
     repair/repair_ls.cc repair/repair_now.cc repair/repair_text.cc repair/repair_throttle.cc
     repair/scrub_set.cc repair/scrub_start.cc repair/scrub_status.cc repair/scrub_text.cc
     setup/cluster_birth.cc setup/cluster_init.cc setup/config_mistakes.cc setup/config_texts.cc

@@ -28,6 +28,7 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
   repair.require_subcommand(1);
   AddRepairLsVerb(repair, chosen);
   AddRepairThrottleVerb(repair, chosen);
+  AddRepairGraceVerb(repair, chosen);
   AddRepairNowVerb(repair, chosen);
   CLI::App& scrub = *app.add_subcommand("scrub", "How all that is stored is read to find damage");
   scrub.require_subcommand(1);

@@ -56,6 +56,7 @@ void AddDiskReadmitVerb(CLI::App& disk, Action& chosen);
 void AddDiskRemoveVerb(CLI::App& disk, Action& chosen);
 void AddRepairLsVerb(CLI::App& repair, Action& chosen);
 void AddRepairThrottleVerb(CLI::App& repair, Action& chosen);
+void AddRepairGraceVerb(CLI::App& repair, Action& chosen);
 void AddRepairNowVerb(CLI::App& repair, Action& chosen);
 void AddScrubStartVerb(CLI::App& scrub, Action& chosen);
 void AddScrubStatusVerb(CLI::App& scrub, Action& chosen);

@@ -25,6 +25,9 @@ inline constexpr uint32_t kDataPathClusterVersion = 3;
 // From this version on mounts open files under their leases, give leases back, and commit access
 // times in batches (decision 0037).
 inline constexpr uint32_t kSmallFilesClusterVersion = 3;
+// From this version on the map may outgrow one message, full disks are passed by, and the grace is
+// a setting (decisions 0039 and 0040).
+inline constexpr uint32_t kLargeMapClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -47,6 +47,8 @@ cairn_library(cairn_metacluster
           cluster/join_check.cc cluster/setup_health.cc cluster/timeline.cc placement/rebalance_progress.cc
           cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fault_health.cc cluster/metadata_guard.cc
           cluster/stamp_check.cc cluster/successor_watch.cc session_ticker.cc
+          cluster/map_pages.cc cluster/move_monitor.cc placement/disk_ranking.cc placement/failure_domains.cc
+          placement/move_plan.cc placement/plan_balance.cc
   DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup

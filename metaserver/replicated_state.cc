@@ -50,6 +50,12 @@ Result<v1::Outcome> ParseOutcome(const Result<std::string>& bytes) {
   return outcome;
 }
 
+// A new stamp changes the row of a server, and not the version of the map.
+bool ChangesServer(const RowChanges& changes) {
+  const auto first = changes.lower_bound(schema::kServerPrefix);
+  return first != changes.end() && first->first.starts_with(schema::kServerPrefix);
+}
+
 class AppliedState final : public ReplicatedState, public StateMachine, public LeadershipObserver {
  public:
   AppliedState(std::unique_ptr<StateHome> home, const Clock& clock,
@@ -74,7 +80,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   std::unique_ptr<ReadView> View() override {
     return std::make_unique<ToldView>(Store()->View(), [this](auto& why) { GiveUpLeading(why); });
   }
-  void OnMapChanged(std::function<void()> observer) override { map_changed_ = std::move(observer); }
+  void OnMapChanged(MapObserver observer) override { map_changed_ = std::move(observer); }
   void OnBatchApplied(std::function<void()> observer) override {
     batch_applied_ = std::move(observer);
   }
@@ -136,7 +142,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   InodeAllocator inodes_;
   std::unique_ptr<ReplicatedLog> log_;
   std::function<void()> batch_applied_;
-  std::function<void()> map_changed_;
+  MapObserver map_changed_;
   std::function<void(bool shown)> admission_change_;
   std::function<void(const v1::Command&, const v1::Outcome&)> applied_;
   std::function<void(Term)> leadership_;
@@ -263,6 +269,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
   const Result<RowChanges> changes = txn->Finish();
   StopIfBroken(changes ? OkStatus() : changes.error());
   AwaitRoom();
+  if ((map_changed || ChangesServer(*changes)) && map_changed_) map_changed_(&*changes);
   // Who is in the group decides what a start does with a damaged log (rule M5): that must not be
   // older in the state than in the log.
   const bool group_changed = txn->state().metaservers() != metaservers;
@@ -282,7 +289,6 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
     absl::MutexLock lock(&mu_);
     point_ = std::move(point);
   }
-  if (map_changed && map_changed_) map_changed_();
   if (batch_applied_) batch_applied_();
   return count;
 }
@@ -379,7 +385,7 @@ Status AppliedState::Install(const raft::SnapshotPoint& point, RowSource& rows) 
   const Status adopted = Adopt(std::move(store));
   if (admission_change_) admission_change_(true);
   RETURN_IF_ERROR(adopted);
-  if (map_changed_) map_changed_();
+  if (map_changed_) map_changed_(nullptr);
   return OkStatus();
 }
 

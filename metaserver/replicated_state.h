@@ -34,9 +34,11 @@ class ReplicatedState {
   // What is applied now. Cheap.
   virtual std::unique_ptr<ReadView> View() = 0;
 
-  // Told after each applied batch that changed the cluster map (pools, groups, servers), on the
-  // applying thread; must be quick. Set before the servers start.
-  virtual void OnMapChanged(std::function<void()> observer) = 0;
+  // Told the rows of each batch that changes the cluster map (pools, groups, servers), before views
+  // show them. After a snapshot has replaced all rows, it gets null. It runs on the applying thread
+  // and must be quick. Set before the servers start.
+  using MapObserver = std::function<void(const RowChanges* rows)>;
+  virtual void OnMapChanged(MapObserver observer) = 0;
 
   // Told after each applied batch, when views show it, likewise.
   virtual void OnBatchApplied(std::function<void()> observer) { (void)observer; }

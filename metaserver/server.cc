@@ -4,7 +4,9 @@
 #include <atomic>
 #include <cstdlib>
 #include <optional>
+#include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -36,6 +38,7 @@
 #include "metaserver/cluster/membership.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/metaserver_group.h"
+#include "metaserver/cluster/move_monitor.h"
 #include "metaserver/cluster/reaper.h"
 #include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
@@ -83,6 +86,21 @@ constexpr bool kTakesFaults = true;
 constexpr bool kTakesFaults = false;
 #endif
 
+// Heartbeats and Raft have threads of their own, so that no load of mounts ends a lease or a term.
+constexpr size_t kMountsLane = 0;
+constexpr size_t kDisksLane = 1;
+constexpr size_t kMetaserversLane = 2;
+
+size_t LaneOf(v1::Role role) {
+  if (role == v1::ROLE_METASERVER) return kMetaserversLane;
+  return role == v1::ROLE_CHUNKSERVER ? kDisksLane : kMountsLane;
+}
+
+std::vector<int> ThreadsOfLanes() {
+  const auto cores = static_cast<int>(std::thread::hardware_concurrency());
+  return {std::clamp(cores / 2, 2, 16), std::clamp(cores / 8, 1, 4), 1};
+}
+
 class RunningMetaserver final : public Metaserver {
  public:
   explicit RunningMetaserver(std::function<void(const Status&)> failed)
@@ -107,6 +125,7 @@ class RunningMetaserver final : public Metaserver {
   void EndBecause(const Status& cause);
   Status OpenDisk(const MetaserverConfig& config);
   Status OpenState(const MetaserverConfig& config);
+  void MakePlacement();
   void MakeServices();
   AdminServiceParts AdminParts();
   void MakeMonitoring(const MetaserverConfig& config);
@@ -144,6 +163,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ServerRegistry> registry_;
   std::unique_ptr<ClusterResources> resources_;
   std::unique_ptr<MemberMonitor> monitor_;
+  std::unique_ptr<MoveMonitor> moves_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<GroupActivation> activation_;
   std::unique_ptr<RepairWatch> repairs_;
@@ -215,7 +235,8 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
     listening_ = true;
   }
   TakePart();
-  monitor_->Start();
+  moves_->Start();
+  monitor_->Start([this] { moves_->Consider(); });
   reaper_->Start();
   checks_->Start();
   census_->Start();
@@ -338,12 +359,17 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   return directory_->RaiseFormat(map->cluster_version);
 }
 
-void RunningMetaserver::MakeServices() {
+void RunningMetaserver::MakePlacement() {
   registry_ = std::make_unique<ServerRegistry>(clock_);
   resources_ = std::make_unique<ClusterResources>(*state_, *maps_, *registry_);
   monitor_ = std::make_unique<MemberMonitor>(*state_, *maps_, *registry_, clock_);
+  moves_ = std::make_unique<MoveMonitor>(*state_, *maps_, *registry_, clock_);
   activation_ = std::make_unique<GroupActivation>(*state_, *maps_, *registry_);
   repairs_ = std::make_unique<RepairWatch>(*state_, *maps_, *registry_, clock_);
+}
+
+void RunningMetaserver::MakeServices() {
+  MakePlacement();
   admission_ = std::make_unique<AdmissionCache>(*state_);
   tokens_ = std::make_unique<TokenIssuer>(*state_, *admission_, clock_);
   membership_ = std::make_unique<Membership>(
@@ -426,8 +452,8 @@ std::string RunningMetaserver::HttpListen() const {
 }
 
 void RunningMetaserver::Observe() {
-  state_->OnMapChanged([this] {
-    maps_->Invalidate();
+  state_->OnMapChanged([this](const RowChanges* rows) {
+    maps_->Update(rows);
     monitor_->Wake();
   });
   state_->OnBatchApplied([this] {
@@ -440,6 +466,7 @@ void RunningMetaserver::Observe() {
   // What an earlier term's leader knew of sessions and chunkservers is old (rule M8).
   state_->OnLeadership([this](Term term) {
     if (term != Term()) {
+      if (!maps_->Get().has_value()) maps_->Update(nullptr);
       registry_->Restart();
       if (node_->Describe().has_rejoined) membership_->metadata_guard().NoteEstablishedLeader();
       membership_->BeginTerm();
@@ -495,9 +522,14 @@ Status RunningMetaserver::Listen(const MetaserverConfig& config) {
   frames.listen = config.listen;
   frames.unix_path = config.unix_socket;
   frames.tls = tls_;
-  frames.hello = MakeHello();
   frames.faults = &faults_;
-  ASSIGN_OR_RETURN(frames_, FrameServer::Start(std::move(frames), metered_));
+  frames.lane_threads = ThreadsOfLanes();
+  frames.lanes = frames.lane_threads.size();
+  frames.watches_lanes = true;
+  ServiceChooser choose = [this](const v1::Hello& peer) -> Result<FrameService> {
+    return FrameService{&metered_, MakeHello(), LaneOf(peer.role())};
+  };
+  ASSIGN_OR_RETURN(frames_, FrameServer::Start(std::move(frames), std::move(choose)));
   GrpcServerOptions grpc;
   grpc.listen = config.grpc_listen;
   grpc.tls = tls_;
@@ -529,7 +561,6 @@ void RunningMetaserver::TakePart() {
     const v1::Hello hello = MakeHello();
     channels_->SetHello(hello);
     raft_channels_->SetHello(hello);
-    frames_->SetHello(hello);
   }
   if (directory_->has_identity()) node_->Start();
   successor_watch_.Wake();
@@ -555,6 +586,7 @@ Status RunningMetaserver::StopServing() {
   if (reaper_ != nullptr) reaper_->Stop();
   if (repairs_ != nullptr) repairs_->Stop();
   if (monitor_ != nullptr) monitor_->Stop();
+  if (moves_ != nullptr) moves_->Stop();
   if (node_ != nullptr) transport_->Stop();
   if (ballast_ != nullptr) ballast_->Stop();
   return state_ != nullptr ? state_->Stop() : OkStatus();

@@ -13,6 +13,7 @@
 #include "rpc/connection.h"
 #include "rpc/dial.h"
 #include "rpc/hello.h"
+#include "rpc/poller.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn {
@@ -23,7 +24,7 @@ constexpr Duration kLongestBackOff = std::chrono::milliseconds(500);
 // A connect that took so long and failed says something about the server, not about a hasty caller.
 constexpr Duration kLongEnough = std::chrono::seconds(1);
 
-class FrameChannel final : public Channel {
+class FrameChannel final : public Channel, public std::enable_shared_from_this<FrameChannel> {
  public:
   FrameChannel(Address address, ChannelOptions options, std::shared_ptr<Poller> poller)
       : address_(std::move(address)),
@@ -128,6 +129,8 @@ class FrameChannel final : public Channel {
   Result<ConnectionPointer> Connect(Deadline deadline);
   Result<ConnectionPointer> TryToConnect(Deadline deadline);
   Status ConnectFault(Deadline deadline);
+  void WatchIdleness() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void CloseIfIdle();
   void NoteFailure(const Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Address address_;
@@ -140,6 +143,8 @@ class FrameChannel final : public Channel {
   ConnectionPointer connection_ ABSL_GUARDED_BY(mu_);
   bool connecting_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
+  bool is_watched_ ABSL_GUARDED_BY(mu_) = false;  // CloseIfIdle() is due.
+  bool was_used_ ABSL_GUARDED_BY(mu_) = false;    // since its last look
   std::deque<QueuedCall> queued_ ABSL_GUARDED_BY(mu_);
   bool sends_queued_ ABSL_GUARDED_BY(mu_) = false;  // Later calls must not overtake those.
   std::thread connector_ ABSL_GUARDED_BY(mu_);
@@ -165,6 +170,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connected(Deadline deadlin
       }
       if (closed_) return Fail(ErrorCode::kCancelled, "the channel to {} is closed", name_);
       current = connection_;
+      was_used_ = true;
       if (current == nullptr) {
         if (SystemClock().Now() < retry_at_) return Fail(last_failure_);
         connecting_ = true;
@@ -185,6 +191,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::ConnectedAtOnce(Deadline d
       absl::MutexLock lock(&mu_);
       if (sends_queued_) return nullptr;
       current = connection_;
+      was_used_ = true;
       if (current == nullptr && SystemClock().Now() < retry_at_) return Fail(last_failure_);
     }
     if (current == nullptr || current->Usable()) return current;
@@ -292,6 +299,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connect(Deadline deadline)
   if (closed_) return Fail(ErrorCode::kCancelled, "the channel to {} is closed", name_);
   if (connection.has_value()) {
     connection_ = *connection;
+    WatchIdleness();
   } else if (!tells) {
     // Says more about the caller than about the server: the next one tries for itself.
     return Fail(ErrorCode::kDeadlineExceeded, "{}", connection.error().message());
@@ -299,6 +307,26 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connect(Deadline deadline)
     NoteFailure(connection.error());
   }
   return connection;
+}
+
+void FrameChannel::WatchIdleness() {
+  if (options_.idle_life == Duration::zero() || std::exchange(is_watched_, true)) return;
+  poller_->RunAt(SystemClock().Now() + options_.idle_life, [weak = weak_from_this()] {
+    if (const std::shared_ptr<FrameChannel> self = weak.lock()) self->CloseIfIdle();
+  });
+}
+
+// Nobody has asked for the connection during a whole period, so nobody is about to send on it.
+void FrameChannel::CloseIfIdle() {
+  absl::ReleasableMutexLock lock(&mu_);
+  is_watched_ = false;
+  if (connection_ == nullptr) return;
+  if (std::exchange(was_used_, false) || connection_->HasCalls()) return WatchIdleness();
+  const ConnectionPointer current = std::exchange(connection_, nullptr);
+  if (current->saw_hello()) last_peer_ = current->peer_hello();
+  if (first_cluster_.empty()) first_cluster_ = last_peer_.cluster_id();
+  lock.Release();
+  current->Break(Status::Error(ErrorCode::kUnavailable, "the connection to {} was idle", name_));
 }
 
 Status FrameChannel::ConnectFault(Deadline deadline) {

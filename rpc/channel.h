@@ -105,6 +105,9 @@ struct ChannelOptions {
   // If set, only CallRaw waits for a TCP connection. The other calls queue up for a thread that
   // connects, and a call that cannot be sent is answered there. The owner must call Close().
   bool connects_in_background = false;
+  // A connection that carries no call for so long is closed, at the latest after twice this time.
+  // The next call connects anew. Zero keeps it for ever.
+  Duration idle_life = Duration::zero();
   FaultPlan* faults = nullptr;
   Resolver resolver;  // null: the system's
   // Hears how each attempt to connect has ended, unless its caller's time was too short to tell.

@@ -9,6 +9,8 @@ namespace {
 // Metaservers are sent little at a time. One whose host acknowledges none of it for so long is cut
 // off, while a chunkserver may only be slow to take what it is sent.
 constexpr Duration kMetaserverSilence = std::chrono::seconds(2);
+// A mount or a disk may speak to thousands of disks, and to most of them seldom.
+constexpr Duration kIdleDiskConnection = std::chrono::minutes(5);
 }  // namespace
 
 size_t DefaultBulkThreads() {
@@ -40,6 +42,7 @@ std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wante
   if (wanted == ServerId(0)) options.silence = std::min(options.silence, kMetaserverSilence);
   // The callers of a metaserver ask the next one if they cannot connect.
   if (wanted == ServerId(0)) options.connects_in_background = false;
+  if (wanted != ServerId(0)) options.idle_life = kIdleDiskConnection;
   channel = MakeChannel(address, std::move(options),
                         traffic == Traffic::kBulk ? NextBulkPoller() : poller_);
   return channel;

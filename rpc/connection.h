@@ -49,6 +49,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // False once the connection is broken or the peer has said goodbye. When nothing is under way the
   // socket is asked, so a peer that closed meanwhile is noticed before a request is sent.
   bool Usable();
+  bool HasCalls() const {
+    absl::MutexLock lock(&mu_);
+    return !pending_.empty();
+  }
   // Fails all calls with `why`; the first reason stays.
   void Break(Status why);
 

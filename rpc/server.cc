@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -113,6 +114,7 @@ class FrameServerImpl final : public FrameServer {
     asio::executor_work_guard<asio::io_context::executor_type> guard{worker->io.get_executor()};
     asio::steady_timer sweep{worker->io};
     std::atomic<uint64_t> sweeps{0};
+    size_t lane = 0;
     absl::Notification ended;
     std::thread thread;
   };
@@ -161,8 +163,12 @@ void FrameServerImpl::MakeLoops() {
   loops_.push_back(std::make_unique<Loop>());
   for (size_t lane = 0; lane < options_.lanes; ++lane) {
     auto& workers = shared_->lanes.emplace_back();
-    for (size_t i = 0; i < threads; ++i) {
+    const bool has_own_count = lane < options_.lane_threads.size();
+    const size_t count =
+        has_own_count ? static_cast<size_t>(std::max(options_.lane_threads[lane], 1)) : threads;
+    for (size_t i = 0; i < count; ++i) {
       loops_.push_back(std::make_unique<Loop>());
+      loops_.back()->lane = lane;
       workers.push_back(loops_.back()->worker);
     }
   }
@@ -264,7 +270,8 @@ void FrameServerImpl::Sweep(Loop& loop) {
 
 uint64_t FrameServerImpl::sweeps() const {
   uint64_t least = loops_.front()->sweeps;
-  for (size_t i = 1; i < doors_; ++i) least = std::min(least, loops_[i]->sweeps.load());
+  const size_t watched = options_.watches_lanes ? loops_.size() : doors_;
+  for (size_t i = 1; i < watched; ++i) least = std::min(least, loops_[i]->sweeps.load());
   return least;
 }
 
@@ -299,10 +306,9 @@ bool FrameServerImpl::AwaitEnd(size_t index) {
   Loop& loop = *loops_[index];
   if (!loop.thread.joinable()) return true;
   const size_t door = options_.lanes > 1 ? 1 : 0;
-  const size_t threads = static_cast<size_t>(std::max(options_.threads, 1));
   const bool may_abandon = options_.abandons_lane && index >= door;
   while (may_abandon && !AwaitUntil(loop.ended, Deadline::After(kAbandonLaneCheck))) {
-    if (!options_.abandons_lane((index - door) / threads)) continue;
+    if (!options_.abandons_lane(loop.lane)) continue;
     loop.thread.detach();
     return false;
   }
@@ -338,6 +344,14 @@ void FrameServerImpl::Stop() {
 }
 
 }  // namespace
+
+int DefaultMaxConnections() {
+  constexpr rlim_t kFewest = 4096;
+  constexpr rlim_t kMost = 1 << 20;
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kFewest;
+  return static_cast<int>(std::clamp(limit.rlim_cur / 3, kFewest, kMost));
+}
 
 Result<std::unique_ptr<FrameServer>> FrameServer::Start(FrameServerOptions options,
                                                         const Dispatcher& dispatcher) {

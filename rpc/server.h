@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/fault_plan.h"
 #include "common/status.h"
@@ -23,6 +24,9 @@ struct FrameService {
 // connections' threads, several at once: thread-safe, and must not block.
 using ServiceChooser = std::function<Result<FrameService>(const v1::Hello& peer)>;
 
+// A third of the descriptors that this process may open, and at least 4096.
+int DefaultMaxConnections();
+
 struct FrameServerOptions {
   std::string name = "frames";               // of its threads
   Address listen;                            // port 0 picks a free one; empty host: no TCP
@@ -32,10 +36,12 @@ struct FrameServerOptions {
   // More than one: each has threads of its own, so that handlers which are held up, as by a slow
   // disk, hold up nobody in another lane. Accepting and shaking hands has one more thread then.
   size_t lanes = 1;
+  std::vector<int> lane_threads;  // If a lane has an entry here, that replaces `threads` for it.
+  bool watches_lanes = false;     // sweeps() also counts the loops of the lanes.
   // Stop() asks this while it waits for a lane. True: its handlers may never return, so they are
   // left running, and the process must end without destroying what they use. May be empty.
   std::function<bool(size_t lane)> abandons_lane;
-  int max_connections = 4096;                // over it, the newest is told kUnavailable and closed
+  int max_connections = DefaultMaxConnections();  // over it, the newest is told kUnavailable
   v1::Hello hello;                           // what we say of ourselves; a chooser says its own
   FaultPlan* faults = nullptr;
 };

@@ -67,6 +67,8 @@ MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "
             "client", "monitoring", "health"]
 COVERED_BY = {
     # Small pieces of a mechanism whose test drives it whole.
+    "metaserver/placement/move_plan.cc": "tests/metaserver/placement/plan_moves_test.cc",
+    "metaserver/placement/rebalance_progress.cc": "tests/metaserver/placement/plan_balance_test.cc",
     "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
     "chunkserver/replication/disk/own_disk.cc":
         "tests/chunkserver/replication/write/write_path_test.cc",

@@ -84,19 +84,34 @@ std::string RepairParagraph(const v1::RepairRecord& repair) {
 }
 
 std::string RebalanceText(const v1::Rebalance& rebalance) {
+  constexpr int kMostDisksShown = 12;
   std::string text;
-  for (const auto& disk : rebalance.disks()) {
+  uint64_t left = 0;
+  for (int i = 0; i < rebalance.disks_size(); ++i) {
+    const v1::Rebalance::Disk& disk = rebalance.disks(i);
+    left += disk.bytes_left();
+    if (i >= kMostDisksShown) continue;
+    // A leader of release 0.2 does not say what a disk holds.
+    const auto percent = disk.bytes() > 0 ? Percent(disk.bytes(), disk.bytes() + disk.bytes_left())
+                                          : Percent(disk.groups(), disk.wanted_groups());
     text += fmt::format("FILLING disk {}: {} %, {} of about {} placement groups, about {} left\n",
-                        disk.disk(), Percent(disk.groups(), disk.wanted_groups()), disk.groups(),
-                        disk.wanted_groups(), FormatBytes(disk.bytes_left()));
+                        disk.disk(), percent, disk.groups(), disk.wanted_groups(),
+                        FormatBytes(disk.bytes_left()));
   }
-  return text;
+  if (rebalance.bytes_per_second() == 0 && rebalance.disks_size() <= kMostDisksShown) return text;
+  return text + fmt::format("FILLING {}: about {} left, {}/s, {}\n",
+                            CountText(static_cast<uint64_t>(rebalance.disks_size()), "disk"),
+                            FormatBytes(left), FormatBytes(rebalance.bytes_per_second()),
+                            TimeLeft(rebalance.seconds_left()));
 }
 
 std::string GroupProgress(const v1::GroupRepair& group) {
   if (!group.waits().empty()) return group.waits();
   if (group.member() == 0 || group.total_bytes() == 0) return "starting";
-  return fmt::format("{} %", Percent(group.done_bytes(), group.total_bytes()));
+  const std::string percent = fmt::format("{} %", Percent(group.done_bytes(), group.total_bytes()));
+  if (!group.has_copied_bytes() || group.copied_bytes() >= group.done_bytes()) return percent;
+  return fmt::format("{}, {} compared, {} copied", percent, FormatBytes(group.done_bytes()),
+                     FormatBytes(group.copied_bytes()));
 }
 
 std::string WhyNothingMoves(const v1::GetRepairResponse& repair) {

@@ -26,7 +26,7 @@ std::string GroupProgress(const v1::GroupRepair& group);
 // Why nothing is copied: the most frequent reason. Empty: something is, or nobody knows.
 std::string WhyNothingMoves(const v1::GetRepairResponse& repair);
 
-// One line for each disk that is being filled.
+// One line for each of the first disks that are being filled, and one with the pace of all.
 std::string RebalanceText(const v1::Rebalance& rebalance);
 
 }  // namespace cairn

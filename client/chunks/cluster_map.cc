@@ -35,22 +35,18 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   if (group == groups_.end()) {
     return Fail(ErrorCode::kUnavailable, "placement group {} is not in the map", id);
   }
-  if (group->second.lost()) {
+  if (group->second.lost) {
     return Fail(ErrorCode::kIoError, "placement group {} was given up: its copies are lost", id);
   }
-  const auto& members = group->second.members();
-  auto primary = std::find_if(members.begin(), members.end(), [](const v1::Member& member) {
-    return member.state() == v1::MEMBER_ACTIVE;
-  });
-  if (primary == members.end()) {
+  if (group->second.active.empty()) {
     return Fail(ErrorCode::kUnavailable, "no member of placement group {} is active", id);
   }
-  auto server = servers_.find(primary->server());
+  const ServerId primary(group->second.active.front());
+  auto server = servers_.find(primary.value);
   if (server == servers_.end()) {
-    return Fail(ErrorCode::kUnavailable, "server {} is not in the map", primary->server());
+    return Fail(ErrorCode::kUnavailable, "server {} is not in the map", primary);
   }
-  return Route{id, Epoch(group->second.epoch()), ServerId(primary->server()),
-               server->second.address};
+  return Route{id, group->second.epoch, primary, server->second.address};
 }
 
 Distance ClusterMapCache::DistanceTo(const Server& server) const {
@@ -66,23 +62,21 @@ Distance ClusterMapCache::GetDistance(ServerId server) const {
 
 std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
   absl::MutexLock lock(&mu_);
-  const v1::PlacementGroup& group = groups_.at(route.group.value);
+  const Group& group = groups_.at(route.group.value);
   std::vector<Copy> copies;
-  copies.reserve(static_cast<size_t>(group.members_size()));
+  copies.reserve(group.active.size());
   const Server& primary = servers_.at(route.server.value);
-  copies.push_back({route, DistanceTo(primary), /*is_primary=*/true, primary.is_slow});
-  if (cluster_version_ < kDataPathClusterVersion || Epoch(group.epoch()) != route.epoch) {
-    return copies;
-  }
-  for (const v1::Member& member : group.members()) {
-    const auto known = servers_.find(member.server());
-    if (member.state() != v1::MEMBER_ACTIVE || known == servers_.end()) continue;
-    if (ServerId(member.server()) == route.server) continue;
+  copies.push_back(
+      {route, DistanceTo(primary), /*is_primary=*/true, slow_disks_.contains(route.server.value)});
+  if (cluster_version_ < kDataPathClusterVersion || group.epoch != route.epoch) return copies;
+  for (const uint32_t member : group.active) {
+    const auto known = servers_.find(member);
+    if (known == servers_.end() || ServerId(member) == route.server) continue;
     const Server& server = known->second;
-    copies.push_back({{route.group, route.epoch, ServerId(member.server()), server.address},
+    copies.push_back({{route.group, route.epoch, ServerId(member), server.address},
                       DistanceTo(server),
                       /*is_primary=*/false,
-                      server.is_slow});
+                      slow_disks_.contains(member)});
   }
   return copies;
 }
@@ -90,7 +84,7 @@ std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
 bool ClusterMapCache::ClaimRefresh() {
   const BootTime now = SystemClock().Now();
   absl::MutexLock lock(&mu_);
-  const Duration lifetime = names_slow_disk_ ? kLifetimeWithSlowDisk : kMapLifetime;
+  const Duration lifetime = slow_disks_.empty() ? kMapLifetime : kLifetimeWithSlowDisk;
   if (now - std::max(fresh_at_, refresh_claimed_) < lifetime) return false;
   refresh_claimed_ = now;
   return true;
@@ -121,8 +115,6 @@ Result<Route> ClusterMapCache::Locate(const v1::Layout& layout, uint32_t index, 
 }
 
 Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline) {
-  v1::FetchMapRequest request;
-  request.set_pool(layout.pool());
   BootTime sent;
   {
     absl::MutexLock lock(&mu_);
@@ -133,14 +125,60 @@ Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadl
     if (fresh_at_ >= moment && Knows(layout)) return OkStatus();
     fetching_ = true;
     sent = SystemClock().Now();
-    request.set_since(pools_.contains(layout.pool()) ? version_ : 0);
   }
-  auto map = metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request, deadline);
-  if (map.has_value()) Apply(*map);
+  Result<bool> fresh = FetchPages(PoolId(layout.pool()), deadline);
+  if (fresh.has_value() && !*fresh) fresh = FetchPages(PoolId(layout.pool()), deadline);
   absl::MutexLock lock(&mu_);
   fetching_ = false;
-  if (map.has_value()) fresh_at_ = sent;
-  return internal::StatusOf(map);
+  if (fresh.has_value()) fresh_at_ = sent;
+  return internal::StatusOf(fresh);
+}
+
+Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline) {
+  v1::FetchMapRequest request;
+  request.set_pool(pool.value);
+  bool resumes = false;
+  {
+    absl::MutexLock lock(&mu_);
+    request.set_since(version_);
+    resumes = paging_.has_value();
+    *request.mutable_after() = resumes ? paging_->after : v1::MapCursor();
+  }
+  while (true) {
+    ASSIGN_OR_RETURN(const v1::ClusterMap page,
+                     metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request, deadline));
+    Apply(page);
+    if (!page.has_next()) return !resumes;
+    if (deadline.Passed()) {
+      return Fail(ErrorCode::kDeadlineExceeded, "the cluster map has not come in time");
+    }
+    *request.mutable_after() = page.next();
+  }
+}
+
+void ClusterMapCache::ApplyGroups(const v1::ClusterMap& map) {
+  for (const v1::PlacementGroup& row : map.groups()) {
+    Group& known = groups_[row.id()];
+    if (Epoch(row.epoch()) < known.epoch) continue;
+    known.epoch = Epoch(row.epoch());
+    known.lost = row.lost();
+    known.active.clear();
+    for (const v1::Member& member : row.members()) {
+      if (member.state() == v1::MEMBER_ACTIVE) known.active.push_back(member.server());
+    }
+  }
+}
+
+// What has changed since the first page may lie before the cursor, so its version counts.
+void ClusterMapCache::NotePage(const v1::ClusterMap& map) {
+  const uint64_t first_version = paging_ ? paging_->version : map.version();
+  if (map.has_next()) {
+    paging_ = Paging{map.next(), first_version};
+    return;
+  }
+  paging_.reset();
+  version_ = std::max(version_, first_version);
+  slow_disks_ = {map.slow_disks().begin(), map.slow_disks().end()};
 }
 
 void ClusterMapCache::Apply(const v1::ClusterMap& map) {
@@ -148,15 +186,11 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
   for (const v1::ServerAddress& server : map.servers()) {
     Address address = ChooseAddress(server.frames(), allow_unix_);
     const bool on_own_host = !address.unix_path.empty() || IsOnOwnHost(server.frames());
-    servers.emplace_back(server.server(),
-                         Server{std::move(address), server.rack(), on_own_host, server.slow()});
+    servers.emplace_back(server.server(), Server{std::move(address), server.rack(), on_own_host});
   }
   absl::ReleasableMutexLock lock(&mu_);
   for (const v1::Pool& pool : map.pools()) pools_[pool.id()] = pool;
-  for (const v1::PlacementGroup& group : map.groups()) {
-    v1::PlacementGroup& known = groups_[group.id()];
-    if (group.epoch() >= known.epoch()) known = group;
-  }
+  ApplyGroups(map);
   std::vector<Address> replaced;
   for (const auto& [id, server] : servers) {
     Server& known = servers_.try_emplace(id, server).first->second;
@@ -164,10 +198,8 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
     known = server;
     if (server.on_own_host && rack_.empty()) rack_ = server.rack;
   }
-  names_slow_disk_ =
-      std::ranges::any_of(servers_, [](const auto& entry) { return entry.second.is_slow; });
   cluster_version_ = std::max(cluster_version_, map.cluster_version());
-  version_ = std::max(version_, map.version());
+  NotePage(map);
   lock.Release();
   if (!on_address_replaced_) return;
   for (const Address& address : replaced) on_address_replaced_(address);

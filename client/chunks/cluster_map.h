@@ -3,12 +3,15 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/synchronization/mutex.h"
 #include "client/metadata/metadata_client.h"
 #include "client/route.h"
@@ -53,7 +56,7 @@ class ClusterMapCache {
   // Ensures that the map is not older than `moment` and has the layout's groups, which are created
   // on first use. Callers that wait for the same groups share one fetch.
   Status Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline);
-  // Applies a full map or an incremental update.
+  // Applies a full map, an incremental update, or a page of either.
   void Apply(const v1::ClusterMap& map);
 
  private:
@@ -61,9 +64,23 @@ class ClusterMapCache {
     Address address;
     std::string rack;
     bool on_own_host = false;
-    bool is_slow = false;
+  };
+  // A large cluster has hundreds of thousands of these.
+  struct Group {
+    Epoch epoch;
+    bool lost = false;
+    absl::InlinedVector<uint32_t, 4> active;  // The primary is first.
+  };
+  // A fetch in several pages. One that has failed goes on from here.
+  struct Paging {
+    v1::MapCursor after;
+    uint64_t version = 0;  // of its first page
   };
 
+  // Returns whether the map is now as new as it was when the call began.
+  Result<bool> FetchPages(PoolId pool, Deadline deadline);
+  void ApplyGroups(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NotePage(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Distance DistanceTo(const Server& server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool Knows(const v1::Layout& layout) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
@@ -73,13 +90,14 @@ class ClusterMapCache {
   mutable absl::Mutex mu_;
   std::string rack_ ABSL_GUARDED_BY(mu_);
   uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;
-  bool names_slow_disk_ ABSL_GUARDED_BY(mu_) = false;
+  absl::flat_hash_set<uint32_t> slow_disks_ ABSL_GUARDED_BY(mu_);
   BootTime refresh_claimed_ ABSL_GUARDED_BY(mu_);
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<Paging> paging_ ABSL_GUARDED_BY(mu_);
   bool fetching_ ABSL_GUARDED_BY(mu_) = false;
   BootTime fresh_at_ ABSL_GUARDED_BY(mu_);  // The last successful fetch was sent at this time.
   absl::flat_hash_map<uint32_t, v1::Pool> pools_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<uint32_t, v1::PlacementGroup> groups_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<uint32_t, Group> groups_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint32_t, Server> servers_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -52,6 +52,12 @@ export interface Repair {
   seconds_left: Int64;
 }
 
+export interface Rebalance {
+  disks: {disk: number, groups: number, wanted_groups: number, bytes?: Int64, bytes_left: Int64}[];
+  bytes_per_second?: Int64;
+  seconds_left?: Int64;
+}
+
 export interface FilesAtRisk {
   files: Int64;
   bytes: Int64;
@@ -112,6 +118,7 @@ export interface Overview {
     pools: {id: number, copies: number}[],
     sessions: Session[],
     repair?: Repair,
+    rebalance?: Rebalance,
   };
   health: HealthItem[];
   headline?: string;

@@ -100,7 +100,6 @@ Result<v1::LoadSnapshotResponse> BackupService::Load(const v1::LoadSnapshotReque
   const std::vector<ServerId> ids = group.members.All();
   load.set_last_metaserver(ids.empty() ? 0 : ids.back().value);
   RETURN_IF_ERROR(StatusOfOutcome(parts_.state->ProposeAndWait(std::move(command))));
-  parts_.maps->Invalidate();
   return v1::LoadSnapshotResponse();
 }
 

@@ -28,7 +28,7 @@ Status RestoreScan::FindDisks() {
     return parts_.registry->Counters(id).known &&
            parts_.registry->Silence(id) < timing::kChunkLease;
   };
-  disks_ = map_->servers;
+  disks_ = {map_->servers.begin(), map_->servers.end()};
   for (const uint32_t disk : request_.without_disks()) {
     if (disks_.erase(ServerId(disk)) > 0 && is_up(ServerId(disk))) {
       return Status::Error(ErrorCode::kNotEmpty,
@@ -208,10 +208,11 @@ Status RestoreScan::Finish() {
   if (now->servers.size() != disks_.size()) {
     return Status(ErrorCode::kBusy, "a disk was removed meanwhile; run the command again");
   }
+  const std::map<ServerId, v1::ServerRecord> disks(now->servers.begin(), now->servers.end());
   v1::RestoreCommand step;
   for (const auto& [id, group] : map_->groups) {
     *step.mutable_reconcile()->add_groups() =
-        PlanRestoredGroup(group, tallies_[id], map_->CopiesOf(group), now->servers);
+        PlanRestoredGroup(group, tallies_[id], map_->CopiesOf(group), disks);
     if (step.reconcile().groups_size() < kRestoredGroupsPerCommand) continue;
     RETURN_IF_ERROR(Propose(std::exchange(step, {})));
   }
@@ -228,7 +229,6 @@ Status RestoreScan::Propose(v1::RestoreCommand step) {
   command.set_only_in_term(term_.value);
   *command.mutable_restore() = std::move(step);
   Status status = StatusOfOutcome(parts_.state->ProposeAndWait(std::move(command)));
-  parts_.maps->Invalidate();
   return status;
 }
 

@@ -40,7 +40,6 @@ Status SnapshotSource::Begin() {
     // A conflict means that the group has left the old epoch by itself, which is as good.
     RETURN_IF_ERROR(StatusOfOutcome(state_.ProposeAndWait(std::move(command))));
   }
-  maps_.Invalidate();
   leases_end_ = clock_.Now() + (epochs_.empty() ? Duration(0) : timing::kMemberRemoved);
   return OkStatus();
 }

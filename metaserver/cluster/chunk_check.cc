@@ -151,7 +151,6 @@ Status ChunkCheck::ConfirmLeads(const Walk& walk) {
 
 Result<ChunkCheck::Sight> ChunkCheck::See(const Walk& walk, const Load& load) {
   const Deadline fresh_until = Sooner(walk.deadline, kReadIsFresh);
-  maps_.Invalidate();
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const std::unique_ptr<ReadView> view = state_.View();
   ASSIGN_OR_RETURN(auto files, load(*view));

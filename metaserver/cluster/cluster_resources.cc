@@ -1,6 +1,7 @@
 #include "metaserver/cluster/cluster_resources.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,37 +10,76 @@
 
 #include "common/disk_room.h"
 #include "common/logging.h"
+#include "metaserver/cluster/cluster_shape.h"
+#include "metaserver/cluster/map_pages.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/placement/chunkserver_of.h"
+#include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/plan_groups.h"
 #include "namespace/pools.h"
 
 namespace cairn {
+namespace {
+
+// With more disks than these, the room is measured only once between two looks of the monitor.
+constexpr size_t kMostDisksMeasuredAlways = 64;
+
+// A disk of release 0.2 does not say what it stores. All that is in use there counts as Cairn's.
+PlacementServer ServerForNewGroups(const PlacementTarget& target) {
+  const auto available = static_cast<double>(target.available_bytes);
+  const double room = target.stored_bytes ? static_cast<double>(*target.stored_bytes) + available
+                                          : static_cast<double>(target.total_bytes);
+  const double weight = target.total_bytes == 0 ? 0 : WeightForNewGroups(room, available);
+  return {target.id,           target.host, target.rack,       target.view.incarnation,
+          target.view.boot_id, weight,      target.chunkserver};
+}
+
+uint64_t RoomForFiles(const std::vector<PlacementTarget>& disks, uint32_t copies,
+                      uint64_t PlacementTarget::* bytes) {
+  std::vector<DiskRoom> rooms;
+  rooms.reserve(disks.size());
+  for (const PlacementTarget& disk : disks)
+    rooms.push_back({&disk, static_cast<double>(disk.*bytes)});
+  // No sum of sizes that disks have told may exceed the result's type.
+  return static_cast<uint64_t>(std::min(FailureDomains(rooms).RoomForFiles(copies), 1.8e19));
+}
+
+// Keeps those that pass the test, unless too few would be left.
+template <typename Test>
+void Prefer(std::vector<PlacementTarget>& disks, size_t fewest, const Test& test) {
+  if (static_cast<size_t>(std::ranges::count_if(disks, test)) < fewest) return;
+  std::erase_if(disks, [&](const PlacementTarget& disk) { return !test(disk); });
+}
+
+}  // namespace
 
 Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
                                                    const MapSnapshot& map) const {
-  std::vector<PlacementServer> servers;
+  std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
-    if (registry_.View(record).presence != ServerView::Presence::kAlive) continue;
     if (record.state() != v1::SERVER_IN_SERVICE) continue;
-    servers.push_back({id, record.host(), record.rack(), Incarnation(record.incarnation()),
-                       record.boot_id(), registry_.Counters(id).total_bytes,
-                       ChunkserverOf(record)});
+    PlacementTarget disk = LookAtTarget(map, registry_, record, WallTime());
+    if (disk.view.presence == ServerView::Presence::kAlive) disks.push_back(std::move(disk));
   }
-  const auto ails = [&](const PlacementServer& server) {
-    return registry_.View(map.servers.at(server.id)).ailing();
-  };
-  std::vector<PlacementServer> reliable = servers;
-  std::erase_if(reliable, ails);
-  if (reliable.size() >= pool.copies()) servers = std::move(reliable);
-  ASSIGN_OR_RETURN(std::vector<v1::PlacementGroup> groups,
-                   PlanGroups(PoolId(pool.id()), pool.copies(), servers));
-  LOG_INFO("placement groups are made pool={} groups={} copies={} servers={}", pool.id(),
-           groups.size(), pool.copies(), servers.size());
+  Prefer(disks, pool.copies(), [](const PlacementTarget& disk) { return !disk.view.ailing(); });
+  std::vector<PlacementServer> servers;
+  std::ranges::transform(disks, std::back_inserter(servers), ServerForNewGroups);
+  const PoolId id(pool.id());
   v1::Command command;
   v1::CreateGroupsCommand& create = *command.mutable_create_groups();
   create.set_pool(pool.id());
-  for (v1::PlacementGroup& group : groups) *create.add_groups() = std::move(group);
+  const uint32_t count =
+      GroupCountFor(std::max(pool.copies(), 1u), static_cast<uint32_t>(servers.size()));
+  RETURN_IF_ERROR(CheckRoomForGroups(map, count, pool.copies()));
+  if (map.cluster_version >= kLargeMapClusterVersion) {
+    ASSIGN_OR_RETURN(const auto members, PlanGroupMembers(id, pool.copies(), servers));
+    for (const PlacementServer* member : members) create.add_servers(member->id.value);
+  } else {
+    ASSIGN_OR_RETURN(std::vector<v1::PlacementGroup> groups,
+                     PlanGroups(id, pool.copies(), servers));
+    for (v1::PlacementGroup& group : groups) *create.add_groups() = std::move(group);
+  }
+  LOG_INFO("placement groups are made pool={} groups={} copies={} servers={}", id, count,
+           pool.copies(), servers.size());
   return command;
 }
 
@@ -51,17 +91,28 @@ void ClusterResources::Ensure(PoolId pool_id, std::function<void(Status)> done) 
     return done(Status::Error(ErrorCode::kNotFound, "there is no pool {}", pool_id));
   }
   if (pool->group_count() > 0) return done(OkStatus());
+  {
+    // A thousand mounts may ask at once, and one plan serves them all.
+    absl::MutexLock lock(&creation_mu_);
+    creations_[pool_id].push_back(std::move(done));
+    if (creations_[pool_id].size() > 1) return;
+  }
   Result<v1::Command> command = PlanCreation(*pool, **map);
-  if (!command.has_value()) return done(command.error());
-  state_.Propose(*std::move(command),
-                 [this, pool_id, done = std::move(done)](Result<v1::Outcome> outcome) {
-                   done(CheckCreated(pool_id, outcome));
-                 });
+  if (!command.has_value()) return FinishCreation(pool_id, command.error());
+  state_.Propose(*std::move(command), [this, pool_id](const Result<v1::Outcome>& outcome) {
+    FinishCreation(pool_id, CheckCreated(pool_id, outcome));
+  });
 }
 
-// Two first uses at once: one creates the groups, the other finds them.
+void ClusterResources::FinishCreation(PoolId pool, const Status& status) {
+  absl::ReleasableMutexLock lock(&creation_mu_);
+  const auto waiting = creations_.extract(pool);
+  lock.Release();
+  for (const auto& done : waiting.mapped()) done(status);
+}
+
+// Somebody else may have made the groups since the plan, such as an earlier leader.
 Status ClusterResources::CheckCreated(PoolId pool_id, const Result<v1::Outcome>& outcome) {
-  maps_.Invalidate();
   const Status status = StatusOfOutcome(outcome);
   if (status.ok()) return status;
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
@@ -69,59 +120,53 @@ Status ClusterResources::CheckCreated(PoolId pool_id, const Result<v1::Outcome>&
   return pool != nullptr && pool->group_count() > 0 ? OkStatus() : status;
 }
 
-// How many of the default pool's copies each server has; before there are groups, as they will be
-// spread. Another pool's share would say how much room files with as many copies as it has find.
-ClusterResources::Shares ClusterResources::SharesOf(const MapSnapshot& map) {
-  Shares shares;
-  for (const auto& [id, group] : map.groups) {
-    if (PoolId(group.pool()) != kDefaultPool || group.lost()) continue;
-    ++shares.of;
-    for (const v1::Member& member : group.members()) ++shares.held[ServerId(member.server())];
-  }
-  if (shares.of > 0) return shares;
-  const v1::Pool* pool = map.FindPool(kDefaultPool);
-  shares.of = map.servers.size();
-  for (const auto& [id, record] : map.servers) {
-    shares.held[id] = pool == nullptr || pool->copies() == 0 ? 1 : pool->copies();
-  }
-  return shares;
+Result<v1::ClusterMap> ClusterResources::FetchMap(const v1::FetchMapRequest& request) const {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  ASSIGN_OR_RETURN(v1::ClusterMap page, MapForMount(*map, request));
+  if (page.has_next()) return page;
+  for (const ServerId disk : registry_.Slow()) page.add_slow_disks(disk.value);
+  return page;
 }
 
-std::optional<ClusterSpace::Space> ClusterResources::SpaceOn(const MapSnapshot& map,
-                                                             bool with_gone) const {
-  const Shares shares = SharesOf(map);
-  std::optional<Space> space;
-  for (const auto& [id, held] : shares.held) {
-    const v1::ServerRecord* record = map.FindServer(id);
-    const ServerCounters counters = registry_.Counters(id);
-    if (record == nullptr || !counters.known) continue;
-    const bool gone = registry_.View(*record).presence == ServerView::Presence::kGone;
-    if (gone && !with_gone) continue;
-    const Space here = {counters.total_bytes * shares.of / held,
-                        counters.available_bytes * shares.of / held};
-    if (!space) space = here;
-    space->total_bytes = std::min(space->total_bytes, here.total_bytes);
-    space->available_bytes = std::min(space->available_bytes, here.available_bytes);
+// The balance moves groups to where the room is, so only the failure domains bound it. Of a server
+// that is drained nobody knows how long its groups still need it.
+ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) const {
+  std::vector<PlacementTarget> disks;
+  for (const auto& [id, record] : map.servers) {
+    PlacementTarget disk = LookAtTarget(map, registry_, record, WallTime());
+    if (disk.total_bytes > 0) disks.push_back(std::move(disk));
   }
-  return space;
+  if (disks.empty()) return {};
+  const auto is_there = [](const PlacementTarget& disk) {
+    return disk.view.presence != ServerView::Presence::kGone;
+  };
+  const bool has_full_disk = std::ranges::any_of(disks, [&](const PlacementTarget& disk) {
+    return is_there(disk) && IsNearFull(disk.total_bytes, disk.available_bytes) &&
+           !registry_.HasRoomElsewhere(disk.id);
+  });
+  const v1::Pool* pool = map.FindPool(kDefaultPool);
+  const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
+  Prefer(disks, 1, is_there);
+  Prefer(disks, copies, [](const PlacementTarget& disk) { return !disk.draining; });
+  const Space space = {RoomForFiles(disks, copies, &PlacementTarget::total_bytes),
+                       RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
+  return {space, has_full_disk, 0};
+}
+
+ClusterResources::Room ClusterResources::CurrentRoom() const {
+  const auto map = maps_.Get();
+  if (!map.has_value()) return {};
+  if ((*map)->servers.size() <= kMostDisksMeasuredAlways) return MeasureRoom(**map);
+  const uint64_t look = registry_.look_count();
+  absl::MutexLock lock(&room_mu_);
+  if (!room_ || room_->look != look) room_ = MeasureRoom(**map);
+  room_->look = look;
+  return *room_;
 }
 
 Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
-  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
-  if (const auto space = SpaceOn(*map, /*with_gone=*/false)) return *space;
-  if (const auto space = SpaceOn(*map, /*with_gone=*/true)) return *space;
+  if (const std::optional<Space> space = CurrentRoom().space) return *space;
   return Fail(ErrorCode::kUnavailable, "no chunkserver has said how much room it has");
-}
-
-// Of a server that is drained or away nobody knows how long its groups still need it.
-bool ClusterResources::NearFull() const {
-  const auto map = maps_.Get();
-  if (!map.has_value()) return false;
-  return std::any_of((*map)->servers.begin(), (*map)->servers.end(), [this](const auto& entry) {
-    if (registry_.View(entry.second).presence == ServerView::Presence::kGone) return false;
-    const ServerCounters counters = registry_.Counters(entry.first);
-    return counters.known && IsNearFull(counters.total_bytes, counters.available_bytes);
-  });
 }
 
 }  // namespace cairn

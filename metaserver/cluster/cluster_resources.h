@@ -4,8 +4,10 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
+#include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/replicated_state.h"
@@ -21,26 +23,34 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
 
   // Groups are spread over the servers that are alive now.
   void Ensure(PoolId pool, std::function<void(Status)> done) override;
+  Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const override;
   // From what the servers said in their last heartbeats; those that are gone count only if all are.
   // All pools share the disks: the room is what files of the default pool would find in it.
   Result<Space> CurrentSpace() const override;
-  bool NearFull() const override;
+  bool NearFull() const override { return CurrentRoom().is_near_full; }
   void NoteReadTimes(const v1::ActivityReport& report) override { registry_.NoteReadTimes(report); }
-  std::set<ServerId> SlowDisks() const override { return registry_.Slow(); }
 
  private:
-  struct Shares {
-    uint64_t of = 0;
-    std::map<ServerId, uint64_t> held;
+  struct Room {
+    std::optional<Space> space;
+    bool is_near_full = false;
+    uint64_t look = 0;  // The monitor had looked so often.
   };
-  static Shares SharesOf(const MapSnapshot& map);
-  std::optional<Space> SpaceOn(const MapSnapshot& map, bool with_gone) const;
+  Room CurrentRoom() const;
+  Room MeasureRoom(const MapSnapshot& map) const;
   Result<v1::Command> PlanCreation(const v1::Pool& pool, const MapSnapshot& map) const;
   Status CheckCreated(PoolId pool, const Result<v1::Outcome>& outcome);
+  void FinishCreation(PoolId pool, const Status& status);
 
   ReplicatedState& state_;
   MapCache& maps_;
   ServerRegistry& registry_;
+  mutable absl::Mutex room_mu_;
+  mutable std::optional<Room> room_ ABSL_GUARDED_BY(room_mu_);
+  absl::Mutex creation_mu_;
+  // Those who wait for the groups of a pool, while they are being made.
+  std::map<PoolId, std::vector<std::function<void(Status)>>> creations_
+      ABSL_GUARDED_BY(creation_mu_);
 };
 
 }  // namespace cairn

@@ -46,8 +46,8 @@ std::vector<v1::Command> PlanDamageEnds(const MapSnapshot& map) {
     if (!disk.has_damage()) continue;
     const v1::DiskDamage& damage = disk.damage();
     if (damage.only_copy_groups() > 0 && disk.scrub_order() <= damage.scrub_order()) continue;
-    const auto waits = [&](const auto& group) { return HasDamagedCopy(group.second, disk); };
-    if (std::ranges::any_of(map.groups, waits)) continue;
+    const auto waits = [&](PgId id) { return HasDamagedCopy(map.groups.at(id), disk); };
+    if (std::ranges::any_of(map.GroupsOfDisk(entry.first), waits)) continue;
     auto& note = *commands.emplace_back().mutable_note_fault()->mutable_damage_ended();
     note.set_server(disk.id());
     note.set_incarnation(damage.incarnation());

@@ -7,8 +7,8 @@ namespace cairn {
 namespace {
 
 bool MayServeAnyGroup(const MapSnapshot& map, ServerId server) {
-  return std::ranges::any_of(map.groups, [server](const auto& entry) {
-    const v1::Member* member = FindMember(entry.second, server);
+  return std::ranges::any_of(map.GroupsOfDisk(server), [&](PgId id) {
+    const v1::Member* member = FindMember(map.groups.at(id), server);
     return member != nullptr && member->state() != v1::MEMBER_SYNCING;
   });
 }

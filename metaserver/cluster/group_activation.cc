@@ -73,7 +73,6 @@ void GroupActivation::Activate(const v1::ActivateGroupsRequest& request,
                  [this, kept, done = std::move(done)](const Result<v1::Outcome>& outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
-                   maps_.Invalidate();
                    done(Answer(*kept));
                  });
 }

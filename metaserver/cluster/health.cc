@@ -11,6 +11,7 @@
 #include "health/item.h"
 #include "metaserver/cluster/ailing_health.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/data_risks.h"
 #include "metaserver/cluster/fault_health.h"
 #include "metaserver/cluster/repair_state.h"
@@ -87,7 +88,7 @@ std::vector<std::string> Waits(const MapSnapshot& map, const ServersHealth& serv
   for (const auto& [id, group] : map.groups) {
     const GroupCondition condition = ConditionOf(group, map.CopiesOf(group), servers);
     if (condition != GroupCondition::kReduced) continue;
-    const std::string why = ExplainWait(shape, group, MovePolicy());
+    const std::string why = ExplainWait(shape, group, PolicyOf(map));
     if (!why.empty()) ++counts[why];
   }
   std::vector<std::pair<int, std::string>> order;

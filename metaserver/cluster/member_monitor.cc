@@ -1,20 +1,18 @@
 #include "metaserver/cluster/member_monitor.h"
 
 #include <algorithm>
-#include <map>
+#include <iterator>
 #include <optional>
 #include <set>
-#include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "common/logging.h"
-#include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/cluster/damaged_disks.h"
+#include "metaserver/cluster/move_monitor.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_members.h"
-#include "metaserver/placement/plan_moves.h"
-#include "metaserver/placement/plan_shunning.h"
 
 namespace cairn {
 namespace {
@@ -22,19 +20,11 @@ namespace {
 constexpr Duration kLookEvery = std::chrono::milliseconds(100);
 constexpr Duration kIdleLookEvery = timing::kChunkHeartbeat;
 constexpr Duration kIdleAfter = std::chrono::seconds(5);
-constexpr Duration kMovesEvery = std::chrono::milliseconds(200);
-constexpr size_t kMaxUpdatesPerCommand = 1000;
 
-std::string MembersText(const v1::PlacementGroup& group) {
-  std::string text;
-  for (const v1::Member& member : group.members()) {
-    if (!text.empty()) text += ',';
-    text += std::to_string(member.server());
-    if (member.state() == v1::MEMBER_SYNCING) text += "(syncing)";
-    if (member.state() == v1::MEMBER_LEAVING) text += "(leaving)";
-    if (member.passed_by()) text += "(passed by)";
-  }
-  return text;
+// A plan of members depends on these.
+auto EssenceOf(const ServerView& view) {
+  return std::tuple(view.presence, view.incarnation, std::string_view(view.boot_id),
+                    view.damaged_in, view.stays_away, view.hung, view.slow, view.ailing());
 }
 
 }  // namespace
@@ -47,7 +37,8 @@ MemberMonitor::~MemberMonitor() {
   Stop();
 }
 
-void MemberMonitor::Start() {
+void MemberMonitor::Start(std::function<void()> on_settled) {
+  on_settled_ = std::move(on_settled);
   thread_.Start("member-monitor", kLookEvery, [this] {
     const Status status = Tick();
     thread_.SetPeriod(IsIdle() ? kIdleLookEvery : kLookEvery);
@@ -71,58 +62,76 @@ bool MemberMonitor::IsIdle() const {
   return clock_.Now() >= busy_until_;
 }
 
-MemberMonitor::Signature MemberMonitor::Look(const MapSnapshot& map,
-                                             std::map<ServerId, ServerView>& views) const {
-  Signature seen;
-  seen.first = map.version;
-  for (const auto& [id, record] : map.servers) {
-    const ServerView view = registry_.View(record);
-    seen.second.emplace_back(id, view.incarnation, view.presence, view.stays_away);
-    views.emplace(id, view);
+std::vector<PgId> MemberMonitor::FindDoubtfulGroups(const MapSnapshot& map,
+                                                    const Views& views) const {
+  std::vector<PgId> groups;
+  if (settled_term_ == Term()) {
+    for (const auto& [id, group] : map.groups) groups.push_back(id);
+    return groups;
   }
-  return seen;
+  map.groups.VisitNewer(settled_version_, PgId(), [&](PgId id, const v1::PlacementGroup&) {
+    groups.push_back(id);
+    return true;
+  });
+  for (const auto& [server, view] : views) {
+    const auto before = settled_views_.find(server);
+    if (before != settled_views_.end() && EssenceOf(before->second) == EssenceOf(view)) continue;
+    std::ranges::copy(map.GroupsOfDisk(server), std::back_inserter(groups));
+  }
+  std::ranges::sort(groups);
+  groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
+  return groups;
 }
 
 Status MemberMonitor::Tick() {
   const Term term = state_.ServingTerm();
   if (term == Term()) return OkStatus();  // the leader watches
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
-  std::map<ServerId, ServerView> views;
   registry_.NoteLook(IsIdle() ? kIdleLookEvery - kLookEvery : Duration::zero());
+  if (term != settled_term_ || map->restoring) settled_term_ = Term();
   if (map->restoring || !map->newer_disk.empty()) return OkStatus();
-  Signature seen = Look(*map, views);
-  const bool awaits_server = std::ranges::any_of(views, [](const auto& entry) {
-    return entry.second.presence == ServerView::Presence::kQuiet;
-  });
-  if (awaits_server || seen != settled_) busy_until_ = clock_.Now() + kIdleAfter;
-  if (seen != settled_) {
-    ASSIGN_OR_RETURN(const bool moved, TickMembers(term, *map, views));
+  Views views;
+  views.reserve(map->servers.size());
+  bool awaits_server = false;
+  for (const auto& [id, record] : map->servers) {
+    const ServerView& view = views[id] = registry_.View(record);
+    awaits_server = awaits_server || view.presence == ServerView::Presence::kQuiet;
+  }
+  const std::vector<PgId> groups = FindDoubtfulGroups(*map, views);
+  const bool has_changed = !groups.empty() || map->version != settled_version_;
+  if (awaits_server || has_changed) busy_until_ = clock_.Now() + kIdleAfter;
+  if (has_changed) {
+    ASSIGN_OR_RETURN(const bool moved, TickMembers(term, *map, views, groups));
     if (moved) return OkStatus();
     RETURN_IF_ERROR(ProposeNotes(term, PlanDamageEnds(*map)));
-    settled_ = std::move(seen);
   }
   ReleaseGone(views);
-  return TickMoves(term, *map);
+  settled_term_ = term;
+  settled_version_ = map->version;
+  settled_views_ = std::move(views);
+  if (on_settled_) on_settled_();
+  return OkStatus();
 }
 
-Result<bool> MemberMonitor::TickMembers(Term term, const MapSnapshot& map,
-                                        const std::map<ServerId, ServerView>& views) {
-  const auto view_of = [&](ServerId server) {
+Result<bool> MemberMonitor::TickMembers(Term term, const MapSnapshot& map, const Views& views,
+                                        const std::vector<PgId>& groups) {
+  const ServerViews view_of = [&](ServerId server) {
     const auto found = views.find(server);
     return found == views.end() ? ServerView() : found->second;
   };
   std::vector<v1::PlacementGroup> updates;
-  for (const auto& [id, group] : map.groups) {
-    if (std::optional<v1::PlacementGroup> next = PlanMembers(group, view_of)) {
+  examined_groups_ += groups.size();
+  for (const PgId id : groups) {
+    if (std::optional<v1::PlacementGroup> next = PlanMembers(map.groups.at(id), view_of)) {
       updates.push_back(*std::move(next));
     }
   }
   if (updates.empty()) return false;
   if (CondemnRemoved(map, views, updates)) {
     RETURN_IF_ERROR(ProposeNotes(term, PlanDamagedSources(updates, view_of)));
-    RETURN_IF_ERROR(ProposeUpdates(term, std::move(updates)));
+    RETURN_IF_ERROR(ProposeGroups(state_, term, std::move(updates)));
   }
-  Wake();  // look again
+  Wake();  // look again: conflicts are planned anew
   return true;
 }
 
@@ -134,42 +143,7 @@ Status MemberMonitor::ProposeNotes(Term term, std::vector<v1::Command> notes) {
   return OkStatus();
 }
 
-// Less often than at members: what it decides takes seconds at least.
-Status MemberMonitor::TickMoves(Term term, const MapSnapshot& map) {
-  const BootTime now = clock_.Now();
-  if (now < next_moves_) return OkStatus();
-  next_moves_ = now + kMovesEvery;
-  const ClusterShape shape = LookAtShape(map, registry_, clock_.WallNow());
-  for (const ServerId server : PlanShunning(shape)) registry_.Shun(server, "its disk hangs");
-  std::vector<v1::PlacementGroup> updates = PlanMoves(shape, MovePolicy());
-  if (updates.empty()) return TickGenerations(term, map);
-  return ProposeUpdates(term, std::move(updates));
-}
-
-// The groups of the new generation are made when the first file asks for them.
-Status MemberMonitor::TickGenerations(Term term, const MapSnapshot& map) {
-  const auto targets = static_cast<uint32_t>(
-      std::count_if(map.servers.begin(), map.servers.end(), [&](const auto& entry) {
-        return entry.second.state() == v1::SERVER_IN_SERVICE &&
-               registry_.View(entry.second).presence == ServerView::Presence::kAlive;
-      }));
-  for (const auto& [id, pool] : map.pools) {
-    if (!IsOutgrown(pool, targets)) continue;
-    v1::Command command;
-    command.set_only_in_term(term.value);
-    command.mutable_set_pool()->set_pool(id.value);
-    command.mutable_set_pool()->set_end_generation(pool.generation());
-    const Result<v1::Outcome> outcome = state_.ProposeAndWait(std::move(command));
-    maps_.Invalidate();
-    RETURN_IF_ERROR(StatusOfOutcome(outcome));
-    LOG_INFO("new files get more placement groups pool={} groups={} servers={}", id,
-             pool.group_count(), targets);
-  }
-  return OkStatus();
-}
-
-bool MemberMonitor::CondemnRemoved(const MapSnapshot& map,
-                                   const std::map<ServerId, ServerView>& views,
+bool MemberMonitor::CondemnRemoved(const MapSnapshot& map, const Views& views,
                                    const std::vector<v1::PlacementGroup>& updates) {
   std::set<ServerId> removed;
   for (const v1::PlacementGroup& update : updates) {
@@ -185,29 +159,8 @@ bool MemberMonitor::CondemnRemoved(const MapSnapshot& map,
   return true;
 }
 
-// In another term a server that is to be removed may have been given a lease (C1).
-Status MemberMonitor::ProposeUpdates(Term term, std::vector<v1::PlacementGroup> updates) {
-  for (size_t first = 0; first < updates.size(); first += kMaxUpdatesPerCommand) {
-    const size_t end = std::min(updates.size(), first + kMaxUpdatesPerCommand);
-    v1::Command command;
-    command.set_only_in_term(term.value);
-    for (size_t i = first; i < end; ++i) {
-      LOG_DEBUG("group moves on pg={} epoch={} members={}", updates[i].id(), updates[i].epoch(),
-                MembersText(updates[i]));
-      *command.mutable_update_groups()->add_groups() = std::move(updates[i]);
-    }
-    const Result<v1::Outcome> outcome = state_.ProposeAndWait(std::move(command));
-    maps_.Invalidate();
-    RETURN_IF_ERROR(StatusOfOutcome(outcome));
-    LOG_INFO("placement groups moved on count={} conflicts={}", end - first,
-             outcome->conflicts_size());
-  }
-  Wake();  // look again: conflicts are planned anew
-  return OkStatus();
-}
-
 // It is out of every group that can do without it, and its lease has run out.
-void MemberMonitor::ReleaseGone(const std::map<ServerId, ServerView>& views) {
+void MemberMonitor::ReleaseGone(const Views& views) {
   for (const auto& [server, view] : views) {
     const bool gone = view.presence == ServerView::Presence::kGone;
     if (gone && registry_.IsShunned(server)) registry_.ReleaseShunned(server);

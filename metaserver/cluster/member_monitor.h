@@ -1,14 +1,13 @@
-// Watches the chunkservers and moves placement groups on: looks at each group with PlanMembers
-// whenever a server fell silent, came back or restarted, and when nothing of that kind is to be
-// done, with PlanMoves for repair, drain and balance. Conflicting proposals do no harm: apply takes
-// a group only at the epoch the plan was made for.
+// Watches the chunkservers, and takes those that have failed out of their placement groups. It
+// looks with PlanMembers at the groups that have changed, and at those of each server that fell
+// silent, came back or restarted. Conflicting proposals do no harm: apply takes a group only at the
+// epoch the plan was made for.
 #pragma once
 
-#include <map>
-#include <tuple>
-#include <utility>
+#include <functional>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/periodic_thread.h"
@@ -26,43 +25,46 @@ class MemberMonitor {
                 const Clock& clock);
   ~MemberMonitor();  // Stop()s
 
-  void Start();
+  // `on_settled` runs on the thread after each look that has found nobody to take out.
+  void Start(std::function<void()> on_settled = nullptr);
   void Stop();
   void Wake();
   // This metaserver is about to serve, or has ceased to. Does not block.
   void NoteLeadership();
 
-  // One look at everything. Blocks on the log. Run by the thread, or by a test instead of it.
+  // One look. Blocks on the log. Run by the thread, or by a test instead of it.
   Status Tick();
   // Returns true if nothing has changed lately and no server is about to count as gone. The thread
   // then looks less often.
   bool IsIdle() const;
+  // Counts the groups that it has looked at.
+  uint64_t examined_groups() const { return examined_groups_; }
 
  private:
-  // What a plan of members depends on.
-  using Seen = std::tuple<ServerId, Incarnation, ServerView::Presence, bool>;
-  using Signature = std::pair<uint64_t, std::vector<Seen>>;
-  Signature Look(const MapSnapshot& map, std::map<ServerId, ServerView>& views) const;
+  using Views = absl::flat_hash_map<ServerId, ServerView>;
+
+  // Returns the groups whose plan may differ from that of the last settled look, in order.
+  std::vector<PgId> FindDoubtfulGroups(const MapSnapshot& map, const Views& views) const;
   // Makes sure that who is removed as gone gets no lease meanwhile. False: somebody was heard.
-  bool CondemnRemoved(const MapSnapshot& map, const std::map<ServerId, ServerView>& views,
+  bool CondemnRemoved(const MapSnapshot& map, const Views& views,
                       const std::vector<v1::PlacementGroup>& updates);
-  Status ProposeUpdates(Term term, std::vector<v1::PlacementGroup> updates);
   Status ProposeNotes(Term term, std::vector<v1::Command> notes);
   // True: groups were moved on.
-  Result<bool> TickMembers(Term term, const MapSnapshot& map,
-                           const std::map<ServerId, ServerView>& views);
-  Status TickMoves(Term term, const MapSnapshot& map);
-  // When nothing moves: a cluster that has grown gets more groups for its new files.
-  Status TickGenerations(Term term, const MapSnapshot& map);
-  void ReleaseGone(const std::map<ServerId, ServerView>& views);
+  Result<bool> TickMembers(Term term, const MapSnapshot& map, const Views& views,
+                           const std::vector<PgId>& groups);
+  void ReleaseGone(const Views& views);
 
   ReplicatedState& state_;
   MapCache& maps_;
   ServerRegistry& registry_;
   const Clock& clock_;
+  std::function<void()> on_settled_;
   BootTime busy_until_{};
-  BootTime next_moves_{};  // no look for moves before
-  Signature settled_;      // nothing was to be done when things looked like this
+  // Nothing was to be done when things looked like this.
+  Term settled_term_;
+  uint64_t settled_version_ = 0;
+  Views settled_views_;
+  uint64_t examined_groups_ = 0;
   PeriodicThread thread_;
 };
 

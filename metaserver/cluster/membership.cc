@@ -7,6 +7,7 @@
 #include "common/logging.h"
 #include "common/printable.h"
 #include "metaserver/cluster/join_check.h"
+#include "metaserver/cluster/map_pages.h"
 #include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/placement/chunkserver_of.h"
@@ -139,6 +140,7 @@ Result<const v1::ServerRecord*> Membership::IdentifyDisk(const v1::JoinRequest& 
 
 Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerId known,
                                          const MapSnapshot& map) {
+  if (known == ServerId() && !map.restoring) RETURN_IF_ERROR(CheckRoomForDisk(map));
   const v1::ServerRecord* absent = known == ServerId() ? FindUnmountedDisk(request, map) : nullptr;
   if (absent != nullptr) {
     registry_.NoteRefusal(ServerId(absent->id()), {Refusal::Kind::kUnmounted, request.host(), ""});
@@ -190,7 +192,6 @@ void Membership::Join(const v1::JoinRequest& request,
                  [this, renewal, damaged, done = std::move(done)](Result<v1::Outcome> outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
-                   if (!renewal) maps_.Invalidate();
                    done(FinishJoin(ServerId(outcome->server()), renewal, damaged));
                  });
 }
@@ -229,11 +230,16 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   // Read after it counts as heard: the lease must come with every removal that went before.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, maps_.Get());
   v1::HeartbeatResponse response;
-  *response.mutable_changes() = now->ChangesSince(request.map_version());
+  *response.mutable_changes() = MapForDisk(*now, request);
   response.set_cluster_version(now->cluster_version);
   response.set_renew_stamp(renew_stamp);
   for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
   registry_.TellSpeeds(ServerId(request.server()), response);
+  for (const uint32_t peer : response.speed_test().peers()) {
+    const v1::ServerRecord* row = now->FindServer(ServerId(peer));
+    if (row != nullptr) *response.mutable_changes()->add_servers() = MapSnapshot::AddressOf(*row);
+  }
+  response.set_has_room_elsewhere(registry_.HasRoomElsewhere(ServerId(request.server())));
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());
@@ -280,6 +286,8 @@ Status Membership::JudgeReport(const v1::ReportMemberRequest& request,
                               request.reason().substr(0, kMaxReasonBytes)));
     return OkStatus();
   }
+  // Leases lapse during an overload, so sound disks refuse each other.
+  if (registry_.IsOverloaded()) return OkStatus();
   const v1::ServerRecord* own = map.FindServer(reporter);
   const MemberReports::Reporter witness{reporter, own == nullptr ? reporter : ChunkserverOf(*own)};
   MemberReports::Verdict verdict;
@@ -357,7 +365,6 @@ void Membership::MemberSynced(const v1::MemberSyncedRequest& request,
                  [this, id, done = std::move(done)](Result<v1::Outcome> outcome) {
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
-                   maps_.Invalidate();
                    if (outcome->conflicts_size() > 0) {
                      return done(Fail(ErrorCode::kStaleEpoch, "group {} has moved on", id));
                    }

@@ -207,7 +207,6 @@ Result<size_t> Reaper::RunOnce() {
 // Sorts out what is gone, what goes on and what has to wait.
 Result<size_t> Reaper::Settle(std::vector<ReapItem>& items, const MapSnapshot& before,
                               const Round& round) {
-  maps_.Invalidate();
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> after, maps_.Get());
   std::vector<ReapItem> finished;
   size_t moved = 0;

@@ -136,6 +136,7 @@ std::vector<v1::GroupRepair> ListRepairs(const ClusterShape& shape, const MovePo
       repair.set_member(member.server());
       repair.set_total_bytes(copy->second.total_bytes);
       repair.set_done_bytes(copy->second.done_bytes);
+      if (const auto copied = copy->second.copied_bytes) repair.set_copied_bytes(*copied);
     }
     if (repair.member() == 0) repair.set_waits(ExplainWait(shape, group, policy));
   }

@@ -7,6 +7,13 @@
 #include "namespace/rows/schema.h"
 
 namespace cairn {
+namespace {
+
+// A look costs in proportion to the groups. Looks take no more than one part in so many of the
+// time.
+constexpr int kRestFactor = 5;
+
+}  // namespace
 
 RepairWatch::~RepairWatch() {
   Stop();
@@ -31,6 +38,7 @@ Status RepairWatch::LoadTracker(Term term) {
                    LoadRow<v1::RepairRecord>(*state_.View(), schema::RepairKey()));
   tracker_.Load(record);
   tracked_in_ = term;
+  whole_at_.reset();
   return OkStatus();
 }
 
@@ -41,7 +49,12 @@ Status RepairWatch::Tick() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return OkStatus();
   const WallTime wall = clock_.WallNow();
+  const BootTime began = clock_.Now();
+  const uint64_t digest = DigestShape(*map, registry_, wall).standing;
+  if (whole_at_ == digest || began < next_look_) return OkStatus();
   RepairLook look = LookAtRepair(LookAtShape(*map, registry_, wall));
+  whole_at_ = look.groups_left == 0 ? std::optional(digest) : std::nullopt;
+  next_look_ = began + kRestFactor * (clock_.Now() - began);
   // A catch-up is counted before the map shows it, so this has all that the map shows as done.
   look.copied = registry_.copy_tally().Take();
   std::optional<v1::NoteRepairCommand> note = tracker_.Next(look, clock_.Now(), wall);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "common/clock.h"
 #include "common/ids.h"
@@ -37,6 +38,8 @@ class RepairWatch {
   std::function<void()> each_second_;
   RepairTracker tracker_;
   Term tracked_in_;  // the term the tracker was loaded in
+  std::optional<uint64_t> whole_at_;  // No copy was missing when the cluster's digest was this.
+  BootTime next_look_{};
   PeriodicThread thread_;
 };
 

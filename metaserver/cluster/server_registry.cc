@@ -6,6 +6,7 @@
 
 #include "common/clock_skew.h"
 #include "common/cluster_version.h"
+#include "common/hash.h"
 #include "common/logging.h"
 #include "metaserver/placement/chunkserver_of.h"
 
@@ -20,6 +21,43 @@ constexpr Duration kRefusalEnds = std::chrono::seconds(5);
 // A report of a hang outlasts the silence of a shunning. After that the disk is simply down.
 constexpr Duration kHangReportLasts = std::chrono::seconds(10);
 constexpr uint64_t kLongestHangMs = uint64_t{1} << 40;  // It still fits a Duration.
+// Judging a departure looks at every disk. With more than these, such as leave together share one
+// verdict.
+constexpr size_t kMostDisksJudgedSingly = 256;
+// An overload shows in at least so many late heartbeats within a second, and in more than half.
+constexpr uint64_t kFewestLateBeats = 8;
+constexpr Duration kOverloadLingers = std::chrono::seconds(2);
+constexpr Duration kLongestExcusedSilence = std::chrono::seconds(60);
+
+// The vectors keep their memory, because this runs for every heartbeat.
+void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters) {
+  const int damaged = std::min(request.damaged_size(), kMaxDamagedListed);
+  counters.known = true;
+  counters.total_bytes = request.total_bytes();
+  counters.available_bytes = request.available_bytes();
+  counters.stored_bytes =
+      request.has_stored_bytes() ? std::optional(request.stored_bytes()) : std::nullopt;
+  counters.checksum_errors = request.checksum_errors();
+  counters.adopted_blocks = request.adopted_blocks();
+  counters.damaged.assign(request.damaged().begin(), request.damaged().begin() + damaged);
+  counters.usage.assign(request.usage().begin(), request.usage().end());
+  counters.copies.assign(request.copies().begin(), request.copies().end());
+  counters.led_groups_sum = 0;
+  counters.led_bytes = 0;
+  for (const v1::GroupUsage& usage : request.usage()) {
+    counters.led_groups_sum += MixBits(usage.group());
+    counters.led_bytes += usage.bytes();
+  }
+  counters.scrub = request.scrub();
+  counters.provisional = request.provisional();
+  counters.short_of_inodes = request.short_of_inodes();
+  counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
+  counters.certificate = request.certificate();
+  counters.activity = request.activity();
+  counters.activity.clear_disks();
+  counters.fences_known = request.fences_known();
+  counters.hung_ms = std::min(request.hung_ms(), kLongestHangMs);
+}
 
 }  // namespace
 
@@ -37,6 +75,9 @@ void ServerRegistry::Restart() {
   entries_.clear();
   ailing_.clear();
   slow_ = {};
+  rebalance_.Clear();
+  room_elsewhere_.clear();
+  ++look_count_;
   patient_since_ = last_look_ = clock_.Now();
 }
 
@@ -49,8 +90,9 @@ void ServerRegistry::NoteLook(Duration rested) {
     patient_since_ = now;
   }
   last_look_ = now;
+  ++look_count_;
   for (auto& [server, entry] : entries_) {
-    if (SilenceOf(&entry) > timing::kMemberRemoved) NoteLeft(entry);
+    if (SilenceOf(&entry) > timing::kMemberRemoved && !IsExcused(&entry)) NoteLeft(entry);
   }
   ListAiling();
   slow_.Tick(now);
@@ -63,8 +105,41 @@ void ServerRegistry::NoteHeard(Entry& entry, const v1::ServerRecord& record) {
   if (InMaintenance(record, clock_.WallNow())) entry.probation.Pardon();
 }
 
+void ServerRegistry::CountLateness(const Entry& entry) {
+  const BootTime now = clock_.Now();
+  if (now - counted_since_ > kAliveWithin) {
+    counted_since_ = now;
+    counted_beats_ = late_beats_ = 0;
+  }
+  ++counted_beats_;
+  const bool is_late =
+      entry.probation.present() && entry.heard && now - *entry.heard > kAliveWithin;
+  if (is_late && ++late_beats_ >= kFewestLateBeats && 2 * late_beats_ > counted_beats_) {
+    if (now >= overloaded_until_) LOG_WARN("most heartbeats are late, so no disk is given up now");
+    overloaded_until_ = now + kOverloadLingers;
+  }
+}
+
+bool ServerRegistry::IsOverloaded() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return clock_.Now() < overloaded_until_;
+}
+
+// A disk that had left before the overload stays gone.
+bool ServerRegistry::IsExcused(const Entry* entry) const {
+  return clock_.Now() < overloaded_until_ && entry != nullptr && entry->probation.present() &&
+         !entry->shunned && SilenceOf(entry) < kLongestExcusedSilence;
+}
+
 void ServerRegistry::NoteLeft(Entry& entry) {
-  if (entry.probation.present()) entry.probation.NoteLeft(*entry.heard, HasLeftAlone(entry));
+  if (!entry.probation.present()) return;
+  const BootTime now = clock_.Now();
+  const bool shares_verdict =
+      entries_.size() > kMostDisksJudgedSingly && last_departure_ &&
+      now - last_departure_->judged < kAliveWithin &&
+      std::chrono::abs(*entry.heard - last_departure_->heard) < kAliveWithin;
+  if (!shares_verdict) last_departure_ = Departure{*entry.heard, now, HasLeftAlone(entry)};
+  entry.probation.NoteLeft(*entry.heard, last_departure_->was_alone);
 }
 
 // If most of the others fell silent with it, the cause is the leader, the network or an operator.
@@ -152,6 +227,7 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
     entry.counters.adopted_blocks = 0;
     entry.counters.damaged.clear();
     entry.counters.usage.clear();
+    entry.counters.led_groups_sum = 0;
     entry.counters.copies.clear();
     entry.counters.scrub.Clear();
     entry.counters.max_cluster_version = 0;
@@ -160,8 +236,10 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
   entry.incarnation = incarnation;
   if (entry.shunned) return;
   NoteHeard(entry, record);
-  RestoreGrace(ServerId(record.id()), entry);
-  ListAiling();
+  const ServerId server(record.id());
+  RestoreGrace(server, entry);
+  std::erase(ailing_, server);
+  if (Ails(entry)) ailing_.insert(std::ranges::lower_bound(ailing_, server), server);
 }
 
 Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
@@ -182,31 +260,13 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   if (Incarnation(request.incarnation()) < entry.incarnation) {
     return Status::Error(ErrorCode::kStaleRequest, "server {} was started again since", server);
   }
+  CountLateness(entry);
   NoteHeard(entry, record);
   entry.incarnation = Incarnation(request.incarnation());
   entry.fences_finished = request.fences_finished();
-  const int damaged = std::min(request.damaged_size(), kMaxDamagedListed);
-  entry.counters = {true,
-                    request.total_bytes(),
-                    request.available_bytes(),
-                    request.checksum_errors(),
-                    request.adopted_blocks(),
-                    {request.damaged().begin(), request.damaged().begin() + damaged},
-                    {request.usage().begin(), request.usage().end()},
-                    {request.copies().begin(), request.copies().end()},
-                    request.scrub()};
-  entry.counters.provisional = request.provisional();
-  entry.counters.short_of_inodes = request.short_of_inodes();
-  if (request.has_time()) {
-    entry.counters.clock_ahead_seconds =
-        SecondsAhead(request.time().seconds(), clock_.WallNow().seconds);
-  }
-  entry.counters.max_cluster_version = ClusterVersionFrom(request.max_cluster_version());
-  entry.counters.certificate = request.certificate();
-  entry.counters.activity = request.activity();
-  entry.counters.activity.clear_disks();
-  entry.counters.fences_known = request.fences_known();
-  entry.counters.hung_ms = std::min(request.hung_ms(), kLongestHangMs);
+  TakeCounters(request, entry.counters);
+  entry.counters.clock_ahead_seconds =
+      request.has_time() ? SecondsAhead(request.time().seconds(), clock_.WallNow().seconds) : 0;
   entry.shunned_for_hang = entry.shunned_for_hang && request.hung_ms() > 0;
   RestoreGrace(server, entry);
   return OkStatus();
@@ -379,6 +439,8 @@ ServerView ServerRegistry::ViewLocked(const v1::ServerRecord& record) const {
                                            refusal->kind == Refusal::Kind::kOlderCopy);
   if (entry != nullptr && entry->heard && clock_.Now() - *entry->heard <= kAliveWithin) {
     view.presence = Presence::kAlive;
+  } else if (IsExcused(entry)) {
+    if (silence <= timing::kMemberRemoved) view.presence = Presence::kAlive;
   } else if (!patient && silence > timing::kMemberRemoved) {
     view.presence = Presence::kGone;
   }
@@ -389,6 +451,50 @@ ServerCounters ServerRegistry::Counters(ServerId server) const {
   absl::ReaderMutexLock lock(&mu_);
   const Entry* entry = Find(server);
   return entry == nullptr ? ServerCounters() : entry->counters;
+}
+
+void ServerRegistry::ReadCounters(ServerId server,
+                                  absl::FunctionRef<void(const ServerCounters&)> read) const {
+  absl::ReaderMutexLock lock(&mu_);
+  if (const Entry* entry = Find(server)) return read(entry->counters);
+  read(ServerCounters());
+}
+
+void ServerRegistry::Describe(const v1::ServerRecord& record, PlacementTarget& target) const {
+  absl::ReaderMutexLock lock(&mu_);
+  const Entry* entry = Find(ServerId(record.id()));
+  target.view = ViewLocked(record);
+  target.silence = SilenceOf(entry);
+  if (entry == nullptr) return;
+  target.skip_grace = entry->skips_grace;
+  target.total_bytes = entry->counters.total_bytes;
+  target.available_bytes = entry->counters.available_bytes;
+  target.stored_bytes = entry->counters.stored_bytes;
+}
+
+uint64_t ServerRegistry::look_count() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return look_count_;
+}
+
+void ServerRegistry::SetRebalance(v1::Rebalance rebalance) {
+  absl::MutexLock lock(&mu_);
+  rebalance_ = std::move(rebalance);
+}
+
+v1::Rebalance ServerRegistry::rebalance() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return rebalance_;
+}
+
+void ServerRegistry::SetRoomElsewhere(std::set<ServerId> disks) {
+  absl::MutexLock lock(&mu_);
+  room_elsewhere_ = std::move(disks);
+}
+
+bool ServerRegistry::HasRoomElsewhere(ServerId disk) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return room_elsewhere_.contains(disk);
 }
 
 uint64_t ServerRegistry::FencesFinished(const v1::ServerRecord& record) const {

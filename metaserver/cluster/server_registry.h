@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/admin.pb.h"
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/records.pb.h"
 #include "common/clock.h"
@@ -21,6 +23,7 @@
 #include "metaserver/cluster/probation.h"
 #include "metaserver/cluster/slow_disks.h"
 #include "metaserver/placement/plan_members.h"
+#include "metaserver/placement/plan_moves.h"
 
 namespace cairn {
 
@@ -48,6 +51,10 @@ struct ServerCounters {
   bool short_of_inodes = false;  // They bound `available_bytes`.
   uint64_t hung_ms = 0;
   uint64_t fences_known = 0;
+  std::optional<uint64_t> stored_bytes = std::nullopt;
+  // These two sum up `usage`: a hash of the ids, and the bytes.
+  uint64_t led_groups_sum = 0;
+  uint64_t led_bytes = 0;
 };
 
 // Why a directory that bears the id of a disk is not in service.
@@ -97,6 +104,9 @@ class ServerRegistry {
   // stopped, or its host suspended, silence means nothing: it counts anew, as after a start.
   // `rested` is the part of the gap that the monitor spent idle on purpose.
   void NoteLook(Duration rested = Duration::zero());
+  // Returns whether most heartbeats come late. The cause then is this process or its network, so
+  // silence says little about a disk, and none is given up for it within a minute.
+  bool IsOverloaded() const;
   // Silence counts anew in the same way, because this metaserver has refused all heartbeats.
   void RenewPatience();
   // To be called once a gone server has been taken out of its groups.
@@ -127,9 +137,22 @@ class ServerRegistry {
   // Since it was last heard, or since this metaserver started.
   Duration Silence(ServerId server) const;
   ServerCounters Counters(ServerId server) const;
+  // The same without a copy. Heartbeats wait for `read`, which must not call the registry.
+  void ReadCounters(ServerId server, absl::FunctionRef<void(const ServerCounters&)> read) const;
+  // Fills in what heartbeats have told of the disk.
+  void Describe(const v1::ServerRecord& record, PlacementTarget& target) const;
+  // It rises with every look of the monitor.
+  uint64_t look_count() const;
   // Up to which fence nothing is under way there any more, as the process of `record` said; 0:
   // it has said nothing.
   uint64_t FencesFinished(const v1::ServerRecord& record) const;
+
+  // How far the moves for balance are, as of the last plan.
+  void SetRebalance(v1::Rebalance rebalance);
+  v1::Rebalance rebalance() const;
+  // The nearly full disks whose groups could do without them, as of the last plan.
+  void SetRoomElsewhere(std::set<ServerId> disks);
+  bool HasRoomElsewhere(ServerId disk) const;
 
   CopyTally& copy_tally() { return copy_tally_; }
 
@@ -151,7 +174,15 @@ class ServerRegistry {
     std::optional<BootTime> first_unconfirmed;  // of its leavings
     BootTime last_unconfirmed;
   };
+  // Whether a disk that was last heard at that time has left alone.
+  struct Departure {
+    BootTime heard;
+    BootTime judged;
+    bool was_alone = false;
+  };
   void NoteHeard(Entry& entry, const v1::ServerRecord& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void CountLateness(const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsExcused(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void NoteLeft(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasLeftAlone(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void AddAilments(const Entry& entry, ServerView& view) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -173,6 +204,15 @@ class ServerRegistry {
   BootTime last_look_ ABSL_GUARDED_BY(mu_);
   std::map<ServerId, Entry> entries_ ABSL_GUARDED_BY(mu_);
   std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
+  std::optional<Departure> last_departure_ ABSL_GUARDED_BY(mu_);
+  // The heartbeats since `counted_since_`, and those of them that were late.
+  BootTime counted_since_ ABSL_GUARDED_BY(mu_){};
+  uint64_t counted_beats_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t late_beats_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime overloaded_until_ ABSL_GUARDED_BY(mu_){};
+  uint64_t look_count_ ABSL_GUARDED_BY(mu_) = 0;
+  v1::Rebalance rebalance_ ABSL_GUARDED_BY(mu_);
+  std::set<ServerId> room_elsewhere_ ABSL_GUARDED_BY(mu_);
   SlowDisks slow_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -8,6 +8,7 @@
 #include "common/clock_skew.h"
 #include "health/item.h"
 #include "metaserver/cluster/chunkserver_disks.h"
+#include "metaserver/cluster/cluster_shape.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/explain_wait.h"
 
@@ -65,6 +66,7 @@ bool HasRoomForCopies(const ClusterShape& shape, const v1::PlacementGroup& group
     if (target.draining || target.view.presence == ServerView::Presence::kGone) continue;
     const bool quiet = target.view.presence == ServerView::Presence::kQuiet;
     if (quiet || FindMember(group, id) != nullptr || MayTakeGroups(target, MovePolicy())) ++places;
+    if (places >= wanted) break;
   }
   return places >= wanted;
 }
@@ -76,11 +78,12 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
     if (!target.draining) continue;
     int stuck = 0;
     std::string reason;
-    for (const auto& [id, group] : map.groups) {
+    for (const PgId id : map.GroupsOfDisk(server)) {
+      const v1::PlacementGroup& group = map.groups.at(id);
       if (group.lost() || FindMember(group, server) == nullptr) continue;
       if (HasRoomForCopies(shape, group, map.CopiesOf(group))) continue;
       ++stuck;
-      if (reason.empty()) reason = ExplainWait(shape, group, MovePolicy());
+      if (reason.empty()) reason = ExplainWait(shape, group, PolicyOf(map));
     }
     if (stuck == 0) continue;
     items.push_back(MakeHealthItem(

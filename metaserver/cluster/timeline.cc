@@ -116,21 +116,21 @@ void Timeline::AddRoomEvents(const MapSnapshot& map, v1::Command& command) {
   const ChunkserverDisks disks(map);
   for (const auto& [id, record] : map.servers) {
     if (command.note_repair().events_size() == kEventsPerTick) return;
-    const ServerCounters counters = registry_.Counters(id);
-    if (!counters.known || counters.total_bytes == 0) continue;
+    PlacementTarget disk;
+    registry_.Describe(record, disk);
+    const bool is_full = IsFull(disk.total_bytes, disk.available_bytes);
+    if (disk.total_bytes == 0 || (!is_full && full_.empty())) continue;
     const std::string name = disks.NameOf(id);
     const auto told = full_.find(name);
-    if (IsFull(counters.total_bytes, counters.available_bytes)) {
+    if (is_full) {
       if (!full_.insert_or_assign(name, 0).second) continue;
       AddEventTo(command, "error", kDiskFullEvent, name,
                  fmt::format("on {}: writes to its placement groups answer ENOSPC", record.host()));
-    } else if (told != full_.end() &&
-               (!IsNearFull(counters.total_bytes, counters.available_bytes) ||
-                ++told->second >= kTicksWithRoom)) {
+    } else if (told != full_.end() && (!IsNearFull(disk.total_bytes, disk.available_bytes) ||
+                                       ++told->second >= kTicksWithRoom)) {
       full_.erase(told);
-      AddEventTo(
-          command, "info", kDiskHasRoomEvent, name,
-          fmt::format("on {}: {} are free", record.host(), BytesText(counters.available_bytes)));
+      AddEventTo(command, "info", kDiskHasRoomEvent, name,
+                 fmt::format("on {}: {} are free", record.host(), BytesText(disk.available_bytes)));
     }
   }
 }

@@ -50,7 +50,7 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   const ServersHealth servers = LookAtServers(*map, *parts_.registry);
   const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
   AddRedundancy(*map, servers, shape, overview);
-  for (const auto& [disk, seconds] : ListGraces(shape, MovePolicy())) {
+  for (const auto& [disk, seconds] : ListGraces(shape, PolicyOf(*map))) {
     v1::DiskGrace& grace = *overview.add_graces();
     grace.set_disk(disk.value);
     grace.set_seconds_left(seconds);

@@ -24,6 +24,14 @@ uint32_t VersionFor(const v1::JoinServerCommand& join) {
   return join.restored_id() == 0 ? kFirstClusterVersion : kRestoreClusterVersion;
 }
 
+uint32_t VersionFor(const v1::CreateGroupsCommand& create) {
+  return create.servers().empty() ? kFirstClusterVersion : kLargeMapClusterVersion;
+}
+
+uint32_t VersionFor(const v1::SetSettingsCommand& set) {
+  return set.settings().has_grace_seconds() ? kLargeMapClusterVersion : kFirstClusterVersion;
+}
+
 uint32_t VersionFor(const v1::OpenSessionCommand& open) {
   const bool plain = open.certificate().empty() && open.export_serial() == 0;
   return plain ? kFirstClusterVersion : kExportsVersion;
@@ -96,14 +104,14 @@ CommandTraits TraitsOf(const v1::Command& command) {
     case C::kReserveInodes:       return {1, kNone, nullptr, {}};
     case C::kJoinServer:          return {VersionFor(c.join_server()), kNone, nullptr, {}};
     case C::kNoteFault:           return {kFaultRecordsClusterVersion, kNone, nullptr, {}};
-    case C::kCreateGroups:        return {1, kNone, nullptr, {}};
+    case C::kCreateGroups:        return {VersionFor(c.create_groups()), kNone, nullptr, {}};
     case C::kUpdateGroups:        return {1, kNone, nullptr, {}};
     case C::kActivateGroups:      return {1, kNone, nullptr, {}};
     case C::kSetPool:             return {1, kNone, nullptr, {}};
     case C::kSetServer:           return {1, kNone, nullptr, {}};
     case C::kSetExport:           return {kExportsVersion, kNone, nullptr, {}};
     case C::kRemoveExport:        return {kExportsVersion, kNone, nullptr, {}};
-    case C::kSetSettings:         return {1, kNone, nullptr, {}};
+    case C::kSetSettings:         return {VersionFor(c.set_settings()), kNone, nullptr, {}};
     case C::kNoteRepair:          return {1, kNone, nullptr, {}};
     case C::kNameMetaserver:      return {1, kNone, nullptr, {}};
     case C::kMarkHash:            return {1, kNone, nullptr, {}};

@@ -1,12 +1,67 @@
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
 #include "metaserver/operations/group_checks.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/placement/group_row.h"
+#include "metaserver/placement/plan_groups.h"
 
 namespace cairn {
 
 namespace {
-constexpr int kMaxGroups = 65536;  // of one pool generation
-}
+
+// Gives the groups of a command one after another. A short command names only their servers.
+class NewGroups {
+ public:
+  NewGroups(const v1::CreateGroupsCommand& create, uint32_t copies, const MetadataTransaction& txn)
+      : create_(create), copies_(static_cast<int>(copies)), txn_(txn) {}
+
+  // It is 0 if the servers do not make whole groups.
+  int count() const {
+    if (create_.servers().empty()) return create_.groups_size();
+    const bool is_whole = copies_ > 0 && create_.servers_size() % copies_ == 0;
+    return is_whole ? create_.servers_size() / copies_ : 0;
+  }
+
+  Result<v1::PlacementGroup> Get(int index) {
+    if (create_.servers().empty()) {
+      RETURN_IF_ERROR(CheckMembers(create_.groups(index), txn_));
+      return create_.groups(index);
+    }
+    v1::PlacementGroup group;
+    for (int copy = 0; copy < copies_; ++copy) {
+      const ServerId server(create_.servers(index * copies_ + copy));
+      if (FindMember(group, server) != nullptr) {
+        return Fail(ErrorCode::kInvalidArgument, "member {} is named twice", server);
+      }
+      RETURN_IF_ERROR(AddMember(server, group));
+    }
+    return group;
+  }
+
+ private:
+  Status AddMember(ServerId server, v1::PlacementGroup& group) {
+    const auto [known, is_new] = members_.try_emplace(server);
+    v1::Member& member = known->second;
+    if (is_new) {
+      ASSIGN_OR_RETURN(const auto row, LoadRow<v1::ServerRecord>(txn_, schema::ServerKey(server)));
+      if (!row) return Status::Error(ErrorCode::kNotFound, "server {}", server);
+      member.set_server(server.value);
+      member.set_state(v1::MEMBER_ACTIVE);
+      member.set_incarnation(row->incarnation());
+      member.set_boot_id(row->boot_id());
+    }
+    *group.add_members() = member;
+    return OkStatus();
+  }
+
+  const v1::CreateGroupsCommand& create_;
+  const int copies_;
+  const MetadataTransaction& txn_;
+  absl::flat_hash_map<ServerId, v1::Member> members_;
+};
+
+}  // namespace
 
 Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction& txn) {
   const v1::CreateGroupsCommand& create = command.create_groups();
@@ -14,15 +69,16 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
   ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(pool_id)));
   if (!pool) return Fail(ErrorCode::kNotFound, "pool {}", pool_id);
   if (pool->group_count() != 0) return Fail(ErrorCode::kExists, "pool {} has groups", pool_id);
-  if (create.groups().empty() || create.groups_size() > kMaxGroups) {
-    return Fail(ErrorCode::kInvalidArgument, "{} groups", create.groups_size());
+  NewGroups groups(create, pool->copies(), txn);
+  if (groups.count() == 0 || groups.count() > static_cast<int>(kMostGroupsOfGeneration)) {
+    return Fail(ErrorCode::kInvalidArgument, "{} groups", groups.count());
   }
   v1::StateRecord& state = txn.mutable_state();
   state.set_map_version(state.map_version() + 1);
   pool->set_first_group(state.next_group());
-  pool->set_group_count(static_cast<uint32_t>(create.groups_size()));
-  for (v1::PlacementGroup group : create.groups()) {
-    RETURN_IF_ERROR(CheckMembers(group, txn));
+  pool->set_group_count(static_cast<uint32_t>(groups.count()));
+  for (int index = 0; index < groups.count(); ++index) {
+    ASSIGN_OR_RETURN(v1::PlacementGroup group, groups.Get(index));
     group.set_id(state.next_group());
     group.set_pool(pool_id.value);
     group.set_epoch(1);

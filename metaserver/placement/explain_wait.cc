@@ -72,7 +72,8 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;
   for (const auto& [id, target] : shape.targets) {
-    const bool there = target.view.reliable() && !target.draining && !target.in_maintenance;
+    const bool works = target.view.reliable() || (target.full && target.view.answers());
+    const bool there = works && !target.draining && !target.in_maintenance;
     if (!there) continue;
     ++in_service;
     if (FindMember(group, id) != nullptr) continue;

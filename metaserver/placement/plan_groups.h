@@ -1,6 +1,7 @@
 // Which servers hold the copies of a new pool's placement groups. Pure and deterministic.
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <string>
 #include <vector>
@@ -13,6 +14,13 @@ namespace cairn {
 
 // Each target is a member of about this many groups of a pool.
 inline constexpr uint32_t kGroupsPerTarget = 64;
+// This bounds the leader's memory. A disk of a very large cluster is in fewer groups.
+inline constexpr uint32_t kMostGroupsOfGeneration = 1u << 17;
+
+// New groups go to a disk in proportion to its room, and fewer once that is 90 % used.
+inline double WeightForNewGroups(double room_bytes, double available_bytes) {
+  return std::max(1.0, std::min(room_bytes, 10 * available_bytes));
+}
 
 struct PlacementServer {
   ServerId id;
@@ -20,13 +28,13 @@ struct PlacementServer {
   std::string rack;
   Incarnation incarnation{0};
   std::string boot_id;
-  uint64_t total_bytes = 0;  // 0: not known, counts as average
+  double weight = 0;         // 0: not known, counts as average
   ServerId chunkserver{0};   // the process it is a disk of; 0: its own
 };
 
 // How many groups a pool gets over so many targets.
 constexpr uint32_t GroupCountFor(uint32_t copies, uint32_t targets) {
-  return (kGroupsPerTarget * targets + copies - 1) / copies;
+  return std::min((kGroupsPerTarget * targets + copies - 1) / copies, kMostGroupsOfGeneration);
 }
 
 // The cluster has grown so much since the pool's groups were made that new files shall be spread
@@ -36,10 +44,14 @@ inline bool IsOutgrown(const v1::Pool& pool, uint32_t targets) {
          GroupCountFor(pool.copies(), targets) >= 2 * pool.group_count();
 }
 
-// Groups for `pool` over `servers`: members of a group on distinct servers, and on distinct
-// processes, hosts and racks when there are enough of them; memberships spread by size, primaries
-// evenly. All members are active, for an empty group has nothing to copy. Ids and epochs are left
-// to the one who commits them. kUnavailable says how many servers are missing.
+// Returns the members of one group after another, the primary first. They are on distinct servers,
+// and on distinct processes, hosts and racks when there are enough of them. Memberships and
+// primaries are spread by weight. kUnavailable says how many servers are missing.
+Result<std::vector<const PlacementServer*>> PlanGroupMembers(
+    PoolId pool, uint32_t copies, std::span<const PlacementServer> servers);
+
+// The same as rows. All members are active, for an empty group has nothing to copy. Ids and epochs
+// are left to the one who commits them.
 Result<std::vector<v1::PlacementGroup>> PlanGroups(PoolId pool, uint32_t copies,
                                                    std::span<const PlacementServer> servers);
 

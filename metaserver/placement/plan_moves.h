@@ -4,13 +4,16 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "cairn/v1/common.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "metaserver/placement/group_row.h"
+#include "metaserver/placement/id_table.h"
 
 namespace cairn {
 
@@ -27,38 +30,45 @@ struct PlacementTarget {
   bool skip_grace = false;      // its copies are made anew at once
   uint64_t total_bytes = 0;     // 0: not known
   uint64_t available_bytes = 0;
+  std::optional<uint64_t> stored_bytes;  // by Cairn
+  // It has no room for writes. Its view then calls it slow, because groups do without it likewise.
+  bool full = false;
 };
 
 struct GroupSize {
   uint64_t chunks = 0;
   uint64_t bytes = 0;
 };
+using GroupSizes = absl::flat_hash_map<PgId, GroupSize>;
 
 // How far one catch-up is, as its primary last said.
 struct CopyState {
   uint64_t total_bytes = 0;
   uint64_t done_bytes = 0;
   bool throttled = false;
+  std::optional<uint64_t> copied_bytes = std::nullopt;
 };
 
 struct MovePolicy {
   Duration grace = std::chrono::seconds(30);
   uint32_t copies_in = 8;      // groups one server takes in at once
   uint32_t copies_out = 8;     // groups one primary copies from at once
-  uint32_t rebalanced = 2;     // groups that move only for balance at once
-  uint64_t full_percent = 90;  // above that much used a server takes no more groups
+  uint32_t rebalanced = 4;     // the same two limits for groups that move only for balance
+  uint32_t hand_overs = 2;     // primaries that one server gives or takes at once
+  uint64_t full_percent = 90;  // with that much of its room used a server takes no repairs
 };
 
 struct ClusterShape {
   const std::map<PoolId, v1::Pool>* pools = nullptr;
-  const std::map<PgId, v1::PlacementGroup>* groups = nullptr;
-  std::map<ServerId, PlacementTarget> targets;
-  std::map<PgId, GroupSize> sizes;  // those that are known
+  const IdTable<PgId, v1::PlacementGroup>* groups = nullptr;
+  IdTable<ServerId, PlacementTarget> targets;
+  GroupSizes sizes;  // those that are known
   std::map<std::pair<PgId, ServerId>, CopyState> copies;
+  bool was_balancing = false;  // Bytes have just moved for balance, so that round goes on.
 };
 
-// Groups' next states, each with its epoch one higher; empty when nothing is to be moved. Only
-// groups that PlanMembers leaves alone may be given.
+// Groups' next states, each with its epoch one higher; empty when nothing is to be moved. It takes
+// nobody out for having failed, which is the job of PlanMembers.
 std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MovePolicy& policy);
 
 // Does this member count as one of the copies wanted, now or soon? Not if its server drains, or has
@@ -66,6 +76,9 @@ std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MoveP
 // left neither is waited for.
 bool CountsAsCopy(const v1::Member& member, const PlacementTarget& target, bool last_copy,
                   const MovePolicy& policy);
+
+// The same for the copies of groups that have others.
+bool KeepsItsCopies(const PlacementTarget& target, const MovePolicy& policy);
 
 // One copy of several is left. One that is alone by choice is waited for: nobody could copy from it
 // while it is away.

@@ -4,7 +4,8 @@
 #include <limits>
 #include <set>
 
-#include "metaserver/placement/target_loads.h"
+#include "common/disk_room.h"
+#include "metaserver/placement/disk_ranking.h"
 
 namespace cairn {
 namespace {
@@ -146,7 +147,7 @@ bool SlowMembers::MayPassBy(const v1::PlacementGroup& group) const {
 
 bool SlowMembers::HandOver(v1::PlacementGroup& group) const {
   const v1::Member* primary = PrimaryOf(group);
-  if (primary == nullptr || !IsSlow(*primary)) return false;
+  if (primary == nullptr || !IsSlow(*primary) || FindTarget(*primary)->full) return false;
   auto& members = *group.mutable_members();
   const auto successor = std::find_if(members.begin(), members.end(),
                                       [this](const auto& member) { return IsPromptCopy(member); });
@@ -173,6 +174,28 @@ std::optional<v1::PlacementGroup> SlowMembers::Plan(const v1::PlacementGroup& gr
   }
   changed = HandOver(next) || changed;
   return changed ? std::optional(std::move(next)) : std::nullopt;
+}
+
+std::set<ServerId> FindDisksWithRoomElsewhere(const ClusterShape& shape, const MovePolicy& policy) {
+  std::set<ServerId> disks;
+  for (const auto& [id, target] : shape.targets) {
+    if (IsNearFull(target.total_bytes, target.available_bytes)) disks.insert(id);
+  }
+  if (disks.empty()) return disks;
+  ClusterShape supposed = shape;
+  for (const ServerId id : disks) supposed.targets.at(id).view.slow = true;
+  const SlowMembers slow_members(supposed, policy);
+  for (const auto& [id, group] : *shape.groups) {
+    const auto is_listed = [&](const v1::Member& member) {
+      return member.state() == v1::MEMBER_ACTIVE && disks.contains(ServerId(member.server()));
+    };
+    if (group.lost() || std::ranges::none_of(group.members(), is_listed)) continue;
+    if (slow_members.MayPassBy(group)) continue;
+    for (const v1::Member& member : group.members()) {
+      if (is_listed(member)) disks.erase(ServerId(member.server()));
+    }
+  }
+  return disks;
 }
 
 }  // namespace cairn

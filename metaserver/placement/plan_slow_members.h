@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "common/ids.h"
@@ -18,6 +19,9 @@ class SlowMembers {
   // Returns whether the group has slow members, and without them cannot have all its copies or
   // cannot have them as far apart. Speed thus never costs a failure domain.
   bool AreNeeded(const v1::PlacementGroup& group) const;
+
+  // Returns whether the group can go on without its slow members, for writes and for its copies.
+  bool MayPassBy(const v1::PlacementGroup& group) const;
 
   // Returns the group's next members, in the same epoch, or nothing if they stay as they are.
   // - A slow member is passed by if enough others are active for writes, and it is not needed. An
@@ -44,7 +48,6 @@ class SlowMembers {
   std::optional<int> Spread(const v1::PlacementGroup& group, Disks chosen, size_t copies,
                             Purpose purpose) const;
   bool CanBeReplaced(const v1::PlacementGroup& group, Purpose purpose) const;
-  bool MayPassBy(const v1::PlacementGroup& group) const;
   bool HandOver(v1::PlacementGroup& group) const;
 
   const ClusterShape& shape_;
@@ -53,5 +56,8 @@ class SlowMembers {
   bool spares_have_room_ = false;  // for all that the slow disks hold
   mutable std::map<PgId, bool> needed_;
 };
+
+// Returns those nearly full disks whose groups could all pass them by, if all such disks were full.
+std::set<ServerId> FindDisksWithRoomElsewhere(const ClusterShape& shape, const MovePolicy& policy);
 
 }  // namespace cairn

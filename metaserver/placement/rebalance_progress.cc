@@ -1,79 +1,97 @@
 #include "metaserver/placement/rebalance_progress.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
-#include <vector>
 
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/placement/plan_balance.h"
+#include "metaserver/placement/target_loads.h"
 
 namespace cairn {
 namespace {
 
-struct PoolSpread {
+// What moves for balance bring to one disk.
+struct Incoming {
   uint32_t groups = 0;
-  uint32_t copies = 0;
   uint64_t bytes = 0;
-  std::map<ServerId, uint32_t> active;  // groups by disk
+  uint64_t done_bytes = 0;
 };
 
-bool IsRebalancing(const ClusterShape& shape, const MovePolicy& policy) {
-  const auto has_extra_member = [&](const v1::PlacementGroup& group) {
-    const GroupCopies copies = CountCopies(shape, group);
-    return copies.wanted > 0 && static_cast<uint32_t>(group.members_size()) > copies.wanted;
+// Returns whether the group moves for balance. A repair or a drain is told of elsewhere.
+bool AddIncoming(const ClusterShape& shape, const v1::PlacementGroup& group,
+                 std::map<ServerId, Incoming>& incoming) {
+  const auto pool = shape.pools->find(PoolId(group.pool()));
+  if (pool == shape.pools->end() ||
+      group.members_size() <= static_cast<int>(pool->second.copies())) {
+    return false;
+  }
+  const GroupCopies copies = CountCopies(shape, group);
+  const auto is_there = [&](const v1::Member& member) {
+    const PlacementTarget* target = shape.targets.Find(ServerId(member.server()));
+    return target != nullptr && !target->draining && !member.passed_by() &&
+           target->view.presence != ServerView::Presence::kGone;
   };
-  bool moves = false;
-  for (const auto& [id, group] : *shape.groups) {
-    const GroupCopies copies = CountCopies(shape, group);
-    if (copies.staying < copies.wanted) return false;  // A repair or a drain comes first.
-    moves = moves || has_extra_member(group);
-  }
-  if (moves) return true;
-  const std::vector<v1::PlacementGroup> planned = PlanMoves(shape, policy);
-  return std::any_of(planned.begin(), planned.end(), has_extra_member);
+  if (copies.wanted == 0 || !std::ranges::all_of(group.members(), is_there)) return false;
+  // The member that was added last has come for the move, also if it is active by now.
+  const v1::Member& comer = *group.members().rbegin();
+  Incoming& sum = incoming[ServerId(comer.server())];
+  if (comer.state() != v1::MEMBER_SYNCING) return copies.bytes > 0;
+  ++sum.groups;
+  sum.bytes += copies.bytes;
+  const auto copy = shape.copies.find({PgId(group.id()), ServerId(comer.server())});
+  if (copy != shape.copies.end()) sum.done_bytes += std::min(copy->second.done_bytes, copies.bytes);
+  return copies.bytes > 0;
 }
 
-std::map<uint32_t, PoolSpread> SpreadOfPools(const ClusterShape& shape) {
-  std::map<uint32_t, PoolSpread> pools;
-  for (const auto& [id, group] : *shape.groups) {
-    if (group.lost()) continue;
-    const GroupCopies copies = CountCopies(shape, group);
-    PoolSpread& pool = pools[group.pool()];
-    ++pool.groups;
-    pool.copies += copies.wanted;
-    pool.bytes += copies.bytes;
-    for (const v1::Member& member : group.members()) {
-      if (member.state() == v1::MEMBER_ACTIVE) ++pool.active[ServerId(member.server())];
-    }
+v1::Rebalance::Disk DescribeDisk(const TargetLoads& loads, ServerId id, const Incoming& incoming,
+                                 double groups_per_weight, bool moves_bytes) {
+  const TargetLoads::Disk& load = loads.DiskOf(id);
+  v1::Rebalance::Disk disk;
+  disk.set_disk(id.value);
+  uint64_t held = 0;
+  for (const v1::PlacementGroup* group : load.groups) {
+    if (FindMember(*group, id)->state() != v1::MEMBER_ACTIVE) continue;
+    disk.set_groups(disk.groups() + 1);
+    held += loads.BytesOf(*group);
   }
-  return pools;
-}
-
-double CapacityInService(const PlacementTarget& target) {
-  if (target.draining || target.view.presence == ServerView::Presence::kGone) return 0;
-  return static_cast<double>(std::max<uint64_t>(target.total_bytes, 1));
+  const auto share = static_cast<uint32_t>(std::lround(groups_per_weight * load.weight));
+  disk.set_wanted_groups(std::max(share, disk.groups() + incoming.groups));
+  // A round ends a little short of the even bytes.
+  const double goal = moves_bytes ? (1 - kBalanceGoal / 2) * load.even_bytes : 0;
+  const uint64_t wanted = std::max(static_cast<uint64_t>(goal), held + incoming.bytes);
+  disk.set_bytes(held + incoming.done_bytes);
+  disk.set_bytes_left(wanted - disk.bytes());
+  return disk;
 }
 
 }  // namespace
 
-v1::Rebalance EstimateRebalance(const ClusterShape& shape, const MovePolicy& policy) {
+v1::Rebalance EstimateRebalance(const ClusterShape& shape, const MovePolicy& policy,
+                                std::span<const v1::PlacementGroup> planned) {
+  IdTable<PgId, v1::PlacementGroup> groups = *shape.groups;
+  for (const v1::PlacementGroup& group : planned) groups.Put(PgId(group.id()), group);
+  std::map<ServerId, Incoming> incoming;
+  bool moves_bytes = false;
+  double memberships = 0;
+  for (const auto& [id, group] : std::as_const(groups)) {
+    moves_bytes = AddIncoming(shape, group, incoming) || moves_bytes;
+    const auto pool = shape.pools->find(PoolId(group.pool()));
+    if (pool != shape.pools->end() && !group.lost()) memberships += pool->second.copies();
+  }
   v1::Rebalance rebalance;
-  if (!IsRebalancing(shape, policy)) return rebalance;
-  std::map<uint32_t, PoolSpread> pools = SpreadOfPools(shape);
-  double capacity = 0;
-  for (const auto& [id, target] : shape.targets) capacity += CapacityInService(target);
+  if (incoming.empty()) return rebalance;
+  const TargetLoads loads(shape, policy);
+  double weights = 0;
   for (const auto& [id, target] : shape.targets) {
-    if (!MayTakeGroups(target, policy)) continue;
-    v1::Rebalance::Disk disk;
-    disk.set_disk(id.value);
-    for (auto& [number, pool] : pools) {
-      const auto share = static_cast<uint32_t>(pool.copies * CapacityInService(target) / capacity);
-      const uint32_t held = pool.active[id];
-      const uint32_t wanted = std::clamp(share, held, pool.groups);
-      disk.set_groups(disk.groups() + held);
-      disk.set_wanted_groups(disk.wanted_groups() + wanted);
-      disk.set_bytes_left(disk.bytes_left() + (wanted - held) * (pool.bytes / pool.groups));
-    }
-    if (disk.groups() < disk.wanted_groups()) *rebalance.add_disks() = disk;
+    weights += loads.DiskOf(id).stays ? loads.DiskOf(id).weight : 0;
+  }
+  for (const auto& [id, target] : shape.targets) {
+    const TargetLoads::Disk& load = loads.DiskOf(id);
+    const bool waits = moves_bytes && load.stays && load.fill() < 1 - 2 * kBalanceGoal;
+    if (!incoming.contains(id) && !waits) continue;
+    *rebalance.add_disks() =
+        DescribeDisk(loads, id, incoming[id], weights > 0 ? memberships / weights : 0, moves_bytes);
   }
   return rebalance;
 }

@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "metaserver/placement/failure_domains.h"
+#include "metaserver/placement/plan_groups.h"
+
 namespace cairn {
 namespace {
 
-// One nearer pair outweighs as many farther ones as a group has members.
-constexpr int kSameChunkserver = 10000;
-constexpr int kSameHost = 100;
-constexpr int kSameRack = 1;
+// It counts only if no disk has told its size, and then nothing is too large to fit.
+constexpr double kRoomOfUnknownDisks = 1e18;
 
 // Its place is about to be free: nobody need keep away from it.
 bool IsOnItsWayOut(const PlacementTarget& target) {
@@ -16,90 +17,179 @@ bool IsOnItsWayOut(const PlacementTarget& target) {
   return target.draining || ((gone || target.view.ailing()) && !target.in_maintenance);
 }
 
-// Bytes of an average server; 0 when no size is known.
-double AverageBytes(const ClusterShape& shape) {
-  double sum = 0;
-  int known = 0;
-  for (const auto& [id, target] : shape.targets) {
-    if (target.total_bytes == 0) continue;
-    sum += static_cast<double>(target.total_bytes);
-    ++known;
-  }
-  return known == 0 ? 0 : sum / known;
-}
-
 }  // namespace
 
-int NearnessOf(const PlacementTarget& a, const PlacementTarget& b) {
-  if (a.chunkserver != ServerId() && a.chunkserver == b.chunkserver) return kSameChunkserver;
-  if (!a.host.empty() && a.host == b.host) return kSameHost;
-  return !a.rack.empty() && a.rack == b.rack ? kSameRack : 0;
+double TargetLoads::Disk::FillWith(double more_bytes) const {
+  return (bytes + more_bytes) / std::max(even_bytes, 1.0);
 }
 
-TargetLoads::TargetLoads(const ClusterShape& shape) : shape_(shape) {
-  const double average = AverageBytes(shape);
+TargetLoads::Counts& TargetLoads::Tally::CountsOf(Scale generation) {
+  const auto found = std::ranges::find(counts, generation, &Counts::generation);
+  return found != counts.end() ? *found : counts.emplace_back(Counts{generation, 0, 0});
+}
+
+TargetLoads::TargetLoads(const ClusterShape& shape, const MovePolicy& policy) : shape_(shape) {
+  tallies_.reserve(shape.targets.size());
   for (const auto& [id, target] : shape.targets) {
-    if (target.total_bytes == 0) continue;
-    weights_[id] = static_cast<double>(target.total_bytes) / average;
+    tallies_[id].disk.target = &target;
+    tallies_[id].disk.stays = KeepsItsCopies(target, policy);
   }
+  std::map<uint32_t, double> stored;
   for (const auto& [id, group] : *shape.groups) {
-    const PoolId pool(group.pool());
-    for (const v1::Member& member : group.members()) {
-      if (member.state() != v1::MEMBER_LEAVING) Add(pool, ServerId(member.server()));
-    }
-    if (const v1::Member* primary = PrimaryOf(group)) {
-      ++loads_[{pool, ServerId(primary->server())}].primaries;
+    const auto pool = shape.pools->find(PoolId(group.pool()));
+    if (group.lost() || pool == shape.pools->end()) continue;
+    const uint64_t bytes = BytesOf(group);
+    stored[pool->second.copies()] += static_cast<double>(bytes);
+    CountGroup(group, bytes);
+  }
+  MeasureRooms();
+  DivideBytes(stored);
+}
+
+void TargetLoads::CountGroup(const v1::PlacementGroup& group, uint64_t bytes) {
+  const Scale generation = GenerationOf(group);
+  const v1::Member* primary = PrimaryOf(group);
+  for (const v1::Member& member : group.members()) {
+    const auto found = tallies_.find(ServerId(member.server()));
+    if (found == tallies_.end() || member.state() == v1::MEMBER_LEAVING) continue;
+    Tally& tally = found->second;
+    Counts& counts = tally.CountsOf(generation);
+    ++counts.memberships;
+    counts.primaries += &member == primary ? 1 : 0;
+    tally.disk.bytes += static_cast<double>(bytes);
+    tally.disk.groups.push_back(&group);
+    if (member.state() == v1::MEMBER_ACTIVE) tally.active_bytes += static_cast<double>(bytes);
+  }
+}
+
+// A disk of unknown size counts as average. The sums are taken in the order of the ids, so that
+// they are the same each time.
+void TargetLoads::MeasureRooms() {
+  double rooms = 0;
+  double weights = 0;
+  double known = 0;
+  for (const auto& [id, target] : shape_.targets) {
+    if (target.total_bytes == 0) continue;
+    Tally& tally = tallies_.at(id);
+    const auto available = static_cast<double>(target.available_bytes);
+    tally.disk.room = available + (target.stored_bytes ? static_cast<double>(*target.stored_bytes)
+                                                       : tally.active_bytes);
+    tally.disk.weight = WeightForNewGroups(tally.disk.room, available);
+    rooms += tally.disk.room;
+    weights += tally.disk.weight;
+    ++known;
+  }
+  for (auto& [id, tally] : tallies_) {
+    if (tally.disk.target->total_bytes != 0) {
+      tally.disk.weight *= known / weights;
+    } else {
+      tally.disk.room = known > 0 ? rooms / known : kRoomOfUnknownDisks;
     }
   }
 }
 
-TargetLoads::Load TargetLoads::Find(PoolId pool, ServerId server) const {
-  const auto found = loads_.find({pool, server});
-  return found == loads_.end() ? Load() : found->second;
+void TargetLoads::DivideBytes(const std::map<uint32_t, double>& stored) {
+  std::vector<DiskRoom> staying;
+  for (const auto& [id, target] : shape_.targets) {
+    const Disk& disk = DiskOf(id);
+    if (disk.stays) staying.push_back({&target, disk.room});
+  }
+  if (staying.empty()) return;
+  for (const auto& [id, bytes] : FailureDomains(staying).EvenBytes(stored)) {
+    tallies_.at(id).disk.even_bytes = bytes;
+  }
 }
 
-double TargetLoads::WeightOf(ServerId server) const {
-  const auto found = weights_.find(server);
-  return found == weights_.end() ? 1 : found->second;
+const TargetLoads::Disk& TargetLoads::DiskOf(ServerId server) const {
+  static const Disk kUnknown;
+  const auto found = tallies_.find(server);
+  return found == tallies_.end() ? kUnknown : found->second.disk;
 }
 
-double TargetLoads::LoadOf(PoolId pool, ServerId server) const {
-  return Find(pool, server).memberships / WeightOf(server);
+uint64_t TargetLoads::BytesOf(const v1::PlacementGroup& group) const {
+  const auto size = shape_.sizes.find(PgId(group.id()));
+  return size == shape_.sizes.end() ? 0 : size->second.bytes;
 }
 
-int TargetLoads::PrimariesOf(PoolId pool, ServerId server) const {
-  return Find(pool, server).primaries;
+TargetLoads::Scale TargetLoads::ScaleOf(const v1::PlacementGroup& group) const {
+  return BytesOf(group) > 0 ? kByteScale : GenerationOf(group);
 }
 
-void TargetLoads::MovePrimary(PoolId pool, ServerId from, ServerId to) {
-  --loads_[{pool, from}].primaries;
-  ++loads_[{pool, to}].primaries;
+TargetLoads::Scale TargetLoads::GenerationOf(const v1::PlacementGroup& group) const {
+  const auto pool = shape_.pools->find(PoolId(group.pool()));
+  uint32_t generation = 0;  // This stands for the current one.
+  if (pool != shape_.pools->end()) {
+    for (const v1::PoolGeneration& earlier : pool->second.earlier()) {
+      const bool has_group = group.id() - earlier.first_group() < earlier.group_count();
+      if (has_group) generation = earlier.generation();
+    }
+  }
+  return (uint64_t{group.pool()} + 1) << 32 | generation;
 }
 
-int TargetLoads::NeighboursWithout(const v1::PlacementGroup& group, const PlacementTarget& target,
-                                   ServerId left_out) const {
-  int neighbours = 0;
+TargetLoads::Counts TargetLoads::Find(Scale generation, ServerId server) const {
+  const auto tally = tallies_.find(server);
+  if (tally == tallies_.end()) return {};
+  const auto found = std::ranges::find(tally->second.counts, generation, &Counts::generation);
+  return found == tally->second.counts.end() ? Counts() : *found;
+}
+
+double TargetLoads::LoadOn(Scale scale, ServerId server) const {
+  const Disk& disk = DiskOf(server);
+  return scale == kByteScale ? disk.fill() : MembershipsOf(scale, server) / disk.weight;
+}
+
+int TargetLoads::MembershipsOf(Scale generation, ServerId server) const {
+  return Find(generation, server).memberships;
+}
+
+int TargetLoads::PrimariesOf(const v1::PlacementGroup& group, ServerId server) const {
+  return Find(GenerationOf(group), server).primaries;
+}
+
+void TargetLoads::Count(const v1::PlacementGroup& group, ServerId server, int change) {
+  const auto found = tallies_.find(server);
+  if (found == tallies_.end()) return;
+  found->second.CountsOf(GenerationOf(group)).memberships += change;
+  found->second.disk.bytes += change * static_cast<double>(BytesOf(group));
+}
+
+void TargetLoads::MovePrimary(const v1::PlacementGroup& group, ServerId from, ServerId to) {
+  --tallies_.at(from).CountsOf(GenerationOf(group)).primaries;
+  ++tallies_.at(to).CountsOf(GenerationOf(group)).primaries;
+}
+
+TargetLoads::Neighbourhood TargetLoads::StayingMembers(const v1::PlacementGroup& group,
+                                                       ServerId left_out) const {
+  Neighbourhood staying;
   for (const v1::Member& member : group.members()) {
-    const ServerId server(member.server());
-    const auto other = shape_.targets.find(server);
-    if (server == target.id || server == left_out || other == shape_.targets.end()) continue;
-    if (member.state() == v1::MEMBER_LEAVING || IsOnItsWayOut(other->second)) continue;
-    neighbours += NearnessOf(target, other->second);
+    const PlacementTarget* other = shape_.targets.Find(ServerId(member.server()));
+    if (other == nullptr || other->id == left_out) continue;
+    if (member.state() != v1::MEMBER_LEAVING && !IsOnItsWayOut(*other)) staying.push_back(other);
+  }
+  return staying;
+}
+
+int TargetLoads::Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target,
+                            ServerId left_out) const {
+  int neighbours = 0;
+  for (const PlacementTarget* other : StayingMembers(group, left_out)) {
+    if (other->id != target.id) neighbours += NearnessOf(target, *other);
   }
   return neighbours;
 }
 
-int TargetLoads::Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target) const {
-  return NeighboursWithout(group, target, ServerId(0));
+int TargetLoads::NearnessGained(const v1::PlacementGroup& group, ServerId from, ServerId to) const {
+  return Neighbours(group, shape_.targets.at(to), from) -
+         Neighbours(group, shape_.targets.at(from), to);
 }
 
+// Weights follow the free room, and a small change of that must not move a group back.
 bool TargetLoads::MoveImproves(const v1::PlacementGroup& group, ServerId from, ServerId to) const {
-  const int near_before = NeighboursWithout(group, shape_.targets.at(from), to);
-  const int near_after = NeighboursWithout(group, shape_.targets.at(to), from);
-  if (near_after != near_before) return near_after < near_before;
-  const PoolId pool(group.pool());
-  return (Find(pool, to).memberships + 1) / WeightOf(to) <=
-         (Find(pool, from).memberships - 1) / WeightOf(from);
+  if (const int gained = NearnessGained(group, from, to); gained != 0) return gained < 0;
+  const Scale scale = ScaleOf(group);
+  return scale != kByteScale &&
+         (MembershipsOf(scale, to) + 1.5) / DiskOf(to).weight <= LoadOn(scale, from);
 }
 
 }  // namespace cairn

@@ -1,50 +1,91 @@
-// How loaded each server is with memberships of each pool, weighed by its size, and who is whose
-// neighbour. Every pool is spread by itself: its groups are alike, those of two pools are not, and
-// data that one server has all of would not be helped by empty groups elsewhere. Pure.
+// What each disk holds once the moves under way have ended, how that compares with its room, and
+// who is whose neighbour (decision 0040). Pure.
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <utility>
+#include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
+#include "metaserver/placement/disk_ranking.h"
 #include "metaserver/placement/plan_moves.h"
 
 namespace cairn {
 
-// Is 0 for two servers that share nothing, and grows from rack over host to process.
-int NearnessOf(const PlacementTarget& a, const PlacementTarget& b);
-
-// Confined to one plan.
+// A group that holds bytes loads a disk by them, whatever its pool. An empty one is spread with the
+// others of its generation, because all of those will grow alike. Confined to one plan.
 class TargetLoads {
  public:
-  explicit TargetLoads(const ClusterShape& shape);
+  // Groups with the same scale are compared with each other.
+  using Scale = uint64_t;
+  static constexpr Scale kByteScale = 0;
+  using Neighbourhood = absl::InlinedVector<const PlacementTarget*, 4>;
 
-  // Memberships per share of the cluster's capacity; servers of unknown size count as average.
-  double LoadOf(PoolId pool, ServerId server) const;
-  int PrimariesOf(PoolId pool, ServerId server) const;
-  // How close the target is to the other members of the group that stay: one for each on the same
-  // rack, more than all of those for each on the same host, and more than all of these for each in
-  // the same process. Who drains or is gone does not stay.
-  int Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target) const;
-  // Would the loads, or the distances inside the group, be more even with `to` in place of `from`?
+  struct Disk {
+    const PlacementTarget* target = nullptr;
+    double room = 0;        // Cairn's bytes and those that it may still write.
+    double weight = 1;      // Its part of new groups. It is 1 for an average disk.
+    double bytes = 0;       // of its groups
+    double even_bytes = 0;  // It would hold these in a perfect balance.
+    bool stays = false;     // It is not drained, and has not been away for too long.
+    std::vector<const v1::PlacementGroup*> groups;  // as the rows are before the plan
+
+    // It is 1 in a perfect balance.
+    double fill() const { return FillWith(0); }
+    double FillWith(double more_bytes) const;
+  };
+
+  explicit TargetLoads(const ClusterShape& shape, const MovePolicy& policy = {});
+
+  const Disk& DiskOf(ServerId server) const;
+  // Returns 0 if the group is empty or its size is not known.
+  uint64_t BytesOf(const v1::PlacementGroup& group) const;
+  Scale ScaleOf(const v1::PlacementGroup& group) const;
+  Scale GenerationOf(const v1::PlacementGroup& group) const;
+  double LoadOn(Scale scale, ServerId server) const;
+  double LoadOf(const v1::PlacementGroup& group, ServerId server) const {
+    return LoadOn(ScaleOf(group), server);
+  }
+  int MembershipsOf(Scale generation, ServerId server) const;
+  // Counts those of the group's generation that the server leads.
+  int PrimariesOf(const v1::PlacementGroup& group, ServerId server) const;
+
+  // Returns the members that stay, except `left_out`. Who drains or is gone does not stay.
+  Neighbourhood StayingMembers(const v1::PlacementGroup& group, ServerId left_out = {}) const;
+  // Returns how close the target is to the other members that stay, by NearnessOf().
+  int Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target,
+                 ServerId left_out = {}) const;
+  // Returns how much nearer to each other the copies lie with `to` in place of `from`.
+  int NearnessGained(const v1::PlacementGroup& group, ServerId from, ServerId to) const;
+  // Would the distances inside the group, or else the memberships of an empty one, be more even?
   bool MoveImproves(const v1::PlacementGroup& group, ServerId from, ServerId to) const;
 
-  void Add(PoolId pool, ServerId server) { ++loads_[{pool, server}].memberships; }
-  void MovePrimary(PoolId pool, ServerId from, ServerId to);
+  void Add(const v1::PlacementGroup& group, ServerId server) { Count(group, server, 1); }
+  void Remove(const v1::PlacementGroup& group, ServerId server) { Count(group, server, -1); }
+  void MovePrimary(const v1::PlacementGroup& group, ServerId from, ServerId to);
 
  private:
-  struct Load {
+  struct Counts {
+    Scale generation = 0;
     int memberships = 0;
     int primaries = 0;
   };
-  Load Find(PoolId pool, ServerId server) const;
-  double WeightOf(ServerId server) const;
-  int NeighboursWithout(const v1::PlacementGroup& group, const PlacementTarget& target,
-                        ServerId left_out) const;
+  struct Tally {
+    Disk disk;
+    absl::InlinedVector<Counts, 4> counts;
+    double active_bytes = 0;
+
+    Counts& CountsOf(Scale generation);
+  };
+
+  Counts Find(Scale generation, ServerId server) const;
+  void Count(const v1::PlacementGroup& group, ServerId server, int change);
+  void CountGroup(const v1::PlacementGroup& group, uint64_t bytes);
+  void MeasureRooms();
+  void DivideBytes(const std::map<uint32_t, double>& stored);
 
   const ClusterShape& shape_;
-  std::map<ServerId, double> weights_;  // 1 for an average server, and where there is none
-  std::map<std::pair<PoolId, ServerId>, Load> loads_;
+  absl::flat_hash_map<ServerId, Tally> tallies_;
 };
 
 }  // namespace cairn

@@ -13,7 +13,6 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
 #include "metaserver/placement/chunkserver_of.h"
-#include "metaserver/placement/rebalance_progress.h"
 #include "metaserver/service/cluster_birth.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -191,8 +190,7 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
     const ServersHealth servers = LookAtServers(*map, *parts_.registry);
     AddChunkservers(*map, servers, response);
     CountGroups(*map, servers, response);
-    const v1::Rebalance rebalance = EstimateRebalance(
-        LookAtShape(*map, *parts_.registry, parts_.clock->WallNow()), MovePolicy());
+    const v1::Rebalance rebalance = parts_.registry->rebalance();
     if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;
   }
   RETURN_IF_ERROR(AddRows(*parts_.state->View(), response));
@@ -262,11 +260,9 @@ void AdminService::SetPool(const v1::SetPoolRequest& request, std::function<void
   v1::Command command;
   command.mutable_set_pool()->set_pool(pool->id());
   command.mutable_set_pool()->set_min_active(request.min_active());
-  parts_.state->Propose(std::move(command),
-                        [this, done = std::move(done)](Result<v1::Outcome> outcome) {
-                          parts_.maps->Invalidate();
-                          done(StatusOfOutcome(outcome));
-                        });
+  parts_.state->Propose(std::move(command), [done = std::move(done)](Result<v1::Outcome> outcome) {
+    done(StatusOfOutcome(outcome));
+  });
 }
 
 // The answer to a call whose response is empty.

@@ -59,7 +59,6 @@ void ProposeBirth(const BirthParts& parts, v1::Command command, std::function<vo
   parts.state->Propose(std::move(command),
                        [parts, done = std::move(done)](const Result<v1::Outcome>& outcome) {
                          const Status status = StatusOfOutcome(outcome);
-                         parts.maps->Invalidate();
                          if (status.ok()) LOG_INFO("cluster founded");
                          done(status);
                        });

@@ -3,16 +3,16 @@
 
 #include <cstdint>
 #include <functional>
-#include <set>
 
 #include "cairn/v1/common.pb.h"
+#include "cairn/v1/metadata.pb.h"
 #include "common/ids.h"
 #include "common/status.h"
 
 namespace cairn {
 
-// Room for files' bytes, copies taken into account: what fits until the first server is full, as
-// files spread over them. kUnavailable: not known yet. Thread-safe; must answer from memory.
+// Room for files' bytes, copies taken into account: what fits while the disks are kept in
+// balance. kUnavailable: not known yet. Thread-safe; must answer from memory.
 class ClusterSpace {
  public:
   struct Space {
@@ -21,11 +21,11 @@ class ClusterSpace {
   };
   virtual ~ClusterSpace() = default;
   virtual Result<Space> CurrentSpace() const = 0;
-  // Whether some disk that takes new bytes is: mounts should not hold writes back.
+  // Whether some disk is, and its groups cannot go elsewhere: mounts should not hold writes back.
   virtual bool NearFull() const = 0;
 };
 
-// Makes a pool's placement groups on first use, and knows their slow disks. Thread-safe.
+// Makes a pool's placement groups on first use, and tells mounts of them. Thread-safe.
 class PlacementGroups {
  public:
   virtual ~PlacementGroups() = default;
@@ -34,7 +34,8 @@ class PlacementGroups {
   virtual void Ensure(PoolId pool, std::function<void(Status)> done) = 0;
   // Takes the times in which disks have answered a mount (decision 0036).
   virtual void NoteReadTimes(const v1::ActivityReport& /*report*/) {}
-  virtual std::set<ServerId> SlowDisks() const { return {}; }
+  // Returns a page of the map, from memory.
+  virtual Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const = 0;
 };
 
 }  // namespace cairn

@@ -52,15 +52,13 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
 void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
                    const LeaseTable::Change& change, const SetLayoutCall& call) {
   const v1::SetLayoutCommand& set = command.set_layout();
-  parts.state->Propose(
-      command, [maps = parts.maps, set, change, call](const Result<v1::Outcome>& outcome) {
-        maps->Invalidate();  // there may be a new pool
-        const Status status = StatusOfOutcome(outcome);
-        if (!status.ok()) return call.Fail(status);
-        LOG_INFO("layout set inode={} copies={} chunk_size={} inherit={}", set.inode(),
-                 set.copies(), set.chunk_size(), set.inherit());
-        call.Reply({});
-      });
+  parts.state->Propose(command, [set, change, call](const Result<v1::Outcome>& outcome) {
+    const Status status = StatusOfOutcome(outcome);
+    if (!status.ok()) return call.Fail(status);
+    LOG_INFO("layout set inode={} copies={} chunk_size={} inherit={}", set.inode(), set.copies(),
+             set.chunk_size(), set.inherit());
+    call.Reply({});
+  });
 }
 
 void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {

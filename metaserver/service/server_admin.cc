@@ -14,7 +14,6 @@
 #include "metaserver/cluster/release.h"
 #include "metaserver/cluster/repair_state.h"
 #include "metaserver/cluster/timeline.h"
-#include "metaserver/placement/rebalance_progress.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -59,8 +58,7 @@ class ServerAdmin {
 
 void ServerAdmin::Propose(v1::Command command, Done done) {
   parts_.state->Propose(std::move(command),
-                        [this, done = std::move(done)](const Result<v1::Outcome>& outcome) {
-                          parts_.maps->Invalidate();
+                        [done = std::move(done)](const Result<v1::Outcome>& outcome) {
                           done(StatusOfOutcome(outcome));
                         });
 }
@@ -130,15 +128,15 @@ void ServerAdmin::ProposeRemoval(const v1::RemoveServerRequest& request, RemoveD
   command.set_only_in_term(parts_.state->ServingTerm().value);
   command.mutable_remove_server()->set_server(request.server());
   command.mutable_remove_server()->set_give_up_groups(request.give_up_groups());
-  parts_.state->Propose(std::move(command), [this, done = std::move(done)](
-                                                const Result<v1::Outcome>& outcome) {
-    parts_.maps->Invalidate();
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return done(Fail(status));
-    v1::RemoveServerResponse response;
-    response.set_lost_groups(outcome->lost_groups());
-    response.set_doubted_groups(outcome->doubted_groups());
-    done(response);
-  });
+  parts_.state->Propose(std::move(command),
+                        [done = std::move(done)](const Result<v1::Outcome>& outcome) {
+                          if (const Status status = StatusOfOutcome(outcome); !status.ok())
+                            return done(Fail(status));
+                          v1::RemoveServerResponse response;
+                          response.set_lost_groups(outcome->lost_groups());
+                          response.set_doubted_groups(outcome->doubted_groups());
+                          done(response);
+                        });
 }
 
 // The groups that have other copies let go of it; for those that may have none it takes a word.
@@ -183,6 +181,10 @@ void ServerAdmin::RemoveServer(const v1::RemoveServerRequest& request, RemoveDon
 }
 
 void ServerAdmin::SetSettings(const v1::SetSettingsRequest& request, Done done) {
+  if (request.settings().grace_seconds() > kLongestMaintenance) {
+    return done(Status::Error(ErrorCode::kInvalidArgument, "the grace is at most 30 days, not {} s",
+                              request.settings().grace_seconds()));
+  }
   v1::Command command;
   *command.mutable_set_settings()->mutable_settings() = request.settings();
   Propose(std::move(command), std::move(done));
@@ -233,10 +235,10 @@ Result<v1::GetRepairResponse> ServerAdmin::GetRepair() {
   if (record) *response.mutable_repair() = *record;
   if (!parts_.state->Serves()) return response;  // chunkservers speak to the leader alone
   const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
-  for (v1::GroupRepair& repair : ListRepairs(shape, MovePolicy(), kMostRepairsListed)) {
+  for (v1::GroupRepair& repair : ListRepairs(shape, PolicyOf(*map), kMostRepairsListed)) {
     *response.add_groups() = std::move(repair);
   }
-  const v1::Rebalance rebalance = EstimateRebalance(shape, MovePolicy());
+  const v1::Rebalance rebalance = parts_.registry->rebalance();
   if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;
   return response;
 }

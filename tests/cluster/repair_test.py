@@ -89,11 +89,17 @@ def three_of_five_die_one_after_another():
 
 
 def wait_balanced(c):
-    """Each server keeps its share of the groups, and no bytes of others."""
+    """Each server keeps its share of the bytes, as nearly as docs/operations/chunkservers.md
+    promises, and no bytes of others."""
     def balanced():
-        counts = [server["active_groups"] for server in c.status()["chunkservers"]]
-        return max(counts) - min(counts) <= 2 and is_whole(c)
-    wait_until(balanced, REPAIR_SECONDS, "the groups to be spread evenly")
+        status = c.status()
+        servers = status["chunkservers"]
+        mean = sum(int(server["stored_bytes"]) for server in servers) / len(servers)
+        groups = sum(server["active_groups"] for server in servers) / len(servers)
+        return "rebalance" not in status and is_whole(c) and all(
+            2 * server["active_groups"] >= groups and abs(int(server["stored_bytes"]) - mean)
+            <= max(mean / 10, int(server["available_bytes"]) / 1000) for server in servers)
+    wait_until(balanced, REPAIR_SECONDS, "the bytes to be spread evenly")
     servers = range(1, len(c.status()["chunkservers"]) + 1)
     expected = 3 * chunk_count(c)
     wait_until(lambda: sum(len(c.chunk_files(n)) for n in servers) == expected, 120,

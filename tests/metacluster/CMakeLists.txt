@@ -26,6 +26,9 @@ cairn_test(cairn_metacluster_test
           ${CMAKE_SOURCE_DIR}/tests/raft/node_group.cc ${tests}/service/service_gate_test.cc ${tests}/service/cluster_birth_test.cc
           ${tests}/metaserver_config_test.cc ${CMAKE_SOURCE_DIR}/tests/common/data_directory_test.cc
           ${tests}/cluster/chunkserver_disks_test.cc ${tests}/placement/plan_moves_standing_test.cc
+          ${tests}/cluster/map_pages_test.cc ${tests}/cluster/move_monitor_test.cc
+          ${tests}/placement/disk_ranking_test.cc ${tests}/placement/failure_domains_test.cc
+          ${tests}/placement/id_table_test.cc ${tests}/placement/plan_balance_test.cc
   DEPS cairn_metacluster)
 # Disks and metadata that are damaged, went back in time or exist twice.
 cairn_test(cairn_metaguard_test

@@ -223,7 +223,7 @@ TEST_F(ReplicatedStateTest, ObserversHearOfWhatIsAppliedAndOfTheMap) {
   int applied = 0;
   int map_changes = 0;
   state->OnApplied([&](const v1::Command&, const v1::Outcome&) { ++applied; });
-  state->OnMapChanged([&] { ++map_changes; });
+  state->OnMapChanged([&](const RowChanges*) { ++map_changes; });
   state->ProposeAndWait(Found()).value();
   EXPECT_EQ(map_changes, 1);
   v1::Command reserve;

@@ -1,5 +1,6 @@
 #include "rpc/channel_pool.h"
 
+#include "absl/synchronization/notification.h"
 #include "tests/common/require.h"
 #include "tests/rpc/rpc_fixture.h"
 
@@ -29,6 +30,25 @@ TEST_F(ChannelPoolTest, TwoServersBehindOneAddressHaveTwoChannels) {
   EXPECT_EQ(Ask(*whoever, kEcho, "x"), "x");
   EXPECT_EQ(Ask(*seven, kEcho, "x"), "x");
   EXPECT_EQ(ErrorOf(Ask(*eight, kEcho, "x")).code(), ErrorCode::kUnavailable);
+}
+
+TEST_F(ChannelPoolTest, AnIdleConnectionIsClosedAndTheNextCallMakesAnother) {
+  StartServer();
+  std::atomic<int> connects = 0;
+  ChannelOptions options = NewChannelOptions();
+  options.idle_life = std::chrono::milliseconds(20);
+  options.on_connect = [&](const Address&, const Status&, BootTime) { ++connects; };
+  ChannelPool pool(options);
+  const auto channel = pool.Get(ServerAddress());
+  EXPECT_EQ(Ask(*channel, kEcho, "x"), "x");
+  // The poller runs its timers in order, so after three of these the channel has looked twice.
+  for (int period = 0; period < 3; ++period) {
+    absl::Notification passed;
+    pool.poller()->RunAt(SystemClock().Now() + options.idle_life, [&] { passed.Notify(); });
+    passed.WaitForNotification();
+  }
+  EXPECT_EQ(Ask(*channel, kEcho, "y"), "y");
+  EXPECT_EQ(connects, 2);
 }
 
 TEST_F(ChannelPoolTest, ChannelsEndWithThePool) {

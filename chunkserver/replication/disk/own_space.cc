@@ -22,7 +22,7 @@ uint64_t OwnSpace::available_bytes() {
 }
 
 bool OwnSpace::near_full() {
-  return Ask().near_full;
+  return Ask().near_full && !has_room_elsewhere_;
 }
 
 bool OwnSpace::short_of_inodes() {

@@ -1,6 +1,7 @@
 // How much room this disk has for writes that are yet to be admitted (rule C7).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 
 #include "absl/base/thread_annotations.h"
@@ -21,7 +22,9 @@ class OwnSpace {
 
   // Zero means full.
   uint64_t available_bytes();
+  // Mounts that hear of it write through. They need not while the leader knows of room elsewhere.
   bool near_full();
+  void SetHasRoomElsewhere(bool has_room) { has_room_elsewhere_ = has_room; }
   // These two repeat the last answer. The first says that inodes bound the room, and not bytes.
   bool short_of_inodes();
   bool copies_on_write();
@@ -37,6 +40,7 @@ class OwnSpace {
 
   ChunkStore& store_;
   SystemClock clock_;
+  std::atomic<bool> has_room_elsewhere_{false};
   absl::Mutex mu_;
   BootTime asked_ ABSL_GUARDED_BY(mu_);
   Room room_ ABSL_GUARDED_BY(mu_);

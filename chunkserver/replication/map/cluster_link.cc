@@ -1,5 +1,6 @@
 #include "chunkserver/replication/map/cluster_link.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/await.h"
@@ -124,6 +125,8 @@ Status ClusterLink::Heartbeat() {
   request->set_server(options_.join.server());
   request->set_incarnation(options_.join.incarnation());
   request->set_map_version(table_.map_version());
+  *request->mutable_own_groups() = table_.TakeOwnGroups();
+  if (paging_) request->mutable_own_groups()->set_after(paging_->after);
   request->set_cluster_id(options_.join.cluster_id());
   request->mutable_time()->set_seconds(clock_.WallNow().seconds);
   v1::HeartbeatResponse response;
@@ -139,13 +142,23 @@ Status ClusterLink::Heartbeat() {
   // First who this server is and who is shut out, then that it may act: one that was removed while
   // its lease had run out must not serve another read in its old place (rule C1), nor anybody who
   // was shut out meanwhile (rule L1).
-  table_.Apply(response.changes(), true);
-  if (options_.heard && !options_.heard(response)) {
+  const bool is_current = TakeMap(*response.mutable_changes());
+  const bool has_all = !options_.heard || options_.heard(response);
+  if (!is_current || !has_all) {
     RefreshSoon();
     return OkStatus();
   }
   table_.ExtendLease(sent + timing::kChunkLease);
   return OkStatus();
+}
+
+// A removal may lie before the cursor by the time of the last page. The next answer brings it.
+bool ClusterLink::TakeMap(v1::ClusterMap& page) {
+  const std::optional<Paging> earlier = std::exchange(paging_, std::nullopt);
+  if (earlier) page.set_version(std::min(page.version(), earlier->version));
+  if (page.has_next()) paging_ = Paging{page.next().group(), page.version()};
+  table_.Apply(page, /*whole=*/!page.has_next());
+  return !earlier && !paging_;
 }
 
 void ClusterLink::ReportMember(PgId group, Epoch epoch, ServerId accused, v1::MemberFault fault,
@@ -181,22 +194,52 @@ Status ClusterLink::MemberSynced(PgId group, Epoch epoch, ServerId member, Incar
   return OkStatus();
 }
 
+// Groups that become ready while a call is under way share the next one. Each call has a deadline,
+// so the wait for its turn ends.
 Status ClusterLink::ActivateGroup(PgId group, Epoch epoch, const std::vector<ServerId>& heard) {
+  Activation own;
+  own.group.set_group(group.value);
+  own.group.set_epoch(epoch.value);
+  for (const ServerId server : heard) own.group.add_heard(server.value);
+  {
+    absl::MutexLock lock(&activation_mu_);
+    activations_.push_back(&own);
+    const auto has_turn = [&] {
+      activation_mu_.AssertReaderHeld();
+      return own.answer.has_value() || !sends_activations_;
+    };
+    while (!AwaitUntil(activation_mu_, absl::Condition(&has_turn), Deadline::After(kLinkWait))) {
+    }
+    if (own.answer) return *own.answer;
+    sends_activations_ = true;
+  }
+  SendActivations();
+  return own.answer.value_or(Status(ErrorCode::kInternal, "an activation was not sent"));
+}
+
+void ClusterLink::SendActivations() {
   v1::ActivateGroupsRequest request;
   request.set_reporter(table_.self().value);
-  v1::ActivateGroupsRequest::Group& asked = *request.add_groups();
-  asked.set_group(group.value);
-  asked.set_epoch(epoch.value);
-  for (const ServerId server : heard) asked.add_heard(server.value);
-  v1::ActivateGroupsResponse response;
-  RETURN_IF_ERROR(metaserver_.Call("/cairn.v1.Cluster/ActivateGroups", request, response,
-                                   Deadline::After(std::chrono::seconds(2))));
-  if (response.changes().groups().empty()) {
-    return Status::Error(ErrorCode::kBusy, "epoch {} of group {} cannot be activated yet", epoch,
-                         group);
+  std::vector<Activation*> batch;
+  {
+    absl::MutexLock lock(&activation_mu_);
+    batch = std::exchange(activations_, {});
   }
-  table_.Apply(response.changes(), false);
-  return OkStatus();
+  for (const Activation* each : batch) *request.add_groups() = each->group;
+  v1::ActivateGroupsResponse response;
+  const Status sent = metaserver_.Call("/cairn.v1.Cluster/ActivateGroups", request, response,
+                                       Deadline::After(std::chrono::seconds(2)));
+  const auto& activated = response.changes().groups();
+  if (sent.ok() && !activated.empty()) table_.Apply(response.changes(), false);
+  absl::MutexLock lock(&activation_mu_);
+  for (Activation* each : batch) {
+    const auto is_it = [&](const auto& row) { return row.id() == each->group.group(); };
+    each->answer = sent;
+    if (!sent.ok() || std::ranges::any_of(activated, is_it)) continue;
+    each->answer = Status::Error(ErrorCode::kBusy, "epoch {} of group {} cannot be activated yet",
+                                 each->group.epoch(), each->group.group());
+  }
+  sends_activations_ = false;
 }
 
 Result<std::vector<v1::ChunkUse>> ClusterLink::LookUpChunks(std::span<const ChunkId> ids) {

@@ -73,11 +73,25 @@ class ClusterLink final : public ClusterReports {
   Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> ids) override;
 
  private:
+  // A group that waits to be activated.
+  struct Activation {
+    v1::ActivateGroupsRequest::Group group;
+    std::optional<Status> answer;
+  };
+  // A map that comes in several pages.
+  struct Paging {
+    uint32_t after = 0;
+    uint64_t version = 0;  // of its first page
+  };
+
   void Run();
   bool Pause(Duration delay);
   // Until the metaserver knows this start of the server, or Stop().
   bool Join();
   Status Heartbeat();
+  // Returns false if the table is not current yet, so that the answer is no lease.
+  bool TakeMap(v1::ClusterMap& page);
+  void SendActivations();
 
   GroupTable& table_;
   const Clock& clock_;
@@ -86,6 +100,10 @@ class ClusterLink final : public ClusterReports {
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   bool hurry_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Mutex activation_mu_;
+  std::vector<Activation*> activations_ ABSL_GUARDED_BY(activation_mu_);
+  bool sends_activations_ ABSL_GUARDED_BY(activation_mu_) = false;
+  std::optional<Paging> paging_;  // confined to the thread
   Thread thread_;
 };
 

@@ -6,6 +6,11 @@
 #include "chunkserver/replication/core/seeded_bug.h"
 
 namespace cairn {
+namespace {
+
+constexpr size_t kMostWantedGroups = 1000;
+
+}  // namespace
 
 void GroupTable::SetSelf(ServerId self, Incarnation incarnation) {
   absl::WriterMutexLock lock(&mu_);
@@ -55,7 +60,7 @@ void GroupTable::Apply(const v1::ClusterMap& map, bool whole) {
     for (const v1::ServerAddress& server : map.servers()) {
       ServerLocation& known = servers_[ServerId(server.server())];
       const Incarnation incarnation(server.incarnation());
-      moved = moved || known.incarnation != incarnation;
+      moved = moved || (known.id != ServerId() && known.incarnation != incarnation);
       // A map may be overtaken by a newer one.
       const uint64_t order = std::max(known.scrub_order, server.scrub_order());
       known = {ServerId(server.server()), server.frames(), incarnation, order};
@@ -91,6 +96,32 @@ uint64_t GroupTable::map_version() const {
 uint64_t GroupTable::refreshes() const {
   absl::ReaderMutexLock lock(&mu_);
   return refreshes_;
+}
+
+void GroupTable::Want(PgId group) {
+  absl::WriterMutexLock lock(&mu_);
+  if (wanted_.size() < kMostWantedGroups) wanted_.insert(group);
+}
+
+void GroupTable::WantUnsettled(const std::vector<PgId>& stored) {
+  for (const PgId id : stored) {
+    const GroupRowPtr row = Current(id).row;
+    if (row == nullptr || (!row->activated && !row->IsMember(self()))) Want(id);
+  }
+}
+
+v1::OwnGroups GroupTable::TakeOwnGroups() {
+  v1::OwnGroups own;
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    for (const auto& [id, row] : groups_) {
+      if (row->IsMember(self_)) own.add_held(id.value);
+    }
+  }
+  std::sort(own.mutable_held()->begin(), own.mutable_held()->end());
+  absl::WriterMutexLock lock(&mu_);
+  for (const PgId id : std::exchange(wanted_, {})) own.add_wanted(id.value);
+  return own;
 }
 
 void GroupTable::SetAiling(std::vector<ServerId> servers) {

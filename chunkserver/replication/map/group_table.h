@@ -5,12 +5,14 @@
 #include <atomic>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/common.pb.h"
 #include "chunkserver/replication/core/group_row.h"
 #include "common/clock.h"
@@ -56,11 +58,18 @@ class GroupTable {
   void Revoke(std::string why);
 
   // Takes the newer groups, and the servers, pools and settings. `whole` says that these are all
-  // changes up to map.version(). Otherwise map_version() stays as it is.
+  // changes up to map.version() that concern this disk. Otherwise map_version() stays as it is.
   void Apply(const v1::ClusterMap& map, bool whole);
   uint64_t map_version() const;
   // Counts the whole maps that were applied.
   uint64_t refreshes() const;
+
+  // Only the rows of this disk's own groups are kept current. This asks for another one, once.
+  void Want(PgId group);
+  // Asks for those of these groups whose rows do not say yet whether their chunks may stay.
+  void WantUnsettled(const std::vector<PgId>& stored);
+  // Returns what the next heartbeat asks for, and forgets what was wanted.
+  v1::OwnGroups TakeOwnGroups();
 
   // The cluster version, as the leader said last.
   void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
@@ -112,6 +121,7 @@ class GroupTable {
   absl::flat_hash_map<PgId, GroupRowPtr> groups_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<PoolId, uint32_t> min_active_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<ServerId, ServerLocation> servers_ ABSL_GUARDED_BY(mu_);
+  std::set<PgId> wanted_ ABSL_GUARDED_BY(mu_);
   v1::Settings settings_ ABSL_GUARDED_BY(mu_);
   std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
 };

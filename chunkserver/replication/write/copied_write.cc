@@ -6,6 +6,10 @@
 namespace cairn {
 namespace {
 
+// The row of a group that is not this disk's comes with the next heartbeat, which is sent at once.
+constexpr Duration kSourceRowWait = std::chrono::seconds(1);
+constexpr Duration kSourceRowLook = std::chrono::milliseconds(3);
+
 // The client's call with other bytes.
 class CopiedCall final : public ServerCall {
  public:
@@ -54,11 +58,21 @@ Result<WriteCall> FilledWith(const WriteCall& call, const Result<RawReply>& repl
   return WriteCall(std::make_shared<CopiedCall>(call, reply->payload), std::move(request));
 }
 
-}  // namespace
+bool KnowsSource(const GroupTable& table, const v1::ChunkAddress& source) {
+  const GroupRowPtr row = table.Current(PgId(source.group())).row;
+  return row != nullptr && row->epoch >= Epoch(source.epoch());
+}
 
-void FetchCopied(const ReplicationParts& parts, const WriteCall& call,
-                 std::function<void(const WriteCall&)> write) {
-  const Assignment source = parts.table.Current(PgId(call.request().copy().chunk().group()));
+void FetchWhenKnown(const ReplicationParts& parts, const WriteCall& call, Deadline patience,
+                    std::function<void(const WriteCall&)> write) {
+  const v1::ChunkAddress& chunk = call.request().copy().chunk();
+  if (!KnowsSource(parts.table, chunk) && !patience.Passed()) {
+    return parts.workers.urgent.RunAfter(kSourceRowLook,
+                                         [&parts, call, patience, write = std::move(write)] {
+                                           FetchWhenKnown(parts, call, patience, write);
+                                         });
+  }
+  const Assignment source = parts.table.Current(PgId(chunk.group()));
   const std::optional<ServerId> primary =
       source.row == nullptr ? std::nullopt : source.row->primary();
   if (!primary.has_value()) {
@@ -66,14 +80,27 @@ void FetchCopied(const ReplicationParts& parts, const WriteCall& call,
   }
   parts.peers.CallBulkAsync(
       *primary, v1::CHUNK_READ, ReadOf(call.request(), source.row->epoch), {}, call.deadline(),
-      [call, write = std::move(write)](const Result<RawReply>& reply) {
+      [&parts, call, write = std::move(write)](const Result<RawReply>& reply) {
         const Result<WriteCall> filled = FilledWith(call, reply);
         if (!filled.has_value()) {
+          parts.table.Want(PgId(call.request().copy().chunk().group()));
           return call.Fail(Status::Error(ErrorCode::kNotSupported, "the source was not read: {}",
                                          filled.error()));
         }
         write(*filled);
       });
+}
+
+}  // namespace
+
+void FetchCopied(const ReplicationParts& parts, const WriteCall& call,
+                 std::function<void(const WriteCall&)> write) {
+  const v1::ChunkAddress& source = call.request().copy().chunk();
+  if (!KnowsSource(parts.table, source)) {
+    parts.table.Want(PgId(source.group()));
+    parts.table.WantRefresh();
+  }
+  FetchWhenKnown(parts, call, Deadline::After(kSourceRowWait), std::move(write));
 }
 
 }  // namespace cairn

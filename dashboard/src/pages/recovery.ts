@@ -1,7 +1,7 @@
 // How far the repair is, what waits for it, and what one more failure would take.
 import {html, nothing} from 'lit-html';
 
-import type {LedOverview, Repair} from '../api';
+import type {LedOverview, Rebalance, Repair} from '../api';
 import {diskNames} from '../disks';
 import {bytes, count, counted, duration, moment, rate, sum} from '../format';
 import {badge, figure, table} from '../widgets';
@@ -28,6 +28,24 @@ function progress(repair: Repair) {
   return html`
     <p class="progress"><span id="repair-words">${words}</span><b>${percent} %</b></p>
     <progress id="repair" max="100" value=${percent} aria-label="Repair"></progress>`;
+}
+
+function filling(rebalance?: Rebalance) {
+  if (!rebalance) return nothing;
+  const {disks} = rebalance;
+  const left = sum(disks, (disk) => disk.bytes_left);
+  const held = sum(disks, (disk) => disk.bytes ?? 0);
+  const share = left > 0 ? held / (held + left) :
+      sum(disks, (disk) => disk.groups) / Math.max(1, sum(disks, (disk) => disk.wanted_groups));
+  const percent = Math.min(99, Math.floor(100 * share));
+  const seconds = Number(rebalance.seconds_left ?? 0);
+  const pace = seconds > 0 ? `, at ${rate(rebalance.bytes_per_second ?? 0)}, for about ${duration(seconds)}` : '';
+  return html`
+    <p class="progress">
+      <span id="filling-words">Filling ${counted(disks.length, 'disk')}: ${bytes(left)} left${pace}.</span>
+      <b>${percent} %</b>
+    </p>
+    <progress id="filling" max="100" value=${percent} aria-label="Filling"></progress>`;
 }
 
 function queue(led: LedOverview) {
@@ -68,6 +86,7 @@ export function recoveryPanel(led: LedOverview) {
     <section id="recovery" class="card">
       <h2>Recovery</h2>
       ${repair?.started ? progress(repair) : html`<p class="quiet">No repair has been needed.</p>`}
+      ${filling(led.status.rebalance)}
       ${waits.length === 0 ? nothing : html`<p id="repair-waits"><b>${waits.join(' ')}</b></p>`}
       <dl class="figures">
         ${running && waits.length === 0 ? [

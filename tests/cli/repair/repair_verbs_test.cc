@@ -141,6 +141,44 @@ TEST_F(RepairVerbsTest, ThrottleSetsTheRateAndKeepsOtherSettings) {
   EXPECT_EQ(asked.settings().copy_bytes_per_second(), 0u);
 }
 
+TEST_F(RepairVerbsTest, GraceIsShownAndSetInAFinalizedCluster) {
+  v1::SetSettingsRequest asked;
+  group_.on_set_settings = [&](const auto& request) {
+    asked = request;
+    return OkStatus();
+  };
+  EXPECT_EQ(Ask({"repair", "grace"}), 0) << err_.str();
+  EXPECT_THAT(out_.str(), HasSubstr("after 30 s, the default"));
+  EXPECT_NE(Ask({"repair", "grace", "10m"}), 0);
+  EXPECT_THAT(err_.str(), HasSubstr("cairn upgrade finalize"));
+  group_.Change(kLeader, [](FakeMember& member) {
+    member.status.set_cluster_version(3);
+    member.repair.mutable_settings()->set_scrub_seconds(77);
+    member.repair.mutable_settings()->set_grace_seconds(5);
+  });
+  EXPECT_EQ(Ask({"repair", "grace", "10m"}), 0) << err_.str();
+  EXPECT_EQ(asked.settings().grace_seconds(), 600u);
+  EXPECT_EQ(asked.settings().scrub_seconds(), 77u);
+  EXPECT_EQ(Ask({"repair", "grace", "default"}), 0);
+  EXPECT_FALSE(asked.settings().has_grace_seconds());
+  for (const char* time : {"31d", "soon"}) EXPECT_EQ(Ask({"repair", "grace", time}), 2);
+}
+
+TEST_F(RepairVerbsTest, FillingShowsEachDiskAndThePaceOfAll) {
+  group_.Change(kLeader, [](FakeMember& member) {
+    v1::Rebalance& rebalance = *member.repair.mutable_rebalance();
+    rebalance.set_bytes_per_second(1 << 20);
+    rebalance.set_seconds_left(30);
+    rebalance.add_disks()->set_disk(4);
+    rebalance.mutable_disks(0)->set_bytes(10 << 20);
+    rebalance.mutable_disks(0)->set_bytes_left(30 << 20);
+  });
+  EXPECT_EQ(Ask({"repair", "ls"}), 0) << err_.str();
+  EXPECT_THAT(out_.str(), HasSubstr("FILLING disk 4: 25 %"));
+  EXPECT_THAT(out_.str(),
+              HasSubstr("FILLING 1 disk: about 30.0 MiB left, 1.0 MiB/s, about 30 s\n"));
+}
+
 TEST_F(RepairVerbsTest, ThrottleRefusesWhatIsNoRateBeforeItAsks) {
   group_.on_set_settings = [](const auto&) {
     ADD_FAILURE() << "asked";

@@ -140,6 +140,34 @@ TEST_F(ClusterMapTest, APoolWithoutGroupsIsAskedForHoweverFreshTheMapIs) {
   }
 }
 
+TEST_F(ClusterMapTest, AfterSeveralPagesTheMapHasTheVersionOfTheFirst) {
+  testing::FakeCluster cluster;
+  v1::ClusterMap told = Map(9, 2, 2);
+  told.mutable_groups(0)->set_changed_at(8);
+  cluster.metadata().SetMap(told);
+  testing::BareSession bare(cluster, SessionOptions());
+  MetadataClient metadata(&bare.leader, &bare.session, std::chrono::seconds(20), &bare.cache);
+  ClusterMapCache map(&metadata, true);
+  v1::ClusterMap first = Map(7, 1, 1);
+  first.mutable_next()->set_group(5);
+  map.Apply(first);
+  v1::ClusterMap last;
+  last.set_version(9);
+  map.Apply(last);
+  const Deadline deadline = Deadline::After(std::chrono::seconds(20));
+  ASSERT_TRUE(map.Refresh(SystemClock().Now(), Layout(), deadline).ok());
+  EXPECT_EQ(map.Get(Layout(), 0)->server, ServerId(2));
+}
+
+TEST_F(ClusterMapTest, ADiskIsSlowForAsLongAsTheLeaderListsIt) {
+  v1::ClusterMap map = Map(1, 1, 1);
+  map.add_slow_disks(1);
+  map_.Apply(map);
+  EXPECT_TRUE(map_.GetCopies(*map_.Get(Layout(), 0)).front().is_slow);
+  map_.Apply(v1::ClusterMap());
+  EXPECT_FALSE(map_.GetCopies(*map_.Get(Layout(), 0)).front().is_slow);
+}
+
 TEST_F(ClusterMapTest, ReplicasAreOfferedOnlyInAFinalizedCluster) {
   v1::ClusterMap map = Map(1, 1, 1);
   map.mutable_groups(0)->add_members()->set_server(3);

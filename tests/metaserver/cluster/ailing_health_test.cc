@@ -36,7 +36,6 @@ class AilingHealthTest : public ClusterFixture {
       command.mutable_raise_cluster_version()->set_version(version);
       ASSERT_THAT(StatusOfPropose(command), IsOk());
     }
-    maps_->Invalidate();
   }
   void MakeSlow(uint32_t server, v1::SpeedMeasure measure, uint64_t own, uint64_t peers) {
     v1::SlowFinding& finding = servers_[server].slow.emplace();

@@ -14,6 +14,7 @@
 #include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/member_monitor.h"
 #include "metaserver/cluster/membership.h"
+#include "metaserver/cluster/move_monitor.h"
 #include "metaserver/cluster/server_registry.h"
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_state.h"
@@ -31,13 +32,14 @@ class ClusterFixture : public ::testing::Test {
     registry_ = std::make_unique<ServerRegistry>(clock_);
     maps_ = std::make_unique<MapCache>(state_);
     monitor_ = std::make_unique<MemberMonitor>(state_, *maps_, *registry_, clock_);
+    moves_ = std::make_unique<MoveMonitor>(state_, *maps_, *registry_, clock_);
     admission_ = std::make_unique<AdmissionCache>(state_);
     membership_ = std::make_unique<Membership>(
         state_, *maps_, *registry_, clock_, [this] { ++wakes_; },
         [this](const v1::ServerRecord&, const auto& done) { done(reach_); }, *admission_);
     resources_ = std::make_unique<ClusterResources>(state_, *maps_, *registry_);
     activation_ = std::make_unique<GroupActivation>(state_, *maps_, *registry_);
-    state_.OnMapChanged([this] { maps_->Invalidate(); });
+    state_.OnMapChanged([this](const RowChanges* rows) { maps_->Update(rows); });
     state_.OnAdmissionChange(
         [this](bool shown) { shown ? admission_->EndChange() : admission_->BeginChange(); });
   }
@@ -63,6 +65,7 @@ class ClusterFixture : public ::testing::Test {
     uint64_t incarnation = 1;
     std::string boot = "boot-a";
     uint64_t available_bytes = 900;
+    std::optional<uint64_t> stored_bytes;
     bool running = true;
     uint64_t fences_known = 0;
     uint64_t fences_finished = 0;
@@ -124,7 +127,20 @@ class ClusterFixture : public ::testing::Test {
       request.set_takes_speed_tests(true);
       *request.mutable_slow() = *slow;
     }
+    if (const auto stored = servers_[number].stored_bytes) request.set_stored_bytes(*stored);
+    if (group_bytes_) AddUsage(request);
     return membership_->Heartbeat(request);
+  }
+  void AddUsage(v1::HeartbeatRequest& request) {
+    const std::shared_ptr<const MapSnapshot> map = Map();
+    for (const PgId id : map->GroupsOfDisk(ServerId(request.server()))) {
+      const v1::Member* primary = PrimaryOf(map->groups.at(id));
+      if (primary == nullptr || primary->server() != request.server()) continue;
+      v1::GroupUsage& usage = *request.add_usage();
+      usage.set_group(id.value);
+      usage.set_chunks(1);
+      usage.set_bytes(*group_bytes_);
+    }
   }
 
   // Time goes by: running servers beat, the monitor looks.
@@ -164,7 +180,8 @@ class ClusterFixture : public ::testing::Test {
     int before = -1;
     while (before != state_.group_updates()) {
       before = state_.group_updates();
-      (void)monitor_->Tick().ok();
+      const bool is_settled = monitor_->Tick().ok() && before == state_.group_updates();
+      if (is_settled) (void)moves_->Tick().ok();
     }
   }
 
@@ -227,10 +244,12 @@ class ClusterFixture : public ::testing::Test {
   std::unique_ptr<ServerRegistry> registry_;
   std::unique_ptr<MapCache> maps_;
   std::unique_ptr<MemberMonitor> monitor_;
+  std::unique_ptr<MoveMonitor> moves_;
   std::unique_ptr<AdmissionCache> admission_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<ClusterResources> resources_;
   std::unique_ptr<GroupActivation> activation_;
+  std::optional<uint64_t> group_bytes_;  // Primaries tell this size of each group, if it is set.
   bool primaries_serve_ = true;
   bool leavers_confirm_ = true;
   std::map<uint32_t, Chunkserver> servers_;

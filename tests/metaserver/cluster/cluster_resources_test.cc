@@ -32,12 +32,12 @@ TEST_F(ClusterResourcesTest, GroupsAreMadeOfServersThatAreUp) {
 TEST_F(ClusterResourcesTest, SomeoneElseWhoMadeThemFirstIsNoError) {
   Found(3);
   for (const uint32_t server : {1u, 2u, 3u}) ASSERT_THAT(Join(server), IsOk());
-  const auto before = Map();
-  state_.OnMapChanged([] {});  // what happens next is not heard of
-  MapCache other_maps(state_);
-  ClusterResources other(state_, other_maps, *registry_);
-  other.Ensure(PoolId(1), [](const Status& status) { EXPECT_THAT(status, IsOk()); });
-  ASSERT_EQ(Map(), before);
+  ClusterResources other(state_, *maps_, *registry_);
+  bool is_first = true;
+  state_.on_propose = [&](const v1::Command&) {
+    if (!std::exchange(is_first, false)) return;
+    other.Ensure(PoolId(1), [](const Status& status) { EXPECT_THAT(status, IsOk()); });
+  };
   EXPECT_THAT(Ensure(), IsOk());
   EXPECT_EQ(Groups(), 64);
 }

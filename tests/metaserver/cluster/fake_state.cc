@@ -38,13 +38,14 @@ class FakeView final : public ReadView {
 void FakeState::Propose(v1::Command command, std::function<void(Result<v1::Outcome>)> done) {
   if (on_propose) on_propose(command);
   Result<v1::Outcome> result = Fail(ErrorCode::kInternal, "not applied");
+  RowChanges changed;
   {
     absl::MutexLock lock(&mu_);
     ++proposals_;
     if (admission_observer_) admission_observer_(false);
-    result = failure_.ok() ? Result<v1::Outcome>(Apply(command)) : Fail(failure_);
+    result = failure_.ok() ? Result<v1::Outcome>(Apply(command, changed)) : Fail(failure_);
   }
-  if (observer_) observer_();
+  if (observer_) observer_(&changed);
   if (admission_observer_) admission_observer_(true);
   done(std::move(result));
 }
@@ -74,8 +75,12 @@ int FakeState::group_updates() const {
 }
 
 void FakeState::Put(const std::string& key, const google::protobuf::MessageLite& row) {
-  absl::MutexLock lock(&mu_);
-  Store(key, row);
+  {
+    absl::MutexLock lock(&mu_);
+    Store(key, row);
+  }
+  const RowChanges changed = {{key, row.SerializeAsString()}};
+  if (observer_) observer_(&changed);
 }
 
 void FakeState::PutBytes(const std::string& key, const std::string& row) {
@@ -111,7 +116,7 @@ void FakeState::Store(const std::string& key, const google::protobuf::MessageLit
 }
 
 // The operations are the real ones.
-v1::Outcome FakeState::Apply(const v1::Command& command) {
+v1::Outcome FakeState::Apply(const v1::Command& command, RowChanges& changed) {
   const FakeView view(rows_);
   Result<MetadataTransaction> txn = MetadataTransaction::Begin(view);
   RequireOk(txn);
@@ -125,6 +130,7 @@ v1::Outcome FakeState::Apply(const v1::Command& command) {
       rows_.erase(key);
     }
   }
+  changed = *changes;
   group_updates_ += command.has_update_groups() ? 1 : 0;
   return outcome;
 }

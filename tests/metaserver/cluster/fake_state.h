@@ -17,7 +17,7 @@ class FakeState final : public ReplicatedState {
   void Propose(v1::Command command, std::function<void(Result<v1::Outcome>)> done) override;
   v1::Time Now() override { return {}; }
   std::unique_ptr<ReadView> View() override;
-  void OnMapChanged(std::function<void()> observer) override { observer_ = std::move(observer); }
+  void OnMapChanged(MapObserver observer) override { observer_ = std::move(observer); }
   void OnAdmissionChange(std::function<void(bool)> observer) override {
     admission_observer_ = std::move(observer);
   }
@@ -54,14 +54,15 @@ class FakeState final : public ReplicatedState {
   Row Load(const std::string& key) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void Store(const std::string& key, const google::protobuf::MessageLite& row)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  v1::Outcome Apply(const v1::Command& command) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  v1::Outcome Apply(const v1::Command& command, RowChanges& changed)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   mutable absl::Mutex mu_;
   std::map<std::string, std::string, std::less<>> rows_ ABSL_GUARDED_BY(mu_);
   Status failure_ ABSL_GUARDED_BY(mu_);
   int proposals_ ABSL_GUARDED_BY(mu_) = 0;
   int group_updates_ ABSL_GUARDED_BY(mu_) = 0;
-  std::function<void()> observer_;
+  MapObserver observer_;
   std::function<void(bool)> admission_observer_;
 };
 

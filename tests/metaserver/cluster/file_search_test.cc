@@ -92,7 +92,6 @@ TEST_F(FileSearchTest, ASoundFileIsListedIfTheTopPrescribesMoreCopies) {
   v1::StateRecord state = state_.State();
   state.set_map_version(state.map_version() + 1);
   state_.Put(schema::StateKey(), state);
-  maps_->Invalidate();
   const InodeId precious = AddDirectory(kRootInode, "precious", 2);
   AddFile(AddDirectory(precious, "plain"), "moved", 10);
   AddFile(precious, "empty", 0);

@@ -79,14 +79,14 @@ class HandMadeShape {
     sizes_.clear();
     copies_.clear();
   }
-  void Sizes(std::map<PgId, GroupSize> sizes) { sizes_ = std::move(sizes); }
+  void Sizes(GroupSizes sizes) { sizes_ = std::move(sizes); }
   ClusterShape Shape() const { return {&pools_, &groups_, targets_, sizes_, copies_}; }
 
  private:
   std::map<PoolId, v1::Pool> pools_;
-  std::map<PgId, v1::PlacementGroup> groups_;
-  std::map<ServerId, PlacementTarget> targets_;
-  std::map<PgId, GroupSize> sizes_;
+  IdTable<PgId, v1::PlacementGroup> groups_;
+  IdTable<ServerId, PlacementTarget> targets_;
+  GroupSizes sizes_;
   std::map<std::pair<PgId, ServerId>, CopyState> copies_;
 };
 

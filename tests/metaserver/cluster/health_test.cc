@@ -88,7 +88,6 @@ TEST_F(HealthTest, AMoveIsNoShortageOfCopies) {
   group.add_members()->set_server(to);
   group.mutable_members(1)->set_state(v1::MEMBER_SYNCING);
   state_.Put(schema::GroupKey(PgId(1)), group);
-  maps_->Invalidate();
   EXPECT_THAT(Codes(), IsEmpty());
 }
 
@@ -97,7 +96,6 @@ TEST_F(HealthTest, AMemberThatIsMissingWithoutAReplacementIsAShortage) {
   v1::PlacementGroup group = Group(1);
   group.mutable_members()->RemoveLast();
   state_.Put(schema::GroupKey(PgId(1)), group);
-  maps_->Invalidate();
   EXPECT_THAT(Codes(), UnorderedElementsAre("UNDER_REPLICATED"));
   EXPECT_EQ(TextOf("UNDER_REPLICATED"),
             "fewer copies than wanted: it waits for its turn (1 group)");

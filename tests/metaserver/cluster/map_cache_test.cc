@@ -7,19 +7,32 @@ namespace {
 
 using MapCacheTest = ClusterFixture;
 
-TEST_F(MapCacheTest, OnlyWhatIsNewerIsAChange) {
-  Build(3, 3);
-  const uint64_t version = Map()->version;
-  EXPECT_EQ(Map()->ChangesSince(0).groups_size(), Groups());
-  EXPECT_EQ(Map()->ChangesSince(version).groups_size(), 0);
-  EXPECT_EQ(Map()->ChangesSince(version).servers_size(), 0);
-  EXPECT_EQ(Map()->ChangesSince(version).version(), version);
-  EXPECT_EQ(Map()->ChangesSince(version - 1).groups_size(), Groups());
+TEST_F(MapCacheTest, KeptUpRowByRowItEqualsOneThatIsLoaded) {
+  Build(4, 3);
+  Kill(2);
+  Pass(35s);
+  ASSERT_THAT(Restart(3), IsOk());
+  Pass(1s);
+  const auto kept = Map();
+  const auto loaded = *MapCache(state_).Get();
+  EXPECT_EQ(kept->version, loaded->version);
+  ASSERT_EQ(kept->groups.size(), loaded->groups.size());
+  for (const auto& [id, group] : loaded->groups) {
+    EXPECT_EQ(kept->groups.at(id).SerializeAsString(), group.SerializeAsString());
+    EXPECT_EQ(kept->groups.VersionOf(id), group.changed_at());
+  }
+  for (const auto& [id, server] : loaded->servers) {
+    EXPECT_EQ(kept->servers.at(id).SerializeAsString(), server.SerializeAsString());
+    EXPECT_EQ(kept->groups_by_disk.at(id), loaded->groups_by_disk.at(id));
+  }
 }
 
-TEST_F(MapCacheTest, AVersionFromNowhereGetsTheWholeMap) {
+TEST_F(MapCacheTest, AChangeParsesNoOtherRow) {
   Build(3, 3);
-  EXPECT_EQ(Map()->ChangesSince(1u << 30).groups_size(), Groups());
+  const auto before = Map();
+  ASSERT_THAT(Restart(1), IsOk());
+  EXPECT_EQ(Map()->FindGroup(PgId(1)), before->FindGroup(PgId(1)));
+  EXPECT_EQ(Map()->FindServer(ServerId(2)), before->FindServer(ServerId(2)));
 }
 
 TEST_F(MapCacheTest, ReadsAgainOnlyAfterAChange) {

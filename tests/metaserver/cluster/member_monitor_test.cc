@@ -162,6 +162,28 @@ TEST_F(RuleM8Monitor, AfterAPauseOfTheMetaserverNobodyCountsAsSilent) {
   EXPECT_EQ(ActiveGroups(3), 0);
 }
 
+TEST_F(MemberMonitorTest, ALeaderThatFallsBehindWithHeartbeatsThrowsNobodyOut) {
+  constexpr uint32_t kDisks = 50;
+  Found(1);
+  for (uint32_t number = 1; number <= kDisks; ++number) ASSERT_THAT(Join(number), IsOk());
+  Pass(7s);
+  const auto count_gone = [this] {
+    return std::ranges::count_if(Map()->servers, [this](const auto& entry) {
+      return registry_->View(entry.second).presence == ServerView::Presence::kGone;
+    });
+  };
+  // Each disk has its turn only every 5 s.
+  for (uint32_t turn = 0; turn < 2 * kDisks; ++turn) {
+    clock_.Advance(100ms);
+    ASSERT_THAT(Beat(turn % kDisks + 1), IsOk());
+    Look();
+    ASSERT_EQ(count_gone(), 0) << "turn " << turn;
+  }
+  Kill(3);
+  Pass(4s);
+  EXPECT_EQ(count_gone(), 1);
+}
+
 TEST_F(MemberMonitorTest, TheThreadLooksByItself) {
   Build(3, 3);
   servers_[2].incarnation++;

@@ -42,6 +42,7 @@ class MovingWorld {
       group.set_epoch(1);
       Activate(group);
       groups_[PgId(group.id())] = group;
+      sizes_[PgId(group.id())] = {};
     }
   }
 
@@ -124,9 +125,10 @@ class MovingWorld {
       EXPECT_EQ(group.members_size(), static_cast<int>(copies)) << group.ShortDebugString();
     }
   }
-  std::map<PgId, v1::PlacementGroup>& groups() { return groups_; }
-  std::map<PgId, GroupSize>& sizes() { return sizes_; }
+  IdTable<PgId, v1::PlacementGroup>& groups() { return groups_; }
+  GroupSizes& sizes() { return sizes_; }
   int planned() const { return planned_; }
+  uint64_t moved_bytes() const { return moved_bytes_; }
   MovePolicy policy_;
 
  private:
@@ -152,6 +154,7 @@ class MovingWorld {
       }
       if (was == nullptr) {
         EXPECT_EQ(member.state(), v1::MEMBER_SYNCING);
+        moved_bytes_ += sizes_[PgId(after.id())].bytes;
       }
     }
     const bool somebody_left = CountActive(after) < CountActive(before);
@@ -179,10 +182,11 @@ class MovingWorld {
   }
 
   std::map<PoolId, v1::Pool> pools_;
-  std::map<PgId, v1::PlacementGroup> groups_;
-  std::map<ServerId, PlacementTarget> targets_;
-  std::map<PgId, GroupSize> sizes_;
+  IdTable<PgId, v1::PlacementGroup> groups_;
+  IdTable<ServerId, PlacementTarget> targets_;
+  GroupSizes sizes_;
   int planned_ = 0;
+  uint64_t moved_bytes_ = 0;
 };
 
 }  // namespace cairn

@@ -294,14 +294,13 @@ TEST(PlanMoves, AReturningServerIsCaughtUpOrReleasedAndBalanceComesBack) {
   }
 }
 
-TEST(PlanMoves, NothingMovesForBalanceWhileAGroupIsLost) {
-  MovingWorld world(3, 1);
+TEST(PlanMoves, NothingMovesForBalanceBesideADiskThatMayBeBackSoon) {
+  MovingWorld world(3, 2);
   world.Settle();
-  world.Lose(1, 1s);
+  world.server(1).view.presence = Presence::kQuiet;
   world.AddServer(4);
   EXPECT_TRUE(world.Plan().empty());
-  world.Return(1);
-  world.Step();
+  world.server(1).view.presence = Presence::kAlive;
   EXPECT_FALSE(world.Plan().empty());
 }
 

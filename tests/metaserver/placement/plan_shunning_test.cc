@@ -43,7 +43,7 @@ class AilingPlansTest : public ::testing::Test {
   bool Shuns(uint32_t id) { return PlanShunning(shape_).contains(ServerId(id)); }
 
   std::map<PoolId, v1::Pool> pools_;
-  std::map<PgId, v1::PlacementGroup> groups_;
+  IdTable<PgId, v1::PlacementGroup> groups_;
   v1::PlacementGroup& group_ = groups_[PgId(1)];
   ClusterShape shape_{&pools_, &groups_, {}, {}, {}};
 };

@@ -71,7 +71,7 @@ class SlowMembersTest : public ::testing::Test {
 
   std::map<PoolId, v1::Pool> pools_;
   v1::Pool& pool_ = pools_[PoolId(1)];
-  std::map<PgId, v1::PlacementGroup> groups_;
+  IdTable<PgId, v1::PlacementGroup> groups_;
   v1::PlacementGroup& group_ = groups_[PgId(1)];
   ClusterShape shape_{&pools_, &groups_, {}, {}, {}};
 };

@@ -7,7 +7,6 @@
 namespace cairn {
 namespace {
 
-constexpr PoolId kPool{1};
 constexpr ServerId k1{1};
 constexpr ServerId k2{2};
 constexpr ServerId k3{3};
@@ -16,14 +15,14 @@ constexpr ServerId k4{4};
 TEST(TargetLoads, AServerTwiceAsLargeCarriesTwiceAsMuch) {
   HandMadeShape shape(2, 2);
   shape.server(1).total_bytes = 2000;
-  shape.server(2).total_bytes = 1000;
+  shape.server(1).available_bytes = 1800;
   shape.AddGroup(1, {1, 2});
   shape.AddGroup(2, {1});
   const ClusterShape looked = shape.Shape();
   TargetLoads loads(looked);
-  EXPECT_DOUBLE_EQ(loads.LoadOf(kPool, k1), loads.LoadOf(kPool, k2));
-  loads.Add(kPool, k2);
-  EXPECT_GT(loads.LoadOf(kPool, k2), loads.LoadOf(kPool, k1));
+  EXPECT_DOUBLE_EQ(loads.LoadOf(shape.group(1), k1), loads.LoadOf(shape.group(1), k2));
+  loads.Add(shape.group(1), k2);
+  EXPECT_GT(loads.LoadOf(shape.group(1), k2), loads.LoadOf(shape.group(1), k1));
 }
 
 TEST(TargetLoads, AServerOfUnknownSizeCountsAsAverage) {
@@ -33,7 +32,7 @@ TEST(TargetLoads, AServerOfUnknownSizeCountsAsAverage) {
   shape.AddGroup(2, {2});
   const ClusterShape looked = shape.Shape();
   const TargetLoads loads(looked);
-  EXPECT_DOUBLE_EQ(loads.LoadOf(kPool, k1), loads.LoadOf(kPool, k2));
+  EXPECT_DOUBLE_EQ(loads.LoadOf(shape.group(1), k1), loads.LoadOf(shape.group(1), k2));
 }
 
 TEST(TargetLoads, WhoLeavesIsNoLoad) {
@@ -41,8 +40,8 @@ TEST(TargetLoads, WhoLeavesIsNoLoad) {
   MakeInactive(*shape.AddGroup(1, {1, 2}).mutable_members(1), v1::MEMBER_LEAVING);
   const ClusterShape looked = shape.Shape();
   const TargetLoads loads(looked);
-  EXPECT_EQ(loads.LoadOf(kPool, k1), 1);
-  EXPECT_EQ(loads.LoadOf(kPool, k2), 0);
+  EXPECT_EQ(loads.LoadOf(shape.group(1), k1), 1);
+  EXPECT_EQ(loads.LoadOf(shape.group(1), k2), 0);
 }
 
 TEST(TargetLoads, PrimariesAreCountedAndMove) {
@@ -51,11 +50,11 @@ TEST(TargetLoads, PrimariesAreCountedAndMove) {
   shape.AddGroup(2, {1, 2});
   const ClusterShape looked = shape.Shape();
   TargetLoads loads(looked);
-  EXPECT_EQ(loads.PrimariesOf(kPool, k1), 2);
-  EXPECT_EQ(loads.PrimariesOf(kPool, k2), 0);
-  loads.MovePrimary(kPool, k1, k2);
-  EXPECT_EQ(loads.PrimariesOf(kPool, k1), 1);
-  EXPECT_EQ(loads.PrimariesOf(kPool, k2), 1);
+  EXPECT_EQ(loads.PrimariesOf(shape.group(1), k1), 2);
+  EXPECT_EQ(loads.PrimariesOf(shape.group(1), k2), 0);
+  loads.MovePrimary(shape.group(1), k1, k2);
+  EXPECT_EQ(loads.PrimariesOf(shape.group(1), k1), 1);
+  EXPECT_EQ(loads.PrimariesOf(shape.group(1), k2), 1);
 }
 
 TEST(TargetLoads, OneOnTheSameHostIsNearerThanAllOnTheSameRack) {
@@ -89,10 +88,10 @@ TEST(TargetLoads, EachPoolIsSpreadByItself) {
   for (uint32_t id = 5; id <= 8; ++id) shape.AddGroup(id, {2}).set_pool(2);
   const ClusterShape looked = shape.Shape();
   const TargetLoads loads(looked);
-  EXPECT_EQ(loads.LoadOf(kPool, k1), 4);
-  EXPECT_EQ(loads.LoadOf(kPool, k2), 0);
-  EXPECT_EQ(loads.LoadOf(PoolId(2), k1), 0);
-  EXPECT_EQ(loads.PrimariesOf(PoolId(2), k2), 4);
+  EXPECT_EQ(loads.LoadOf(shape.group(1), k1), 4);
+  EXPECT_EQ(loads.LoadOf(shape.group(1), k2), 0);
+  EXPECT_EQ(loads.LoadOf(shape.group(5), k1), 0);
+  EXPECT_EQ(loads.PrimariesOf(shape.group(5), k2), 4);
   // Four groups each, and all data of one pool on one server.
   EXPECT_TRUE(loads.MoveImproves(shape.group(1), k1, k2));
   EXPECT_TRUE(loads.MoveImproves(shape.group(5), k2, k1));

@@ -59,6 +59,12 @@ class FakeClusterView final : public ClusterSpace, public PlacementGroups {
   void Ensure(PoolId pool, std::function<void(Status)> done) override {
     done(pool == PoolId(1) ? OkStatus() : Status(Code::kNotFound, "no such pool"));
   }
+  Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const override {
+    v1::ClusterMap map;
+    map.set_version(request.since() + 1);
+    map.add_pools()->set_id(1);
+    return map;
+  }
 };
 
 class ServiceTest : public ::testing::Test {

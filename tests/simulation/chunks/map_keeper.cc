@@ -219,6 +219,7 @@ ClusterShape MapKeeper::Shape() const {
     target.silence = registry_.Silence(id);
     target.draining = draining_ == id;
   }
+  for (const auto& [id, group] : groups_) shape.sizes[id] = {};
   return shape;
 }
 

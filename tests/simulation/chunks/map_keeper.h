@@ -33,7 +33,7 @@ class MapKeeper {
   void AddServer(const v1::ServerRecord& record);
   void AddGroup(const v1::PlacementGroup& group);
 
-  const std::map<PgId, v1::PlacementGroup>& groups() const { return groups_; }
+  const IdTable<PgId, v1::PlacementGroup>& groups() const { return groups_; }
   const v1::PlacementGroup& group(PgId id) const { return groups_.at(id); }
   const std::map<ServerId, v1::ServerRecord>& servers() const { return servers_; }
   Callee Locate(ServerId server) const { return {servers_.at(server).frames().port(), server}; }
@@ -114,7 +114,7 @@ class MapKeeper {
   uint64_t version_ = 1;
   uint64_t leaders_ = 0;
   std::map<ServerId, v1::ServerRecord> servers_;
-  std::map<PgId, v1::PlacementGroup> groups_;
+  IdTable<PgId, v1::PlacementGroup> groups_;
   std::map<PoolId, v1::Pool> pools_;
   std::map<ServerId, ServerId> replaced_;
   uint64_t scrub_order_ = 0;

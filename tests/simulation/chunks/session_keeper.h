@@ -9,6 +9,7 @@
 
 #include "cairn/v1/cluster.pb.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/placement/id_table.h"
 #include "metaserver/sessions/admission.h"
 #include "tests/simulation/chunks/chunk_world.h"
 
@@ -18,7 +19,7 @@ namespace cairn::simulation::chunks {
 class SessionKeeper {
  public:
   using Servers = std::map<ServerId, v1::ServerRecord>;
-  using Groups = std::map<PgId, v1::PlacementGroup>;
+  using Groups = IdTable<PgId, v1::PlacementGroup>;
   // Commits something after a while, or never.
   using Committer = std::function<void(std::function<void()>)>;
   SessionKeeper(ChunkWorld& world, const Clock& clock, const ServerRegistry& registry,

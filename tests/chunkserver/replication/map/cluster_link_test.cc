@@ -1,6 +1,9 @@
 #include "chunkserver/replication/map/cluster_link.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include <thread>
 
 #include "tests/chunkserver/replication/replication_cluster.h"
 
@@ -12,6 +15,10 @@ class FakeMetaserver final : public MetaserverCaller {
  public:
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response, Deadline) override {
+    if (method == "/cairn.v1.Cluster/ActivateGroups") {
+      return on_activate(dynamic_cast<const v1::ActivateGroupsRequest&>(request),
+                         dynamic_cast<v1::ActivateGroupsResponse&>(response));
+    }
     absl::MutexLock lock(&mu_);
     if (method == "/cairn.v1.Cluster/Join") {
       ++joins_;
@@ -24,6 +31,7 @@ class FakeMetaserver final : public MetaserverCaller {
     if (method != "/cairn.v1.Cluster/Heartbeat") return OkStatus();
     ++heartbeats_;
     last_version_ = dynamic_cast<const v1::HeartbeatRequest&>(request).map_version();
+    last_own_ = dynamic_cast<const v1::HeartbeatRequest&>(request).own_groups();
     RETURN_IF_ERROR(heartbeat_);
     v1::ClusterMap& map = *dynamic_cast<v1::HeartbeatResponse&>(response).mutable_changes();
     map = map_;
@@ -63,9 +71,16 @@ class FakeMetaserver final : public MetaserverCaller {
     absl::MutexLock lock(&mu_);
     return learned_;
   }
+  v1::OwnGroups last_own() {
+    absl::MutexLock lock(&mu_);
+    return last_own_;
+  }
+
+  std::function<Status(const v1::ActivateGroupsRequest&, v1::ActivateGroupsResponse&)> on_activate;
 
  private:
   absl::Mutex mu_;
+  v1::OwnGroups last_own_;
   Status join_;
   Status heartbeat_;
   v1::ClusterMap map_;
@@ -107,6 +122,62 @@ TEST_F(ClusterLinkTest, JoinsAndThenHoldsALease) {
   EXPECT_EQ(table_.incarnation(), Incarnation(2));
   link_.RefreshSoon();
   EXPECT_TRUE(Eventually([&] { return metaserver_.last_version() == 17; }));
+}
+
+TEST_F(ClusterLinkTest, APageOfTheMapIsNoLease) {
+  v1::ClusterMap page;
+  page.mutable_next()->set_group(8);
+  v1::PlacementGroup& group = *page.add_groups();
+  group.set_id(8);
+  group.set_epoch(1);
+  group.add_members()->set_server(4);
+  group.mutable_members(0)->set_state(v1::MEMBER_SYNCING);
+  metaserver_.AnswerMap(page);
+  link_.Start();
+  ASSERT_TRUE(Eventually([&] { return metaserver_.last_own().after() == 8; }));
+  EXPECT_EQ(metaserver_.last_own().held_size(), 1);
+  EXPECT_EQ(metaserver_.last_version(), 0u);
+  EXPECT_FALSE(table_.CheckLease().ok());
+  metaserver_.AnswerMap({});
+  ASSERT_TRUE(Eventually([&] { return table_.CheckLease().ok(); }));
+  EXPECT_EQ(metaserver_.last_version(), 17u);
+}
+
+TEST_F(ClusterLinkTest, TheRowsOfStoredGroupsAreWantedUntilTheySayWhetherTheChunksStay) {
+  v1::ClusterMap map;
+  for (const uint32_t id : {1u, 2u}) {
+    v1::PlacementGroup& group = *map.add_groups();
+    group.set_id(id);
+    group.set_epoch(2);
+    group.set_activated_epoch(id);
+  }
+  table_.Apply(map, true);
+  table_.WantUnsettled({PgId(1), PgId(2), PgId(3)});
+  EXPECT_THAT(table_.TakeOwnGroups().wanted(), testing::ElementsAre(1, 3));
+  EXPECT_THAT(table_.TakeOwnGroups().wanted(), testing::IsEmpty());
+}
+
+TEST_F(ClusterLinkTest, GroupsThatAreReadyAtOnceShareACallAndGetTheirOwnAnswers) {
+  std::atomic<int> largest = 0;
+  metaserver_.on_activate = [&](const auto& request, auto& response) {
+    largest = std::max(largest.load(), request.groups_size());
+    for (const auto& asked : request.groups()) {
+      if (asked.group() % 2 == 0) response.mutable_changes()->add_groups()->set_id(asked.group());
+    }
+    std::this_thread::yield();
+    return OkStatus();
+  };
+  const Deadline deadline = Deadline::After(std::chrono::seconds(20));
+  std::vector<std::jthread> threads;
+  for (uint32_t id = 1; id <= 4; ++id) {
+    threads.emplace_back([&, id] {
+      while (largest < 2 && !deadline.Passed()) {
+        EXPECT_EQ(link_.ActivateGroup(PgId(id), Epoch(1), {}).ok(), id % 2 == 0);
+      }
+    });
+  }
+  threads.clear();
+  EXPECT_GE(largest, 2);
 }
 
 TEST_F(ClusterLinkTest, WhoTheMetaserversAreComesWithTheHeartbeat) {

@@ -1,0 +1,135 @@
+#include "metaserver/placement/failure_domains.h"
+
+#include <algorithm>
+#include <cmath>
+#include <string>
+
+namespace cairn {
+namespace {
+
+constexpr int kHalvings = 80;
+
+using NameOfDomain = std::string (*)(const PlacementTarget&);
+
+// A disk without a name at this level is a domain by itself.
+std::vector<std::vector<DiskRoom>> SplitBy(std::span<const DiskRoom> disks, NameOfDomain name_of) {
+  std::vector<std::vector<DiskRoom>> parts;
+  absl::flat_hash_map<std::string, size_t> places;
+  for (const DiskRoom& each : disks) {
+    const std::string name = name_of(*each.disk);
+    const size_t place =
+        name.empty() ? parts.size() : places.try_emplace(name, parts.size()).first->second;
+    if (place == parts.size()) parts.emplace_back();
+    parts[place].push_back(each);
+  }
+  return parts;
+}
+
+std::string ChunkserverName(const PlacementTarget& disk) {
+  return disk.chunkserver == ServerId() ? ""
+                                        : "chunkserver " + std::to_string(disk.chunkserver.value);
+}
+std::string HostName(const PlacementTarget& disk) {
+  return disk.host.empty() ? ChunkserverName(disk) : "host " + disk.host;
+}
+std::string RackName(const PlacementTarget& disk) {
+  return disk.rack.empty() ? HostName(disk) : "rack " + disk.rack;
+}
+std::string NoName(const PlacementTarget& /*disk*/) {
+  return "";
+}
+
+// Returns the largest value up to `most` that fits. Smaller ones fit too.
+template <typename Fits>
+double LargestThatFits(double most, const Fits& fits) {
+  if (fits(most)) return most;
+  double least = 0;
+  for (int i = 0; i < kHalvings; ++i) {
+    const double middle = (least + most) / 2;
+    (fits(middle) ? least : most) = middle;
+  }
+  return least;
+}
+
+}  // namespace
+
+FailureDomains::FailureDomains(std::span<const DiskRoom> disks)
+    : disk_count_(static_cast<uint32_t>(disks.size())) {
+  std::vector<std::vector<DiskRoom>> parts;
+  for (const NameOfDomain name_of : {RackName, HostName, ChunkserverName, NoName}) {
+    if (parts.size() <= 1) parts = SplitBy(disks, name_of);
+  }
+  for (std::vector<DiskRoom>& part : parts) {
+    Domain& domain = domains_.emplace_back(Domain{std::move(part), 0});
+    for (const DiskRoom& each : domain.disks) domain.room += each.bytes;
+    room_ += domain.room;
+  }
+}
+
+double FailureDomains::FewestCopies(uint32_t copies) const {
+  return std::floor(copies / static_cast<double>(domains_.size()));
+}
+
+double FailureDomains::MostCopies(uint32_t copies) const {
+  return std::ceil(copies / static_cast<double>(domains_.size()));
+}
+
+// A domain with too few disks for its part leaves the rest to the others.
+double FailureDomains::RoomForFiles(uint32_t copies) const {
+  copies = std::min(copies, disk_count_);
+  if (copies == 0) return 0;
+  double most = MostCopies(copies);
+  const auto places = [&] {
+    double sum = 0;
+    for (const Domain& each : domains_)
+      sum += std::min(most, static_cast<double>(each.disks.size()));
+    return sum;
+  };
+  while (places() < copies) ++most;
+  return LargestThatFits(room_ / copies, [&](double files) {
+    double lacking = copies * files;
+    for (const Domain& domain : domains_) {
+      double room = 0;
+      for (const DiskRoom& each : domain.disks) room += std::min(each.bytes, files);
+      const double fewest =
+          std::min(FewestCopies(copies), static_cast<double>(domain.disks.size()));
+      if (room + 0.5 < fewest * files) return false;
+      lacking -= std::min(room, most * files);
+    }
+    return lacking < 0.5;  // Less than a byte is a rounding error.
+  });
+}
+
+absl::flat_hash_map<ServerId, double> FailureDomains::EvenBytes(
+    const std::map<uint32_t, double>& stored) const {
+  double total = 0;
+  double fewest = 0;
+  double most = 0;
+  double one_copy = 0;
+  for (const auto& [wanted, bytes] : stored) {
+    const uint32_t copies = std::min(wanted, disk_count_);
+    total += copies * bytes;
+    fewest += FewestCopies(copies) * bytes;
+    most += MostCopies(copies) * bytes;
+    one_copy += bytes;
+  }
+  const auto bytes_of = [&](const Domain& domain, double share) {
+    const double limit = static_cast<double>(domain.disks.size()) * one_copy;
+    return std::min(std::clamp(share * domain.room, fewest, most), limit);
+  };
+  const double share = LargestThatFits(total, [&](double tried) {
+    double sum = 0;
+    for (const Domain& domain : domains_) sum += bytes_of(domain, tried);
+    return sum <= total;
+  });
+  absl::flat_hash_map<ServerId, double> even;
+  for (const Domain& domain : domains_) {
+    for (const DiskRoom& each : domain.disks) {
+      const double part = domain.room > 0 ? each.bytes / domain.room : 0;
+      even[each.disk->id] = std::min(part * bytes_of(domain, share), one_copy);
+    }
+  }
+  return even;
+}
+
+}  // namespace cairn

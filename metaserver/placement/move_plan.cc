@@ -1,0 +1,256 @@
+#include "metaserver/placement/move_plan.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "common/hash.h"
+
+namespace cairn {
+namespace {
+
+// No group moves to a disk that it would leave with less than this part of its room.
+constexpr double kLeastRoomLeft = 0.03;
+// Loads change while a copy is made, and that must not throw the copy away.
+constexpr double kWelcomeLoadFactor = 1.15;
+// Loads say nothing while the size of more than one group in so many is not known.
+constexpr size_t kGroupsPerUnknownSize = 100;
+
+// Nobody can tell the size of a group whose primary is gone.
+bool AreSizesKnown(const ClusterShape& shape) {
+  size_t unknown = 0;
+  for (const auto& [id, group] : *shape.groups) {
+    if (shape.sizes.contains(id) || group.lost()) continue;
+    const v1::Member* primary = PrimaryOf(group);
+    const PlacementTarget* target =
+        primary == nullptr ? nullptr : shape.targets.Find(ServerId(primary->server()));
+    if (target != nullptr && MayServe(*primary, target->view)) ++unknown;
+  }
+  return unknown * kGroupsPerUnknownSize <= shape.groups->size();
+}
+
+// A heartbeat that is late, or that a new leader has yet to hear, is no reason to drop a member.
+bool IsSound(const PlacementTarget& target) {
+  return target.view.presence != ServerView::Presence::kGone && !target.view.ailing() &&
+         !target.draining;
+}
+
+bool IsThereToStay(const PlacementTarget& target) {
+  return target.view.reliable() && !target.draining;
+}
+
+PlacementTarget AsIfNotSlow(PlacementTarget target) {
+  target.view.slow = false;
+  if (!target.view.wavers()) target.view.ailing_for = Duration::zero();
+  return target;
+}
+
+}  // namespace
+
+MovePlan::MovePlan(const ClusterShape& shape, const MovePolicy& policy)
+    : shape_(shape),
+      policy_(policy),
+      loads_(shape, policy),
+      slow_members_(shape, policy),
+      knows_sizes_(AreSizesKnown(shape)) {
+  standings_.reserve(shape.groups->size());
+  for (const auto& [id, group] : *shape.groups) {
+    const bool may_move = IsActivated(group) && !group.lost();
+    if (may_move) standings_.push_back(Assess(group));
+    if (may_move && standings_.back().is_whole()) continue;
+    held_.insert(id);
+    if (group.lost()) continue;
+    CountCopiesUnderWay(group);
+    MarkUnsettled(group);
+    if (may_move) ChooseWhoGoes(standings_.back());
+  }
+}
+
+const PlacementTarget& MovePlan::TargetOf(uint32_t server) const {
+  static const PlacementTarget kUnknown;
+  const PlacementTarget* found = shape_.targets.Find(ServerId(server));
+  return found == nullptr ? kUnknown : *found;
+}
+
+MovePlan::Traffic MovePlan::TrafficOf(ServerId disk) const {
+  const auto found = traffic_.find(disk);
+  return found == traffic_.end() ? Traffic() : found->second;
+}
+
+bool MovePlan::IsFreeToMove(const v1::PlacementGroup& group) const {
+  return !held_.contains(PgId(group.id())) && shape_.sizes.contains(PgId(group.id()));
+}
+
+GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
+  GroupStanding standing;
+  standing.group = &group;
+  const auto pool = shape_.pools->find(PoolId(group.pool()));
+  standing.wanted = pool == shape_.pools->end() ? 0 : pool->second.copies();
+  standing.bytes = loads_.BytesOf(group);
+  for (const v1::Member& member : group.members()) {
+    if (MayServe(member, TargetOf(member.server()).view)) ++standing.serving;
+  }
+  const bool last_copy = IsLastCopy(standing.serving, standing.wanted);
+  const auto count = [&](const v1::Member& member, const PlacementTarget& target) {
+    if (MayServe(member, target.view) && IsThereToStay(target)) ++standing.settled;
+    if (CountsAsCopy(member, target, last_copy, policy_)) ++standing.counted;
+  };
+  for (const v1::Member& member : group.members()) {
+    const PlacementTarget& target = TargetOf(member.server());
+    const bool is_tolerated = target.view.slow && slow_members_.AreNeeded(group);
+    is_tolerated ? count(member, AsIfNotSlow(target)) : count(member, target);
+  }
+  return standing;
+}
+
+// A syncing member whose server is there is being copied to, or about to be. Copies that may never
+// end must not use up the turns of those that can.
+void MovePlan::CountCopiesUnderWay(const v1::PlacementGroup& group) {
+  const v1::Member* primary = PrimaryOf(group);
+  for (const v1::Member& member : group.members()) {
+    if (member.state() != v1::MEMBER_SYNCING || primary == nullptr) continue;
+    const ServerView& view = TargetOf(member.server()).view;
+    if (view.presence == ServerView::Presence::kGone || view.ailing()) continue;
+    if (!TargetOf(primary->server()).view.hung) ++traffic_[ServerId(member.server())].copies_in;
+    ++traffic_[ServerId(primary->server())].copies_out;
+  }
+}
+
+void MovePlan::MarkUnsettled(const v1::PlacementGroup& group) {
+  for (const v1::Member& member : group.members()) {
+    traffic_[ServerId(member.server())].is_unsettled = true;
+  }
+}
+
+// No row says whom a new member replaces, so each plan decides that anew. Whoever goes is no load.
+void MovePlan::ChooseWhoGoes(GroupStanding& standing) {
+  const v1::PlacementGroup& group = *standing.group;
+  if (standing.wanted == 0 || standing.settled < standing.wanted) return;
+  standing.leaver = ChooseLeaver(group);
+  const bool has_surplus = standing.serving > standing.wanted;
+  for (const v1::Member& member : group.members()) {
+    if (member.state() != v1::MEMBER_SYNCING) continue;
+    const ServerId server(member.server());
+    const bool has_place = standing.settled == standing.wanted && !standing.comer;
+    if (has_place && standing.leaver && IsWelcome(group, server, *standing.leaver)) {
+      standing.comer = server;
+    } else {
+      loads_.Remove(group, server);
+    }
+  }
+  const bool rests_on_loads = standing.leaver && IsThereToStay(TargetOf(standing.leaver->value));
+  if ((!has_surplus && !standing.comer) || (rests_on_loads && !knows_sizes_))
+    standing.leaver.reset();
+  if (standing.leaver) loads_.Remove(group, *standing.leaver);
+}
+
+// One that is there and has no more than its share stays: it has much of the data, or moves in for
+// balance.
+bool MovePlan::IsWelcome(const v1::PlacementGroup& group, ServerId comer, ServerId leaver) const {
+  if (!IsSound(TargetOf(comer.value))) return false;
+  if (!shape_.targets.contains(leaver)) return true;
+  if (const int gained = loads_.NearnessGained(group, leaver, comer); gained != 0)
+    return gained < 0;
+  // A new leader has not heard yet what the move is for.
+  if (!knows_sizes_ || !shape_.sizes.contains(PgId(group.id()))) return true;
+  return loads_.LoadOf(group, comer) <= kWelcomeLoadFactor * loads_.LoadOf(group, leaver);
+}
+
+// Draining and wavering servers first; then slow ones that are not needed; then whoever shares rack
+// or host with another member; then the most loaded. The primary last of equals, for a change of
+// primary makes clients wait.
+std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) const {
+  std::optional<std::tuple<bool, bool, int, double, bool, uint64_t>> best;
+  std::optional<ServerId> leaver;
+  const v1::Member* primary = PrimaryOf(group);
+  for (const v1::Member& member : group.members()) {
+    if (member.state() != v1::MEMBER_ACTIVE) continue;
+    const PlacementTarget& target = TargetOf(member.server());
+    // The last member has just been copied to, and was welcome with so much more.
+    const bool is_last = &member == &*group.members().rbegin() && loads_.BytesOf(group) > 0;
+    const double load = loads_.LoadOf(group, target.id) / (is_last ? kWelcomeLoadFactor : 1);
+    const std::tuple rank(target.draining || target.view.wavers(),
+                          target.view.slow && !slow_members_.AreNeeded(group),
+                          loads_.Neighbours(group, target), load, &member != primary,
+                          MixBits((uint64_t{group.id()} << 32) | member.server()));
+    if (best.has_value() && rank <= *best) continue;
+    best = rank;
+    leaver = ServerId(member.server());
+  }
+  return leaver;
+}
+
+bool MovePlan::HasRoomFor(const v1::PlacementGroup& group, ServerId disk) const {
+  const TargetLoads::Disk& load = loads_.DiskOf(disk);
+  const auto bytes = static_cast<double>(loads_.BytesOf(group));
+  return bytes == 0 || load.bytes + bytes <= (1 - kLeastRoomLeft) * load.room;
+}
+
+DiskRanking::Choice MovePlan::ChooseTarget(
+    const v1::PlacementGroup& group, absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
+  const TargetLoads::Scale scale = loads_.ScaleOf(group);
+  const auto [ranking, is_new] = rankings_.try_emplace(scale);
+  if (is_new) {
+    for (const auto& [id, target] : shape_.targets) {
+      if (!target.view.answers() || !IsOpenForGroups(target, policy_)) continue;
+      ranking->second.Set(target, loads_.LoadOn(scale, id));
+    }
+  }
+  return ranking->second.Best(loads_.StayingMembers(group), [&](const PlacementTarget& target) {
+    return is_allowed(target) && FindMember(group, target.id) == nullptr &&
+           HasRoomFor(group, target.id);
+  });
+}
+
+void MovePlan::UpdateRankings(const v1::PlacementGroup& group, ServerId disk) {
+  for (const TargetLoads::Scale scale : {TargetLoads::kByteScale, loads_.GenerationOf(group)}) {
+    const auto ranking = rankings_.find(scale);
+    if (ranking == rankings_.end() || !ranking->second.Has(disk)) continue;
+    ranking->second.Set(TargetOf(disk.value), loads_.LoadOn(scale, disk));
+  }
+}
+
+void MovePlan::NoteRepair(const v1::PlacementGroup& group) {
+  for (const v1::Member& member : group.members()) {
+    traffic_[ServerId(member.server())].repairs = true;
+  }
+}
+
+void MovePlan::AddMember(const v1::PlacementGroup& group, ServerId disk,
+                         std::optional<ServerId> leaver) {
+  v1::PlacementGroup next = group;
+  v1::Member& member = *next.add_members();
+  member.set_server(disk.value);
+  member.set_state(v1::MEMBER_SYNCING);
+  ++traffic_[disk].copies_in;
+  ++traffic_[ServerId(PrimaryOf(group)->server())].copies_out;
+  loads_.Add(group, disk);
+  UpdateRankings(group, disk);
+  if (leaver) {
+    loads_.Remove(group, *leaver);
+    UpdateRankings(group, *leaver);
+  } else {
+    NoteRepair(next);
+  }
+  MarkUnsettled(next);
+  Change(group, std::move(next));
+}
+
+void MovePlan::HandOver(const v1::PlacementGroup& group, ServerId successor) {
+  v1::PlacementGroup next = group;
+  auto& members = *next.mutable_members();
+  const auto found = std::find_if(members.begin(), members.end(), [&](const v1::Member& member) {
+    return member.server() == successor.value;
+  });
+  std::swap(*found, *members.begin());
+  loads_.MovePrimary(group, ServerId(PrimaryOf(group)->server()), successor);
+  Change(group, std::move(next));
+}
+
+void MovePlan::Change(const v1::PlacementGroup& before, v1::PlacementGroup next) {
+  held_.insert(PgId(before.id()));
+  BeginEpoch(before, next);
+  updates_.push_back(std::move(next));
+}
+
+}  // namespace cairn
