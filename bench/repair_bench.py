@@ -163,8 +163,8 @@ def is_balanced(c):
     servers = status["chunkservers"]
     counts = [server["active_groups"] for server in servers]
     syncing = any(server["syncing_groups"] for server in servers)
-    rests = not syncing and status["repair"].get("ended")
-    return rests and max(counts) - min(counts) <= 2 and not c.health_codes()
+    rests = not syncing and status["repair"].get("ended") and "rebalance" not in status
+    return rests and 2 * min(counts) >= sum(counts) / len(counts) and not c.health_codes()
 
 
 def one_round(options):
