@@ -49,6 +49,7 @@ void Backfill::AddProgress(const BackfillProgress& more) {
   if (!progress_) progress_ = BackfillProgress{};
   progress_->total_bytes += more.total_bytes;
   progress_->done_bytes += more.done_bytes;
+  progress_->copied_bytes += more.copied_bytes;
 }
 
 // Writes wait for a member at the end of its backfill, and again when it next fails. An ailing one

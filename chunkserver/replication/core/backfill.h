@@ -18,8 +18,9 @@
 namespace cairn {
 
 struct BackfillProgress {
-  uint64_t total_bytes = 0;  // The chunks that differed at the start have this size.
-  uint64_t done_bytes = 0;
+  uint64_t total_bytes = 0;   // The chunks that differed at the start have this size.
+  uint64_t done_bytes = 0;    // So much of that has been compared, and copied where it differed.
+  uint64_t copied_bytes = 0;  // So much has really been sent to the member.
 };
 
 // Thread-compatible.

@@ -54,11 +54,13 @@ Status MemberComparer::CompareMet(const ChunkInfo& info) {
     }
   }
   if (!backfill_) return CompareChunk(info.id);
-  ASSIGN_OR_RETURN(const uint64_t left,
-                   ThrottledCopy(parts_, member_, sender_, *backfill_).Prepare(info));
+  ThrottledCopy copy(parts_, member_, sender_, *backfill_);
+  ASSIGN_OR_RETURN(const uint64_t left, copy.Prepare(info));
+  const uint64_t copied_before = member_.copied_bytes();
   RETURN_IF_ERROR(CompareChunk(info.id));
-  backfill_->AddProgress({.done_bytes = left});
-  return OkStatus();
+  const uint64_t sent = member_.copied_bytes() - copied_before;
+  backfill_->AddProgress({.done_bytes = left, .copied_bytes = sent});
+  return copy.AwaitThrottle(sent);
 }
 
 // A block that is damaged here must not be passed on as a hole, nor may the member's older one be

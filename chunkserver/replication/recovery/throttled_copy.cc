@@ -20,11 +20,11 @@ Result<uint64_t> ThrottledCopy::Prepare(const ChunkInfo& info) {
     ASSIGN_OR_RETURN(const uint64_t sent, SendAhead(info.id));
     left -= std::min(sent, left);
   }
-  if (left > 0) RETURN_IF_ERROR(AwaitThrottle(left));
   return left;
 }
 
 Status ThrottledCopy::AwaitThrottle(uint64_t bytes) {
+  if (bytes == 0 || !member_.row()->activated) return OkStatus();
   parts_.disk.queue().YieldToClients();
   const Duration wait =
       parts_.disk.throttle().Take(bytes, parts_.table.settings().copy_bytes_per_second());
@@ -46,7 +46,7 @@ Result<uint64_t> ThrottledCopy::SendAhead(ChunkId id) {
     ASSIGN_OR_RETURN(const bool goes_on, SendPiece(own->info, half, piece));
     if (!goes_on) break;
     sent += bytes;
-    backfill_.AddProgress({.done_bytes = bytes});
+    backfill_.AddProgress({.done_bytes = bytes, .copied_bytes = bytes});
   }
   return sent;
 }

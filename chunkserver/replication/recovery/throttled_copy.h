@@ -20,9 +20,10 @@ class ThrottledCopy {
   // differing blocks in small pieces, and waits before each. The comparison then finds what was
   // written meanwhile. Returns the chunk's bytes that have not been counted as progress yet.
   Result<uint64_t> Prepare(const ChunkInfo& info);
+  // Charges the throttle. REQUIRES: no chunk is held.
+  Status AwaitThrottle(uint64_t bytes);
 
  private:
-  Status AwaitThrottle(uint64_t bytes);
   // Returns how many bytes were sent.
   Result<uint64_t> SendAhead(ChunkId id);
   // Returns false if the chunk is not as `planned` any more, or if a block of the piece is damaged.

@@ -164,12 +164,12 @@ TEST_F(GroupStateTest, ShowsTheProgressOfEachBackfillAsLongAsItLasts) {
   EXPECT_THAT(state_.ListProgress(), testing::IsEmpty());
   first->AddProgress({100, 0});
   first->AddProgress({0, 40});
-  first->AddProgress({0, 10});
+  first->AddProgress({0, 10, 3});
   second->AddProgress({7, 0});
   EXPECT_EQ(state_.ListProgress().size(), 2u);
   state_.AbandonBackfill(second);
   EXPECT_THAT(state_.ListProgress(),
-              testing::ElementsAre(testing::Pair(kSecond, testing::FieldsAre(100u, 50u))));
+              testing::ElementsAre(testing::Pair(kSecond, testing::FieldsAre(100u, 50u, 3u))));
   Follow(2, "aas");
   EXPECT_THAT(state_.ListProgress(), testing::IsEmpty());
 }

@@ -112,6 +112,33 @@ TEST_F(BackfillerTest, AThrottledCopyHoldsAChunkForOnePieceOnly) {
   EXPECT_FALSE(cluster_.IsActive(kC));
 }
 
+TEST_F(BackfillerTest, OnlyWhatIsSentIsChargedToTheThrottleAndCountedAsCopied) {
+  constexpr uint64_t kChunks = 3;
+  constexpr uint64_t kChunkBytes = 200 * kBlockSize;
+  cluster_.SetGroup({{kA}, {kB}, {kC}});
+  cluster_.WaitReady(kA);
+  for (uint64_t inode = 1; inode <= kChunks; ++inode) {
+    Write(Chunk(inode), 0, std::string(kChunkBytes, 'a'));
+  }
+  cluster_.Kill(kC);
+  ServeByAAndB();
+  for (uint64_t inode = 1; inode <= kChunks; ++inode) Write(Chunk(inode), 0, Block('b'));
+  // A whole chunk would take 20 s.
+  cluster_.ThrottleCopies(kChunkBytes / 20);
+  cluster_.HoldSynced(true);
+  cluster_.Start(kC);
+  cluster_.Publish();
+  const ReplicationParts& parts = cluster_.replication(kA).parts();
+  BackfillProgress progress;
+  ASSERT_TRUE(Eventually([&] {
+    parts.disk.throttle().NoteClient();
+    progress = parts.groups.Find(kGroup)->ListProgress()[kC];
+    return progress.done_bytes == kChunks * kChunkBytes;
+  }));
+  EXPECT_EQ(progress.total_bytes, kChunks * kChunkBytes);
+  EXPECT_EQ(progress.copied_bytes, kChunks * kBlockSize);
+}
+
 TEST_F(BackfillerTest, BackfillUnderConcurrentWritesEndsEqual) {
   std::mt19937_64 random(Seed());
   ServeByAAndB();
