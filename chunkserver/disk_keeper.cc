@@ -29,8 +29,30 @@ DiskKeeper::DiskKeeper(std::string directory, FileSystem& files, MetaserverCalle
       metaserver_(metaserver),
       open_(std::move(open)),
       end_connections_(std::move(end_connections)),
-      watch_(watch) {
+      watch_(watch),
+      identity_(LoadIdentityOrSpare(files_, directory_)),
+      opener_("disk-opener", [this] { OpenAtStart(); }) {}
+
+void DiskKeeper::OpenAtStart() {
   OpenDisk();
+  std::optional<DiskJoin> waiting;
+  {
+    absl::MutexLock lock(&mu_);
+    opening_ = false;
+    if (!cause_.ok() && !leaving_) waiting = join_;
+  }
+  if (waiting && waiting->held_back) waiting->held_back();
+}
+
+bool DiskKeeper::AwaitOpening(Deadline deadline) const {
+  absl::MutexLock lock(&mu_);
+  const auto has_ended = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !opening_; };
+  return AwaitUntil(mu_, has_ended, deadline);
+}
+
+bool DiskKeeper::is_opening() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return opening_;
 }
 
 DiskKeeper::~DiskKeeper() {
@@ -115,6 +137,7 @@ void DiskKeeper::Join(DiskJoin join) {
     if (leaving_) return;
     join_ = join;
     if (cause_.ok()) return disk_->Join(std::move(join));
+    if (opening_) return;
   }
   if (join.held_back) join.held_back();
 }
@@ -125,6 +148,7 @@ void DiskKeeper::Leave() {
     leaving_ = true;
   }
   thread_.Join();
+  opener_.Join();
   if (DiskServer* disk = Disk()) disk->Leave();
 }
 
@@ -162,6 +186,7 @@ void DiskKeeper::NoteClosed(const Status& cause) {
 }
 
 void DiskKeeper::Run() {
+  opener_.Join();
   while (AwaitEnd()) {
     next_report_ = Deadline::After(Duration::zero());
     CloseDisk();
@@ -253,7 +278,7 @@ void DiskKeeper::OpenDisk() {
   absl::MutexLock lock(&mu_);
   disk_ = *std::move(disk);
   if (has_ended_) return;
-  if (!cause_.ok()) LOG_INFO("a disk is back in use directory={}", directory_);
+  if (!opening_) LOG_INFO("a disk is back in use directory={}", directory_);
   cause_ = OkStatus();
   was_open_ = true;
   if (started_) disk_->Start();

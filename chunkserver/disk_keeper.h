@@ -23,11 +23,14 @@ class DiskKeeper final : public DiskServer {
   // When this returns, nobody uses what the keeper gave out before is_open() turned false.
   using EndConnections = std::function<void(const DiskServer& keeper)>;
 
-  // Tries once to open the disk. `files`, `metaserver` and `watch` must outlive the object.
+  // Begins to open the disk in the background. `files`, `metaserver` and `watch` must outlive the
+  // object.
   DiskKeeper(std::string directory, FileSystem& files, MetaserverCaller& metaserver, Opener open,
              EndConnections end_connections, DiskWatch* watch = nullptr);
   ~DiskKeeper() override;
 
+  // Waits until the first attempt to open the disk has ended. Returns false at the deadline.
+  bool AwaitOpening(Deadline deadline) const;
   // Why the disk is closed, or OK.
   Status cause() const;
   // Tells the metaservers of that. `frames` is where this process listens. It blocks for seconds at
@@ -37,6 +40,7 @@ class DiskKeeper final : public DiskServer {
   const std::string& directory() const override { return directory_; }
   bool is_open() const override { return cause().ok(); }
   bool is_paused() const override;
+  bool is_opening() const override;
   const Dispatcher& dispatcher() const override;
   v1::Hello MakeHello() const override;
   LocalGrants* local_grants() const override;
@@ -54,6 +58,7 @@ class DiskKeeper final : public DiskServer {
 
  private:
   void Ended(const Status& cause, const IdentityFile& identity);
+  void OpenAtStart();
   void Run();
   bool AwaitEnd();
   bool Rest(Duration time);
@@ -77,13 +82,14 @@ class DiskKeeper final : public DiskServer {
   const Opener open_;
   const EndConnections end_connections_;
   DiskWatch* const watch_;
-  // These two are confined to the thread.
+  // These two are confined to the threads.
   Deadline next_report_ = Deadline::After(Duration::zero());
   bool owes_cache_loss_ = false;
 
   mutable absl::Mutex mu_;
   std::unique_ptr<DiskServer> disk_ ABSL_GUARDED_BY(mu_);
-  Status cause_ ABSL_GUARDED_BY(mu_);
+  Status cause_ ABSL_GUARDED_BY(mu_){ErrorCode::kWouldBlock, "the disk is being opened"};
+  bool opening_ ABSL_GUARDED_BY(mu_) = true;
   bool has_ended_ ABSL_GUARDED_BY(mu_) = false;  // The latest opening has reported its end.
   bool was_open_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<IdentityFile> identity_ ABSL_GUARDED_BY(mu_);  // as it was when the disk closed
@@ -91,6 +97,7 @@ class DiskKeeper final : public DiskServer {
   std::optional<Deadline> connections_due_ ABSL_GUARDED_BY(mu_);  // while they are being ended
   bool started_ ABSL_GUARDED_BY(mu_) = false;
   bool leaving_ ABSL_GUARDED_BY(mu_) = false;
+  Thread opener_;  // `thread_` waits for it before it does anything.
   Thread thread_;
 };
 

@@ -74,6 +74,8 @@ class DiskServer {
   virtual bool is_open() const { return true; }
   // It is closed for a shortage, and comes back by itself.
   virtual bool is_paused() const { return false; }
+  // The first attempt to open it is still under way.
+  virtual bool is_opening() const { return false; }
   // What serves the connections that want this disk.
   virtual const Dispatcher& dispatcher() const = 0;
   // What it says of itself.

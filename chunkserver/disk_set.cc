@@ -26,11 +26,22 @@ using Disks = std::vector<std::unique_ptr<DiskServer>>;
 // Those that the cluster knows go first: a chunkserver keeps its number when it gets a new disk.
 Disks KnownFirst(Disks disks) {
   std::stable_partition(disks.begin(), disks.end(),
+                        [](const auto& disk) { return !disk->is_opening(); });
+  std::stable_partition(disks.begin(), disks.end(),
                         [](const auto& disk) { return disk->id() != ServerId(); });
   return disks;
 }
 
 }  // namespace
+
+bool HasDiskToJoinFirst(std::span<const DiskServer* const> disks) {
+  const auto is_known = [](const DiskServer* disk) { return disk->id() != ServerId(); };
+  const bool awaits_known = std::ranges::any_of(
+      disks, [&](const DiskServer* disk) { return disk->is_opening() && is_known(disk); });
+  return std::ranges::any_of(disks, [&](const DiskServer* disk) {
+    return disk->is_open() && (is_known(disk) || !awaits_known);
+  });
+}
 
 DiskSet::DiskSet(Disks disks) : disks_(KnownFirst(std::move(disks))) {
   CAIRN_CHECK(!disks_.empty());
@@ -124,7 +135,8 @@ void DiskSet::Refused(size_t disk, const Status& reason) {
   LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
   std::set<size_t> candidates;
   for (size_t i = 0; i < disks_.size(); ++i) {
-    if (disks_[i]->is_open() || disks_[i]->is_paused()) candidates.insert(i);
+    const DiskServer& each = *disks_[i];
+    if (each.is_opening() || each.is_open() || each.is_paused()) candidates.insert(i);
   }
   Status first;
   {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -15,11 +16,16 @@
 
 namespace cairn {
 
+// Returns whether a set can be made of these disks without waiting for those that are still being
+// opened. That takes an open one which may join first: a new disk may not while a known one could.
+bool HasDiskToJoinFirst(std::span<const DiskServer* const> disks);
+
 // Thread-safe.
 class DiskSet {
  public:
   // In the order of the configuration; those that have an id already count as before those that
-  // are new. REQUIRES: at least one.
+  // are new, and within each kind those that are still being opened come last. REQUIRES: at least
+  // one.
   explicit DiskSet(std::vector<std::unique_ptr<DiskServer>> disks);
 
   size_t size() const { return disks_.size(); }
@@ -38,7 +44,7 @@ class DiskSet {
 
   // The first disk joins, and when the cluster knows it the others do, as disks of its chunkserver.
   // One that is refused or held back is passed over; `all_refused` runs once, with the reason of
-  // the first, when all that are open or paused are refused. Once.
+  // the first, when all that are open, opening or paused are refused. Once.
   void Join(const v1::Endpoint& frames, std::function<void(const Status&)> all_refused);
 
   // As DiskServer's, for all of them. Close: the first error; all were tried.

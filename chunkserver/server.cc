@@ -1,6 +1,7 @@
 #include "chunkserver/server.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <iterator>
 #include <list>
@@ -28,6 +29,9 @@ namespace {
 
 constexpr int kFrameThreads = 3;
 constexpr Duration kNameCheckTime = std::chrono::seconds(1);
+// So long the disks that are open wait for the others, so that as a rule the same one joins first.
+constexpr Duration kOpeningPatience = std::chrono::seconds(2);
+constexpr Duration kOpeningCheckPeriod = std::chrono::milliseconds(100);
 
 // A server that cannot start with its certificate has the metaservers refuse it, so that their logs
 // name it as well. With another role than its own the call is refused before it is read.
@@ -72,6 +76,21 @@ void WarnOfOtherFiles(FileSystem& files, const std::string& directory) {
   }
 }
 
+// An opening takes as long as its disk needs. The service manager limits the time of a start.
+void AwaitFirstDisks(const std::vector<std::unique_ptr<DiskKeeper>>& keepers) {
+  const Deadline patience = Deadline::After(kOpeningPatience);
+  std::vector<const DiskServer*> disks;
+  for (const auto& keeper : keepers) {
+    keeper->AwaitOpening(patience);
+    disks.push_back(keeper.get());
+  }
+  for (const auto& keeper : keepers) {
+    while (keeper->is_opening() && !HasDiskToJoinFirst(disks)) {
+      keeper->AwaitOpening(Deadline::After(kOpeningCheckPeriod));
+    }
+  }
+}
+
 class LocalChunkserver final : public Chunkserver {
  public:
   explicit LocalChunkserver(const ChunkserverConfig& config)
@@ -99,6 +118,7 @@ class LocalChunkserver final : public Chunkserver {
   std::unique_ptr<FileSystem> files_;
   std::list<DiskWatch> watches_;
   bool door_abandoned_ = false;
+  std::atomic<bool> listens_ = false;
   std::shared_ptr<const TlsContext> tls_;
   std::unique_ptr<MetaserverCalls> metaserver_;
   const std::unique_ptr<OperationMetrics> call_metrics_ = MakeRpcMetrics();
@@ -149,14 +169,17 @@ Status LocalChunkserver::OpenDisks() {
     const auto open = [this, directory, watched](const DiskEnded& ended) {
       auto disk = DiskServer::Open(directory, watched, ended);
       // The door may have lacked descriptors when this disk was closed.
-      if (disk.has_value() && server_ != nullptr) OpenDoor();
+      if (disk.has_value() && listens_) OpenDoor();
       return disk;
     };
     keepers.push_back(std::make_unique<DiskKeeper>(
         directory, *watched.files, *metaserver_, open,
         [this](const DiskServer& disk) { EndConnectionsOf(disk); }, watched.watch));
   }
-  const auto may_serve = [](const auto& disk) { return disk->is_open() || disk->is_paused(); };
+  AwaitFirstDisks(keepers);
+  const auto may_serve = [](const auto& disk) {
+    return disk->is_opening() || disk->is_open() || disk->is_paused();
+  };
   if (std::ranges::none_of(keepers, may_serve)) {
     for (const auto& keeper : keepers) {
       if (!keeper->Report(FramesEndpoint())) break;
@@ -223,6 +246,7 @@ Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_);
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
+  listens_ = true;
   OpenDoor();
   http_ = HttpServer::StartIfPossible(config_.http_listen, ProbeRoutes(MakeProbes()));
   disks_->Join(FramesEndpoint(), std::move(refused));

@@ -14,7 +14,8 @@ namespace cairn {
 // Thread-safe.
 class Chunkserver {
  public:
-  // Listens on return and joins its cluster in the background. A disk that cannot be opened is told
+  // Listens on return and joins its cluster in the background. The disks are opened side by side,
+  // and a slow one may still be opening. A disk that cannot be opened is told
   // in the log and left out; that is the error only if none is open or paused. Other errors name
   // what is in the way: the certificates, the port. `refused` is called once, when the cluster has
   // refused all disks for good; it must be quick and not call back.

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <vector>
@@ -62,6 +63,7 @@ class DiskKeeperTest : public ::testing::Test {
         path(), *files_, joins_,
         [this, around](const DiskEnded& ended) { return DiskServer::Open(path(), around, ended); },
         [](const DiskServer&) {});
+    ASSERT_TRUE(keeper_->AwaitOpening(Deadline::After(kPatience)));
     faults_.Clear();
     DiskJoin join;
     join.joined = [](ServerId) {};
@@ -70,14 +72,30 @@ class DiskKeeperTest : public ::testing::Test {
     keeper_->Join(join);
     keeper_->Start();
   }
+  // The disk is told to join while its opening waits for `may_open_`.
+  void StartSlowly() {
+    const DiskSurroundings around{&config_, files_.get(), &clock_, &faults_, nullptr, &joins_};
+    const auto open = [this, around](const DiskEnded& ended) {
+      AwaitUntil(may_open_, Deadline::After(kPatience));
+      return DiskServer::Open(path(), around, ended);
+    };
+    keeper_ = std::make_unique<DiskKeeper>(path(), *files_, joins_, open, [](const DiskServer&) {});
+    DiskJoin join;
+    join.joined = [](ServerId) {};
+    join.held_back = [this] { was_passed_over_ = true; };
+    keeper_->Start();
+    keeper_->Join(join);
+  }
 
+  static constexpr Duration kPatience = std::chrono::seconds(30);
+  absl::Notification may_open_;
   TemporaryDirectory place_;
   ChunkserverConfig config_;
   SystemClock clock_;
   FaultPlan faults_;
   const std::unique_ptr<FileSystem> files_ = MakeFaultyFileSystem(PosixFiles(), faults_);
   JoinLog joins_;
-  bool was_passed_over_ = false;
+  std::atomic<bool> was_passed_over_ = false;
   Status cause_;
   std::unique_ptr<DiskKeeper> keeper_;
 };
@@ -92,6 +110,27 @@ TEST_F(DiskKeeperTest, ADiskWithoutRoomSaysSoAndJoinsWhenThereIsSome) {
   EXPECT_EQ(join.failure(), "");
   EXPECT_EQ(join.boot_id(), BootId());
   EXPECT_FALSE(IsMarkedFailed(PosixFiles(), path()));
+}
+
+TEST_F(DiskKeeperTest, ADiskThatOpensSlowlyKnowsItsIdAndJoinsWhenItIsReady) {
+  StartSlowly();
+  EXPECT_TRUE(keeper_->is_opening());
+  EXPECT_FALSE(keeper_->is_open());
+  EXPECT_EQ(keeper_->id(), ServerId(9));
+  may_open_.Notify();
+  const v1::JoinRequest join = joins_.Take();
+  EXPECT_EQ(join.server(), 9U);
+  EXPECT_EQ(join.failure(), "");
+  EXPECT_FALSE(was_passed_over_);
+}
+
+TEST_F(DiskKeeperTest, ADiskWhoseSlowOpeningFailsIsPassedOverAndReported) {
+  StartSlowly();
+  faults_.Set(
+      {{.operation = FaultOperation::kSync, .kind = FaultKind::kIoError, .where = "/index"}});
+  may_open_.Notify();
+  EXPECT_NE(joins_.Take().failure(), "");
+  EXPECT_TRUE(was_passed_over_);
 }
 
 TEST_F(DiskKeeperTest, AfterAFailedFlushItJoinsAsAfterAPowerCut) {

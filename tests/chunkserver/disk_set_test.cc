@@ -33,7 +33,8 @@ class FakeDisk final : public DiskServer {
     return hello;
   }
   ServerId id() const override { return ServerId(id_); }
-  bool is_open() const override { return !paused_; }
+  bool is_open() const override { return !paused_ && !opening_; }
+  bool is_opening() const override { return opening_; }
   bool is_paused() const override { return paused_; }
   bool refused() const override { return refused_; }
   void Start() override {}
@@ -60,6 +61,7 @@ class FakeDisk final : public DiskServer {
 
   Status closes_;
   bool paused_ = false;
+  bool opening_ = false;
 
  private:
   const std::string name_;
@@ -73,11 +75,12 @@ class FakeDisk final : public DiskServer {
 class DiskSetTest : public ::testing::Test {
  protected:
   // Disks a, b, c ... of the configuration; 0: one that is new.
-  void Make(std::vector<uint32_t> ids) {
+  void Make(std::vector<uint32_t> ids, const std::string& still_opening = "") {
     std::vector<std::unique_ptr<DiskServer>> disks;
     for (const uint32_t id : ids) {
       const char name = static_cast<char>('a' + disks.size());
       auto disk = std::make_unique<FakeDisk>(std::string(1, name), id, story_);
+      disk->opening_ = still_opening.find(name) != std::string::npos;
       disks_[name] = disk.get();
       disks.push_back(std::move(disk));
     }
@@ -156,6 +159,32 @@ TEST_F(DiskSetTest, ANewDiskInFrontDoesNotTakeTheChunkserversNumber) {
   EXPECT_THAT(TakeStory(), ElementsAre("b joins chunkserver 0"));
   disk('b').BeWelcome(4);
   EXPECT_THAT(TakeStory(), ElementsAre("c joins chunkserver 4", "a joins chunkserver 4"));
+}
+
+TEST_F(DiskSetTest, AnOpenDiskJoinsFirstInPlaceOfOneThatIsStillOpening) {
+  Make({4, 0, 7}, "a");
+  Join();
+  EXPECT_THAT(TakeStory(), ElementsAre("c joins chunkserver 0"));
+  disk('c').BeWelcome(7);
+  EXPECT_THAT(TakeStory(), ElementsAre("a joins chunkserver 7", "b joins chunkserver 7"));
+}
+
+TEST_F(DiskSetTest, ANewDiskDoesNotBeginWhileAKnownOneIsOpening) {
+  const auto may_begin = [this](std::vector<uint32_t> ids, const std::string& still_opening) {
+    Make(std::move(ids), still_opening);
+    return HasDiskToJoinFirst(std::vector<const DiskServer*>{&disk('a'), &disk('b')});
+  };
+  EXPECT_FALSE(may_begin({4, 0}, "a"));
+  EXPECT_FALSE(may_begin({4, 7}, "ab"));
+  EXPECT_TRUE(may_begin({4, 7}, "a"));
+  EXPECT_TRUE(may_begin({0, 0}, "a"));
+}
+
+TEST_F(DiskSetTest, AnOpeningDiskKeepsTheServerAliveBesideARefusedOne) {
+  Make({4, 7}, "b");
+  Join();
+  disk('a').BeRefused("gone");
+  EXPECT_THAT(refusals_, IsEmpty());
 }
 
 TEST_F(DiskSetTest, OneThatIsRefusedIsPassedOver) {
