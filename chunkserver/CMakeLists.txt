@@ -29,7 +29,9 @@ cairn_library(cairn_chunkreplication
           replication/recovery/chunk_collector.cc replication/recovery/extra_chunks.cc
           replication/recovery/member_comparer.cc replication/recovery/member_probes.cc replication/recovery/peering.cc
           replication/recovery/recovery_handlers.cc replication/recovery/recovery_scheduler.cc
-          replication/recovery/surplus_chunks.cc replication/recovery/throttled_copy.cc replication/replication.cc
+          replication/recovery/surplus_chunks.cc replication/replication.cc
+          replication/core/copy_cost.cc replication/core/copy_plan.cc replication/recovery/chunk_copier.cc
+          replication/recovery/piece_pacer.cc
           replication/write/copied_write.cc replication/write/removal_path.cc replication/write/replica_write_path.cc
           replication/write/sync_path.cc replication/write/write_admission.cc replication/write/write_forwarder.cc
           replication/write/write_path.cc replication/write/chain_relay.cc replication/disk/disk_queue.cc

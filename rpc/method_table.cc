@@ -59,6 +59,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CHUNK_LIST_BLOCKS:         return {kChunkservers, kAnyServer};
     case v1::CHUNK_FETCH_BLOCKS:        return {kChunkservers, kAnyServer};
     case v1::CHUNK_INSTALL_BLOCKS:      return {kChunkservers, kAnyServer};
+    case v1::CHUNK_INSTALL_CHUNKS:      return {kChunkservers, kAnyServer};
     case v1::CHUNK_FETCH_MARKS:         return {kChunkservers, kAnyServer};
     case v1::CHUNK_ECHO:                return {kChunkservers, kAnyServer};
     case v1::CHUNK_BEGIN_CATCH_UP:      return {kChunkservers, kAnyServer};

@@ -138,6 +138,11 @@ void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
       [&replication](const InstallBlocksCall& call) {
         replication.recovery().InstallBlocks(call);
       });
+  HandleTrusted<v1::InstallChunksRequest, v1::InstallChunksResponse>(
+      dispatcher, v1::CHUNK_INSTALL_CHUNKS, kCheckBoth,
+      [&replication](const InstallChunksCall& call) {
+        replication.recovery().InstallChunks(call);
+      });
   HandleTrusted<v1::BeginCatchUpRequest, v1::BeginCatchUpResponse>(
       dispatcher, v1::CHUNK_BEGIN_CATCH_UP, kNothingToCheck,
       [&replication](const BeginCatchUpCall& call) { replication.recovery().BeginCatchUp(call); });

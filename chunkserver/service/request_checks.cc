@@ -1,6 +1,7 @@
 #include "chunkserver/service/request_checks.h"
 
 #include <bit>
+#include <utility>
 
 #include "common/ids.h"
 #include "rpc/chunk_token.h"
@@ -10,6 +11,7 @@ namespace {
 
 constexpr int kMaxCuts = 64;
 constexpr int kMaxChunksPerRequest = 10000;
+constexpr int kMaxWholeChunks = 256;
 constexpr uint32_t kMaxBlocks = kMaxChunkSize / kBlockSize;
 constexpr uint32_t kMaxTransferBlocks = kMaxTransferBytes / kBlockSize;
 
@@ -37,6 +39,20 @@ Status CheckInside(const v1::ChunkAddress& chunk, uint32_t offset, uint64_t leng
                    chunk.chunk_size());
   }
   return OkStatus();
+}
+
+uint64_t BytesOfBlocks(int count) {
+  return static_cast<uint64_t>(count) * kBlockSize;
+}
+
+Status CheckRun(uint32_t chunk_size, uint32_t first_block, int count) {
+  RETURN_IF_ERROR(CheckRequestedChunkSize(chunk_size));
+  const uint64_t size_bytes = BytesOfBlocks(count);
+  if (size_bytes <= kMaxTransferBytes &&
+      (uint64_t{first_block} * kBlockSize) + size_bytes <= chunk_size) {
+    return OkStatus();
+  }
+  return Invalid("{} bytes at block {}", size_bytes, first_block);
 }
 
 template <typename Request>
@@ -162,18 +178,36 @@ Status CheckRequest(const v1::FetchBlocksRequest& request) {
 
 Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payload) {
   if (request.summary().inode() == 0) return Invalid("a chunk of no inode");
-  if (request.remove()) return OkStatus();
-  RETURN_IF_ERROR(CheckRequestedChunkSize(request.chunk_size()));
-  const uint64_t end = uint64_t{request.first_block()} * kBlockSize + payload.size();
-  if (payload.size() % kBlockSize != 0 || payload.size() > kMaxTransferBytes ||
-      end > request.chunk_size()) {
-    return Invalid("{} bytes at block {}", payload.size(), request.first_block());
+  const bool has_source = request.source() != 0;
+  if (has_source &&
+      (request.remove() || request.only_mend() || !payload.empty() || request.crcs().empty())) {
+    return Invalid("a source for something else than blocks that are not sent");
   }
-  if (static_cast<size_t>(request.crcs_size()) != payload.size() / kBlockSize) {
+  if (request.remove()) return OkStatus();
+  RETURN_IF_ERROR(CheckRun(request.chunk_size(), request.first_block(), request.crcs_size()));
+  if (!has_source && payload.size() != BytesOfBlocks(request.crcs_size())) {
     return Invalid("{} CRCs for {} bytes", request.crcs_size(), payload.size());
   }
   if (request.absent_blocks().size() > kMaxBlocks / 8) return Invalid("too many absent blocks");
   return OkStatus();
+}
+
+Status CheckRequest(const v1::InstallChunksRequest& request, const Payload& payload) {
+  if (request.chunks_size() > kMaxWholeChunks || payload.size() > kMaxTransferBytes) {
+    return Status::Error(ErrorCode::kTooLarge, "{} chunks with {} bytes", request.chunks_size(),
+                         payload.size());
+  }
+  uint64_t size_bytes = 0;
+  ChunkId last;
+  for (const v1::WholeChunk& chunk : request.chunks()) {
+    const ChunkId id{InodeId(chunk.summary().inode()), chunk.summary().index()};
+    if (id.inode.value == 0) return Invalid("a chunk of no inode");
+    if (id <= std::exchange(last, id)) return Invalid("chunk {} is out of order", id);
+    RETURN_IF_ERROR(CheckRun(chunk.summary().chunk_size(), chunk.first_block(), chunk.crcs_size()));
+    size_bytes += BytesOfBlocks(chunk.crcs_size());
+  }
+  if (size_bytes == payload.size()) return OkStatus();
+  return Invalid("CRCs of {} bytes for {} bytes", size_bytes, payload.size());
 }
 
 }  // namespace cairn

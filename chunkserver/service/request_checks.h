@@ -22,5 +22,6 @@ Status CheckRequest(const v1::SetAsideRequest& request);
 Status CheckRequest(const v1::ListBlocksRequest& request);
 Status CheckRequest(const v1::FetchBlocksRequest& request);
 Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payload);
+Status CheckRequest(const v1::InstallChunksRequest& request, const Payload& payload);
 
 }  // namespace cairn

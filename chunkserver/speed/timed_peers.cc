@@ -10,9 +10,13 @@ namespace {
 
 constexpr size_t kLargestSmallCall = size_t{128} << 10;
 
-bool IsTimed(v1::Method method) {
-  return method == v1::CHUNK_REPLICATE || method == v1::CHUNK_SYNC_REPLICA ||
-         method == v1::CHUNK_INSTALL_BLOCKS;
+// A member that fetches the blocks to install also waits for their source.
+bool IsTimed(v1::Method method, const google::protobuf::MessageLite& request) {
+  if (method == v1::CHUNK_INSTALL_BLOCKS) {
+    const auto* install = dynamic_cast<const v1::InstallBlocksRequest*>(&request);
+    return install == nullptr || install->source() == 0;
+  }
+  return method == v1::CHUNK_REPLICATE || method == v1::CHUNK_SYNC_REPLICA;
 }
 
 }  // namespace
@@ -53,14 +57,14 @@ Channel::Callback TimedPeers::Timed(const Sent& sent, Channel::Callback done) {
 void TimedPeers::CallAsync(ServerId to, v1::Method method,
                            const google::protobuf::MessageLite& request, Payload payload,
                            Deadline deadline, Channel::Callback done) {
-  if (IsTimed(method)) done = Timed(Begin(to, method, request, payload), std::move(done));
+  if (IsTimed(method, request)) done = Timed(Begin(to, method, request, payload), std::move(done));
   below_.CallAsync(to, method, request, std::move(payload), deadline, std::move(done));
 }
 
 void TimedPeers::CallBulkAsync(ServerId to, v1::Method method,
                                const google::protobuf::MessageLite& request, Payload payload,
                                Deadline deadline, Channel::Callback done) {
-  if (IsTimed(method)) done = Timed(Begin(to, method, request, payload), std::move(done));
+  if (IsTimed(method, request)) done = Timed(Begin(to, method, request, payload), std::move(done));
   below_.CallBulkAsync(to, method, request, std::move(payload), deadline, std::move(done));
 }
 
@@ -70,7 +74,7 @@ Result<RawReply> TimedPeers::CallRaw(ServerId to, v1::Method method,
   const Sent sent = Begin(to, method, request, payload);
   Result<RawReply> reply =
       below_.CallRaw(to, method, request, std::move(payload), deadline, traffic);
-  if (IsTimed(method)) End(sent, reply);
+  if (IsTimed(method, request)) End(sent, reply);
   return reply;
 }
 

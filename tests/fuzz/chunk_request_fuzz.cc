@@ -42,11 +42,24 @@ void TryWrite(std::string_view bytes, const Payload& payload) {
 void TryInstall(std::string_view bytes, const Payload& payload) {
   const auto request = Parse<v1::InstallBlocksRequest>(bytes);
   if (!request || !CheckRequest(*request, payload).ok() || request->remove()) return;
-  const uint64_t end = uint64_t{request->first_block()} * kBlockSize + payload.size();
-  CAIRN_CHECK(end <= request->chunk_size());
+  const uint64_t size_bytes = static_cast<uint64_t>(request->crcs_size()) * kBlockSize;
+  CAIRN_CHECK(payload.size() == (request->source() == 0 ? size_bytes : 0));
+  CAIRN_CHECK(uint64_t{request->first_block()} * kBlockSize + size_bytes <= request->chunk_size());
   const size_t blocks = request->absent_blocks().size() * 8;
   CAIRN_CHECK(blocks <= kMaxBlocks);
   CAIRN_CHECK(PackBits(UnpackBits(request->absent_blocks(), blocks)) == request->absent_blocks());
+}
+
+void TryBatch(std::string_view bytes, const Payload& payload) {
+  const auto request = Parse<v1::InstallChunksRequest>(bytes);
+  if (!request || !CheckRequest(*request, payload).ok()) return;
+  uint64_t blocks = 0;
+  for (const v1::WholeChunk& chunk : request->chunks()) {
+    const auto count = static_cast<uint64_t>(chunk.crcs_size());
+    CAIRN_CHECK((chunk.first_block() + count) * kBlockSize <= chunk.summary().chunk_size());
+    blocks += count;
+  }
+  CAIRN_CHECK(blocks * kBlockSize == payload.size());
 }
 
 void TryFetch(std::string_view bytes) {
@@ -63,13 +76,15 @@ void TryInput(std::string_view bytes) {
   const size_t payload_bytes = size_t{TakeByte(bytes)} * kBlockSize + size_t{TakeByte(bytes)} * 16;
   static const Payload zeros = Payload::CopyOf(std::string(size_t{2} * kMaxTransferBytes, '\0'));
   const Payload payload = zeros.Slice(0, payload_bytes);
-  switch (which % 4) {
+  switch (which % 5) {
     case 0:
       return TryRead(bytes);
     case 1:
       return TryWrite(bytes, payload);
     case 2:
       return TryInstall(bytes, payload);
+    case 4:
+      return TryBatch(bytes, payload);
     default:
       return TryFetch(bytes);
   }

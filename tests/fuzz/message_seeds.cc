@@ -134,11 +134,20 @@ std::vector<std::string> ChunkRequests() {
   fetch.set_inode(1001);
   fetch.set_first_block(5);
   fetch.set_block_count(256);
+  v1::InstallBlocksRequest from_source = install;
+  from_source.set_source(2);
+  v1::InstallChunksRequest batch;
+  v1::WholeChunk& whole = *batch.add_chunks();
+  whole.mutable_summary()->set_inode(1001);
+  whole.mutable_summary()->set_chunk_size(kMinChunkSize);
+  whole.add_crcs(0x98f94189);
   const std::string one_block{'\1', '\0'};
   const std::string nothing{'\0', '\0'};
-  return {'\0' + nothing + read.SerializeAsString(), '\1' + one_block + write.SerializeAsString(),
-          '\1' + nothing + fill.SerializeAsString(), '\2' + one_block + install.SerializeAsString(),
-          '\3' + nothing + fetch.SerializeAsString()};
+  return {
+      '\0' + nothing + read.SerializeAsString(),   '\1' + one_block + write.SerializeAsString(),
+      '\1' + nothing + fill.SerializeAsString(),   '\2' + one_block + install.SerializeAsString(),
+      '\3' + nothing + fetch.SerializeAsString(),  '\2' + nothing + from_source.SerializeAsString(),
+      '\4' + one_block + batch.SerializeAsString()};
 }
 
 // Of a chunk whose first and third blocks are zeros that were written.

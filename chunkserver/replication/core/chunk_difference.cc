@@ -7,12 +7,15 @@
 
 namespace cairn {
 
+bool IsEqualCopy(const ChunkInfo& own, const v1::ChunkSummary& theirs) {
+  const ChunkInfo other = InfoOf(theirs);
+  return !theirs.suspect() && AreTwins(own, other) && own.last_session == other.last_session &&
+         own.last_sequence == other.last_sequence;
+}
+
 bool IsListedEqual(const ChunkListing& listing, const ChunkInfo& own) {
   const auto found = listing.find(own.id);
-  if (found == listing.end() || found->second.suspect()) return false;
-  const ChunkInfo theirs = InfoOf(found->second);
-  return AreTwins(own, theirs) && own.last_session == theirs.last_session &&
-         own.last_sequence == theirs.last_sequence;
+  return found != listing.end() && IsEqualCopy(own, found->second);
 }
 
 bool DiffersInBlocksOnly(const ChunkInfo& own, const v1::ChunkSummary& theirs) {

@@ -20,6 +20,8 @@ inline uint64_t PresentBytes(const ChunkInfo& info) {
   return uint64_t{info.present_blocks} * kBlockSize;
 }
 
+// Returns whether the member's copy is exactly as `own` describes it.
+bool IsEqualCopy(const ChunkInfo& own, const v1::ChunkSummary& theirs);
 // Returns whether the listing has the chunk exactly as `own` describes it.
 bool IsListedEqual(const ChunkListing& listing, const ChunkInfo& own);
 // Returns whether the copies have one version and one stamp, and yet hold other bytes.

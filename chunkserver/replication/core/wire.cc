@@ -83,6 +83,14 @@ ChunkInfo InfoOf(const v1::ChunkSummary& summary) {
   return info;
 }
 
+uint64_t MicrosecondsOf(Duration time) {
+  return static_cast<uint64_t>(time / std::chrono::microseconds(1));
+}
+
+Duration TimeOfMicroseconds(uint64_t microseconds) {
+  return std::chrono::microseconds(std::min(microseconds, MicrosecondsOf(std::chrono::hours(24))));
+}
+
 std::string PackBits(const std::vector<bool>& bits) {
   std::string bytes((bits.size() + 7) / 8, '\0');
   for (size_t i = 0; i < bits.size(); ++i) {

@@ -6,6 +6,7 @@
 
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/store/chunk_store.h"
+#include "common/clock.h"
 #include "common/ids.h"
 
 namespace cairn {
@@ -27,6 +28,10 @@ ChunkWrite StoreWriteOf(const v1::WriteChunkRequest& request, const Payload& pay
 
 v1::ChunkSummary SummaryOf(const ChunkInfo& info);
 ChunkInfo InfoOf(const v1::ChunkSummary& summary);
+
+// A time in a message is microseconds. One that is read is cut down to a day.
+uint64_t MicrosecondsOf(Duration time);
+Duration TimeOfMicroseconds(uint64_t microseconds);
 
 // A bit per block, little-endian.
 std::string PackBits(const std::vector<bool>& bits);

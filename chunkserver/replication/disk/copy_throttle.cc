@@ -3,6 +3,14 @@
 #include <algorithm>
 
 namespace cairn {
+namespace {
+
+// The cost may come from another server.
+Duration LimitCost(uint64_t bytes, Duration cost) {
+  return std::min(cost, TimeAtRate(bytes, CopyCost::kLeastBytesPerSecond));
+}
+
+}  // namespace
 
 void CopyThrottle::NoteClient() {
   last_client_.store(clock_.Now().since_boot.count(), std::memory_order_relaxed);
@@ -15,13 +23,40 @@ bool CopyThrottle::ClientsAreHere() const {
 
 Duration CopyThrottle::Take(uint64_t bytes, uint64_t bytes_per_second) {
   if (!ClientsAreHere()) return Duration::zero();
-  const BootTime now = clock_.Now();
-  const uint64_t rate = bytes_per_second == 0 ? kDefaultBytesPerSecond : bytes_per_second;
-  const double seconds = static_cast<double>(bytes) / static_cast<double>(rate);
+  const Duration length =
+      TimeAtRate(bytes, bytes_per_second == 0 ? kDefaultBytesPerSecond : bytes_per_second);
   absl::MutexLock lock(&mu_);
-  const BootTime start = std::max(now, free_at_);
-  free_at_ = start + std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-  return start - now;
+  return Reserve(sending_free_at_, length) - length;
+}
+
+void CopyThrottle::NotePiece(uint64_t bytes, Duration took) {
+  absl::MutexLock lock(&mu_);
+  cost_.NotePiece(bytes, took, clock_.Now());
+}
+
+Duration CopyThrottle::CostOf(uint64_t bytes) const {
+  absl::MutexLock lock(&mu_);
+  return cost_.Of(bytes);
+}
+
+Duration CopyThrottle::ChargeSending(uint64_t bytes, Duration cost, uint64_t bytes_per_second) {
+  if (!ClientsAreHere()) return Duration::zero();
+  const Duration length =
+      bytes_per_second == 0 ? LimitCost(bytes, cost) : TimeAtRate(bytes, bytes_per_second);
+  absl::MutexLock lock(&mu_);
+  return Reserve(sending_free_at_, length);
+}
+
+Duration CopyThrottle::ChargeReceiving(uint64_t bytes, Duration cost, uint64_t bytes_per_second) {
+  if (!ClientsAreHere() || bytes_per_second != 0) return Duration::zero();
+  absl::MutexLock lock(&mu_);
+  return Reserve(receiving_free_at_, LimitCost(bytes, cost));
+}
+
+Duration CopyThrottle::Reserve(BootTime& free_at, Duration length) {
+  const BootTime now = clock_.Now();
+  free_at = std::max(now, free_at) + length;
+  return free_at - now;
 }
 
 }  // namespace cairn

@@ -1,5 +1,5 @@
-// How fast this server copies to other members: as fast as it can while no client uses it, and not
-// faster than the throttle while one does.
+// How fast this disk takes part in copies: as fast as it can while no client uses it. Otherwise it
+// keeps to the operator's rate, or without one leaves the clients what they need (decision 0041).
 #pragma once
 
 #include <atomic>
@@ -7,6 +7,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/replication/core/copy_cost.h"
 #include "common/clock.h"
 
 namespace cairn {
@@ -14,6 +15,7 @@ namespace cairn {
 // Thread-safe.
 class CopyThrottle {
  public:
+  // The scrub keeps to this if the operator has set no rate.
   static constexpr uint64_t kDefaultBytesPerSecond = 32u << 20;
   // A client that was not heard for this long is gone.
   static constexpr Duration kClientsLinger = std::chrono::seconds(1);
@@ -24,14 +26,28 @@ class CopyThrottle {
   void NoteClient();
   // Whether copying has to leave room for clients.
   bool ClientsAreHere() const;
-  // How long to wait before copying so many bytes. `bytes_per_second`: 0 is the default.
+  // How long to wait before reading so many bytes. `bytes_per_second`: 0 is the default.
   Duration Take(uint64_t bytes, uint64_t bytes_per_second);
 
+  // These two are the methods of CopyCost, for the backfills that this disk leads.
+  void NotePiece(uint64_t bytes, Duration took);
+  Duration CostOf(uint64_t bytes) const;
+  // A piece of a backfill leaves this disk, or comes to it. Both return how long after its
+  // beginning the next piece of the same lane may begin. `bytes_per_second` is the operator's rate,
+  // which limits only what a disk sends, or 0.
+  Duration ChargeSending(uint64_t bytes, Duration cost, uint64_t bytes_per_second);
+  Duration ChargeReceiving(uint64_t bytes, Duration cost, uint64_t bytes_per_second);
+
  private:
+  // Takes the next free stretch of this length, and returns the time until it ends.
+  Duration Reserve(BootTime& free_at, Duration length) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
   const Clock& clock_;
   std::atomic<int64_t> last_client_{INT64_MIN / 2};  // nanoseconds since boot
-  absl::Mutex mu_;
-  BootTime free_at_ ABSL_GUARDED_BY(mu_);
+  mutable absl::Mutex mu_;
+  BootTime sending_free_at_ ABSL_GUARDED_BY(mu_);
+  BootTime receiving_free_at_ ABSL_GUARDED_BY(mu_);
+  CopyCost cost_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

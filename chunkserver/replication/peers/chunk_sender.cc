@@ -1,5 +1,6 @@
 #include "chunkserver/replication/peers/chunk_sender.h"
 
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -8,48 +9,62 @@
 
 namespace cairn {
 
-Status ChunkSender::SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs) {
+Result<uint64_t> ChunkSender::SendDifferences(const ChunkBlocks& own,
+                                              const v1::ListBlocksResponse& theirs) {
   RETURN_IF_ERROR(KeepIfOverruled(own.info, theirs));
   const BlockDifference difference = DifferenceOf(own, theirs);
   // The blocks that are to be emptied travel with the first piece. There always is one, because it
   // also carries the version and the stamp.
   std::string absent_blocks = PackBits(difference.absent);
-  const std::vector<BlockRange> pieces = PiecesOf(difference.copy, kMaxTransferBytes / kBlockSize);
-  if (pieces.empty()) return SendPiece(own.info, {}, absent_blocks);
+  std::vector<BlockRange> pieces = PiecesOf(difference.copy, kMaxTransferBytes / kBlockSize);
+  if (pieces.empty()) pieces.emplace_back();
   ChunkInfo half = HalfCopiedRow(own.info, theirs);
   // Peering skips sealed chunks if the sums of all versions agree. So half a copy on an active
   // member gets a version that no write has, and that is still older than those of the new epoch.
   if (member_.is_active() && half.version.epoch < member_.row()->epoch && mode_ != Mode::kMend) {
     half.version.counter = UINT64_MAX;
   }
+  uint64_t sent_bytes = 0;
   for (const BlockRange piece : pieces) {
     const bool is_last = piece.first == pieces.back().first;
-    RETURN_IF_ERROR(SendPiece(is_last ? own.info : half, piece, absent_blocks));
-    absent_blocks.clear();
+    v1::InstallBlocksRequest request = MakeRequest(is_last ? own.info : half, piece);
+    request.set_absent_blocks(std::exchange(absent_blocks, {}));
+    RETURN_IF_ERROR(SendPiece(std::move(request), piece));
+    sent_bytes += uint64_t{piece.count()} * kBlockSize;
   }
-  return OkStatus();
+  return sent_bytes;
 }
 
 Status ChunkSender::KeepIfOverruled(const ChunkInfo& own, const v1::ListBlocksResponse& theirs) {
-  if (theirs.absent() || member_.is_active() || kept_.contains(own.id)) return OkStatus();
+  if (theirs.absent() || member_.is_active() || WasKept(own.id)) return OkStatus();
   if (!MustAskToKeep(own, InfoOf(theirs.summary()), mode_ == Mode::kReplaceAndKeepAll)) {
     return OkStatus();
   }
   RETURN_IF_ERROR(member_.KeepCopyAside(theirs.summary(), own.chunk_size));
+  absl::MutexLock lock(&mu_);
   kept_.insert(own.id);
   return OkStatus();
 }
 
-Status ChunkSender::SendPiece(const ChunkInfo& row, BlockRange piece,
-                              const std::string& absent_blocks) {
+bool ChunkSender::WasKept(ChunkId id) const {
+  absl::MutexLock lock(&mu_);
+  return kept_.contains(id);
+}
+
+v1::InstallBlocksRequest ChunkSender::MakeRequest(const ChunkInfo& row, BlockRange piece) const {
   v1::InstallBlocksRequest request;
   *request.mutable_summary() = SummaryOf(row);
   request.set_chunk_size(row.chunk_size);
   request.set_first_block(piece.first);
-  request.set_absent_blocks(absent_blocks);
   request.set_only_mend(mode_ == Mode::kMend);
+  return request;
+}
+
+Result<v1::InstallBlocksResponse> ChunkSender::SendPiece(v1::InstallBlocksRequest request,
+                                                         BlockRange piece) {
   if (piece.count() == 0) return member_.Install(std::move(request));
-  Result<ChunkRead> read = disk_.store().FetchBlocks(row.id, piece.first, piece.count());
+  const ChunkId id = InfoOf(request.summary()).id;
+  Result<ChunkRead> read = disk_.store().FetchBlocks(id, piece.first, piece.count());
   disk_.StopIfFailed(read);
   RETURN_IF_ERROR(read);
   request.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());

@@ -2,8 +2,9 @@
 #pragma once
 
 #include <set>
-#include <string>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/core/block_range.h"
 #include "chunkserver/replication/disk/own_disk.h"
 #include "chunkserver/replication/peers/remote_member.h"
@@ -11,7 +12,7 @@
 namespace cairn {
 
 // Calls block, so this is for worker threads. kCorruption: a block is damaged on this disk.
-// Thread-compatible.
+// Thread-safe.
 class ChunkSender {
  public:
   enum class Mode {
@@ -26,20 +27,26 @@ class ChunkSender {
   ChunkSender(OwnDisk& disk, RemoteMember& member, Mode mode = Mode::kReplace)
       : disk_(disk), member_(member), mode_(mode) {}
 
-  // REQUIRES: the chunk has been held since both sides were listed.
-  Status SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
+  // Returns how many bytes were sent. REQUIRES: the chunk has been held since both sides were
+  // listed.
+  Result<uint64_t> SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
 
   // Has a syncing member keep its copy aside if that may hold writes which `own` never had. This
   // comes before the first piece of a chunk.
   Status KeepIfOverruled(const ChunkInfo& own, const v1::ListBlocksResponse& theirs);
-  // The member records `row` together with the blocks. REQUIRES: the chunk is held.
-  Status SendPiece(const ChunkInfo& row, BlockRange piece, const std::string& absent_blocks = {});
+  // Returns a request with which the member records `row` together with the blocks of `piece`.
+  v1::InstallBlocksRequest MakeRequest(const ChunkInfo& row, BlockRange piece) const;
+  // Sends it with those blocks. REQUIRES: the chunk is held.
+  Result<v1::InstallBlocksResponse> SendPiece(v1::InstallBlocksRequest request, BlockRange piece);
 
  private:
+  bool WasKept(ChunkId id) const;
+
   OwnDisk& disk_;
   RemoteMember& member_;
   const Mode mode_;
-  std::set<ChunkId> kept_;
+  mutable absl::Mutex mu_;
+  std::set<ChunkId> kept_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

@@ -30,8 +30,19 @@ Result<Response> RemoteMember::Call(v1::Method method, Request request, Duration
   const Result<RawReply> reply =
       peers_.CallRaw(server_, method, request, std::move(data), deadline, traffic);
   Result<Response> response = reply.has_value() ? reply->Parse<Response>() : Fail(reply.error());
+  absl::MutexLock lock(&mu_);
   last_answer_ = internal::StatusOf(response);
   return response;
+}
+
+Status RemoteMember::last_answer() const {
+  absl::MutexLock lock(&mu_);
+  return last_answer_;
+}
+
+void RemoteMember::ClearLastAnswer() {
+  absl::MutexLock lock(&mu_);
+  last_answer_ = OkStatus();
 }
 
 Result<Incarnation> RemoteMember::Begin() {
@@ -94,9 +105,21 @@ Result<v1::ListBlocksResponse> RemoteMember::FetchBlockList(ChunkId id) {
   return Call<v1::ListBlocksResponse>(v1::CHUNK_LIST_BLOCKS, request, kCallWait);
 }
 
-Status RemoteMember::Install(v1::InstallBlocksRequest request, Payload data) {
-  return internal::StatusOf(Call<v1::InstallBlocksResponse>(
-      v1::CHUNK_INSTALL_BLOCKS, std::move(request), kCallWait, std::move(data)));
+Result<v1::InstallBlocksResponse> RemoteMember::Install(v1::InstallBlocksRequest request,
+                                                        Payload data) {
+  const uint64_t fetched_blocks = request.source() != 0 ? request.crcs().size() : 0;
+  Result<v1::InstallBlocksResponse> response = Call<v1::InstallBlocksResponse>(
+      v1::CHUNK_INSTALL_BLOCKS, std::move(request), kCallWait, std::move(data));
+  if (response.has_value() && !response->source_failed()) {
+    copied_bytes_ += fetched_blocks * kBlockSize;
+  }
+  return response;
+}
+
+Result<v1::InstallChunksResponse> RemoteMember::InstallChunks(v1::InstallChunksRequest request,
+                                                              Payload data) {
+  return Call<v1::InstallChunksResponse>(v1::CHUNK_INSTALL_CHUNKS, std::move(request), kCallWait,
+                                         std::move(data));
 }
 
 Status RemoteMember::SetAside(ChunkId id) {
@@ -104,7 +127,7 @@ Status RemoteMember::SetAside(ChunkId id) {
   request.mutable_summary()->set_inode(id.inode.value);
   request.mutable_summary()->set_index(id.index);
   request.set_remove(true);
-  return Install(std::move(request));
+  return internal::StatusOf(Install(std::move(request)));
 }
 
 // A mend without blocks makes the member keep a copy, and changes nothing.
@@ -113,7 +136,7 @@ Status RemoteMember::KeepCopyAside(const v1::ChunkSummary& theirs, uint32_t chun
   *request.mutable_summary() = theirs;
   request.set_chunk_size(chunk_size);
   request.set_only_mend(true);
-  return Install(std::move(request));
+  return internal::StatusOf(Install(std::move(request)));
 }
 
 }  // namespace cairn

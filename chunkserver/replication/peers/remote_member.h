@@ -1,11 +1,14 @@
 // The calls with which a primary inspects and changes another member's copies of one group.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/group_row.h"
@@ -14,7 +17,8 @@
 namespace cairn {
 
 // Every call names the epoch of `row`, and fails with kStaleEpoch once that has ended. Calls block,
-// so this is for worker threads. Thread-compatible.
+// so this is for worker threads. Thread-compatible, but the calls about single chunks and those
+// that install are thread-safe.
 class RemoteMember {
  public:
   RemoteMember(Peers& peers, GroupRowPtr row, ServerId server)
@@ -41,16 +45,17 @@ class RemoteMember {
   Result<uint64_t> FetchVersionSum();
   Result<v1::ListBlocksResponse> FetchBlockList(ChunkId id);
 
-  // Fills in the group and the epoch.
-  Status Install(v1::InstallBlocksRequest request, Payload data = {});
+  // These two fill in the group and the epoch.
+  Result<v1::InstallBlocksResponse> Install(v1::InstallBlocksRequest request, Payload data = {});
+  Result<v1::InstallChunksResponse> InstallChunks(v1::InstallChunksRequest request, Payload data);
   // The chunk leaves the member's store.
   Status SetAside(ChunkId id);
   // The member keeps a copy of the chunk aside, if it still is as `theirs` says.
   Status KeepCopyAside(const v1::ChunkSummary& theirs, uint32_t chunk_size);
 
   // What the member said to the last call. It is ok if what has failed since was not its doing.
-  const Status& last_answer() const { return last_answer_; }
-  void ClearLastAnswer() { last_answer_ = OkStatus(); }
+  Status last_answer() const;
+  void ClearLastAnswer();
   // Of the member's host, as it told Begin(). It is empty if the member runs release 0.2.
   const std::string& boot_id() const { return boot_id_; }
   uint64_t copied_bytes() const { return copied_bytes_; }
@@ -64,9 +69,10 @@ class RemoteMember {
   const ServerId server_;
   std::optional<Deadline> limit_;
   ChunkListing listing_;
-  Status last_answer_;
   std::string boot_id_;
-  uint64_t copied_bytes_ = 0;
+  std::atomic<uint64_t> copied_bytes_ = 0;
+  mutable absl::Mutex mu_;
+  Status last_answer_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

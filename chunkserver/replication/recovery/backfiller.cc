@@ -1,5 +1,6 @@
 #include "chunkserver/replication/recovery/backfiller.h"
 
+#include "chunkserver/replication/recovery/chunk_copier.h"
 #include "chunkserver/replication/recovery/member_comparer.h"
 #include "common/logging.h"
 
@@ -49,10 +50,13 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
       parts_, repair_, member, backfill,
       was_unheard ? ChunkSender::Mode::kReplaceAndKeepAll : ChunkSender::Mode::kReplace);
   RETURN_IF_ERROR(member.FetchListing(ListScope::kAll));
-  RETURN_IF_ERROR(comparer.Compare(ListScope::kAll));
+  ASSIGN_OR_RETURN(const std::vector<ChunkInfo> differing,
+                   comparer.FindDifferences(ListScope::kAll));
+  RETURN_IF_ERROR(ChunkCopier(parts_, member, comparer, backfill).Copy(differing));
   Backfill::Step step = backfill.Advance();
   for (; step.stage == Backfill::Stage::kComparing; step = backfill.Advance()) {
-    RETURN_IF_ERROR(comparer.CompareChunk(step.chunk));
+    ASSIGN_OR_RETURN(const uint64_t sent_bytes, comparer.CompareChunk(step.chunk));
+    backfill.AddProgress({.copied_bytes = sent_bytes});
   }
   if (step.stage == Backfill::Stage::kFailed) {
     return Status::Error(ErrorCode::kUnavailable, "a write to server {} failed during its backfill",

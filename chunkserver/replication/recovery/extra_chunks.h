@@ -13,7 +13,7 @@
 
 namespace cairn {
 
-// Calls block, so this is for worker threads. Thread-compatible.
+// Calls block, so this is for worker threads. Settle() is thread-safe.
 class ExtraChunks {
  public:
   ExtraChunks(const ReplicationParts& parts, BlockRepair& repair, RemoteMember& member)

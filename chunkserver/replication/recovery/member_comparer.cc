@@ -3,26 +3,29 @@
 #include <vector>
 
 #include "chunkserver/replication/core/chunk_difference.h"
-#include "chunkserver/replication/recovery/throttled_copy.h"
+#include "chunkserver/replication/core/wire.h"
 
 namespace cairn {
 
 Status MemberComparer::Compare(ListScope scope) {
-  if (backfill_) RETURN_IF_ERROR(CountDifferences());
-  RETURN_IF_ERROR(CompareUnmet(scope));
-  return parts_.disk.ForEachChunk(member_.row()->id, scope,
-                                  [this](const ChunkInfo& info) { return CompareMet(info); });
+  ASSIGN_OR_RETURN(const std::vector<ChunkInfo> differing, FindDifferences(scope));
+  for (const ChunkInfo& info : differing) RETURN_IF_ERROR(CompareChunk(info.id));
+  return OkStatus();
 }
 
-Status MemberComparer::CountDifferences() {
-  BackfillProgress count;
-  const auto add = [&](const ChunkInfo& info) {
-    if (!IsListedEqual(member_.listing(), info)) count.total_bytes += PresentBytes(info);
+Result<std::vector<ChunkInfo>> MemberComparer::FindDifferences(ListScope scope) {
+  RETURN_IF_ERROR(CompareUnmet(scope));
+  std::vector<ChunkInfo> differing;
+  const auto visit = [&](const ChunkInfo& info) -> Status {
+    bool is_equal = false;
+    if (IsListedEqual(member_.listing(), info)) {
+      ASSIGN_OR_RETURN(is_equal, MarkIfEqual(member_.listing().at(info.id)));
+    }
+    if (!is_equal) differing.push_back(info);
     return OkStatus();
   };
-  RETURN_IF_ERROR(parts_.disk.ForEachChunk(member_.row()->id, ListScope::kAll, add));
-  backfill_->AddProgress(count);
-  return OkStatus();
+  RETURN_IF_ERROR(parts_.disk.ForEachChunk(member_.row()->id, scope, visit));
+  return differing;
 }
 
 // This disk lacks those chunks, or they are sealed here and not there.
@@ -42,53 +45,45 @@ Status MemberComparer::CompareUnmet(ListScope scope) {
   return OkStatus();
 }
 
-Status MemberComparer::CompareMet(const ChunkInfo& info) {
-  if (IsListedEqual(member_.listing(), info)) {
-    const HeldChunk held(parts_.disk.GateOf(info.id), Deadline::After(kCompareHoldWait));
-    if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", info.id);
-    // The listing is older, but still true: the member gets no write until the chunk is marked.
-    ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, parts_.disk.store().Info(info.id));
-    if (now.has_value() && IsListedEqual(member_.listing(), *now)) {
-      if (backfill_) backfill_->MarkCompared(info.id);
-      return OkStatus();
-    }
-  }
-  if (!backfill_) return CompareChunk(info.id);
-  ThrottledCopy copy(parts_, member_, sender_, *backfill_);
-  ASSIGN_OR_RETURN(const uint64_t left, copy.Prepare(info));
-  const uint64_t copied_before = member_.copied_bytes();
-  RETURN_IF_ERROR(CompareChunk(info.id));
-  const uint64_t sent = member_.copied_bytes() - copied_before;
-  backfill_->AddProgress({.done_bytes = left, .copied_bytes = sent});
-  return copy.AwaitThrottle(sent);
+// The summary is older, but still true: the member gets no write until the chunk is marked.
+Result<bool> MemberComparer::MarkIfEqual(const v1::ChunkSummary& theirs) {
+  const ChunkId id = InfoOf(theirs).id;
+  const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
+  if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, parts_.disk.store().Info(id));
+  if (!now.has_value() || !IsEqualCopy(*now, theirs)) return false;
+  if (backfill_) backfill_->MarkCompared(id);
+  return true;
 }
 
 // A block that is damaged here must not be passed on as a hole, nor may the member's older one be
 // taken for it. Without a good copy the comparison fails, and is tried again later.
-Status MemberComparer::CompareChunk(ChunkId id) {
-  const auto hold_and_compare = [&] {
+Result<uint64_t> MemberComparer::CompareChunk(ChunkId id) {
+  const auto hold_and_compare = [&]() -> Result<uint64_t> {
     const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
-    if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
+    if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
     return CompareHeld(id);
   };
-  if (Status status = hold_and_compare(); status.code() != ErrorCode::kCorruption) return status;
+  Result<uint64_t> sent = hold_and_compare();
+  if (sent.has_value() || sent.error().code() != ErrorCode::kCorruption) return sent;
   member_.ClearLastAnswer();  // A member that fetches the chunk also meets the damage here.
   RETURN_IF_ERROR(repair_.RepairRange(member_.row()->id, member_.row()->epoch, id, kWholeChunk));
   return hold_and_compare();
 }
 
-Status MemberComparer::CompareHeld(ChunkId id) {
+Result<uint64_t> MemberComparer::CompareHeld(ChunkId id) {
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(member_.row()->id, member_.row()->epoch));
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
   if (!own.has_value() && !member_.is_active()) {
     ASSIGN_OR_RETURN(own, extra_.Settle(id));
   }
+  uint64_t sent_bytes = 0;
   if (own.has_value()) {
     ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
-    RETURN_IF_ERROR(sender_.SendDifferences(*own, theirs));
+    ASSIGN_OR_RETURN(sent_bytes, sender_.SendDifferences(*own, theirs));
   }
   if (backfill_) backfill_->MarkCompared(id);
-  return OkStatus();
+  return sent_bytes;
 }
 
 }  // namespace cairn

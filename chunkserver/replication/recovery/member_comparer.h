@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "chunkserver/replication/group/backfill_handle.h"
 #include "chunkserver/replication/integrity/block_repair.h"
@@ -14,7 +15,8 @@
 
 namespace cairn {
 
-// Calls block, so this is for worker threads. Thread-compatible.
+// Calls block, so this is for worker threads. Thread-compatible, but CompareChunk() and
+// MarkIfEqual() are thread-safe.
 class MemberComparer {
  public:
   // A syncing member needs a `backfill`. An active one is compared only during peering, while
@@ -32,15 +34,19 @@ class MemberComparer {
   // Compares the chunks that are in the scope on either side. Those that only an active member has
   // are left alone. REQUIRES: the member's listing is of this scope.
   Status Compare(ListScope scope);
-  // Compares one chunk, whatever was listed.
-  Status CompareChunk(ChunkId id);
+  // Does the same, but returns the chunks that differ instead of copying them, sorted by id.
+  Result<std::vector<ChunkInfo>> FindDifferences(ListScope scope);
+  // Compares one chunk, whatever was listed, and holds it meanwhile. Returns the bytes sent.
+  Result<uint64_t> CompareChunk(ChunkId id);
+  // Returns whether the chunk is here as `theirs` says. It then counts as compared.
+  Result<bool> MarkIfEqual(const v1::ChunkSummary& theirs);
+
+  ChunkSender& sender() { return sender_; }
 
  private:
-  Status CountDifferences();
   // Compares the chunks of the member's listing that the walk over this disk will not meet.
   Status CompareUnmet(ListScope scope);
-  Status CompareMet(const ChunkInfo& info);
-  Status CompareHeld(ChunkId id);
+  Result<uint64_t> CompareHeld(ChunkId id);
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;

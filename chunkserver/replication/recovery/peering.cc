@@ -154,7 +154,7 @@ Status Peering::ChoosePartners() {
 }
 
 Status Peering::ReportIfAtFault(const RemoteMember& replica, Status status) {
-  const Status& answer = replica.last_answer();
+  const Status answer = replica.last_answer();
   if (!status.ok() && !answer.ok() && !IsOnlyLate(answer)) {
     parts_.peer_health.Failed(group_, row_->epoch, replica.server(), answer);
   }

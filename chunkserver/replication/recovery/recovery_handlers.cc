@@ -1,6 +1,9 @@
 #include "chunkserver/replication/recovery/recovery_handlers.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
 
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/trimmed_write.h"
@@ -10,6 +13,32 @@ namespace cairn {
 namespace {
 
 constexpr size_t kListLimit = 10000;
+// The primary holds the chunk meanwhile, and must hear of a failure before its call ends.
+constexpr Duration kSourceWait = std::chrono::seconds(1);
+
+v1::FetchBlocksRequest FetchRequestFor(const v1::InstallBlocksRequest& install) {
+  v1::FetchBlocksRequest fetch;
+  fetch.set_group(install.group());
+  fetch.set_epoch(install.epoch());
+  fetch.set_inode(install.summary().inode());
+  fetch.set_index(install.summary().index());
+  fetch.set_first_block(install.first_block());
+  fetch.set_block_count(static_cast<uint32_t>(install.crcs_size()));
+  *fetch.mutable_charge() = install.charge();
+  return fetch;
+}
+
+// Returns the source's answer if it has sent exactly the blocks that the primary has.
+std::optional<v1::FetchBlocksResponse> AcceptFetched(const v1::InstallBlocksRequest& install,
+                                                     const Result<RawReply>& reply) {
+  if (!reply.has_value()) return std::nullopt;
+  const std::vector<uint32_t> crcs = ToVector(install.crcs());
+  const std::span<const std::byte> data = reply->payload.bytes();
+  if (data.size() != crcs.size() * kBlockSize || !CrcsMatch(0, data, crcs)) return std::nullopt;
+  Result<v1::FetchBlocksResponse> response = reply->Parse<v1::FetchBlocksResponse>();
+  if (!response.has_value()) return std::nullopt;
+  return *std::move(response);
+}
 
 }  // namespace
 
@@ -78,6 +107,11 @@ void RecoveryHandlers::FetchBlocks(const FetchBlocksCall& call) {
     if (!read.has_value()) return call.Fail(read.error());
     v1::FetchBlocksResponse response;
     response.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
+    if (request.has_charge()) {
+      response.set_rest_us(MicrosecondsOf(parts_.disk.throttle().ChargeSending(
+          read->data.size(), TimeOfMicroseconds(request.charge().cost_us()),
+          parts_.table.settings().copy_bytes_per_second())));
+    }
     call.Reply(response, std::move(read->data));
   });
 }
@@ -85,15 +119,116 @@ void RecoveryHandlers::FetchBlocks(const FetchBlocksCall& call) {
 void RecoveryHandlers::InstallBlocks(const InstallBlocksCall& call) {
   const Arrival arrival =
       parts_.groups.NoteArrival(PgId(call.request().group()), InfoOf(call.request().summary()).id);
+  if (call.request().source() != 0) return FetchAndInstall(call, arrival);
   parts_.workers.installs.Submit(call.deadline(), [this, call, arrival] {
-    Status installed = WaitForEarlier(arrival, call.deadline());
-    if (installed.ok()) installed = Install(call);
-    parts_.disk.StopIfFailed(installed);
-    installed.ok() ? call.Reply({}) : call.Fail(installed);
+    InstallAndReply(call, arrival, call.payload(), Duration::zero());
   });
 }
 
-Status RecoveryHandlers::Install(const InstallBlocksCall& call) {
+Result<EpochOperation> RecoveryHandlers::BeginBackfillStep(PgId group, Epoch epoch,
+                                                           const PeerIdentity& peer) {
+  Result<EpochOperation> operation = parts_.groups.BeginOperation(group, epoch);
+  RETURN_IF_ERROR(operation);
+  RETURN_IF_ERROR(CheckTakesChanges(*operation, ServerId(peer.hello.server())));
+  if (operation->assignment.role != OwnRole::kSyncing) return Fail(NoBackfillBegun(group));
+  return operation;
+}
+
+// No thread waits for the source. The call keeps its ticket, so nothing overtakes it (rule C6).
+void RecoveryHandlers::FetchAndInstall(const InstallBlocksCall& call, const Arrival& arrival) {
+  const v1::InstallBlocksRequest& request = call.request();
+  const ServerId source(request.source());
+  const Result<EpochOperation> operation =
+      BeginBackfillStep(PgId(request.group()), Epoch(request.epoch()), call.peer());
+  if (!operation.has_value()) return call.Fail(operation.error());
+  if (!operation->assignment.row->IsActive(source)) {
+    return call.Fail(Status::Error(ErrorCode::kInvalidArgument, "server {} is not active", source));
+  }
+  const auto fetched = [this, call, arrival](Result<RawReply> reply) {
+    parts_.workers.installs.Submit(
+        call.deadline(), [this, call, arrival, reply = std::move(reply)] {
+          if (const auto answer = AcceptFetched(call.request(), reply)) {
+            return InstallAndReply(call, arrival, reply->payload,
+                                   TimeOfMicroseconds(answer->rest_us()));
+          }
+          v1::InstallBlocksResponse response;
+          response.set_source_failed(true);
+          call.Reply(response);
+        });
+  };
+  parts_.peers.CallBulkAsync(source, v1::CHUNK_FETCH_BLOCKS, FetchRequestFor(request), {},
+                             Deadline::After(kSourceWait), fetched);
+}
+
+void RecoveryHandlers::InstallAndReply(const InstallBlocksCall& call, const Arrival& arrival,
+                                       const Payload& data, Duration source_rest) {
+  Status installed = WaitForEarlier(arrival, call.deadline());
+  if (installed.ok()) installed = Install(call, data);
+  parts_.disk.StopIfFailed(installed);
+  if (!installed.ok()) return call.Fail(installed);
+  v1::InstallBlocksResponse response;
+  if (call.request().has_charge()) {
+    const Duration own_rest = ChargeReceiving(data.size(), call.request().charge());
+    response.set_rest_us(MicrosecondsOf(std::max(own_rest, source_rest)));
+  }
+  call.Reply(response);
+}
+
+Duration RecoveryHandlers::ChargeReceiving(uint64_t bytes, const v1::CopyCharge& charge) {
+  return parts_.disk.throttle().ChargeReceiving(bytes, TimeOfMicroseconds(charge.cost_us()),
+                                                parts_.table.settings().copy_bytes_per_second());
+}
+
+void RecoveryHandlers::InstallChunks(const InstallChunksCall& call) {
+  std::vector<Arrival> arrivals;
+  for (const v1::WholeChunk& chunk : call.request().chunks()) {
+    arrivals.push_back(
+        parts_.groups.NoteArrival(PgId(call.request().group()), InfoOf(chunk.summary()).id));
+  }
+  parts_.workers.installs.Submit(call.deadline(), [this, call, arrivals = std::move(arrivals)] {
+    for (const Arrival& arrival : arrivals) {
+      const Status waited = WaitForEarlier(arrival, call.deadline());
+      if (!waited.ok()) return call.Fail(waited);
+    }
+    v1::InstallChunksResponse response;
+    std::span<const std::byte> left = call.payload().bytes();
+    for (const v1::WholeChunk& chunk : call.request().chunks()) {
+      const size_t size_bytes = static_cast<size_t>(chunk.crcs_size()) * kBlockSize;
+      const Result<bool> installed = InstallIfAbsent(call, chunk, left.first(size_bytes));
+      parts_.disk.StopIfFailed(installed);
+      if (!installed.has_value()) return call.Fail(installed.error());
+      response.add_installed(*installed);
+      left = left.subspan(size_bytes);
+    }
+    const Duration rest = ChargeReceiving(call.payload().size(), call.request().charge());
+    response.set_rest_us(MicrosecondsOf(rest));
+    call.Reply(response);
+  });
+}
+
+Result<bool> RecoveryHandlers::InstallIfAbsent(const InstallChunksCall& call,
+                                               const v1::WholeChunk& chunk,
+                                               std::span<const std::byte> data) {
+  BlockInstall install;
+  install.info = InfoOf(chunk.summary());
+  install.group = PgId(call.request().group());
+  const HeldChunk held(parts_.disk.GateOf(install.info.id), Deadline::After(kHoldWait));
+  if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", install.info.id);
+  ASSIGN_OR_RETURN(const EpochOperation operation,
+                   BeginBackfillStep(install.group, Epoch(call.request().epoch()), call.peer()));
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, parts_.disk.store().Info(install.info.id));
+  if (here.has_value()) return false;
+  held.gate().NoteReplaced();
+  const std::vector<uint32_t> crcs = ToVector(chunk.crcs());
+  install.chunk_size = install.info.chunk_size;
+  install.first_block = chunk.first_block();
+  install.data = data;
+  install.crcs = crcs;
+  RETURN_IF_ERROR(parts_.disk.store().InstallBlocks(install));
+  return true;
+}
+
+Status RecoveryHandlers::Install(const InstallBlocksCall& call, const Payload& data) {
   const v1::InstallBlocksRequest& request = call.request();
   BlockInstall install;
   install.info = InfoOf(request.summary());
@@ -120,7 +255,7 @@ Status RecoveryHandlers::Install(const InstallBlocksCall& call) {
   }
   if (request.only_mend() || !install.ordered) RETURN_IF_ERROR(KeepIfOverruled(request));
   install.first_block = request.first_block();
-  install.data = call.payload().bytes();
+  install.data = data.bytes();
   const std::vector<uint32_t> crcs = ToVector(request.crcs());
   install.crcs = crcs;
   const std::vector<bool> absent = UnpackBits(request.absent_blocks(), kMaxChunkSize / kBlockSize);

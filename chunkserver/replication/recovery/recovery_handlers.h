@@ -1,6 +1,8 @@
 // What a member does when another one compares, fetches or replaces its copies.
 #pragma once
 
+#include <span>
+
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
@@ -12,6 +14,7 @@ using ListChunksCall = Call<v1::ListChunksRequest, v1::ListChunksResponse>;
 using ListBlocksCall = Call<v1::ListBlocksRequest, v1::ListBlocksResponse>;
 using FetchBlocksCall = Call<v1::FetchBlocksRequest, v1::FetchBlocksResponse>;
 using InstallBlocksCall = Call<v1::InstallBlocksRequest, v1::InstallBlocksResponse>;
+using InstallChunksCall = Call<v1::InstallChunksRequest, v1::InstallChunksResponse>;
 using BeginCatchUpCall = Call<v1::BeginCatchUpRequest, v1::BeginCatchUpResponse>;
 
 // These answer the calls of RemoteMember and BlockRepair. Thread-safe.
@@ -29,11 +32,22 @@ class RecoveryHandlers {
   // BeginCatchUp() a syncing member takes its primary's changes until the epoch ends.
   void BeginCatchUp(const BeginCatchUpCall& call);
   void InstallBlocks(const InstallBlocksCall& call);
+  void InstallChunks(const InstallChunksCall& call);
 
  private:
   Status CheckMember(PgId group, Epoch epoch, const PeerIdentity& peer) const;
   Result<v1::BeginCatchUpResponse> BeginOrFinish(const BeginCatchUpCall& call);
-  Status Install(const InstallBlocksCall& call);
+  // Succeeds if this disk is syncing, and takes the changes of `peer`.
+  Result<EpochOperation> BeginBackfillStep(PgId group, Epoch epoch, const PeerIdentity& peer);
+  void FetchAndInstall(const InstallBlocksCall& call, const Arrival& arrival);
+  // `source_rest` is what the disk that has sent `data` asks of the primary.
+  void InstallAndReply(const InstallBlocksCall& call, const Arrival& arrival, const Payload& data,
+                       Duration source_rest);
+  Status Install(const InstallBlocksCall& call, const Payload& data);
+  // Returns false if the chunk is here already.
+  Result<bool> InstallIfAbsent(const InstallChunksCall& call, const v1::WholeChunk& chunk,
+                               std::span<const std::byte> data);
+  Duration ChargeReceiving(uint64_t bytes, const v1::CopyCharge& charge);
   Status KeepIfOverruled(const v1::InstallBlocksRequest& request);
   Status FetchIfMissing(const GroupRow& group, ChunkId id);
   Status CheckUnchanged(const ChunkInfo& expected);

@@ -40,6 +40,7 @@ bool IsLateRelay(const ReplicateCall& call, const EpochOperation& operation, con
 }  // namespace
 
 void ReplicaWritePath::Replicate(const ReplicateCall& call) {
+  parts_.disk.throttle().NoteClient();
   const Result<ReplicateCall> own =
       call.request().chain().empty() ? call : RelayWrite(parts_, call);
   if (!own.has_value()) return call.Fail(own.error());

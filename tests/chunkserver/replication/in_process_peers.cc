@@ -131,6 +131,11 @@ void Network::LoseAnswers(ServerId from, ServerId to, v1::Method method, int cou
   LinkOf(from, to).lost_answers[method] = count;
 }
 
+int Network::Calls(ServerId from, ServerId to, v1::Method method) {
+  absl::MutexLock lock(&mu_);
+  return LinkOf(from, to).calls[method];
+}
+
 bool Network::IsIdle(ServerId from, ServerId to) {
   absl::MutexLock lock(&mu_);
   const Link& link = LinkOf(from, to);
@@ -149,6 +154,7 @@ void Network::Send(ServerId from, ServerId to, v1::Method method, Traffic traffi
   {
     absl::MutexLock lock(&mu_);
     Link& link = LinkOf(from, to);
+    ++link.calls[method];
     if (!link.cut && servers_[to] != nullptr && servers_[from] != nullptr) {
       const bool waits = traffic == Traffic::kBulk && link.held_bulk;
       (waits ? *link.held_bulk : link.frames).push_back({method, std::move(call), fail});

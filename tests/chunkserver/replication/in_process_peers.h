@@ -60,6 +60,8 @@ class Network {
   void LoseAnswers(ServerId from, ServerId to, v1::Method method, int count);
   // Counts the frames that wait for ReleaseAll(), and none that is merely on its way.
   int Held(ServerId from, ServerId to);
+  // Counts the calls of `method` that were made on this link.
+  int Calls(ServerId from, ServerId to, v1::Method method);
   bool IsIdle(ServerId from, ServerId to);
 
   void Send(ServerId from, ServerId to, v1::Method method, Traffic traffic,
@@ -80,6 +82,7 @@ class Network {
     bool cut = false;
     bool delivering = false;
     std::map<int, int> lost_answers;
+    std::map<int, int> calls;
     std::thread thread;
   };
   Link& LinkOf(ServerId from, ServerId to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

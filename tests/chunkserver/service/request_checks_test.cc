@@ -168,5 +168,35 @@ TEST(RequestChecksTest, InstalledBlocksLieInsideTheChunk) {
   EXPECT_FALSE(CheckRequest(install, bytes).ok());
 }
 
+TEST(RequestChecksTest, BlocksFromASourceComeWithCrcsAndWithoutBytes) {
+  v1::InstallBlocksRequest install;
+  install.mutable_summary()->set_inode(5);
+  install.set_chunk_size(kMinChunkSize);
+  install.set_source(2);
+  EXPECT_FALSE(CheckRequest(install, {}).ok());
+  install.add_crcs(1);
+  EXPECT_TRUE(CheckRequest(install, {}).ok());
+  EXPECT_FALSE(CheckRequest(install, Payload::CopyOf(std::string(kBlockSize, 'x'))).ok());
+  install.set_first_block(kMinChunkSize / kBlockSize);
+  EXPECT_FALSE(CheckRequest(install, {}).ok());
+}
+
+TEST(RequestChecksTest, TheChunksOfABatchAreSortedAndShareOutItsBytes) {
+  const Payload bytes = Payload::CopyOf(std::string(size_t{2} * kBlockSize, 'x'));
+  v1::InstallChunksRequest batch;
+  for (const uint64_t inode : {5, 6}) {
+    EXPECT_FALSE(CheckRequest(batch, bytes).ok());
+    v1::WholeChunk& chunk = *batch.add_chunks();
+    chunk.mutable_summary()->set_inode(inode);
+    chunk.mutable_summary()->set_chunk_size(kMinChunkSize);
+    chunk.add_crcs(1);
+  }
+  EXPECT_TRUE(CheckRequest(batch, bytes).ok());
+  batch.mutable_chunks(1)->set_first_block(kMinChunkSize / kBlockSize);
+  EXPECT_FALSE(CheckRequest(batch, bytes).ok());
+  *batch.mutable_chunks(1) = batch.chunks(0);
+  EXPECT_FALSE(CheckRequest(batch, bytes).ok());
+}
+
 }  // namespace
 }  // namespace cairn

@@ -59,6 +59,14 @@ TEST_F(TimedPeersTest, SmallAndLargeWritesAreReportedApartAndOnce) {
   EXPECT_EQ(Times(), "");
 }
 
+TEST_F(TimedPeersTest, AMemberIsNotChargedForItsSource) {
+  v1::InstallBlocksRequest request;
+  request.set_source(3);
+  timed_.CallAsync(ServerId(2), v1::CHUNK_INSTALL_BLOCKS, request, {}, Deadline::After(1s),
+                   [](const Result<RawReply>&) {});
+  EXPECT_EQ(Times(), "");
+}
+
 TEST_F(TimedPeersTest, AMemberIsNotChargedForTheRestOfItsChain) {
   v1::ReplicateResponse response;
   response.set_next_wait_us(25'000);

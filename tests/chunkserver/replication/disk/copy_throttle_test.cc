@@ -46,6 +46,31 @@ TEST_F(CopyThrottleTest, ZeroIsTheDefaultRate) {
   EXPECT_EQ(pace_.Take(1, 0), 1s);
 }
 
+TEST_F(CopyThrottleTest, PiecesAreFreeWithoutClients) {
+  EXPECT_EQ(pace_.ChargeSending(1u << 20, 10ms, 1), 0s);
+  EXPECT_EQ(pace_.ChargeReceiving(1u << 20, 10ms, 0), 0s);
+}
+
+TEST_F(CopyThrottleTest, AllLanesShareTheTimeOfEachDirection) {
+  pace_.NoteClient();
+  EXPECT_EQ(pace_.ChargeSending(1u << 20, 10ms, 0), 10ms);
+  EXPECT_EQ(pace_.ChargeSending(1u << 20, 30ms, 0), 40ms);
+  EXPECT_EQ(pace_.ChargeReceiving(1u << 20, 10ms, 0), 10ms);
+  EXPECT_EQ(pace_.ChargeReceiving(1u << 20, 10ms, 0), 20ms);
+}
+
+TEST_F(CopyThrottleTest, AnOperatorsRateReplacesTheCostAndLimitsOnlyWhatIsSent) {
+  pace_.NoteClient();
+  EXPECT_EQ(pace_.ChargeSending(1u << 20, 10ms, 1u << 19), 2s);
+  EXPECT_EQ(pace_.ChargeReceiving(1u << 20, 10ms, 1u << 19), 0s);
+}
+
+TEST_F(CopyThrottleTest, NoCostFromOutsideHoldsADiskBelowTheLeastRate) {
+  pace_.NoteClient();
+  EXPECT_EQ(pace_.ChargeSending(CopyCost::kLeastBytesPerSecond, 24h, 0), 1s);
+  EXPECT_EQ(pace_.ChargeReceiving(CopyCost::kLeastBytesPerSecond, 24h, 0), 1s);
+}
+
 TEST_F(CopyThrottleTest, AClientLingersForASecond) {
   pace_.NoteClient();
   EXPECT_EQ(pace_.Take(10000, 100), 0s);

@@ -16,8 +16,8 @@ TEST(RuleC6, AWriteBetweenTheListAndTheComparisonIsNotMissed) {
   ASSERT_TRUE(gate->Hold(Deadline::After(std::chrono::seconds(10))));
   const int lists = cluster.store(kA).list_count();
   cluster.SetGroup({{kA}, {kC, false}});
-  // The first list counts what there is to copy. After the second the comparison wants the chunk.
-  EXPECT_TRUE(Eventually([&] { return cluster.store(kA).list_count() >= lists + 2; }));
+  // After the list the comparison wants the chunk.
+  EXPECT_TRUE(Eventually([&] { return cluster.store(kA).list_count() > lists; }));
   const AnswerPtr write = cluster.Write(kA, kChunk, 0, Block('n'), 2);
   gate->Release();
   EXPECT_EQ(write->code(), ErrorCode::kOk);

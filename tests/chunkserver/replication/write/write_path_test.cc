@@ -337,7 +337,7 @@ TEST(RuleC6, AChunkMadeWhileABackfillListsThemIsComparedBeforeItEnds) {
   std::thread client([&] { write = cluster.Write(kA, kChunk, 0, Block('x'), 2); });
   ordered.WaitForNotification();
   // The comparison of the other chunk keeps the backfill between its list and its end.
-  cluster.network().Hold(kA, kC, v1::CHUNK_LIST_BLOCKS);
+  cluster.network().Hold(kA, kC, v1::CHUNK_INSTALL_CHUNKS);
   cluster.SetGroup({{kA}, {kB}, {kC, false}});
   EXPECT_TRUE(Eventually([&] { return cluster.network().Held(kA, kC) > 0; }));
   listed.Notify();

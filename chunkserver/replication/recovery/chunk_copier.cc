@@ -1,0 +1,180 @@
+#include "chunkserver/replication/recovery/chunk_copier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "chunkserver/replication/core/copy_cost.h"
+#include "chunkserver/replication/core/wire.h"
+#include "common/thread.h"
+
+namespace cairn {
+namespace {
+
+Payload JoinPayloads(const std::vector<Payload>& parts, size_t size_bytes) {
+  if (size_bytes == 0) return {};
+  Payload joined = Payload::Allocate(size_bytes);
+  std::byte* next = joined.writable().data();
+  for (const Payload& part : parts) next = std::ranges::copy(part.bytes(), next).out;
+  return joined;
+}
+
+}  // namespace
+
+Status ChunkCopier::Copy(std::span<const ChunkInfo> differing) {
+  BackfillProgress count;
+  for (const ChunkInfo& info : differing) count.total_bytes += PresentBytes(info);
+  backfill_.AddProgress(count);
+  // Before the epoch is activated, clients only wait for this copy, so no throttle holds.
+  if (!member_.row()->activated) {
+    for (const ChunkInfo& info : differing) {
+      ASSIGN_OR_RETURN(const uint64_t sent_bytes, comparer_.CompareChunk(info.id));
+      backfill_.AddProgress({.done_bytes = PresentBytes(info), .copied_bytes = sent_bytes});
+    }
+    return OkStatus();
+  }
+  const uint32_t version = parts_.table.cluster_version();
+  jobs_ = PlanCopyJobs(differing, member_.listing(), version);
+  const std::vector<ServerId> sources =
+      ChooseCopySources(*member_.row(), parts_.table.ailing(), version);
+  std::vector<Thread> lanes;
+  for (size_t lane = 1; lane < std::min(sources.size(), jobs_.size()); ++lane) {
+    lanes.emplace_back("chunk-lane", [this, source = sources[lane]] { RunLane(source); });
+  }
+  RunLane(sources.front());
+  for (Thread& lane : lanes) lane.Join();
+  return pacer_.failure();
+}
+
+void ChunkCopier::RunLane(ServerId source) {
+  for (size_t next = next_job_++; next < jobs_.size() && pacer_.failure().ok();
+       next = next_job_++) {
+    const CopyJob& job = jobs_[next];
+    const Status copied =
+        job.is_batch ? CopyBatch(job.chunks, source) : CopyChunk(job.chunks.front(), source);
+    if (!copied.ok()) pacer_.Abort(copied);
+  }
+}
+
+Status ChunkCopier::CopyChunk(const ChunkInfo& info, ServerId source) {
+  ASSIGN_OR_RETURN(const uint64_t ahead_bytes, SendAhead(info.id, source));
+  ASSIGN_OR_RETURN(const uint64_t late_bytes, comparer_.CompareChunk(info.id));
+  const uint64_t left_bytes = PresentBytes(info) - std::min(ahead_bytes, PresentBytes(info));
+  backfill_.AddProgress({.done_bytes = left_bytes, .copied_bytes = late_bytes});
+  return pacer_.Charge(late_bytes);
+}
+
+Result<uint64_t> ChunkCopier::SendAhead(ChunkId id, ServerId source) {
+  ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
+  if (!own.has_value()) return 0;
+  ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
+  RETURN_IF_ERROR(comparer_.sender().KeepIfOverruled(own->info, theirs));
+  const std::vector<bool> differing = DifferenceOf(*own, theirs).copy;
+  const ChunkInfo half = HalfCopiedRow(own->info, theirs);
+  Transfer transfer{.own = *std::move(own), .half = half, .source = source};
+  for (const BlockRange piece : PiecesOf(differing, kBlocksPerBackfillPiece)) {
+    RETURN_IF_ERROR(pacer_.Send([&] { return SendPiece(transfer, piece); }));
+    if (transfer.is_broken_off) break;
+  }
+  return transfer.sent_bytes;
+}
+
+Result<SentPiece> ChunkCopier::SendPiece(Transfer& transfer, BlockRange piece) {
+  const ChunkInfo& planned = transfer.own.info;
+  const auto break_off = [&transfer] {
+    transfer.is_broken_off = true;
+    return SentPiece();
+  };
+  const HeldChunk held(parts_.disk.GateOf(planned.id), Deadline::After(kCompareHoldWait));
+  if (!held.ok()) return break_off();
+  RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(member_.row()->id, member_.row()->epoch));
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, parts_.disk.store().Info(planned.id));
+  if (!now || now->version != planned.version || now->generation != planned.generation) {
+    return break_off();
+  }
+  const uint64_t bytes = uint64_t{piece.count()} * kBlockSize;
+  v1::InstallBlocksRequest request = comparer_.sender().MakeRequest(transfer.half, piece);
+  *request.mutable_charge() = ChargeFor(bytes);
+  const ServerId self = parts_.table.self();
+  Result<v1::InstallBlocksResponse> response;
+  if (transfer.source != self) {
+    v1::InstallBlocksRequest order = request;
+    order.set_source(transfer.source.value);
+    const auto crcs = transfer.own.crcs.begin();
+    order.mutable_crcs()->Add(crcs + piece.first, crcs + piece.end);
+    response = member_.Install(std::move(order));
+    RETURN_IF_ERROR(response);
+    // The source may only lack the newest map, so the next chunk tries it again.
+    if (response->source_failed()) transfer.source = self;
+  }
+  if (transfer.source == self) response = comparer_.sender().SendPiece(std::move(request), piece);
+  if (!response.has_value() && response.error().code() == ErrorCode::kCorruption)
+    return break_off();
+  RETURN_IF_ERROR(response);
+  transfer.sent_bytes += bytes;
+  backfill_.AddProgress({.done_bytes = bytes, .copied_bytes = bytes});
+  return SentPiece{bytes, transfer.source == self, TimeOfMicroseconds(response->rest_us())};
+}
+
+// No chunk is held while the batch travels. One that has changed meanwhile is copied once more.
+Status ChunkCopier::CopyBatch(std::span<const ChunkInfo> chunks, ServerId source) {
+  Batch batch;
+  RETURN_IF_ERROR(pacer_.Send([&] { return SendBatch(chunks, batch); }));
+  for (const ChunkInfo& info : chunks) {
+    bool is_equal = false;
+    if (const auto theirs = batch.installed.find(info.id); theirs != batch.installed.end()) {
+      ASSIGN_OR_RETURN(is_equal, comparer_.MarkIfEqual(theirs->second));
+    }
+    if (is_equal) {
+      backfill_.AddProgress({.done_bytes = PresentBytes(info)});
+    } else {
+      RETURN_IF_ERROR(CopyChunk(info, source));
+    }
+  }
+  return OkStatus();
+}
+
+Status ChunkCopier::AddToBatch(ChunkId id, Batch& batch) {
+  const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
+  if (!held.ok()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
+  if (!own.has_value()) return OkStatus();
+  const std::vector<BlockRange> runs = PiecesOf(own->present, kWholeChunk.count());
+  const BlockRange run = runs.empty() ? BlockRange() : runs.front();
+  const uint64_t batch_blocks = (batch.size_bytes / kBlockSize) + run.count();
+  if (runs.size() > 1 || batch_blocks > kBlocksPerBackfillPiece) return OkStatus();
+  Result<ChunkRead> read;
+  if (run.count() > 0) read = parts_.disk.store().FetchBlocks(id, run.first, run.count());
+  parts_.disk.StopIfFailed(read);
+  if (!read.has_value() && read.error().code() == ErrorCode::kCorruption) return OkStatus();
+  RETURN_IF_ERROR(read);
+  v1::WholeChunk& chunk = *batch.request.add_chunks();
+  *chunk.mutable_summary() = SummaryOf(own->info);
+  chunk.set_first_block(run.first);
+  chunk.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
+  batch.size_bytes += read->data.size();
+  batch.data.push_back(std::move(read->data));
+  return OkStatus();
+}
+
+Result<SentPiece> ChunkCopier::SendBatch(std::span<const ChunkInfo> chunks, Batch& batch) {
+  for (const ChunkInfo& info : chunks) RETURN_IF_ERROR(AddToBatch(info.id, batch));
+  if (batch.data.empty()) return SentPiece();
+  *batch.request.mutable_charge() = ChargeFor(batch.size_bytes);
+  ASSIGN_OR_RETURN(
+      const v1::InstallChunksResponse response,
+      member_.InstallChunks(batch.request, JoinPayloads(batch.data, batch.size_bytes)));
+  for (int i = 0; i < std::min(response.installed_size(), batch.request.chunks_size()); ++i) {
+    const v1::ChunkSummary& summary = batch.request.chunks(i).summary();
+    if (response.installed(i)) batch.installed[InfoOf(summary).id] = summary;
+  }
+  backfill_.AddProgress({.copied_bytes = batch.size_bytes});
+  return SentPiece{.bytes = batch.size_bytes, .rest = TimeOfMicroseconds(response.rest_us())};
+}
+
+v1::CopyCharge ChunkCopier::ChargeFor(uint64_t bytes) const {
+  v1::CopyCharge charge;
+  charge.set_cost_us(MicrosecondsOf(parts_.disk.throttle().CostOf(bytes)));
+  return charge;
+}
+
+}  // namespace cairn
