@@ -94,8 +94,8 @@ COVERED_BY = {
         "tests/chunkserver/replication/write/replica_write_path_test.cc",
     "chunkserver/replication/recovery/recovery_scheduler.cc":
         "tests/chunkserver/replication/recovery/backfiller_test.cc",
-    "chunkserver/replication/recovery/throttled_copy.cc":
-        "tests/chunkserver/replication/recovery/backfiller_test.cc",
+    "chunkserver/replication/recovery/piece_pacer.cc":
+        "tests/chunkserver/replication/recovery/chunk_copier_test.cc",
     "chunkserver/replication/replication.cc":
         "tests/chunkserver/replication/write/write_path_test.cc",
     "chunkserver/store/chunk_change.cc": "tests/chunkserver/store/chunk_writer_test.cc",
