@@ -4,10 +4,12 @@ Targets take turns within each round, and the table shows medians. Measuring nee
 
   bench/rack --install
   bench/rack --targets cairn --only write,read --rounds 1
+  bench/rack --targets cairn --only repair --servers 12
 """
 
 import argparse
 import collections
+import contextlib
 import dataclasses
 import functools
 import json
@@ -16,34 +18,39 @@ import pathlib
 import signal
 import statistics
 import sys
-from collections.abc import Iterator
+from collections.abc import Generator
 
 from comparison import packages
 from comparison.command_line import STOP_SIGNALS, names_from
 from comparison.processes import Failure
 
+from .copying import COPYING
 from .disks import SlowDisks
-from .hosts import Rack
-from .targets import TARGETS
+from .hosts import SERVER_COUNT, Rack
+from .targets import TARGETS, Cairn
 from .workloads import WORKLOADS, Bench, Row
 
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
 DELAY_PACKAGES = ("vde-wirefilter", "vdeplug")
 QUICK_SCALE = 0.05
+ALL_WORKLOADS = {**WORKLOADS, **COPYING}
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
+Rows = Generator[Row, None, None]
 
 
 def make_parser() -> argparse.ArgumentParser:
-    workloads = "".join(f"\n  {name:12}{each.__doc__}" for name, each in WORKLOADS.items())
+    workloads = "".join(f"\n  {name:12}{each.__doc__}" for name, each in ALL_WORKLOADS.items())
     parser = argparse.ArgumentParser(prog="bench/rack", description=__doc__,
                                      epilog="workloads:" + workloads,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=pathlib.Path, default="build/release/bin",
                         help="the directory of Cairn's programs")
     parser.add_argument("--targets", type=functools.partial(names_from, TARGETS), default="all")
-    parser.add_argument("--only", type=functools.partial(names_from, WORKLOADS), default="all",
-                        metavar="WORKLOADS")
+    parser.add_argument("--only", type=functools.partial(names_from, ALL_WORKLOADS),
+                        default="all", metavar="WORKLOADS")
+    parser.add_argument("--servers", type=int, choices=range(SERVER_COUNT, 25), metavar="COUNT",
+                        default=SERVER_COUNT, help=f"of the workloads {', '.join(COPYING)}")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--mbit", type=int, default=200, help="the speed of each link")
     parser.add_argument("--delay", type=int, default=0, metavar="MS",
@@ -54,7 +61,7 @@ def make_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Iterator[Row]:
+def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Rows:
     with Rack(options.mbit, options.delay) as rack:
         rack.connect()
         disks = SlowDisks(rack) if "disks" in workloads else None
@@ -63,6 +70,13 @@ def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Ite
         bench = Bench(target, QUICK_SCALE if options.quick else 1, disks)
         for workload in workloads:
             yield from WORKLOADS[workload](bench)
+
+
+def measure_copying(options: argparse.Namespace, workload: str) -> Rows:
+    with Rack(options.mbit, options.delay, options.servers) as rack:
+        rack.connect()
+        cairn = Cairn(rack, options.bin.resolve())
+        yield from COPYING[workload](cairn, QUICK_SCALE if options.quick else 1)
 
 
 def cell(rows: list[Row]) -> str:
@@ -99,10 +113,14 @@ def run_rounds(options: argparse.Namespace, figures: Figures) -> None:
     chosen = [name for name in WORKLOADS if name in options.only]
     racks = ([name for name in chosen if name != "disks"], ["disks"] if "disks" in chosen else [])
     for target in options.targets * options.rounds:
-        for workloads in filter(None, racks):
-            for row in measure(options, target, workloads):
-                print(f"{target:8} {row.what:56} {cell([row])}", file=sys.stderr, flush=True)
-                figures[row.what].setdefault(target, []).append(row)
+        runs = [measure(options, target, workloads) for workloads in filter(None, racks)]
+        if target == "cairn":
+            runs += [measure_copying(options, name) for name in COPYING if name in options.only]
+        for rows in runs:
+            with contextlib.closing(rows):
+                for row in rows:
+                    print(f"{target:8} {row.what:56} {cell([row])}", file=sys.stderr, flush=True)
+                    figures[row.what].setdefault(target, []).append(row)
 
 
 def main() -> int:

@@ -13,6 +13,16 @@ BLKIO = pathlib.Path("/sys/fs/cgroup/blkio")
 DISK_BYTES = 4 << 30  # The image is sparse.
 
 
+def mount_loop_devices(rack: Rack) -> None:
+    """This must come before the servers start."""
+    for host in rack.servers:
+        image, directory = rack.root / host / "disk.img", rack.root / host / "disk"
+        run("truncate", "--size", DISK_BYTES, image)
+        run("mkfs.ext4", "-q", image)
+        run("mount", "-o", "loop", image, directory)
+        rack.callback(run, "umount", "--lazy", directory)
+
+
 class SlowDisks:
     """They must be made before the servers start."""
 
@@ -23,12 +33,7 @@ class SlowDisks:
         self.group = BLKIO / rack.prefix.rstrip("-")
         self.group.mkdir()
         rack.callback(self.group.rmdir)
-        for host in SERVERS:
-            image = rack.root / host / "disk.img"
-            run("truncate", "--size", DISK_BYTES, image)
-            run("mkfs.ext4", "-q", image)
-            run("mount", "-o", "loop", image, self._directory(host))
-            rack.callback(run, "umount", "--lazy", self._directory(host))
+        mount_loop_devices(rack)
 
     @contextlib.contextmanager
     def held(self, hosts: Sequence[str], reads_per_second: int) -> Iterator[None]:

@@ -12,7 +12,8 @@ from collections.abc import Iterator, Sequence
 from comparison.processes import run
 
 MIB = 1 << 20
-SERVERS = [f"s{number}" for number in range(1, 7)]
+SERVER_COUNT = 6
+SERVERS = [f"s{number}" for number in range(1, SERVER_COUNT + 1)]
 CLIENTS = [f"c{number}" for number in range(1, 5)]
 GOODPUT = 1448 / 1514  # This share of an Ethernet frame is TCP's payload.
 SWITCH = "switch"
@@ -21,14 +22,15 @@ SWITCH = "switch"
 class Rack(contextlib.ExitStack):
     """Leaving it undoes all that was done on it, in the opposite order."""
 
-    def __init__(self, mbit: int, delay_ms: int) -> None:
+    def __init__(self, mbit: int, delay_ms: int, servers: int = SERVER_COUNT) -> None:
         super().__init__()
+        self.servers = [f"s{number}" for number in range(1, servers + 1)]
         self.mbit, self.delay_ms = mbit, delay_ms
         self.link_mib_s = mbit * 1e6 / 8 * GOODPUT / MIB
         self.prefix = f"rack{os.getpid()}-"
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="rack.", dir="/var/tmp"))
         self.callback(shutil.rmtree, self.root)
-        self.address = {host: f"10.56.0.{n}" for n, host in enumerate(SERVERS + CLIENTS, 1)}
+        self.address = {host: f"10.56.0.{n}" for n, host in enumerate(self.servers + CLIENTS, 1)}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def connect(self) -> None:

@@ -7,6 +7,7 @@ import os
 import pathlib
 import shutil
 import time
+from typing import Any
 
 from comparison.processes import Failure, run, wait_until
 
@@ -58,27 +59,39 @@ class Target(abc.ABC):
 
 
 class Cairn(Target):
-    def start(self) -> None:
+    def start(self, chunkservers: int | None = None) -> None:
+        """Starts only the first so many chunkservers, if that is given."""
         rack, cairn = self.rack, self.programs / "cairn"
         run(cairn, "tls", "init-ca", "--ca-dir", rack.root / "ca")
         for host in rack.address:
-            roles = "metaserver,chunkserver,admin" if host in SERVERS else "client"
+            roles = "metaserver,chunkserver,admin" if host in rack.servers else "client"
             run(cairn, "tls", "issue", roles, host, "--ca-dir", rack.root / "ca", "--out",
                 rack.root / host / "tls")
         for host in SERVERS[:3]:
             self._start_server(f"{host}-metaserver", host, "metaserver",
                                {"directory": str(rack.root / host / "metaserver")})
-        for host in SERVERS:
-            self._start_server(host, host, "chunkserver", {
-                "directory": str(rack.root / host / "disk/chunks"), "host": rack.address[host],
-                "metaservers": self._metaservers().split(",")})
+        hosts = rack.servers[:chunkservers]
+        for host in hosts:
+            self.start_chunkserver(host)
         wait_until(lambda: run(*rack.enter("s1"), cairn, "cluster", "init", "--meta",
                                self._metaservers(), "--tls-dir", rack.root / "s1/tls"),
                    30, "the cluster to be founded")
-        wait_until(lambda: self._ask("server", "ls").count(" up ") == len(SERVERS), 30,
+        wait_until(lambda: self._ask("server", "ls").count(" up ") == len(hosts), 30,
                    "the chunkservers")
         wait_until(lambda: self._ask("health").startswith("healthy"), 120, "health")
         write(self.mount("c1") / "probe", MIB)  # The first chunk makes the placement groups.
+
+    def start_chunkserver(self, host: str) -> None:
+        self._start_server(host, host, "chunkserver", {
+            "directory": str(self.rack.root / host / "disk/chunks"),
+            "host": self.rack.address[host], "metaservers": self._metaservers().split(",")})
+
+    def status(self) -> dict[str, Any]:
+        status: dict[str, Any] = json.loads(self._ask("status", "--json"))
+        return status
+
+    def repair_now(self) -> None:
+        self._ask("repair", "now")
 
     def mount_command(self, host: str, place: pathlib.Path) -> list[object]:
         return [self.programs / "cairn", "mount", "-f", place, "-o", "no_unix,no_local_reads",

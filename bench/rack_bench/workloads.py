@@ -42,7 +42,7 @@ class Bench:
 
     def store(self, sizes: dict[str, int]) -> None:
         """Writes the files that are not there yet, over links that are no limit."""
-        with self.target.rack.links(SERVERS + CLIENTS, 100):
+        with self.target.rack.links(self.target.rack.servers + CLIENTS, 100):
             place = self.target.mount("c1")
             for name, size in sizes.items():
                 if not (place / name).exists():
