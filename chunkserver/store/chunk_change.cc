@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/file_sweep.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -188,14 +189,16 @@ Status BeginChange(StoreParts& parts, Chunk& chunk) {
     RETURN_IF_ERROR(parts.files.RemoveDoomed(chunk.id()));
     chunk.Reset();
   }
-  if (!row || !row->sealed) return OkStatus();
+  if (!row) return SweepBeforeCreation(parts, chunk);
+  if (!row->sealed) return OkStatus();
+  const SumRow change = -SumsOfChunk(chunk.id(), *row);
   row->sealed = false;
   IndexBatch batch;
   batch.PutChunk(chunk.id(), *row);
   batch.MarkUnsealed(chunk.id());
   // Durable before the first byte changes: after a power cut a sealed block that does not match is
   // damage, and must not be a write that was under way.
-  RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, /*sync=*/true)));
+  RETURN_IF_ERROR(parts.health.Fatal(parts.sums.Write(batch, row->group, change, /*sync=*/true)));
   chunk.SetRow(*row);
   // No byte has changed yet, so the journal may still serve the next sync.
   parts.unsealed.NoteWrite(chunk.id(), row->group, parts.clock.Now());
@@ -234,6 +237,7 @@ Status EraseBlocks(StoreParts& parts, Chunk& chunk, std::vector<uint32_t> blocks
 Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& edits,
                     bool only_writes) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> before, chunk.Row());
+  CAIRN_CHECK(!row.sealed && !(before && before->sealed));  // The sealed sums stay as they are.
   row.present_blocks = before ? before->present_blocks : 0;
   row.present_blocks += static_cast<uint32_t>(edits.added_blocks());
   IndexBatch batch;
@@ -278,7 +282,9 @@ Status RemoveRows(StoreParts& parts, Chunk& chunk, const ChunkRow& row, bool syn
   for (const uint32_t block : parts.doubts.Recorded(chunk.id())) {
     batch.RemoveDamageRow(chunk.id(), block);
   }
-  RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, sync)));
+  RETURN_IF_ERROR(parts.health.Fatal(
+      row.sealed ? parts.sums.Write(batch, row.group, -SumsOfChunk(chunk.id(), row), sync)
+                 : parts.index->Write(batch, sync)));
   chunk.Reset();
   parts.doubts.Forget(chunk.id());
   parts.unsealed.Forget(chunk.id());

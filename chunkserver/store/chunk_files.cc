@@ -180,18 +180,16 @@ Result<std::vector<AsideFile>> ChunkFiles::ListAside() {
   return found;
 }
 
-Result<std::vector<ChunkId>> ChunkFiles::List() {
+Result<std::vector<ChunkId>> ChunkFiles::List(uint32_t folder) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                   files_.List(directory_ + "/" + ChunkFolder(folder)));
   std::vector<ChunkId> ids;
-  for (uint32_t folder = 0; folder < kChunkFolders; ++folder) {
-    ASSIGN_OR_RETURN(std::vector<std::string> names,
-                     files_.List(directory_ + "/" + ChunkFolder(folder)));
-    for (const std::string& name : names) {
-      std::optional<ChunkId> id = ParseChunkFileName(name);
-      if (id && ChunkFolder(*id) == ChunkFolder(folder)) {
-        ids.push_back(*id);
-      } else {
-        LOG_WARN("not a chunk's file, left alone folder={} name={}", ChunkFolder(folder), name);
-      }
+  for (const std::string& name : names) {
+    const std::optional<ChunkId> id = ParseChunkFileName(name);
+    if (id && ChunkFolderNumber(*id) == folder) {
+      ids.push_back(*id);
+    } else {
+      LOG_WARN("not a chunk's file, left alone folder={} name={}", ChunkFolder(folder), name);
     }
   }
   return ids;

@@ -75,8 +75,8 @@ class ChunkFiles {
   // The chunk's file was moved away and that was not synced. It counts as removed.
   void NoteMovedAway(ChunkId id);
 
-  // The chunks that have a file.
-  Result<std::vector<ChunkId>> List();
+  // The chunks that have a file in this folder.
+  Result<std::vector<ChunkId>> List(uint32_t folder);
   Result<DiskSpace> Space() { return files_.Space(directory_); }
 
  private:

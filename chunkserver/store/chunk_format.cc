@@ -91,6 +91,26 @@ void CrcRow::Clear(uint32_t bit) {
   crcs[bit] = 0;
 }
 
+SumRow& SumRow::operator+=(const SumRow& other) {
+  chunks += other.chunks;
+  blocks += other.blocks;
+  version_sum += other.version_sum;
+  content_sum += other.content_sum;
+  return *this;
+}
+
+SumRow SumsOfChunk(ChunkId id, const ChunkRow& row) {
+  uint64_t hash = MixBits(id.inode.value);
+  const auto add = [&hash](std::initializer_list<uint64_t> values) {
+    for (const uint64_t value : values) hash = MixBits(hash + value);
+    return hash;
+  };
+  const uint64_t of_version = add({id.index, row.version.epoch.value, row.version.counter});
+  const uint64_t of_content =
+      add({row.stamp, row.digest, row.last_session.value, row.last_sequence});
+  return {1, row.present_blocks, of_version, of_content};
+}
+
 std::string FormatKey() {
   return "f";
 }
@@ -158,6 +178,33 @@ Result<DamagedBlock> DecodeDamageKey(std::string_view key) {
   }
   ASSIGN_OR_RETURN(const ChunkId id, ChunkIdOfKey(key.substr(0, 1 + kIdBytes)));
   return DamagedBlock{id, GetBig<uint32_t>(key.substr(1 + kIdBytes))};
+}
+
+std::string SweepKey() {
+  return "w";
+}
+
+std::string SumPrefix() {
+  return "t";
+}
+
+std::string SumPrefix(PgId group) {
+  std::string key = SumPrefix();
+  PutBig(key, group.value);
+  return key;
+}
+
+std::string SumKey(SumSlot slot) {
+  std::string key = SumPrefix(slot.group);
+  PutBig(key, slot.number);
+  return key;
+}
+
+Result<SumSlot> DecodeSumKey(std::string_view key) {
+  if (key.size() != 1 + 2 * sizeof(uint32_t)) {
+    return Fail(ErrorCode::kCorruption, "sum row with a key of wrong length");
+  }
+  return SumSlot{PgId(GetBig<uint32_t>(key.substr(1))), GetBig<uint32_t>(key.substr(5))};
 }
 
 Result<ChunkId> ChunkIdOfKey(std::string_view key) {
@@ -238,6 +285,27 @@ Result<CrcRow> DecodeCrcRow(std::string_view key, std::string_view value) {
   CrcRow row;
   for (uint32_t i = 0; i < kBlocksPerRow; ++i) {
     if ((present >> i & 1) != 0) row.Set(i, in.Take<uint32_t>());
+  }
+  return row;
+}
+
+std::string EncodeSumRow(std::string_view key, const SumRow& row) {
+  std::string out(1, kChunkStoreFormat);
+  for (const uint64_t sum : {row.chunks, row.blocks, row.version_sum, row.content_sum}) {
+    PutLittle(out, sum);
+  }
+  Close(key, out);
+  return out;
+}
+
+Result<SumRow> DecodeSumRow(std::string_view key, std::string_view value) {
+  constexpr size_t kBody = 4 * sizeof(uint64_t);
+  ASSIGN_OR_RETURN(const std::string_view body, OpenRow(key, value, kBody));
+  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "sum row of wrong length");
+  Taker in(body);
+  SumRow row;
+  for (uint64_t* sum : {&row.chunks, &row.blocks, &row.version_sum, &row.content_sum}) {
+    *sum = in.Take<uint64_t>();
   }
   return row;
 }

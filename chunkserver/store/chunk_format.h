@@ -17,6 +17,8 @@ namespace cairn {
 inline constexpr char kChunkStoreFormat = 2;
 // A store of this format may also have journal rows. Every row still begins with format 2.
 inline constexpr char kJournalStoreFormat = 3;
+// A store of this format also has sum rows, and may have a sweep row (decision 0042).
+inline constexpr char kSumsStoreFormat = 4;
 inline constexpr uint32_t kBlocksPerRow = 64;
 inline constexpr uint32_t kMaxBlocksPerChunk = kMaxChunkSize / kBlockSize;
 inline constexpr uint32_t kMaxRowsPerChunk = kMaxBlocksPerChunk / kBlocksPerRow;
@@ -33,6 +35,21 @@ struct ChunkRow {
   uint32_t digest = 0;  // only while sealed
   uint32_t present_blocks = 0;
 };
+
+// The sum rows of a group add up, modulo 2^64, to these sums over its sealed chunks.
+struct SumRow {
+  uint64_t chunks = 0;
+  uint64_t blocks = 0;
+  uint64_t version_sum = 0;
+  uint64_t content_sum = 0;
+
+  SumRow& operator+=(const SumRow& other);
+  SumRow operator-() const { return {0 - chunks, 0 - blocks, 0 - version_sum, 0 - content_sum}; }
+  friend bool operator==(const SumRow&, const SumRow&) = default;
+};
+// Returns what one chunk adds to them. The content sum covers its stamp, its digest and its last
+// request as well as its id and its version.
+SumRow SumsOfChunk(ChunkId id, const ChunkRow& row);
 
 // How far a scrub of the whole store is; kept with the index so that a restart goes on from there.
 struct ScrubMark {
@@ -79,6 +96,16 @@ struct DamagedBlock {
   uint32_t block = 0;
 };
 Result<DamagedBlock> DecodeDamageKey(std::string_view key);
+// The sweep row has no value. It says that there may be data files without a chunk row.
+std::string SweepKey();
+struct SumSlot {
+  PgId group;
+  uint32_t number = 0;
+};
+std::string SumPrefix();
+std::string SumPrefix(PgId group);
+std::string SumKey(SumSlot slot);
+Result<SumSlot> DecodeSumKey(std::string_view key);
 // The id at the end of a group or unsealed key.
 Result<ChunkId> ChunkIdOfKey(std::string_view key);
 Result<uint32_t> RowOfCrcKey(std::string_view key);
@@ -88,6 +115,8 @@ std::string EncodeChunkRow(std::string_view key, const ChunkRow& row);
 Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value);
 std::string EncodeCrcRow(std::string_view key, const CrcRow& row);
 Result<CrcRow> DecodeCrcRow(std::string_view key, std::string_view value);
+std::string EncodeSumRow(std::string_view key, const SumRow& row);
+Result<SumRow> DecodeSumRow(std::string_view key, std::string_view value);
 
 struct JournalRow {
   ChunkId id;

@@ -106,6 +106,15 @@ void IndexBatch::PutScrubMark(const ScrubMark& mark) {
   batch_.Put(key, EncodeScrubMark(key, mark));
 }
 
+void IndexBatch::PutSums(SumSlot slot, const SumRow& row) {
+  const std::string key = SumKey(slot);
+  row == SumRow() ? batch_.Delete(key) : batch_.Put(key, EncodeSumRow(key, row));
+}
+
+void IndexBatch::SetSweepDue(bool is_due) {
+  is_due ? batch_.Put(SweepKey(), {}) : batch_.Delete(SweepKey());
+}
+
 IndexView::IndexView(leveldb::DB& db) : db_(db), snapshot_(db.GetSnapshot()) {}
 IndexView::~IndexView() {
   db_.ReleaseSnapshot(snapshot_);
@@ -215,6 +224,27 @@ Status IndexView::VisitDamage(const std::function<void(const DamagedBlock&)>& vi
   return OkStatus();
 }
 
+Status IndexView::VisitSums(std::optional<PgId> group,
+                            const std::function<void(SumSlot, const SumRow&)>& visit) const {
+  leveldb::ReadOptions options;
+  options.snapshot = snapshot_;
+  options.verify_checksums = true;
+  std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(options));
+  const std::string prefix = group ? SumPrefix(*group) : SumPrefix();
+  for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
+    ASSIGN_OR_RETURN(const SumSlot slot, Trusted(DecodeSumKey(View(it->key()))));
+    ASSIGN_OR_RETURN(const SumRow row, Trusted(DecodeSumRow(View(it->key()), View(it->value()))));
+    visit(slot, row);
+  }
+  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the sum rows"));
+  return OkStatus();
+}
+
+Result<bool> IndexView::IsSweepDue() const {
+  ASSIGN_OR_RETURN(const std::optional<std::string> row, Get(db_, snapshot_, SweepKey()));
+  return row.has_value();
+}
+
 Result<std::vector<ChunkId>> IndexView::Unsealed() const {
   return Ids(UnsealedPrefix(), UnsealedPrefix(), SIZE_MAX);
 }
@@ -238,7 +268,8 @@ Status ChunkIndex::CheckFormat(const std::function<Status()>& found_empty) {
   ASSIGN_OR_RETURN(std::optional<std::string> found, Get(database_->db(), nullptr, FormatKey()));
   if (!found && found_empty) RETURN_IF_ERROR(found_empty());
   if (!found) return StoreFormat(kChunkStoreFormat);
-  if (*found == std::string(1, kJournalStoreFormat)) NoteJournal();
+  has_sums_ = *found == std::string(1, kSumsStoreFormat);
+  if (has_sums_ || *found == std::string(1, kJournalStoreFormat)) NoteJournal();
   if (has_journal_ || *found == std::string(1, kChunkStoreFormat)) return OkStatus();
   return Status::Error(ErrorCode::kNotSupported, "chunk index of unknown format {}",
                        found->empty() ? -1 : int{(*found)[0]});
@@ -253,6 +284,13 @@ Status ChunkIndex::StoreFormat(char format) {
 Status ChunkIndex::EnableJournal() {
   RETURN_IF_ERROR(StoreFormat(kJournalStoreFormat));
   NoteJournal();
+  return OkStatus();
+}
+
+Status ChunkIndex::EnableSums(IndexBatch& sums) {
+  sums.batch_.Put(FormatKey(), std::string(1, kSumsStoreFormat));
+  RETURN_IF_ERROR(Write(sums, /*sync=*/false));
+  has_sums_ = true;
   return OkStatus();
 }
 

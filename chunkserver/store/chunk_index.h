@@ -35,6 +35,8 @@ class IndexBatch {
   void PutDamageRow(ChunkId id, uint32_t block);
   void RemoveDamageRow(ChunkId id, uint32_t block);
   void PutScrubMark(const ScrubMark& mark);
+  void PutSums(SumSlot slot, const SumRow& row);  // A row of zeros is deleted.
+  void SetSweepDue(bool is_due);
 
  private:
   friend class ChunkIndex;
@@ -66,6 +68,10 @@ class IndexView {
       std::function<Status(ChunkId id, uint32_t block, std::span<const std::byte> bytes)>;
   Status VisitJournal(const JournalVisitor& visit) const;
   Status VisitDamage(const std::function<void(const DamagedBlock&)>& visit) const;
+  // Visits the sum rows of one group, or else of all.
+  Status VisitSums(std::optional<PgId> group,
+                   const std::function<void(SumSlot, const SumRow&)>& visit) const;
+  Result<bool> IsSweepDue() const;
 
  private:
   Result<std::vector<ChunkId>> Ids(const std::string& prefix, std::string from, size_t limit) const;
@@ -97,6 +103,11 @@ class ChunkIndex {
   Status EnableJournal();
   bool has_journal() const { return has_journal_; }
 
+  // Raises the format to kSumsStoreFormat together with `sums`, which has all sum rows. That is
+  // not synced. REQUIRES: has_journal().
+  Status EnableSums(IndexBatch& sums);
+  bool has_sums() const { return has_sums_; }
+
   // See ChunkStore::EnableFaultRecords. kNoSpace: nothing has changed.
   Status EnableFaultRecords();
   bool has_fault_records() const { return has_fault_records_; }
@@ -113,6 +124,7 @@ class ChunkIndex {
   std::atomic<uint64_t> written_{1};  // batches; the first is what an earlier process left
   std::atomic<uint64_t> synced_{0};   // of those, known to be on disk
   std::atomic<bool> has_journal_{false};
+  std::atomic<bool> has_sums_{false};
   std::atomic<bool> has_fault_records_{false};
 };
 

@@ -7,6 +7,7 @@
 
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/file_sweep.h"
 #include "chunkserver/store/set_aside.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -14,20 +15,22 @@
 namespace cairn {
 namespace {
 
-// A file without a row: a crash came between the first data of a chunk and its first index batch,
-// or between the removal of the rows and that of the file. Or the index has lost the row, which
-// does not always show, so the file is not deleted on its word.
-Status ClearAwayFilesWithoutRow(StoreParts& parts, Salvage& salvage) {
-  ASSIGN_OR_RETURN(std::vector<ChunkId> ids, parts.files.List());
-  size_t count = 0;
-  for (ChunkId id : ids) {
-    ASSIGN_OR_RETURN(std::optional<ChunkRow> row, parts.index->Chunk(id));
-    if (row) continue;
-    RETURN_IF_ERROR(salvage.is_under_way() ? salvage.Move(id, parts.files.Path(id))
-                                           : SetFileAside(parts, id));
-    ++count;
+// An index without sum rows has all its chunk rows read.
+Status LoadUsage(StoreParts& parts, const std::vector<ChunkId>& unsealed) {
+  const IndexView view = parts.index->View();
+  if (!parts.index->has_sums()) {
+    return view.VisitChunks(std::nullopt, SIZE_MAX, [&](ChunkId id, const ChunkRow& row) {
+      parts.usage.Add(id, row);
+      if (row.sealed) parts.sums.Load({row.group, 0}, SumsOfChunk(id, row));
+    });
   }
-  if (count > 0) LOG_INFO("files without an index row set aside count={}", count);
+  RETURN_IF_ERROR(view.VisitSums(
+      std::nullopt, [&](SumSlot slot, const SumRow& sums) { parts.sums.Load(slot, sums); }));
+  for (const auto& [group, sums] : parts.sums.Totals()) parts.usage.AddSums(group, sums);
+  for (const ChunkId id : unsealed) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, view.Chunk(id));
+    if (row) parts.usage.Add(id, *row);
+  }
   return OkStatus();
 }
 
@@ -131,14 +134,13 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
 
 Status RecoverChunks(StoreParts& parts, bool clean_stop, Salvage& salvage) {
   const bool in_order = clean_stop && !salvage.is_under_way();
-  RETURN_IF_ERROR(parts.index->View().VisitChunks(
-      std::nullopt, SIZE_MAX, [&](ChunkId id, const ChunkRow& row) { parts.usage.Add(id, row); }));
+  // After a clean stop only chunks whose suspects were never resolved are left.
+  ASSIGN_OR_RETURN(std::vector<ChunkId> unsealed, parts.index->View().Unsealed());
+  RETURN_IF_ERROR(LoadUsage(parts, unsealed));
   RETURN_IF_ERROR(parts.index->View().VisitDamage(
       [&](const DamagedBlock& damaged) { parts.doubts.AddRecorded(damaged.id, damaged.block); }));
   RETURN_IF_ERROR(TakeBackHalfSetAside(parts));
-  if (!in_order) RETURN_IF_ERROR(ClearAwayFilesWithoutRow(parts, salvage));
-  // After a clean stop only chunks whose suspects were never resolved are left.
-  ASSIGN_OR_RETURN(std::vector<ChunkId> unsealed, parts.index->View().Unsealed());
+  RETURN_IF_ERROR(BeginSweep(parts, in_order, salvage));
   std::vector<std::byte> buffer(ChunkProof::kRowBytes);
   if (salvage.is_under_way()) {
     RETURN_IF_ERROR(SalvageDifferingFiles(parts, unsealed, buffer, salvage));

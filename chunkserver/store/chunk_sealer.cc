@@ -109,7 +109,8 @@ Result<bool> SealOne(StoreParts& parts, const Dirty& synced) {
   IndexBatch batch;
   batch.PutChunk(synced.id, *row);
   batch.MarkSealed(synced.id);
-  RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, /*sync=*/false)));
+  const SumRow change = SumsOfChunk(synced.id, *row);
+  RETURN_IF_ERROR(parts.health.Fatal(parts.sums.Write(batch, row->group, change, /*sync=*/false)));
   chunk->SetRow(*row);
   parts.unsealed.Forget(synced.id);
   return true;

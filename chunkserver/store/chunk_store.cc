@@ -9,6 +9,7 @@
 #include "chunkserver/store/chunk_recovery.h"
 #include "chunkserver/store/chunk_sealer.h"
 #include "chunkserver/store/chunk_writer.h"
+#include "chunkserver/store/file_sweep.h"
 #include "chunkserver/store/overruled_chunks.h"
 #include "chunkserver/store/salvage.h"
 #include "chunkserver/store/set_aside.h"
@@ -64,6 +65,11 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(parts_.health.Check());
     RETURN_IF_ERROR(parts_.health.Note(parts_.index->EnableFaultRecords()));
     return parts_.health.Fatal(parts_.index->Sync());
+  }
+  Status EnableSums() override {
+    if (parts_.index->has_sums() || !parts_.index->has_journal()) return OkStatus();
+    RETURN_IF_ERROR(parts_.health.Check());
+    return parts_.health.Fatal(parts_.sums.TryToStore());
   }
 
   Status Remove(ChunkId id, const FileState& file, bool whole) override {
@@ -146,6 +152,7 @@ class LocalChunkStore final : public ChunkStore {
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(RemoveOldAside(parts_)));
     if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(parts_.index->StoreSyncedMark()));
     if (sealed.has_value()) RETURN_IF_ERROR(Noted(FreeAsideIfShort(parts_)));
+    if (sealed.has_value()) RETURN_IF_ERROR(parts_.health.Note(SweepSomeFolders(parts_)));
     return sealed;
   }
 
@@ -166,7 +173,9 @@ class LocalChunkStore final : public ChunkStore {
     return Noted(parts_.files.Space());
   }
   ChunkStoreCounters Counters() override {
-    return {.checksum_errors = parts_.checksum_errors, .adopted_blocks = parts_.adopted_blocks};
+    return {.checksum_errors = parts_.checksum_errors,
+            .adopted_blocks = parts_.adopted_blocks,
+            .unswept_folders = parts_.unswept_folders};
   }
 
   Status Close() override {

@@ -129,6 +129,7 @@ struct StoredChunk {
 struct ChunkStoreCounters {
   uint64_t checksum_errors = 0;  // blocks of settled chunks that did not match their CRC
   uint64_t adopted_blocks = 0;   // suspect blocks accepted as they are
+  uint32_t unswept_folders = 0;  // They may still hold files without a row.
 };
 
 struct ChunkStoreOptions {
@@ -196,6 +197,9 @@ class ChunkStore {
   // From now on the store records how far its index was synced and which blocks are damaged
   // (decision 0025). The owner calls it after each Open, from kFaultRecordsClusterVersion on.
   virtual Status EnableFaultRecords() { return OkStatus(); }
+  // Raises the store from format 3 to 4, for good: a start then costs what was in flight and not
+  // what is stored (decision 0042). A busy store puts that off, so the owner repeats the call.
+  virtual Status EnableSums() { return OkStatus(); }
 
   // Removes the chunk, or with `whole` false applies the cuts, unless it carries a later stamp
   // (equal too when removing by cut). Absent is ok.
@@ -262,7 +266,7 @@ class ChunkStore {
 
   // Syncs chunks that have not been written for timing::kSealIdle and marks them sealed (rule C5).
   // Returns how many. The journal is emptied, and what was set aside more than a day ago goes.
-  // Called from time to time by the owner.
+  // The sweep for files without a row goes on. Called from time to time by the owner.
   virtual Result<size_t> SealIdle() = 0;
 
   // Not synced: after a power cut it may be an older one.

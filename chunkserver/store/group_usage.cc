@@ -1,17 +1,15 @@
 #include "chunkserver/store/group_usage.h"
 
-#include "common/hash.h"
-
 namespace cairn {
-namespace {
 
-uint64_t HashOf(ChunkId id, const ChunkRow& row) {
-  uint64_t hash = MixBits(id.inode.value) + id.index;
-  hash = MixBits(hash) + row.version.epoch.value;
-  return MixBits(MixBits(hash) + row.version.counter);
+void GroupUsages::AddSums(PgId group, const SumRow& sums) {
+  if (sums.chunks == 0) return;
+  absl::MutexLock lock(&mu_);
+  GroupUsage& usage = groups_[group];
+  usage.chunks += sums.chunks;
+  usage.blocks += sums.blocks;
+  usage.sum += sums.version_sum;
 }
-
-}  // namespace
 
 void GroupUsages::Replace(ChunkId id, const std::optional<ChunkRow>& before,
                           const std::optional<ChunkRow>& now) {
@@ -20,13 +18,13 @@ void GroupUsages::Replace(ChunkId id, const std::optional<ChunkRow>& before,
     GroupUsage& usage = groups_[now->group];
     ++usage.chunks;
     usage.blocks += now->present_blocks;
-    usage.sum += HashOf(id, *now);
+    usage.sum += SumsOfChunk(id, *now).version_sum;
   }
   if (!before) return;
   GroupUsage& usage = groups_[before->group];
   --usage.chunks;
   usage.blocks -= before->present_blocks;
-  usage.sum -= HashOf(id, *before);
+  usage.sum -= SumsOfChunk(id, *before).version_sum;
   if (usage.chunks == 0) groups_.erase(before->group);
 }
 

@@ -26,6 +26,8 @@ struct GroupUsage {
 class GroupUsages {
  public:
   void Add(ChunkId id, const ChunkRow& row) { Replace(id, std::nullopt, row); }
+  // Adds many chunks at once.
+  void AddSums(PgId group, const SumRow& sums);
   void Remove(ChunkId id, const ChunkRow& row) { Replace(id, row, std::nullopt); }
   // The chunk's row was `before` and is `now`; nobody sees the group without it in between.
   void Replace(ChunkId id, const std::optional<ChunkRow>& before,

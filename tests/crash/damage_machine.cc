@@ -56,7 +56,9 @@ Status DamageMachine::Start(const Status& answer) {
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
   booted_ = false;
   RETURN_IF_ERROR(store_->EnableJournal());
-  return fault_records_ ? store_->EnableFaultRecords() : OkStatus();
+  if (!fault_records_) return OkStatus();
+  RETURN_IF_ERROR(store_->EnableFaultRecords());
+  return store_->EnableSums();
 }
 
 void DamageMachine::Kill() {

@@ -60,6 +60,7 @@ void FindBlock(ChunkStore& store, ChunkId id, uint32_t block, FoundChunk& found)
 std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Placed>& chunks) {
   std::vector<ChunkId> here, unsealed, suspects;
   uint64_t present = 0;
+  uint64_t version_sum = 0;
   for (const auto& [id, placed] : chunks) {
     if (placed.group != group || !placed.found.info) continue;
     const FoundChunk& found = placed.found;
@@ -67,6 +68,9 @@ std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Pl
     if (!found.info->sealed) unsealed.push_back(id);
     if (std::count(found.suspect.begin(), found.suspect.end(), true) > 0) suspects.push_back(id);
     present += found.info->present_blocks;
+    ChunkRow row;
+    row.version = found.info->version;
+    version_sum += SumsOfChunk(id, row).version_sum;
   }
   auto ids_of = [](const Result<std::vector<ChunkInfo>>& infos) {
     std::vector<ChunkId> ids;
@@ -81,6 +85,7 @@ std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Pl
   }
   if (store.Suspects(group) != suspects) return "the list of suspects is wrong";
   const GroupUsage usage = store.Usage(group);
+  if (usage.sum != version_sum) return "the sum over the versions is wrong";
   if (usage.chunks == here.size() && usage.blocks == present) return {};
   return fmt::format("usage says {} chunks with {} blocks, there are {} with {}", usage.chunks,
                      usage.blocks, here.size(), present);
@@ -120,9 +125,10 @@ std::string RawBlock(StoreMachine& machine, ChunkId id, uint32_t block) {
 std::string WhatIsWrong(StoreMachine& machine, const std::map<ChunkId, Placed>& chunks,
                         bool started) {
   std::map<PgId, std::string> groups;
+  const bool is_swept = started && machine.store().Counters().unswept_folders == 0;
   for (const auto& [id, placed] : chunks) {
     groups[placed.group];
-    if (started && !placed.found.info && machine.disk().medium().Exists(machine.PathOf(id))) {
+    if (is_swept && !placed.found.info && machine.disk().medium().Exists(machine.PathOf(id))) {
       return fmt::format("chunk {} has a file and no row", id);
     }
   }

@@ -21,7 +21,8 @@ struct Placed {
   FoundChunk found;
 };
 // Of all chunks: usage, lists and suspects of their groups, files without rows, damage counted.
-// Empty when all is well. Only a store that has just `started` has no file left to remove.
+// Empty when all is well. Only a store that has just `started`, and has no sweep left to do, has no
+// file left to remove.
 std::string WhatIsWrong(StoreMachine& machine, const std::map<ChunkId, Placed>& chunks,
                         bool started = true);
 

@@ -203,6 +203,7 @@ Status Workload::Step() {
     RETURN_IF_ERROR(Expect(machine_.store().EnableJournal(), "enable the journal"));
     if (plan_.fault_records) {
       RETURN_IF_ERROR(Expect(machine_.store().EnableFaultRecords(), "enable fault records"));
+      RETURN_IF_ERROR(Expect(machine_.store().EnableSums(), "enable the sums"));
     }
     if (was_cut()) return OkStatus();
   }
@@ -227,6 +228,9 @@ Status Workload::Finish() {
   const Result<size_t> sealed = machine_.store().SealIdle();
   if (!sealed.has_value()) return Expect(sealed.error(), "the last seal");
   if (was_cut()) return OkStatus();
+  if (machine_.store().Counters().unswept_folders > 0) {
+    return Status(ErrorCode::kInternal, "the sweep has not ended");
+  }
   for (auto& [id, entry] : chunks_) {
     const shortage::Spared spared(machine_.episode());
     const FoundChunk found = FindChunk(machine_.store(), id);

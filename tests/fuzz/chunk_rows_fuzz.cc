@@ -46,6 +46,7 @@ void TryName(std::string_view name) {
   if (const auto row = DecodeDamageKey(name)) {
     CAIRN_CHECK(DamageKey(row->id, row->block).substr(1) == name.substr(1));
   }
+  if (const auto slot = DecodeSumKey(name)) CAIRN_CHECK(SumKey(*slot).substr(1) == name.substr(1));
   if (const auto row = RowOfCrcKey(name)) CAIRN_CHECK(*row < kMaxRowsPerChunk);
 }
 
@@ -57,6 +58,8 @@ void TryInput(std::string_view bytes) {
       return TryRow(ChunkKey(kChunk), bytes, DecodeChunkRow, EncodeChunkRow);
     case 'r':
       return TryRow(CrcKey(kChunk, 1), bytes, DecodeCrcRow, EncodeCrcRow);
+    case 't':
+      return TryRow(SumKey({PgId(7), 1}), bytes, DecodeSumRow, EncodeSumRow);
     case 'j':
       return TryJournalRow(bytes);
     case 's':

@@ -106,6 +106,8 @@ std::vector<std::string> ChunkRows() {
   return {"c" + EncodeChunkRow(ChunkKey(id), chunk),
           "r" + EncodeCrcRow(CrcKey(id, 1), crcs),
           "s" + EncodeScrubMark(ScrubMarkKey(), {4, true, true, 1790000000, 0, PgId(3), id}),
+          "t" + EncodeSumRow(SumKey({PgId(7), 1}), SumsOfChunk(id, chunk)),
+          "n" + SumKey({PgId(7), 1}),
           "j" + std::string(1, kChunkStoreFormat),
           "n" + ChunkFileName(id),
           "n" + AsideFileName({id, 1790000000}),

@@ -125,7 +125,10 @@ void ChunkProcess::Open() {
   store_ = std::move(*store);
   // One disk in four stays at format 2, as in a cluster that is being upgraded.
   const bool has_journal = (world_.plan.seed + facts_.server.value) % 4 != 0;
-  const Status raised = has_journal ? store_->EnableJournal() : OkStatus();
+  Status raised = has_journal ? store_->EnableJournal() : OkStatus();
+  if (raised.ok() && world_.plan.cluster_version >= kFaultRecordsClusterVersion) {
+    raised = store_->EnableSums();
+  }
   CAIRN_CHECK(raised.ok() || disk_.EndIfShort(raised));
   if (disk_.short_disk() != nullptr) disk_.short_disk()->NoteOpened();
   StartReplication();
