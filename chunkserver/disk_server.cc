@@ -187,7 +187,9 @@ Status LocalDisk::OpenStore() {
 Status LocalDisk::FollowDirectoryFormat() {
   const uint32_t format = directory_->format();
   if (format >= kJournalClusterVersion) RETURN_IF_ERROR(store_->EnableJournal());
-  return format >= kFaultRecordsClusterVersion ? store_->EnableFaultRecords() : OkStatus();
+  if (format < kFaultRecordsClusterVersion) return OkStatus();
+  RETURN_IF_ERROR(store_->EnableFaultRecords());
+  return store_->EnableSums();
 }
 
 Status LocalDisk::RememberDamage(const Status& cause) {
