@@ -5,7 +5,7 @@ cairn_library(cairn_chunkstore
           store/chunk_store.cc store/chunk_table.cc store/chunk_writer.cc store/disk_health.cc store/group_usage.cc
           store/index_database.cc store/set_aside.cc store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc store/salvage.cc
-          store/overruled_chunks.cc store/file_sweep.cc store/sealed_sums.cc
+          store/overruled_chunks.cc store/file_sweep.cc store/recent_changes.cc store/sealed_sums.cc
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
@@ -31,7 +31,7 @@ cairn_library(cairn_chunkreplication
           replication/recovery/recovery_handlers.cc replication/recovery/recovery_scheduler.cc
           replication/recovery/surplus_chunks.cc replication/replication.cc
           replication/core/copy_cost.cc replication/core/copy_plan.cc replication/recovery/chunk_copier.cc
-          replication/recovery/piece_pacer.cc
+          replication/recovery/piece_pacer.cc replication/recovery/changed_chunks.cc
           replication/write/copied_write.cc replication/write/removal_path.cc replication/write/replica_write_path.cc
           replication/write/sync_path.cc replication/write/write_admission.cc replication/write/write_forwarder.cc
           replication/write/write_path.cc replication/write/chain_relay.cc replication/disk/disk_queue.cc

@@ -191,6 +191,7 @@ Status BeginChange(StoreParts& parts, Chunk& chunk) {
   }
   if (!row) return SweepBeforeCreation(parts, chunk);
   if (!row->sealed) return OkStatus();
+  parts.recent.Note(row->group, chunk.id());
   const SumRow change = -SumsOfChunk(chunk.id(), *row);
   row->sealed = false;
   IndexBatch batch;
@@ -253,6 +254,7 @@ Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& e
   const bool keeps_damage_row =
       edits.damaged() && parts.doubts.IsRecorded(chunk.id(), *edits.damaged());
   if (!before) batch.MarkUnsealed(chunk.id());
+  if (!before) parts.recent.Note(row.group, chunk.id());
   if (before && before->group != row.group) batch.RemoveFromGroup(before->group, chunk.id());
   if (!before || before->group != row.group) batch.AddToGroup(row.group, chunk.id());
   RETURN_IF_ERROR(parts.health.Fatal(parts.index->Write(batch, /*sync=*/false)));
@@ -267,6 +269,7 @@ Status CommitChange(StoreParts& parts, Chunk& chunk, ChunkRow row, BlockEdits& e
 }
 
 Status RemoveRows(StoreParts& parts, Chunk& chunk, const ChunkRow& row, bool sync) {
+  parts.recent.Note(row.group, chunk.id());
   IndexBatch batch;
   batch.RemoveChunk(chunk.id());
   batch.RemoveFromGroup(row.group, chunk.id());

@@ -109,6 +109,7 @@ Result<bool> SealOne(StoreParts& parts, const Dirty& synced) {
   IndexBatch batch;
   batch.PutChunk(synced.id, *row);
   batch.MarkSealed(synced.id);
+  parts.recent.Note(row->group, synced.id);
   const SumRow change = SumsOfChunk(synced.id, *row);
   RETURN_IF_ERROR(parts.health.Fatal(parts.sums.Write(batch, row->group, change, /*sync=*/false)));
   chunk->SetRow(*row);

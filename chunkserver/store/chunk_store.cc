@@ -119,6 +119,7 @@ class LocalChunkStore final : public ChunkStore {
                                               size_t limit) override;
   Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after,
                                               size_t limit) override;
+  Result<GroupChanges> ListChanges(PgId group, std::span<const ChunkId> also) override;
   GroupUsage Usage(PgId group) override { return parts_.usage.Of(group); }
   std::vector<PgId> StoredGroups() override { return parts_.usage.Groups(); }
   Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) override {
@@ -297,6 +298,24 @@ Result<std::vector<ChunkInfo>> LocalChunkStore::ListUnsealed(PgId group,
   return InfosOf(parts_.index->View(), ids);
 }
 
+// A chunk that the view shows unsealed is still known as such, or has been noted as a change since.
+Result<GroupChanges> LocalChunkStore::ListChanges(PgId group, std::span<const ChunkId> also) {
+  RETURN_IF_ERROR(parts_.health.Check());
+  if (!parts_.index->has_sums()) return ChunkStore::ListChanges(group, also);
+  const IndexView view = parts_.index->View();
+  GroupChanges changes;
+  for (const ChunkId id : also) changes.chunks[id];
+  for (const ChunkId id : parts_.unsealed.OfGroup(group)) changes.chunks[id];
+  for (const ChunkId id : parts_.recent.OfGroup(group)) changes.chunks[id];
+  RETURN_IF_ERROR(parts_.health.Note(view.VisitSums(
+      group, [&](SumSlot, const SumRow& sums) { changes.content_sum += sums.content_sum; })));
+  for (auto& [id, info] : changes.chunks) {
+    ASSIGN_OR_RETURN(info, Noted(InfoOf(view, id)));
+    if (info && !info->sealed) changes.content_sum += ContentHashOf(*info);
+  }
+  return changes;
+}
+
 Result<std::vector<StoredChunk>> LocalChunkStore::ListStored(std::optional<ChunkId> after,
                                                              size_t limit) {
   RETURN_IF_ERROR(parts_.health.Check());
@@ -441,6 +460,16 @@ Result<std::unique_ptr<ChunkStore>> OpenAndRecover(const ChunkStoreOptions& opti
 }
 
 }  // namespace
+
+uint64_t ContentHashOf(const ChunkInfo& info) {
+  ChunkRow row;
+  row.version = info.version;
+  row.stamp = info.generation;
+  row.digest = info.digest;
+  row.last_session = info.last_session;
+  row.last_sequence = info.last_sequence;
+  return SumsOfChunk(info.id, row).content_sum;
+}
 
 Result<std::unique_ptr<ChunkStore>> ChunkStore::Open(const ChunkStoreOptions& options) {
   ChunkFiles files(*options.files, options.directory);

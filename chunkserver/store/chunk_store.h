@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -84,6 +85,17 @@ struct ChunkInfo {
   bool sealed = false;
   uint32_t chunk_size = 0;  // bytes
   uint32_t present_blocks = 0;
+};
+
+// Returns what the chunk adds to the content sum of its group. Copies for which that is equal have
+// the same version, stamp, digest and last request.
+uint64_t ContentHashOf(const ChunkInfo& info);
+
+// A group at one moment.
+struct GroupChanges {
+  // The chunks that are unsealed, or were changed or removed lately. An absent one has no info.
+  std::map<ChunkId, std::optional<ChunkInfo>> chunks;
+  uint64_t content_sum = 0;  // over all its chunks
 };
 
 struct ChunkBlocks {
@@ -229,6 +241,11 @@ class ChunkStore {
   // The same of those that are not sealed: what was written lately.
   virtual Result<std::vector<ChunkInfo>> ListUnsealed(PgId group, std::optional<ChunkId> after,
                                                       size_t limit) = 0;
+  // Costs what has changed and not what is stored. It forgets changes that are old or many, and
+  // those before the start. `also` are listed in any case. kNotSupported: see EnableSums.
+  virtual Result<GroupChanges> ListChanges(PgId /*group*/, std::span<const ChunkId> /*also*/) {
+    return Fail(ErrorCode::kNotSupported, "this store keeps no sums");
+  }
   // All chunks after `after` in order of id, whatever their group, at most `limit`.
   virtual Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after,
                                                       size_t limit) = 0;

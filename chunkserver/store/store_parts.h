@@ -13,6 +13,7 @@
 #include "chunkserver/store/disk_health.h"
 #include "chunkserver/store/group_usage.h"
 #include "chunkserver/store/journaled_blocks.h"
+#include "chunkserver/store/recent_changes.h"
 #include "chunkserver/store/sealed_sums.h"
 #include "chunkserver/store/unsealed_chunks.h"
 #include "chunkserver/store/write_behind.h"
@@ -49,6 +50,7 @@ struct StoreParts {
   WriteBehind write_behind;
   GroupUsages usage;
   SealedSums sums{*index};
+  RecentChanges recent{clock};
   // The folders below this number may hold files without a row.
   std::atomic<uint32_t> unswept_folders{0};
   std::atomic<uint64_t> checksum_errors{0};

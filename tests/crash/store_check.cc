@@ -61,6 +61,7 @@ std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Pl
   std::vector<ChunkId> here, unsealed, suspects;
   uint64_t present = 0;
   uint64_t version_sum = 0;
+  uint64_t content_sum = 0;
   for (const auto& [id, placed] : chunks) {
     if (placed.group != group || !placed.found.info) continue;
     const FoundChunk& found = placed.found;
@@ -71,6 +72,7 @@ std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Pl
     ChunkRow row;
     row.version = found.info->version;
     version_sum += SumsOfChunk(id, row).version_sum;
+    content_sum += ContentHashOf(*found.info);
   }
   auto ids_of = [](const Result<std::vector<ChunkInfo>>& infos) {
     std::vector<ChunkId> ids;
@@ -84,6 +86,8 @@ std::string CheckGroup(ChunkStore& store, PgId group, const std::map<ChunkId, Pl
     return "the list of unsealed chunks is wrong";
   }
   if (store.Suspects(group) != suspects) return "the list of suspects is wrong";
+  const Result<GroupChanges> changes = store.ListChanges(group, {});
+  if (changes.has_value() && changes->content_sum != content_sum) return "the content sum is wrong";
   const GroupUsage usage = store.Usage(group);
   if (usage.sum != version_sum) return "the sum over the versions is wrong";
   if (usage.chunks == here.size() && usage.blocks == present) return {};

@@ -428,6 +428,24 @@ ChunkStoreCounters FakeChunkStore::Counters() {
   return counters_;
 }
 
+void FakeChunkStore::KeepSums(std::vector<ChunkId> recent) {
+  absl::MutexLock lock(&mu_);
+  recent_ = std::move(recent);
+}
+
+Result<GroupChanges> FakeChunkStore::ListChanges(PgId group, std::span<const ChunkId> also) {
+  absl::MutexLock lock(&mu_);
+  if (!recent_) return ChunkStore::ListChanges(group, also);
+  GroupChanges changes;
+  for (const ChunkId id : also) changes.chunks[id];
+  for (const ChunkId id : *recent_) changes.chunks[id];
+  for (const ChunkInfo& info : ListLocked(group, std::nullopt, SIZE_MAX, /*unsealed_only=*/false)) {
+    changes.content_sum += ContentHashOf(info);
+    if (!info.sealed || changes.chunks.contains(info.id)) changes.chunks[info.id] = info;
+  }
+  return changes;
+}
+
 GroupUsage FakeChunkStore::Usage(PgId group) {
   absl::MutexLock lock(&mu_);
   GroupUsages usages;

@@ -42,6 +42,8 @@ class FakeChunkStore final : public ChunkStore {
   void OnDrop(std::function<void(ChunkId)> hook) { on_drop_ = std::move(hook); }
   // All chunks are sealed, until they are written again.
   void SealAll();
+  // From now on ListChanges works. It remembers these chunks besides the unsealed ones.
+  void KeepSums(std::vector<ChunkId> recent = {});
 
   bool Has(ChunkId id) const;
   std::string Bytes(
@@ -70,6 +72,7 @@ class FakeChunkStore final : public ChunkStore {
                                               size_t limit) override;
   Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after,
                                               size_t limit) override;
+  Result<GroupChanges> ListChanges(PgId group, std::span<const ChunkId> also) override;
   GroupUsage Usage(PgId group) override;
   Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
@@ -121,6 +124,7 @@ class FakeChunkStore final : public ChunkStore {
   mutable absl::Mutex mu_;
   std::map<ChunkId, Chunk> chunks_ ABSL_GUARDED_BY(mu_);
   std::map<ChunkId, std::string> aside_ ABSL_GUARDED_BY(mu_);
+  std::optional<std::vector<ChunkId>> recent_ ABSL_GUARDED_BY(mu_);
   Status write_failure_ ABSL_GUARDED_BY(mu_);
   Status install_failure_ ABSL_GUARDED_BY(mu_);
   uint64_t available_ ABSL_GUARDED_BY(mu_) = uint64_t{1} << 40;

@@ -9,7 +9,7 @@ namespace cairn {
 Backfill::Forwarding Backfill::NoteWrite(ChunkId id) {
   if (required_) return Forwarding::kRequired;
   if (failed_) return Forwarding::kNone;
-  if (!compared_.contains(id)) {
+  if (!IsCompared(id)) {
     missed_.insert(id);
     return Forwarding::kNone;
   }
@@ -24,13 +24,22 @@ void Backfill::SendEnded(bool ok) {
 
 bool Backfill::MustHave(ChunkId id) {
   if (ReplicationBugIs(ReplicationBug::kRequiredMemberIgnored)) return false;
-  if (!required_ && !compared_.contains(id)) missed_.insert(id);
+  if (!required_ && !IsCompared(id)) missed_.insert(id);
   return required_;
 }
 
 void Backfill::MarkCompared(ChunkId id) {
   compared_.insert(id);
   missed_.erase(id);
+}
+
+void Backfill::MarkOthersCompared(std::span<const ChunkId> except) {
+  missed_.insert(except.begin(), except.end());
+  others_compared_ = true;
+}
+
+bool Backfill::IsCompared(ChunkId id) const {
+  return others_compared_ ? !missed_.contains(id) : compared_.contains(id);
 }
 
 void Backfill::CompareAgain(ChunkId id) {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
@@ -53,6 +54,9 @@ class Backfill {
 
   // REQUIRES: the chunk is held, and is equal on both sides.
   void MarkCompared(ChunkId id);
+  // All chunks are equal on both sides, except these and those that were written or changed since
+  // the backfill began. REQUIRES: none has been marked yet.
+  void MarkOthersCompared(std::span<const ChunkId> except);
   // The chunk has changed here in a way that the member was not told of.
   void CompareAgain(ChunkId id);
   // Names the next chunk that has to be compared again, or else makes the member required.
@@ -69,7 +73,10 @@ class Backfill {
   const std::optional<BackfillProgress>& progress() const { return progress_; }
 
  private:
+  bool IsCompared(ChunkId id) const;
+
   absl::flat_hash_set<ChunkId> compared_;
+  bool others_compared_ = false;  // Every chunk counts as compared unless it is in `missed_`.
   std::set<ChunkId> missed_;
   bool required_ = false;
   bool failed_ = false;

@@ -53,6 +53,11 @@ void GroupState::CloseVersion(ChunkVersion version) {
   if (primary_) primary_->open_versions.erase(version);
 }
 
+std::optional<ChunkVersion> GroupState::LastOpenVersion() const {
+  if (!primary_ || primary_->open_versions.empty()) return std::nullopt;
+  return *primary_->open_versions.rbegin();
+}
+
 std::optional<CommitMark> GroupState::OwnMark() const {
   if (!primary_ || phase() != GroupPhase::kServing) return std::nullopt;
   const ChunkVersion next{epoch_, primary_->counter + 1};

@@ -87,6 +87,7 @@ class GroupState {
   std::optional<ChunkVersion> NextVersion(Epoch epoch);
   // Every required member has the write, or none was sent it.
   void CloseVersion(ChunkVersion version);
+  std::optional<ChunkVersion> LastOpenVersion() const;
   // Returns nothing unless kServing.
   std::optional<CommitMark> OwnMark() const;
 

@@ -27,6 +27,7 @@ enum class ReplicationBug {
   kMarkPassesOpenWrite,    // C8: the mark does not stop at a write in flight
   kChainTrusted,           // C7: the first member's confirmation counts for the whole chain
   kLateRelayApplied,       // C9: a relayed write that comes after its resend is applied again
+  kOthersTakenForEqual,    // C6: a member that returns is compared only by the recent changes
 };
 
 #ifdef CAIRN_SEEDED_BUGS

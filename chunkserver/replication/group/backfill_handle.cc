@@ -14,6 +14,11 @@ void BackfillHandle::MarkCompared(ChunkId id) const {
   backfill_->MarkCompared(id);
 }
 
+void BackfillHandle::MarkOthersCompared(std::span<const ChunkId> except) const {
+  absl::MutexLock lock(group_mu_);
+  backfill_->MarkOthersCompared(except);
+}
+
 Backfill::Step BackfillHandle::Advance() const {
   absl::MutexLock lock(group_mu_);
   return backfill_->Advance();

@@ -18,6 +18,7 @@ class BackfillHandle {
 
   void SendEnded(bool ok) const;
   void MarkCompared(ChunkId id) const;
+  void MarkOthersCompared(std::span<const ChunkId> except) const;
   Backfill::Step Advance() const;
   void AddProgress(const BackfillProgress& more) const;
   // Waits until the counted sends have been answered. Returns false at the deadline, or if one has

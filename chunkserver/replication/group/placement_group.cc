@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/await.h"
+
 namespace cairn {
 namespace {
 
@@ -92,6 +94,16 @@ void PlacementGroup::CloseVersion(ChunkVersion version) {
 std::optional<CommitMark> PlacementGroup::OwnMark() const {
   absl::MutexLock lock(&mu_);
   return state_.OwnMark();
+}
+
+bool PlacementGroup::AwaitOrderedWrites(Deadline deadline) {
+  absl::MutexLock lock(&mu_);
+  const std::optional<ChunkVersion> last = state_.LastOpenVersion();
+  const auto have_ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    const std::optional<CommitMark> mark = state_.OwnMark();
+    return !mark || !last || mark->version > *last;
+  };
+  return AwaitUntil(mu_, have_ended, deadline) && state_.phase() == GroupPhase::kServing;
 }
 
 std::vector<WriteTarget> PlacementGroup::ChooseTargets(const GroupRow& row, ChunkId id) {

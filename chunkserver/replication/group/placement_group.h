@@ -66,6 +66,9 @@ class PlacementGroup {
   std::optional<ChunkVersion> NextVersion(Epoch epoch);
   void CloseVersion(ChunkVersion version);
   std::optional<CommitMark> OwnMark() const;
+  // Waits until every write that has a version by now has ended. Returns false at the deadline, and
+  // if the group does not serve.
+  bool AwaitOrderedWrites(Deadline deadline);
   std::vector<WriteTarget> ChooseTargets(const GroupRow& row, ChunkId id);
   // These two look at the table and the backfills at once, so a member that is just becoming active
   // is found in one of them.

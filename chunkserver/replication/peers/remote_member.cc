@@ -89,6 +89,27 @@ Status RemoteMember::FetchListing(ListScope scope) {
   return OkStatus();
 }
 
+// The sum is asked for last. If the member removes a chunk meanwhile, it does not fit the listing.
+Result<std::optional<uint64_t>> RemoteMember::FetchNamed(std::span<const ChunkId> ids) {
+  listing_.clear();
+  while (true) {
+    v1::ListChunksRequest request;
+    for (; !ids.empty() && request.named_size() < int{kChunksPerListing}; ids = ids.subspan(1)) {
+      v1::ChunkName& name = *request.add_named();
+      name.set_inode(ids.front().inode.value);
+      name.set_index(ids.front().index);
+    }
+    request.set_with_content_sum(ids.empty());
+    ASSIGN_OR_RETURN(const auto page,
+                     Call<v1::ListChunksResponse>(v1::CHUNK_LIST_CHUNKS, request, kCallWait));
+    for (const v1::ChunkSummary& summary : page.chunks()) {
+      listing_[{InodeId(summary.inode()), summary.index()}] = summary;
+    }
+    if (!ids.empty()) continue;
+    return page.has_content_sum() ? std::optional<uint64_t>(page.content_sum()) : std::nullopt;
+  }
+}
+
 Result<uint64_t> RemoteMember::FetchVersionSum() {
   v1::ListChunksRequest request;
   request.set_limit(1);

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -40,6 +41,9 @@ class RemoteMember {
 
   // Replaces listing().
   Status FetchListing(ListScope scope);
+  // Replaces listing() by those of these chunks that the member has. Returns the content sum over
+  // all its chunks of the group, or nothing if it keeps none.
+  Result<std::optional<uint64_t>> FetchNamed(std::span<const ChunkId> ids);
   const ChunkListing& listing() const { return listing_; }
   // Returns the sum over the versions of all its chunks of the group.
   Result<uint64_t> FetchVersionSum();

@@ -1,5 +1,6 @@
 #include "chunkserver/replication/recovery/backfiller.h"
 
+#include "chunkserver/replication/recovery/changed_chunks.h"
 #include "chunkserver/replication/recovery/chunk_copier.h"
 #include "chunkserver/replication/recovery/member_comparer.h"
 #include "common/logging.h"
@@ -49,9 +50,15 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
   MemberComparer comparer(
       parts_, repair_, member, backfill,
       was_unheard ? ChunkSender::Mode::kReplaceAndKeepAll : ChunkSender::Mode::kReplace);
-  RETURN_IF_ERROR(member.FetchListing(ListScope::kAll));
-  ASSIGN_OR_RETURN(const std::vector<ChunkInfo> differing,
-                   comparer.FindDifferences(ListScope::kAll));
+  ASSIGN_OR_RETURN(const auto changed, FindChangedChunks(parts_, member));
+  std::vector<ChunkInfo> differing;
+  if (changed.has_value()) {
+    backfill.MarkOthersCompared(*changed);
+    ASSIGN_OR_RETURN(differing, comparer.FindDifferences(*changed));
+  } else {
+    RETURN_IF_ERROR(member.FetchListing(ListScope::kAll));
+    ASSIGN_OR_RETURN(differing, comparer.FindDifferences(ListScope::kAll));
+  }
   RETURN_IF_ERROR(ChunkCopier(parts_, member, comparer, backfill).Copy(differing));
   Backfill::Step step = backfill.Advance();
   for (; step.stage == Backfill::Stage::kComparing; step = backfill.Advance()) {

@@ -16,16 +16,28 @@ Status MemberComparer::Compare(ListScope scope) {
 Result<std::vector<ChunkInfo>> MemberComparer::FindDifferences(ListScope scope) {
   RETURN_IF_ERROR(CompareUnmet(scope));
   std::vector<ChunkInfo> differing;
-  const auto visit = [&](const ChunkInfo& info) -> Status {
-    bool is_equal = false;
-    if (IsListedEqual(member_.listing(), info)) {
-      ASSIGN_OR_RETURN(is_equal, MarkIfEqual(member_.listing().at(info.id)));
-    }
-    if (!is_equal) differing.push_back(info);
-    return OkStatus();
-  };
+  const auto visit = [&](const ChunkInfo& info) { return MarkOrAdd(info, differing); };
   RETURN_IF_ERROR(parts_.disk.ForEachChunk(member_.row()->id, scope, visit));
   return differing;
+}
+
+Result<std::vector<ChunkInfo>> MemberComparer::FindDifferences(std::span<const ChunkId> ids) {
+  RETURN_IF_ERROR(CompareUnmet(ListScope::kAll));
+  std::vector<ChunkInfo> differing;
+  for (const ChunkId id : ids) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, parts_.disk.store().Info(id));
+    if (info.has_value()) RETURN_IF_ERROR(MarkOrAdd(*info, differing));
+  }
+  return differing;
+}
+
+Status MemberComparer::MarkOrAdd(const ChunkInfo& info, std::vector<ChunkInfo>& differing) {
+  bool is_equal = false;
+  if (IsListedEqual(member_.listing(), info)) {
+    ASSIGN_OR_RETURN(is_equal, MarkIfEqual(member_.listing().at(info.id)));
+  }
+  if (!is_equal) differing.push_back(info);
+  return OkStatus();
 }
 
 // This disk lacks those chunks, or they are sealed here and not there.

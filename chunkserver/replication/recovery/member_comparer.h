@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -36,6 +37,8 @@ class MemberComparer {
   Status Compare(ListScope scope);
   // Does the same, but returns the chunks that differ instead of copying them, sorted by id.
   Result<std::vector<ChunkInfo>> FindDifferences(ListScope scope);
+  // The same for these chunks. REQUIRES: they are sorted, and the member's listing is of them.
+  Result<std::vector<ChunkInfo>> FindDifferences(std::span<const ChunkId> ids);
   // Compares one chunk, whatever was listed, and holds it meanwhile. Returns the bytes sent.
   Result<uint64_t> CompareChunk(ChunkId id);
   // Returns whether the chunk is here as `theirs` says. It then counts as compared.
@@ -46,6 +49,7 @@ class MemberComparer {
  private:
   // Compares the chunks of the member's listing that the walk over this disk will not meet.
   Status CompareUnmet(ListScope scope);
+  Status MarkOrAdd(const ChunkInfo& info, std::vector<ChunkInfo>& differing);
   Result<uint64_t> CompareHeld(ChunkId id);
 
   const ReplicationParts& parts_;

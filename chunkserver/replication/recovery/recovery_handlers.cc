@@ -16,6 +16,28 @@ constexpr size_t kListLimit = 10000;
 // The primary holds the chunk meanwhile, and must hear of a failure before its call ends.
 constexpr Duration kSourceWait = std::chrono::seconds(1);
 
+Result<std::vector<ChunkInfo>> ListFromStore(ChunkStore& store,
+                                             const v1::ListChunksRequest& request, size_t limit) {
+  if (request.named().size() > int{kListLimit}) {
+    return Fail(ErrorCode::kTooLarge, "{} chunks, at most {}", request.named_size(), kListLimit);
+  }
+  if (!request.named().empty() || request.with_content_sum()) {
+    std::vector<ChunkInfo> infos;
+    for (const v1::ChunkName& name : request.named()) {
+      ASSIGN_OR_RETURN(const auto info, store.Info({InodeId(name.inode()), name.index()}));
+      if (info.has_value()) infos.push_back(*info);
+    }
+    return infos;
+  }
+  std::optional<ChunkId> after;
+  if (request.after_inode() != 0) {
+    after = ChunkId{InodeId(request.after_inode()), request.after_index()};
+  }
+  const PgId group(request.group());
+  return request.unsealed_only() ? store.ListUnsealed(group, after, limit)
+                                 : store.List(group, after, limit);
+}
+
 v1::FetchBlocksRequest FetchRequestFor(const v1::InstallBlocksRequest& install) {
   v1::FetchBlocksRequest fetch;
   fetch.set_group(install.group());
@@ -53,14 +75,8 @@ void RecoveryHandlers::ListChunks(const ListChunksCall& call) {
     const PgId group(request.group());
     const Status allowed = CheckMember(group, Epoch(request.epoch()), call.peer());
     if (!allowed.ok()) return call.Fail(allowed);
-    std::optional<ChunkId> after;
-    if (request.after_inode() != 0) {
-      after = ChunkId{InodeId(request.after_inode()), request.after_index()};
-    }
     const size_t limit = std::min<size_t>(std::max<uint32_t>(request.limit(), 1), kListLimit);
-    const Result<std::vector<ChunkInfo>> infos =
-        request.unsealed_only() ? parts_.disk.store().ListUnsealed(group, after, limit)
-                                : parts_.disk.store().List(group, after, limit);
+    const Result<std::vector<ChunkInfo>> infos = ListFromStore(parts_.disk.store(), request, limit);
     if (!infos.has_value()) return call.Fail(infos.error());
     const std::vector<ChunkId> suspects = parts_.disk.store().Suspects(group);
     v1::ListChunksResponse response;
@@ -71,6 +87,10 @@ void RecoveryHandlers::ListChunks(const ListChunksCall& call) {
     }
     response.set_end(infos->size() < limit);
     response.set_sum(parts_.disk.store().Usage(group).sum);
+    if (request.with_content_sum()) {
+      const Result<GroupChanges> changes = parts_.disk.store().ListChanges(group, {});
+      if (changes.has_value()) response.set_content_sum(changes->content_sum);
+    }
     call.Reply(response);
   });
 }

@@ -18,5 +18,5 @@ cairn_test(cairn_chunkreplication_test
           write/replica_write_path_test.cc write/sync_path_test.cc write/write_admission_test.cc
           write/write_forwarder_test.cc write/write_path_test.cc write/chain_relay_test.cc
           disk/disk_queue_test.cc read/mark_exchange_test.cc recovery/backfill_order_test.cc
-          core/copy_cost_test.cc core/copy_plan_test.cc recovery/chunk_copier_test.cc
+          core/copy_cost_test.cc core/copy_plan_test.cc recovery/chunk_copier_test.cc recovery/changed_chunks_test.cc
   DEPS cairn_replication_cluster cairn_client)

@@ -113,6 +113,10 @@ Result<std::vector<ChunkInfo>> SlowStore::ListUnsealed(PgId group, std::optional
   return Slowly(1, [&] { return below_.ListUnsealed(group, after, limit); });
 }
 
+Result<GroupChanges> SlowStore::ListChanges(PgId group, std::span<const ChunkId> also) {
+  return Slowly(1, [&] { return below_.ListChanges(group, also); });
+}
+
 Result<std::optional<ChunkBlocks>> SlowStore::Blocks(ChunkId id) {
   return Slowly(1, [&] { return below_.Blocks(id); });
 }

@@ -52,6 +52,7 @@ class SlowStore final : public ChunkStore {
   Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after, size_t limit) override {
     return below_.ListStored(after, limit);
   }
+  Result<GroupChanges> ListChanges(PgId group, std::span<const ChunkId> also) override;
   Result<bool> SetAside(ChunkId id, PgId group) override { return below_.SetAside(id, group); }
   GroupUsage Usage(PgId group) override { return below_.Usage(group); }
   std::vector<PgId> StoredGroups() override { return below_.StoredGroups(); }

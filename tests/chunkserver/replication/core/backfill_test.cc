@@ -21,6 +21,20 @@ TEST(BackfillTest, AWriteBeforeTheComparisonIsNotSentAndComparedLater) {
   EXPECT_EQ(backfill.NoteWrite(kSecondChunk), Forwarding::kRequired);
 }
 
+TEST(BackfillTest, OnceTheOthersAreProvenEqualOnlyMissedChunksAreLeft) {
+  const ChunkId other{InodeId(999), 0};
+  Backfill backfill;
+  ASSERT_EQ(backfill.NoteWrite(kFirstChunk), Forwarding::kNone);
+  backfill.MarkOthersCompared({&kSecondChunk, 1});
+  EXPECT_EQ(backfill.NoteWrite(other), Forwarding::kCounted);
+  for (const ChunkId id : {kFirstChunk, kSecondChunk}) {
+    EXPECT_EQ(backfill.NoteWrite(id), Forwarding::kNone);
+    EXPECT_EQ(backfill.Advance().stage, Stage::kComparing);
+    backfill.MarkCompared(id);
+  }
+  EXPECT_EQ(backfill.Advance().stage, Stage::kRequired);
+}
+
 TEST(BackfillTest, ASendThatFailedEndsIt) {
   Backfill backfill;
   backfill.MarkCompared(kFirstChunk);
