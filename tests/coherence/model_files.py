@@ -323,6 +323,12 @@ class LocalFiles(Files):
 
     call_fdatasync = call_fsync
 
+    def call_punch(self, slot, offset, length):
+        super().call_punch(slot, offset, length)
+        if offset >= os.fstat(self.open[slot]).st_size:
+            # Such a punch moves the times, but not on the ext4 of Linux 6.1. This call does there.
+            self.call_allocate_keep_size(slot, offset, 1)
+
 
 def tree(files):
     """All that can be seen below the directory: {path: (attributes, content)}."""
