@@ -444,6 +444,7 @@ void LocalDisk::AddGroups(v1::HeartbeatRequest& vitals) {
       told.set_member(member.value);
       told.set_total_bytes(progress.total_bytes);
       told.set_done_bytes(progress.done_bytes);
+      told.set_copied_bytes(progress.copied_bytes);
       told.set_throttled(parts.disk.throttle().ClientsAreHere());
     }
   }
