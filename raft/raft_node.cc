@@ -202,6 +202,10 @@ void RaftNode::SupplySnapshot(const raft::SnapshotWanted& wanted) {
   {
     absl::MutexLock lock(&mu_);
     if (stopping_ || !failure_.ok()) return;
+    if (piece) {
+      largest_snapshot_bytes_ =
+          std::max<uint64_t>(largest_snapshot_bytes_, piece->offset + piece->data.size());
+    }
     core_->SupplySnapshot(wanted.peer, piece ? std::optional(*std::move(piece)) : std::nullopt,
                           Now());
     work = Collect();

@@ -225,6 +225,7 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   std::atomic<uint64_t> serving_term_{0};
   std::atomic<uint64_t> applied_{0};
   SnapshotSender sender_;  // confined to the snapshot thread
+  uint64_t largest_snapshot_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // as far as one was sent
   raft::Time idle_dropped_ ABSL_GUARDED_BY(mu_){};
   raft::Time last_busy_ ABSL_GUARDED_BY(mu_){};
   bool is_idle_ ABSL_GUARDED_BY(mu_) = false;

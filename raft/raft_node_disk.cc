@@ -9,8 +9,10 @@
 namespace cairn {
 
 namespace {
-// So many times the usual log may be kept for a member that is being brought up.
+// So many times the usual log may be kept for a member that is being brought up. Sending and
+// installing a snapshot take time in proportion to its size, so a multiple of that is added.
 constexpr size_t kGrowth = 8;
+constexpr uint64_t kLogBytesPerSnapshotByte = 4;
 constexpr Duration kLookAtRoomEvery = std::chrono::milliseconds(20);
 }  // namespace
 
@@ -105,7 +107,10 @@ void RaftNode::Compact(LogIndex durable) {
     // entries that are going away.
     absl::MutexLock lock(&mu_);
     durable = std::min(durable, core_->applied());
-    const size_t most_segments = options_.kept_segments * (has_room ? kGrowth : 1);
+    const size_t for_snapshot =
+        kLogBytesPerSnapshotByte * largest_snapshot_bytes_ / options_.storage.segment_bytes;
+    const size_t most_segments =
+        has_room ? options_.kept_segments * kGrowth + for_snapshot : options_.kept_segments;
     const bool may_grow = !disk_full_ && storage_->segment_count() < most_segments;
     if (may_grow) durable = core_->HeardHave(durable, Now());
     core_->Compacted(storage_->FirstAfterCompact(durable, kept_segments));

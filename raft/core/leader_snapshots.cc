@@ -6,14 +6,20 @@
 #include "raft/core/raft_core.h"
 
 namespace cairn::raft {
+namespace {
+
+// A snapshot can take hours, so a short silence of its receiver must not make it useless.
+constexpr Time kSnapshotPatience = std::chrono::minutes(1);
+
+}  // namespace
 
 LogIndex Core::HeardHave(LogIndex otherwise, Time now) const {
   const Leader* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return otherwise;
   LogIndex have = otherwise;
   for (const auto& [id, peer] : leader->peers) {
-    if (!IsActive(peer, now)) continue;
     const bool coming = peer.snapshot && peer.snapshot->index;
+    if (!IsActive(peer, now) && !(coming && now - peer.heard <= kSnapshotPatience)) continue;
     have = std::min(have, std::max(peer.match, coming ? *peer.snapshot->index : LogIndex()));
   }
   return have;

@@ -201,6 +201,28 @@ TEST(RaftNodeTest, AMemberThatWasAwayForLongGetsASnapshot) {
   group.AwaitWords(words);
 }
 
+TEST(RaftNodeTest, TheLogIsKeptInProportionToASnapshotThatIsBeingInstalled) {
+  SmallDisk disk(uint64_t{100} << 30);
+  RaftNodeOptions options;
+  options.files = &disk;
+  options.storage.segment_bytes = 64u << 10;
+  options.kept_segments = 1;
+  NodeGroup group(3, options);
+  group.StartAll();
+  const int away = group.Leader() % 3 + 1;
+  group.Stop(away);
+  AwaitUnheard(group, away);
+  const std::string word(32u << 10, 'x');
+  for (int i = 0; i < 60; ++i) group.Say(word);
+  group.words(away).Hold();
+  group.Start(away);
+  NodeGroup::AwaitTrue([&] { return group.pieces() >= 2; }, "the snapshot to be sent");
+  for (int i = 0; i < 40; ++i) group.Say(word);  // This is far more than eight segments.
+  group.words(away).LetGo();
+  group.AwaitWords(std::vector<std::string>(100, word));
+  EXPECT_EQ(group.words(away).installed(), 1);
+}
+
 TEST(RaftNodeTest, EachPieceOfASnapshotIsSentOnce) {
   RaftNodeOptions options;
   options.storage.segment_bytes = 1u << 20;
