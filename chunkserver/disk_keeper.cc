@@ -19,6 +19,8 @@ constexpr Duration kFirstRest = std::chrono::milliseconds(500);
 constexpr Duration kLongestRest = std::chrono::seconds(4);
 // A new leader knows nothing of a closed disk, so its report is repeated.
 constexpr Duration kReportPeriod = std::chrono::seconds(10);
+// An opening can take minutes, and must not keep the other disks from a clean stop.
+constexpr Duration kOpeningWaitAtStop = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -107,6 +109,7 @@ bool DiskKeeper::HasLease() const {
 bool DiskKeeper::Hangs() const {
   if (watch_ != nullptr && watch_->HungFor() > Duration::zero()) return true;
   absl::ReaderMutexLock lock(&mu_);
+  if (opening_ && leaving_ && opening_due_.Passed()) return true;
   return connections_due_.has_value() && connections_due_->Passed();
 }
 
@@ -146,6 +149,7 @@ void DiskKeeper::Leave() {
   {
     absl::MutexLock lock(&mu_);
     leaving_ = true;
+    opening_due_ = Deadline::After(kOpeningWaitAtStop);
   }
   thread_.Join();
   opener_.Join();

@@ -95,6 +95,7 @@ class DiskKeeper final : public DiskServer {
   std::optional<IdentityFile> identity_ ABSL_GUARDED_BY(mu_);  // as it was when the disk closed
   std::optional<DiskJoin> join_ ABSL_GUARDED_BY(mu_);
   std::optional<Deadline> connections_due_ ABSL_GUARDED_BY(mu_);  // while they are being ended
+  Deadline opening_due_ ABSL_GUARDED_BY(mu_) = Deadline::After(Duration::zero());  // once leaving
   bool started_ ABSL_GUARDED_BY(mu_) = false;
   bool leaving_ ABSL_GUARDED_BY(mu_) = false;
   Thread opener_;  // `thread_` waits for it before it does anything.

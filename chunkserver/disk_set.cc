@@ -101,7 +101,10 @@ void DiskSet::JoinAsFirst(size_t disk) {
     Refused(disk, reason);
     PassOver(disk);
   };
-  join.held_back = [this, disk] { PassOver(disk); };
+  join.held_back = [this, disk] {
+    EndIfAllAreRefused();
+    PassOver(disk);
+  };
   disks_[disk]->Join(std::move(join));
 }
 
@@ -127,12 +130,22 @@ void DiskSet::JoinOthers(ServerId chunkserver) {
     join.chunkserver = chunkserver;
     join.joined = [](ServerId) {};
     join.refused = [this, disk](const Status& reason) { Refused(disk, reason); };
+    join.held_back = [this] { EndIfAllAreRefused(); };
     disks_[disk]->Join(std::move(join));
   }
 }
 
 void DiskSet::Refused(size_t disk, const Status& reason) {
   LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
+  {
+    absl::MutexLock lock(&mu_);
+    if (first_reason_.ok()) first_reason_ = reason;
+    refused_.insert(disk);
+  }
+  EndIfAllAreRefused();
+}
+
+void DiskSet::EndIfAllAreRefused() {
   std::set<size_t> candidates;
   for (size_t i = 0; i < disks_.size(); ++i) {
     const DiskServer& each = *disks_[i];
@@ -141,8 +154,8 @@ void DiskSet::Refused(size_t disk, const Status& reason) {
   Status first;
   {
     absl::MutexLock lock(&mu_);
-    if (first_reason_.ok()) first_reason_ = reason;
-    if (!refused_.insert(disk).second || !std::ranges::includes(refused_, candidates)) return;
+    if (refused_.empty() || !std::ranges::includes(refused_, candidates)) return;
+    if (std::exchange(has_ended_, true)) return;
     first = first_reason_;
   }
   all_refused_(first);

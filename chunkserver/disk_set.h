@@ -61,6 +61,8 @@ class DiskSet {
   void PassOver(size_t disk);
   void JoinOthers(ServerId chunkserver);
   void Refused(size_t disk, const Status& reason);
+  // A disk that is still opening or that pauses may yet be taken.
+  void EndIfAllAreRefused();
 
   const std::vector<std::unique_ptr<DiskServer>> disks_;
   HungDisks hung_;
@@ -69,6 +71,7 @@ class DiskSet {
   absl::Mutex mu_;                                   // a leaf
   size_t joining_ ABSL_GUARDED_BY(mu_) = 1;          // so many disks have been told to join
   std::set<size_t> refused_ ABSL_GUARDED_BY(mu_);
+  bool has_ended_ ABSL_GUARDED_BY(mu_) = false;
   Status first_reason_ ABSL_GUARDED_BY(mu_);
 };
 

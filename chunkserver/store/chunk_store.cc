@@ -294,8 +294,14 @@ Result<std::vector<ChunkInfo>> LocalChunkStore::ListUnsealed(PgId group,
   RETURN_IF_ERROR(parts_.health.Check());
   std::vector<ChunkId> ids = parts_.unsealed.OfGroup(group);
   if (after) ids.erase(ids.begin(), std::upper_bound(ids.begin(), ids.end(), *after));
-  if (ids.size() > limit) ids.resize(limit);
-  return InfosOf(parts_.index->View(), ids);
+  // A short page ends the listing, so a chunk that was removed meanwhile must not shorten one.
+  const IndexView view = parts_.index->View();
+  std::vector<ChunkInfo> infos;
+  for (auto id = ids.begin(); id != ids.end() && infos.size() < limit; ++id) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, Noted(InfoOf(view, *id)));
+    if (info) infos.push_back(*info);
+  }
+  return infos;
 }
 
 // A chunk that the view shows unsealed is still known as such, or has been noted as a change since.

@@ -18,7 +18,7 @@ ExitCode TellThrottle(const ThrottleOptions& options, const v1::Settings& settin
   }
   const uint64_t rate = settings.copy_bytes_per_second();
   console.out << "while clients use a server it copies at most "
-              << (rate == 0 ? "at the default rate" : FormatBytes(rate) + "/s") << "\n";
+              << (rate == 0 ? "at the rate that they leave" : FormatBytes(rate) + "/s") << "\n";
   return ExitCode::kOk;
 }
 

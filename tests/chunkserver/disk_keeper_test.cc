@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/hung_disks.h"
 #include "common/await.h"
 #include "common/faulty_file.h"
 #include "tests/common/require.h"
@@ -122,6 +123,18 @@ TEST_F(DiskKeeperTest, ADiskThatOpensSlowlyKnowsItsIdAndJoinsWhenItIsReady) {
   EXPECT_EQ(join.server(), 9U);
   EXPECT_EQ(join.failure(), "");
   EXPECT_FALSE(was_passed_over_);
+}
+
+TEST_F(DiskKeeperTest, AStopDoesNotWaitForADiskThatGoesOnOpening) {
+  StartSlowly();
+  EXPECT_FALSE(keeper_->Hangs());
+  const auto has_left = std::make_shared<absl::Notification>();
+  EXPECT_FALSE(HungDisks().Run(*keeper_, [this, has_left] {
+    keeper_->Leave();
+    has_left->Notify();
+  }));
+  may_open_.Notify();
+  ASSERT_TRUE(AwaitUntil(*has_left, Deadline::After(kPatience)));
 }
 
 TEST_F(DiskKeeperTest, ADiskWhoseSlowOpeningFailsIsPassedOverAndReported) {

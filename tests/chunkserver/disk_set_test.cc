@@ -33,7 +33,7 @@ class FakeDisk final : public DiskServer {
     return hello;
   }
   ServerId id() const override { return ServerId(id_); }
-  bool is_open() const override { return !paused_ && !opening_; }
+  bool is_open() const override { return !paused_ && !opening_ && !failed_; }
   bool is_opening() const override { return opening_; }
   bool is_paused() const override { return paused_; }
   bool refused() const override { return refused_; }
@@ -62,6 +62,7 @@ class FakeDisk final : public DiskServer {
   Status closes_;
   bool paused_ = false;
   bool opening_ = false;
+  bool failed_ = false;
 
  private:
   const std::string name_;
@@ -185,6 +186,10 @@ TEST_F(DiskSetTest, AnOpeningDiskKeepsTheServerAliveBesideARefusedOne) {
   Join();
   disk('a').BeRefused("gone");
   EXPECT_THAT(refusals_, IsEmpty());
+  disk('b').opening_ = false;
+  disk('b').failed_ = true;
+  disk('b').BeHeldBack();
+  EXPECT_THAT(refusals_, ElementsAre("gone"));
 }
 
 TEST_F(DiskSetTest, OneThatIsRefusedIsPassedOver) {

@@ -28,7 +28,12 @@ Result<std::optional<std::vector<ChunkId>>> FindChangedChunks(const ReplicationP
       parts.disk.store().ListChanges(group.id(), IdsIn(member.listing()));
   if (!own.has_value() && own.error().code() == ErrorCode::kNotSupported) return std::nullopt;
   RETURN_IF_ERROR(own);
-  ASSIGN_OR_RETURN(const std::optional<uint64_t> their_sum, member.FetchNamed(IdsIn(own->chunks)));
+  const Result<std::optional<uint64_t>> named = member.FetchNamed(IdsIn(own->chunks));
+  // The sum takes long on a member with many unsealed chunks. The whole listing comes in pages.
+  if (!named.has_value() && named.error().code() == ErrorCode::kDeadlineExceeded) {
+    return std::nullopt;
+  }
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> their_sum, named);
   if (!their_sum.has_value()) return std::nullopt;
   uint64_t own_others = own->content_sum;
   uint64_t their_others = *their_sum;

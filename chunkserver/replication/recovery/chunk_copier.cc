@@ -10,6 +10,9 @@
 namespace cairn {
 namespace {
 
+// A source that fails after so long has not answered. Writers of the chunk have waited meanwhile.
+constexpr Duration kSourceSilence = std::chrono::milliseconds(500);
+
 Payload JoinPayloads(const std::vector<Payload>& parts, size_t size_bytes) {
   if (size_bytes == 0) return {};
   Payload joined = Payload::Allocate(size_bytes);
@@ -46,31 +49,32 @@ Status ChunkCopier::Copy(std::span<const ChunkInfo> differing) {
 }
 
 void ChunkCopier::RunLane(ServerId source) {
+  Lane lane{source};
   for (size_t next = next_job_++; next < jobs_.size() && pacer_.failure().ok();
        next = next_job_++) {
     const CopyJob& job = jobs_[next];
     const Status copied =
-        job.is_batch ? CopyBatch(job.chunks, source) : CopyChunk(job.chunks.front(), source);
+        job.is_batch ? CopyBatch(job.chunks, lane) : CopyChunk(job.chunks.front(), lane);
     if (!copied.ok()) pacer_.Abort(copied);
   }
 }
 
-Status ChunkCopier::CopyChunk(const ChunkInfo& info, ServerId source) {
-  ASSIGN_OR_RETURN(const uint64_t ahead_bytes, SendAhead(info.id, source));
+Status ChunkCopier::CopyChunk(const ChunkInfo& info, Lane& lane) {
+  ASSIGN_OR_RETURN(const uint64_t ahead_bytes, SendAhead(info.id, lane));
   ASSIGN_OR_RETURN(const uint64_t late_bytes, comparer_.CompareChunk(info.id));
   const uint64_t left_bytes = PresentBytes(info) - std::min(ahead_bytes, PresentBytes(info));
   backfill_.AddProgress({.done_bytes = left_bytes, .copied_bytes = late_bytes});
   return pacer_.Charge(late_bytes);
 }
 
-Result<uint64_t> ChunkCopier::SendAhead(ChunkId id, ServerId source) {
+Result<uint64_t> ChunkCopier::SendAhead(ChunkId id, Lane& lane) {
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
   if (!own.has_value()) return 0;
   ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
   RETURN_IF_ERROR(comparer_.sender().KeepIfOverruled(own->info, theirs));
   const std::vector<bool> differing = DifferenceOf(*own, theirs).copy;
   const ChunkInfo half = HalfCopiedRow(own->info, theirs);
-  Transfer transfer{.own = *std::move(own), .half = half, .source = source};
+  Transfer transfer{.own = *std::move(own), .half = half, .lane = lane, .source = lane.source};
   for (const BlockRange piece : PiecesOf(differing, kBlocksPerBackfillPiece)) {
     RETURN_IF_ERROR(pacer_.Send([&] { return SendPiece(transfer, piece); }));
     if (transfer.is_broken_off) break;
@@ -96,15 +100,19 @@ Result<SentPiece> ChunkCopier::SendPiece(Transfer& transfer, BlockRange piece) {
   *request.mutable_charge() = ChargeFor(bytes);
   const ServerId self = parts_.table.self();
   Result<v1::InstallBlocksResponse> response;
+  bool was_source_silent = false;
   if (transfer.source != self) {
     v1::InstallBlocksRequest order = request;
     order.set_source(transfer.source.value);
     const auto crcs = transfer.own.crcs.begin();
     order.mutable_crcs()->Add(crcs + piece.first, crcs + piece.end);
+    const Deadline silent = Deadline::After(kSourceSilence);
     response = member_.Install(std::move(order));
     RETURN_IF_ERROR(response);
-    // The source may only lack the newest map, so the next chunk tries it again.
+    // One that refuses at once may only lack the newest map, so the next chunk tries it again.
     if (response->source_failed()) transfer.source = self;
+    was_source_silent = response->source_failed() && silent.Passed();
+    if (was_source_silent) transfer.lane.source = self;
   }
   if (transfer.source == self) response = comparer_.sender().SendPiece(std::move(request), piece);
   if (!response.has_value() && response.error().code() == ErrorCode::kCorruption)
@@ -112,11 +120,14 @@ Result<SentPiece> ChunkCopier::SendPiece(Transfer& transfer, BlockRange piece) {
   RETURN_IF_ERROR(response);
   transfer.sent_bytes += bytes;
   backfill_.AddProgress({.done_bytes = bytes, .copied_bytes = bytes});
-  return SentPiece{bytes, transfer.source == self, TimeOfMicroseconds(response->rest_us())};
+  return SentPiece{.bytes = bytes,
+                   .is_from_here = transfer.source == self,
+                   .rest = TimeOfMicroseconds(response->rest_us()),
+                   .tells_delay = !was_source_silent};
 }
 
 // No chunk is held while the batch travels. One that has changed meanwhile is copied once more.
-Status ChunkCopier::CopyBatch(std::span<const ChunkInfo> chunks, ServerId source) {
+Status ChunkCopier::CopyBatch(std::span<const ChunkInfo> chunks, Lane& lane) {
   Batch batch;
   RETURN_IF_ERROR(pacer_.Send([&] { return SendBatch(chunks, batch); }));
   for (const ChunkInfo& info : chunks) {
@@ -127,7 +138,7 @@ Status ChunkCopier::CopyBatch(std::span<const ChunkInfo> chunks, ServerId source
     if (is_equal) {
       backfill_.AddProgress({.done_bytes = PresentBytes(info)});
     } else {
-      RETURN_IF_ERROR(CopyChunk(info, source));
+      RETURN_IF_ERROR(CopyChunk(info, lane));
     }
   }
   return OkStatus();

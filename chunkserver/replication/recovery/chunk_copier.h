@@ -31,10 +31,14 @@ class ChunkCopier {
   Status Copy(std::span<const ChunkInfo> differing);
 
  private:
+  struct Lane {
+    ServerId source;  // The primary takes the place of one that does not answer.
+  };
   // One chunk on its way.
   struct Transfer {
     ChunkBlocks own;
     ChunkInfo half;  // The member records this row with each piece.
+    Lane& lane;
     ServerId source;
     uint64_t sent_bytes = 0;
     bool is_broken_off = false;
@@ -47,12 +51,12 @@ class ChunkCopier {
   };
 
   void RunLane(ServerId source);
-  Status CopyChunk(const ChunkInfo& info, ServerId source);
+  Status CopyChunk(const ChunkInfo& info, Lane& lane);
   // Sends the differing blocks piece by piece, and returns how many bytes that was.
-  Result<uint64_t> SendAhead(ChunkId id, ServerId source);
+  Result<uint64_t> SendAhead(ChunkId id, Lane& lane);
   // Breaks the transfer off if the chunk has changed, or if a block of the piece is damaged.
   Result<SentPiece> SendPiece(Transfer& transfer, BlockRange piece);
-  Status CopyBatch(std::span<const ChunkInfo> chunks, ServerId source);
+  Status CopyBatch(std::span<const ChunkInfo> chunks, Lane& lane);
   // Leaves out a chunk that is gone, damaged, sparse or too large by now.
   Status AddToBatch(ChunkId id, Batch& batch);
   Result<SentPiece> SendBatch(std::span<const ChunkInfo> chunks, Batch& batch);

@@ -25,7 +25,7 @@ Status PiecePacer::Send(const std::function<Result<SentPiece>()>& send) {
     was_quick_ = took < kQuickPiece;
   }
   RETURN_IF_ERROR(sent);
-  parts_.disk.throttle().NotePiece(sent->bytes, took);
+  if (sent->tells_delay) parts_.disk.throttle().NotePiece(sent->bytes, took);
   return RestAfter(*sent, began);
 }
 

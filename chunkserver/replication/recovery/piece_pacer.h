@@ -15,6 +15,7 @@ struct SentPiece {
   uint64_t bytes = 0;
   bool is_from_here = true;
   Duration rest{0};  // The other disks that took part ask for this, counted from its beginning.
+  bool tells_delay = true;  // False: it has waited for a silent source, and not behind clients.
 };
 
 // Calls block, and no chunk may be held meanwhile. Thread-safe.

@@ -335,7 +335,9 @@ void RecoveryHandlers::BeginCatchUp(const BeginCatchUpCall& call) {
   const bool begins = !call.request().only_hear() && !call.request().finish();
   const Arrival arrival =
       begins ? parts_.groups.NoteArrival(PgId(call.request().group()), std::nullopt) : nullptr;
-  parts_.workers.installs.Submit(call.deadline(), [this, call, arrival] {
+  // An install whose source has yet to answer is not in its pool, and would find no thread there.
+  ThreadPool& pool = begins ? parts_.workers.disk : parts_.workers.installs;
+  pool.Submit(call.deadline(), [this, call, arrival] {
     if (const Status waited = WaitForEarlier(arrival, call.deadline()); !waited.ok()) {
       return call.Fail(waited);
     }

@@ -114,7 +114,8 @@ TEST_F(RepairVerbsTest, StatusTellsARepairOnlyWhileItIsUnderWay) {
 
 TEST_F(RepairVerbsTest, ThrottleShowsTheRateThatIsSet) {
   EXPECT_EQ(Ask({"repair", "throttle"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "while clients use a server it copies at most at the default rate\n");
+  EXPECT_EQ(out_.str(),
+            "while clients use a server it copies at most at the rate that they leave\n");
   group_.Change(kLeader, [](FakeMember& member) {
     member.repair.mutable_settings()->set_copy_bytes_per_second(50 << 20);
   });
