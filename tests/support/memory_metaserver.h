@@ -69,6 +69,9 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
   Result<Space> CurrentSpace() const override { return Space{1u << 30, 1u << 30}; }
   bool NearFull() const override { return near_full_; }
   void Ensure(PoolId, std::function<void(Status)> done) override { done(OkStatus()); }
+  Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest&) const override {
+    return v1::ClusterMap();
+  }
 
   std::atomic<bool> near_full_{false};
   MemoryLog* log_ = nullptr;

@@ -30,6 +30,7 @@ enum class Runs {
   kSlowLinks,    // all clients use one chunk, mostly read it from any member, and links crawl
   kLateRelays,   // files come and go quickly, and frames are often very late
   kBackfills,    // members return all the time, while writes stall and files are cut
+  kRepairs,      // disks are replaced and the power fails all the time, and little is written
   kSlowServers,  // servers are called slow, and there are spare ones
   kOlderDisk,    // after a power cut of all, the source's disk is an older image
   kOlderFullDisk,
@@ -97,6 +98,23 @@ ChunkPlan WithBackfills(ChunkPlan plan) {
   return plan;
 }
 
+// A copy that was not synced is missed only if no write or seal syncs it before a power cut, and if
+// the other copy is gone by then.
+ChunkPlan WithRepairs(ChunkPlan plan) {
+  plan.faults[static_cast<size_t>(ChunkFault::kFailedSync)] = 3s;
+  plan.faults[static_cast<size_t>(ChunkFault::kAllPowerLoss)] = 10s;
+  plan.servers = 4;
+  plan.copies = 2;
+  plan.min_active = 1;
+  plan.chunks = 20;
+  plan.think_time = 500ms;
+  plan.writes = plan.syncs = 200;
+  plan.truncates = plan.removals = plan.loss = plan.long_delays = 0;
+  plan.damage.reset();
+  plan.cold_after = plan.session_ends = plan.slow_members = Time(0);
+  return plan;
+}
+
 // Only a reader that has not heard of the new epoch asks the member that was passed by, so clients
 // are many and idle.
 ChunkPlan WithSlowServers(ChunkPlan plan) {
@@ -149,6 +167,7 @@ ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
     return WithChains(plan, bug.runs);
   }
   if (bug.runs == Runs::kBackfills) return WithBackfills(plan);
+  if (bug.runs == Runs::kRepairs) return WithRepairs(plan);
   if (bug.runs == Runs::kSlowServers) return WithSlowServers(plan);
   if (bug.runs == Runs::kNewChunks) return WithNewChunks(plan);
   every(ChunkFault::kCut, 5s);
@@ -216,7 +235,8 @@ const Bug kBugs[] = {
      Runs::kOlderFullDisk},
     {"C9RemovedComesBack", ReplicationBug::kRemovedComesBack, ChunkBug::kNone, kBudget,
      Runs::kOlderDisk},
-    {"C4ActiveUnsynced", ReplicationBug::kNone, ChunkBug::kActiveUnsynced, kRareBudget},
+    {"C4ActiveUnsynced", ReplicationBug::kNone, ChunkBug::kActiveUnsynced, kRareBudget,
+     Runs::kRepairs},
     {"C4RequiredMemberIgnored", ReplicationBug::kRequiredMemberIgnored, ChunkBug::kNone,
      kRareBudget},
     {"C5DataNotSynced", ReplicationBug::kNone, ChunkBug::kDataNotSynced},
@@ -287,6 +307,10 @@ TEST(NoSeededChunkBugTest, NothingIsFoundWhereRelaysAreLate) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereMembersReturnAllTheTime) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kBackfills}, kBudget));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereDisksAreReplacedAllTheTime) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kRepairs}, kBudget));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCalledSlow) {

@@ -99,13 +99,12 @@ void SessionKeeper::Fence(SessionId session) {
 
 bool SessionKeeper::HasPassed(uint64_t fence) const {
   MapSnapshot map;
-  map.servers = servers_;
   map.groups = groups_;
-  if (ChunkBugIs(ChunkBug::kFencePassesEarly)) {
+  for (const auto& [id, server] : servers_) {
     // A bug: who is silent for a second is not waited for, whatever leases it has.
-    std::erase_if(map.servers, [this](const auto& entry) {
-      return registry_.View(entry.second).presence == ServerView::Presence::kQuiet;
-    });
+    const bool is_overlooked = ChunkBugIs(ChunkBug::kFencePassesEarly) &&
+                               registry_.View(server).presence == ServerView::Presence::kQuiet;
+    if (!is_overlooked) map.servers.Put(id, server);
   }
   return PassedFences(map, registry_) >= fence;
 }
