@@ -50,6 +50,7 @@ layout set {mount} --chunk-size 1M
 layout show {mount}
 repair ls
 repair throttle 50M
+repair grace default
 repair now
 scrub set --every 7d
 scrub status
