@@ -151,7 +151,7 @@ TEST_F(AilingHealthTest, ASlowDiskIsNamedWithItsFiguresAndPassedByAlsoByTheNextL
             "on host2: its link carries 1.0 MiB/s, and those of its peers at least 24.0 MiB/s; "
             "writes do not wait for it");
   EXPECT_EQ(ActiveGroups(2), 0);
-  EXPECT_THAT(resources_->SlowDisks(), ElementsAre(ServerId(2)));
+  EXPECT_THAT(resources_->FetchMap({})->slow_disks(), ElementsAre(2));
   const uint64_t version = Map()->version;
   RestartMetaserver();
   Pass(20s);

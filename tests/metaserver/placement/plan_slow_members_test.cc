@@ -33,6 +33,7 @@ class SlowMembersTest : public ::testing::Test {
       MakeActive(member, View(id));
     }
     Activate(group_);
+    shape_.sizes[PgId(1)] = {};
   }
 
   PlacementTarget& Target(uint32_t id) { return shape_.targets[ServerId(id)]; }
@@ -193,7 +194,10 @@ TEST_F(SlowMembersTest, ASlowMemberThatIsNeededHoldsUpNoDrain) {
 
 TEST_F(SlowMembersTest, BalanceGivesASlowDiskNoPrimary) {
   shape_.targets.erase(ServerId(4));
-  for (uint32_t id = 2; id <= 12; ++id) (groups_[PgId(id)] = group_).set_id(id);
+  for (uint32_t id = 2; id <= 12; ++id) {
+    (groups_[PgId(id)] = group_).set_id(id);
+    shape_.sizes[PgId(id)] = {};
+  }
   MakeSlow(1, 1h);
   std::vector<v1::PlacementGroup> moves;
   for (int steps = 0; !(moves = PlanMoves(shape_, MovePolicy())).empty(); ++steps) {
@@ -203,7 +207,7 @@ TEST_F(SlowMembersTest, BalanceGivesASlowDiskNoPrimary) {
       Activate(groups_[PgId(move.id())] = move);
     }
   }
-  EXPECT_EQ(TargetLoads(shape_).PrimariesOf(PoolId(1), ServerId(3)), 6);
+  EXPECT_EQ(TargetLoads(shape_).PrimariesOf(group_, ServerId(3)), 6);
 }
 
 }  // namespace
