@@ -73,8 +73,8 @@ TEST_F(MoveMonitorTest, ANewDiskIsShownWithWhatItLacks) {
   const v1::Rebalance rebalance = registry_->rebalance();
   ASSERT_EQ(rebalance.disks_size(), 1);
   EXPECT_EQ(rebalance.disks(0).disk(), 4u);
-  EXPECT_NEAR(rebalance.disks(0).wanted_groups(), Groups() * 3 / 4, 3);
-  EXPECT_NEAR(static_cast<double>(rebalance.disks(0).bytes_left()), Groups() * 3 / 4, 4);
+  EXPECT_NEAR(rebalance.disks(0).wanted_groups(), Groups() * 0.75, 3);
+  EXPECT_NEAR(static_cast<double>(rebalance.disks(0).bytes_left()), Groups() * 0.75, 4);
 }
 
 TEST_F(MoveMonitorTest, AFullDiskIsPassedByIfItsGroupsHaveRoomElsewhere) {
@@ -142,7 +142,7 @@ TEST_F(MoveMonitorTest, TheGroupsOfAFinalizedClusterAreMadeFromAShortCommand) {
   RequireOk(Ensure());
   state_.on_propose = nullptr;
   EXPECT_LT(command_bytes, 4u * static_cast<size_t>(Groups()));
-  EXPECT_NEAR(ActiveGroups(4), 3 * Groups() / 10, 3) << "its part of the room";
+  EXPECT_NEAR(ActiveGroups(4), 0.3 * Groups(), 3) << "its part of the room";
   EXPECT_EQ(Group(1).activated(0).boot_id(), "boot-a");
 }
 
