@@ -33,7 +33,7 @@ from .workloads import WORKLOADS, Bench, Row
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
 DELAY_PACKAGES = ("vde-wirefilter", "vdeplug")
 QUICK_SCALE = 0.05
-ALL_WORKLOADS = {**WORKLOADS, **COPYING}
+ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **COPYING}
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
 Rows = Generator[Row, None, None]
