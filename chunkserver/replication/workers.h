@@ -17,7 +17,7 @@ struct ReplicationWorkers {
   ThreadPool installs{"chunk-install", 2};  // Stores what other servers copy here.
   ThreadPool urgent{"chunk-urgent", 4};     // Waits for peers on behalf of a single call.
   ThreadPool peering{"chunk-peering", 4};   // All clients of a group wait for this.
-  ThreadPool background{"chunk-copy", 8};   // Backfills, and the deletion of surplus chunks.
+  ThreadPool background{"chunk-copy", 12};  // Backfills, and the deletion of surplus chunks.
 };
 
 }  // namespace cairn

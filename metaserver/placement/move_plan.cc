@@ -15,6 +15,13 @@ constexpr double kLeastRoomLeft = 0.03;
 constexpr double kWelcomeLoadFactor = 1.15;
 // Loads say nothing while the size of more than one group in so many is not known.
 constexpr size_t kGroupsPerUnknownSize = 100;
+// Disks are ranked on this scale by the bytes that are on their way to them. No group has it.
+constexpr TargetLoads::Scale kIncomingScale = 1;
+constexpr double kMoreBytesThanAnyRepair = 1e16;
+// A disk whose fill is so many times the median takes a repair only if no other suits it as well.
+constexpr double kCrowdedFillFactor = 1.25;
+// A copy of any size takes as long as so many bytes, and so does one that seems to be at its end.
+constexpr uint64_t kBytesOfAnyCopy = 1u << 20;
 
 // Nobody can tell the size of a group whose primary is gone.
 bool AreSizesKnown(const ClusterShape& shape) {
@@ -27,6 +34,17 @@ bool AreSizesKnown(const ClusterShape& shape) {
     if (target != nullptr && MayServe(*primary, target->view)) ++unknown;
   }
   return unknown * kGroupsPerUnknownSize <= shape.groups->size();
+}
+
+double MedianFill(const ClusterShape& shape, const TargetLoads& loads) {
+  std::vector<double> fills;
+  for (const auto& [id, target] : shape.targets) {
+    if (loads.DiskOf(id).stays) fills.push_back(loads.DiskOf(id).fill());
+  }
+  if (fills.empty()) return 0;
+  const auto middle = fills.begin() + (std::ssize(fills) / 2);
+  std::ranges::nth_element(fills, middle);
+  return *middle;
 }
 
 // A heartbeat that is late, or that a new leader has yet to hear, is no reason to drop a member.
@@ -52,7 +70,8 @@ MovePlan::MovePlan(const ClusterShape& shape, const MovePolicy& policy)
       policy_(policy),
       loads_(shape, policy),
       slow_members_(shape, policy),
-      knows_sizes_(AreSizesKnown(shape)) {
+      knows_sizes_(AreSizesKnown(shape)),
+      median_fill_(MedianFill(shape, loads_)) {
   standings_.reserve(shape.groups->size());
   for (const auto& [id, group] : *shape.groups) {
     const bool may_move = IsActivated(group) && !group.lost();
@@ -87,6 +106,7 @@ GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
   const auto pool = shape_.pools->find(PoolId(group.pool()));
   standing.wanted = pool == shape_.pools->end() ? 0 : pool->second.copies();
   standing.bytes = loads_.BytesOf(group);
+  standing.is_light = loads_.IsLight(group);
   for (const v1::Member& member : group.members()) {
     if (MayServe(member, TargetOf(member.server()).view)) ++standing.serving;
   }
@@ -113,6 +133,12 @@ void MovePlan::CountCopiesUnderWay(const v1::PlacementGroup& group) {
     if (view.presence == ServerView::Presence::kGone || view.ailing()) continue;
     if (!TargetOf(primary->server()).view.hung) ++traffic_[ServerId(member.server())].copies_in;
     ++traffic_[ServerId(primary->server())].copies_out;
+    uint64_t left = loads_.BytesOf(group);
+    const auto copy = shape_.copies.find({PgId(group.id()), ServerId(member.server())});
+    if (copy != shape_.copies.end() && copy->second.total_bytes > 0) {
+      left = copy->second.total_bytes - std::min(copy->second.total_bytes, copy->second.done_bytes);
+    }
+    traffic_[ServerId(member.server())].bytes_in += static_cast<double>(left + kBytesOfAnyCopy);
   }
 }
 
@@ -167,7 +193,7 @@ std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) 
     if (member.state() != v1::MEMBER_ACTIVE) continue;
     const PlacementTarget& target = TargetOf(member.server());
     // The last member has just been copied to, and was welcome with so much more.
-    const bool is_last = &member == &*group.members().rbegin() && loads_.BytesOf(group) > 0;
+    const bool is_last = &member == &*group.members().rbegin() && !loads_.IsLight(group);
     const double load = loads_.LoadOf(group, target.id) / (is_last ? kWelcomeLoadFactor : 1);
     const std::tuple rank(target.draining || target.view.wavers(),
                           target.view.slow && !slow_members_.AreNeeded(group),
@@ -186,14 +212,32 @@ bool MovePlan::HasRoomFor(const v1::PlacementGroup& group, ServerId disk) const 
   return bytes == 0 || load.bytes + bytes <= (1 - kLeastRoomLeft) * load.room;
 }
 
+// Of disks with the same bytes on their way, the emptiest comes first. One that is much fuller than
+// most comes last, as a small disk soon is.
+double MovePlan::LoadOn(TargetLoads::Scale scale, ServerId disk) const {
+  if (scale != kIncomingScale) return loads_.LoadOn(scale, disk);
+  const double fill = loads_.DiskOf(disk).fill();
+  const bool is_crowded = fill > kCrowdedFillFactor * median_fill_;
+  return TrafficOf(disk).bytes_in + fill + (is_crowded ? kMoreBytesThanAnyRepair : 0);
+}
+
 DiskRanking::Choice MovePlan::ChooseTarget(
     const v1::PlacementGroup& group, absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
-  const TargetLoads::Scale scale = loads_.ScaleOf(group);
+  return ChooseOn(loads_.ScaleOf(group), group, is_allowed);
+}
+
+DiskRanking::Choice MovePlan::ChooseRepairTarget(
+    const v1::PlacementGroup& group, absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
+  return ChooseOn(kIncomingScale, group, is_allowed);
+}
+
+DiskRanking::Choice MovePlan::ChooseOn(TargetLoads::Scale scale, const v1::PlacementGroup& group,
+                                       absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
   const auto [ranking, is_new] = rankings_.try_emplace(scale);
   if (is_new) {
     for (const auto& [id, target] : shape_.targets) {
       if (!target.view.answers() || !IsOpenForGroups(target, policy_)) continue;
-      ranking->second.Set(target, loads_.LoadOn(scale, id));
+      ranking->second.Set(target, LoadOn(scale, id));
     }
   }
   return ranking->second.Best(loads_.StayingMembers(group), [&](const PlacementTarget& target) {
@@ -203,10 +247,11 @@ DiskRanking::Choice MovePlan::ChooseTarget(
 }
 
 void MovePlan::UpdateRankings(const v1::PlacementGroup& group, ServerId disk) {
-  for (const TargetLoads::Scale scale : {TargetLoads::kByteScale, loads_.GenerationOf(group)}) {
+  for (const TargetLoads::Scale scale :
+       {TargetLoads::kByteScale, kIncomingScale, loads_.GenerationOf(group)}) {
     const auto ranking = rankings_.find(scale);
     if (ranking == rankings_.end() || !ranking->second.Has(disk)) continue;
-    ranking->second.Set(TargetOf(disk.value), loads_.LoadOn(scale, disk));
+    ranking->second.Set(TargetOf(disk.value), LoadOn(scale, disk));
   }
 }
 
@@ -216,6 +261,13 @@ void MovePlan::NoteRepair(const v1::PlacementGroup& group) {
   }
 }
 
+void MovePlan::QueueRepair(const v1::PlacementGroup& group, ServerId disk) {
+  NoteRepair(group);
+  traffic_[disk].repairs = true;
+  traffic_[disk].bytes_in += static_cast<double>(loads_.BytesOf(group) + kBytesOfAnyCopy);
+  UpdateRankings(group, disk);
+}
+
 void MovePlan::AddMember(const v1::PlacementGroup& group, ServerId disk,
                          std::optional<ServerId> leaver) {
   v1::PlacementGroup next = group;
@@ -223,6 +275,7 @@ void MovePlan::AddMember(const v1::PlacementGroup& group, ServerId disk,
   member.set_server(disk.value);
   member.set_state(v1::MEMBER_SYNCING);
   ++traffic_[disk].copies_in;
+  traffic_[disk].bytes_in += static_cast<double>(loads_.BytesOf(group) + kBytesOfAnyCopy);
   ++traffic_[ServerId(PrimaryOf(group)->server())].copies_out;
   loads_.Add(group, disk);
   UpdateRankings(group, disk);

@@ -24,6 +24,7 @@ struct GroupStanding {
   uint32_t settled = 0;  // serving, reliable, on servers that stay
   uint32_t counted = 0;  // members that are a copy, now or soon
   uint64_t bytes = 0;
+  bool is_light = false;
   std::optional<ServerId> leaver;  // It goes when the group has a copy more than it wants.
   std::optional<ServerId> comer;   // This syncing member is to be that copy.
 
@@ -39,6 +40,7 @@ class MovePlan {
   struct Traffic {
     uint32_t copies_in = 0;
     uint32_t copies_out = 0;
+    double bytes_in = 0;        // Its copies under way, and those that wait for it, bring these.
     bool repairs = false;       // One of its groups lacks a copy that can be made.
     bool is_unsettled = false;  // One of its groups is not whole, or is changing.
   };
@@ -64,9 +66,15 @@ class MovePlan {
   // Looks among the disks that answer, are open for groups, and have room for this one.
   DiskRanking::Choice ChooseTarget(const v1::PlacementGroup& group,
                                    absl::FunctionRef<bool(const PlacementTarget&)> is_allowed);
+  // The same for a group that lacks a copy. The disk with the fewest bytes on their way comes
+  // first, so that all disks finish a repair together.
+  DiskRanking::Choice ChooseRepairTarget(
+      const v1::PlacementGroup& group, absl::FunctionRef<bool(const PlacementTarget&)> is_allowed);
   bool HasRoomFor(const v1::PlacementGroup& group, ServerId disk) const;
 
   void NoteRepair(const v1::PlacementGroup& group);
+  // The group waits for its turn at this disk, which the rest of the plan reckons with.
+  void QueueRepair(const v1::PlacementGroup& group, ServerId disk);
   // The disk joins as a syncing member. `leaver` is the one that it will replace.
   void AddMember(const v1::PlacementGroup& group, ServerId disk, std::optional<ServerId> leaver);
   void HandOver(const v1::PlacementGroup& group, ServerId successor);
@@ -80,6 +88,9 @@ class MovePlan {
   void MarkUnsettled(const v1::PlacementGroup& group);
   void ChooseWhoGoes(GroupStanding& standing);
   bool IsWelcome(const v1::PlacementGroup& group, ServerId comer, ServerId leaver) const;
+  double LoadOn(TargetLoads::Scale scale, ServerId disk) const;
+  DiskRanking::Choice ChooseOn(TargetLoads::Scale scale, const v1::PlacementGroup& group,
+                               absl::FunctionRef<bool(const PlacementTarget&)> is_allowed);
   void UpdateRankings(const v1::PlacementGroup& group, ServerId disk);
 
   const ClusterShape& shape_;
@@ -87,6 +98,7 @@ class MovePlan {
   TargetLoads loads_;
   const SlowMembers slow_members_;
   const bool knows_sizes_;
+  const double median_fill_;
   std::vector<GroupStanding> standings_;
   absl::flat_hash_map<ServerId, Traffic> traffic_;
   absl::flat_hash_set<PgId> held_;                      // These groups are not free to move.

@@ -125,13 +125,14 @@ class ByteMoves {
     for (size_t i = 0; i < groups.size(); ++i) {
       const v1::PlacementGroup& group = *groups[(first + i) % groups.size()];
       const auto bytes = static_cast<double>(plan_.loads().BytesOf(group));
-      if (bytes > 0 && bytes <= most && MayMove(group, from, to)) return &group;
+      if (bytes <= most && MayMove(group, from, to)) return &group;
     }
     return nullptr;
   }
 
   bool MayMove(const v1::PlacementGroup& group, ServerId from, ServerId to) const {
     if (!plan_.IsFreeToMove(group) || FindMember(group, to) != nullptr) return false;
+    if (plan_.loads().IsLight(group)) return false;
     const ServerId primary(PrimaryOf(group)->server());
     if (plan_.TrafficOf(primary).copies_out >= plan_.policy().rebalanced) return false;
     if (!plan_.HasRoomFor(group, to) || plan_.loads().NearnessGained(group, from, to) > 0) {
@@ -169,8 +170,8 @@ bool BalanceBytes(MovePlan& plan) {
   bool is_moving = false;
   bool is_copying = false;
   for (const GroupStanding& standing : plan.standings()) {
-    is_moving = is_moving || (standing.leaver && standing.bytes > 0);
-    is_copying = is_copying || (standing.comer && standing.bytes > 0);
+    is_moving = is_moving || (standing.leaver && !standing.is_light);
+    is_copying = is_copying || (standing.comer && !standing.is_light);
   }
   if (!is_moving && !plan.shape().was_balancing && !NeedsRound(plan)) return false;
   const size_t before = plan.change_count();
@@ -270,7 +271,7 @@ void PlanBalance(MovePlan& plan) {
   if (BalanceBytes(plan)) return;
   for (const GroupStanding& standing : plan.standings()) {
     const v1::PlacementGroup& group = *standing.group;
-    if (standing.bytes == 0 && plan.IsFreeToMove(group) && is_calm(group)) {
+    if (standing.is_light && plan.IsFreeToMove(group) && is_calm(group)) {
       MoveIfBetter(plan, group, Gain::kDistanceOrLoad);
     }
   }

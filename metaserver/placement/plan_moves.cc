@@ -43,31 +43,65 @@ bool IsCatchingUp(const MovePlan& plan, const v1::PlacementGroup& group) {
   });
 }
 
-// One that is busy is waited for rather than putting the copy beside another one, from where it
-// would have to move again. A last copy waits for nothing. A group that cannot write, and in which
-// nobody catches up, takes a disk on probation if there is no other.
+// A group with two copies or more waits for the disk that will be done first, because the repair
+// ends with the last disk. Otherwise a busy disk is waited for only rather than putting the copy
+// beside another one, from where it would have to move again. A last copy waits for nothing. A
+// group that cannot write, and in which nobody catches up, takes a disk on probation if there is
+// no other.
 void Grow(MovePlan& plan, const GroupStanding& standing) {
   const v1::PlacementGroup& group = *standing.group;
   const auto is_reliable = [](const PlacementTarget& target) { return target.view.reliable(); };
   const auto is_free = [&](const PlacementTarget& target) {
     return plan.TrafficOf(target.id).copies_in < plan.policy().copies_in;
   };
+  // Nothing is at risk in a drain, so its bytes go where they can stay.
+  const bool is_urgent = standing.serving < standing.wanted && !standing.is_light;
+  const auto choose = [&](absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
+    return is_urgent ? plan.ChooseRepairTarget(group, is_allowed)
+                     : plan.ChooseTarget(group, is_allowed);
+  };
   const ServerId primary(PrimaryOf(group)->server());
-  if (plan.TrafficOf(primary).copies_out >= plan.policy().copies_out) return plan.NoteRepair(group);
-  const DiskRanking::Choice best = plan.ChooseTarget(group, is_reliable);
+  const bool can_send = plan.TrafficOf(primary).copies_out < plan.policy().copies_out;
+  const bool may_wait = !IsLastCopy(standing.serving, standing.wanted);
+  const DiskRanking::Choice best = choose(is_reliable);
+  const bool is_busy = best.disk != nullptr && (!can_send || !is_free(*best.disk));
+  if (is_busy && is_urgent && may_wait) return plan.QueueRepair(group, best.disk->id);
+  if (!can_send) return plan.NoteRepair(group);
   DiskRanking::Choice chosen = best;
-  if (best.disk != nullptr && !is_free(*best.disk)) {
+  if (is_busy) {
     plan.NoteRepair(group);
-    chosen = plan.ChooseTarget(group, [&](const PlacementTarget& target) {
-      return is_reliable(target) && is_free(target);
-    });
-    const bool may_wait = !IsLastCopy(standing.serving, standing.wanted);
+    chosen = choose([&](const auto& target) { return is_reliable(target) && is_free(target); });
     if (may_wait && chosen.disk != nullptr && best.nearness < chosen.nearness) return;
   }
   const bool is_stranded =
       standing.serving < MinActiveOf(plan.shape(), group) && !IsCatchingUp(plan, group);
-  if (chosen.disk == nullptr && is_stranded) chosen = plan.ChooseTarget(group, is_free);
+  if (chosen.disk == nullptr && is_stranded) chosen = choose(is_free);
   if (chosen.disk != nullptr) plan.AddMember(group, chosen.disk->id, std::nullopt);
+}
+
+// Groups with the fewest copies come first. Then come those whose members have the most bytes to
+// send in all, so that no repair ends with a few senders at work and all others idle.
+void SortByUrgency(std::vector<const GroupStanding*>& open) {
+  absl::flat_hash_map<uint32_t, double> backlogs;
+  const auto for_each_sender = [](const GroupStanding& standing, const auto& visit) {
+    for (const v1::Member& member : standing.group->members()) {
+      if (member.state() == v1::MEMBER_ACTIVE) visit(member.server());
+    }
+  };
+  for (const GroupStanding* standing : open) {
+    if (standing->settled >= standing->wanted) continue;
+    const auto bytes = static_cast<double>(standing->bytes);
+    for_each_sender(*standing, [&](uint32_t disk) { backlogs[disk] += bytes; });
+  }
+  absl::flat_hash_map<const GroupStanding*, double> waiting;
+  for (const GroupStanding* standing : open) {
+    double& bytes = waiting[standing];
+    for_each_sender(*standing, [&](uint32_t disk) { bytes += backlogs[disk]; });
+  }
+  std::stable_sort(open.begin(), open.end(), [&](const auto* a, const auto* b) {
+    return std::tuple(a->serving, waiting.at(b), b->bytes) <
+           std::tuple(b->serving, waiting.at(a), a->bytes);
+  });
 }
 
 void PlanRepairs(MovePlan& plan) {
@@ -80,10 +114,7 @@ void PlanRepairs(MovePlan& plan) {
       open.push_back(&standing);
     }
   }
-  // Fewest copies first, then most bytes.
-  std::stable_sort(open.begin(), open.end(), [](const auto* a, const auto* b) {
-    return std::tuple(a->serving, b->bytes) < std::tuple(b->serving, a->bytes);
-  });
+  SortByUrgency(open);
   for (const GroupStanding* standing : open) {
     if (standing->settled >= standing->wanted) {
       if (!LetLeave(plan, *standing)) DropSyncing(plan, *standing);

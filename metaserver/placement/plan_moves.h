@@ -52,7 +52,7 @@ struct CopyState {
 struct MovePolicy {
   Duration grace = std::chrono::seconds(30);
   uint32_t copies_in = 8;      // groups one server takes in at once
-  uint32_t copies_out = 8;     // groups one primary copies from at once
+  uint32_t copies_out = 12;    // groups one primary copies from at once
   uint32_t rebalanced = 4;     // the same two limits for groups that move only for balance
   uint32_t hand_overs = 2;     // primaries that one server gives or takes at once
   uint64_t full_percent = 90;  // with that much of its room used a server takes no repairs

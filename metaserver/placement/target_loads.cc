@@ -10,6 +10,8 @@ namespace {
 
 // It counts only if no disk has told its size, and then nothing is too large to fit.
 constexpr double kRoomOfUnknownDisks = 1e18;
+// A light group holds no more than this part of the mean of its generation.
+constexpr double kLightPart = 0.25;
 
 // Its place is about to be free: nobody need keep away from it.
 bool IsOnItsWayOut(const PlacementTarget& target) {
@@ -48,6 +50,8 @@ TargetLoads::TargetLoads(const ClusterShape& shape, const MovePolicy& policy) : 
 
 void TargetLoads::CountGroup(const v1::PlacementGroup& group, uint64_t bytes) {
   const Scale generation = GenerationOf(group);
+  generations_[generation].bytes += static_cast<double>(bytes);
+  ++generations_[generation].groups;
   const v1::Member* primary = PrimaryOf(group);
   for (const v1::Member& member : group.members()) {
     const auto found = tallies_.find(ServerId(member.server()));
@@ -111,8 +115,15 @@ uint64_t TargetLoads::BytesOf(const v1::PlacementGroup& group) const {
   return size == shape_.sizes.end() ? 0 : size->second.bytes;
 }
 
+bool TargetLoads::IsLight(const v1::PlacementGroup& group) const {
+  const auto found = generations_.find(GenerationOf(group));
+  if (found == generations_.end()) return true;
+  const GenerationSize& all = found->second;
+  return static_cast<double>(BytesOf(group)) * all.groups <= kLightPart * all.bytes;
+}
+
 TargetLoads::Scale TargetLoads::ScaleOf(const v1::PlacementGroup& group) const {
-  return BytesOf(group) > 0 ? kByteScale : GenerationOf(group);
+  return IsLight(group) ? GenerationOf(group) : kByteScale;
 }
 
 TargetLoads::Scale TargetLoads::GenerationOf(const v1::PlacementGroup& group) const {

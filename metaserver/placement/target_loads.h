@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -12,7 +13,7 @@
 
 namespace cairn {
 
-// A group that holds bytes loads a disk by them, whatever its pool. An empty one is spread with the
+// A group that holds bytes loads a disk by them, whatever its pool. A light one is spread with the
 // others of its generation, because all of those will grow alike. Confined to one plan.
 class TargetLoads {
  public:
@@ -40,6 +41,8 @@ class TargetLoads {
   const Disk& DiskOf(ServerId server) const;
   // Returns 0 if the group is empty or its size is not known.
   uint64_t BytesOf(const v1::PlacementGroup& group) const;
+  // Returns whether the group is empty, or holds little beside the others of its generation.
+  bool IsLight(const v1::PlacementGroup& group) const;
   Scale ScaleOf(const v1::PlacementGroup& group) const;
   Scale GenerationOf(const v1::PlacementGroup& group) const;
   double LoadOn(Scale scale, ServerId server) const;
@@ -57,7 +60,7 @@ class TargetLoads {
                  ServerId left_out = {}) const;
   // Returns how much nearer to each other the copies lie with `to` in place of `from`.
   int NearnessGained(const v1::PlacementGroup& group, ServerId from, ServerId to) const;
-  // Would the distances inside the group, or else the memberships of an empty one, be more even?
+  // Would the distances inside the group, or else the memberships of a light one, be more even?
   bool MoveImproves(const v1::PlacementGroup& group, ServerId from, ServerId to) const;
 
   void Add(const v1::PlacementGroup& group, ServerId server) { Count(group, server, 1); }
@@ -78,6 +81,11 @@ class TargetLoads {
     Counts& CountsOf(Scale generation);
   };
 
+  struct GenerationSize {
+    double bytes = 0;
+    double groups = 0;
+  };
+
   Counts Find(Scale generation, ServerId server) const;
   void Count(const v1::PlacementGroup& group, ServerId server, int change);
   void CountGroup(const v1::PlacementGroup& group, uint64_t bytes);
@@ -86,6 +94,7 @@ class TargetLoads {
 
   const ClusterShape& shape_;
   absl::flat_hash_map<ServerId, Tally> tallies_;
+  std::map<Scale, GenerationSize> generations_;
 };
 
 }  // namespace cairn

@@ -4,6 +4,8 @@
 
 #include <random>
 
+#include "tests/common/test_seed.h"
+
 namespace cairn {
 namespace {
 
@@ -18,7 +20,7 @@ std::vector<PlacementTarget> DisksInRacks(uint32_t count, uint32_t per_rack) {
 }
 
 TEST(DiskRanking, ChoosesAsALookAtEveryDiskWould) {
-  std::mt19937 random(1);
+  std::mt19937 random(TestSeed());
   for (const uint32_t per_rack : {0u, 8u, 24u, 48u}) {
     const std::vector<PlacementTarget> disks = DisksInRacks(48, per_rack);
     std::vector<double> loads(disks.size());

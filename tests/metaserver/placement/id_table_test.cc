@@ -6,6 +6,7 @@
 #include <random>
 
 #include "common/ids.h"
+#include "tests/common/test_seed.h"
 
 namespace cairn {
 namespace {
@@ -17,7 +18,7 @@ std::map<PgId, int> RowsOf(const NumberTable& table) {
 }
 
 TEST(IdTable, BehavesLikeAMapAndNoCopyChangesWithIt) {
-  std::mt19937 random(1);
+  std::mt19937 random(TestSeed());
   NumberTable table;
   std::map<PgId, int> model;
   std::vector<std::pair<NumberTable, std::map<PgId, int>>> copies;

@@ -67,7 +67,7 @@ class MovingWorld {
     server(id).silence = Duration::zero();
   }
 
-  ClusterShape Shape() const { return {&pools_, &groups_, targets_, sizes_, {}}; }
+  ClusterShape Shape() const { return {&pools_, &groups_, targets_, sizes_, copies_}; }
   std::vector<v1::PlacementGroup> Plan() const { return PlanMoves(Shape(), policy_); }
 
   // Everything that follows from one look: plans, activations, and with `sync` catch-ups that end.
@@ -90,6 +90,28 @@ class MovingWorld {
     }
     if (sync) changed = SyncMembers() || changed;
     return changed;
+  }
+  // Each disk takes in so many bytes, shared among its copies. Returns whether any was under way.
+  bool CopyForAMoment(uint64_t bytes) {
+    std::map<ServerId, std::vector<PgId>> incoming;
+    for (const auto& [id, group] : groups_) {
+      for (const v1::Member& member : group.members()) {
+        const bool is_alive = server(member.server()).view.presence == Presence::kAlive;
+        if (member.state() != v1::MEMBER_SYNCING || !is_alive) continue;
+        incoming[ServerId(member.server())].push_back(id);
+      }
+    }
+    for (const auto& [disk, ids] : incoming) {
+      for (const PgId id : ids) {
+        CopyState& copy = copies_[{id, disk}];
+        copy.total_bytes = sizes_[id].bytes;
+        copy.done_bytes += bytes / ids.size();
+        if (copy.done_bytes < copy.total_bytes) continue;
+        groups_[id] = PlanActivation(groups_[id], disk, targets_.at(disk).view);
+        copies_.erase({id, disk});
+      }
+    }
+    return !incoming.empty();
   }
   void Settle() {
     for (int steps = 0; Step(); ++steps) ASSERT_LT(steps, 2000) << "it never comes to rest";
@@ -185,6 +207,7 @@ class MovingWorld {
   IdTable<PgId, v1::PlacementGroup> groups_;
   IdTable<ServerId, PlacementTarget> targets_;
   GroupSizes sizes_;
+  std::map<std::pair<PgId, ServerId>, CopyState> copies_;
   int planned_ = 0;
   uint64_t moved_bytes_ = 0;
 };

@@ -4,6 +4,7 @@
 
 #include "metaserver/placement/rebalance_progress.h"
 #include "tests/common/rounds.h"
+#include "tests/common/test_seed.h"
 #include "tests/metaserver/placement/moving_world.h"
 
 namespace cairn {
@@ -89,7 +90,7 @@ class FilledWorld : public MovingWorld {
 
 class PlanBalanceTest : public ::testing::Test {
  protected:
-  std::mt19937 random_{1};
+  std::mt19937 random_{TestSeed()};
 };
 
 TEST_F(PlanBalanceTest, FromThreeDisksToSixEndsEvenAndMovesLittle) {
@@ -192,6 +193,51 @@ TEST_F(PlanBalanceTest, PrimariesFollowTheRoom) {
   int led = 0;
   for (const auto& [id, group] : world.groups()) led += PrimaryOf(group)->server() == 3 ? 1 : 0;
   EXPECT_NEAR(led, 32, 3);
+}
+
+TEST_F(PlanBalanceTest, ADiskThatHasGotItsBytesInAFewLargeGroupsGetsLightOnesToo) {
+  FilledWorld world(4, 3);
+  world.Fill(1, 300'000, random_);
+  for (uint32_t group = 1; group <= 10; ++group) world.sizes()[PgId(group)] = {1, 16 << 20};
+  world.Grow(5);
+  world.Balance();
+  for (uint32_t id = 1; id <= 4; ++id) EXPECT_NEAR(world.Active(5), world.Active(id), 3);
+}
+
+TEST_F(PlanBalanceTest, AllDisksEndARepairTogether) {
+  FilledWorld world(6, 3);
+  world.Fill(1, kRoom / 200, random_);
+  world.Balance();
+  const uint64_t lost = world.Stored(6);
+  world.Lose(6);
+  world.Step(/*sync=*/false);
+  constexpr int kIdealMoments = 200;
+  int moments = 0;
+  for (bool is_copying = true; is_copying; ++moments) {
+    world.Step(/*sync=*/false);
+    is_copying = world.CopyForAMoment(lost / 5 / kIdealMoments);
+    ASSERT_LT(moments, 10 * kIdealMoments);
+  }
+  for (const auto& [id, group] : world.groups()) {
+    const auto is_active = [](const auto& member) { return member.state() == v1::MEMBER_ACTIVE; };
+    EXPECT_EQ(std::ranges::count_if(group.members(), is_active), 3);
+  }
+  EXPECT_LE(moments, 1.15 * kIdealMoments) << "one group takes a disk 8 % of that time";
+}
+
+TEST_F(PlanBalanceTest, ASmallDiskTakesLittleOfARepair) {
+  FilledWorld world(8, 3);
+  world.SetRoom(1, kRoom / 6);
+  world.Fill(1, kRoom / 400, random_);
+  world.Balance();
+  const uint64_t lost = world.Stored(8);
+  world.Lose(8);
+  world.policy_.rebalanced = 0;
+  world.Step(/*sync=*/false);
+  do {
+    world.Step(/*sync=*/false);
+  } while (world.CopyForAMoment(lost / 500));
+  EXPECT_LT(world.Share(1), 1.45 * world.Share(2)) << "an equal part would make that 1.7";
 }
 
 }  // namespace
