@@ -44,7 +44,7 @@ std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wante
   if (wanted == ServerId(0)) options.connects_in_background = false;
   if (wanted != ServerId(0)) options.idle_life = kIdleDiskConnection;
   channel = MakeChannel(address, std::move(options),
-                        traffic == Traffic::kBulk ? NextBulkPoller() : poller_);
+                        traffic == Traffic::kSmall ? poller_ : NextBulkPoller());
   return channel;
 }
 

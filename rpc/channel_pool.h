@@ -18,8 +18,9 @@
 namespace cairn {
 
 // A connection sends its frames in order. Bulk data has connections of its own, so that small calls
-// do not wait behind it.
-enum class Traffic { kSmall, kBulk };
+// do not wait behind it. Two disks that both send and fetch it would have data in each direction,
+// before which every request and every answer had to wait. So a disk fetches over a third one.
+enum class Traffic { kSmall, kBulk, kFetch };
 
 // Returns the traffic of a call that carries or fetches so many bytes.
 constexpr Traffic TrafficOf(size_t bytes) {

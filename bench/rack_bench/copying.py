@@ -19,6 +19,8 @@ from .targets import COPIES, Cairn
 from .workloads import Bench, Row
 
 FILL_SECONDS = 32  # Each server holds what its link carries in about this time.
+# Before a repair it holds more, so that the second in which that starts counts for little.
+REPAIR_FILL_SECONDS = 96
 PATIENCE_SECONDS = 600
 QUIET_SECONDS = 15  # A cluster that has moved nothing for so long has finished.
 
@@ -53,7 +55,7 @@ def repair(cairn: Cairn, scale: float) -> Iterator[Row]:
     """A server dies, and its copies are made again while nobody else works."""
     cairn.start()
     bench, rack = Bench(cairn, scale, None), cairn.rack
-    fill(bench, len(rack.servers))
+    fill(bench, len(rack.servers), REPAIR_FILL_SECONDS)
     wanted = count_copies(cairn)
     lost_mib = kill_last_server(cairn)
     others = rack.servers[:-1]

@@ -17,6 +17,12 @@ inline constexpr uint32_t kSharedBackfillClusterVersion = 3;
 // Neither a client's request nor a write to the chunk waits for more than one such piece.
 inline constexpr uint32_t kBlocksPerBackfillPiece = kMaxTransferBytes / kBlockSize / 4;
 
+// Returns the bytes that a batch counts as when no rate is set. Each of its chunks costs a seek,
+// which takes a spinning disk about as long as these further bytes take at the least rate.
+constexpr uint64_t WorkOfBatch(uint64_t bytes, int chunks) {
+  return bytes + (static_cast<uint64_t>(chunks) * (64u << 10));
+}
+
 // Thread-compatible.
 class CopyCost {
  public:

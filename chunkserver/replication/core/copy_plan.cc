@@ -45,6 +45,9 @@ std::vector<ServerId> ChooseCopySources(const GroupRow& row, const std::vector<S
                           std::ranges::count(ailing, replica) == 0;
     if (may_send) sources.push_back(replica);
   }
+  // A replica's lane waits for two more messages with each piece, so replicas get a second one.
+  const std::vector<ServerId> replicas(sources.begin() + 1, sources.end());
+  sources.insert(sources.end(), replicas.begin(), replicas.end());
   sources.resize(std::clamp(sources.size(), kFewestLanes, kMostLanes), primary);
   return sources;
 }

@@ -13,7 +13,7 @@ Result<std::shared_ptr<Channel>> ChannelPeers::Find(ServerId server, Traffic tra
 void ChannelPeers::Close() {
   closed_ = true;
   for (const ServerLocation& location : table_.Servers()) {
-    for (const Traffic traffic : {Traffic::kSmall, Traffic::kBulk}) {
+    for (const Traffic traffic : {Traffic::kSmall, Traffic::kBulk, Traffic::kFetch}) {
       ChannelTo(location, traffic)->Close();
     }
   }
@@ -35,7 +35,8 @@ void ChannelPeers::CallAsync(ServerId to, v1::Method method,
 void ChannelPeers::CallBulkAsync(ServerId to, v1::Method method,
                                  const google::protobuf::MessageLite& request, Payload payload,
                                  Deadline deadline, Channel::Callback done) {
-  const Result<std::shared_ptr<Channel>> channel = Find(to, Traffic::kBulk);
+  const Result<std::shared_ptr<Channel>> channel =
+      Find(to, method == v1::CHUNK_FETCH_BLOCKS ? Traffic::kFetch : Traffic::kBulk);
   if (!channel.has_value()) return done(Fail(channel.error()));
   (*channel)->CallAsync(method, request, std::move(payload), deadline, std::move(done));
 }

@@ -28,7 +28,7 @@ class Peers {
                          Deadline deadline, Channel::Callback done) = 0;
 
   // The same over a second connection, so that the other calls do not wait behind these. The two
-  // kinds may overtake each other.
+  // kinds may overtake each other. A fetch of blocks keeps no order with either.
   virtual void CallBulkAsync(ServerId to, v1::Method method,
                              const google::protobuf::MessageLite& request, Payload payload,
                              Deadline deadline, Channel::Callback done) {

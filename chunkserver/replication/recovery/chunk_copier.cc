@@ -170,7 +170,10 @@ Status ChunkCopier::AddToBatch(ChunkId id, Batch& batch) {
 Result<SentPiece> ChunkCopier::SendBatch(std::span<const ChunkInfo> chunks, Batch& batch) {
   for (const ChunkInfo& info : chunks) RETURN_IF_ERROR(AddToBatch(info.id, batch));
   if (batch.data.empty()) return SentPiece();
-  *batch.request.mutable_charge() = ChargeFor(batch.size_bytes);
+  const bool has_fixed_rate = parts_.table.settings().copy_bytes_per_second() != 0;
+  const uint64_t work = has_fixed_rate ? batch.size_bytes
+                                       : WorkOfBatch(batch.size_bytes, batch.request.chunks_size());
+  *batch.request.mutable_charge() = ChargeFor(work);
   ASSIGN_OR_RETURN(
       const v1::InstallChunksResponse response,
       member_.InstallChunks(batch.request, JoinPayloads(batch.data, batch.size_bytes)));
@@ -179,7 +182,7 @@ Result<SentPiece> ChunkCopier::SendBatch(std::span<const ChunkInfo> chunks, Batc
     if (response.installed(i)) batch.installed[InfoOf(summary).id] = summary;
   }
   backfill_.AddProgress({.copied_bytes = batch.size_bytes});
-  return SentPiece{.bytes = batch.size_bytes, .rest = TimeOfMicroseconds(response.rest_us())};
+  return SentPiece{.bytes = work, .rest = TimeOfMicroseconds(response.rest_us())};
 }
 
 v1::CopyCharge ChunkCopier::ChargeFor(uint64_t bytes) const {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "chunkserver/replication/core/chunk_difference.h"
+#include "chunkserver/replication/core/copy_cost.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
 
@@ -220,7 +221,8 @@ void RecoveryHandlers::InstallChunks(const InstallChunksCall& call) {
       response.add_installed(*installed);
       left = left.subspan(size_bytes);
     }
-    const Duration rest = ChargeReceiving(call.payload().size(), call.request().charge());
+    const Duration rest = ChargeReceiving(
+        WorkOfBatch(call.payload().size(), call.request().chunks_size()), call.request().charge());
     response.set_rest_us(MicrosecondsOf(rest));
     call.Reply(response);
   });

@@ -58,9 +58,10 @@ TEST(CopyPlanTest, AChunkThatTheMemberHasIsInNoBatch) {
 
 TEST(CopyPlanTest, EachSoundActiveMemberIsTheSourceOfALane) {
   EXPECT_EQ(SourcesFor(1), "11");
-  EXPECT_EQ(SourcesFor(3), "123");
+  EXPECT_EQ(SourcesFor(2), "122");
+  EXPECT_EQ(SourcesFor(3), "1232");
   EXPECT_EQ(SourcesFor(6), "1234");
-  EXPECT_EQ(SourcesFor(3, {ServerId(2)}), "13");
+  EXPECT_EQ(SourcesFor(3, {ServerId(2)}), "133");
 }
 
 TEST(CopyPlanTest, AnOlderClusterHasNeitherBatchesNorOtherSources) {
