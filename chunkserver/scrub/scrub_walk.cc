@@ -6,6 +6,8 @@
 namespace cairn {
 namespace {
 constexpr uint32_t kBlocksPerPiece = kMaxTransferBytes / kBlockSize;
+// A spinning disk reads about so much in the time that it takes to find a chunk.
+constexpr uint64_t kBytesOfSeek = 1u << 20;
 }  // namespace
 
 void ScrubWalk::Begin(PgId group, ChunkId after) {
@@ -13,6 +15,7 @@ void ScrubWalk::Begin(PgId group, ChunkId after) {
   after_ = after;
   blocks_ = 0;
   group_bytes_ = 0;
+  group_chunks_ = 0;
 }
 
 std::optional<PgId> ScrubWalk::CurrentGroup() const {
@@ -23,6 +26,7 @@ std::optional<PgId> ScrubWalk::CurrentGroup() const {
 
 Status ScrubWalk::EnterChunk(ChunkId id) {
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, store_.Blocks(id));
+  ++group_chunks_;
   chunk_ = id;
   next_block_ = 0;
   blocks_ = blocks.has_value() ? static_cast<uint32_t>(blocks->crcs.size()) : 0;
@@ -72,6 +76,19 @@ uint64_t ScrubWalk::done_bytes() const {
     if (group == group_) done += std::min(group_bytes_, store_.Usage(group).bytes());
   }
   return done;
+}
+
+double ScrubWalk::ShareAfterNextStep() const {
+  uint64_t total = 1;
+  uint64_t done = kBytesOfSeek + kMaxTransferBytes;
+  for (const PgId group : kept_) {
+    const GroupUsage usage = store_.Usage(group);
+    const uint64_t work = usage.bytes() + (usage.chunks * kBytesOfSeek);
+    total += work;
+    if (group < group_) done += work;
+    if (group == group_) done += std::min(group_bytes_ + (group_chunks_ * kBytesOfSeek), work);
+  }
+  return std::min(static_cast<double>(done) / static_cast<double>(total), 1.0);
 }
 
 }  // namespace cairn

@@ -36,6 +36,10 @@ class ScrubWalk {
   // Of the groups served here, and of those that are done.
   uint64_t total_bytes() const;
   uint64_t done_bytes() const;
+  // Returns which part of the disk's work is done after the next step, from 0 to 1. Each chunk
+  // costs a seek beside its bytes.
+  double ShareAfterNextStep() const;
+  bool is_inside_chunk() const { return blocks_ != 0; }
 
  private:
   std::optional<PgId> CurrentGroup() const;
@@ -51,6 +55,7 @@ class ScrubWalk {
   uint32_t next_block_ = 0;
   uint32_t blocks_ = 0;  // up to the last that was ever written
   uint64_t group_bytes_ = 0;  // stepped over in this group
+  uint64_t group_chunks_ = 0;  // likewise
 };
 
 }  // namespace cairn

@@ -61,14 +61,13 @@ std::chrono::seconds Scrubber::Period() const {
   return set == 0 ? kDefaultPeriod : std::chrono::seconds(set);
 }
 
-// A pass is spread over the period by bytes: a piece is due at the end of its share of the time.
-// One that is late goes as fast as the throttle allows.
+// A pass is spread over the period: a chunk is due at the end of its share of the time. One that is
+// late goes as fast as the throttle allows. There is no rest inside a chunk, for each costs a seek.
 Duration Scrubber::UntilDue() const {
+  if (walk_.is_inside_chunk()) return Duration::zero();
   const Duration rest = rest_until_ - clock_.Now();
   if (mark_.ordered) return rest;
-  const auto total = static_cast<double>(std::max<uint64_t>(walk_.total_bytes(), 1));
-  const auto after_next = static_cast<double>(walk_.done_bytes() + kMaxTransferBytes);
-  const double share = std::min(after_next / total, 1.0);
+  const double share = walk_.ShareAfterNextStep();
   const double due = static_cast<double>(mark_.started_s) +
                      share * static_cast<double>(Period().count());
   const double left = due - static_cast<double>(clock_.WallNow().seconds);
@@ -158,11 +157,13 @@ Status Scrubber::Take(const ScrubStep& step) {
 
 Status Scrubber::CheckPiece(const ScrubStep& step) {
   parts_.disk.queue().YieldToClients();
+  const BootTime began = clock_.Now();
   ASSIGN_OR_RETURN(const BlockCheck check,
                    parts_.disk.store().Check(step.chunk, step.first_block, step.count));
   const uint64_t bytes = uint64_t{check.present_blocks} * kBlockSize;
   const uint64_t throttle = parts_.table.settings().copy_bytes_per_second();
-  rest_until_ = clock_.Now() + parts_.disk.throttle().Take(bytes, throttle);
+  const BootTime now = clock_.Now();
+  rest_until_ = now + parts_.disk.throttle().Take(bytes, throttle, now - began);
   {
     absl::MutexLock lock(&mu_);
     progress_.set_found_blocks(progress_.found_blocks() + check.bad_blocks.size());

@@ -5,6 +5,11 @@
 namespace cairn {
 namespace {
 
+// A read of the scrub takes so many times its own time from the disk. One that has stalled counts
+// as a slow one.
+constexpr int kTimesOfRead = 4;
+constexpr Duration kLongestRead = std::chrono::milliseconds(50);
+
 // The cost may come from another server.
 Duration LimitCost(uint64_t bytes, Duration cost) {
   return std::min(cost, TimeAtRate(bytes, CopyCost::kLeastBytesPerSecond));
@@ -21,12 +26,15 @@ bool CopyThrottle::ClientsAreHere() const {
   return clock_.Now().since_boot - last_client <= kClientsLinger;
 }
 
-Duration CopyThrottle::Take(uint64_t bytes, uint64_t bytes_per_second) {
+Duration CopyThrottle::Take(uint64_t bytes, uint64_t bytes_per_second, Duration took) {
   if (!ClientsAreHere()) return Duration::zero();
   const Duration length =
-      TimeAtRate(bytes, bytes_per_second == 0 ? kDefaultBytesPerSecond : bytes_per_second);
+      std::max(TimeAtRate(bytes, bytes_per_second == 0 ? kDefaultBytesPerSecond : bytes_per_second),
+               kTimesOfRead * std::min(took, kLongestRead));
   absl::MutexLock lock(&mu_);
-  return Reserve(sending_free_at_, length) - length;
+  // The scrub waits for the backfills that this disk sends, and they do not wait for it.
+  scrubbing_free_at_ = std::max(scrubbing_free_at_, sending_free_at_);
+  return Reserve(scrubbing_free_at_, length) - length;
 }
 
 void CopyThrottle::NotePiece(uint64_t bytes, Duration took) {

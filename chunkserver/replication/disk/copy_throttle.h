@@ -26,8 +26,9 @@ class CopyThrottle {
   void NoteClient();
   // Whether copying has to leave room for clients.
   bool ClientsAreHere() const;
-  // How long to wait before reading so many bytes. `bytes_per_second`: 0 is the default.
-  Duration Take(uint64_t bytes, uint64_t bytes_per_second);
+  // How long the scrub waits before reading so many bytes. `bytes_per_second`: 0 is the default.
+  // It also keeps to a quarter of the disk's time. `took` is the time of its last read.
+  Duration Take(uint64_t bytes, uint64_t bytes_per_second, Duration took = Duration::zero());
 
   // These two are the methods of CopyCost, for the backfills that this disk leads.
   void NotePiece(uint64_t bytes, Duration took);
@@ -47,6 +48,7 @@ class CopyThrottle {
   mutable absl::Mutex mu_;
   BootTime sending_free_at_ ABSL_GUARDED_BY(mu_);
   BootTime receiving_free_at_ ABSL_GUARDED_BY(mu_);
+  BootTime scrubbing_free_at_ ABSL_GUARDED_BY(mu_);
   CopyCost cost_ ABSL_GUARDED_BY(mu_);
 };
 

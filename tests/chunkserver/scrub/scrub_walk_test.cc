@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/crc32c.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
 
 namespace cairn {
@@ -67,6 +68,30 @@ TEST_F(ScrubWalkTest, PassesByWhatThisServerDoesNotServe) {
   ScrubWalk walk = Begin();
   EXPECT_TRUE(Rest(walk).empty());
   EXPECT_EQ(walk.total_bytes(), 0u);
+}
+
+TEST_F(ScrubWalkTest, SmallChunksAreMoreOfTheWorkThanOfTheBytes) {
+  for (uint64_t inode = 1; inode <= 20; ++inode) Write({InodeId(inode), 0}, 0);
+  ScrubWalk walk = Begin();
+  EXPECT_LT(walk.ShareAfterNextStep(), 0.11);
+  for (int chunk = 0; chunk < 10; ++chunk) ASSERT_TRUE(walk.Next().has_value());
+  EXPECT_NEAR(walk.ShareAfterNextStep(), 0.6, 0.01);
+}
+
+TEST_F(ScrubWalkTest, SaysWhenThePiecesOfAChunkAreNotAllDone) {
+  v1::WriteChunkRequest request;
+  *request.mutable_chunk() = cluster_.Address({InodeId(5), 0});
+  request.mutable_chunk()->set_chunk_size(2 * kMaxTransferBytes);
+  request.set_offset(kMaxTransferBytes);
+  request.set_sequence(1);
+  request.add_crcs(Crc32c(Block('x').data(), kBlockSize));
+  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, request, Payload::CopyOf(Block('x')))->code(),
+            ErrorCode::kOk);
+  ScrubWalk walk = Begin();
+  ASSERT_TRUE(walk.Next().has_value());
+  EXPECT_TRUE(walk.is_inside_chunk());
+  ASSERT_TRUE(walk.Next().has_value());
+  EXPECT_FALSE(walk.is_inside_chunk());
 }
 
 }  // namespace

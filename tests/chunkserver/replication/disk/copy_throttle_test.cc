@@ -80,5 +80,20 @@ TEST_F(CopyThrottleTest, AClientLingersForASecond) {
   EXPECT_EQ(pace_.Take(1, 100), 0s);
 }
 
+TEST_F(CopyThrottleTest, SmallReadsThatSeekTakeAQuarterOfTheDisksTime) {
+  pace_.NoteClient();
+  EXPECT_EQ(pace_.Take(4096, 0, 10ms), 0s);
+  EXPECT_EQ(pace_.Take(4096, 0, 1min), 40ms);
+  EXPECT_EQ(pace_.Take(4096, 1u << 30, 10ms), 240ms) << "one that has stalled counts as slow";
+  EXPECT_EQ(pace_.Take(4096, 0), 280ms) << "the operator's rate does not change that";
+}
+
+TEST_F(CopyThrottleTest, TheScrubWaitsForABackfillButNotTheOtherWayRound) {
+  pace_.NoteClient();
+  EXPECT_EQ(pace_.ChargeSending(100, 0s, 100), 1s);
+  EXPECT_EQ(pace_.Take(6400, 100), 1s);
+  EXPECT_EQ(pace_.ChargeSending(100, 0s, 100), 2s);
+}
+
 }  // namespace
 }  // namespace cairn
