@@ -10,6 +10,17 @@ namespace {
 
 constexpr Duration kAskDeadline = std::chrono::seconds(2);
 
+// A full disk that has not warned the mounts is about to be passed by. They have buffered writes
+// without that warning, and must try them again instead of dropping them.
+Status RefusalOfFullDisk(ServerId server, bool warns_mounts) {
+  if (warns_mounts) {
+    return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
+  }
+  return Status::Error(ErrorCode::kUnavailable,
+                       "the disk of server {} is full, and its groups have yet to leave it",
+                       server);
+}
+
 }  // namespace
 
 Status WriteAdmission::CheckSessionAndGroup(const Assignment& assignment,
@@ -49,7 +60,7 @@ bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange 
 
 Status WriteAdmission::CheckRoom(const GroupRow& group) {
   if (parts_.disk.space().available_bytes() == 0) {
-    return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", parts_.table.self());
+    return RefusalOfFullDisk(parts_.table.self(), parts_.disk.space().near_full());
   }
   for (const ServerId server : group.Active(parts_.table.self())) {
     // The age comes first, or an answer that arrives in between would make an old report recent.
@@ -60,7 +71,7 @@ Status WriteAdmission::CheckRoom(const GroupRow& group) {
       if (!recent) {
         return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
       }
-      return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
+      return RefusalOfFullDisk(server, parts_.peer_health.IsNearFull(server));
     }
   }
   return OkStatus();

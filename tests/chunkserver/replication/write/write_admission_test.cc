@@ -101,5 +101,26 @@ TEST(RuleC7Admission, WritesStopWhileAMemberHasMoreRoomThanItsStoreKeepsForOrder
   EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
 }
 
+TEST(RuleC7Admission, AFullDiskThatWillBePassedByHasWritesTriedAgain) {
+  for (const ServerId full : {kA, kB}) {
+    ReplicationCluster cluster;
+    cluster.SetGroup({{kA}, {kB}});
+    cluster.WaitReady(kA);
+    OwnSpace& space = cluster.replication(full).parts().disk.space();
+    space.SetHasRoomElsewhere(true);
+    cluster.store(full).SetAvailable(1000);
+    uint64_t sequence = 0;
+    const auto write = [&] {
+      ++sequence;
+      return cluster.Write(kA, {InodeId(sequence), 0}, 0, Block('x'), sequence)->code();
+    };
+    ErrorCode refusal = ErrorCode::kOk;
+    ASSERT_TRUE(Eventually([&] { return (refusal = write()) != ErrorCode::kOk; }));
+    EXPECT_EQ(refusal, ErrorCode::kUnavailable);
+    space.SetHasRoomElsewhere(false);
+    EXPECT_TRUE(Eventually([&] { return write() == ErrorCode::kNoSpace; }));
+  }
+}
+
 }  // namespace
 }  // namespace cairn
