@@ -172,7 +172,12 @@ Status LocalDisk::OpenStore() {
   options.changes = joiner_.get();
   options.damaged = [this](const Status& cause) { return RememberDamage(cause); };
   options.disk_failed = [this](const Status& cause) { End(cause); };
-  options.open_index = [this](DurableLevelDbOptions database) {
+  // The store's reserve has no room for larger tables. Chunk files get as many descriptors as those.
+  const LevelDbShare share = ShareOfHost(around_.config->directories.size(), /*reserve_bytes=*/0);
+  options.max_open_files =
+      static_cast<int>(std::min(static_cast<uint64_t>(options.max_open_files), share.descriptors));
+  options.open_index = [this, share](DurableLevelDbOptions database) {
+    FitToShare(share, database);
     database.env = &index_files_;
     return OpenIndexDatabase(path_ + "/index", database);
   };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/file.h"
+#include "common/host_memory.h"
 #include "common/leveldb_recovery.h"
 #include "common/logging.h"
 
@@ -17,13 +18,19 @@ namespace cairn {
 
 namespace {
 
+constexpr uint64_t kUsualOpenTables = 1000;  // LevelDB's default
+constexpr uint64_t kMostOpenTables = 50'000;  // LevelDB takes no more.
+// An open table keeps its index and its filter in memory, which are up to this part of its bytes.
+constexpr uint64_t kTableBytesPerByteOfMemory = 25;
+// One compaction can write 25 tables before it removes any, and the logs need room too.
+constexpr uint64_t kTablesInReserve = 64;
+
 // Each table in use keeps a descriptor. All databases of a process together must leave most of them
 // to others: without one nothing can be read, and that would look like a broken disk.
-int OpenTablesBudget() {
-  constexpr int kMost = 1000;  // LevelDB's default
+uint64_t DescriptorsOfDatabase(size_t databases) {
   struct rlimit limit {};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kMost;
-  return static_cast<int>(std::min<rlim_t>(kMost, limit.rlim_cur / 16));
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kUsualOpenTables;
+  return limit.rlim_cur / std::max<size_t>(16, 4 * databases);
 }
 
 Status RemoveAll(FileSystem& files, const std::string& directory) {
@@ -50,6 +57,21 @@ Result<bool> PrepareDirectory(FileSystem& files, const std::string& directory,
 
 }  // namespace
 
+LevelDbShare ShareOfHost(size_t databases, uint64_t reserve_bytes) {
+  const size_t count = std::max<size_t>(databases, 1);
+  return {HostMemoryBytes() / 16 / count, DescriptorsOfDatabase(count), reserve_bytes};
+}
+
+void FitToShare(const LevelDbShare& share, DurableLevelDbOptions& options) {
+  const uint64_t for_blocks = share.memory_bytes / 4;
+  options.block_cache_bytes = std::max<size_t>(options.block_cache_bytes, for_blocks);
+  options.table_bytes = std::max<size_t>(options.table_bytes, share.reserve_bytes / kTablesInReserve);
+  const uint64_t tables = std::clamp<uint64_t>(
+      (share.memory_bytes - for_blocks) * kTableBytesPerByteOfMemory / options.table_bytes,
+      kUsualOpenTables, kMostOpenTables);
+  options.open_tables = static_cast<int>(std::clamp<uint64_t>(share.descriptors, 1, tables));
+}
+
 Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
     const std::string& directory, const DurableLevelDbOptions& options) {
   std::unique_ptr<DurableLevelDb> result(new DurableLevelDb(directory, options));
@@ -59,7 +81,11 @@ Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
   settings.create_if_missing = true;
   settings.paranoid_checks = true;  // after the cut nothing bad is to be expected
   settings.write_buffer_size = options.write_buffer_bytes;
-  settings.max_open_files = OpenTablesBudget();
+  settings.max_file_size = options.table_bytes;
+  settings.max_open_files =
+      options.open_tables != 0
+          ? options.open_tables
+          : static_cast<int>(std::min(kUsualOpenTables, DescriptorsOfDatabase(1)));
   settings.env = result->env_.get();
   settings.block_cache = result->cache_.get();
   settings.filter_policy = result->filter_.get();

@@ -21,6 +21,8 @@ namespace cairn {
 struct DurableLevelDbOptions {
   size_t write_buffer_bytes = 16u << 20;
   size_t block_cache_bytes = 64u << 20;
+  size_t table_bytes = 2u << 20;
+  int open_tables = 0;  // 0 means 1,000, or fewer if descriptors are few.
   // True when the machine has booted since the directory was last closed cleanly.
   bool unclean_boot = false;
   bool must_exist = false;  // An absent database is damage, and not a new one.
@@ -30,6 +32,17 @@ struct DurableLevelDbOptions {
   // Where its files lie, to outlive the database. Null: among those of the operating system.
   FileEnv* env = nullptr;
 };
+
+// What one database may take of its host.
+struct LevelDbShare {
+  uint64_t memory_bytes = 0;
+  uint64_t descriptors = 0;
+  uint64_t reserve_bytes = 0;  // So much of its disk stays free, so a compaction must fit into it.
+};
+// Returns the share of one of so many databases of this process.
+LevelDbShare ShareOfHost(size_t databases, uint64_t reserve_bytes);
+// Raises the sizes of caches and tables to what the share allows. Caches fill only as they are used.
+void FitToShare(const LevelDbShare& share, DurableLevelDbOptions& options);
 
 // Owns the database together with its environment and caches. Thread-safe as leveldb::DB is.
 class DurableLevelDb {

@@ -2,8 +2,10 @@
 #include <leveldb/write_batch.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
+#include "common/disk_room.h"
 #include "common/durable_leveldb.h"
 #include "common/logging.h"
 #include "metaserver/store/found_damage.h"
@@ -89,6 +91,13 @@ class LevelDbStore final : public KvStore {
   FoundDamage* found_;
 };
 
+// Returns 0 if the size of the disk cannot be read, which leaves the tables small.
+uint64_t ReserveBeside(const std::string& directory) {
+  std::error_code error;
+  const auto space = std::filesystem::space(std::filesystem::path(directory).parent_path(), error);
+  return error ? 0 : MetadataReserveOf(space.capacity);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, bool unclean_boot) {
@@ -99,6 +108,7 @@ Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& dire
                                                          bool unclean_boot, FoundDamage* found,
                                                          FileEnv* files) {
   DurableLevelDbOptions options;
+  FitToShare(ShareOfHost(1, ReserveBeside(directory)), options);
   options.env = files;
   options.unclean_boot = unclean_boot;
   // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices

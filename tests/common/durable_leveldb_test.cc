@@ -278,5 +278,28 @@ TEST_F(PaddedLogTest, RuleM2PaddingIsNoReasonToDropTheNextLog) {
   EXPECT_EQ(RowsAfterOpen(copy, true), kRows + 1);
 }
 
+TEST(FitToShareTest, ALargeHostKeepsTheTablesOfAHundredMillionFilesOpen) {
+  DurableLevelDbOptions options;
+  FitToShare({.memory_bytes = 2ull << 30, .descriptors = 32'768, .reserve_bytes = 256 << 20}, options);
+  EXPECT_EQ(options.block_cache_bytes, 512u << 20);
+  EXPECT_EQ(options.table_bytes, 4u << 20);
+  EXPECT_GT(options.table_bytes * static_cast<size_t>(options.open_tables), 30ull << 30);
+}
+
+TEST(FitToShareTest, ASmallHostKeepsTheUsualSizesAndItsDescriptors) {
+  DurableLevelDbOptions options;
+  FitToShare({.memory_bytes = 64 << 20, .descriptors = 64, .reserve_bytes = 10 << 20}, options);
+  EXPECT_EQ(options.block_cache_bytes, DurableLevelDbOptions().block_cache_bytes);
+  EXPECT_EQ(options.table_bytes, DurableLevelDbOptions().table_bytes);
+  EXPECT_EQ(options.open_tables, 64);
+}
+
+TEST(FitToShareTest, TheDatabasesOfManyDisksShareTheHost) {
+  const LevelDbShare alone = ShareOfHost(1, 0);
+  const LevelDbShare among_many = ShareOfHost(64, 0);
+  EXPECT_LE(64 * among_many.memory_bytes, alone.memory_bytes);
+  EXPECT_LE(64 * among_many.descriptors, 4 * alone.descriptors + 4);
+}
+
 }  // namespace
 }  // namespace cairn
