@@ -21,7 +21,7 @@ cairn_library(cairn_cli
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
-    monitoring/events.cc monitoring/fsck.cc monitoring/health.cc monitoring/log_level.cc
+    monitoring/events.cc monitoring/fsck.cc monitoring/fsck_ranges.cc monitoring/health.cc monitoring/log_level.cc
     monitoring/status.cc monitoring/top.cc
     mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
     mounts/mount.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc

@@ -25,6 +25,15 @@ Result<AdminClient> AdminClient::Open(const ClusterAccess& access) {
   return client;
 }
 
+AdminClient AdminClient::Clone() const {
+  AdminClient client;
+  client.configured_ = configured_;
+  client.directory_ = directory_;
+  client.tls_ = tls_;
+  client.leader_ = leader_;
+  return client;
+}
+
 Status AdminClient::ExplainSilence(const Survey& survey) const {
   // Somebody may also have written a client.toml by hand and named its directory.
   const bool is_dev_cluster = !directory_.empty() && MayExist(directory_ + "/cluster.toml");

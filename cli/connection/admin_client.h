@@ -31,6 +31,8 @@ inline constexpr Duration kLongestTry = std::chrono::seconds(5);
 class AdminClient {
  public:
   static Result<AdminClient> Open(const ClusterAccess& access);
+  // Returns a client of the same cluster with connections of its own, for another thread.
+  AdminClient Clone() const;
 
   const std::vector<Address>& configured() const { return configured_; }
   // Made when first asked for, kept for the client's life; its calls may be made on any thread.

@@ -1,15 +1,19 @@
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "cli/connection/admin_client.h"
 #include "cli/files/risk_text.h"
 #include "cli/files/search_pages.h"
+#include "cli/monitoring/fsck_ranges.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
 #include "cli/verb.h"
+#include "common/thread.h"
 
 namespace cairn {
 
@@ -27,8 +31,6 @@ using FilesAtRisks = std::vector<v1::FilesAtRisk>;
 
 void AddPage(const v1::CheckChunksResponse& page, v1::CheckChunksResponse& all) {
   all.mutable_findings()->MergeFrom(page.findings());
-  all.set_next_inode(page.next_inode());
-  all.set_end(page.end());
   all.set_chunks_seen(all.chunks_seen() + page.chunks_seen());
   std::set<uint32_t> silent(all.silent_servers().begin(), all.silent_servers().end());
   silent.insert(page.silent_servers().begin(), page.silent_servers().end());
@@ -106,6 +108,7 @@ void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
 void PrintFsckJson(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
                    const Console& console) {
   Json document = ToJson(all);
+  document.erase("reserved_inodes");
   for (const v1::FilesAtRisk& files : risks) document["files_at_risk"].push_back(ToJson(files));
   PrintJson(document, console);
 }
@@ -127,6 +130,52 @@ uint64_t FetchStoredCopies(AdminClient& client) {
   return copies;
 }
 
+// An older leader that has taken over meanwhile goes past the bound.
+void DropFindingsBeyond(const InodeRange& range, v1::CheckChunksResponse& page) {
+  auto& findings = *page.mutable_findings();
+  while (range.last != 0 && !findings.empty() && findings.rbegin()->inode() > range.last) {
+    findings.RemoveLast();
+  }
+}
+
+// Asks for the next page of each range, all at once. Each has a client of its own.
+std::vector<Result<v1::CheckChunksResponse>> FetchPages(std::vector<AdminClient>& clients,
+                                                        std::span<const InodeRange> ranges,
+                                                        bool repair) {
+  std::vector<Result<v1::CheckChunksResponse>> pages(ranges.size());
+  std::vector<Thread> threads;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    threads.emplace_back("fsck", [&, i] {
+      v1::CheckChunksRequest request;
+      request.set_repair(repair);
+      request.set_after_inode(ranges[i].after);
+      request.set_last_inode(ranges[i].last);
+      const Status status = clients[i].CallLeader("CheckChunks", request, *pages[i],
+                                                  Deadline::After(kFsckPageTime), kFsckTry);
+      if (status.ok()) return DropFindingsBeyond(ranges[i], *pages[i]);
+      pages[i] = Fail(status);
+    });
+  }
+  for (Thread& thread : threads) thread.Join();
+  return pages;
+}
+
+// What the pages found is in `all` also if one of them has failed.
+Status CheckNextPages(std::vector<AdminClient>& clients, bool repair, FsckRanges& ranges,
+                      v1::CheckChunksResponse& all) {
+  const std::vector<InodeRange> asked = ranges.Next();
+  const auto pages = FetchPages(clients, asked, repair);
+  Status first_error;
+  for (size_t i = 0; i < pages.size(); ++i) {
+    if (pages[i].has_value()) AddPage(*pages[i], all);
+    const Status taken = pages[i] ? ranges.Advance(asked[i], *pages[i]) : pages[i].error();
+    if (first_error.ok()) first_error = taken;
+  }
+  all.set_next_inode(ranges.checked_inode());
+  all.set_end(ranges.is_done());
+  return first_error;
+}
+
 // All pages; what is found is in `all` also when something comes in between.
 Status CheckAll(AdminClient& client, const FsckOptions& options, const Console& console,
                 v1::CheckChunksResponse& all) {
@@ -134,22 +183,16 @@ Status CheckAll(AdminClient& client, const FsckOptions& options, const Console& 
   const SystemClock clock;
   ProgressReport progress(console, clock, options.cluster.json);
   std::optional<uint64_t> total;
-  v1::CheckChunksRequest request;
-  request.set_repair(options.repair);
+  std::vector<AdminClient> clients;
+  while (clients.size() < FsckRanges::kAtOnce) clients.push_back(client.Clone());
+  FsckRanges ranges;
   while (true) {
-    v1::CheckChunksResponse page;
-    RETURN_IF_ERROR(client.CallLeader("CheckChunks", request, page,
-                                      Deadline::After(kFsckPageTime), kFsckTry));
-    AddPage(page, all);
-    if (page.end()) return OkStatus();
-    if (page.next_inode() <= request.after_inode()) {
-      return Status(ErrorCode::kInternal, "the metaserver does not get any further");
-    }
-    request.set_after_inode(page.next_inode());
+    RETURN_IF_ERROR(CheckNextPages(clients, options.repair, ranges, all));
+    if (ranges.is_done()) return OkStatus();
     if (!total) total = FetchStoredCopies(client);
     progress.Show({"checking", "copies", all.chunks_seen(), *total});
     if (interruption.Rest(Duration::zero())) {
-      return Status::Error(ErrorCode::kCancelled, "interrupted after inode {}", page.next_inode());
+      return Status::Error(ErrorCode::kCancelled, "interrupted after inode {}", all.next_inode());
     }
   }
 }
@@ -171,6 +214,8 @@ Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
   v1::CheckChunksResponse all;
   FilesAtRisks risks;
   Status checked = CheckAll(client, options, console, all);
+  std::stable_sort(all.mutable_findings()->pointer_begin(), all.mutable_findings()->pointer_end(),
+                   [](const auto* a, const auto* b) { return a->inode() < b->inode(); });
   if (checked.ok()) checked = FindFilesAtRisk(client, options.cluster.json, console, risks);
   // What was found, and set aside, is told whatever came in between.
   if (options.cluster.json) {

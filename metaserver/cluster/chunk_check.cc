@@ -97,9 +97,11 @@ struct ChunkCheck::Walk {
   bool repair = false;
   Deadline deadline;
   ChunkId after;
-  std::set<ServerId> silent;
-  std::vector<v1::ChunkFinding> findings;
-  std::set<InodeId> cut_short;
+  ChunkId last = kLastChunk;
+  uint64_t reserved_inodes = 0;
+  std::set<ServerId> silent{};
+  std::vector<v1::ChunkFinding> findings{};
+  std::set<InodeId> cut_short{};
   uint64_t chunks_seen = 0;
 
   // Enough was found about the one in the middle of which this is.
@@ -243,11 +245,12 @@ Status ChunkCheck::CheckRange(Walk& walk) {
   StoredListings listed = FetchStored(inspector_, servers, walk.after, walk.after, limit,
                                       Sooner(walk.deadline, kListTime));
   walk.silent.insert(listed.silent.begin(), listed.silent.end());
-  ChunkRange range{walk.after, kLastChunk};
+  ChunkRange range{walk.after, walk.last};
   for (const auto& [server, covered] : listed.covered) range.upto = std::min(range.upto, covered);
   range.upto = RoundDown(range.after, range.upto);
   std::optional<Sight> sight;
   ASSIGN_OR_RETURN(sight, See(walk, [&](const ReadView& view) { return LoadFiles(view, range); }));
+  walk.reserved_inodes = sight->next_inode;
   ChunkComparison first =
       CompareChunks(range, listed.chunks, sight->files, *sight->map, ViewsOf(*sight->map));
   Limit(range, first);
@@ -272,14 +275,22 @@ Result<v1::CheckChunksResponse> ChunkCheck::Page(const v1::CheckChunksRequest& r
   if (!state_.IsBorn()) return Fail(ErrorCode::kUnavailable, "there is no cluster yet");
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return Fail(RestoreNotConfirmed());
-  Walk walk{term, request.repair(), deadline, EndOf(InodeId(request.after_inode())), {}, {}, {}, 0};
+  Walk walk{term, request.repair(), deadline, EndOf(InodeId(request.after_inode()))};
+  if (request.last_inode() != 0) {
+    if (request.last_inode() <= request.after_inode()) {
+      return Fail(ErrorCode::kInvalidArgument, "no inode lies after {} and up to {}",
+                  request.after_inode(), request.last_inode());
+    }
+    walk.last = EndOf(InodeId(request.last_inode()));
+  }
   do {
     RETURN_IF_ERROR(CheckRange(walk));
     walk.SkipRestOfInode();
   } while (walk.after.index != UINT32_MAX);
   v1::CheckChunksResponse response;
   response.set_next_inode(walk.after.inode.value);
-  response.set_end(walk.after == kLastChunk);
+  response.set_end(walk.after == walk.last);
+  response.set_reserved_inodes(walk.reserved_inodes);
   response.set_chunks_seen(walk.chunks_seen);
   for (const ServerId server : walk.silent) response.add_silent_servers(server.value);
   std::sort(walk.findings.begin(), walk.findings.end(), [](const auto& a, const auto& b) {

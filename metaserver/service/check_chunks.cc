@@ -26,7 +26,7 @@ void CheckChunksService::Register(Dispatcher& dispatcher) {
 }
 
 void CheckChunksService::Start() {
-  thread_ = Thread("chunk-check", [this] { Run(); });
+  for (int i = 0; i < kPagesAtOnce; ++i) threads_.emplace_back("chunk-check", [this] { Run(); });
 }
 
 void CheckChunksService::Stop() {
@@ -37,7 +37,7 @@ void CheckChunksService::Stop() {
     dropped.swap(waiting_);
   }
   for (const PageCall& call : dropped) call.Fail(StoppingStatus());
-  thread_.Join();
+  for (Thread& thread : threads_) thread.Join();
 }
 
 void CheckChunksService::Ask(const PageCall& call) {

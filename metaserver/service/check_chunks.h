@@ -1,7 +1,8 @@
-// Admin.CheckChunks: pages of fsck, on a thread of their own, for they wait for chunkservers.
+// Admin.CheckChunks: pages of fsck, on threads of their own, for they wait for chunkservers.
 #pragma once
 
 #include <deque>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -16,6 +17,7 @@ namespace cairn {
 class CheckChunksService {
  public:
   using PageCall = Call<v1::CheckChunksRequest, v1::CheckChunksResponse>;
+  static constexpr int kPagesAtOnce = 4;
 
   // `check` outlives it.
   explicit CheckChunksService(ChunkCheck& check) : check_(check) {}
@@ -24,7 +26,7 @@ class CheckChunksService {
   // The dispatcher may call it until it is destroyed.
   void Register(Dispatcher& dispatcher);
   void Start();
-  // Calls that wait, and later ones, are answered kUnavailable. Waits for the page under way.
+  // Calls that wait, and later ones, are answered kUnavailable. Waits for the pages under way.
   void Stop();
 
  private:
@@ -35,7 +37,7 @@ class CheckChunksService {
   absl::Mutex mu_;
   std::deque<PageCall> waiting_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  Thread thread_;
+  std::vector<Thread> threads_;
 };
 
 }  // namespace cairn

@@ -145,5 +145,41 @@ TEST_F(FsckTest, WithoutALeaderItSaysSo) {
   EXPECT_EQ(Ask({"fsck"}), 5);
 }
 
+class FsckRangesTest : public FsckTest {
+ protected:
+  static constexpr uint64_t kInodes = 100'000;
+
+  // Each page has 1,000 inodes with a chunk each. Every 30,000th is an orphan.
+  FsckRangesTest() {
+    group_.on_check_chunks = [this](const v1::CheckChunksRequest& request) {
+      const uint64_t last = request.last_inode() != 0 ? request.last_inode() : kInodes;
+      v1::CheckChunksResponse page;
+      page.set_next_inode(std::min(request.after_inode() + 1000, last));
+      page.set_end(page.next_inode() == last);
+      page.set_reserved_inodes(kInodes);
+      page.set_chunks_seen(page.next_inode() - request.after_inode());
+      if (page.next_inode() / 30'000 > request.after_inode() / 30'000) {
+        page.add_findings()->set_inode(page.next_inode() / 30'000 * 30'000);
+        page.mutable_findings(0)->set_code("ORPHAN");
+      }
+      const absl::MutexLock lock(&mu_);
+      asked_.push_back(request.after_inode());
+      return Result<v1::CheckChunksResponse>(page);
+    };
+  }
+
+  absl::Mutex mu_;
+};
+
+TEST_F(FsckRangesTest, FourRangesGoSideBySideAndEachInodeIsCheckedOnce) {
+  EXPECT_EQ(Ask({"fsck"}), 7) << err_.str();
+  EXPECT_THAT(out_.str(), HasSubstr("100000 stored chunks looked at: 3 ORPHAN\n"));
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("30000/0.*60000/0.*90000/0"));
+  const absl::MutexLock lock(&mu_);
+  ASSERT_GE(asked_.size(), 5u);
+  EXPECT_THAT(std::vector(asked_.begin(), asked_.begin() + 5),
+              testing::UnorderedElementsAre(0, 1000, 25'750, 50'500, 75'250));
+}
+
 }  // namespace
 }  // namespace cairn

@@ -385,5 +385,20 @@ TEST_F(ChunkCheckTest, APageThatIsOutOfTimeSaysSo) {
   EXPECT_EQ(check_->Page({}, Deadline::After(0s)).error().code(), ErrorCode::kDeadlineExceeded);
 }
 
+TEST_F(ChunkCheckTest, APageEndsAtTheLastInodeOfItsRange) {
+  for (const uint64_t inode : {10u, 20u, 21u}) Store("host2", {InodeId(inode), 0});
+  v1::CheckChunksRequest request;
+  request.set_after_inode(10);
+  request.set_last_inode(20);
+  const auto page = check_->Page(request, Deadline::After(60s));
+  ASSERT_THAT(page, IsOk());
+  ASSERT_THAT(page->findings(), SizeIs(1));
+  EXPECT_EQ(TextOf(page->findings(0)), "ORPHAN 20/0 at 2");
+  EXPECT_TRUE(page->end());
+  EXPECT_EQ(page->reserved_inodes(), 1u << 20);
+  request.set_last_inode(10);
+  EXPECT_THAT(check_->Page(request, Deadline::After(60s)), StatusIs(ErrorCode::kInvalidArgument));
+}
+
 }  // namespace
 }  // namespace cairn

@@ -28,10 +28,10 @@ class SlowInspector final : public ChunkInspector {
     absl::MutexLock lock(&mu_);
     open_ = true;
   }
-  void AwaitAsked() {
+  void AwaitAsked(int times = 1) {
     absl::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(
-        +[](int* asked) { return *asked > 0; }, &asked_));
+    const auto was_asked = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return asked_ >= times; };
+    mu_.Await(absl::Condition(&was_asked));
   }
 
  private:
@@ -84,6 +84,13 @@ class CheckChunksServiceTest : public ClusterFixture {
     dispatcher_.Dispatch(v1::ADMIN_CHECK_CHUNKS, call);
     return call;
   }
+  // Returns when as many pages wait for the chunkserver as can be under way.
+  std::vector<std::shared_ptr<WaitingCall>> OccupyAllThreads() {
+    std::vector<std::shared_ptr<WaitingCall>> calls(CheckChunksService::kPagesAtOnce);
+    for (auto& call : calls) call = Ask();
+    inspector_.AwaitAsked(CheckChunksService::kPagesAtOnce);
+    return calls;
+  }
   SlowInspector inspector_;
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> service_;
@@ -98,8 +105,7 @@ TEST_F(CheckChunksServiceTest, TheCarriersThreadDoesNotWaitForChunkservers) {
 }
 
 TEST_F(CheckChunksServiceTest, BeyondAFewCallersMoreAreTurnedAway) {
-  std::vector<std::shared_ptr<WaitingCall>> calls = {Ask()};
-  inspector_.AwaitAsked();  // that one is under way
+  std::vector<std::shared_ptr<WaitingCall>> calls = OccupyAllThreads();
   for (int i = 0; i < 8; ++i) calls.push_back(Ask());
   EXPECT_EQ(Ask()->Await(), ErrorCode::kBusy);
   inspector_.Open();
@@ -107,8 +113,7 @@ TEST_F(CheckChunksServiceTest, BeyondAFewCallersMoreAreTurnedAway) {
 }
 
 TEST_F(CheckChunksServiceTest, WhoeverWaitsWhenItStopsIsTold) {
-  const auto under_way = Ask();
-  inspector_.AwaitAsked();
+  const auto under_way = OccupyAllThreads().front();
   const auto waiting = Ask();
   std::thread stops([&] { service_->Stop(); });
   EXPECT_EQ(waiting->Await(), ErrorCode::kUnavailable);
