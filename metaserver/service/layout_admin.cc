@@ -1,14 +1,17 @@
 #include "metaserver/service/layout_admin.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "metaserver/cluster/map_pages.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
 #include "metaserver/operations/command_table.h"
+#include "metaserver/placement/plan_groups.h"
 
 namespace cairn {
 namespace {
@@ -23,10 +26,16 @@ Status CheckServers(uint32_t copies, const MapSnapshot& map, const ServerRegistr
     const bool gone = registry.View(record).presence == ServerView::Presence::kGone;
     in_service += !gone && record.state() == v1::SERVER_IN_SERVICE ? 1 : 0;
   }
-  if (copies <= in_service) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument,
-                       "{} copies need {} chunkservers, {} are in service", copies, copies,
-                       in_service);
+  if (copies > in_service) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "{} copies need {} chunkservers, {} are in service", copies, copies,
+                         in_service);
+  }
+  const bool has_groups = std::ranges::any_of(map.pools, [&](const auto& entry) {
+    return entry.second.copies() == copies && entry.second.group_count() > 0;
+  });
+  if (copies == 0 || has_groups) return OkStatus();
+  return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
 }
 
 Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,

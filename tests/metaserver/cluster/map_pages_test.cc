@@ -5,6 +5,7 @@
 #include "metaserver/placement/group_row.h"
 #include "tests/common/rounds.h"
 #include "tests/common/status_matchers.h"
+#include "tests/common/test_seed.h"
 
 namespace cairn {
 namespace {
@@ -92,7 +93,7 @@ class MapPagesTest : public ::testing::Test {
     }
   }
 
-  std::mt19937 random_{1};
+  std::mt19937 random_{TestSeed()};
   MapSnapshot map_;
 };
 using RuleC1Pages = MapPagesTest;
@@ -171,6 +172,19 @@ TEST_F(MapPagesTest, NothingIsAddedThatTheClusterCouldNotCarry) {
   EXPECT_THAT(CheckRoomForDisk(map_), IsOk());
   map_.servers[ServerId(12'000)];
   EXPECT_THAT(CheckRoomForDisk(map_), StatusIs(ErrorCode::kTooLarge));
+}
+
+TEST_F(MapPagesTest, AnOlderMountIsToldWhenTheMapHasOutgrownIt) {
+  Build(3, 10);
+  v1::ServerRecord record;
+  record.mutable_frames()->set_host(std::string(4000, 'h'));
+  for (uint32_t id = 4; id < 1100; ++id) {
+    record.set_id(id);
+    map_.PutServer(record);
+  }
+  const auto whole = MapForMount(map_, {});
+  ASSERT_THAT(whole, StatusIs(ErrorCode::kTooLarge));
+  EXPECT_THAT(whole.error().message(), ::testing::HasSubstr("upgrade it to 0.3"));
 }
 
 }  // namespace

@@ -130,5 +130,14 @@ TEST_F(LayoutAdminTest, WhatIsNotCommittedIsNotAnsweredWithOk) {
   EXPECT_EQ(Policy().pool(), 0u);
 }
 
+TEST_F(LayoutAdminTest, APoolThatTheMapHasNoRoomForIsRefused) {
+  v1::PlacementGroup large = Group(1);
+  large.mutable_members(0)->set_boot_id(std::string(4u << 20, 'b'));
+  state_.Put(schema::GroupKey(PgId(1)), large);
+  maps_->Update(nullptr);
+  EXPECT_THAT(SetCopies(2), StatusIs(ErrorCode::kTooLarge));
+  EXPECT_THAT(SetCopies(3), IsOk()) << "that pool has its groups";
+}
+
 }  // namespace
 }  // namespace cairn
