@@ -8,7 +8,7 @@ cairn_library(cairn_chunkstore
           store/overruled_chunks.cc store/file_sweep.cc store/recent_changes.cc store/sealed_sums.cc
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
-  SOURCES chunkserver_config.cc heartbeat_route.cc metaserver_calls.cc server.cc
+  SOURCES chunkserver_config.cc heartbeat_batcher.cc heartbeat_route.cc metaserver_calls.cc server.cc
           call_watch.cc disk_watch.cc hung_disks.cc
           speed/device_speed.cc speed/link_speed.cc speed/speed_tester.cc speed/timed_peers.cc
           local/local_door.cc local/local_grants.cc

@@ -17,8 +17,12 @@ constexpr int kSharesOfHeartbeat = 4;  // Frames get one share of its time, and 
 }  // namespace
 
 MetaserverCalls::MetaserverCalls(const std::vector<Address>& addresses,
-                                 std::shared_ptr<const TlsContext> tls, const Clock& clock)
-    : tls_(std::move(tls)), route_(tls_, clock), finder_(addresses, LeaderFinder::Port::kGrpc) {}
+                                 std::shared_ptr<const TlsContext> tls, const Clock& clock,
+                                 size_t disks)
+    : tls_(std::move(tls)),
+      route_(tls_, clock),
+      batcher_(disks, clock),
+      finder_(addresses, LeaderFinder::Port::kGrpc) {}
 
 std::vector<Address> MetaserverCalls::InOrder() {
   absl::MutexLock lock(&mu_);
@@ -87,7 +91,7 @@ Result<v1::HeartbeatResponse> MetaserverCalls::HeartbeatByFrames(
     absl::MutexLock lock(&mu_);
     grpc_of_leader = preferred_;
   }
-  auto reply = leader.Call<v1::HeartbeatResponse>(v1::CLUSTER_HEARTBEAT, request, deadline);
+  auto reply = batcher_.Send(leader, request, deadline);
   if (reply.has_value()) return reply;
   LOG_DEBUG("a heartbeat is sent again by gRPC reason={}", reply.error());
   absl::MutexLock lock(&mu_);
@@ -102,11 +106,13 @@ Status MetaserverCalls::Heartbeat(const v1::HeartbeatRequest& request,
     const Deadline share = Deadline::After(deadline.Left() / kSharesOfHeartbeat);
     if (auto reply = HeartbeatByFrames(*leader, request, share)) {
       response = *std::move(reply);
+      batcher_.NoteAnswer(response);
       return OkStatus();
     }
   }
   RETURN_IF_ERROR(MetaserverCaller::Heartbeat(request, response, deadline));
   route_.Learn(response, leader.get());
+  batcher_.NoteAnswer(response);
   return OkStatus();
 }
 

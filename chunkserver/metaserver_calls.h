@@ -8,6 +8,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/heartbeat_batcher.h"
 #include "chunkserver/heartbeat_route.h"
 #include "chunkserver/replication/map/cluster_link.h"
 #include "rpc/grpc_channel.h"
@@ -18,9 +19,9 @@ namespace cairn {
 // Thread-safe.
 class MetaserverCalls final : public MetaserverCaller {
  public:
-  // REQUIRES: at least one address.
+  // `disks` is how many use it. REQUIRES: at least one address.
   MetaserverCalls(const std::vector<Address>& addresses, std::shared_ptr<const TlsContext> tls,
-                  const Clock& clock);
+                  const Clock& clock, size_t disks = 1);
 
   // Each is given a part of the time, those that hung lately come last; what is left then goes to
   // those that hung. When nobody serves, the status is what the last one said.
@@ -29,6 +30,7 @@ class MetaserverCalls final : public MetaserverCaller {
   // Goes by frames once the leader is known. If that fails, it goes by gRPC within the same call.
   Status Heartbeat(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response,
                    Deadline deadline) override;
+  Duration UntilNextHeartbeat() const override { return batcher_.UntilNextBeat(); }
   // All of the group; those heard of before that are not in it are forgotten.
   void Learn(const MetaserverList& members) override;
 
@@ -44,6 +46,7 @@ class MetaserverCalls final : public MetaserverCaller {
 
   const std::shared_ptr<const TlsContext> tls_;
   HeartbeatRoute route_;
+  HeartbeatBatcher batcher_;
   absl::Mutex mu_;
   LeaderFinder finder_ ABSL_GUARDED_BY(mu_);
   std::vector<std::pair<Address, std::shared_ptr<GrpcChannel>>> channels_ ABSL_GUARDED_BY(mu_);

@@ -243,7 +243,8 @@ v1::Endpoint LocalChunkserver::FramesEndpoint() const {
 
 Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   ASSIGN_OR_RETURN(tls_, LoadCertificate(config_));
-  metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_);
+  metaserver_ = std::make_unique<MetaserverCalls>(config_.metaservers, tls_, clock_,
+                                                  config_.directories.size());
   RETURN_IF_ERROR(OpenDisks());
   RETURN_IF_ERROR(Listen());
   listens_ = true;

@@ -186,6 +186,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<OverviewService> overviews_;
   std::unique_ptr<Dashboard> dashboard_;
   std::unique_ptr<Diagnostics> diagnostics_;
+  ThreadPool reporters_{"reports", 2};
   Dispatcher services_;
   Dispatcher gate_;
   Dispatcher metered_;
@@ -226,7 +227,8 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   }
   MakeServices();
   MakeMonitoring(config);
-  gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard());
+  gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard(),
+                          &reporters_);
   metered_ = MakeMeteredDispatcher(gate_, *call_metrics_, nullptr);
   WatchForSuccessor();
   RETURN_IF_ERROR(Listen(config));
@@ -582,6 +584,7 @@ Status RunningMetaserver::StopServing() {
     grpc_->Stop();
   }
   if (frames_ != nullptr) frames_->Stop();
+  reporters_.Stop();
   if (ticker_ != nullptr) ticker_->Stop();
   if (reaper_ != nullptr) reaper_->Stop();
   if (repairs_ != nullptr) repairs_->Stop();

@@ -66,6 +66,7 @@ MethodTraits TraitsOf(v1::Method method) {
 
     case v1::CLUSTER_JOIN:              return {kChunkservers, kLeader};
     case v1::CLUSTER_HEARTBEAT:         return {kChunkservers, kLeader};
+    case v1::CLUSTER_HEARTBEATS:        return {kChunkservers, kLeader};
     case v1::CLUSTER_REPORT_MEMBER:     return {kChunkservers, kLeader};
     case v1::CLUSTER_MEMBER_SYNCED:     return {kChunkservers, kLeader};
     case v1::CLUSTER_ACTIVATE_GROUPS:   return {kChunkservers, kLeader};

@@ -144,7 +144,6 @@ COVERED_BY = {
     "metaserver/operations/restore.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/cluster/chunk_inspector.cc": "tests/cluster/fsck_test.py",
     "metaserver/cluster/chunk_remover.cc": "tests/metaserver/cluster/reaper_test.cc",
-    "metaserver/service/cluster_service.cc": "tests/metaserver/server_test.cc",
     # One class, run by the thousand seeds.
     "raft/core/election.cc": "tests/simulation/simulation_test.cc",
     "raft/core/following.cc": "tests/simulation/simulation_test.cc",

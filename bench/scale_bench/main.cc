@@ -163,6 +163,7 @@ class ScaleBench {
       const BootTime asked = clock_.Now();
       RETURN_IF_ERROR(Ask<v1::ClusterMap>(v1::METADATA_FETCH_MAP, fetch));
       longest = std::max(longest, clock_.Now() - asked);
+      RETURN_IF_ERROR(Settle(2s));
     }
     Print("new_pool_s", SecondsOf(longest));
     RETURN_IF_ERROR(Settle());

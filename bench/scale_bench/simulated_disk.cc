@@ -19,18 +19,16 @@ uint64_t GroupBytes::Of(uint32_t group) const {
   return mean_ / 1000 * (900 + MixBits(group) % 200);
 }
 
-uint64_t SimulatedDisk::StoredBytes(const GroupBytes& bytes) const {
-  uint64_t stored = 0;
-  for (const auto& [id, row] : rows_) stored += row.is_active ? bytes.Of(id) : 0;
-  return stored;
-}
-
-int SimulatedDisk::CountUnsettled() const {
+void SimulatedDisk::SumUp() {
   const auto is_active = [](const Member& member) { return member.state == v1::MEMBER_ACTIVE; };
-  return static_cast<int>(std::ranges::count_if(rows_, [&](const auto& entry) {
-    const Row& row = entry.second;
-    return row.leads && (!row.is_activated || !std::ranges::all_of(row.members, is_active));
-  }));
+  sums_ = {};
+  for (const auto& [id, row] : rows_) {
+    sums_.held.push_back(id);
+    sums_.stored_bytes += row.is_active ? bytes_.Of(id) : 0;
+    if (!row.leads) continue;
+    sums_.led_groups += MixBits(id);
+    if (!row.is_activated || !std::ranges::all_of(row.members, is_active)) ++sums_.unsettled_groups;
+  }
 }
 
 void SimulatedDisk::Restart() {
@@ -38,6 +36,8 @@ void SimulatedDisk::Restart() {
   map_version_ = 0;
   paging_.reset();
   rows_.clear();
+  sums_ = {};
+  usage_pacer_ = {};
 }
 
 // The names and ids are as long as real ones. Nobody connects to the address.
@@ -56,7 +56,7 @@ v1::JoinRequest SimulatedDisk::MakeJoin(uint32_t first_disk_of_host) const {
   return request;
 }
 
-v1::HeartbeatRequest SimulatedDisk::MakeHeartbeat(const GroupBytes& bytes) const {
+v1::HeartbeatRequest SimulatedDisk::MakeHeartbeat(BootTime now) {
   v1::HeartbeatRequest request;
   request.set_server(id_);
   request.set_incarnation(incarnation_);
@@ -71,23 +71,24 @@ v1::HeartbeatRequest SimulatedDisk::MakeHeartbeat(const GroupBytes& bytes) const
   request.mutable_scrub()->set_total_bytes(total_bytes_);
   v1::OwnGroups& own = *request.mutable_own_groups();
   if (paging_) own.set_after(paging_->first);
-  uint64_t stored = 0;
+  own.mutable_held()->Add(sums_.held.begin(), sums_.held.end());
+  request.set_stored_bytes(stored_bytes());
+  request.set_total_bytes(total_bytes_);
+  request.set_available_bytes(total_bytes_ - std::min(total_bytes_, stored_bytes()));
+  request.set_omits_usage(usage_pacer_.Omits(sums_.led_groups, now));
+  if (request.omits_usage()) return request;
   for (const auto& [id, row] : rows_) {
-    own.add_held(id);
-    stored += row.is_active ? bytes.Of(id) : 0;
     if (!row.leads) continue;
     v1::GroupUsage& usage = *request.add_usage();
     usage.set_group(id);
-    usage.set_bytes(bytes.Of(id));
+    usage.set_bytes(bytes_.Of(id));
     usage.set_chunks(usage.bytes() / kChunkBytes);
   }
-  request.set_stored_bytes(stored);
-  request.set_total_bytes(total_bytes_);
-  request.set_available_bytes(total_bytes_ - std::min(total_bytes_, stored));
   return request;
 }
 
 bool SimulatedDisk::TakeHeartbeat(const v1::HeartbeatResponse& response) {
+  usage_pacer_.NoteAnswer(response);
   fences_known_ = response.last_fence();
   for (const v1::TokenKey& key : response.token_keys()) token_key_known_ = key.id();
   const v1::ClusterMap& page = response.changes();
@@ -122,6 +123,7 @@ void SimulatedDisk::TakeRows(const v1::ClusterMap& map, BootTime now) {
     if (is_member) rows_[group.id()] = std::move(row);
     if (!is_member) rows_.erase(group.id());
   }
+  if (!map.groups().empty()) SumUp();
 }
 
 v1::ActivateGroupsRequest SimulatedDisk::MakeActivations() const {

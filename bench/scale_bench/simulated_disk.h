@@ -10,6 +10,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/inlined_vector.h"
 #include "cairn/v1/cluster.pb.h"
+#include "chunkserver/replication/map/usage_pacer.h"
 #include "common/clock.h"
 
 namespace cairn::bench {
@@ -28,21 +29,21 @@ class GroupBytes {
 // Thread-compatible.
 class SimulatedDisk {
  public:
-  SimulatedDisk(uint32_t number, uint32_t host, uint64_t total_bytes)
-      : number_(number), host_(host), total_bytes_(total_bytes) {}
+  SimulatedDisk(uint32_t number, uint32_t host, uint64_t total_bytes, GroupBytes bytes)
+      : number_(number), host_(host), total_bytes_(total_bytes), bytes_(bytes) {}
 
   uint32_t id() const { return id_; }
   uint32_t host() const { return host_; }
   uint64_t total_bytes() const { return total_bytes_; }
-  uint64_t StoredBytes(const GroupBytes& bytes) const;
+  uint64_t stored_bytes() const { return sums_.stored_bytes; }
   // Counts the groups that it leads and that lack a copy or have one too many.
-  int CountUnsettled() const;
+  int unsettled_groups() const { return sums_.unsettled_groups; }
 
   // It forgets the map, as a new process would.
   void Restart();
   v1::JoinRequest MakeJoin(uint32_t first_disk_of_host) const;
   void TakeJoin(const v1::JoinResponse& response) { id_ = response.server(); }
-  v1::HeartbeatRequest MakeHeartbeat(const GroupBytes& bytes) const;
+  v1::HeartbeatRequest MakeHeartbeat(BootTime now);
   // Returns whether the answer is a lease.
   bool TakeHeartbeat(const v1::HeartbeatResponse& response);
   void TakeRows(const v1::ClusterMap& map, BootTime now);
@@ -67,10 +68,20 @@ class SimulatedDisk {
     BootTime since;
     absl::InlinedVector<Member, 4> members;
   };
+  // These follow from the rows. They are kept because all disks share one thread here.
+  struct Sums {
+    std::vector<uint32_t> held;
+    uint64_t led_groups = 0;
+    uint64_t stored_bytes = 0;
+    int unsettled_groups = 0;
+  };
+
+  void SumUp();
 
   const uint32_t number_;
   const uint32_t host_;
   const uint64_t total_bytes_;
+  const GroupBytes bytes_;
   uint32_t id_ = 0;
   uint64_t incarnation_ = 1;
   uint64_t map_version_ = 0;
@@ -78,6 +89,8 @@ class SimulatedDisk {
   uint64_t fences_known_ = 0;
   uint32_t token_key_known_ = 0;
   absl::btree_map<uint32_t, Row> rows_;
+  Sums sums_;
+  UsagePacer usage_pacer_;
 };
 
 }  // namespace cairn::bench

@@ -50,29 +50,26 @@ Status SimulatedHosts::AddHost(uint32_t disks, uint64_t bytes_of_disk) {
     absl::MutexLock lock(&mu_);
     for (uint32_t i = 0; i < disks; ++i) {
       const auto number = static_cast<uint32_t>(slots_.size());
-      slots_.push_back({SimulatedDisk(number, host_count_, bytes_of_disk), channel, false, {}});
+      slots_.push_back({{number, host_count_, bytes_of_disk, bytes_}, channel});
       added.push_back(&slots_.back());
     }
-    ++host_count_;
+    // Each host beats at a moment of its own.
+    due_.emplace(Now() + std::chrono::milliseconds(MixBits(++host_count_) % 500), added);
   }
   for (Slot* slot : added) RETURN_IF_ERROR(Join(*slot, added.front()->disk.id()));
   return OkStatus();
 }
 
-// Each disk beats at a moment of its own, as the threads of real ones do.
 Status SimulatedHosts::Join(Slot& slot, uint32_t first_disk_of_host) {
   ASSIGN_OR_RETURN(
       const auto response,
       slot.channel->Call<v1::JoinResponse>(v1::CLUSTER_JOIN, slot.disk.MakeJoin(first_disk_of_host),
                                            Deadline::After(kCallWait)));
   absl::MutexLock lock(&mu_);
-  const bool is_new = slot.disk.id() == 0;
   slot.disk.TakeJoin(response);
   slot.runs = true;
   by_id_.resize(std::max<size_t>(by_id_.size(), response.server() + 1));
   by_id_[response.server()] = &slot;
-  const auto offset = std::chrono::milliseconds(MixBits(response.server()) % 500);
-  if (is_new) due_.emplace(Now() + offset, &slot);
   return OkStatus();
 }
 
@@ -98,41 +95,80 @@ void SimulatedHosts::SendDueHeartbeats() {
   while (true) {
     absl::ReleasableMutexLock lock(&mu_);
     if (due_.empty() || due_.begin()->first > now) return;
-    Slot& slot = *due_.extract(due_.begin()).mapped();
+    auto due = due_.extract(due_.begin());
+    const Host host = due.mapped();
+    due.key() = now + timing::kChunkHeartbeat;
+    due_.insert(std::move(due));
     lock.Release();
-    SendHeartbeat(slot);
+    SendBatch(host);
   }
 }
 
-void SimulatedHosts::SendHeartbeat(Slot& slot) {
+void SimulatedHosts::SendBatch(const Host& host) {
   absl::ReleasableMutexLock lock(&mu_);
   const BootTime sent = Now();
-  if (!slot.runs) return (void)due_.emplace(sent + timing::kChunkHeartbeat, &slot);
-  const v1::HeartbeatRequest request = slot.disk.MakeHeartbeat(bytes_);
+  v1::HeartbeatsRequest request;
+  std::vector<std::pair<Slot*, uint64_t>> senders;
+  for (Slot* slot : host) {
+    if (!slot->runs || std::exchange(slot->awaits_answer, true)) continue;
+    *request.add_heartbeats() = slot->disk.MakeHeartbeat(sent);
+    senders.emplace_back(slot, slot->disk.incarnation());
+  }
   lock.Release();
-  slot.channel->CallAsync(v1::CLUSTER_HEARTBEAT, request, {}, Deadline::After(kCallWait),
-                          [this, &slot, start = request.incarnation(), sent](const auto& reply) {
-                            TakeHeartbeat(slot, start, sent, reply);
-                          });
+  if (senders.empty()) return;
+  const auto take = [this, senders, sent](const Result<RawReply>& reply) {
+    const auto all = reply ? reply->Parse<v1::HeartbeatsResponse>() : Fail(reply.error());
+    int place = 0;
+    for (const auto& [slot, incarnation] : senders) {
+      if (!all) {
+        TakeHeartbeat(*slot, incarnation, sent, nullptr);
+      } else if (place < all->answers_size() && all->answers(place).has_response()) {
+        TakeHeartbeat(*slot, incarnation, sent, &all->answers(place).response());
+      } else {
+        SendAlone(*slot);
+      }
+      ++place;
+    }
+  };
+  host.front()->channel->CallAsync(v1::CLUSTER_HEARTBEATS, request, {}, Deadline::After(kCallWait),
+                                   take);
+}
+
+void SimulatedHosts::SendAlone(Slot& slot) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const BootTime sent = Now();
+  slot.awaits_answer = slot.runs;
+  if (!slot.runs) return;
+  const v1::HeartbeatRequest request = slot.disk.MakeHeartbeat(sent);
+  lock.Release();
+  const auto take = [this, &slot, start = request.incarnation(),
+                     sent](const Result<RawReply>& reply) {
+    const auto response = reply ? reply->Parse<v1::HeartbeatResponse>() : Fail(reply.error());
+    TakeHeartbeat(slot, start, sent, response ? &*response : nullptr);
+  };
+  slot.channel->CallAsync(v1::CLUSTER_HEARTBEAT, request, {}, Deadline::After(kCallWait), take);
 }
 
 void SimulatedHosts::TakeHeartbeat(Slot& slot, uint64_t incarnation, BootTime sent,
-                                   const Result<RawReply>& reply) {
-  const auto response = reply ? reply->Parse<v1::HeartbeatResponse>() : Fail(reply.error());
+                                   const v1::HeartbeatResponse* response) {
   absl::ReleasableMutexLock lock(&mu_);
   const BootTime now = Now();
-  const bool counts = slot.runs && incarnation == slot.disk.incarnation();
-  const bool is_lease = counts && response && slot.disk.TakeHeartbeat(*response);
-  due_.emplace(is_lease || !response ? now + timing::kChunkHeartbeat : now, &slot);
-  if (!counts) return;
+  slot.awaits_answer = false;
+  if (!slot.runs || incarnation != slot.disk.incarnation()) return;
   seen_.longest_call = std::max(seen_.longest_call, now - sent);
-  if (!response) return (void)++seen_.failed_heartbeats;
-  seen_.largest_answer_bytes = std::max<uint64_t>(seen_.largest_answer_bytes, reply->body.size());
-  if (!response->changes().groups().empty()) last_change_ = now;
-  if (!is_lease) return;
+  if (response == nullptr) return (void)++seen_.failed_heartbeats;
+  if (!response->changes().groups().empty()) {
+    last_change_ = now;
+    seen_.largest_answer_bytes =
+        std::max<uint64_t>(seen_.largest_answer_bytes, response->ByteSizeLong());
+  }
+  if (!slot.disk.TakeHeartbeat(*response)) {
+    lock.Release();
+    return SendAlone(slot);
+  }
   if (slot.lease_until != BootTime() && now > slot.lease_until) ++seen_.lapsed_leases;
   slot.lease_until = sent + timing::kChunkLease;
-  const bool has_work = slot.disk.CountUnsettled() > 0;
+  const bool has_work = slot.disk.unsettled_groups() > 0;
   lock.Release();
   if (has_work) Report(slot);
 }
@@ -177,7 +213,7 @@ int SimulatedHosts::CountUnsettled() const {
   absl::MutexLock lock(&mu_);
   int count = 0;
   for (const Slot& slot : slots_) {
-    if (slot.runs) count += slot.disk.CountUnsettled() + (slot.lease_until < Now() ? 1 : 0);
+    if (slot.runs) count += slot.disk.unsettled_groups() + (slot.lease_until < Now() ? 1 : 0);
   }
   return count;
 }
@@ -191,7 +227,7 @@ std::vector<DiskFill> SimulatedHosts::ListFills() const {
   absl::MutexLock lock(&mu_);
   std::vector<DiskFill> fills;
   for (const Slot& slot : slots_) {
-    if (slot.runs) fills.push_back({slot.disk.StoredBytes(bytes_), slot.disk.total_bytes()});
+    if (slot.runs) fills.push_back({slot.disk.stored_bytes(), slot.disk.total_bytes()});
   }
   return fills;
 }

@@ -1,5 +1,5 @@
 // Hosts of simulated disks. Each host has one connection to the leader, over which its disks join,
-// send their heartbeats, and report what they do as primaries.
+// send their heartbeats in one call, and report what they do as primaries.
 #pragma once
 
 #include <cstdint>
@@ -61,13 +61,18 @@ class SimulatedHosts {
     std::shared_ptr<Channel> channel;
     bool runs = false;
     BootTime lease_until{};
+    bool awaits_answer = false;
   };
+  using Host = std::vector<Slot*>;
 
   Status Join(Slot& slot, uint32_t first_disk_of_host);
   void SendDueHeartbeats();
-  void SendHeartbeat(Slot& slot);
+  void SendBatch(const Host& host);
+  // Sends the heartbeat of a disk that cannot wait for the next batch.
+  void SendAlone(Slot& slot);
+  // `response` is null if none came.
   void TakeHeartbeat(Slot& slot, uint64_t incarnation, BootTime sent,
-                     const Result<RawReply>& reply);
+                     const v1::HeartbeatResponse* response);
   void Report(Slot& slot);
   void ReportSync(Slot& slot, const v1::MemberSyncedRequest& request);
 
@@ -78,7 +83,7 @@ class SimulatedHosts {
   mutable absl::Mutex mu_;
   std::deque<Slot> slots_ ABSL_GUARDED_BY(mu_);
   std::vector<Slot*> by_id_ ABSL_GUARDED_BY(mu_);
-  std::multimap<BootTime, Slot*> due_ ABSL_GUARDED_BY(mu_);
+  std::multimap<BootTime, Host> due_ ABSL_GUARDED_BY(mu_);
   uint32_t host_count_ ABSL_GUARDED_BY(mu_) = 0;
   Observations seen_ ABSL_GUARDED_BY(mu_);
   BootTime last_change_ ABSL_GUARDED_BY(mu_){};

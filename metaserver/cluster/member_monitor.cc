@@ -19,6 +19,8 @@ namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(100);
 constexpr Duration kIdleLookEvery = timing::kChunkHeartbeat;
+// A look costs in proportion to the disks, so one that is asked for waits for a multiple of that.
+constexpr int kWakeRestFactor = 20;
 constexpr Duration kIdleAfter = std::chrono::seconds(5);
 
 // A plan of members depends on these.
@@ -51,7 +53,7 @@ void MemberMonitor::Stop() {
 }
 
 void MemberMonitor::Wake() {
-  thread_.Wake();
+  thread_.TickWithin(std::min(kLookEvery, kWakeRestFactor * viewing_took_.load()));
 }
 
 void MemberMonitor::NoteLeadership() {
@@ -90,6 +92,7 @@ Status MemberMonitor::Tick() {
   registry_.NoteLook(IsIdle() ? kIdleLookEvery - kLookEvery : Duration::zero());
   if (term != settled_term_ || map->restoring) settled_term_ = Term();
   if (map->restoring || !map->newer_disk.empty()) return OkStatus();
+  const BootTime began = clock_.Now();
   Views views;
   views.reserve(map->servers.size());
   bool awaits_server = false;
@@ -97,6 +100,7 @@ Status MemberMonitor::Tick() {
     const ServerView& view = views[id] = registry_.View(record);
     awaits_server = awaits_server || view.presence == ServerView::Presence::kQuiet;
   }
+  viewing_took_ = clock_.Now() - began;
   const std::vector<PgId> groups = FindDoubtfulGroups(*map, views);
   const bool has_changed = !groups.empty() || map->version != settled_version_;
   if (awaits_server || has_changed) busy_until_ = clock_.Now() + kIdleAfter;

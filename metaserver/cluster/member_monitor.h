@@ -4,6 +4,7 @@
 // epoch the plan was made for.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <vector>
 
@@ -60,6 +61,7 @@ class MemberMonitor {
   const Clock& clock_;
   std::function<void()> on_settled_;
   BootTime busy_until_{};
+  std::atomic<Duration> viewing_took_{};  // in the last look
   // Nothing was to be done when things looked like this.
   Term settled_term_;
   uint64_t settled_version_ = 0;

@@ -233,13 +233,12 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   *response.mutable_changes() = MapForDisk(*now, request);
   response.set_cluster_version(now->cluster_version);
   response.set_renew_stamp(renew_stamp);
-  for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
-  registry_.TellSpeeds(ServerId(request.server()), response);
+  registry_.Tell(ServerId(request.server()), response);
+  if (now->cluster_version < kLargeMapClusterVersion) response.clear_usage_pause_ms();
   for (const uint32_t peer : response.speed_test().peers()) {
     const v1::ServerRecord* row = now->FindServer(ServerId(peer));
     if (row != nullptr) *response.mutable_changes()->add_servers() = MapSnapshot::AddressOf(*row);
   }
-  response.set_has_room_elsewhere(registry_.HasRoomElsewhere(ServerId(request.server())));
   // Likewise: a fence passes when a server has been silent for long, so its next lease comes with
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());

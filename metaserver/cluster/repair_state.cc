@@ -138,11 +138,14 @@ std::vector<v1::GroupRepair> ListRepairs(const ClusterShape& shape, const MovePo
       repair.set_done_bytes(copy->second.done_bytes);
       if (const auto copied = copy->second.copied_bytes) repair.set_copied_bytes(*copied);
     }
-    if (repair.member() == 0) repair.set_waits(ExplainWait(shape, group, policy));
   }
   std::stable_sort(repairs.begin(), repairs.end(),
                    [](const auto& a, const auto& b) { return a.active() < b.active(); });
   if (repairs.size() > limit) repairs.resize(limit);
+  for (v1::GroupRepair& repair : repairs) {
+    if (repair.member() != 0) continue;
+    repair.set_waits(ExplainWait(shape, shape.groups->at(PgId(repair.group())), policy));
+  }
   return repairs;
 }
 

@@ -24,10 +24,25 @@ constexpr uint64_t kLongestHangMs = uint64_t{1} << 40;  // It still fits a Durat
 // Judging a departure looks at every disk. With more than these, such as leave together share one
 // verdict.
 constexpr size_t kMostDisksJudgedSingly = 256;
+// The leader so gets a thousand lists of usage a second at most, however many disks there are.
+constexpr uint32_t kUsagePauseMsPerDisk = 1;
 // An overload shows in at least so many late heartbeats within a second, and in more than half.
 constexpr uint64_t kFewestLateBeats = 8;
+// If none of so many disks is heard, it is likelier that the leader is stuck than that all are down.
+constexpr size_t kFewestDisksOfStall = 32;
 constexpr Duration kOverloadLingers = std::chrono::seconds(2);
 constexpr Duration kLongestExcusedSilence = std::chrono::seconds(60);
+
+void TakeUsage(const v1::HeartbeatRequest& request, ServerCounters& counters) {
+  counters.has_usage = true;
+  counters.usage.assign(request.usage().begin(), request.usage().end());
+  counters.led_groups_sum = 0;
+  counters.led_bytes = 0;
+  for (const v1::GroupUsage& usage : request.usage()) {
+    counters.led_groups_sum += MixBits(usage.group());
+    counters.led_bytes += usage.bytes();
+  }
+}
 
 // The vectors keep their memory, because this runs for every heartbeat.
 void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters) {
@@ -40,14 +55,8 @@ void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters)
   counters.checksum_errors = request.checksum_errors();
   counters.adopted_blocks = request.adopted_blocks();
   counters.damaged.assign(request.damaged().begin(), request.damaged().begin() + damaged);
-  counters.usage.assign(request.usage().begin(), request.usage().end());
   counters.copies.assign(request.copies().begin(), request.copies().end());
-  counters.led_groups_sum = 0;
-  counters.led_bytes = 0;
-  for (const v1::GroupUsage& usage : request.usage()) {
-    counters.led_groups_sum += MixBits(usage.group());
-    counters.led_bytes += usage.bytes();
-  }
+  if (!request.omits_usage()) TakeUsage(request, counters);
   counters.scrub = request.scrub();
   counters.provisional = request.provisional();
   counters.short_of_inodes = request.short_of_inodes();
@@ -91,6 +100,11 @@ void ServerRegistry::NoteLook(Duration rested) {
   }
   last_look_ = now;
   ++look_count_;
+  const Duration unheard = now - last_heard_;
+  if (entries_.size() >= kFewestDisksOfStall && unheard > kAliveWithin &&
+      unheard < kLongestExcusedSilence) {
+    NoteOverload(now);
+  }
   for (auto& [server, entry] : entries_) {
     if (SilenceOf(&entry) > timing::kMemberRemoved && !IsExcused(&entry)) NoteLeft(entry);
   }
@@ -99,13 +113,13 @@ void ServerRegistry::NoteLook(Duration rested) {
 }
 
 void ServerRegistry::NoteHeard(Entry& entry, const v1::ServerRecord& record) {
-  entry.heard = clock_.Now();
+  entry.heard = last_heard_ = clock_.Now();
   entry.chunkserver = ChunkserverOf(record);
   entry.probation.NoteHeard(*entry.heard);
   if (InMaintenance(record, clock_.WallNow())) entry.probation.Pardon();
 }
 
-void ServerRegistry::CountLateness(const Entry& entry) {
+void ServerRegistry::CountLateness(const Entry& entry, bool follows_failure) {
   const BootTime now = clock_.Now();
   if (now - counted_since_ > kAliveWithin) {
     counted_since_ = now;
@@ -113,11 +127,16 @@ void ServerRegistry::CountLateness(const Entry& entry) {
   }
   ++counted_beats_;
   const bool is_late =
-      entry.probation.present() && entry.heard && now - *entry.heard > kAliveWithin;
+      entry.probation.present() && entry.heard &&
+      (follows_failure || now - *entry.heard > kAliveWithin);
   if (is_late && ++late_beats_ >= kFewestLateBeats && 2 * late_beats_ > counted_beats_) {
-    if (now >= overloaded_until_) LOG_WARN("most heartbeats are late, so no disk is given up now");
-    overloaded_until_ = now + kOverloadLingers;
+    NoteOverload(now);
   }
+}
+
+void ServerRegistry::NoteOverload(BootTime now) {
+  if (now >= overloaded_until_) LOG_WARN("most heartbeats are late, so no disk is given up now");
+  overloaded_until_ = now + kOverloadLingers;
 }
 
 bool ServerRegistry::IsOverloaded() const {
@@ -184,6 +203,7 @@ void ServerRegistry::ListAiling() {
   for (const auto& [server, entry] : entries_) {
     if (Ails(entry)) ailing_.push_back(server);
   }
+  std::ranges::sort(ailing_);
 }
 
 std::vector<ServerId> ServerRegistry::Ailing() const {
@@ -227,6 +247,7 @@ void ServerRegistry::NoteJoin(const v1::ServerRecord& record) {
     entry.counters.adopted_blocks = 0;
     entry.counters.damaged.clear();
     entry.counters.usage.clear();
+    entry.counters.has_usage = false;
     entry.counters.led_groups_sum = 0;
     entry.counters.copies.clear();
     entry.counters.scrub.Clear();
@@ -260,7 +281,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   if (Incarnation(request.incarnation()) < entry.incarnation) {
     return Status::Error(ErrorCode::kStaleRequest, "server {} was started again since", server);
   }
-  CountLateness(entry);
+  CountLateness(entry, request.follows_failure());
   NoteHeard(entry, record);
   entry.incarnation = Incarnation(request.incarnation());
   entry.fences_finished = request.fences_finished();
@@ -287,9 +308,14 @@ void ServerRegistry::NoteReadTimes(const v1::ActivityReport& report) {
   slow_.NoteWaits(WaitTimes::Caller::kMount, report, clock_.Now());
 }
 
-void ServerRegistry::TellSpeeds(ServerId server, v1::HeartbeatResponse& response) const {
+void ServerRegistry::Tell(ServerId server, v1::HeartbeatResponse& response) const {
   absl::ReaderMutexLock lock(&mu_);
+  for (const ServerId ailing : ailing_) response.add_ailing(ailing.value);
   slow_.Tell(server, clock_.Now(), response);
+  response.set_has_room_elsewhere(room_elsewhere_.contains(server));
+  const Entry* entry = Find(server);
+  if (entry == nullptr || !entry->counters.has_usage) return;
+  response.set_usage_pause_ms(static_cast<uint32_t>(entries_.size()) * kUsagePauseMsPerDisk);
 }
 
 std::optional<v1::SlowFinding> ServerRegistry::SlowFindingOf(ServerId server) const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/node_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/admin.pb.h"
@@ -52,6 +53,7 @@ struct ServerCounters {
   uint64_t hung_ms = 0;
   uint64_t fences_known = 0;
   std::optional<uint64_t> stored_bytes = std::nullopt;
+  bool has_usage = false;  // This start of the disk has sent `usage` to this leader.
   // These two sum up `usage`: a hash of the ids, and the bytes.
   uint64_t led_groups_sum = 0;
   uint64_t led_bytes = 0;
@@ -89,6 +91,8 @@ class ServerRegistry {
   // kNotFound: `request` is of a later start than the committed one, it must join first;
   // kStaleRequest: of an earlier one; kUnavailable: shunned. When ok, the answer is a lease.
   Status NoteHeartbeat(const v1::HeartbeatRequest& request, const v1::ServerRecord& record);
+  // Adds to that answer what the disk has to know of this registry.
+  void Tell(ServerId server, v1::HeartbeatResponse& response) const;
 
   // Refuses the server's heartbeats until ReleaseShunned, so that its lease runs out (rule C7).
   void Shun(ServerId server, const std::string& reason);
@@ -124,7 +128,6 @@ class ServerRegistry {
   // Decision 0036. Takes what a heartbeat says about speeds, unless it is not welcome.
   void NoteSpeeds(const v1::HeartbeatRequest& request, const v1::ServerRecord& record);
   void NoteReadTimes(const v1::ActivityReport& report);
-  void TellSpeeds(ServerId server, v1::HeartbeatResponse& response) const;
   std::optional<v1::SlowFinding> SlowFindingOf(ServerId server) const;
   std::set<ServerId> Slow() const;
   // A primary has asked a leaving member whether it knows of that. A slow one that keeps failing to
@@ -181,7 +184,8 @@ class ServerRegistry {
     bool was_alone = false;
   };
   void NoteHeard(Entry& entry, const v1::ServerRecord& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void CountLateness(const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void CountLateness(const Entry& entry, bool follows_failure) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteOverload(BootTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsExcused(const Entry* entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void NoteLeft(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasLeftAlone(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -202,13 +206,14 @@ class ServerRegistry {
   mutable absl::Mutex mu_;
   BootTime patient_since_ ABSL_GUARDED_BY(mu_);  // a start, or the end of a pause
   BootTime last_look_ ABSL_GUARDED_BY(mu_);
-  std::map<ServerId, Entry> entries_ ABSL_GUARDED_BY(mu_);
+  absl::node_hash_map<ServerId, Entry> entries_ ABSL_GUARDED_BY(mu_);
   std::vector<ServerId> ailing_ ABSL_GUARDED_BY(mu_);
   std::optional<Departure> last_departure_ ABSL_GUARDED_BY(mu_);
   // The heartbeats since `counted_since_`, and those of them that were late.
   BootTime counted_since_ ABSL_GUARDED_BY(mu_){};
   uint64_t counted_beats_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t late_beats_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime last_heard_ ABSL_GUARDED_BY(mu_){};  // of any disk
   BootTime overloaded_until_ ABSL_GUARDED_BY(mu_){};
   uint64_t look_count_ ABSL_GUARDED_BY(mu_) = 0;
   v1::Rebalance rebalance_ ABSL_GUARDED_BY(mu_);

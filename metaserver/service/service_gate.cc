@@ -19,6 +19,12 @@ bool ReadsFiles(int method) {
          method == v1::ADMIN_SUM_TREE || method == v1::ADMIN_SEARCH_FILES;
 }
 
+// These take long in a large cluster, and must not hold a thread on which heartbeats arrive.
+bool ReadsAllGroups(int method) {
+  return method == v1::ADMIN_GET_STATUS || method == v1::ADMIN_GET_HEALTH ||
+         method == v1::ADMIN_GET_REPAIR;
+}
+
 void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, MetadataGuard* guard,
            int method, std::shared_ptr<ServerCall> call) {
   const MethodTraits traits = TraitsOf(static_cast<v1::Method>(method));
@@ -47,14 +53,21 @@ void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, Me
 }  // namespace
 
 Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases,
-                           MetadataGuard* guard) {
+                           MetadataGuard* guard, ThreadPool* reporters) {
   Dispatcher gate;
   const google::protobuf::EnumDescriptor* methods = v1::Method_descriptor();
   for (int i = 0; i < methods->value_count(); ++i) {
     const int number = methods->value(i)->number();
+    const auto serve = [&all, &state, leases, guard, number](std::shared_ptr<ServerCall> call) {
+      Serve(all, state, leases, guard, number, std::move(call));
+    };
+    if (reporters == nullptr || !ReadsAllGroups(number)) {
+      gate.HandleRaw(static_cast<v1::Method>(number), serve);
+      continue;
+    }
     gate.HandleRaw(static_cast<v1::Method>(number),
-                   [&all, &state, leases, guard, number](std::shared_ptr<ServerCall> call) {
-                     Serve(all, state, leases, guard, number, std::move(call));
+                   [serve, reporters](const std::shared_ptr<ServerCall>& call) {
+                     reporters->Submit(call->deadline(), [serve, call] { serve(call); });
                    });
   }
   return gate;

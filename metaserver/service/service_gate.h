@@ -2,6 +2,7 @@
 // cluster alone; to a peer that is not trusted (peer_rights.h) the namespace alone.
 #pragma once
 
+#include "common/thread_pool.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/lease_table.h"
@@ -14,7 +15,9 @@ namespace cairn {
 // is not Metadata answers kPermission to an untrusted peer. `all` and `state` must outlive the
 // result. An operator's request that reads files waits until the delegations in `leases` have
 // ended. The leader refuses the calls of mounts with the error of `guard`, if there is one.
+// Reports that look at every placement group run on `reporters`, if there are any.
 Dispatcher MakeServiceGate(const Dispatcher& all, ReplicatedState& state,
-                           LeaseTable* leases = nullptr, MetadataGuard* guard = nullptr);
+                           LeaseTable* leases = nullptr, MetadataGuard* guard = nullptr,
+                           ThreadPool* reporters = nullptr);
 
 }  // namespace cairn

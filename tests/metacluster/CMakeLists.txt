@@ -24,6 +24,7 @@ cairn_test(cairn_metacluster_test
           ${tests}/service/lock_admin_test.cc
           ${tests}/service/server_admin_test.cc
           ${CMAKE_SOURCE_DIR}/tests/raft/node_group.cc ${tests}/service/service_gate_test.cc ${tests}/service/cluster_birth_test.cc
+          ${tests}/service/cluster_service_test.cc
           ${tests}/metaserver_config_test.cc ${CMAKE_SOURCE_DIR}/tests/common/data_directory_test.cc
           ${tests}/cluster/chunkserver_disks_test.cc ${tests}/placement/plan_moves_standing_test.cc
           ${tests}/cluster/map_pages_test.cc ${tests}/cluster/move_monitor_test.cc

@@ -5,6 +5,7 @@
 
 #include "common/await.h"
 #include "common/cluster_version.h"
+#include "common/hash.h"
 #include "common/logging.h"
 #include "common/printable.h"
 
@@ -69,8 +70,8 @@ bool ClusterLink::Pause(Duration delay) {
 void ClusterLink::Run() {
   if (!Join()) return;
   Status last;
-  while (Pause(last.ok() ? timing::kChunkHeartbeat : kRetry)) {
-    const Status status = Heartbeat();
+  while (Pause(last.ok() ? metaserver_.UntilNextHeartbeat() : kRetry)) {
+    const Status status = Heartbeat(!last.ok() && NoAnswer(last.code()));
     if (!status.ok() && last.ok()) LOG_WARN("heartbeat is not answered reason={}", status);
     if (status.ok() && !last.ok()) LOG_INFO("heartbeat is answered again");
     last = status;
@@ -119,7 +120,7 @@ bool ClusterLink::Join() {
   return false;
 }
 
-Status ClusterLink::Heartbeat() {
+Status ClusterLink::Heartbeat(bool follows_failure) {
   std::optional<v1::HeartbeatRequest> request = options_.vitals();
   if (!request.has_value()) return OkStatus();
   request->set_server(options_.join.server());
@@ -129,10 +130,13 @@ Status ClusterLink::Heartbeat() {
   if (paging_) request->mutable_own_groups()->set_after(paging_->after);
   request->set_cluster_id(options_.join.cluster_id());
   request->mutable_time()->set_seconds(clock_.WallNow().seconds);
+  request->set_follows_failure(follows_failure);
+  OmitKnownUsage(*request);
   v1::HeartbeatResponse response;
   // The lease counts from before the request left: the metaserver counts from when it arrived.
   const BootTime sent = clock_.Now();
   RETURN_IF_ERROR(metaserver_.Heartbeat(*request, response, Deadline::After(kLinkWait)));
+  usage_pacer_.NoteAnswer(response);
   if (!response.metaservers().empty()) metaserver_.Learn(response.metaservers());
   // These come before the map, whose changes start backfills.
   if (!response.provisional()) {
@@ -150,6 +154,14 @@ Status ClusterLink::Heartbeat() {
   }
   table_.ExtendLease(sent + timing::kChunkLease);
   return OkStatus();
+}
+
+void ClusterLink::OmitKnownUsage(v1::HeartbeatRequest& request) {
+  uint64_t led_groups = 0;
+  for (const v1::GroupUsage& usage : request.usage()) led_groups += MixBits(usage.group());
+  if (!usage_pacer_.Omits(led_groups, clock_.Now())) return;
+  request.clear_usage();
+  request.set_omits_usage(true);
 }
 
 // A removal may lie before the cursor by the time of the last page. The next answer brings it.

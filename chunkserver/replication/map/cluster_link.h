@@ -12,6 +12,7 @@
 #include "cairn/v1/cluster.pb.h"
 #include "chunkserver/replication/map/cluster_reports.h"
 #include "chunkserver/replication/map/group_table.h"
+#include "chunkserver/replication/map/usage_pacer.h"
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/thread.h"
@@ -32,6 +33,7 @@ class MetaserverCaller {
                            Deadline deadline) {
     return Call("/cairn.v1.Cluster/Heartbeat", request, response, deadline);
   }
+  virtual Duration UntilNextHeartbeat() const { return timing::kChunkHeartbeat; }
   // Who can be asked from now on, as the leader says; empty: it does not say.
   virtual void Learn(const MetaserverList&) {}
 };
@@ -88,7 +90,8 @@ class ClusterLink final : public ClusterReports {
   bool Pause(Duration delay);
   // Until the metaserver knows this start of the server, or Stop().
   bool Join();
-  Status Heartbeat();
+  Status Heartbeat(bool follows_failure);
+  void OmitKnownUsage(v1::HeartbeatRequest& request);
   // Returns false if the table is not current yet, so that the answer is no lease.
   bool TakeMap(v1::ClusterMap& page);
   void SendActivations();
@@ -104,6 +107,7 @@ class ClusterLink final : public ClusterReports {
   std::vector<Activation*> activations_ ABSL_GUARDED_BY(activation_mu_);
   bool sends_activations_ ABSL_GUARDED_BY(activation_mu_) = false;
   std::optional<Paging> paging_;  // confined to the thread
+  UsagePacer usage_pacer_;        // confined to the thread
   Thread thread_;
 };
 

@@ -2,7 +2,8 @@ cairn_library(cairn_replication_cluster
   SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc
   DEPS cairn_chunkreplication)
 cairn_test(cairn_chunkreplication_test
-  SOURCES ../chunkserver_config_test.cc ../metaserver_calls_test.cc ../service/chunk_service_test.cc
+  SOURCES ../chunkserver_config_test.cc ../heartbeat_batcher_test.cc
+          ../metaserver_calls_test.cc ../service/chunk_service_test.cc
           ../service/request_checks_test.cc ../service/token_gate_test.cc ../scrub/scrub_walk_test.cc
           ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc core/backfill_test.cc
           core/block_sources_test.cc core/chunk_copy_test.cc core/chunk_difference_test.cc core/disputes_test.cc
@@ -11,6 +12,7 @@ cairn_test(cairn_chunkreplication_test
           disk/copy_throttle_test.cc disk/damage_list_test.cc group/chunk_gate_test.cc group/epoch_barrier_test.cc
           group/group_registry_test.cc group/placement_group_test.cc integrity/block_repair_test.cc
           integrity/chunk_merge_test.cc integrity/fsck_path_test.cc map/cluster_link_test.cc map/fence_list_test.cc
+          map/usage_pacer_test.cc
           map/group_table_test.cc map/lease_start_test.cc peers/peer_health_test.cc read/block_map_path_test.cc
           read/read_lease_test.cc read/read_path_test.cc recovery/ailing_members_test.cc recovery/backfiller_test.cc
           recovery/chunk_collector_test.cc recovery/member_comparer_test.cc recovery/member_probes_test.cc

@@ -114,5 +114,64 @@ TEST_F(ServerRegistryTest, ALongListOfDamageIsCutShort) {
   EXPECT_EQ(registry_.Counters(ServerId(1)).damaged.size(), 1000u);
 }
 
+TEST_F(ServerRegistryTest, ADiskMayOmitItsUsageOnlyWhileThisLeaderHasIt) {
+  const auto beat = [&](bool omits) {
+    v1::HeartbeatRequest request;
+    request.set_incarnation(record_.incarnation());
+    request.set_omits_usage(omits);
+    if (!omits) request.add_usage()->set_bytes(5);
+    EXPECT_THAT(registry_.NoteHeartbeat(request, record_), IsOk());
+    v1::HeartbeatResponse answer;
+    registry_.Tell(ServerId(1), answer);
+    return answer.usage_pause_ms();
+  };
+  EXPECT_EQ(beat(/*omits=*/true), 0u);
+  EXPECT_GT(beat(/*omits=*/false), 0u);
+  EXPECT_GT(beat(/*omits=*/true), 0u);
+  EXPECT_EQ(registry_.Counters(ServerId(1)).led_bytes, 5u);
+  registry_.Restart();
+  EXPECT_EQ(beat(/*omits=*/true), 0u);
+  beat(/*omits=*/false);
+  record_.set_incarnation(4);
+  registry_.NoteJoin(record_);
+  EXPECT_EQ(beat(/*omits=*/true), 0u);
+}
+
+// Forty disks that beat on time, with a look of the monitor after each round.
+class ManyDisksTest : public ServerRegistryTest {
+ protected:
+  ManyDisksTest() {
+    for (int round = 0; round < 20; ++round) BeatAll(/*follows_failure=*/false);
+  }
+  void Wait() {
+    clock_.Advance(timing::kChunkHeartbeat);
+    registry_.NoteLook();
+  }
+  void BeatAll(bool follows_failure) {
+    Wait();
+    v1::ServerRecord record = record_;
+    v1::HeartbeatRequest request;
+    request.set_incarnation(record.incarnation());
+    request.set_follows_failure(follows_failure);
+    for (uint32_t id = 1; id <= 40; ++id) {
+      record.set_id(id);
+      EXPECT_THAT(registry_.NoteHeartbeat(request, record), IsOk());
+    }
+  }
+};
+
+TEST_F(ManyDisksTest, AnswersThatComeTooLateAreAnOverloadThoughTheHeartbeatsComeOnTime) {
+  EXPECT_FALSE(registry_.IsOverloaded());
+  for (int round = 0; round < 4; ++round) BeatAll(/*follows_failure=*/true);
+  EXPECT_TRUE(registry_.IsOverloaded());
+}
+
+TEST_F(ManyDisksTest, ALeaderThatHearsNobodyGivesNobodyUpForAMinute) {
+  for (int round = 0; round < 118; ++round) Wait();
+  EXPECT_EQ(Look(), Presence::kQuiet);
+  for (int round = 0; round < 4; ++round) Wait();
+  EXPECT_EQ(Look(), Presence::kGone);
+}
+
 }  // namespace
 }  // namespace cairn

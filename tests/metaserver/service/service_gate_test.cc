@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
+#include <thread>
+
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_call.h"
 #include "tests/metaserver/cluster/fake_state.h"
@@ -72,6 +75,19 @@ TEST_F(ServiceGateTest, AnOrdinaryUserOfTheHostGetsTheNamespaceOnly) {
   EXPECT_THAT(Try(v1::RAFT_STEP), StatusIs(ErrorCode::kPermission));
   peer_.uid = 0;
   EXPECT_THAT(Try(v1::CLUSTER_JOIN), IsOk());
+}
+
+TEST_F(ServiceGateTest, TheStatusIsMadeOnAnotherThreadThanTheCarriers) {
+  std::promise<std::thread::id> made_on;
+  auto result = made_on.get_future();
+  Dispatcher services;
+  services.HandleRaw(v1::ADMIN_GET_STATUS, [&](const std::shared_ptr<ServerCall>&) {
+    made_on.set_value(std::this_thread::get_id());
+  });
+  ThreadPool reporters("reports");
+  MakeServiceGate(services, state_, nullptr, nullptr, &reporters)
+      .Dispatch(v1::ADMIN_GET_STATUS, std::make_shared<FakeCall>());
+  EXPECT_NE(result.get(), std::this_thread::get_id());
 }
 
 }  // namespace
