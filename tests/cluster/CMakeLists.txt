@@ -95,3 +95,8 @@ cairn_cluster_test(lost_block ci SCRIPT scrub
 add_test(NAME bench_rack COMMAND ${CMAKE_SOURCE_DIR}/bench/rack --bin ${CMAKE_BINARY_DIR}/bin --targets cairn --quick
                                  --rounds 1 --only write,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow)
 set_tests_properties(bench_rack PROPERTIES LABELS full TIMEOUT 900 RUN_SERIAL TRUE ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+# The two benchmarks of size, at a small one. They fail if a call does, and check no time.
+add_test(NAME bench_scale COMMAND ${CMAKE_SOURCE_DIR}/bench/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
+add_test(NAME bench_many_files COMMAND ${CMAKE_SOURCE_DIR}/bench/many_files.py --files 200000)
+set_tests_properties(bench_scale bench_many_files PROPERTIES LABELS full TIMEOUT 900 RUN_SERIAL TRUE
+                     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;CAIRN_BIN=${CMAKE_BINARY_DIR}/bin")
