@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Creates ten million empty files on three metaservers, without FUSE. Meanwhile a new metaserver takes
-the place of a follower, and has to catch up."""
+"""Creates ten million empty files on three metaservers, without FUSE. Meanwhile a new metaserver
+takes the place of a follower, and has to catch up."""
 
 import argparse
 import concurrent.futures
@@ -36,14 +36,15 @@ def replace_follower(servers: Cluster) -> float:
     servers.kill("meta", follower)
     added = servers.add_metaserver()
     began = time.monotonic()
-    servers.cairn("meta", "add", added["frames"], "--grpc", added["grpc"], "--timeout", PATIENCE_SECONDS,
-                  timeout=PATIENCE_SECONDS)
+    servers.cairn("meta", "add", added["frames"], "--grpc", added["grpc"],
+                  "--timeout", PATIENCE_SECONDS, timeout=PATIENCE_SECONDS)
     return time.monotonic() - began
 
 
 def measure(servers: Cluster, files: int) -> None:
     shape = tomllib.loads((servers.directory / "cluster.toml").read_text())
-    words = [binaries() / "create_bench", "--config", servers.directory / "client.toml", "--files", str(files),
+    words = [binaries() / "create_bench", "--config", servers.directory / "client.toml",
+             "--files", str(files),
              *(f"127.0.0.1:{shape[f'meta{number}']['frames']}" for number in (1, 2, 3))]
     rates = []
     replaced = None

@@ -172,7 +172,7 @@ Status LocalDisk::OpenStore() {
   options.changes = joiner_.get();
   options.damaged = [this](const Status& cause) { return RememberDamage(cause); };
   options.disk_failed = [this](const Status& cause) { End(cause); };
-  // The store's reserve has no room for larger tables. Chunk files get as many descriptors as those.
+  // The store's reserve has no room for larger tables. Chunk files get as many descriptors.
   const LevelDbShare share = ShareOfHost(around_.config->directories.size(), /*reserve_bytes=*/0);
   options.max_open_files =
       static_cast<int>(std::min(static_cast<uint64_t>(options.max_open_files), share.descriptors));

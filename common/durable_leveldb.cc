@@ -65,7 +65,8 @@ LevelDbShare ShareOfHost(size_t databases, uint64_t reserve_bytes) {
 void FitToShare(const LevelDbShare& share, DurableLevelDbOptions& options) {
   const uint64_t for_blocks = share.memory_bytes / 4;
   options.block_cache_bytes = std::max<size_t>(options.block_cache_bytes, for_blocks);
-  options.table_bytes = std::max<size_t>(options.table_bytes, share.reserve_bytes / kTablesInReserve);
+  options.table_bytes =
+      std::max<size_t>(options.table_bytes, share.reserve_bytes / kTablesInReserve);
   const uint64_t tables = std::clamp<uint64_t>(
       (share.memory_bytes - for_blocks) * kTableBytesPerByteOfMemory / options.table_bytes,
       kUsualOpenTables, kMostOpenTables);

@@ -41,7 +41,7 @@ struct LevelDbShare {
 };
 // Returns the share of one of so many databases of this process.
 LevelDbShare ShareOfHost(size_t databases, uint64_t reserve_bytes);
-// Raises the sizes of caches and tables to what the share allows. Caches fill only as they are used.
+// Raises the sizes of caches and tables to what the share allows. Caches fill as they are used.
 void FitToShare(const LevelDbShare& share, DurableLevelDbOptions& options);
 
 // Owns the database together with its environment and caches. Thread-safe as leveldb::DB is.

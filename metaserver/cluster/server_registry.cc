@@ -28,7 +28,7 @@ constexpr size_t kMostDisksJudgedSingly = 256;
 constexpr uint32_t kUsagePauseMsPerDisk = 1;
 // An overload shows in at least so many late heartbeats within a second, and in more than half.
 constexpr uint64_t kFewestLateBeats = 8;
-// If none of so many disks is heard, it is likelier that the leader is stuck than that all are down.
+// If none of so many disks is heard, the leader is more likely stuck than they are all down.
 constexpr size_t kFewestDisksOfStall = 32;
 constexpr Duration kOverloadLingers = std::chrono::seconds(2);
 constexpr Duration kLongestExcusedSilence = std::chrono::seconds(60);

@@ -280,7 +280,8 @@ TEST_F(PaddedLogTest, RuleM2PaddingIsNoReasonToDropTheNextLog) {
 
 TEST(FitToShareTest, ALargeHostKeepsTheTablesOfAHundredMillionFilesOpen) {
   DurableLevelDbOptions options;
-  FitToShare({.memory_bytes = 2ull << 30, .descriptors = 32'768, .reserve_bytes = 256 << 20}, options);
+  FitToShare({.memory_bytes = 2ull << 30, .descriptors = 32'768, .reserve_bytes = 256 << 20},
+             options);
   EXPECT_EQ(options.block_cache_bytes, 512u << 20);
   EXPECT_EQ(options.table_bytes, 4u << 20);
   EXPECT_GT(options.table_bytes * static_cast<size_t>(options.open_tables), 30ull << 30);
