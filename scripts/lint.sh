@@ -36,6 +36,8 @@ make_batches() {
     IFS=/ read -r top below _ <<<"$source"
     batch=$work/$top.cc
     [ "$top" != tests ] || batch=$work/tests/$below.cc
+    # Each benchmark has a main of its own.
+    [ "$top" != bench ] || batch=$work/bench_${below%.cc}.cc
     if [[ $source == tests/fuzz/*_fuzz.cc ]]; then
       # Every fuzzer defines this function.
       batch=$work/tests/fuzzers.cc
