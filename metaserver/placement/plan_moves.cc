@@ -79,31 +79,6 @@ void Grow(MovePlan& plan, const GroupStanding& standing) {
   if (chosen.disk != nullptr) plan.AddMember(group, chosen.disk->id, std::nullopt);
 }
 
-// Groups with the fewest copies come first. Then come those whose members have the most bytes to
-// send in all, so that no repair ends with a few senders at work and all others idle.
-void SortByUrgency(std::vector<const GroupStanding*>& open) {
-  absl::flat_hash_map<uint32_t, double> backlogs;
-  const auto for_each_sender = [](const GroupStanding& standing, const auto& visit) {
-    for (const v1::Member& member : standing.group->members()) {
-      if (member.state() == v1::MEMBER_ACTIVE) visit(member.server());
-    }
-  };
-  for (const GroupStanding* standing : open) {
-    if (standing->settled >= standing->wanted) continue;
-    const auto bytes = static_cast<double>(standing->bytes);
-    for_each_sender(*standing, [&](uint32_t disk) { backlogs[disk] += bytes; });
-  }
-  absl::flat_hash_map<const GroupStanding*, double> waiting;
-  for (const GroupStanding* standing : open) {
-    double& bytes = waiting[standing];
-    for_each_sender(*standing, [&](uint32_t disk) { bytes += backlogs[disk]; });
-  }
-  std::stable_sort(open.begin(), open.end(), [&](const auto* a, const auto* b) {
-    return std::tuple(a->serving, waiting.at(b), b->bytes) <
-           std::tuple(b->serving, waiting.at(a), a->bytes);
-  });
-}
-
 void PlanRepairs(MovePlan& plan) {
   std::vector<const GroupStanding*> open;
   for (const GroupStanding& standing : plan.standings()) {
@@ -114,7 +89,10 @@ void PlanRepairs(MovePlan& plan) {
       open.push_back(&standing);
     }
   }
-  SortByUrgency(open);
+  // Fewest copies first, then most bytes.
+  std::stable_sort(open.begin(), open.end(), [](const auto* a, const auto* b) {
+    return std::tuple(a->serving, b->bytes) < std::tuple(b->serving, a->bytes);
+  });
   for (const GroupStanding* standing : open) {
     if (standing->settled >= standing->wanted) {
       if (!LetLeave(plan, *standing)) DropSyncing(plan, *standing);
