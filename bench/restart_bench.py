@@ -65,6 +65,9 @@ def restart(servers: Cluster, end: Callable[[str, int], None],
 
 
 def measure(servers: Cluster) -> list[float]:
+    # A server that keeps leaving unannounced would be put on probation.
+    for number in (1, 2):
+        servers.cairn("server", "maintenance", number, "--for", "1d")
     # Afterwards all is sealed, and neither server counts the filling among its recent changes.
     for number in (1, 2):
         restart(servers, servers.stop, number)
@@ -84,9 +87,6 @@ def main() -> None:
     with cluster(meta=1, chunkservers=2, copies=2) as servers:
         (servers.mount / "wide").mkdir()
         servers.cairn("layout", "set", servers.mount / "wide", "--chunk-size", "1M")
-        # A server that keeps leaving unannounced would be put on probation.
-        for server in (1, 2):
-            servers.cairn("server", "maintenance", server, "--for", "1d")
         written = 0
         for count in sorted(options.chunks):
             fill(servers.mount / "wide", written, count)
