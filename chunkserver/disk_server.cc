@@ -172,7 +172,8 @@ Status LocalDisk::OpenStore() {
   options.changes = joiner_.get();
   options.damaged = [this](const Status& cause) { return RememberDamage(cause); };
   options.disk_failed = [this](const Status& cause) { End(cause); };
-  // The store's reserve has no room for larger tables. Chunk files get as many descriptors.
+  // The index keeps small tables, because the store's reserve has no room to compact larger ones.
+  // The chunk files may take as many descriptors as the index.
   const LevelDbShare share = ShareOfHost(around_.config->directories.size(), /*reserve_bytes=*/0);
   options.max_open_files =
       static_cast<int>(std::min(static_cast<uint64_t>(options.max_open_files), share.descriptors));

@@ -24,7 +24,7 @@ constexpr uint64_t kLongestHangMs = uint64_t{1} << 40;  // It still fits a Durat
 // Judging a departure looks at every disk. With more than these, such as leave together share one
 // verdict.
 constexpr size_t kMostDisksJudgedSingly = 256;
-// The leader so gets a thousand lists of usage a second at most, however many disks there are.
+// With this pause, a leader at rest gets at most a thousand lists of usage a second.
 constexpr uint32_t kUsagePauseMsPerDisk = 1;
 // An overload shows in at least so many late heartbeats within a second, and in more than half.
 constexpr uint64_t kFewestLateBeats = 8;

@@ -20,7 +20,7 @@ using SetLayoutCall = Call<v1::SetLayoutRequest, v1::SetLayoutResponse>;
 
 // A pool that is new gets its groups when its first file is written: it is better to say now that
 // this cannot work.
-Status CheckServers(uint32_t copies, const MapSnapshot& map, const ServerRegistry& registry) {
+Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistry& registry) {
   uint32_t in_service = 0;
   for (const auto& [id, record] : map.servers) {
     const bool gone = registry.View(record).presence == ServerView::Presence::kGone;
@@ -44,7 +44,7 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
     return Fail(ErrorCode::kNotLeader, "only the leader hears the chunkservers");
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
-  RETURN_IF_ERROR(CheckServers(request.copies(), *map, *parts.registry));
+  RETURN_IF_ERROR(CheckNewPool(request.copies(), *map, *parts.registry));
   const std::unique_ptr<ReadView> view = parts.state->View();
   ASSIGN_OR_RETURN(const InodeId inode,
                    FindInode(*view, InodeId(request.inode()), request.path()));

@@ -70,7 +70,7 @@ TEST_F(ScrubWalkTest, PassesByWhatThisServerDoesNotServe) {
   EXPECT_EQ(walk.total_bytes(), 0u);
 }
 
-TEST_F(ScrubWalkTest, SmallChunksAreMoreOfTheWorkThanOfTheBytes) {
+TEST_F(ScrubWalkTest, APassOverSmallChunksIsSpreadByTheirNumber) {
   for (uint64_t inode = 1; inode <= 20; ++inode) Write({InodeId(inode), 0}, 0);
   ScrubWalk walk = Begin();
   EXPECT_LT(walk.ShareAfterNextStep(), 0.11);

@@ -195,7 +195,7 @@ TEST_F(PlanBalanceTest, PrimariesFollowTheRoom) {
   EXPECT_NEAR(led, 32, 3);
 }
 
-TEST_F(PlanBalanceTest, ADiskThatHasGotItsBytesInAFewLargeGroupsGetsLightOnesToo) {
+TEST_F(PlanBalanceTest, ANewDiskGetsItsPartOfTheGroupsThoughAFewHoldMostBytes) {
   FilledWorld world(4, 3);
   world.Fill(1, 300'000, random_);
   for (uint32_t group = 1; group <= 10; ++group) world.sizes()[PgId(group)] = {1, 16 << 20};
