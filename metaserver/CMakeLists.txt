@@ -28,7 +28,7 @@ cairn_library(cairn_metacluster
   SOURCES cluster/chunk_check.cc cluster/chunk_inspector.cc cluster/chunk_lookup.cc cluster/chunk_remover.cc
           cluster/cluster_resources.cc cluster/cluster_shape.cc cluster/compare_chunks.cc cluster/file_paths.cc
           cluster/fence_watch.cc cluster/files_in_range.cc cluster/group_activation.cc cluster/health.cc cluster/lock_listing.cc
-          cluster/lock_release.cc cluster/map_cache.cc
+          cluster/disk_status.cc cluster/lock_release.cc cluster/map_cache.cc
           cluster/ailing_health.cc cluster/probation.cc placement/plan_shunning.cc
           cluster/slow_disks.cc cluster/speed_comparison.cc cluster/wait_times.cc placement/plan_slow_members.cc
           cluster/member_monitor.cc cluster/member_reports.cc

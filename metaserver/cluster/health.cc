@@ -265,7 +265,7 @@ ServersHealth LookAtServers(const MapSnapshot& map, const ServerRegistry& regist
                         registry.RefusalOf(id), registry.SlowFindingOf(id)};
     // After a start the monitor is patient (rule M8); who looks wants to know who is there.
     if (health.silence > timing::kMemberRemoved) health.view.presence = Presence::kGone;
-    servers.emplace(id, std::move(health));
+    servers.Put(id, std::move(health));
   }
   return servers;
 }

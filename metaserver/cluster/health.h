@@ -1,7 +1,6 @@
 // What is wrong with the cluster, in words an operator can act on. Pure.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -22,7 +21,7 @@ struct ServerHealth {
   std::optional<Refusal> refusal{};
   std::optional<v1::SlowFinding> slow{};
 };
-using ServersHealth = std::map<ServerId, ServerHealth>;
+using ServersHealth = IdTable<ServerId, ServerHealth>;
 
 ServersHealth LookAtServers(const MapSnapshot& map, const ServerRegistry& registry);
 

@@ -7,12 +7,12 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "metaserver/cluster/disk_status.h"
 #include "metaserver/cluster/file_census.h"
 #include "metaserver/cluster/health.h"
 #include "metaserver/cluster/lock_listing.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/where.h"
-#include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/service/cluster_birth.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -28,23 +28,6 @@ constexpr int kMaxSessionsListed = 10000;
 uint64_t Milliseconds(Duration duration) {
   return static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
-}
-
-// Primaries report the size of their groups, and every active member holds as much.
-std::map<uint32_t, uint64_t> StoredBytesByDisk(const MapSnapshot& map,
-                                               const ServersHealth& servers) {
-  std::map<uint32_t, uint64_t> stored;
-  for (const auto& [reporter, health] : servers) {
-    for (const v1::GroupUsage& usage : health.counters.usage) {
-      const v1::PlacementGroup* group = map.FindGroup(PgId(usage.group()));
-      const v1::Member* primary = group == nullptr ? nullptr : PrimaryOf(*group);
-      if (primary == nullptr || primary->server() != reporter.value) continue;
-      for (const v1::Member& member : group->members()) {
-        if (member.state() == v1::MEMBER_ACTIVE) stored[member.server()] += usage.bytes();
-      }
-    }
-  }
-  return stored;
 }
 
 class AdminService {
@@ -66,82 +49,11 @@ class AdminService {
   }
 
  private:
-  static void CountGroups(const MapSnapshot& map, const ServersHealth& servers,
-                          v1::GetStatusResponse& response);
-  static void AddChunkservers(const MapSnapshot& map, const ServersHealth& servers,
-                              v1::GetStatusResponse& response);
   std::vector<v1::HealthItem> JudgeCertificates(const MapSnapshot& map) const;
   Status AddRows(const ReadView& view, v1::GetStatusResponse& response);
 
   AdminServiceParts parts_;
 };
-
-void AdminService::CountGroups(const MapSnapshot& map, const ServersHealth& servers,
-                               v1::GetStatusResponse& response) {
-  uint32_t full = 0;
-  uint32_t reduced = 0;
-  uint32_t unavailable = 0;
-  for (const auto& [id, group] : map.groups) {
-    switch (ConditionOf(group, map.CopiesOf(group), servers)) {
-      case GroupCondition::kFull:
-        ++full;
-        break;
-      case GroupCondition::kReduced:
-        ++reduced;
-        break;
-      case GroupCondition::kUnavailable:
-        ++unavailable;
-        break;
-    }
-  }
-  response.set_groups(static_cast<uint32_t>(map.groups.size()));
-  response.set_full_groups(full);
-  response.set_reduced_groups(reduced);
-  response.set_unavailable_groups(unavailable);
-}
-
-void AdminService::AddChunkservers(const MapSnapshot& map, const ServersHealth& servers,
-                                   v1::GetStatusResponse& response) {
-  std::map<uint32_t, std::pair<uint32_t, uint32_t>> memberships;  // active, syncing
-  std::map<uint32_t, uint32_t> primaries;
-  std::map<uint32_t, uint64_t> stored = StoredBytesByDisk(map, servers);
-  for (const auto& [id, group] : map.groups) {
-    if (group.lost()) continue;  // what is left of it serves nobody
-    for (const v1::Member& member : group.members()) {
-      auto& [active, syncing] = memberships[member.server()];
-      ++(member.state() == v1::MEMBER_ACTIVE ? active : syncing);
-    }
-    if (const v1::Member* primary = PrimaryOf(group)) ++primaries[primary->server()];
-  }
-  for (const auto& [id, record] : map.servers) {
-    const ServerHealth& health = servers.at(id);
-    v1::ChunkserverStatus& status = *response.add_chunkservers();
-    status.set_server(id.value);
-    status.set_host(record.host());
-    *status.mutable_frames() = record.frames();
-    status.set_up(health.view.presence == ServerView::Presence::kAlive);
-    status.set_silent_ms(Milliseconds(health.silence));
-    status.set_hung_ms(health.view.hung ? health.counters.hung_ms : 0);
-    status.set_probation_ms(Milliseconds(health.view.probation));
-    if (health.slow) *status.mutable_slow() = *health.slow;
-    status.set_total_bytes(health.counters.total_bytes);
-    status.set_available_bytes(health.counters.available_bytes);
-    status.set_stored_bytes(stored[id.value]);
-    status.set_checksum_errors(health.counters.checksum_errors);
-    status.set_adopted_blocks(health.counters.adopted_blocks);
-    status.set_active_groups(memberships[id.value].first);
-    status.set_syncing_groups(memberships[id.value].second);
-    status.set_primary_groups(primaries[id.value]);
-    status.set_state(record.state());
-    *status.mutable_maintenance_until() = record.maintenance_until();
-    status.set_rack(record.rack());
-    status.set_max_cluster_version(health.counters.max_cluster_version);
-    status.set_chunkserver(ChunkserverOf(record).value);
-    status.set_disk_uuid(record.disk_uuid());
-    *status.mutable_scrub() = health.counters.scrub;
-    status.set_damaged_chunks(static_cast<uint32_t>(health.counters.damaged.size()));
-  }
-}
 
 Status AdminService::AddRows(const ReadView& view, v1::GetStatusResponse& response) {
   ASSIGN_OR_RETURN(const auto state, LoadRow<v1::StateRecord>(view, schema::StateKey()));
@@ -187,9 +99,7 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
   for (const auto& [id, pool] : map->pools) *response.add_pools() = pool;
   // Chunkservers speak to the leader alone: nobody else knows how they are.
   if (parts_.state->Serves()) {
-    const ServersHealth servers = LookAtServers(*map, *parts_.registry);
-    AddChunkservers(*map, servers, response);
-    CountGroups(*map, servers, response);
+    DescribeDisksAndGroups(*map, LookAtServers(*map, *parts_.registry), response);
     const v1::Rebalance rebalance = parts_.registry->rebalance();
     if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;
   }

@@ -9,7 +9,7 @@ cairn_test(cairn_metacluster_test
           ${tests}/cluster/repair_forecast_test.cc ${tests}/cluster/repair_state_test.cc
           ${tests}/cluster/repair_watch_test.cc
           ${tests}/cluster/health_test.cc ${tests}/cluster/lock_listing_test.cc ${tests}/cluster/mount_health_test.cc
-          ${tests}/cluster/certificate_health_test.cc
+          ${tests}/cluster/certificate_health_test.cc ${tests}/cluster/disk_status_test.cc
           ${tests}/cluster/lock_release_test.cc ${tests}/cluster/member_monitor_test.cc
           ${tests}/cluster/member_reports_test.cc ${tests}/cluster/membership_test.cc
           ${tests}/cluster/map_cache_test.cc ${tests}/cluster/metaserver_address_test.cc
