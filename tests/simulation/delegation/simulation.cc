@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "common/logging.h"
+#include "namespace/rows/rows.h"
 #include "tests/simulation/delegation/mount.h"
 #include "tests/support/memory_metaserver.h"
 
@@ -43,8 +44,12 @@ class Simulation {
       Step(/*may_call=*/false);
     }
     world_.oracle.CheckEnd();
-    return {world_.oracle.violation(), world_.oracle.local_changes(), world_.oracle.lost_changes(),
-            term_, world_.oracle.refusals()};
+    return {.violation = world_.oracle.violation(),
+            .local_changes = world_.oracle.local_changes(),
+            .lost_changes = world_.oracle.lost_changes(),
+            .leaders = term_,
+            .refusals = world_.oracle.refusals(),
+            .state_hash = LoadState(*leader_->state().View()).value().state_hash()};
   }
 
  private:

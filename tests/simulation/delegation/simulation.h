@@ -12,6 +12,7 @@ struct RunResult {
   uint64_t lost_changes = 0;
   uint64_t leaders = 0;
   uint64_t refusals = 0;
+  uint64_t state_hash = 0;  // It is that of the last leader's rows.
 };
 
 RunResult Run(uint64_t seed);

@@ -24,10 +24,12 @@ TEST(RulesL11ToL13, MountsSeeOneFileSystemAndLoseOnlyTheirNewestChanges) {
     total.lost_changes += result.lost_changes;
     total.refusals += result.refusals;
     total.leaders += result.leaders;
+    total.state_hash += result.state_hash;
   }
   std::printf(
       "%lu seeds from %lu: %lu changes answered by mounts, %lu lost, %lu refused, %lu leaders\n",
       count, first, total.local_changes, total.lost_changes, total.refusals, total.leaders);
+  std::printf("sum of the state hashes: %016lx\n", total.state_hash);
   if (count < 40) return;
   EXPECT_GT(total.local_changes, 10 * count);
   EXPECT_GT(total.lost_changes, 0u);
