@@ -140,10 +140,17 @@ class Mount final : public MountedFileSystem {
   }
   Status SetXattr(const Identity& who, InodeId inode, std::string_view name, std::string_view value,
                   int flags) override {
-    return metadata_operations_.SetXattr(who, inode, name, value, flags);
+    v1::SetXattrRequest request;
+    request.set_name(std::string(name));
+    request.set_value(std::string(value));
+    request.set_flags(static_cast<uint32_t>(flags));
+    return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
   Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name) override {
-    return metadata_operations_.RemoveXattr(who, inode, name);
+    v1::SetXattrRequest request;
+    request.set_name(std::string(name));
+    request.set_remove(true);
+    return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
   Result<FileSystemSpace> Space() override { return metadata_operations_.Space(); }
 

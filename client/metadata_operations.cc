@@ -590,37 +590,9 @@ Result<std::vector<std::string>> MetadataOperations::ListXattrs(const Identity& 
   return std::vector<std::string>(response.names().begin(), response.names().end());
 }
 
-Status MetadataOperations::ChangeXattr(const Identity& who, v1::SetXattrRequest request) {
-  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
-  const FileStatePtr file = mount_.files.Find(InodeId(request.inode()));
-  // The commit of earlier writes would remove the capability, so it goes first.
-  const bool lends_rights = !request.remove() && request.name() == kCapabilityName;
-  if (file != nullptr && lends_rights) RETURN_IF_ERROR(file->Flush());
-  ASSIGN_OR_RETURN(auto response,
-                   admitted.Change<v1::EntryResponse>(v1::METADATA_SET_XATTR, std::move(request)));
-  if (file == nullptr) return OkStatus();
-  file->writer().LearnOwnChange(response);
-  return OkStatus();
-}
-
-Status MetadataOperations::SetXattr(const Identity& who, InodeId inode, std::string_view name,
-                                    std::string_view value, int flags) {
-  v1::SetXattrRequest request;
-  *request.mutable_caller() = ToCaller(who);
-  request.set_inode(inode.value);
-  request.set_name(std::string(name));
-  request.set_value(std::string(value));
-  request.set_flags(static_cast<uint32_t>(flags));
-  return ChangeXattr(who, std::move(request));
-}
-
-Status MetadataOperations::RemoveXattr(const Identity& who, InodeId inode, std::string_view name) {
-  v1::SetXattrRequest request;
-  *request.mutable_caller() = ToCaller(who);
-  request.set_inode(inode.value);
-  request.set_name(std::string(name));
-  request.set_remove(true);
-  return ChangeXattr(who, std::move(request));
+// A write removes the capability.
+bool MetadataOperations::MustFollowWrites(const v1::SetXattrRequest& request) {
+  return !request.remove() && request.name() == kCapabilityName;
 }
 
 }  // namespace cairn::client

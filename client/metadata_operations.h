@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/metadata/conversions.h"
 #include "client/mount_parts.h"
 
 namespace cairn::client {
@@ -38,9 +39,9 @@ class MetadataOperations {
                                                    bool attributes);
   Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name);
   Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode);
-  Status SetXattr(const Identity& who, InodeId inode, std::string_view name, std::string_view value,
-                  int flags);
-  Status RemoveXattr(const Identity& who, InodeId inode, std::string_view name);
+  // Makes a change that names one inode and needs nothing else from the mount.
+  template <typename Request>
+  Status ChangeInode(const Identity& who, v1::Method method, InodeId inode, Request request);
   Result<FileSystemSpace> Space();
   // Waits until the queued changes are committed, and reports if some of the inode were lost.
   // `opened_under` is 0 for a directory.
@@ -93,11 +94,26 @@ class MetadataOperations {
 
   // Does the same for queued changes. The program that renames may not be the one that resumed.
   Status CheckNoChangesLost(const Identity& who, InodeId parent, std::string_view name);
-  Status ChangeXattr(const Identity& who, v1::SetXattrRequest request);
+  // Returns whether the commit of buffered writes would undo the change.
+  static bool MustFollowWrites(const v1::SetXattrRequest& request);
+  static bool MustFollowWrites(const google::protobuf::MessageLite&) { return false; }
   // Returns attributes from which a question about `name` can be answered without a round trip.
   std::optional<v1::Attributes> AttributesForXattr(InodeId inode, std::string_view name) const;
 
   const MountParts mount_;
 };
+
+template <typename Request>
+Status MetadataOperations::ChangeInode(const Identity& who, v1::Method method, InodeId inode,
+                                       Request request) {
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(inode.value);
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file != nullptr && MustFollowWrites(request)) RETURN_IF_ERROR(file->Flush());
+  ASSIGN_OR_RETURN(auto response, admitted.Change<v1::EntryResponse>(method, std::move(request)));
+  if (file != nullptr) file->writer().LearnOwnChange(response);
+  return OkStatus();
+}
 
 }  // namespace cairn::client

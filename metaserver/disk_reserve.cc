@@ -46,7 +46,7 @@ DiskSpace DiskReserve::Writable() {
 }
 
 Status DiskReserve::Admit(const v1::Command& command) {
-  const RoomNeeded need = TraitsOf(command).room;
+  const RoomNeeded need = TraitsOf(command).operation.room;
   if (need == RoomNeeded::kNone) return OkStatus();
   const DiskSpace space = Space();
   const uint64_t reserve = MetadataReserveOf(space.total_bytes);

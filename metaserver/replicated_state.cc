@@ -87,9 +87,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   void OnAdmissionChange(std::function<void(bool)> observer) override {
     admission_change_ = std::move(observer);
   }
-  void OnApplied(std::function<void(const v1::Command&, const v1::Outcome&)> observer) override {
-    applied_ = std::move(observer);
-  }
+  void Subscribe(Subscriber subscriber) override { subscribers_.push_back(std::move(subscriber)); }
   Term ServingTerm() const override { return log_->ServingTerm(); }
   bool LeaseHolds(Term term) const override { return log_->LeaseHolds(term); }
   void ConfirmLeadership(Term term, std::function<void(bool leads)> done) override {
@@ -144,7 +142,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   std::function<void()> batch_applied_;
   MapObserver map_changed_;
   std::function<void(bool shown)> admission_change_;
-  std::function<void(const v1::Command&, const v1::Outcome&)> applied_;
+  std::vector<Subscriber> subscribers_;
   std::function<void(Term)> leadership_;
   v1::Command command_;             // confined to the applying thread; kept for its memory
   bool admission_touched_ = false;  // likewise: by the batch that is being applied
@@ -338,7 +336,10 @@ std::string AppliedState::ApplyEntry(const LogEntry& entry, MetadataTransaction&
     outcome.set_index(entry.index.value);
     outcome.set_state_hash(marks_.Note(entry.index, txn.state()));
   }
-  if (applied_ && txn.store_status().ok()) applied_(command_, outcome);
+  const std::vector<ChangeSet> changes = txn.TakeChangeSets();
+  if (txn.store_status().ok()) {
+    for (const Subscriber& subscriber : subscribers_) subscriber({command_, outcome, changes});
+  }
   return outcome.SerializeAsString();
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 
 #include "cairn/v1/command.pb.h"
 #include "common/clock.h"
@@ -12,6 +13,7 @@
 #include "metaserver/disk_reserve.h"
 #include "metaserver/store/kv_store.h"
 #include "metaserver/store/state_home.h"
+#include "namespace/rows/change_set.h"
 #include "raft/replicated_log.h"
 
 namespace cairn {
@@ -47,12 +49,15 @@ class ReplicatedState {
   // fences, likewise.
   virtual void OnAdmissionChange(std::function<void(bool shown)> observer) { (void)observer; }
 
-  // Told of each command as it is applied, on the applying thread and before any view shows it; not
-  // of those replayed at a start. Must be quick. Set before the servers start.
-  virtual void OnApplied(
-      std::function<void(const v1::Command& command, const v1::Outcome& outcome)> observer) {
-    (void)observer;
-  }
+  // Each subscriber is told of each command as it is applied, on the applying thread and before any
+  // view shows it; not of those replayed at a start. Must be quick. Call before the servers start.
+  struct AppliedCommand {
+    const v1::Command& command;
+    const v1::Outcome& outcome;
+    std::span<const ChangeSet> changes;
+  };
+  using Subscriber = std::function<void(const AppliedCommand&)>;
+  virtual void Subscribe(Subscriber subscriber) { (void)subscriber; }
 
   // The term in which this metaserver leads and may serve; 0: it does not.
   virtual Term ServingTerm() const { return Term(1); }

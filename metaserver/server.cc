@@ -22,30 +22,32 @@
 #include "common/logging.h"
 #include "common/periodic_thread.h"
 #include "common/retired_mark.h"
+#include "metaserver/access/token_issuer.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
-#include "metaserver/cluster/chunk_check.h"
-#include "metaserver/cluster/chunk_inspector.h"
-#include "metaserver/cluster/chunk_lookup.h"
-#include "metaserver/cluster/chunk_remover.h"
-#include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/cluster/fence_watch.h"
-#include "metaserver/cluster/file_census.h"
 #include "metaserver/cluster/group_activation.h"
-#include "metaserver/cluster/lock_release.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/member_monitor.h"
 #include "metaserver/cluster/membership.h"
-#include "metaserver/cluster/metaserver_address.h"
-#include "metaserver/cluster/metaserver_group.h"
 #include "metaserver/cluster/move_monitor.h"
-#include "metaserver/cluster/reaper.h"
-#include "metaserver/cluster/repair_watch.h"
 #include "metaserver/cluster/server_registry.h"
-#include "metaserver/cluster/successor_watch.h"
-#include "metaserver/cluster/timeline.h"
 #include "metaserver/dashboard/dashboard.h"
+#include "metaserver/diagnosis/timeline.h"
+#include "metaserver/group/metaserver_address.h"
+#include "metaserver/group/metaserver_group.h"
+#include "metaserver/group/successor_watch.h"
+#include "metaserver/locks/lock_release.h"
+#include "metaserver/map/cluster_resources.h"
+#include "metaserver/map/map_cache.h"
+#include "metaserver/reclaim/chunk_check.h"
+#include "metaserver/reclaim/chunk_inspector.h"
+#include "metaserver/reclaim/chunk_lookup.h"
+#include "metaserver/reclaim/chunk_remover.h"
+#include "metaserver/reclaim/reaper.h"
+#include "metaserver/repair/repair_watch.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/requests/metadata_service.h"
+#include "metaserver/search/file_census.h"
 #include "metaserver/service/admin_service.h"
 #include "metaserver/service/check_chunks.h"
 #include "metaserver/service/cluster_birth.h"
@@ -53,10 +55,8 @@
 #include "metaserver/service/export_admin.h"
 #include "metaserver/service/layout_admin.h"
 #include "metaserver/service/lock_admin.h"
-#include "metaserver/service/metadata_service.h"
 #include "metaserver/service/server_admin.h"
 #include "metaserver/service/service_gate.h"
-#include "metaserver/service/token_issuer.h"
 #include "metaserver/service/upgrade_admin.h"
 #include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
@@ -390,10 +390,12 @@ void RunningMetaserver::MakeServices() {
     const auto map = maps_->Get();
     return map ? PassedFences(**map, *registry_) : 0;
   };
-  const auto tell_woken = [this](const v1::Outcome& outcome) { metadata_->TellWoken(outcome); };
+  const auto tell_woken = [this](const v1::Outcome& outcome) {
+    metadata_->proposer().TellWoken(outcome);
+  };
   lock_release_ = std::make_unique<LockRelease>(*state_, passed_fences, tell_woken);
   ticker_ = std::make_unique<SessionTicker>(
-      SessionTicker::Parts{metadata_.get(), notices_.get(), leases_.get(), tokens_.get(),
+      SessionTicker::Parts{&metadata_->keeper(), notices_.get(), leases_.get(), tokens_.get(),
                            lock_release_.get(), &membership_->metadata_guard(), passed_fences});
   remover_ = MakeChunkRemover(*channels_);
   reaper_ = std::make_unique<Reaper>(*state_, *maps_, *registry_, *remover_, clock_);
@@ -412,7 +414,9 @@ void RunningMetaserver::MakeServices() {
                          [this] { return directory_->identity().server; });
   RegisterChunkLookup(services_, *state_);
   RegisterAdminService(services_, AdminParts());
-  const auto evict = [this](SessionId id, auto done) { metadata_->ShutOut(id, std::move(done)); };
+  const auto evict = [this](SessionId id, auto done) {
+    metadata_->keeper().ShutOut(id, std::move(done));
+  };
   RegisterLockAdmin(services_, {state_.get(), tell_woken, evict});
   RegisterExportAdmin(services_, {state_.get(), evict});
   RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get(), leases_.get()});
@@ -473,7 +477,7 @@ void RunningMetaserver::Observe() {
       if (node_->Describe().has_rejoined) membership_->metadata_guard().NoteEstablishedLeader();
       membership_->BeginTerm();
     }
-    metadata_->OnLeadership(term);
+    metadata_->keeper().OnLeadership(term);
     monitor_->NoteLeadership();
     ticker_->NoteChange();
     reaper_->NoteChange();

@@ -24,9 +24,9 @@ SessionTicker::~SessionTicker() {
 }
 
 void SessionTicker::Tick() {
-  MetadataService& service = *parts_.service;
+  SessionKeeper& keeper = *parts_.keeper;
   parts_.tokens->RotateIfDue();
-  service.TendLeases(service.AwaitsFences() ? parts_.passed_fences() : 0);
+  keeper.TendLeases(keeper.AwaitsFences() ? parts_.passed_fences() : 0);
   if (const Status status = parts_.locks->RunOnce(); !status.ok()) {
     LOG_WARN("locks of dead mounts are not passed on error={}", status);
   }
@@ -34,12 +34,12 @@ void SessionTicker::Tick() {
   next_session_look_ = Deadline::After(kLookAtSessionsEvery);
   // No mount can renew its session while the metadata is outdated. That lasts so long that the
   // session table takes it for a pause, after which every session gets a full life.
-  if (parts_.guard->CheckCurrent().ok()) service.ExpireSilentSessions();
+  if (parts_.guard->CheckCurrent().ok()) keeper.ExpireSilentSessions();
 }
 
 Duration SessionTicker::Pause() const {
   const bool waiting =
-      parts_.leases->IsWaiting() || parts_.locks->IsWaiting() || parts_.service->AwaitsFences();
+      parts_.leases->IsWaiting() || parts_.locks->IsWaiting() || parts_.keeper->AwaitsFences();
   return waiting ? kTick : std::max(kTick, parts_.notices->TimeUntilDue(kIdleTick));
 }
 

@@ -6,10 +6,10 @@
 #include <functional>
 
 #include "common/periodic_thread.h"
-#include "metaserver/cluster/lock_release.h"
+#include "metaserver/access/token_issuer.h"
 #include "metaserver/cluster/metadata_guard.h"
-#include "metaserver/service/metadata_service.h"
-#include "metaserver/service/token_issuer.h"
+#include "metaserver/locks/lock_release.h"
+#include "metaserver/requests/session_keeper.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/notices.h"
 
@@ -20,7 +20,7 @@ namespace cairn {
 class SessionTicker {
  public:
   struct Parts {
-    MetadataService* service;
+    SessionKeeper* keeper;
     Notices* notices;
     const LeaseTable* leases;
     TokenIssuer* tokens;

@@ -102,7 +102,7 @@ COVERED_BY = {
     "chunkserver/store/index_database.cc": "tests/chunkserver/store/chunk_index_test.cc",
     "chunkserver/store/store_parts.cc": "tests/chunkserver/store/chunk_store_test.cc",
     "common/self_restart.cc": "tests/cluster/shortage_test.py",
-    "metaserver/cluster/tree_walk.cc": "tests/metaserver/cluster/file_search_test.cc",
+    "metaserver/search/tree_walk.cc": "tests/metaserver/search/file_search_test.cc",
     "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
     "client/chunks/chunk_client.cc": "tests/client/file_system_test.cc",
     "client/chunks/chunk_client_sync.cc": "tests/client/write_back_test.cc",
@@ -134,16 +134,20 @@ COVERED_BY = {
     "metaserver/operations/command_table.cc":
         "tests/metaserver/operations/required_version_test.cc",
     "metaserver/operations/commit_changes.cc":
-        "tests/metaserver/service/metadata_delegations_test.cc",
-    "metaserver/service/delegation_grants.cc":
-        "tests/metaserver/service/metadata_delegations_test.cc",
+        "tests/metaserver/requests/delegation_handlers_test.cc",
+    "metaserver/requests/metadata_service.cc": "tests/metaserver/requests/pipeline_test.cc",
+    "metaserver/requests/orphan_release.cc": "tests/metaserver/requests/removal_handlers_test.cc",
+    "metaserver/requests/proposer.cc": "tests/metaserver/requests/entry_replies_test.cc",
+    "metaserver/requests/session_keeper.cc": "tests/metaserver/requests/session_handlers_test.cc",
+    "metaserver/requests/delegation_grants.cc":
+        "tests/metaserver/requests/delegation_handlers_test.cc",
     "metaserver/sessions/lease_delegations.cc":
-        "tests/metaserver/service/metadata_delegations_test.cc",
+        "tests/metaserver/requests/delegation_handlers_test.cc",
     "namespace/operations/delegable.cc": "tests/client/metadata/delegation_test.cc",
-    "namespace/operations/queries.cc": "tests/metaserver/service/metadata_directories_test.cc",
+    "namespace/operations/queries.cc": "tests/metaserver/requests/lookup_handlers_test.cc",
     "metaserver/operations/restore.cc": "tests/metaserver/backup/backup_service_test.cc",
-    "metaserver/cluster/chunk_inspector.cc": "tests/cluster/fsck_test.py",
-    "metaserver/cluster/chunk_remover.cc": "tests/metaserver/cluster/reaper_test.cc",
+    "metaserver/reclaim/chunk_inspector.cc": "tests/cluster/fsck_test.py",
+    "metaserver/reclaim/chunk_remover.cc": "tests/metaserver/reclaim/reaper_test.cc",
     # One class, run by the thousand seeds.
     "raft/core/election.cc": "tests/simulation/simulation_test.cc",
     "raft/core/following.cc": "tests/simulation/simulation_test.cc",
@@ -160,7 +164,7 @@ COVERED_BY = {
     "raft/raft_node_open.cc": "tests/raft/raft_node_test.cc",
     "raft/raft_node_stop.cc": "tests/raft/raft_node_test.cc",
     "rpc/connection_reading.cc": "tests/rpc/channel_test.cc",
-    "rpc/peer_trust.cc": "tests/metaserver/service/peer_rights_test.cc",
+    "rpc/peer_trust.cc": "tests/metaserver/access/principal_test.cc",
     "rpc/grpc_channel.cc": "tests/rpc/grpc_bridge_test.cc",
     "rpc/grpc_credentials.cc": "tests/rpc/grpc_bridge_test.cc",
     "rpc/grpc_reflection.cc": "tests/rpc/grpc_bridge_test.cc",
@@ -186,7 +190,7 @@ COVERED_BY = {
     "chunkserver/server.cc": "tests/cluster/smoke_test.py",
     "rpc/missing_certificate.cc": "tests/cluster/certificates_test.py",
     "metaserver/main.cc": "tests/cluster/smoke_test.py",
-    "metaserver/cluster/metaserver_versions.cc": "tests/compatibility/stored_cluster_test.py",
+    "metaserver/group/metaserver_versions.cc": "tests/compatibility/stored_cluster_test.py",
     "metaserver/service/export_admin.cc": "tests/cluster/export_test.py",
     "metaserver/service/upgrade_admin.cc": "tests/compatibility/stored_cluster_test.py",
 }

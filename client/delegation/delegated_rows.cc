@@ -7,21 +7,17 @@
 
 #include "cairn/v1/records.pb.h"
 #include "common/hash.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {
 
-InodeId DelegatedRows::InodeOfKey(std::string_view key) {
-  constexpr std::string_view kKindsOfInodes = "idotexl";  // See namespace/rows/schema.h.
-  const bool of_inode =
-      key.size() > sizeof(uint64_t) && kKindsOfInodes.find(key.front()) != std::string_view::npos;
-  return of_inode ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
-}
-
 Status DelegatedRows::CheckDelegated(std::string_view key) const {
-  const InodeId inode = InodeOfKey(key);
-  if (inode == InodeId() || inodes_.contains(inode)) return OkStatus();
+  const RowKind* kind = FindRowKind(key);
+  if (kind != nullptr && kind->mount_copy == MountCopy::kStandIn) return OkStatus();
+  const InodeId inode = OwnerOfRow(key);
+  if (inode != InodeId() && inodes_.contains(inode)) return OkStatus();
   if (missing_ == InodeId()) missing_ = inode;
   return Status(ErrorCode::kUnavailable, "not delegated");
 }
@@ -69,9 +65,10 @@ void DelegatedRows::Write(const std::string& key, std::optional<std::string> val
 }
 
 void DelegatedRows::EraseRows(InodeId inode) {
-  for (const std::string& prefix :
-       {schema::InodeKey(inode), schema::DentryPrefix(inode), schema::OrphanKey(inode),
-        schema::ExtendKey(inode), schema::XattrPrefix(inode), schema::LockKey(inode)}) {
+  std::string prefix = schema::InodeKey(inode);
+  for (const RowKind& kind : AllRowKinds()) {
+    if (kind.mount_copy != MountCopy::kOfInode) continue;
+    prefix.front() = kind.letter;
     auto row = rows_.lower_bound(prefix);
     while (row != rows_.end() && row->first.starts_with(prefix)) {
       bytes_ -= row->first.size() + row->second.size();

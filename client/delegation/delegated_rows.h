@@ -29,7 +29,7 @@ struct DelegatedInode {
 };
 
 // Reading a row of an inode that is not delegated fails, and TakeMissing() then names that inode.
-// Thread-compatible.
+// Reading a kind of row that mounts do not hold fails too. Thread-compatible.
 class DelegatedRows final : public ReadView {
  public:
   using Rows = absl::btree_map<std::string, std::string, std::less<>>;
@@ -61,9 +61,6 @@ class DelegatedRows final : public ReadView {
 
   size_t bytes() const { return bytes_; }
   const Rows& all() const { return rows_; }
-
-  // Returns the inode that a row belongs to, or 0 for other rows.
-  static InodeId InodeOfKey(std::string_view key);
 
  private:
   Status CheckDelegated(std::string_view key) const;

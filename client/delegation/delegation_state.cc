@@ -9,6 +9,7 @@
 #include "namespace/limits.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/unnamed.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -35,7 +36,7 @@ bool ChangesNameOrAttributes(const v1::Command& command) {
 void AddGrantedRows(const v1::CommitChangesResponse& reply,
                     const absl::flat_hash_set<InodeId>& added, DelegatedRows& rows) {
   for (const v1::DelegatedRow& row : reply.rows()) {
-    if (added.contains(DelegatedRows::InodeOfKey(row.key()))) rows.Write(row.key(), row.value());
+    if (added.contains(OwnerOfRow(row.key()))) rows.Write(row.key(), row.value());
   }
 }
 
@@ -176,7 +177,8 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
   const CommandTargets targets = TargetsOf(command);
   const bool moves_directories = command.has_rename() || command.has_remove_directory();
   const bool unnamed = command.has_create() && MakesUnnamed(command.create());
-  for (const NamedEntry& entry : unnamed ? std::vector<NamedEntry>() : targets.entries) {
+  for (const NamedEntry& entry : targets.entries) {
+    if (unnamed) break;
     if (const auto name = local_.FindName(entry.directory, entry.name)) {
       Drop(name->child);
     } else if (moves_directories && active_) {  // The name may stand for any of them.

@@ -12,6 +12,7 @@
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/queries.h"
 #include "namespace/operations/unnamed.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/runs.h"
@@ -94,16 +95,24 @@ std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& mis
   const Before before = Prepare(command, targets);
   const bool precedes_data = PrecedesData(command, targets.inode);
   v1::QueuedChange change;
-  const std::optional<Result<v1::Outcome>> outcome = Apply(command, change);
+  const std::optional<Result<Applied>> applied = Apply(command, change);
   missing = rows_.TakeMissing();
-  if (!outcome) return std::nullopt;
-  if (!*outcome) {
+  if (!applied) return std::nullopt;
+  if (!*applied) {
     if (targets.closed != InodeId()) SetOpen(targets.closed, false);
-    return Refusal(outcome->error());
+    return Refusal(applied->error());
   }
-  NoteUses(command, **outcome, before, change);
+  const auto& [outcome, changes] = **applied;
+  if (targets.closed != InodeId()) {
+    rows_.Find(targets.closed)->open = false;
+    NoteUse(targets.closed, change);
+  }
+  if (DelegatedInode* named = rows_.Find(InodeId(outcome.inode()))) {
+    named->last_change = queue_.newest() + 1;
+  }
+  FollowChanges(changes, change);
   queue_.Add(std::move(change), clock_.Now());
-  LocalReply reply = ReplyTo(command, **outcome, targets, before);
+  LocalReply reply = ReplyTo(command, outcome, targets, before);
   reply.precedes_data = precedes_data;
   return reply;
 }
@@ -149,14 +158,11 @@ LocalNamespace::Before LocalNamespace::Prepare(v1::Command& command,
   if (victim != nullptr && victim->open && before.victim != targets.closed) {
     command.add_holders(session_.value);
   }
-  if (std::optional<v1::InodeRecord> record = FindRecord(before.victim)) {
-    before.victim_attributes = std::move(*record->mutable_attributes());
-  }
   return before;
 }
 
-std::optional<Result<v1::Outcome>> LocalNamespace::Apply(v1::Command& command,
-                                                         v1::QueuedChange& change) {
+std::optional<Result<LocalNamespace::Applied>> LocalNamespace::Apply(v1::Command& command,
+                                                                     v1::QueuedChange& change) {
   (void)rows_.TakeMissing();
   Result<MetadataTransaction> txn = MetadataTransaction::Begin(rows_);
   if (!txn) return std::nullopt;
@@ -174,12 +180,13 @@ std::optional<Result<v1::Outcome>> LocalNamespace::Apply(v1::Command& command,
   const bool declined = !txn->store_status().ok() || NeedsLeader(outcome) || CutsChunks(changes);
   if (declined || !outcome) {
     rows_.Drop(made);
-    return declined ? std::nullopt : std::optional(outcome);
+    if (declined) return std::nullopt;
+    return Result<Applied>(Fail(outcome.error()));
   }
 
   if (made != InodeId() && ++ids_.front().next == ids_.front().end) ids_.erase(ids_.begin());
   for (auto& [key, value] : changes) {
-    DelegatedInode* changed = rows_.Find(DelegatedRows::InodeOfKey(key));
+    DelegatedInode* changed = rows_.Find(OwnerOfRow(key));
     if (changed != nullptr) changed->last_change = queue_.newest() + 1;
     rows_.Write(key, std::move(value));
   }
@@ -193,39 +200,37 @@ std::optional<Result<v1::Outcome>> LocalNamespace::Apply(v1::Command& command,
   change.set_command(command.SerializeAsString());
   change.set_inode(checked.value);
   change.set_version(record ? record->attributes().version() : 0);
-  return outcome;
+  txn->EndChange(command.time());
+  return Applied{*std::move(outcome), std::move(txn->TakeChangeSets().front())};
 }
 
-// Does for opens and leases what the leader does after such a command.
-void LocalNamespace::NoteUses(const v1::Command& command, const v1::Outcome& outcome,
-                              const Before& before, v1::QueuedChange& change) {
-  const CommandTargets targets = TargetsOf(command);
-  if (targets.closed != InodeId()) {
-    rows_.Find(targets.closed)->open = false;
-    NoteUse(targets.closed, change);
+// The leader is told of each inode whose use or names have changed. If the change is lost, that
+// also tells which inodes it was about.
+void LocalNamespace::FollowChanges(const ChangeSet& changes, v1::QueuedChange& change) {
+  absl::InlinedVector<InodeId, 2> noted;
+  const auto note = [&](InodeId inode) {
+    if (std::ranges::find(noted, inode) == noted.end()) noted.push_back(inode);
+  };
+  for (const FileUse& use : changes.uses) {
+    DelegatedInode& state = *rows_.Find(use.inode);
+    bool& flag = use.kind == FileUse::Kind::kOpened ? state.open : state.writes;
+    const bool now = use.kind != FileUse::Kind::kEndedWriting;
+    if (std::exchange(flag, now) != now) note(use.inode);
   }
-  if (command.has_rename() && before.source != before.victim) {
-    NoteUse(before.source, change);  // If the change is lost, this tells which inode had moved.
-    rows_.Find(before.source)->parent = targets.entries.back().directory;
-    if (before.victim != InodeId())
-      rows_.Find(before.victim)->parent = targets.entries[0].directory;
+  for (const NameChange& name : changes.removed_names) note(name.inode);
+  for (const InodeChange& inode : changes.inodes) {
+    if (!inode.before) note(inode.inode);
   }
-  const InodeId inode(outcome.inode());
-  DelegatedInode* state = rows_.Find(inode);
-  if (state == nullptr) return;
-  state->last_change = queue_.newest() + 1;
-  const DelegatedInode old = *state;
-  if (command.has_create() || command.has_open_truncate()) state->open = true;
-  if (command.has_create()) state->writes = (command.create().flags() & O_ACCMODE) != O_RDONLY;
-  if (command.has_extend()) state->writes = true;
-  if (command.commit_write().last()) state->writes = false;
-  const bool same_use = state->open == old.open && state->writes == old.writes;
-  if (same_use && !MakesInode(command) && !RemovesName(command)) return;
-  NoteUse(inode, change);
-  // A program may have such an inode open, and the leader shows it the attributes from then on.
-  const uint32_t mode = before.victim_attributes.mode();
-  if (state->gone && !S_ISREG(mode) && !S_ISLNK(mode)) {
-    *change.mutable_uses()->rbegin()->mutable_removed() = before.victim_attributes;
+  for (const NameChange& name : changes.added_names) {
+    if (!changes.removed_names.empty()) rows_.Find(name.inode)->parent = name.directory;
+  }
+  for (const InodeId inode : noted) {
+    NoteUse(inode, change);
+    // A leader of release 0.2 shows these attributes to a program that has the inode open.
+    for (const v1::Attributes& vanished : changes.vanished) {
+      if (vanished.inode() != inode.value) continue;
+      *change.mutable_uses()->rbegin()->mutable_removed() = vanished;
+    }
   }
 }
 
@@ -295,8 +300,8 @@ bool LocalNamespace::Close(InodeId inode, bool ends_intent) {
   if (!record) return false;
   const auto run = [&](v1::Command command, bool open) {
     v1::QueuedChange change;
-    const std::optional<Result<v1::Outcome>> outcome = Apply(command, change);
-    if (!outcome || !*outcome) return false;
+    const std::optional<Result<Applied>> applied = Apply(command, change);
+    if (!applied || !*applied) return false;
     DelegatedInode& state = *rows_.Find(inode);
     state.open = state.open && open;
     state.writes = false;

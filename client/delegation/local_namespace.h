@@ -12,6 +12,7 @@
 #include "client/delegation/delegated_rows.h"
 #include "common/clock.h"
 #include "common/status.h"
+#include "namespace/rows/change_set.h"
 
 namespace cairn::client {
 
@@ -68,7 +69,10 @@ class LocalNamespace {
   struct Before {
     InodeId source;  // Only a rename has one.
     InodeId victim;
-    v1::Attributes victim_attributes;
+  };
+  struct Applied {
+    v1::Outcome outcome;
+    ChangeSet changes;
   };
 
   std::optional<LocalReply> Lock(v1::Command command, InodeId& missing);
@@ -77,9 +81,8 @@ class LocalNamespace {
   bool PrecedesData(const v1::Command& command, InodeId inode) const;
   Before Prepare(v1::Command& command, const CommandTargets& targets) const;
   // Runs the operation, and writes its rows if it succeeds.
-  std::optional<Result<v1::Outcome>> Apply(v1::Command& command, v1::QueuedChange& change);
-  void NoteUses(const v1::Command& command, const v1::Outcome& outcome, const Before& before,
-                v1::QueuedChange& change);
+  std::optional<Result<Applied>> Apply(v1::Command& command, v1::QueuedChange& change);
+  void FollowChanges(const ChangeSet& changes, v1::QueuedChange& change);
   void NoteUse(InodeId inode, v1::QueuedChange& change);
   void SetOpen(InodeId inode, bool open);
   LocalReply ReplyTo(const v1::Command& command, const v1::Outcome& outcome,

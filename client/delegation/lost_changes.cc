@@ -4,6 +4,7 @@
 
 #include "cairn/v1/command.pb.h"
 #include "client/delegation/commands.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {
@@ -46,7 +47,7 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
                          KnownPaths paths) {
   for (const auto& [key, value] : rows.all()) {
     v1::DentryRecord entry;
-    const InodeId directory = DelegatedRows::InodeOfKey(key);
+    const InodeId directory = OwnerOfRow(key);
     if (key.starts_with(schema::DentryPrefix(directory)) && entry.ParseFromString(value)) {
       paths.Note(InodeId(entry.inode()), directory, entry.name());
     }

@@ -14,7 +14,7 @@
 #include "common/data_directory.h"
 #include "common/printable.h"
 #include "metaserver/backup/snapshot_source.h"
-#include "metaserver/cluster/metaserver_address.h"
+#include "metaserver/group/metaserver_address.h"
 #include "metaserver/replicated_state.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/state_hash.h"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "metaserver/cluster/countdown.h"
+#include "metaserver/reclaim/countdown.h"
 
 namespace cairn {
 namespace {

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "metaserver/backup/restore_plan.h"
-#include "metaserver/cluster/chunk_inspector.h"
+#include "metaserver/reclaim/chunk_inspector.h"
 
 namespace cairn {
 

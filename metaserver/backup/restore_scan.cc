@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "metaserver/cluster/file_paths.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/reclaim/chunk_need.h"
+#include "metaserver/search/file_paths.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -105,7 +106,9 @@ Status RestoreScan::Step() {
       files_.empty() ? v1::InodeRecord::default_instance() : files_.front();
   const uint64_t inode = file.attributes().inode();
   // A file without a name is about to be removed, so its chunks do not matter.
-  const bool matters = IsRegularFile(file) && file.attributes().links() > 0;
+  ASSIGN_OR_RETURN(const ChunkNeed need,
+                   FindChunkNeed(*parts_.state->View(), InodeId(inode), &file));
+  const bool matters = need == ChunkNeed::kFile;
   if (!files_.empty() && (copies_.empty() || inode < copies_.begin()->second.inode())) {
     if (matters) FinishFile(file);
     files_.pop_front();

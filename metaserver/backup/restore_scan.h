@@ -10,9 +10,9 @@
 
 #include "cairn/v1/backup.pb.h"
 #include "metaserver/backup/disk_inventory.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {

@@ -4,9 +4,11 @@
 #include <vector>
 
 #include "common/logging.h"
+#include "common/printable.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/operations/restore.h"
 #include "metaserver/placement/group_row.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -80,7 +82,12 @@ Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
     v1::SnapshotBlock::Row row;
     ASSIGN_OR_RETURN(const bool found, rows.Next(*row.mutable_key(), *row.mutable_value()));
     if (!found) break;
-    if (!BelongsInSnapshot(row.key())) continue;
+    const RowKind* kind = FindRowKind(row.key());
+    if (kind == nullptr) {
+      return Fail(ErrorCode::kCorruption, "the metadata holds a row of the unknown kind \"{}\"",
+                  Printable(row.key().substr(0, 1)));
+    }
+    if (!kind->is_in_backup) continue;
     if (row.key().starts_with(schema::kGroupPrefix)) {
       v1::PlacementGroup group;
       RETURN_IF_ERROR(ParseRow(row.key(), row.value(), group));

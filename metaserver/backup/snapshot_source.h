@@ -12,8 +12,8 @@
 
 #include "cairn/v1/backup.pb.h"
 #include "common/clock.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/metadata_guard.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/store/view_rows.h"
 

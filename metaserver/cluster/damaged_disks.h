@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cairn/v1/command.pb.h"
-#include "metaserver/cluster/map_cache.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/placement/group_row.h"
 
 namespace cairn {

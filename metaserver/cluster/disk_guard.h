@@ -10,10 +10,10 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/cluster.pb.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/cluster/stamp_check.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 
 namespace cairn {
 

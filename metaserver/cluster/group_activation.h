@@ -6,8 +6,8 @@
 
 #include "cairn/v1/cluster.pb.h"
 #include "common/status.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {

@@ -3,7 +3,7 @@
 
 #include "cairn/v1/cluster.pb.h"
 #include "common/status.h"
-#include "metaserver/cluster/map_cache.h"
+#include "metaserver/map/map_cache.h"
 
 namespace cairn {
 

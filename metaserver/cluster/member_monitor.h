@@ -13,8 +13,8 @@
 #include "common/ids.h"
 #include "common/periodic_thread.h"
 #include "common/status.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {

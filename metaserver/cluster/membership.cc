@@ -7,9 +7,9 @@
 #include "common/logging.h"
 #include "common/printable.h"
 #include "metaserver/cluster/join_check.h"
-#include "metaserver/cluster/map_pages.h"
-#include "metaserver/cluster/metaserver_address.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/group/metaserver_address.h"
+#include "metaserver/map/map_pages.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/plan_members.h"
 

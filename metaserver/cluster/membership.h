@@ -11,10 +11,10 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "metaserver/cluster/disk_guard.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/member_reports.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/admission.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/logging.h"
-#include "metaserver/cluster/map_pages.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/map/map_pages.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_shunning.h"
 #include "metaserver/placement/plan_slow_members.h"

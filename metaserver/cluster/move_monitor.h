@@ -12,8 +12,8 @@
 #include "common/clock.h"
 #include "common/periodic_thread.h"
 #include "common/status.h"
-#include "metaserver/cluster/cluster_shape.h"
-#include "metaserver/cluster/repair_forecast.h"
+#include "metaserver/map/cluster_shape.h"
+#include "metaserver/repair/repair_forecast.h"
 
 namespace cairn {
 

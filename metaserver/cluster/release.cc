@@ -6,9 +6,9 @@
 #include <map>
 #include <utility>
 
-#include "metaserver/cluster/repair_state.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
+#include "metaserver/repair/repair_state.h"
 
 namespace cairn {
 namespace {

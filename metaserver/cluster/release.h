@@ -5,8 +5,8 @@
 
 #include "cairn/v1/command.pb.h"
 #include "common/ids.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 
 namespace cairn {
 

@@ -20,11 +20,11 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
-#include "metaserver/cluster/copy_tally.h"
-#include "metaserver/cluster/probation.h"
-#include "metaserver/cluster/slow_disks.h"
+#include "metaserver/ailing/probation.h"
+#include "metaserver/ailing/slow_disks.h"
 #include "metaserver/placement/plan_members.h"
 #include "metaserver/placement/plan_moves.h"
+#include "metaserver/repair/copy_tally.h"
 
 namespace cairn {
 

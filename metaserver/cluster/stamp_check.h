@@ -7,7 +7,7 @@
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/records.pb.h"
 #include "common/clock.h"
-#include "metaserver/cluster/map_cache.h"
+#include "metaserver/map/map_cache.h"
 
 namespace cairn {
 

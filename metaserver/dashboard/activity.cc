@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/cluster/file_paths.h"
+#include "metaserver/search/file_paths.h"
 #include "monitoring/activity_counter.h"
 #include "namespace/rows/rows.h"
 #include "rpc/activity_load.h"

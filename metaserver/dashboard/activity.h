@@ -4,7 +4,7 @@
 #include <map>
 
 #include "cairn/v1/admin.pb.h"
-#include "metaserver/cluster/health.h"
+#include "metaserver/diagnosis/health.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn {

@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "metaserver/cluster/cluster_resources.h"
-#include "metaserver/cluster/file_search.h"
 #include "metaserver/dashboard/redundancy.h"
 #include "metaserver/dashboard/tree_sums.h"
+#include "metaserver/map/cluster_resources.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/search/file_search.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cairn/v1/admin.pb.h"
-#include "metaserver/cluster/health.h"
+#include "metaserver/diagnosis/health.h"
 
 namespace cairn {
 

@@ -6,7 +6,7 @@
 
 #include "cairn/v1/monitoring.pb.h"
 #include "common/status.h"
-#include "metaserver/cluster/tree_walk.h"
+#include "metaserver/search/tree_walk.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn {

@@ -23,6 +23,7 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
     return locked.code() == 0 ? OkStatus() : Status(ErrorCode::kWouldBlock, locked.message());
   }
   RETURN_IF_ERROR(RunDelegable(command, txn));
+  txn.EndChange(command.time());
   if (command.has_make_directory() && !DelegationBugIs(DelegationBug::kNewDirectoryHasNoRow)) {
     txn.PutBytes(schema::DelegationKey(session, InodeId(command.new_inode())), "");
   }

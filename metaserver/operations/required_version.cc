@@ -6,7 +6,7 @@
 namespace cairn {
 
 uint32_t RequiredVersion(const v1::Command& command) {
-  return TraitsOf(command).version;
+  return TraitsOf(command).operation.version;
 }
 
 Status CheckRequiredVersion(const v1::Command& command, const v1::StateRecord& state) {

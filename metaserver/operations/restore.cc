@@ -12,6 +12,7 @@
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/pools.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -56,18 +57,11 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransact
   return OkStatus();
 }
 
-// The readers of these rows take numbers out of their keys without looking at the length.
-bool HasWholeKey(std::string_view key) {
-  constexpr size_t kNumberBytes = 8;
-  if (key.starts_with('d')) return key.size() > 1 + 2 * kNumberBytes;
-  if (key.starts_with('x')) return key.size() > 1 + kNumberBytes;
-  return key.find_first_of("ioteE") != 0 || key.size() == 1 + kNumberBytes;
-}
-
 Status LoadSnapshotRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn) {
   const std::string& key = row.key();
   const bool bad_disk_row = key.starts_with('u') && row.value().size() != sizeof(uint64_t);
-  if (!BelongsInSnapshot(key) || !HasWholeKey(key) || bad_disk_row) {
+  // The readers of rows take numbers out of their keys without looking at the length.
+  if (!IsWholeKey(key) || !FindRowKind(key)->is_in_backup || bad_disk_row) {
     return Status(ErrorCode::kCorruption, "the snapshot holds a row that no metaserver saves");
   }
   if (key.starts_with(schema::kInodePrefix)) {
@@ -222,11 +216,6 @@ Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
 }
 
 }  // namespace
-
-bool BelongsInSnapshot(std::string_view key) {
-  constexpr std::string_view kLettersLeftOut = "sSRclLfkPw";  // See rows/schema.h.
-  return !key.empty() && kLettersLeftOut.find(key.front()) == std::string_view::npos;
-}
 
 std::vector<std::string> ReplacedClusters(const v1::StateRecord& state) {
   std::vector<std::string> replaced(state.former_clusters().begin(), state.former_clusters().end());

@@ -15,10 +15,6 @@ namespace cairn {
 // cluster has left on its chunks.
 inline constexpr uint64_t kRestoreGenerationStep = uint64_t{1} << 32;
 
-// False for the state row, which the header carries, and for rows that mean nothing in another
-// cluster: sessions with their replies and locks, fences, token keys and the repair record.
-bool BelongsInSnapshot(std::string_view key);
-
 // The ids of the clusters whose disks this one has taken over for good.
 std::vector<std::string> ReplacedClusters(const v1::StateRecord& state);
 

@@ -8,7 +8,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/admin.pb.h"
 #include "common/thread.h"
-#include "metaserver/cluster/chunk_check.h"
+#include "metaserver/reclaim/chunk_check.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {

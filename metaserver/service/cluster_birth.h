@@ -6,7 +6,7 @@
 #include "cairn/v1/admin.pb.h"
 #include "common/data_directory.h"
 #include "common/status.h"
-#include "metaserver/cluster/map_cache.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {

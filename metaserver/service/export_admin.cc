@@ -7,9 +7,9 @@
 
 #include "cairn/v1/admin.pb.h"
 #include "common/logging.h"
+#include "metaserver/access/export_scope.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/cluster/where.h"
-#include "metaserver/service/export_scope.h"
+#include "metaserver/search/where.h"
 #include "namespace/rows/scan_rows.h"
 #include "rpc/roles.h"
 

@@ -7,11 +7,11 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
-#include "metaserver/cluster/map_pages.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/cluster/where.h"
+#include "metaserver/map/map_pages.h"
 #include "metaserver/operations/command_table.h"
 #include "metaserver/placement/plan_groups.h"
+#include "metaserver/search/where.h"
 
 namespace cairn {
 namespace {

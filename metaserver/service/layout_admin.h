@@ -1,8 +1,8 @@
 // The Admin call that says what new files of a directory get.
 #pragma once
 
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/lease_table.h"
 #include "rpc/dispatcher.h"

@@ -6,8 +6,8 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
-#include "metaserver/cluster/lock_listing.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/locks/lock_listing.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {

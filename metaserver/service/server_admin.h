@@ -2,8 +2,8 @@
 // happened.
 #pragma once
 
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 #include "rpc/dispatcher.h"
 

@@ -5,8 +5,8 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "metaserver/service/leader_call.h"
-#include "metaserver/service/peer_rights.h"
 #include "rpc/method_table.h"
+#include "rpc/peer_trust.h"
 
 namespace cairn {
 namespace {

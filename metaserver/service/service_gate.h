@@ -1,5 +1,5 @@
 // What the carriers serve: the namespace and the chunkservers' calls on the leader of a founded
-// cluster alone; to a peer that is not trusted (peer_rights.h) the namespace alone.
+// cluster alone; to a peer that is not trusted (rpc/peer_trust.h) the namespace alone.
 #pragma once
 
 #include "common/thread_pool.h"

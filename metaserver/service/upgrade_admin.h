@@ -1,9 +1,9 @@
 // The Admin calls that raise the cluster version (decision 0015).
 #pragma once
 
-#include "metaserver/cluster/map_cache.h"
-#include "metaserver/cluster/metaserver_group.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/group/metaserver_group.h"
+#include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
 #include "rpc/dispatcher.h"
 

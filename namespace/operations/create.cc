@@ -38,6 +38,8 @@ Result<v1::Outcome> Create(const v1::Command& command, MetadataTransaction& txn)
   ASSIGN_OR_RETURN(v1::InodeRecord child, NewInode(command, txn, parent, request.caller(), mode,
                                                    request.umask()));
   RETURN_IF_ERROR(AddFileMap(command, txn, parent, child));
+  txn.NoteUse(FileUse::Kind::kOpened, SessionId(request.id().session()),
+              InodeId(command.new_inode()));
   // Who makes a file writes it next, and all of that is past its size (rule L5).
   if (request.id().session() != 0 && (request.flags() & O_ACCMODE) != O_RDONLY) {
     v1::ChunkRun chunks;

@@ -19,7 +19,7 @@ bool RemoveSession(Sessions& sessions, SessionId session) {
   return true;
 }
 
-// At the end: a new leader takes the last one for the writer (MetadataService::RestoreLeases).
+// At the end: a new leader takes the last one for the writer (SessionKeeper::RestoreLeases).
 void AddSession(Sessions& sessions, SessionId session) {
   RemoveSession(sessions, session);
   sessions.Add(session.value);
@@ -51,6 +51,7 @@ Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
   record.set_shared(shared);
   if (chunks.count() > 0) AddChunks(chunks, *record.mutable_runs());
   txn.Put(key, record);
+  txn.NoteUse(FileUse::Kind::kBeganWriting, session, inode);
   return OkStatus();
 }
 
@@ -58,6 +59,7 @@ Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataT
   const std::string key = schema::ExtendKey(InodeId(inode.attributes().inode()));
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, key));
   if (!row || !RemoveSession(*row->mutable_sessions(), session)) return false;
+  txn.NoteUse(FileUse::Kind::kEndedWriting, session, InodeId(inode.attributes().inode()));
   if (row->sessions().empty()) {
     txn.Erase(key);
     return false;

@@ -18,7 +18,7 @@ Result<v1::Outcome> RemoveDirectory(const v1::Command& command, MetadataTransact
   ASSIGN_OR_RETURN(const bool empty, IsEmptyDirectory(txn, InodeId(entry.inode())));
   if (!empty) return Fail(ErrorCode::kNotEmpty, "directory {}", entry.inode());
 
-  txn.RemoveEntry(parent_id, request.name());
+  txn.RemoveEntry(parent_id, request.name(), InodeId(entry.inode()));
   txn.RemoveInode(victim);
   parent.mutable_attributes()->set_links(parent.attributes().links() - 1);  // the victim's ".."
   MarkModified(parent, command.time());

@@ -143,6 +143,8 @@ Result<v1::Outcome> Exchange(const v1::Command& command, Move& move, MetadataTra
   if (IsDirectory(*move.target)) AddLinks(move.to_parent(), -1);
   const InodeId from(request.parent());
   const InodeId to(request.new_parent());
+  txn.RemoveEntry(from, request.name(), InodeId(move.source.attributes().inode()));
+  txn.RemoveEntry(to, request.new_name(), InodeId(move.target->attributes().inode()));
   PlaceUnder(from, move.to_parent(), request.new_name(), move.source, command.time(), txn);
   PlaceUnder(to, move.from_parent, request.name(), *move.target, command.time(), txn);
   StoreParents(move, command.time(), txn);
@@ -154,6 +156,7 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
   v1::Outcome outcome;
   if (move.target) {
     outcome.set_inode(move.target->attributes().inode());
+    txn.RemoveEntry(InodeId(request.new_parent()), request.new_name(), InodeId(outcome.inode()));
     if (IsDirectory(*move.target)) {
       AddLinks(move.to_parent(), -1);
       txn.RemoveInode(*move.target);
@@ -163,7 +166,8 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
       outcome.set_still_open(still_open);
     }
   }
-  txn.RemoveEntry(InodeId(request.parent()), request.name());
+  txn.RemoveEntry(InodeId(request.parent()), request.name(),
+                  InodeId(move.source.attributes().inode()));
   if (IsDirectory(move.source)) AddLinks(move.from_parent, -1);
   PlaceUnder(InodeId(request.parent()), move.to_parent(), request.new_name(), move.source,
              command.time(), txn);

@@ -18,7 +18,7 @@ Result<v1::Outcome> Unlink(const v1::Command& command, MetadataTransaction& txn)
   RETURN_IF_ERROR(CheckSticky(parent.attributes(), victim.attributes(), request.caller()));
   if (IsDirectory(victim)) return Fail(ErrorCode::kIsDirectory, "inode {}", entry.inode());
 
-  txn.RemoveEntry(parent_id, request.name());
+  txn.RemoveEntry(parent_id, request.name(), InodeId(entry.inode()));
   RemoveParent(parent_id, victim);
   MarkModified(parent, command.time());
   txn.StoreInode(parent);

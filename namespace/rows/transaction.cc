@@ -25,6 +25,16 @@ Status DropErasesOfAbsentRows(const ReadView& before, RowChanges& changes) {
   return OkStatus();
 }
 
+InodeSummary SummaryOf(const v1::InodeRecord& inode) {
+  const v1::Attributes& attributes = inode.attributes();
+  return {.mode = attributes.mode(),
+          .uid = attributes.uid(),
+          .gid = attributes.gid(),
+          .links = attributes.links(),
+          .parent = InodeId(inode.parent()),
+          .size_bytes = attributes.size()};
+}
+
 }  // namespace
 
 Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {
@@ -54,15 +64,28 @@ void MetadataTransaction::PutNumber(std::string key, uint64_t value) {
   rows_.Put(std::move(key), schema::NumberValue(value));
 }
 
+// The operation has read the same row without an error, and one of the store is remembered.
+std::optional<InodeSummary> MetadataTransaction::SummaryOfStored(InodeId inode) const {
+  const auto stored = LoadRow<v1::InodeRecord>(*this, schema::InodeKey(inode));
+  return stored && *stored ? std::optional(SummaryOf(**stored)) : std::nullopt;
+}
+
+void MetadataTransaction::PutInode(v1::InodeRecord& inode,
+                                   const std::optional<InodeSummary>& before) {
+  v1::Attributes& attributes = *inode.mutable_attributes();
+  const InodeId id(attributes.inode());
+  attributes.set_version(attributes.version() + 1);
+  change_.inodes.push_back({id, before, SummaryOf(inode)});
+  Put(schema::InodeKey(id), inode);
+}
+
 void MetadataTransaction::AddInode(v1::InodeRecord& inode) {
   state_.set_inode_count(state_.inode_count() + 1);
-  StoreInode(inode);
+  PutInode(inode, std::nullopt);
 }
 
 void MetadataTransaction::StoreInode(v1::InodeRecord& inode) {
-  v1::Attributes& attributes = *inode.mutable_attributes();
-  attributes.set_version(attributes.version() + 1);
-  Put(schema::InodeKey(InodeId(attributes.inode())), inode);
+  PutInode(inode, SummaryOfStored(InodeId(inode.attributes().inode())));
 }
 
 void MetadataTransaction::StoreAccessTime(const v1::InodeRecord& inode) {
@@ -76,6 +99,8 @@ void MetadataTransaction::ChangeSize(v1::InodeRecord& inode, uint64_t size_bytes
 
 void MetadataTransaction::RemoveInode(const v1::InodeRecord& inode) {
   const InodeId id(inode.attributes().inode());
+  change_.inodes.push_back({id, SummaryOfStored(id), std::nullopt});
+  if (!IsRegularFile(inode) && !IsSymlink(inode)) change_.vanished.push_back(inode.attributes());
   state_.set_inode_count(state_.inode_count() - 1);
   if (IsRegularFile(inode)) {
     state_.set_file_bytes(state_.file_bytes() - inode.attributes().size());
@@ -102,20 +127,30 @@ void MetadataTransaction::AddEntry(InodeId parent, std::string_view name, InodeI
   entry.set_mode(mode & S_IFMT);
   entry.set_name(name.data(), name.size());
   Put(schema::DentryKey(parent, name), entry);
+  change_.added_names.push_back({parent, std::move(*entry.mutable_name()), child});
 }
 
-void MetadataTransaction::RemoveEntry(InodeId parent, std::string_view name) {
+void MetadataTransaction::RemoveEntry(InodeId parent, std::string_view name, InodeId child) {
   Erase(schema::DentryKey(parent, name));
+  change_.removed_names.push_back({parent, std::string(name), child});
+}
+
+const ChangeSet& MetadataTransaction::EndChange(const v1::Time& time) {
+  change_.time = {time.seconds(), time.nanoseconds()};
+  return ended_changes_.emplace_back(std::exchange(change_, {}));
 }
 
 void MetadataTransaction::Mark() {
   rows_.Mark();
   marked_state_ = state_;
+  ended_changes_.clear();
 }
 
 void MetadataTransaction::RollBack() {
   rows_.RollBack();
   state_ = marked_state_;
+  change_ = {};
+  ended_changes_.clear();
 }
 
 Result<RowChanges> MetadataTransaction::Finish() {

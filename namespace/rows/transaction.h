@@ -4,8 +4,11 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "cairn/v1/records.pb.h"
+#include "namespace/rows/change_set.h"
 #include "namespace/rows/overlay.h"
 #include "namespace/rows/read_view.h"
 #include "namespace/rows/rows.h"
@@ -38,6 +41,8 @@ class MetadataTransaction final : public ReadView {
   void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }
   void Erase(std::string key) { rows_.Erase(std::move(key)); }
 
+  // Only the following methods may write inodes and names, because they fill the ChangeSet.
+
   // A new inode: its version becomes 1 and the counters include it.
   void AddInode(v1::InodeRecord& inode);
   // A changed inode: its version grows by one. Its size is that of the stored row plus what
@@ -51,9 +56,17 @@ class MetadataTransaction final : public ReadView {
   void RemoveInode(const v1::InodeRecord& inode);
 
   void AddEntry(InodeId parent, std::string_view name, InodeId child, uint32_t mode);
-  void RemoveEntry(InodeId parent, std::string_view name);
+  void RemoveEntry(InodeId parent, std::string_view name, InodeId child);
+  void NoteUse(FileUse::Kind kind, SessionId session, InodeId inode) {
+    change_.uses.push_back({kind, session, inode});
+  }
 
-  // A command begins; RollBack() takes back everything since, counters included.
+  // An operation has succeeded, so its ChangeSet is complete. A batch of a mount has many.
+  const ChangeSet& EndChange(const v1::Time& time);
+  // Returns those that have ended since Mark(), in order.
+  std::vector<ChangeSet> TakeChangeSets() { return std::exchange(ended_changes_, {}); }
+
+  // A command begins; RollBack() takes back everything since, counters and ChangeSets included.
   void Mark();
   void RollBack();
 
@@ -67,11 +80,15 @@ class MetadataTransaction final : public ReadView {
   MetadataTransaction(const ReadView& base, v1::StateRecord state)
       : base_(&base), rows_(base), state_(state), marked_state_(std::move(state)) {}
   void EraseAll(const std::string& prefix);
+  std::optional<InodeSummary> SummaryOfStored(InodeId inode) const;
+  void PutInode(v1::InodeRecord& inode, const std::optional<InodeSummary>& before);
 
   const ReadView* base_;
   Overlay rows_;
   v1::StateRecord state_;
   v1::StateRecord marked_state_;
+  ChangeSet change_;  // It is that of the operation under way.
+  std::vector<ChangeSet> ended_changes_;
   mutable Status store_status_;
 };
 

@@ -1,7 +1,7 @@
 add_subdirectory(backup)
 add_subdirectory(dashboard)
 add_subdirectory(operations)
-add_subdirectory(service)
+add_subdirectory(requests)
 add_subdirectory(sessions)
 add_subdirectory(store)
 cairn_test(cairn_metaserver_state_test

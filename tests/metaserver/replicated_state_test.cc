@@ -222,14 +222,15 @@ TEST_F(ReplicatedStateTest, ObserversHearOfWhatIsAppliedAndOfTheMap) {
   auto state = OpenOn(MakeMemoryStore());
   int applied = 0;
   int map_changes = 0;
-  state->OnApplied([&](const v1::Command&, const v1::Outcome&) { ++applied; });
+  state->Subscribe([&](const ReplicatedState::AppliedCommand&) { ++applied; });
+  state->Subscribe([&](const ReplicatedState::AppliedCommand&) { applied += 10; });
   state->OnMapChanged([&](const RowChanges*) { ++map_changes; });
   state->ProposeAndWait(Found()).value();
   EXPECT_EQ(map_changes, 1);
   v1::Command reserve;
   reserve.mutable_reserve_inodes()->set_count(1);
   state->ProposeAndWait(reserve).value();
-  EXPECT_EQ(applied, 2);
+  EXPECT_EQ(applied, 22);
   EXPECT_EQ(map_changes, 1);
 }
 

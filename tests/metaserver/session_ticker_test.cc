@@ -21,7 +21,7 @@ class SessionTickerTest : public StampedCluster {
   void RunAndTick(Duration time) {
     for (Duration passed{0}; passed < time; passed += 1s) {
       Run(1s);
-      SessionTicker ticker({&service_, &notices_, &leases_, &tokens_, &locks_,
+      SessionTicker ticker({&service_.keeper(), &notices_, &leases_, &tokens_, &locks_,
                             &membership_->metadata_guard(), NoFences});
       ticker.Tick();
     }

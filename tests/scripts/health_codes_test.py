@@ -14,11 +14,11 @@ NAMES = {code.name for code in CODES}
 # These words only look like health codes. Events are stored, so their codes must never change.
 OTHER_MEANINGS = {
     ("cli/repair/scrub_status.cc", "LOST"),  # the title of a column
-    ("metaserver/cluster/chunk_check.cc", "LOST"),  # a finding of fsck
-    ("metaserver/cluster/timeline.cc", "SERVER_SLOW"),  # an event
+    ("metaserver/reclaim/chunk_check.cc", "LOST"),  # a finding of fsck
+    ("metaserver/diagnosis/timeline.cc", "SERVER_SLOW"),  # an event
     ("metaserver/operations/join_server.cc", "DISK_DAMAGED"),  # an event
     ("metaserver/operations/note_fault.cc", "META_OUTDATED"),  # an event
-    ("metaserver/service/loss_reports.h", "WRITES_LOST"),  # an event
+    ("metaserver/requests/loss_reports.h", "WRITES_LOST"),  # an event
 }
 
 

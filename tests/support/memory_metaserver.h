@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/service/metadata_service.h"
+#include "metaserver/requests/metadata_service.h"
 #include "tests/support/memory_log.h"
 
 namespace cairn::testing {
@@ -25,7 +25,7 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
         service_(*state_, sessions_, notices_, leases_, *this, *this, tokens_) {
     state_->OnAdmissionChange(
         [this](bool shown) { shown ? admission_.EndChange() : admission_.BeginChange(); });
-    service_.OnLeadership(term);
+    service_.keeper().OnLeadership(term);
     service_.Register(dispatcher_);
     if (state_->IsBorn()) return;
     v1::Command command;
@@ -43,8 +43,8 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
 
   // There are no chunkservers, so every fence has passed at once.
   void Tick() {
-    service_.TendLeases(UINT64_MAX);
-    service_.ExpireSilentSessions();
+    service_.keeper().TendLeases(UINT64_MAX);
+    service_.keeper().ExpireSilentSessions();
   }
 
   const Dispatcher& dispatcher() const { return dispatcher_; }

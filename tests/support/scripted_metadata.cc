@@ -95,7 +95,7 @@ ScriptedMetadata::~ScriptedMetadata() {
 // The fake chunkservers need no time to learn of a fence.
 void ScriptedMetadata::Tick() {
   absl::MutexLock lock(&mu_);
-  leader_->service().TendLeases(/*passed_fences=*/UINT64_MAX);
+  leader_->service().keeper().TendLeases(/*passed_fences=*/UINT64_MAX);
 }
 
 // ---- Calls of mounts ----
@@ -162,14 +162,15 @@ void ScriptedMetadata::SetNearFull(bool near_full) {
 
 void ScriptedMetadata::BeginNewTerm() {
   absl::MutexLock lock(&mu_);
-  leader_->service().OnLeadership(Term(++term_));
+  leader_->service().keeper().OnLeadership(Term(++term_));
 }
 
 void ScriptedMetadata::DropSessions() {
   {
     absl::MutexLock lock(&mu_);
     for (const SessionId session : Sessions()) {
-      leader_->service().ShutOut(session, [](const Status& status) { CAIRN_CHECK(status.ok()); });
+      leader_->service().keeper().ShutOut(session,
+                                          [](const Status& status) { CAIRN_CHECK(status.ok()); });
     }
   }
   Tick();

@@ -141,7 +141,8 @@ class DelegationTest : public ::testing::Test {
   uint64_t LogEntries() { return LoadState(*leader_.state().View()).value().applied_index(); }
   Status Evict(SessionId session) {
     std::promise<Status> done;
-    leader_.service().ShutOut(session, [&](const Status& status) { done.set_value(status); });
+    leader_.service().keeper().ShutOut(session,
+                                       [&](const Status& status) { done.set_value(status); });
     return done.get_future().get();
   }
 

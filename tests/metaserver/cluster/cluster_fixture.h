@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/cluster/cluster_resources.h"
 #include "metaserver/cluster/group_activation.h"
-#include "metaserver/cluster/map_cache.h"
 #include "metaserver/cluster/member_monitor.h"
 #include "metaserver/cluster/membership.h"
 #include "metaserver/cluster/move_monitor.h"
 #include "metaserver/cluster/server_registry.h"
+#include "metaserver/map/cluster_resources.h"
+#include "metaserver/map/map_cache.h"
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_state.h"
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "metaserver/cluster/file_search.h"
+#include "metaserver/search/file_search.h"
 #include "namespace/locate.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/cluster/health.h"
+#include "metaserver/diagnosis/health.h"
 #include "namespace/rows/schema.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/cluster/cluster_fixture.h"

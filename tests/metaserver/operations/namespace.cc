@@ -31,6 +31,7 @@ v1::Outcome Namespace::Apply(const v1::Command& command) {
   auto txn = MetadataTransaction::Begin(*view);
   RequireOk(txn);
   v1::Outcome outcome = ApplyCommand(command, *txn);
+  last_changes_ = txn->TakeChangeSets();
   RequireOk(txn->store_status());
   RequireOk(store_->Write(ValueOf(txn->Finish()), false));
   return outcome;

@@ -102,6 +102,7 @@ class Namespace {
   }
   v1::StateRecord State() { return ValueOf(LoadState(*store_->View())); }
   KvStore& store() { return *store_; }
+  const std::vector<ChangeSet>& last_changes() const { return last_changes_; }
 
  private:
   struct Place {
@@ -127,6 +128,7 @@ class Namespace {
   }
 
   std::unique_ptr<KvStore> store_;
+  std::vector<ChangeSet> last_changes_;  // of the last command
   v1::Caller caller_;
   std::vector<uint64_t> holders_;
   uint64_t session_ = 0;

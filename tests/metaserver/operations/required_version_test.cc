@@ -22,6 +22,15 @@ TEST(CommandVersionsTest, OnlyCommandsOfTheFirstReleaseRunInVersionOne) {
   }
 }
 
+TEST(CommandTableTest, EveryCommandHasARow) {
+  const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
+  for (int i = 0; i < operations->field_count(); ++i) {
+    v1::Command command;
+    v1::Command::GetReflection()->MutableMessage(&command, operations->field(i));
+    EXPECT_NE(TraitsOf(command).operation.run, nullptr) << operations->field(i)->name();
+  }
+}
+
 TEST(CommandTableTest, RuleM3EveryCommandWithARequestIdRunsOnce) {
   const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
   int with_id = 0;

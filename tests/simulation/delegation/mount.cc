@@ -301,7 +301,7 @@ void Mount::Change(v1::Method method, Request request, int grants) {
   }
   const uint64_t ticket = cache_.Ticket();
   v1::Command command;
-  client::PutInto(command, request);
+  PutInto(command, request);
   *command.mutable_time() = client::ToTime(world_.clock.WallNow());
   std::optional<v1::DelegationRequest> wanted;
   if (const auto reply = cache_.IsRenewed() ? state_.Run(command, wanted) : std::nullopt) {

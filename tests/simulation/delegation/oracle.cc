@@ -25,7 +25,7 @@ RowChanges RowsOf(const ReadView& view, std::string_view prefix) {
 }
 
 bool ChangesTree(const v1::Command& command) {
-  const client::CommandTargets targets = client::TargetsOf(command);
+  const CommandTargets targets = TargetsOf(command);
   return targets.inode != InodeId() || !targets.entries.empty();
 }
 

@@ -67,7 +67,7 @@ class Simulation {
   void Step(bool may_call) {
     world_.clock.Advance(world_.random.Between(0ms, IsWaiting() ? 40ms : 6ms));
     if (eviction_ && world_.clock.Now() >= eviction_->time) {
-      leader_->service().ShutOut(eviction_->session, [](const Status&) {});
+      leader_->service().keeper().ShutOut(eviction_->session, [](const Status&) {});
       eviction_.reset();
     }
     if (cut_until_ && world_.clock.Now() >= *cut_until_) EndCut();

@@ -1,0 +1,52 @@
+#include "metaserver/reclaim/chunk_lookup.h"
+
+#include <algorithm>
+#include <set>
+
+#include "cairn/v1/methods.pb.h"
+#include "metaserver/reclaim/files_in_range.h"
+
+namespace cairn {
+namespace {
+
+constexpr int kMostChunksLookedUp = 1000;
+
+bool ListsChunk(const FileChunks& file, uint32_t index) {
+  return std::any_of(file.runs.begin(), file.runs.end(), [index](const v1::ChunkRun& run) {
+    return index >= run.first() && index - run.first() < run.count();
+  });
+}
+
+}  // namespace
+
+Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
+                                              const v1::LookUpChunksRequest& request) {
+  if (request.chunks_size() > kMostChunksLookedUp) {
+    return Fail(ErrorCode::kTooLarge, "{} chunks at once, at most {} are allowed",
+                request.chunks_size(), kMostChunksLookedUp);
+  }
+  std::set<InodeId> inodes;
+  for (const auto& chunk : request.chunks()) inodes.insert(InodeId(chunk.inode()));
+  ASSIGN_OR_RETURN(const auto files, LoadFiles(view, inodes));
+  v1::LookUpChunksResponse response;
+  for (const auto& chunk : request.chunks()) {
+    v1::ChunkUse& use = *response.add_uses();
+    const auto file = files.find(InodeId(chunk.inode()));
+    if (file == files.end() || file->second.need == ChunkNeed::kNobody) continue;
+    use.set_file_exists(true);
+    use.set_listed(ListsChunk(file->second, chunk.index()));
+    use.set_unlinked(file->second.need != ChunkNeed::kFile);
+    use.set_generation(file->second.generation);
+  }
+  return response;
+}
+
+void RegisterChunkLookup(Dispatcher& dispatcher, ReplicatedState& state) {
+  using LookUpCall = Call<v1::LookUpChunksRequest, v1::LookUpChunksResponse>;
+  dispatcher.Handle<v1::LookUpChunksRequest, v1::LookUpChunksResponse>(
+      v1::CLUSTER_LOOK_UP_CHUNKS, [&state](const LookUpCall& call) {
+        call.Finish(LookUpChunks(*state.View(), call.request()));
+      });
+}
+
+}  // namespace cairn

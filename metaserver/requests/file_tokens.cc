@@ -1,0 +1,80 @@
+#include "metaserver/requests/file_tokens.h"
+
+#include <fcntl.h>
+
+#include <optional>
+
+#include "common/logging.h"
+#include "namespace/rows/rows.h"
+#include "permissions/access.h"
+#include "rpc/chunk_token.h"
+
+namespace cairn {
+
+// The rights that the file lends may have changed since the open was checked.
+Result<v1::EntryResponse> FileTokens::WithToken(const Principal& principal, SessionId session,
+                                                uint32_t flags, Result<v1::EntryResponse> entry) {
+  if (!entry || !entry->has_file()) return entry;
+  const InodeId inode(entry->attributes().inode());
+  RETURN_IF_ERROR(authorizer_.CheckLends(principal, inode, flags & O_ACCMODE));
+  if ((TokenRights(flags) & kTokenWrite) != 0) sessions_.NoteOpenForWriting(session, inode);
+  entry->set_token(issuer_.Issue(session, inode, TokenRights(flags), entry->file().generation()));
+  return entry;
+}
+
+void FileTokens::AddReadToken(const Principal& principal, SessionId session,
+                              const v1::Caller& reader, v1::EntryResponse& entry) {
+  const v1::Attributes& attributes = entry.attributes();
+  const bool opens = !principal.is_local_user() && entry.lease() != v1::LEASE_NONE &&
+                     entry.file().has_layout() && attributes.links() > 0;
+  if (!opens || !CheckAccess(attributes, reader, kMayRead).ok()) return;
+  entry.set_token(
+      issuer_.Issue(session, InodeId(attributes.inode()), kTokenRead, entry.file().generation()));
+}
+
+// The token stands for the checks of an open. They are not repeated, because what was opened keeps
+// its rights.
+Status FileTokens::RegisterOpened(const Principal& principal, const v1::CloseRequest& request) {
+  if (request.opened().empty()) return OkStatus();
+  if (principal.is_local_user()) {
+    return Status::Error(ErrorCode::kPermission, "user {} opens nothing under lease",
+                         principal.user().uid());
+  }
+  if (request.opened_size() > kMostTokens) {
+    return Status::Error(ErrorCode::kTooLarge, "{} opened files, at most {}", request.opened_size(),
+                         kMostTokens);
+  }
+  const SessionId session(request.session());
+  size_t refused = 0;
+  for (const v1::OpenedFile& file : request.opened()) {
+    const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(file.token(), session);
+    const bool proven = claims && claims->inode() == file.inode();
+    if (!proven || !sessions_.RegisterReported(session, InodeId(file.inode()))) ++refused;
+  }
+  // An error would make the mount repeat the request, and hold up its closes.
+  if (refused > 0) LOG_WARN("open files not registered session={} count={}", session, refused);
+  return OkStatus();
+}
+
+// What was opened keeps its rights until it is closed, whatever becomes of the mode bits.
+std::string FileTokens::Renew(const ReadView& view, const Principal& principal, SessionId session,
+                              const std::string& token) {
+  const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(token, session);
+  if (!claims) return {};
+  const InodeId inode(claims->inode());
+  if (!sessions_.MayHold(session, inode)) return {};
+  const Result<v1::InodeRecord> file = LoadInode(view, inode);
+  if (!file) return {};
+  const bool writes = (claims->rights() & kTokenWrite) != 0;
+  if (writes && sessions_.IsOnlyReported(session, inode)) return {};
+  if (writes && !authorizer_.CheckLends(principal, inode, O_WRONLY).ok()) return {};
+  return issuer_.Issue(session, inode, claims->rights(), file->file().generation());
+}
+
+std::string FileTokens::IssueDeferred(const ReadView& view, SessionId session, InodeId inode) {
+  const Result<v1::InodeRecord> file = LoadRegularFile(view, inode);
+  if (!file) return {};
+  return issuer_.Issue(session, inode, TokenRights(O_RDWR), file->file().generation());
+}
+
+}  // namespace cairn

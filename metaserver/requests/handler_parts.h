@@ -1,0 +1,33 @@
+// What the handlers of the Metadata service work with. MetadataService owns or outlives all of it.
+#pragma once
+
+#include "metaserver/access/authorizer.h"
+#include "metaserver/requests/cluster_view.h"
+#include "metaserver/requests/delegation_grants.h"
+#include "metaserver/requests/entry_replies.h"
+#include "metaserver/requests/file_tokens.h"
+#include "metaserver/requests/loss_reports.h"
+#include "metaserver/requests/orphan_release.h"
+#include "metaserver/requests/proposer.h"
+#include "metaserver/requests/session_keeper.h"
+
+namespace cairn {
+
+struct HandlerParts {
+  ReplicatedState& state;
+  SessionTable& sessions;
+  Notices& notices;
+  LeaseTable& leases;
+  const ClusterSpace& space;
+  PlacementGroups& groups;
+  Authorizer& authorizer;
+  Proposer& proposer;
+  EntryReplies& replies;
+  FileTokens& tokens;
+  OrphanRelease& orphans;
+  SessionKeeper& keeper;
+  DelegationGrants& grants;
+  LossReports& loss_reports;
+};
+
+}  // namespace cairn

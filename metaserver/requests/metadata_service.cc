@@ -1,0 +1,36 @@
+#include "metaserver/requests/metadata_service.h"
+
+#include "metaserver/requests/pipeline.h"
+
+namespace cairn {
+
+MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions, Notices& notices,
+                                 LeaseTable& leases, const ClusterSpace& space,
+                                 PlacementGroups& groups, TokenIssuer& issuer)
+    : follower_(state, sessions, leases),
+      authorizer_(state, sessions, issuer),
+      proposer_(state, notices, leases),
+      replies_(state, leases, proposer_, follower_.removed()),
+      tokens_(sessions, authorizer_, issuer),
+      orphans_(state, sessions, leases, proposer_, replies_),
+      keeper_(state, sessions, notices, leases, follower_, proposer_),
+      grants_(state, sessions, leases),
+      parts_{state,     sessions, notices, leases,   space,   groups,  authorizer_,
+             proposer_, replies_, tokens_, orphans_, keeper_, grants_, loss_reports_} {}
+
+void MetadataService::Register(Dispatcher& dispatcher) const {
+  RequestPipeline pipeline(dispatcher, parts_);
+  RegisterAttributeHandlers(pipeline);
+  RegisterClusterHandlers(pipeline);
+  RegisterDelegationHandlers(pipeline);
+  RegisterLockHandlers(pipeline);
+  RegisterLookupHandlers(pipeline);
+  RegisterNameHandlers(pipeline);
+  RegisterOpenHandlers(pipeline);
+  RegisterRemovalHandlers(pipeline);
+  RegisterSessionHandlers(pipeline);
+  RegisterWriteHandlers(pipeline);
+  RegisterXattrHandlers(pipeline);
+}
+
+}  // namespace cairn

@@ -1,0 +1,35 @@
+// Owns the parts that serve the namespace, and registers their handlers. README.md describes them.
+#pragma once
+
+#include "metaserver/requests/handler_parts.h"
+#include "metaserver/sessions/change_follower.h"
+#include "rpc/dispatcher.h"
+
+namespace cairn {
+
+// It must outlive the proposals of its state, so stop the state before this is destroyed.
+class MetadataService {
+ public:
+  MetadataService(ReplicatedState& state, SessionTable& sessions, Notices& notices,
+                  LeaseTable& leases, const ClusterSpace& space, PlacementGroups& groups,
+                  TokenIssuer& issuer);
+
+  void Register(Dispatcher& dispatcher) const;
+
+  SessionKeeper& keeper() { return keeper_; }
+  Proposer& proposer() { return proposer_; }
+
+ private:
+  ChangeFollower follower_;
+  Authorizer authorizer_;
+  Proposer proposer_;
+  EntryReplies replies_;
+  FileTokens tokens_;
+  OrphanRelease orphans_;
+  SessionKeeper keeper_;
+  DelegationGrants grants_;
+  LossReports loss_reports_;
+  const HandlerParts parts_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,111 @@
+// The way of every request of the Metadata service. README.md draws its stages.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "metaserver/requests/handler_parts.h"
+#include "metaserver/requests/pending_request.h"
+#include "namespace/operations/commands.h"
+#include "rpc/dispatcher.h"
+
+namespace cairn {
+
+// It only registers, and need not outlive the dispatcher.
+class RequestPipeline {
+ public:
+  template <typename Request, typename Response>
+  using Handler = void (*)(const HandlerParts&, const PendingRequest<Request, Response>&);
+
+  RequestPipeline(Dispatcher& dispatcher, const HandlerParts& parts)
+      : dispatcher_(dispatcher), parts_(parts) {}
+
+  // The handler gets the requests that have passed the stages before it.
+  template <typename Request, typename Response>
+  void Serve(v1::Method method, Effect effect, Handler<Request, Response> handler) {
+    dispatcher_.HandleRaw(method, [&parts = parts_, effect, handler](const auto& call) {
+      Run(parts, effect, handler, call);
+    });
+  }
+  // Serves a change that needs no handler of its own. The inodes that it names are recalled, it is
+  // proposed as it is, and the reply shows its inode and its directories.
+  template <typename Request>
+  void ServeChange(v1::Method method) {
+    Serve(method, Effect::kWrite, &HandlePlainChange<Request>);
+  }
+
+ private:
+  template <typename Request, typename Response>
+  static void Run(const HandlerParts& parts, Effect effect, Handler<Request, Response> handler,
+                  const std::shared_ptr<ServerCall>& call);
+  template <typename Request>
+  static void HandlePlainChange(const HandlerParts& parts,
+                                const PendingRequest<Request, v1::EntryResponse>& call) {
+    parts.replies.ChangeEntry(call.session(), CommandOf(call.request()),
+                              [call](const auto& entry) { call.Finish(entry); });
+  }
+
+  static Status Parse(const ServerCall& call, google::protobuf::Message& request);
+  // Notes that the session was heard, and returns the one that the handler is to use.
+  static Result<SessionId> Hear(SessionTable& sessions, const Principal& principal, Effect effect,
+                                SessionId named);
+
+  // These return the inodes that the reply depends on, which the request names by number or name.
+  static std::vector<InodeId> InodesNamedBy(const ReadView& view, const CommandTargets& targets);
+  template <typename Request>
+  static std::vector<InodeId> InodesReadBy(const ReadView& view, const Request& request) {
+    return InodesNamedBy(view, TargetsIn(request));
+  }
+  static std::vector<InodeId> InodesReadBy(const ReadView& view,
+                                           const v1::ReadDirectoryRequest& request);
+  static std::vector<InodeId> InodesReadBy(const ReadView& view,
+                                           const v1::ReadSymlinkRequest& request);
+  static std::vector<InodeId> InodesReadBy(const ReadView& view,
+                                           const v1::CommitWriteRequest& request);
+
+  Dispatcher& dispatcher_;
+  const HandlerParts& parts_;
+};
+
+template <typename Request, typename Response>
+void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
+                          Handler<Request, Response> handler,
+                          const std::shared_ptr<ServerCall>& call) {
+  Request request;
+  if (const Status parsed = Parse(*call, request); !parsed.ok()) return call->Fail(parsed);
+
+  Result<Principal> principal = parts.authorizer.Authorize(call->peer(), effect, request);
+  if (!principal) return call->Fail(principal.error());
+
+  // No other session may have a delegation of what the request reads (rule L12). An ordinary user
+  // has none, whichever session the request names.
+  const SessionId delegate = principal->is_local_user() ? SessionId() : SessionIn(request);
+  if (parts.leases.CountDelegations(/*except=*/delegate) > 0) {
+    // The delegate's changes may take the caller's rights away, so all is checked again.
+    const auto again = [&parts, effect, handler, call] { Run(parts, effect, handler, call); };
+    const std::vector<InodeId> inodes = InodesReadBy(*parts.state.View(), request);
+    if (parts.leases.DeferIfDelegated(delegate, inodes, again)) return;
+  }
+
+  const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
+  if (!session) return call->Fail(session.error());
+  handler(parts,
+          {parts.authorizer, {call, std::move(request), effect, *std::move(principal), *session}});
+}
+
+// Each family of requests has a file of handlers.
+void RegisterAttributeHandlers(RequestPipeline& pipeline);
+void RegisterClusterHandlers(RequestPipeline& pipeline);
+void RegisterDelegationHandlers(RequestPipeline& pipeline);
+void RegisterLockHandlers(RequestPipeline& pipeline);
+void RegisterLookupHandlers(RequestPipeline& pipeline);
+void RegisterNameHandlers(RequestPipeline& pipeline);
+void RegisterOpenHandlers(RequestPipeline& pipeline);
+void RegisterRemovalHandlers(RequestPipeline& pipeline);
+void RegisterSessionHandlers(RequestPipeline& pipeline);
+void RegisterWriteHandlers(RequestPipeline& pipeline);
+void RegisterXattrHandlers(RequestPipeline& pipeline);
+
+}  // namespace cairn

@@ -1,0 +1,37 @@
+#include "metaserver/requests/proposer.h"
+
+#include <utility>
+#include <vector>
+
+#include "metaserver/operations/command_table.h"
+
+namespace cairn {
+
+void Proposer::RecallAndPropose(SessionId session, v1::Command command, Done done) {
+  std::vector<InodeId> inodes = InodesChangedBy(command);
+  leases_.BeginChange(
+      session, std::move(inodes),
+      [this, command = std::move(command), done = std::move(done)](auto change) mutable {
+        Propose(std::move(command), std::move(done), std::move(change));
+      });
+}
+
+void Proposer::Propose(v1::Command command, Done done, LeaseTable::Change change) {
+  state_.Propose(std::move(command), [this, done = std::move(done),
+                                      change = std::move(change)](Result<v1::Outcome> outcome) {
+    if (outcome) TellWoken(*outcome);
+    if (outcome && outcome->code() != 0) {
+      outcome = Fail(Status(static_cast<ErrorCode>(outcome->code()), outcome->message()));
+    }
+    done(outcome);
+  });
+}
+
+// Views show the grant by now, because a session that is told asks again at once.
+void Proposer::TellWoken(const v1::Outcome& outcome) {
+  for (int i = 0; i + 1 < outcome.woken_size(); i += 2) {
+    notices_.LockDecided(SessionId(outcome.woken(i)), outcome.woken(i + 1));
+  }
+}
+
+}  // namespace cairn

@@ -1,0 +1,37 @@
+// The stages "recall" and "propose" of a change.
+#pragma once
+
+#include <functional>
+
+#include "metaserver/replicated_state.h"
+#include "metaserver/sessions/lease_table.h"
+#include "metaserver/sessions/notices.h"
+
+namespace cairn {
+
+// Thread-safe. No call waits: each continues in `done`.
+class Proposer {
+ public:
+  // The error of an outcome comes as an error of the result.
+  using Done = std::function<void(const Result<v1::Outcome>&)>;
+
+  Proposer(ReplicatedState& state, Notices& notices, LeaseTable& leases)
+      : state_(state), notices_(notices), leases_(leases) {}
+
+  // Proposes when no other session has a lease on the inodes that the command names. None gets one
+  // until `done` has returned.
+  void RecallAndPropose(SessionId session, v1::Command command, Done done);
+  // Proposes a command that needs no recall, or for which `change` keeps the other sessions away.
+  void Propose(v1::Command command, Done done, LeaseTable::Change change = nullptr);
+
+  // Tells the sessions whose requests for locks wait no longer because of a command. Propose() does
+  // so for its own.
+  void TellWoken(const v1::Outcome& outcome);
+
+ private:
+  ReplicatedState& state_;
+  Notices& notices_;
+  LeaseTable& leases_;
+};
+
+}  // namespace cairn

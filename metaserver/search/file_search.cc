@@ -1,0 +1,234 @@
+#include "metaserver/search/file_search.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "common/printable.h"
+#include "metaserver/operations/restore.h"
+#include "namespace/locate.h"
+#include "namespace/pools.h"
+#include "namespace/rows/rows.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kLongestPathShown = 4096;
+constexpr size_t kListedBytesPerPage = 1 << 20;
+constexpr uint64_t kGroupLookupsPerPage = 2'000'000;
+
+// What the risks mean for one file.
+struct FileRisks {
+  std::map<v1::Risk, uint64_t> bytes;
+  uint32_t layout_copies = 0;
+  uint32_t copies = 0;
+  uint64_t lookups = 0;  // It stays 0 if the file has no chunk.
+
+  void Add(const GroupRisk& group, uint64_t more_bytes) {
+    bytes[group.risk] += more_bytes;
+    copies = std::min(copies, group.copies);
+  }
+};
+
+// The chunks of a file go round its groups, so a long run takes only one lookup for each group.
+void AddRunRisks(const v1::InodeRecord& inode, const v1::ChunkRun& run, GroupRange groups,
+                 const DataRisks& risks, FileRisks& file) {
+  const uint64_t size = inode.attributes().size();
+  const uint64_t chunk_size = inode.file().layout().chunk_size();
+  const uint64_t chunks = size / chunk_size + (size % chunk_size == 0 ? 0 : 1);
+  const uint64_t first = run.first();
+  const uint64_t end = std::min(chunks, first + run.count());
+  for (uint64_t index = first; index < std::min(end, first + groups.count); ++index) {
+    ++file.lookups;
+    const auto group = risks.groups.find(LocateChunk(groups, inode.file().layout().seed(), index));
+    if (group == risks.groups.end()) continue;
+    const uint64_t rounds = (end - 1 - index) / groups.count;
+    const uint64_t last = index + rounds * groups.count;
+    file.Add(group->second, rounds * chunk_size + std::min(chunk_size, size - last * chunk_size));
+  }
+}
+
+void AddDamageRisks(InodeId id, const v1::InodeRecord& inode, const DataRisks& risks,
+                    FileRisks& file) {
+  const uint64_t size = inode.attributes().size();
+  const uint64_t chunk_size = inode.file().layout().chunk_size();
+  for (auto chunk = risks.chunks.lower_bound({id, 0});
+       chunk != risks.chunks.end() && chunk->first.inode == id; ++chunk) {
+    const uint64_t offset = chunk->first.index * chunk_size;
+    if (offset < size) file.Add({chunk->second, 0}, std::min(chunk_size, size - offset));
+  }
+}
+
+FileRisks RisksOfFile(InodeId id, const v1::InodeRecord& inode, const MapSnapshot& map,
+                      const DataRisks& risks) {
+  const v1::Layout& layout = inode.file().layout();
+  const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
+  if (pool == nullptr || layout.chunk_size() == 0) return {};
+  FileRisks file{.bytes = {}, .layout_copies = pool->copies(), .copies = pool->copies()};
+  for (const v1::ChunkRun& run : inode.file().runs()) {
+    AddRunRisks(inode, run, GroupsOf(*pool, layout.generation()), risks, file);
+  }
+  AddDamageRisks(id, inode, risks, file);
+  return file;
+}
+
+// A path that is too long keeps its end, after "...".
+std::string PathBelowTop(const WalkStack& stack, const std::string& name) {
+  std::string path = "/" + Printable(name);
+  for (int depth = stack.size() - 1; depth > 0; --depth) {
+    const std::string& directory = stack.Get(depth).name();
+    if (path.size() + directory.size() >= kLongestPathShown) return "..." + path;
+    path.insert(0, "/" + Printable(directory));
+  }
+  return path;
+}
+
+class SearchPage final : public TreeVisitor {
+ public:
+  SearchPage(const ReadView& view, const MapSnapshot& map, const DataRisks& risks,
+             const v1::SearchFilesRequest& request)
+      : view_(view),
+        map_(map),
+        risks_(risks),
+        lists_(request.list()),
+        lists_layouts_(request.list() && request.without_disks().empty()),
+        search_(request.search()) {
+    for (const v1::FilesAtRisk& files : search_.found()) found_[files.risk()] = files;
+  }
+
+  Result<v1::SearchFilesResponse> Run(int max_entries) && {
+    RETURN_IF_ERROR(LoadPrescription());
+    CountGroups();
+    if (risks_.empty() && !lists_layouts_) {
+      search_.clear_stack();
+    } else {
+      RETURN_IF_ERROR(WalkTree(view_, max_entries, *search_.mutable_stack(), *this));
+    }
+    StoreFound();
+    *page_.mutable_search() = std::move(search_);
+    return std::move(page_);
+  }
+
+  Status VisitFile(const v1::DentryRecord& entry) override {
+    search_.set_entries_seen(search_.entries_seen() + 1);
+    if (!S_ISREG(entry.mode())) return OkStatus();
+    ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view_, InodeId(entry.inode())));
+    const FileRisks file = RisksOfFile(InodeId(entry.inode()), inode, map_, risks_);
+    lookups_ += file.lookups;
+    for (const auto& [risk, bytes] : file.bytes) Count(entry, bytes, found_[risk]);
+    const bool has_poorer_layout = file.lookups > 0 && file.copies < page_.prescribed_copies();
+    if ((lists_ && !file.bytes.empty()) || (lists_layouts_ && has_poorer_layout)) {
+      List(entry, inode.attributes().size(), file);
+    }
+    return OkStatus();
+  }
+
+  // One user's deep tree must not keep the files of the others from being named.
+  Result<bool> EnterDirectory() override {
+    search_.set_entries_seen(search_.entries_seen() + 1);
+    if (search_.stack_size() <= kMaxWalkDepth) return true;
+    search_.set_skipped_directories(search_.skipped_directories() + 1);
+    return false;
+  }
+
+  bool IsFull() const override {
+    return listed_bytes_ >= kListedBytesPerPage || lookups_ >= kGroupLookupsPerPage;
+  }
+
+ private:
+  Status LoadPrescription() {
+    if (search_.stack().empty())
+      return Status(ErrorCode::kInvalidArgument, "no directory is named");
+    ASSIGN_OR_RETURN(const auto top, LoadDirectory(view_, InodeId(search_.stack(0).directory())));
+    const v1::Pool* pool = map_.FindPool(PoolOf(top.layout_policy()));
+    if (pool != nullptr) page_.set_prescribed_copies(pool->copies());
+    return OkStatus();
+  }
+
+  // The risks may change between pages, so the highest count is kept.
+  void CountGroups() {
+    std::map<v1::Risk, uint32_t> counts;
+    for (const auto& [id, group] : risks_.groups) counts[group.risk] += group.is_empty ? 0 : 1;
+    for (const auto& [id, risk] : risks_.chunks) counts.emplace(risk, 0);
+    for (const auto& [risk, count] : counts) {
+      found_[risk].set_groups(std::max(found_[risk].groups(), count));
+    }
+  }
+
+  void Count(const v1::DentryRecord& entry, uint64_t bytes, v1::FilesAtRisk& files) const {
+    files.set_files(files.files() + 1);
+    files.set_bytes(files.bytes() + bytes);
+    if (files.paths_size() >= kPathsPerRisk) return;
+    files.add_paths(PathBelowTop(search_.stack(), entry.name()));
+  }
+
+  void List(const v1::DentryRecord& entry, uint64_t size, const FileRisks& risks) {
+    v1::ShortFile& file = *page_.add_files();
+    file.set_inode(entry.inode());
+    file.set_path(PathBelowTop(search_.stack(), entry.name()));
+    file.set_size(size);
+    file.set_copies(risks.copies);
+    file.set_layout_copies(risks.layout_copies);
+    if (!risks.bytes.empty()) {
+      file.set_risk(risks.bytes.rbegin()->first);
+      file.set_bytes_at_risk(risks.bytes.rbegin()->second);
+    }
+    listed_bytes_ += file.ByteSizeLong();
+  }
+
+  void StoreFound() {
+    search_.clear_found();
+    const uint64_t skipped = search_.skipped_directories();
+    for (auto& [risk, files] : found_) {
+      files.set_risk(risk);
+      files.set_complete(search_.stack().empty() && skipped == 0);
+      if (skipped > 0) {
+        files.set_failure(
+            fmt::format("{} directories are nested deeper than {}", skipped, kMaxWalkDepth));
+      }
+      *search_.add_found() = std::move(files);
+    }
+  }
+
+  const ReadView& view_;
+  const MapSnapshot& map_;
+  const DataRisks& risks_;
+  const bool lists_;
+  const bool lists_layouts_;  // It also lists sound files that were made with too few copies.
+  v1::FileSearch search_;
+  std::map<v1::Risk, v1::FilesAtRisk, std::greater<>> found_;
+  v1::SearchFilesResponse page_;
+  size_t listed_bytes_ = 0;
+  uint64_t lookups_ = 0;
+};
+
+}  // namespace
+
+Result<DataRisks> RisksToSearch(const v1::SearchFilesRequest& request, const MapSnapshot& map,
+                                const ServersHealth& servers) {
+  if (map.restoring) return Fail(RestoreNotConfirmed());
+  if (request.without_disks().empty()) {
+    return LookAtRisks(map, servers, request.list() ? v1::RISK_COPY_MISSING : v1::RISK_LAST_COPY);
+  }
+  std::set<ServerId> disks;
+  for (const uint32_t disk : request.without_disks()) {
+    if (map.FindServer(ServerId(disk)) == nullptr) {
+      return Fail(ErrorCode::kNotFound, "there is no disk {}", disk);
+    }
+    disks.emplace(disk);
+  }
+  return LookAtRemoval(map, servers, disks);
+}
+
+Result<v1::SearchFilesResponse> SearchFiles(const ReadView& view, const MapSnapshot& map,
+                                            const DataRisks& risks,
+                                            const v1::SearchFilesRequest& request,
+                                            int max_entries) {
+  return SearchPage(view, map, risks, request).Run(max_entries);
+}
+
+}  // namespace cairn

@@ -1,0 +1,29 @@
+// What a table says of a command of the log.
+#pragma once
+
+#include <cstdint>
+
+#include "cairn/v1/command.pb.h"
+#include "common/status.h"
+#include "namespace/rows/transaction.h"
+
+namespace cairn {
+
+// How much of the metaserver's disk must be free (see metaserver/disk_reserve.h).
+enum class RoomNeeded {
+  kNone,         // The command frees room, or nobody could free any without it.
+  kChangesRows,  // It changes rows that exist.
+  kAddsRows,     // It adds rows, or bytes that a user chooses.
+};
+
+struct Operation {
+  using Run = Result<v1::Outcome> (*)(const v1::Command& command, MetadataTransaction& txn);
+
+  Run run;
+  // This is the lowest cluster version in which all metaservers apply the command alike. Version 1
+  // is release 0.1, so no new command has it.
+  uint32_t version;
+  RoomNeeded room;
+};
+
+}  // namespace cairn

@@ -1,0 +1,60 @@
+// What one operation did. The transaction fills it while the operation runs, so a metaserver and a
+// mount get the same one. Whatever has to follow changes reads this, and not the command.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "cairn/v1/records.pb.h"
+#include "common/clock.h"
+#include "common/ids.h"
+
+namespace cairn {
+
+// The part of an inode that says where it counts, for whom, and how much.
+struct InodeSummary {
+  uint32_t mode = 0;
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+  uint32_t links = 0;
+  InodeId parent;
+  uint64_t size_bytes = 0;
+
+  friend bool operator==(const InodeSummary&, const InodeSummary&) = default;
+};
+
+struct InodeChange {
+  InodeId inode;
+  std::optional<InodeSummary> before;  // It is unset for a new inode.
+  std::optional<InodeSummary> after;   // It is unset if the inode's row is gone.
+};
+
+struct NameChange {
+  InodeId directory;
+  std::string name;
+  InodeId inode;
+};
+
+struct FileUse {
+  enum class Kind { kOpened, kBeganWriting, kEndedWriting };
+  Kind kind = Kind::kOpened;
+  SessionId session;
+  InodeId inode;
+};
+
+struct ChangeSet {
+  WallTime time;
+  // An inode is listed for each time that it was stored. A new access time alone does not count.
+  absl::InlinedVector<InodeChange, 2> inodes;
+  // A rename removes the old name and the one that it replaces, and adds the new one.
+  absl::InlinedVector<NameChange, 1> removed_names;
+  absl::InlinedVector<NameChange, 1> added_names;
+  absl::InlinedVector<FileUse, 2> uses;
+  // These directories, pipes and devices are gone, but a program may still have one open.
+  std::vector<v1::Attributes> vanished;
+};
+
+}  // namespace cairn

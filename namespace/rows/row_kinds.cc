@@ -1,0 +1,68 @@
+#include "namespace/rows/row_kinds.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+
+#include "namespace/rows/schema.h"
+
+namespace cairn {
+namespace {
+
+// The most frequent kinds come first, because the table is searched in order.
+// clang-format off
+constexpr RowKind kRowKinds[] = {
+    // letter  numbers  name   backup  mount
+    {'i',      8,       false, true,   MountCopy::kOfInode},  // inode
+    {'d',      16,      true,  true,   MountCopy::kOfInode},  // name in a directory
+    {'e',      8,       false, true,   MountCopy::kOfInode},  // writers of a file
+    {'o',      8,       false, true,   MountCopy::kOfInode},  // orphan
+    {'t',      8,       false, true,   MountCopy::kOfInode},  // chunks to trim
+    {'x',      8,       true,  true,   MountCopy::kOfInode},  // extended attribute
+    {'l',      8,       false, false,  MountCopy::kOfInode},  // locks of a file
+    {'s',      0,       false, false,  MountCopy::kStandIn},  // counters; in a backup's header
+    {'S',      8,       false, false,  MountCopy::kStandIn},  // session
+    {'p',      4,       false, true,   MountCopy::kStandIn},  // pool
+    {'R',      16,      false, false,  MountCopy::kNone},     // reply
+    {'L',      24,      false, false,  MountCopy::kNone},     // owner of locks
+    {'w',      16,      false, false,  MountCopy::kNone},     // delegated directory
+    {'c',      0,       true,  false,  MountCopy::kNone},     // session of a mount
+    {'f',      8,       false, false,  MountCopy::kNone},     // fence
+    {'k',      0,       false, false,  MountCopy::kNone},     // keys of tokens
+    {'g',      4,       false, true,   MountCopy::kNone},     // placement group
+    {'v',      4,       false, true,   MountCopy::kNone},     // disk
+    {'u',      0,       true,  true,   MountCopy::kNone},     // disk of a uuid
+    {'P',      0,       false, false,  MountCopy::kNone},     // repair
+    {'E',      8,       false, true,   MountCopy::kNone},     // event
+    {'q',      0,       false, true,   MountCopy::kNone},     // settings
+    {'X',      0,       true,  true,   MountCopy::kNone},     // export
+};
+// clang-format on
+
+}  // namespace
+
+std::span<const RowKind> AllRowKinds() {
+  return kRowKinds;
+}
+
+const RowKind* FindRowKind(std::string_view key) {
+  if (key.empty()) return nullptr;
+  const RowKind* kind = std::ranges::find(kRowKinds, key.front(), &RowKind::letter);
+  return kind == std::end(kRowKinds) ? nullptr : kind;
+}
+
+bool IsWholeKey(std::string_view key) {
+  const RowKind* kind = FindRowKind(key);
+  if (kind == nullptr) return false;
+  const size_t fixed_bytes = 1 + kind->number_bytes;
+  return kind->has_name ? key.size() > fixed_bytes : key.size() == fixed_bytes;
+}
+
+InodeId OwnerOfRow(std::string_view key) {
+  const RowKind* kind = FindRowKind(key);
+  const bool has_owner =
+      kind != nullptr && kind->mount_copy == MountCopy::kOfInode && key.size() > sizeof(uint64_t);
+  return has_owner ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
+}
+
+}  // namespace cairn

@@ -1,0 +1,176 @@
+// The leader's side of a delegation, with requests that no correct mount would send among them.
+#include <sys/stat.h>
+
+#include "namespace/rows/schema.h"
+#include "tests/metaserver/requests/service_test.h"
+
+namespace cairn::testing {
+namespace {
+
+class DelegationServiceTest : public ServiceTest {
+ protected:
+  DelegationServiceTest() : mount_(OpenWithLeases("mount")) {}
+
+  uint64_t OpenWithLeases(const std::string& client) {
+    v1::OpenSessionRequest request;
+    request.set_client_id(client);
+    request.set_leases(true);
+    return Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)->session();
+  }
+  void Finalize() {
+    v1::Command command;
+    command.mutable_raise_cluster_version()->set_version(2);
+    ASSERT_EQ(state_->ProposeAndWait(command)->code(), 0u);
+  }
+  v1::CommitChangesRequest Batch() {
+    v1::CommitChangesRequest request;
+    *request.mutable_id() = NextId(mount_);
+    return request;
+  }
+  Result<v1::CommitChangesResponse> Submit(const v1::CommitChangesRequest& request) {
+    return Ask<v1::CommitChangesResponse>(v1::METADATA_COMMIT_CHANGES, request);
+  }
+  Result<v1::CommitChangesResponse> AcquireRoot(uint32_t max_names = 100) {
+    v1::CommitChangesRequest request = Batch();
+    request.mutable_acquire()->set_directory(kRootInode.value);
+    request.mutable_acquire()->set_max_names(max_names);
+    request.mutable_acquire()->set_max_file_bytes(1u << 20);
+    request.set_reserve_inodes(10);
+    return Submit(request);
+  }
+  static void AddMakeDirectory(v1::CommitChangesRequest& request, const std::string& name,
+                               uint64_t inode) {
+    v1::Command command;
+    command.set_new_inode(inode);
+    command.mutable_make_directory()->set_parent(kRootInode.value);
+    command.mutable_make_directory()->set_name(name);
+    v1::QueuedChange& change = *request.add_changes();
+    change.set_command(command.SerializeAsString());
+    change.set_inode(inode);
+    change.set_version(1);
+  }
+  std::shared_ptr<RecordedCall> SendLookup(const std::string& name) {
+    v1::LookupRequest request;
+    request.set_parent(kRootInode.value);
+    request.set_name(name);
+    return Send(v1::METADATA_LOOKUP, request);
+  }
+
+  const uint64_t mount_;
+};
+
+TEST_F(DelegationServiceTest, NoneIsGrantedBeforeTheUpgradeIsFinalized) {
+  const size_t entries = entries_.size();
+  EXPECT_FALSE(AcquireRoot()->may_delegate());
+  EXPECT_EQ(entries_.size(), entries);
+  Finalize();
+  EXPECT_EQ(AcquireRoot()->granted_size(), 1);
+}
+
+TEST_F(DelegationServiceTest, AnOrdinaryUserGetsNone) {
+  Finalize();
+  peer_.kind = PeerIdentity::Kind::kUnixSocket;
+  peer_.uid = 54321;
+  EXPECT_EQ(CodeOf(AcquireRoot()), Code::kPermission);
+}
+
+TEST_F(DelegationServiceTest, AGrantLeavesOutWhatOthersHoldOpenAndRefusesTooManyNames) {
+  Finalize();
+  const uint64_t other = OpenSession("other");
+  (void)Create("held", other);
+  const uint64_t closed = Create("closed", other).attributes().inode();
+  ASSERT_EQ(Close(closed, other), Code::kOk);
+  EXPECT_TRUE(AcquireRoot(/*max_names=*/1)->too_many_names());
+  const v1::CommitChangesResponse grant = *AcquireRoot();
+  ASSERT_EQ(grant.granted_size(), 2);
+  EXPECT_EQ(grant.granted(1).inode(), closed);
+}
+
+TEST_F(DelegationServiceTest, AGrantLeavesOutAFileThatAnotherSessionLocksOrWaitsFor) {
+  Finalize();
+  const uint64_t other = OpenSession("other");
+  const auto lock = [&](uint64_t inode, uint64_t session) {
+    v1::LockRequest request;
+    *request.mutable_id() = NextId(session);
+    request.set_inode(inode);
+    request.set_type(v1::LOCK_EXCLUSIVE);
+    request.set_wait(true);
+    return Ask<v1::LockResponse>(v1::METADATA_LOCK, request)->granted();
+  };
+  const auto make_closed = [&](const std::string& name) {
+    const uint64_t inode = Create(name, other).attributes().inode();
+    EXPECT_EQ(Close(inode, other), Code::kOk);
+    return inode;
+  };
+  const uint64_t own = make_closed("own");
+  const uint64_t awaited = make_closed("awaited");
+  ASSERT_TRUE(lock(make_closed("foreign"), other));
+  ASSERT_TRUE(lock(own, mount_));
+  ASSERT_TRUE(lock(awaited, mount_));
+  ASSERT_FALSE(lock(awaited, other));
+  const v1::CommitChangesResponse grant = *AcquireRoot();
+  ASSERT_EQ(grant.granted_size(), 2);
+  EXPECT_EQ(grant.granted(1).inode(), own);
+}
+
+TEST_F(DelegationServiceTest, RuleL12ANewLeaderKeepsOthersWaitingAndRunsARetryOnce) {
+  Finalize();
+  const uint64_t first = AcquireRoot()->first_inode();
+  v1::CommitChangesRequest batch = Batch();
+  AddMakeDirectory(batch, "d", first);
+  ASSERT_EQ(CodeOf(Submit(batch)), Code::kOk);
+  Restart();
+  const auto lookup = SendLookup("e");
+  EXPECT_EQ(CodeOf(Submit(batch)), Code::kOk);
+  EXPECT_FALSE(lookup->answered());
+
+  v1::CommitChangesRequest last = Batch();
+  AddMakeDirectory(last, "e", first + 1);
+  last.set_release(true);
+  ASSERT_EQ(CodeOf(Submit(last)), Code::kOk);
+  EXPECT_EQ(lookup->Answer<v1::EntryResponse>()->attributes().inode(), first + 1);
+}
+
+TEST_F(DelegationServiceTest, RuleL12AMountThatDoesNotReturnItIsFencedFirst) {
+  Finalize();
+  ASSERT_EQ(AcquireRoot()->granted_size(), 1);
+  const auto lookup = SendLookup("d");
+  clock_.Advance(timing::kRecall);
+  service_->keeper().TendLeases(/*passed_fences=*/0);
+  EXPECT_EQ(CodeOf(Submit(Batch())), Code::kUnknownSession);
+  EXPECT_FALSE(lookup->answered());
+  service_->keeper().TendLeases(/*passed_fences=*/1);
+  EXPECT_EQ(CodeOf(lookup->Answer<v1::EntryResponse>()), Code::kNotFound);
+  EXPECT_FALSE(*state_->View()->Get(schema::DelegationKey(SessionId(mount_), kRootInode)));
+}
+
+TEST_F(DelegationServiceTest, ABatchThatFailsChangesNothingAndEndsTheSession) {
+  Finalize();
+  const uint64_t first = AcquireRoot()->first_inode();
+  v1::CommitChangesRequest batch = Batch();
+  AddMakeDirectory(batch, "twice", first);
+  AddMakeDirectory(batch, "twice", first + 1);
+  EXPECT_EQ(CodeOf(Submit(batch)), Code::kUnknownSession);
+  EXPECT_FALSE(Exists(first));
+}
+
+TEST_F(DelegationServiceTest, ABatchCannotCarryCommandsOfOperators) {
+  Finalize();
+  v1::Command command;
+  command.mutable_set_pool()->set_pool(1);
+  v1::CommitChangesRequest batch = Batch();
+  batch.add_changes()->set_command(command.SerializeAsString());
+  EXPECT_EQ(CodeOf(Submit(batch)), Code::kUnknownSession);
+}
+
+TEST_F(DelegationServiceTest, AnotherOutcomeThanTheMountsIsNamed) {
+  Finalize();
+  const uint64_t first = AcquireRoot()->first_inode();
+  v1::CommitChangesRequest batch = Batch();
+  AddMakeDirectory(batch, "d", first);
+  batch.mutable_changes(0)->set_version(2);
+  EXPECT_EQ(Submit(batch)->differing_inode(), first);
+}
+
+}  // namespace
+}  // namespace cairn::testing
