@@ -84,6 +84,7 @@ PlacementTarget LookAtTarget(const MapSnapshot& map, const ServerRegistry& regis
 
 ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now) {
   ClusterShape shape{&map.pools, &map.groups, {}, {}, {}};
+  shape.replicas_send = map.cluster_version >= kLargeMapClusterVersion;
   shape.sizes.reserve(map.groups.size());
   for (const auto& [id, record] : map.servers) {
     shape.targets.Put(id, LookAtTarget(map, registry, record, now));

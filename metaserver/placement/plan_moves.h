@@ -65,6 +65,7 @@ struct ClusterShape {
   GroupSizes sizes;  // those that are known
   std::map<std::pair<PgId, ServerId>, CopyState> copies;
   bool was_balancing = false;  // Bytes have just moved for balance, so that round goes on.
+  bool replicas_send = false;  // A backfill takes its bytes from every active member.
 };
 
 // Groups' next states, each with its epoch one higher; empty when nothing is to be moved. It takes

@@ -101,7 +101,9 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
     ++look.groups_left;
     const GroupLook& seen = look.groups[id] = LookAtGroup(shape, copies);
     look.left[seen.source] += seen.left_bytes;
-    if (IsThrottled(shape, group)) look.throttled.insert(seen.source);
+    // Where several members send, the throttle of one does not bound the group.
+    const bool has_one_sender = !shape.replicas_send || copies.serving <= 1;
+    if (has_one_sender && IsThrottled(shape, group)) look.throttled.insert(seen.source);
     if (copies.serving < copies.wanted) {
       ++look.groups_reduced;
       look.reduced_bytes += copies.bytes;

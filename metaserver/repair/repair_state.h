@@ -35,7 +35,7 @@ struct RepairLook {
   uint32_t groups_left = 0;      // that lack a copy, or have one on a server that is drained
   uint32_t groups_reduced = 0;   // of those, with fewer copies than wanted
   BytesBySource left;            // to be copied, as far as is known
-  std::set<ServerId> throttled;  // sources that leave room for clients
+  std::set<ServerId> throttled;  // sources that send alone and leave room for clients
   uint64_t reduced_bytes = 0;    // of data with fewer copies than wanted
   uint64_t last_copy_bytes = 0;  // of data with one copy left of several: lost if one more fails
   std::vector<ServerId> missed;  // servers that should keep a copy and do not

@@ -55,6 +55,16 @@ TEST_F(RepairStateTest, NothingIsRecordedWhileNothingIsMissing) {
   EXPECT_FALSE(Look(10s).has_value());
 }
 
+TEST_F(RepairStateTest, TheThrottleOfAPrimaryBoundsTheTimeOnlyIfItSendsAlone) {
+  shape_.Lose(3);
+  shape_.AddSyncing(1, 4);
+  shape_.Copying(1, 4, {100 * kMebi, kMebi, /*throttled=*/true});
+  ClusterShape shape = shape_.Shape();
+  EXPECT_THAT(LookAtRepair(shape).throttled, ElementsAre(ServerId(1)));
+  shape.replicas_send = true;
+  EXPECT_THAT(LookAtRepair(shape).throttled, ::testing::IsEmpty());
+}
+
 TEST_F(RepairStateTest, ALossBeginsAnIncidentWithOneEvent) {
   shape_.Lose(3);
   const auto note = Look();
