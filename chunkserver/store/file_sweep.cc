@@ -50,10 +50,11 @@ Result<bool> SweepFile(StoreParts& parts, Chunk& chunk) {
   return true;
 }
 
+// The end is synced, because it comes after the seals of its round, which leave all rows on disk.
 Status StoreSweepDue(StoreParts& parts, bool is_due) {
   IndexBatch batch;
   batch.SetSweepDue(is_due);
-  return parts.health.Fatal(parts.index->Write(batch, /*sync=*/false));
+  return parts.health.Fatal(parts.index->Write(batch, /*sync=*/!is_due));
 }
 
 }  // namespace
@@ -79,7 +80,7 @@ Status SweepSomeFolders(StoreParts& parts) {
       absl::WriterMutexLock lock(&chunk->mu);
       RETURN_IF_ERROR(SweepFile(parts, *chunk));
     }
-    // Here too no sync is needed: a store that is closed syncs the names that have gone.
+    // The folders need no sync: a store that is closed syncs the names that have gone.
     if (folder == 0) RETURN_IF_ERROR(StoreSweepDue(parts, false));
     parts.unswept_folders = folder;
     seen += ids.size();
