@@ -206,7 +206,10 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
   // The intent is set before the token, which lets other threads open the file from the cache.
   if (response.created() && Writes(flags)) writer.OnCreated(token != kDeferredToken);
   if (mount_.session.opens().IsTainted(session, inode)) writer.InheritTaintedIntent();
-  writer.tokens().Learn(token, flags, ToCaller(who));
+  // The mount has checked such an open, and the mode may forbid it by the time the token is needed.
+  // So it asks as root then, if it may.
+  const bool asks_as_root = token == kDeferredToken && !mount_.metadata.delegation().IsConfined();
+  writer.tokens().Learn(token, flags, asks_as_root ? v1::Caller() : ToCaller(who));
   return MakeHandle(*file, std::move(response), flags);
 }
 

@@ -233,6 +233,10 @@ class Mount final : public MountedFileSystem {
   Status StopQueueingChanges() override {
     return delegation_.Disable(Deadline::After(options_.timeout));
   }
+  bool IsKnownOwner(uint32_t uid, InodeId inode) override {
+    const std::optional<v1::Attributes> leased = cache_.FindAttributes(inode);
+    return leased && leased->uid() == uid;
+  }
   bool ResumeChanges() override { return delegation_.Resume(); }
   bool IsHalted() override { return !delegation_.CheckNotHalted().ok(); }
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }

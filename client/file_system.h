@@ -307,6 +307,8 @@ class MountedFileSystem {
   // until this is called (rule L13). Returns whether they did.
   virtual bool ResumeChanges() { return false; }
   virtual bool IsHalted() { return false; }
+  // Returns whether the mount knows, without asking, that the user owns the inode.
+  virtual bool IsKnownOwner(uint32_t /*uid*/, InodeId /*inode*/) { return false; }
 };
 
 }  // namespace cairn

@@ -28,6 +28,9 @@ inline constexpr uint32_t kSmallFilesClusterVersion = 3;
 // From this version on the map may outgrow one message, full disks are passed by, and the grace is
 // a setting (decisions 0039 and 0040).
 inline constexpr uint32_t kLargeMapClusterVersion = 3;
+// From this version on confined mounts and very large directories are delegated, and a grant
+// recalls readers (decision 0044).
+inline constexpr uint32_t kWideDelegationsClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -33,15 +33,26 @@ void HaveItLookedUp(fuse_req_t request, MountedFileSystem& files, OpenFilePtr fi
   fuse_reply_err(request, ESTALE);
 }
 
+// Groups matter to the directory's owner only if the file is to lend its group, or if it exists.
+Result<MountedFileSystem::Opened> CreateNamed(fuse_req_t request, InodeId parent, const char* name,
+                                              uint32_t bits, int flags) {
+  MountedFileSystem& files = FileSystemOf(request);
+  const uint32_t uid = fuse_req_ctx(request)->uid;
+  if (uid != 0 && (bits & S_ISGID) == 0 && files.IsKnownOwner(uid, parent)) {
+    auto made = files.Create(CallerWithoutGroups(request), parent, name, bits, flags | O_EXCL);
+    if (made || made.error().code() != ErrorCode::kExists) return made;
+  }
+  return files.Create(CallerOf(request), parent, name, bits, flags);
+}
+
 void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode,
             fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
-  const Identity who = CallerOf(request);
   const uint32_t bits = mode & 07777u;
   Result<MountedFileSystem::Opened> opened =
       std::string_view(name) == kNoName
-          ? files.CreateUnnamed(who, InodeOf(parent), bits, file->flags)
-          : files.Create(who, InodeOf(parent), name, bits, file->flags);
+          ? files.CreateUnnamed(CallerOf(request), InodeOf(parent), bits, file->flags)
+          : CreateNamed(request, InodeOf(parent), name, bits, file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
   BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));

@@ -23,14 +23,26 @@ void BeforeOpenReply(fuse_req_t request, InodeId inode) {
   mount.link->lock_fence().BeforeOpen(mount.files.locks().LostLocks(), inode);
 }
 
-Identity CallerOf(fuse_req_t request) {
+Identity CallerWithoutGroups(fuse_req_t request) {
   const fuse_ctx* context = fuse_req_ctx(request);
   Identity caller{context->uid, context->gid, {}, context->umask};
   const auto* mount = static_cast<MountContext*>(fuse_req_userdata(request));
   caller.check_change = [mount, thread = KernelLink::CallingThread()] {
     return mount->link->lock_fence().CheckChange(mount->files.locks().LostLocks(), thread);
   };
+  return caller;
+}
+
+Identity CallerIn(fuse_req_t request, InodeId directory) {
+  const uint32_t uid = fuse_req_ctx(request)->uid;
+  const bool owns = uid != 0 && FileSystemOf(request).IsKnownOwner(uid, directory);
+  return owns ? CallerWithoutGroups(request) : CallerOf(request);
+}
+
+Identity CallerOf(fuse_req_t request) {
+  Identity caller = CallerWithoutGroups(request);
   if (caller.uid == 0) return caller;
+  const auto* mount = static_cast<MountContext*>(fuse_req_userdata(request));
   caller.groups.resize(32);
   int count =
       fuse_req_getgroups(request, static_cast<int>(caller.groups.size()), caller.groups.data());

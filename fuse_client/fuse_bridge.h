@@ -35,6 +35,10 @@ void BeforeOpenReply(fuse_req_t request, InodeId inode);
 
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);
+// The same for a call that needs only rights to the directory. Groups do not matter to its owner,
+// and reading them from /proc takes as long as the rest of such a call.
+Identity CallerIn(fuse_req_t request, InodeId directory);
+Identity CallerWithoutGroups(fuse_req_t request);
 
 inline InodeId InodeOf(fuse_ino_t inode) {
   return InodeId{inode};

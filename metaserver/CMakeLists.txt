@@ -11,8 +11,9 @@ cairn_library(cairn_metadata
           operations/replies.cc operations/required_version.cc operations/reserve_inodes.cc operations/restore.cc
           operations/rotate_token_key.cc operations/set_export.cc operations/set_layout.cc operations/set_pool.cc
           operations/set_server.cc operations/set_settings.cc operations/start_scrub.cc operations/update_groups.cc
-          requests/attribute_handlers.cc requests/cluster_handlers.cc requests/delegation_grants.cc
-          requests/delegation_handlers.cc requests/entry_replies.cc requests/file_tokens.cc requests/lock_handlers.cc
+          requests/attribute_handlers.cc requests/batch_check.cc
+          requests/cluster_handlers.cc requests/delegation_grants.cc
+          requests/delegation_handlers.cc requests/entry_replies.cc requests/token_grants.cc requests/lock_handlers.cc
           requests/lookup_handlers.cc requests/loss_reports.cc requests/metadata_service.cc requests/name_handlers.cc
           requests/open_handlers.cc requests/orphan_release.cc requests/pipeline.cc requests/proposer.cc
           requests/removal_handlers.cc requests/session_handlers.cc requests/session_keeper.cc

@@ -13,6 +13,7 @@ enum class DelegationBug {
   kRowsKeptAfterDirectChange,
   kRowsKeptAfterRecall,
   kGrantTakenAfterRecall,
+  kUnfetchedNameIsAbsent,
   // The mount breaks rule L13.
   kChangeOvertakesLoss,
   // The metaserver breaks rule L12.

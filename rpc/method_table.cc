@@ -41,7 +41,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_GET_XATTR:        return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_LIST_XATTRS:      return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_SET_XATTR:        return {kMounts | kLocalUsers, kLeader};
-    case v1::METADATA_COMMIT_CHANGES:   return {kMounts, kLeader};
+    case v1::METADATA_COMMIT_CHANGES:   return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_COMMIT_ACCESS_TIMES: return {kMounts | kLocalUsers, kLeader};
 
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};

@@ -139,8 +139,6 @@ COVERED_BY = {
     "metaserver/requests/orphan_release.cc": "tests/metaserver/requests/removal_handlers_test.cc",
     "metaserver/requests/proposer.cc": "tests/metaserver/requests/entry_replies_test.cc",
     "metaserver/requests/session_keeper.cc": "tests/metaserver/requests/session_handlers_test.cc",
-    "metaserver/requests/delegation_grants.cc":
-        "tests/metaserver/requests/delegation_handlers_test.cc",
     "metaserver/sessions/lease_delegations.cc":
         "tests/metaserver/requests/delegation_handlers_test.cc",
     "namespace/operations/delegable.cc": "tests/client/metadata/delegation_test.cc",

@@ -13,13 +13,7 @@ void FileTokens::Learn(const std::string& token, int open_flags, const v1::Calle
   const int mode = open_flags & O_ACCMODE;
   absl::MutexLock lock(&mu_);
   const auto learn = [&](Right& right) {
-    if (token != kDeferredToken) {
-      right = {true, token, opener};
-    } else if (right.token.empty()) {
-      // The mount has checked the open, and the mode may forbid it by the time the token is needed.
-      // So it asks as root then.
-      right = {true, token, v1::Caller()};
-    }
+    if (token != kDeferredToken || right.token.empty()) right = {true, token, opener};
   };
   if (mode != O_WRONLY) learn(rights_.read);
   if (mode != O_RDONLY) learn(rights_.write);

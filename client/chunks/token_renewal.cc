@@ -41,9 +41,10 @@ Result<std::vector<std::string>> AskForNew(MetadataClient& metadata, SessionId s
 }
 
 std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags,
-                      const v1::Caller& opener, Deadline deadline) {
+                      const FileTokens::Right& right, Deadline deadline) {
   v1::OpenRequest request;
-  *request.mutable_caller() = opener;
+  *request.mutable_caller() = right.opener;
+  request.set_is_deferred(right.token == kDeferredToken);
   request.set_inode(file.id().value);
   request.set_flags(static_cast<uint32_t>(flags));
   // A closed file is synced too. The hold keeps a Close from crossing this Open, then sends one.
@@ -105,7 +106,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
   const bool lost = metadata.session().Current() != file.session();
   auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
     if (!right.wanted || lost) return;
-    right.token = token.empty() ? OpenAgain(metadata, file, flags, right.opener, deadline) : token;
+    right.token = token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
   };
   if (renewed) {  // Otherwise an open would wait for the metaservers beyond the deadline.
     renew(tokens.read, (*renewed)[0], O_RDONLY);

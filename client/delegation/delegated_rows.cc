@@ -7,8 +7,8 @@
 
 #include "cairn/v1/records.pb.h"
 #include "common/hash.h"
+#include "namespace/delegation_bug.h"
 #include "namespace/rows/row_kinds.h"
-#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {
@@ -17,13 +17,29 @@ Status DelegatedRows::CheckDelegated(std::string_view key) const {
   const RowKind* kind = FindRowKind(key);
   if (kind != nullptr && kind->mount_copy == MountCopy::kStandIn) return OkStatus();
   const InodeId inode = OwnerOfRow(key);
-  if (inode != InodeId() && inodes_.contains(inode)) return OkStatus();
+  return inode != InodeId() && inodes_.contains(inode) ? OkStatus() : Miss(inode);
+}
+
+Status DelegatedRows::Miss(InodeId inode) const {
   if (missing_ == InodeId()) missing_ = inode;
   return Status(ErrorCode::kUnavailable, "not delegated");
 }
 
+std::optional<uint64_t> DelegatedRows::FirstUnfetched(std::string_view key) const {
+  if (unfetched_.empty() || !key.starts_with(schema::kDentryPrefix)) return std::nullopt;
+  const auto names = unfetched_.find(OwnerOfRow(key));
+  if (names == unfetched_.end()) return std::nullopt;
+  const bool has_hash = key.size() > 2 * sizeof(uint64_t);
+  return names->second.FirstFrom(has_hash ? schema::DentryCookie(key) : 0);
+}
+
 Result<std::optional<std::string>> DelegatedRows::Get(std::string_view key) const {
   RETURN_IF_ERROR(CheckDelegated(key));
+  const std::optional<uint64_t> unfetched = FirstUnfetched(key);
+  if (unfetched && *unfetched == schema::DentryCookie(key) &&
+      !DelegationBugIs(DelegationBug::kUnfetchedNameIsAbsent)) {
+    return Fail(Miss(OwnerOfRow(key)));
+  }
   const auto row = rows_.find(key);
   return row == rows_.end() ? std::nullopt : std::optional(row->second);
 }
@@ -32,10 +48,46 @@ Status DelegatedRows::Scan(
     std::string_view prefix, std::string_view from,
     const std::function<bool(std::string_view, std::string_view)>& visit) const {
   RETURN_IF_ERROR(CheckDelegated(prefix));
-  for (auto row = rows_.lower_bound(std::max(prefix, from)); row != rows_.end(); ++row) {
-    if (!row->first.starts_with(prefix) || !visit(row->first, row->second)) break;
+  const std::string_view first = std::max(prefix, from);
+  const std::optional<uint64_t> unfetched = FirstUnfetched(first);
+  for (auto row = rows_.lower_bound(first); row != rows_.end(); ++row) {
+    if (!row->first.starts_with(prefix)) break;
+    if (unfetched && schema::DentryCookie(row->first) >= *unfetched) break;
+    if (!visit(row->first, row->second)) return OkStatus();
   }
-  return OkStatus();
+  return unfetched ? Miss(OwnerOfRow(prefix)) : OkStatus();
+}
+
+// A row that does not parse ends the visit, and no operation can get past it either.
+void DelegatedRows::VisitNames(InodeId directory,
+                               const std::function<bool(const v1::DentryRecord&)>& visit) const {
+  const std::string prefix = schema::DentryPrefix(directory);
+  v1::DentryRecord entry;
+  for (auto row = rows_.lower_bound(prefix); row != rows_.end(); ++row) {
+    if (!row->first.starts_with(prefix) || !entry.ParseFromString(row->second)) return;
+    if (!visit(entry)) return;
+  }
+}
+
+UnfetchedNames* DelegatedRows::FindUnfetched(InodeId directory) {
+  const auto found = unfetched_.find(directory);
+  return found == unfetched_.end() ? nullptr : &found->second;
+}
+
+bool DelegatedRows::TakeName(const std::string& key, const std::string& value) {
+  if (!key.starts_with(schema::kDentryPrefix) || !IsWholeKey(key)) return false;
+  UnfetchedNames* names = FindUnfetched(OwnerOfRow(key));
+  if (names == nullptr || rows_.contains(key) || !names->Take(schema::DentryCookie(key))) {
+    return false;
+  }
+  Write(key, value);
+  return true;
+}
+
+size_t DelegatedRows::CountUnfetchedNames() const {
+  size_t count = 0;
+  for (const auto& [directory, names] : unfetched_) count += names.size();
+  return count;
 }
 
 DelegatedInode* DelegatedRows::Find(InodeId inode) {
@@ -76,6 +128,7 @@ void DelegatedRows::EraseRows(InodeId inode) {
     }
   }
   directories_.erase(inode);
+  unfetched_.erase(inode);
 }
 
 void DelegatedRows::MarkGone(InodeId inode) {
@@ -86,13 +139,10 @@ void DelegatedRows::MarkGone(InodeId inode) {
 void DelegatedRows::Drop(InodeId inode) {
   if (directories_.contains(inode)) {
     std::vector<InodeId> files;
-    const std::string prefix = schema::DentryPrefix(inode);
-    const auto add = [&](std::string_view, const v1::DentryRecord& entry) {
+    VisitNames(inode, [&](const v1::DentryRecord& entry) {
       if (!S_ISDIR(entry.mode())) files.emplace_back(entry.inode());
       return true;
-    };
-    // A row that does not parse ends the scan, and no operation can get past it either.
-    (void)ScanRows<v1::DentryRecord>(*this, prefix, prefix, add).ok();
+    });
     for (const InodeId file : files) {
       if (inodes_.erase(file) > 0) EraseRows(file);
     }
@@ -121,17 +171,15 @@ std::optional<v1::DelegationRequest> DelegatedRows::RequestForFile(InodeId file)
   std::optional<v1::DelegationRequest> request;
   int names_left = 4096;
   for (const InodeId directory : directories_) {
-    const auto look = [&](std::string_view, const v1::DentryRecord& entry) {
+    VisitNames(directory, [&](const v1::DentryRecord& entry) {
       if (entry.inode() != file.value) return --names_left > 0;
       request.emplace();
       request->set_directory(directory.value);
       request->set_cookie(NameHash(entry.name()));
       request->set_max_file_bytes(1);  // A grant ends with the file that reaches this size.
       return false;
-    };
-    const std::string prefix = schema::DentryPrefix(directory);
-    if (!ScanRows<v1::DentryRecord>(*this, prefix, prefix, look).ok() || request) break;
-    if (--names_left <= 0) break;
+    });
+    if (request || --names_left <= 0) break;
   }
   return request;
 }

@@ -13,6 +13,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "cairn/v1/metadata.pb.h"
+#include "cairn/v1/records.pb.h"
+#include "client/delegation/unfetched_names.h"
 #include "common/ids.h"
 #include "namespace/rows/read_view.h"
 
@@ -49,6 +51,16 @@ class DelegatedRows final : public ReadView {
   // Erases the rows and keeps the inode known as gone.
   void MarkGone(InodeId inode);
 
+  // Large directories. Reading a name whose row is not fetched fails and names the directory.
+
+  // The directory has come without its names.
+  void WithholdNames(InodeId directory) { unfetched_[directory] = UnfetchedNames(); }
+  // Returns null for any other directory. The pointer is valid as that of Find() is.
+  UnfetchedNames* FindUnfetched(InodeId directory);
+  // Writes the row of a name of such a directory if it was missing, and returns whether it was.
+  // Otherwise the mount has the row, or has removed it.
+  bool TakeName(const std::string& key, const std::string& value);
+
   // Forgets the inode. A directory takes its files along, because their names are unknown then.
   void Drop(InodeId inode);
   void DropSubdirectoriesOf(InodeId parent);
@@ -59,16 +71,24 @@ class DelegatedRows final : public ReadView {
   // It looks at no more than 4,096 names, because every call of the mount waits meanwhile.
   std::optional<v1::DelegationRequest> RequestForFile(InodeId file) const;
 
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return bytes_; }  // It leaves the hashes of names out.
+  size_t CountUnfetchedNames() const;
   const Rows& all() const { return rows_; }
 
  private:
   Status CheckDelegated(std::string_view key) const;
+  // Returns the first hash from that of `key` on whose row may be missing, for a key of a name.
+  std::optional<uint64_t> FirstUnfetched(std::string_view key) const;
+  Status Miss(InodeId inode) const;
+  // Visits the names that are fetched.
+  void VisitNames(InodeId directory,
+                  const std::function<bool(const v1::DentryRecord&)>& visit) const;
   void EraseRows(InodeId inode);
 
   Rows rows_;
   absl::flat_hash_map<InodeId, DelegatedInode> inodes_;
   absl::flat_hash_set<InodeId> directories_;
+  absl::flat_hash_map<InodeId, UnfetchedNames> unfetched_;
   size_t bytes_ = 0;
   mutable InodeId missing_;
 };

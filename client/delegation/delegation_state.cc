@@ -19,6 +19,12 @@ namespace {
 
 constexpr uint32_t kInodeIdsPerRequest = 16384;
 constexpr uint32_t kFileBytesPerGrant = 1u << 20;
+// The files of a large directory may be used in any order. So a grant brings about as many as cost
+// one direct change, and more for each change that the delegation has served.
+constexpr uint64_t kLeastFileBytesPerGrant = 64u << 10;
+constexpr uint64_t kFileBytesPerChange = 4u << 10;
+// Other mounts lose their leases on at most so many files for each one that is changed.
+constexpr uint64_t kRecallsPerChange = 64;
 constexpr size_t kTokensPerBatch = 1024;
 // The leader keeps a lease for each delegated inode, so a larger delegation is returned.
 constexpr uint64_t kMaxDelegatedInodes = 200'000;
@@ -30,14 +36,6 @@ constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);
 bool ChangesNameOrAttributes(const v1::Command& command) {
   return !command.has_commit_write() && !command.has_extend() && !command.has_open_truncate() &&
          !command.has_lock();
-}
-
-// A grant may repeat inodes that the mount has. Only the rows of the others are taken.
-void AddGrantedRows(const v1::CommitChangesResponse& reply,
-                    const absl::flat_hash_set<InodeId>& added, DelegatedRows& rows) {
-  for (const v1::DelegatedRow& row : reply.rows()) {
-    if (added.contains(OwnerOfRow(row.key()))) rows.Write(row.key(), row.value());
-  }
 }
 
 }  // namespace
@@ -91,7 +89,7 @@ void DelegationState::Release() {
   active_ = false;
   releasing_ = true;
   wanted_.reset();
-  changes_made_ = inodes_taken_ = trim_at_bytes_ = 0;
+  changes_made_ = grants_asked_for_ = inodes_taken_ = trim_at_bytes_ = 0;
 }
 
 // ---- Changes ----
@@ -130,26 +128,48 @@ std::optional<v1::DelegationRequest> DelegationState::RequestFor(const v1::Comma
   const CommandTargets targets = TargetsOf(command);
   v1::DelegationRequest request;
   bool needs_names = true;
+  bool needs_files = !MakesInode(command);
   for (const NamedEntry& entry : targets.entries) {
-    if (!MakesInode(command)) request.set_cookie(NameHash(entry.name));
-    if (entry.directory == missing) {
+    if (needs_files) request.set_cookie(NameHash(entry.name));
+    if (!IsDelegated(entry.directory)) {
+      if (entry.directory != missing) continue;
       request.set_directory(missing.value);
       break;
     }
-    if (!IsDelegated(entry.directory)) continue;
-    const auto child = FindEntry(rows_, entry.directory, entry.name).value_or(std::nullopt);
-    if (!child || child->inode() != missing.value) continue;
-    needs_names = S_ISDIR(child->mode());
+    const auto child = FindEntry(rows_, entry.directory, entry.name);
+    if (!child) {  // The row of the name is not fetched.
+      request.set_directory(entry.directory.value);
+      request.set_cookie(NameHash(entry.name));
+      needs_names = false;
+      needs_files = true;
+      break;
+    }
+    if (!child || !*child || (*child)->inode() != missing.value) continue;
+    needs_names = S_ISDIR((*child)->mode());
     request.set_directory(needs_names ? missing.value : entry.directory.value);
     break;
   }
   // A directory whose attributes change is known as one from its lookup.
   if (targets.entries.empty() && paths_.Knows(missing)) request.set_directory(missing.value);
-  if (request.directory() == 0) return std::nullopt;
-  const uint32_t max_names = policy_.NamesToAskFor(InodeId(request.directory()), clock_.Now());
+  const InodeId directory(request.directory());
+  // A large directory may be missed for its other names, as when it is removed.
+  if (directory == InodeId() || (needs_names && IsDelegated(directory))) return std::nullopt;
+  const uint32_t max_names = policy_.NamesToAskFor(directory, clock_.Now());
   if (max_names == 0) return std::nullopt;
-  if (needs_names) request.set_max_names(max_names);
-  if (!MakesInode(command)) request.set_max_file_bytes(kFileBytesPerGrant);
+  if (needs_names) {
+    request.set_max_names(std::min(max_names, sizes_.most_names));
+    request.set_most_names(sizes_.most_names);
+    const size_t hashes =
+        std::min<size_t>(rows_.CountUnfetchedNames(), DelegationPolicy::kMaxHashes);
+    request.set_max_hashes(std::min(policy_.HashesToAskFor(directory),
+                                    DelegationPolicy::kMaxHashes - static_cast<uint32_t>(hashes)));
+  }
+  if (needs_files) request.set_max_file_bytes(kFileBytesPerGrant);
+  // A change of a directory's attributes does not suggest that its files follow.
+  if (needs_files && !targets.entries.empty()) {
+    const uint64_t work = std::min<uint64_t>(changes_made_ + grants_asked_for_ + 1, UINT16_MAX);
+    request.set_recall_files(static_cast<uint32_t>(work * kRecallsPerChange));
+  }
   return request;
 }
 
@@ -164,6 +184,16 @@ std::optional<v1::DelegationRequest> DelegationState::RequestForLocks(InodeId fi
 void DelegationState::Acquire(const v1::DelegationRequest& wanted) {
   wanted_ = wanted;
   wanted_since_ = clock_.Now();
+  ++grants_asked_for_;
+  const UnfetchedNames* names = rows_.FindUnfetched(InodeId(wanted.directory()));
+  if (names == nullptr) return;
+  // A file must come with its name, so that it is dropped with its directory.
+  wanted_->set_wants_names(true);
+  wanted_->set_max_file_bytes(static_cast<uint32_t>(std::min<uint64_t>(
+      wanted.max_file_bytes(), kLeastFileBytesPerGrant + changes_made_ * kFileBytesPerChange)));
+  if (!names->next_page()) return;
+  wanted_->mutable_hash_page()->set_first(*names->next_page());
+  wanted_->mutable_hash_page()->set_count(sizes_.hashes_per_page);
 }
 
 void DelegationState::Drop(InodeId inode) {
@@ -338,6 +368,21 @@ bool DelegationState::OnBatchRefused() {
 
 void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
                                 const v1::CommitChangesResponse& reply) {
+  const InodeId directory(asked.directory());
+  const bool was_delegated = IsDelegated(directory);
+  if (reply.has_hash_page()) return TakeHashPage(directory, reply);
+  if (!TakeRows(reply)) return policy_.OnRefused(directory, clock_.Now(), reply.too_many_names());
+  local_.Begin(session_, reply);
+  if (!reply.withholds_names() || was_delegated || !IsDelegated(directory)) return;
+  rows_.WithholdNames(directory);
+  policy_.OnHashesFetched(directory);
+  v1::DelegationRequest first_page;
+  first_page.set_directory(directory.value);
+  Acquire(first_page);
+}
+
+// A grant may repeat inodes that the mount has. Only the rows of the others are taken.
+bool DelegationState::TakeRows(const v1::CommitChangesResponse& reply) {
   absl::flat_hash_set<InodeId> added;
   for (const v1::InodeUse& use : reply.granted()) {
     const InodeId inode(use.inode());
@@ -348,8 +393,14 @@ void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
     rows_.Add(inode, state);
     added.insert(inode);
   }
-  if (added.empty()) return policy_.OnRefused(InodeId(asked.directory()), clock_.Now());
-  AddGrantedRows(reply, added, rows_);
+  bool has_names = false;
+  for (const v1::DelegatedRow& row : reply.rows()) {
+    if (added.contains(OwnerOfRow(row.key()))) {
+      rows_.Write(row.key(), row.value());
+    } else {
+      has_names = rows_.TakeName(row.key(), row.value()) || has_names;
+    }
+  }
   for (const InodeId inode : added) {
     const v1::InodeRecord record = LoadInode(rows_, inode).value_or(v1::InodeRecord());
     DelegatedInode state = *rows_.Find(inode);
@@ -357,8 +408,24 @@ void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
     state.parent = InodeId(record.parent());
     rows_.Add(inode, state);
   }
-  local_.Begin(session_, reply.pools());
   inodes_taken_ += added.size();
+  return !added.empty() || has_names;
+}
+
+void DelegationState::TakeHashPage(InodeId directory, const v1::CommitChangesResponse& reply) {
+  UnfetchedNames* names = rows_.FindUnfetched(directory);
+  if (names == nullptr) return;
+  names->AddPage(reply.name_hashes(),
+                 reply.has_next_hash() ? std::optional(reply.next_hash()) : std::nullopt);
+  // The leader has only estimated their number.
+  if (rows_.CountUnfetchedNames() > size_t{2} * DelegationPolicy::kMaxHashes) {
+    Drop(directory);
+    return policy_.OnRefused(directory, clock_.Now(), /*has_too_many_names=*/true);
+  }
+  if (!names->next_page()) return;
+  v1::DelegationRequest next_page;
+  next_page.set_directory(directory.value);
+  Acquire(next_page);
 }
 
 }  // namespace cairn::client

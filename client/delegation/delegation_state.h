@@ -26,6 +26,12 @@ struct DelegationTiming {
   Duration idle = BufferLimits().idle_delegation;
 };
 
+// The simulator makes these small.
+struct DelegationSizes {
+  uint32_t most_names = DelegationPolicy::kMaxNames;
+  uint32_t hashes_per_page = 65536;
+};
+
 // It has no threads and does no I/O, so the simulator runs it as it is. Thread-compatible.
 class DelegationState {
  public:
@@ -34,7 +40,8 @@ class DelegationState {
   // The caller runs these once it holds no lock.
   using Callbacks = std::vector<std::function<void()>>;
 
-  DelegationState(const Clock& clock, DelegationTiming timing) : clock_(clock), timing_(timing) {}
+  DelegationState(const Clock& clock, DelegationTiming timing, DelegationSizes sizes = {})
+      : clock_(clock), timing_(timing), sizes_(sizes) {}
 
   // Sessions.
 
@@ -125,10 +132,14 @@ class DelegationState {
   void Drop(InodeId inode);
   void Release();
   void TakeGrant(const v1::DelegationRequest& asked, const v1::CommitChangesResponse& reply);
+  // Returns whether the reply has brought any.
+  bool TakeRows(const v1::CommitChangesResponse& reply);
+  void TakeHashPage(InodeId directory, const v1::CommitChangesResponse& reply);
   void KeepWithinBounds();
 
   const Clock& clock_;
   const DelegationTiming timing_;
+  const DelegationSizes sizes_;
   DelegatedRows rows_;
   ChangeQueue queue_;
   LocalNamespace local_{clock_, rows_, queue_};
@@ -144,8 +155,9 @@ class DelegationState {
   bool active_ = false;     // The mount has asked for something, and is not returning it.
   bool releasing_ = false;  // A batch is yet to return the delegation.
   BootTime last_use_;
-  // These two count since the delegation began.
+  // These count since the delegation began.
   uint64_t changes_made_ = 0;
+  uint64_t grants_asked_for_ = 0;
   uint64_t inodes_taken_ = 0;
   size_t trim_at_bytes_ = 0;
 

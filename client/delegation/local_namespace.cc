@@ -10,6 +10,7 @@
 #include "namespace/operations/delegable.h"
 #include "namespace/operations/lock_ranges.h"
 #include "namespace/operations/new_entry.h"
+#include "namespace/operations/operations.h"
 #include "namespace/operations/queries.h"
 #include "namespace/operations/unnamed.h"
 #include "namespace/rows/row_kinds.h"
@@ -17,6 +18,7 @@
 #include "namespace/rows/schema.h"
 #include "namespace/runs.h"
 #include "permissions/access.h"
+#include "permissions/confinement.h"
 
 namespace cairn::client {
 
@@ -47,14 +49,15 @@ LocalReply Refusal(Status status) {
 
 }  // namespace
 
-void LocalNamespace::Begin(SessionId session,
-                           const google::protobuf::RepeatedPtrField<v1::Pool>& pools) {
+void LocalNamespace::Begin(SessionId session, const v1::CommitChangesResponse& grant) {
   session_ = session;
+  confinement_ = grant.has_confinement() ? std::optional(grant.confinement()) : std::nullopt;
   v1::StateRecord state;
+  state.set_cluster_version(grant.cluster_version());
   state.set_next_inode(UINT64_MAX);  // The metaservers check that an id was reserved.
   rows_.Write(schema::StateKey(), state.SerializeAsString());
   rows_.Write(schema::SessionKey(session), "");
-  for (const v1::Pool& pool : pools) {
+  for (const v1::Pool& pool : grant.pools()) {
     rows_.Write(schema::PoolKey(PoolId(pool.id())), pool.SerializeAsString());
   }
 }
@@ -73,6 +76,7 @@ uint64_t LocalNamespace::CountInodeIds() const {
 
 std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& missing) {
   missing = InodeId();
+  if (!SpeaksForCallerOf(command)) return std::nullopt;
   if (IsPlainOpen(command)) return Open(command.open_truncate().request());
   if (command.has_lock()) return Lock(command, missing);
   // A file without a name is in no directory, so a new leader would not know that it is delegated.
@@ -115,6 +119,17 @@ std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& mis
   LocalReply reply = ReplyTo(command, outcome, targets, before);
   reply.precedes_data = precedes_data;
   return reply;
+}
+
+// The leader squashes or refuses any other caller, and in a batch it could do neither (rule L16).
+bool LocalNamespace::SpeaksForCallerOf(const v1::Command& command) const {
+  if (!confinement_) return true;
+  bool speaks = true;
+  VisitMountOperation(command, [&](const Operation&, const auto& request) {
+    if constexpr (requires { request.caller(); })
+      speaks = SpeaksFor(*confinement_, request.caller());
+  });
+  return speaks;
 }
 
 // A frame within the size needs no reservation, so a size that is only queued must not include a
@@ -387,7 +402,11 @@ std::optional<DelegatedName> LocalNamespace::FindName(InodeId directory,
                                                       std::string_view name) const {
   std::optional<v1::InodeRecord> record = FindRecord(directory);
   if (!record || !IsDirectory(*record)) return std::nullopt;
-  return DelegatedName{std::move(*record->mutable_attributes()), ChildOf({directory, name})};
+  const auto entry = FindEntry(rows_, directory, name);
+  (void)rows_.TakeMissing();
+  if (!entry) return std::nullopt;
+  return DelegatedName{std::move(*record->mutable_attributes()),
+                       *entry ? InodeId((*entry)->inode()) : InodeId()};
 }
 
 std::optional<Result<v1::EntryResponse>> LocalNamespace::Answer(

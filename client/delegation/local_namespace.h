@@ -38,7 +38,9 @@ class LocalNamespace {
       : clock_(clock), rows_(rows), queue_(queue) {}
 
   // Adds the rows that operations read besides those of inodes.
-  void Begin(SessionId session, const google::protobuf::RepeatedPtrField<v1::Pool>& pools);
+  void Begin(SessionId session, const v1::CommitChangesResponse& grant);
+  // Returns whether the last grant was to an ordinary user or to the client of an export.
+  bool is_confined() const { return confinement_.has_value(); }
   void AddInodeIds(uint64_t first, uint64_t count);
   void ForgetInodeIds() { ids_.clear(); }
   uint64_t CountInodeIds() const;
@@ -77,6 +79,7 @@ class LocalNamespace {
 
   std::optional<LocalReply> Lock(v1::Command command, InodeId& missing);
   std::optional<LocalReply> Open(const v1::OpenRequest& request);
+  bool SpeaksForCallerOf(const v1::Command& command) const;
   bool GrowsPastReservation(const v1::CommitWriteRequest& request) const;
   bool PrecedesData(const v1::Command& command, InodeId inode) const;
   Before Prepare(v1::Command& command, const CommandTargets& targets) const;
@@ -98,6 +101,7 @@ class LocalNamespace {
   DelegatedRows& rows_;
   ChangeQueue& queue_;
   SessionId session_;
+  std::optional<v1::Confinement> confinement_;
   std::vector<IdRange> ids_;  // None is empty, and the oldest comes first.
 };
 

@@ -254,6 +254,11 @@ bool Delegation::AnswersAtOnce(InodeId inode) const {
   return state_.IsDelegated(inode) && cache_->IsRenewed();
 }
 
+bool Delegation::IsConfined() const {
+  absl::MutexLock lock(&mu_);
+  return state_.local().is_confined();
+}
+
 // ---- Queries ----
 
 std::optional<DelegatedName> Delegation::FindName(InodeId directory, std::string_view name) {

@@ -82,6 +82,8 @@ class Delegation {
   Result<DirectRequest> Close(v1::CloseRequest& request, Deadline deadline);
   // Returns whether a change of the inode would probably be answered here and now.
   bool AnswersAtOnce(InodeId inode) const;
+  // Returns whether the mount has it as an ordinary user or as the client of an export.
+  bool IsConfined() const;
 
   // Queries. They return nullopt if the leader must be asked.
 

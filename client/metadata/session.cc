@@ -12,6 +12,7 @@
 #include "common/backoff.h"
 #include "common/logging.h"
 #include "common/printable.h"
+#include "namespace/mount_rules.h"
 
 namespace cairn::client {
 
@@ -131,6 +132,7 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_host(Printable(options_.host));
   request.set_mount_point(Printable(options_.mount_point));
   request.set_leases(true);
+  request.set_known_rules(kKnownRules);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
   leases_->DropReadLeases();
   KernelInvalidator* kernel = leases_->kernel();

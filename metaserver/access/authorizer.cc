@@ -116,7 +116,14 @@ Result<ClaimedFiles> Authorizer::Believe(const Principal& principal,
 
 Status Authorizer::CheckScope(const Principal& principal, const RequestScope& scope) const {
   return principal.is_local_user() ? CheckScopeOfUser(principal, scope)
-                                   : CheckScopeOfExport(*principal.export_rule(), scope);
+                                   : CheckScopeOfExport(principal, scope);
+}
+
+Result<bool> Authorizer::Reaches(const ReadView& view, const Principal& principal,
+                                 const v1::InodeRecord& inode) const {
+  if (principal.is_local_user()) return Reach(view, principal.user()).Contains(inode);
+  const v1::Export* rule = principal.export_rule();
+  return rule == nullptr ? true : IsInExport(view, *rule, links_, inode);
 }
 
 bool Authorizer::Holds(SessionId session, InodeId inode) const {
@@ -151,7 +158,8 @@ Status Authorizer::CheckScopeOfUser(const Principal& user, const RequestScope& s
 
 // An inode that does not exist is refused here and not left to the handler: it could be made
 // outside the export before the handler's command is applied.
-Status Authorizer::CheckScopeOfExport(const v1::Export& rule, const RequestScope& scope) const {
+Status Authorizer::CheckScopeOfExport(const Principal& client, const RequestScope& scope) const {
+  const v1::Export& rule = *client.export_rule();
   if (scope.needs_session) {
     ASSIGN_OR_RETURN(const bool is_own, IsSessionOfExport(rule, scope.session));
     if (!is_own) return SessionOfOtherExport(scope.session);
@@ -169,6 +177,8 @@ Status Authorizer::CheckScopeOfExport(const v1::Export& rule, const RequestScope
   if (scope.write_token) {
     // The token proves an open for writing, which the export has allowed.
     if (ProvesWriting(*scope.write_token, scope.session, inode)) return OkStatus();
+    if (HasDeferredRights(client, scope.session, inode)) return OkStatus();
+    if (!sessions_.IsReclaimed(scope.session)) return OpenFilesNotKnown(scope.session);
     return Status::Error(ErrorCode::kAccessDenied, "session {} has not opened inode {} for writing",
                          scope.session, inode);
   }
@@ -204,10 +214,32 @@ bool Authorizer::ProvesWriting(std::string_view token, SessionId session, InodeI
   return claims && claims->inode() == inode.value && (claims->rights() & kTokenWrite) != 0;
 }
 
+Result<bool> Authorizer::Controls(const ReadView& view, const Principal& principal,
+                                  const v1::InodeRecord& file) const {
+  const v1::Attributes& attributes = file.attributes();
+  if (!principal.ActsAs(attributes.uid())) return false;
+  const bool may_lend = (attributes.mode() & (S_ISUID | S_ISGID)) != 0 || attributes.xattrs() > 0;
+  if (!principal.is_local_user() || !may_lend) return true;
+  ASSIGN_OR_RETURN(const bool lends,
+                   LendsRights(view, InodeId(attributes.inode()), principal.user()));
+  return !lends;
+}
+
+// A new leader does not know how a file was opened, but its owner could open it again anyway.
+bool Authorizer::HasDeferredRights(const Principal& principal, SessionId session,
+                                   InodeId inode) const {
+  if (!principal.is_confined() || sessions_.IsOpenUnderDelegation(session, inode)) return true;
+  if (!sessions_.IsReclaimedFile(session, inode)) return false;
+  const std::unique_ptr<ReadView> view = state_.View();
+  const Result<v1::InodeRecord> file = LoadInode(*view, inode);
+  return file && Controls(*view, principal, *file).value_or(false);
+}
+
 Status Authorizer::CheckWriter(const Principal& principal, SessionId session, InodeId inode,
                                std::string_view token) const {
   if (!principal.is_local_user()) return OkStatus();
   if (ProvesWriting(token, session, inode) && sessions_.MayHold(session, inode)) return OkStatus();
+  if (HasDeferredRights(principal, session, inode)) return OkStatus();
   return Status::Error(ErrorCode::kPermission, "session {} has not opened inode {} for writing",
                        session, inode);
 }
@@ -240,8 +272,12 @@ Status Authorizer::Restrict(const Principal& principal, v1::SetAttributesRequest
   return OkStatus();
 }
 
-Status Authorizer::Restrict(const Principal&, v1::CommitChangesRequest&) {
-  return Status(ErrorCode::kPermission, "a confined mount gets no delegation");
+// BatchCheck looks at the commands inside.
+Status Authorizer::Restrict(const Principal& principal, v1::CommitChangesRequest&) const {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*state_.View()));
+  const bool is_read_only = principal.confinement().export_rule().read_only();
+  if (state.cluster_version() >= kWideDelegationsClusterVersion && !is_read_only) return OkStatus();
+  return Status(ErrorCode::kPermission, "this mount gets no delegation");
 }
 
 Status Authorizer::Restrict(const Principal& principal, v1::CommitWriteRequest& request) const {

@@ -49,6 +49,17 @@ class Authorizer {
   // A confined peer may lie, so it does not hold what it could not have opened.
   Result<ClaimedFiles> Believe(const Principal& principal, std::vector<InodeId> claimed) const;
 
+  // Returns whether a path leads the principal to the inode.
+  Result<bool> Reaches(const ReadView& view, const Principal& principal,
+                       const v1::InodeRecord& inode) const;
+  // Returns whether the principal could give itself every right to the file. Only such files are
+  // delegated to a confined mount, so nothing that it does with them needs a check of mode bits.
+  Result<bool> Controls(const ReadView& view, const Principal& principal,
+                        const v1::InodeRecord& file) const;
+  // Returns whether a session that has no token of the file may read and write it. That is so if it
+  // has opened the file under a delegation.
+  bool HasDeferredRights(const Principal& principal, SessionId session, InodeId inode) const;
+
   // Returns kPermission unless the session has opened the file for writing.
   Status CheckWriter(const Principal& principal, SessionId session, InodeId inode,
                      std::string_view token) const;
@@ -61,7 +72,7 @@ class Authorizer {
   Result<bool> IsSessionOfExport(const v1::Export& rule, SessionId session) const;
   Status CheckScope(const Principal& principal, const RequestScope& scope) const;
   Status CheckScopeOfUser(const Principal& user, const RequestScope& scope) const;
-  Status CheckScopeOfExport(const v1::Export& rule, const RequestScope& scope) const;
+  Status CheckScopeOfExport(const Principal& client, const RequestScope& scope) const;
   Status CheckInside(const ReadView& view, const v1::Export& rule, SessionId session,
                      const v1::InodeRecord& inode) const;
   bool Holds(SessionId session, InodeId inode) const;
@@ -74,7 +85,7 @@ class Authorizer {
   static Status Restrict(const Principal& principal, v1::CreateRequest& request);
   static Status Restrict(const Principal& principal, v1::OpenRequest& request);
   static Status Restrict(const Principal& principal, v1::SetAttributesRequest& request);
-  static Status Restrict(const Principal& principal, v1::CommitChangesRequest& request);
+  Status Restrict(const Principal& principal, v1::CommitChangesRequest& request) const;
   Status Restrict(const Principal& principal, v1::CommitWriteRequest& request) const;
   Status Restrict(const Principal& principal, v1::RenameRequest& request) const;
   Status Restrict(const Principal& principal, v1::ReadDirectoryRequest& request) const;
@@ -99,6 +110,14 @@ Result<Principal> Authorizer::Authorize(const PeerIdentity& peer, Effect effect,
     }
   }
   RETURN_IF_ERROR(CheckScope(principal, ScopeOf(request, effect)));
+  if constexpr (requires { request.is_deferred(); }) {
+    // The mount has checked this open, and the mode may forbid it by now.
+    if (request.is_deferred() && (request.flags() & O_TRUNC) == 0 &&
+        HasDeferredRights(principal, SessionIn(request), InodeId(request.inode()))) {
+      request.clear_caller();
+      return principal;
+    }
+  }
   if constexpr (requires { request.caller(); }) {
     // The caller of this one counts only for a token, which an ordinary user does not get.
     constexpr bool kMayLackCaller = std::is_same_v<Request, v1::GetAttributesRequest>;

@@ -4,6 +4,7 @@
 
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
+#include "permissions/confinement.h"
 
 namespace cairn {
 namespace {
@@ -36,20 +37,6 @@ Result<std::optional<v1::Export>> FindExport(const ReadView& view, std::string_v
   const bool whole = rule->inode() == kRootInode.value;
   if (whole && !rule->read_only() && rule->squash() == v1::SQUASH_NONE) return std::nullopt;
   return rule;
-}
-
-void SquashCaller(const v1::Export& rule, v1::Caller& caller) {
-  if (rule.squash() == v1::SQUASH_NONE) return;
-  if (rule.squash() == v1::SQUASH_ALL || caller.uid() == 0) {
-    caller.set_uid(rule.anonymous_uid());
-    caller.set_gid(rule.anonymous_gid());
-    caller.clear_groups();
-    return;
-  }
-  if (caller.gid() == 0) caller.set_gid(rule.anonymous_gid());
-  for (uint32_t& group : *caller.mutable_groups()) {
-    if (group == 0) group = rule.anonymous_gid();
-  }
 }
 
 bool SomeCallerMay(const v1::Export& rule, const v1::Attributes& attributes, uint32_t mask) {

@@ -19,9 +19,6 @@ namespace cairn {
 // cluster has no exports or its own allows everything. kAccessDenied: only others have exports.
 Result<std::optional<v1::Export>> FindExport(const ReadView& view, std::string_view name);
 
-// Replaces the user and groups that the export squashes.
-void SquashCaller(const v1::Export& rule, v1::Caller& caller);
-
 // Whether any user that the export leaves unsquashed, or its anonymous user, has the rights in
 // `mask` or owns the inode and so could take them.
 bool SomeCallerMay(const v1::Export& rule, const v1::Attributes& attributes, uint32_t mask);

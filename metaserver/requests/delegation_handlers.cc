@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -34,40 +35,68 @@ bool RemovesDirectory(const v1::CommitChangesRequest& request) {
   });
 }
 
+// `checked` is null unless the mount is confined.
+void NoteUse(const HandlerParts& parts, SessionId session, const v1::InodeUse& use,
+             const CheckedBatch* checked) {
+  const InodeId inode(use.inode());
+  if (!use.open()) parts.sessions.RegisterClose(session, inode);
+  if (checked != nullptr && !checked->inodes.contains(inode)) return;
+  if (use.open() && checked != nullptr) parts.sessions.RegisterUnderDelegation(session, inode);
+  if (use.open() && checked == nullptr) parts.sessions.RegisterNew(session, inode);
+  if (use.lease() != v1::LEASE_NONE) {
+    parts.leases.NoteDelegatedUse(session, inode, use.lease());
+  } else if (checked != nullptr) {
+    parts.replies.ForgetIfGone(inode);
+  } else {
+    parts.leases.Forget(inode);
+  }
+}
+
 // This runs when views show the changes, because the requests that wait for the release read next.
 void NoteCommittedBatch(const HandlerParts& parts, const BatchCall& call,
-                        const v1::Outcome& outcome) {
+                        const v1::Outcome& outcome, const CheckedBatch* checked) {
   const SessionId session = call.session();
   if (outcome.differing_inode() != 0) {
     LOG_ERROR("a mount computed another outcome than this metaserver session={} inode={}", session,
               outcome.differing_inode());
   }
   for (const v1::QueuedChange& change : call.request().changes()) {
-    for (const v1::InodeUse& use : change.uses()) {
-      const InodeId inode(use.inode());
-      if (use.open()) {
-        parts.sessions.RegisterNew(session, inode);
-      } else {
-        parts.sessions.RegisterClose(session, inode);
-      }
-      if (use.lease() == v1::LEASE_NONE) {
-        parts.leases.Forget(inode);
-      } else {
-        parts.leases.NoteDelegatedUse(session, inode, use.lease());
-      }
-    }
+    for (const v1::InodeUse& use : change.uses()) NoteUse(parts, session, use, checked);
   }
   if (call.request().release()) parts.leases.EndDelegation(session);
 }
 
-void ReplyToBatch(const HandlerParts& parts, const BatchCall& call,
-                  v1::CommitChangesResponse& response) {
+// A batch on its way through the log.
+struct Batch {
+  DelegationGrants::Verdict verdict = DelegationGrants::Verdict::kRefused;
+  std::vector<InodeId> neighbours;
+  std::optional<CheckedBatch> checked;
+
+  bool is_reserved() const {
+    return verdict == DelegationGrants::Verdict::kReserved ||
+           verdict == DelegationGrants::Verdict::kReservedWithoutNames;
+  }
+};
+
+void ReplyToBatch(const HandlerParts& parts, const BatchCall& call, const Batch& batch,
+                  v1::CommitChangesResponse response) {
+  const DelegationGrants::Asker asker{call.principal(), call.session()};
+  response.set_too_many_names(batch.verdict == DelegationGrants::Verdict::kTooManyNames);
+  if (batch.is_reserved()) {
+    const Status granted = parts.grants.Grant(asker, call.request().acquire(), batch.verdict,
+                                              batch.neighbours, response);
+    if (!granted.ok()) return call.Fail(granted);
+  }
   const std::unique_ptr<ReadView> view = parts.state.View();
   for (const uint64_t inode : call.request().tokens_for()) {
-    response.add_tokens(parts.tokens.IssueDeferred(*view, call.session(), InodeId(inode)));
+    response.add_tokens(
+        parts.tokens.IssueDeferred(*view, call.principal(), call.session(), InodeId(inode)));
   }
   *response.mutable_now() = parts.state.Now();
-  response.set_may_delegate(parts.grants.MayDelegate(call.session()));
+  const bool is_in_reach = !batch.checked || batch.checked->is_in_reach;
+  response.set_may_delegate(is_in_reach && parts.grants.MayDelegate(asker));
+  // A confined mount might not return the delegation by itself.
+  if (batch.checked && !response.may_delegate()) parts.leases.RecallDelegationOf(call.session());
   call.Reply(response);
 }
 
@@ -83,42 +112,47 @@ void FailBatch(const HandlerParts& parts, const BatchCall& call, const Status& c
   });
 }
 
+void ProposeBatch(const HandlerParts& parts, const BatchCall& call, Batch batch) {
+  v1::Command command = CommandOf(call.request());
+  if (!batch.is_reserved()) command.mutable_commit_changes()->clear_acquire();
+  for (const InodeId directory : batch.neighbours) command.add_also_delegated(directory.value);
+  if (call.principal().is_confined()) {
+    Result<CheckedBatch> checked = parts.batches.Begin(call.principal(), command);
+    if (!checked) return FailBatch(parts, call, checked.error());
+    batch.checked = *std::move(checked);
+  }
+  auto reply = [&parts, call, batch = std::move(batch)](const Result<v1::Outcome>& outcome) {
+    if (outcome && !outcome->replayed()) {
+      NoteCommittedBatch(parts, call, *outcome, batch.checked ? &*batch.checked : nullptr);
+    }
+    if (batch.checked) parts.batches.End(call.session());
+    if (!outcome) return FailBatch(parts, call, outcome.error());
+    v1::CommitChangesResponse response;
+    response.set_first_inode(outcome->inode());
+    response.set_differing_inode(outcome->differing_inode());
+    ReplyToBatch(parts, call, batch, std::move(response));
+  };
+  parts.proposer.Propose(std::move(command), std::move(reply));
+}
+
 void HandleBatch(const HandlerParts& parts, const BatchCall& call) {
   const v1::CommitChangesRequest& request = call.request();
   if (const Status fits = CheckBatchLimits(request); !fits.ok()) return call.Fail(fits);
+  Batch batch;
+  if (!request.has_acquire() || request.release()) return ProposeBatch(parts, call, batch);
 
-  using Verdict = DelegationGrants::Verdict;
-  const bool acquires = request.has_acquire() && !request.release();
-  const Verdict verdict =
-      acquires ? parts.grants.Reserve(call.session(), request.acquire()) : Verdict::kRefused;
-  const bool is_reserved = verdict == Verdict::kReserved;
-  v1::CommitChangesResponse response;
-  response.set_too_many_names(verdict == Verdict::kTooManyNames);
-  // A refusal alone needs no entry in the log.
-  if (acquires && !is_reserved && request.changes().empty()) {
-    return ReplyToBatch(parts, call, response);
+  const DelegationGrants::Asker asker{call.principal(), call.session()};
+  const InodeId directory(request.acquire().directory());
+  batch.verdict = parts.grants.Reserve(asker, request.acquire());
+  // A refusal alone needs no entry in the log, and neither does more of a directory that has one.
+  const bool needs_no_row =
+      !batch.is_reserved() ||
+      (request.reserve_inodes() == 0 && parts.grants.IsRecorded(call.session(), directory));
+  if (request.changes().empty() && needs_no_row) return ReplyToBatch(parts, call, batch, {});
+  if (batch.is_reserved() && RemovesDirectory(request)) {
+    batch.neighbours = parts.grants.ReserveNeighbours(asker, directory);
   }
-
-  v1::Command command = CommandOf(request);
-  if (!is_reserved) command.mutable_commit_changes()->clear_acquire();
-  std::vector<InodeId> neighbours;
-  if (is_reserved && RemovesDirectory(request)) {
-    const InodeId directory(request.acquire().directory());
-    neighbours = parts.grants.ReserveNeighbours(call.session(), directory);
-  }
-  for (const InodeId directory : neighbours) command.add_also_delegated(directory.value);
-  parts.proposer.Propose(std::move(command), [=, &parts](const auto& outcome) mutable {
-    if (!outcome) return FailBatch(parts, call, outcome.error());
-    if (!outcome->replayed()) NoteCommittedBatch(parts, call, *outcome);
-    response.set_first_inode(outcome->inode());
-    response.set_differing_inode(outcome->differing_inode());
-    if (is_reserved) {
-      const Status granted =
-          parts.grants.Grant(call.session(), call.request().acquire(), neighbours, response);
-      if (!granted.ok()) return call.Fail(granted);
-    }
-    ReplyToBatch(parts, call, response);
-  });
+  ProposeBatch(parts, call, std::move(batch));
 }
 
 }  // namespace

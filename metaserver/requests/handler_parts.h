@@ -2,14 +2,15 @@
 #pragma once
 
 #include "metaserver/access/authorizer.h"
+#include "metaserver/requests/batch_check.h"
 #include "metaserver/requests/cluster_view.h"
 #include "metaserver/requests/delegation_grants.h"
 #include "metaserver/requests/entry_replies.h"
-#include "metaserver/requests/file_tokens.h"
 #include "metaserver/requests/loss_reports.h"
 #include "metaserver/requests/orphan_release.h"
 #include "metaserver/requests/proposer.h"
 #include "metaserver/requests/session_keeper.h"
+#include "metaserver/requests/token_grants.h"
 
 namespace cairn {
 
@@ -23,10 +24,11 @@ struct HandlerParts {
   Authorizer& authorizer;
   Proposer& proposer;
   EntryReplies& replies;
-  FileTokens& tokens;
+  TokenGrants& tokens;
   OrphanRelease& orphans;
   SessionKeeper& keeper;
   DelegationGrants& grants;
+  BatchCheck& batches;
   LossReports& loss_reports;
 };
 

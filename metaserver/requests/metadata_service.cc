@@ -14,9 +14,10 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
       tokens_(sessions, authorizer_, issuer),
       orphans_(state, sessions, leases, proposer_, replies_),
       keeper_(state, sessions, notices, leases, follower_, proposer_),
-      grants_(state, sessions, leases),
-      parts_{state,     sessions, notices, leases,   space,   groups,  authorizer_,
-             proposer_, replies_, tokens_, orphans_, keeper_, grants_, loss_reports_} {}
+      grants_(state, sessions, leases, authorizer_),
+      batches_(state, leases, authorizer_),
+      parts_{state,    sessions, notices,  leases,  space,   groups,   authorizer_,  proposer_,
+             replies_, tokens_,  orphans_, keeper_, grants_, batches_, loss_reports_} {}
 
 void MetadataService::Register(Dispatcher& dispatcher) const {
   RequestPipeline pipeline(dispatcher, parts_);

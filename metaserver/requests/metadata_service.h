@@ -24,10 +24,11 @@ class MetadataService {
   Authorizer authorizer_;
   Proposer proposer_;
   EntryReplies replies_;
-  FileTokens tokens_;
+  TokenGrants tokens_;
   OrphanRelease orphans_;
   SessionKeeper keeper_;
   DelegationGrants grants_;
+  BatchCheck batches_;
   LossReports loss_reports_;
   const HandlerParts parts_;
 };

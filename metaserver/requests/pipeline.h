@@ -78,19 +78,17 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
 
   Result<Principal> principal = parts.authorizer.Authorize(call->peer(), effect, request);
   if (!principal) return call->Fail(principal.error());
+  const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
+  if (!session) return call->Fail(session.error());
 
-  // No other session may have a delegation of what the request reads (rule L12). An ordinary user
-  // has none, whichever session the request names.
-  const SessionId delegate = principal->is_local_user() ? SessionId() : SessionIn(request);
-  if (parts.leases.CountDelegations(/*except=*/delegate) > 0) {
+  // No other session may have a delegation of what the request reads (rule L12).
+  if (parts.leases.CountDelegations(/*except=*/*session) > 0) {
     // The delegate's changes may take the caller's rights away, so all is checked again.
     const auto again = [&parts, effect, handler, call] { Run(parts, effect, handler, call); };
     const std::vector<InodeId> inodes = InodesReadBy(*parts.state.View(), request);
-    if (parts.leases.DeferIfDelegated(delegate, inodes, again)) return;
+    if (parts.leases.DeferIfDelegated(*session, inodes, again)) return;
   }
 
-  const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
-  if (!session) return call->Fail(session.error());
   handler(parts,
           {parts.authorizer, {call, std::move(request), effect, *std::move(principal), *session}});
 }

@@ -26,6 +26,7 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
   for (const InodeId inode : files.unnamed) {
     if (IsHolder(*view, inode, session).value_or(false)) files.held.push_back(inode);
   }
+  parts.sessions.NoteKnownRules(session, call.request().known_rules());
   if (parts.sessions.Reclaim(session, files.held)) parts.orphans.ReleaseOrphansOf(session);
   // The mount has forgotten its read leases, and the rows say what it writes.
   if (call.request().leases()) parts.leases.Admit(session);
@@ -134,7 +135,7 @@ void FinishListen(const HandlerParts& parts, const ListenCall& call, v1::ListenR
   const SessionId session = call.session();
   news.set_reclaim(!parts.sessions.IsReclaimed(session));
   news.set_near_full(parts.space.NearFull());
-  news.set_may_delegate(parts.grants.MayDelegate(session));
+  news.set_may_delegate(parts.grants.MayDelegate({call.principal(), session}));
   const Result<v1::StateRecord> state = LoadState(*parts.state.View());
   if (state) news.set_cluster_version(ClusterVersionFrom(state->cluster_version()));
   // What an ordinary user may do with a file depends on its being registered as open.

@@ -77,8 +77,11 @@ void SessionKeeper::RestoreLeases(Term term) {
   auto delegated = LoadDelegated(*view);
   if (status.ok() && !delegated) status = delegated.error();
   if (!status.ok()) LOG_ERROR("leases not known error={}", status);
-  leases_.Restore(term, earlier.readers, earlier.writers,
-                  std::move(delegated).value_or(decltype(earlier.writers)()), earlier.sharers);
+  if (!delegated) delegated = EarlierDelegations();
+  leases_.Restore(term, earlier.readers, earlier.writers, delegated->inodes, earlier.sharers);
+  for (const SessionId session : delegated->with_unlisted_files) {
+    leases_.RestoreUnlistedFiles(session);
+  }
 }
 
 void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)> done) {

@@ -26,7 +26,8 @@ void ChangeFollower::Follow(const ReplicatedState::AppliedCommand& applied) {
       return sessions_.Remove(SessionId(outcome.session()));
     case v1::Command::kSetPool:
     case v1::Command::kRemoveServer:
-      // New files may belong into another generation of a pool, which a mount learns with a grant.
+    case v1::Command::kRaiseClusterVersion:
+      // A mount learns the generations of the pools, and the cluster version, with a grant.
       return leases_.RecallAllDelegations([] {});
     case v1::Command::kCommitChanges:
       // The mount has followed these ChangeSets itself. Its batch has the result, in order with the

@@ -24,6 +24,25 @@ const LeaseTable::Holder* LeaseTable::FindDelegate(InodeId inode, SessionId exce
   return nullptr;
 }
 
+SessionId LeaseTable::FindDelegateOfAll(SessionId except) const {
+  for (const SessionId session : with_unlisted_files_) {
+    if (session != except) return session;
+  }
+  return SessionId();
+}
+
+void LeaseTable::RestoreUnlistedFiles(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  Delegation& delegation = delegations_[session];
+  if (delegation.number == 0) delegation.number = ++last_delegation_;
+  with_unlisted_files_.insert(session);
+}
+
+bool LeaseTable::HasUnlistedFiles(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  return with_unlisted_files_.contains(session);
+}
+
 LeaseTable::Holder& LeaseTable::PutDelegated(SessionId session, InodeId inode) {
   Put(session, inode, v1::LEASE_READ);
   Delegation& delegation = delegations_[session];
@@ -34,7 +53,7 @@ LeaseTable::Holder& LeaseTable::PutDelegated(SessionId session, InodeId inode) {
 }
 
 bool LeaseTable::IsUsedByOthers(SessionId session, InodeId inode) const {
-  if (presumed_.contains(inode)) return true;
+  if (presumed_.contains(inode) || FindDelegateOfAll(session) != SessionId()) return true;
   const auto found = objects_.find(inode);
   if (found == objects_.end()) return false;
   const Object& object = found->second;
@@ -119,14 +138,24 @@ bool LeaseTable::DeferIfDelegated(SessionId session, const std::vector<InodeId>&
     absl::MutexLock lock(&mu_);
     for (const InodeId inode : inodes) {
       const Holder* delegate = FindDelegate(inode, session);
-      if (delegate == nullptr) continue;
-      RecallDelegation(delegate->session, inode, again, ready);
+      const SessionId holder = delegate != nullptr ? delegate->session : FindDelegateOfAll(session);
+      if (holder == SessionId()) continue;
+      RecallDelegation(holder, inode, again, ready);
       deferred = true;
       break;
     }
   }
   Run(ready);
   return deferred;
+}
+
+void LeaseTable::RecallDelegationOf(SessionId session) {
+  Ready ready;
+  {
+    absl::MutexLock lock(&mu_);
+    if (delegations_.contains(session)) RecallDelegation(session, InodeId(), nullptr, ready);
+  }
+  Run(ready);
 }
 
 void LeaseTable::RecallAllDelegations(std::function<void()> ended) {
@@ -158,6 +187,7 @@ void LeaseTable::EndDelegation(SessionId session) {
 void LeaseTable::EndDelegation(SessionId session, Ready& ready) {
   auto node = delegations_.extract(session);
   if (node.empty()) return;
+  with_unlisted_files_.erase(session);
   Delegation& delegation = node.mapped();
   ready.push_back(
       [this, session, recall = delegation.recall] { notices_.Answered(session, recall); });

@@ -114,6 +114,35 @@ void LeaseTable::GiveBack(SessionId session, const std::vector<InodeId>& inodes)
   Run(ready);
 }
 
+bool LeaseTable::HasOnlyReaders(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = objects_.find(inode);
+  if (found == objects_.end()) return false;
+  size_t readers = 0;
+  for (const Holder& holder : found->second.holders) {
+    if (holder.session == session) continue;
+    if (!IsPlainReader(holder)) return false;
+    ++readers;
+  }
+  return readers > 0;
+}
+
+void LeaseTable::RecallReaders(SessionId session, const std::vector<InodeId>& inodes) {
+  Ready ready;
+  {
+    absl::MutexLock lock(&mu_);
+    for (const InodeId inode : inodes) {
+      const auto found = objects_.find(inode);
+      if (found == objects_.end() || questions_.size() >= kMostRecallsOfReturns) continue;
+      for (Holder& holder : found->second.holders) {
+        if (holder.session == session || !IsPlainReader(holder)) continue;
+        Recall(inode, holder, v1::LEASE_NONE, nullptr, ready);
+      }
+    }
+  }
+  Run(ready);
+}
+
 InodeId LeaseTable::AskedFor(uint64_t recall) const {
   absl::MutexLock lock(&mu_);
   const auto question = questions_.find(recall);

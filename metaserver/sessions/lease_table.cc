@@ -78,6 +78,7 @@ void LeaseTable::Abandon() {
   lease_count_ = 0;
   openers_.clear();
   presumed_.clear();
+  with_unlisted_files_.clear();
   shut_out_.clear();
   strangers_.clear();
 }
@@ -112,7 +113,7 @@ v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode) {
 
 v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode, Ready& ready) {
   const auto leases = sessions_.find(session);
-  if (leases == sessions_.end()) return v1::LEASE_NONE;
+  if (leases == sessions_.end() || FindDelegateOfAll(session) != SessionId()) return v1::LEASE_NONE;
   const auto found = objects_.find(inode);
   if (found != objects_.end()) {
     Object& object = found->second;

@@ -142,6 +142,15 @@ class LeaseTable {
   // may read or change one before the session has committed its changes and returned them all. It
   // keeps its ordinary leases on them, and those are recalled only afterwards.
 
+  // Follows Restore() for a session whose files are too many to list. Any inode counts as delegated
+  // to it until it has returned the delegation.
+  void RestoreUnlistedFiles(SessionId session);
+  bool HasUnlistedFiles(SessionId session) const;
+  // Returns whether the inode could be delegated to the session once its readers have let go.
+  bool HasOnlyReaders(SessionId session, InodeId inode) const;
+  // Recalls the read leases of all other sessions. Nobody waits for that, or is shut out for it.
+  void RecallReaders(SessionId session, const std::vector<InodeId>& inodes);
+
   // Adds the inode to the session's delegation, and returns its lease. Returns LEASE_NONE, and
   // recalls nothing, if another session uses the inode.
   v1::LeaseMode TryDelegate(SessionId session, InodeId inode);
@@ -153,6 +162,7 @@ class LeaseTable {
   // `again` runs when it has ended.
   bool DeferIfDelegated(SessionId session, const std::vector<InodeId>& inodes,
                         const std::function<void()>& again);
+  void RecallDelegationOf(SessionId session);
   // `ended` runs when every delegation that exists now has ended.
   void RecallAllDelegations(std::function<void()> ended);
   // REQUIRES: views show all changes of the session.
@@ -237,6 +247,8 @@ class LeaseTable {
 
   bool IsDelegated(const Holder& holder) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   const Holder* FindDelegate(InodeId inode, SessionId except) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // Returns another session that has unlisted files, or 0.
+  SessionId FindDelegateOfAll(SessionId except) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsUsedByOthers(SessionId session, InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Holder& PutDelegated(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RestoreDelegation(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -278,6 +290,7 @@ class LeaseTable {
   absl::flat_hash_map<SessionId, std::map<uint64_t, InodeId>> openers_ ABSL_GUARDED_BY(mu_);
   std::multimap<InodeId, SessionId> presumed_ ABSL_GUARDED_BY(mu_);  // One for each such recall.
   std::map<SessionId, Delegation> delegations_ ABSL_GUARDED_BY(mu_);
+  std::set<SessionId> with_unlisted_files_ ABSL_GUARDED_BY(mu_);  // They are among `delegations_`.
   uint64_t last_delegation_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reign_ ABSL_GUARDED_BY(mu_) = 0;  // grows when everything begins anew
   uint64_t ranges_granted_ ABSL_GUARDED_BY(mu_) = 0;

@@ -82,6 +82,9 @@ bool SessionTable::Reclaim(SessionId session, const std::vector<InodeId>& open_i
   auto entry = sessions_.find(session);
   if (entry == sessions_.end()) return false;
   for (InodeId inode : open_inodes) HoldLocked(session, entry->second, inode);
+  if (!entry->second.reclaimed) {
+    entry->second.reclaimed_files.insert(open_inodes.begin(), open_inodes.end());
+  }
   entry->second.reclaimed = true;
   return unreclaimed_.erase(session) > 0;
 }
@@ -90,6 +93,24 @@ bool SessionTable::IsReclaimed(SessionId session) const {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
   return entry != sessions_.end() && entry->second.reclaimed;
+}
+
+bool SessionTable::IsReclaimedFile(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  return entry != sessions_.end() && entry->second.reclaimed_files.contains(inode);
+}
+
+void SessionTable::NoteKnownRules(SessionId session, uint32_t rules) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.known_rules = rules;
+}
+
+uint32_t SessionTable::KnownRules(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  return entry == sessions_.end() ? 0 : entry->second.known_rules;
 }
 
 SessionTable::OpenResult SessionTable::RegisterOpen(SessionId session, InodeId inode,
@@ -111,6 +132,20 @@ void SessionTable::RegisterNew(SessionId session, InodeId inode) {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
   if (entry != sessions_.end()) HoldLocked(session, entry->second, inode);
+}
+
+void SessionTable::RegisterUnderDelegation(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end() || entry->second.open.size() >= 2 * kMaxOpenFiles) return;
+  HoldLocked(session, entry->second, inode);
+  entry->second.under_delegation.insert(inode);
+}
+
+bool SessionTable::IsOpenUnderDelegation(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  return entry != sessions_.end() && entry->second.under_delegation.contains(inode);
 }
 
 bool SessionTable::RegisterReported(SessionId session, InodeId inode) {
@@ -144,6 +179,8 @@ bool SessionTable::RegisterClose(SessionId session, InodeId inode, uint64_t open
   if (open->second > opens) return false;
   entry->second.open.erase(open);
   entry->second.only_reported.erase(inode);
+  entry->second.under_delegation.erase(inode);
+  entry->second.reclaimed_files.erase(inode);
   LetGoLocked(session, inode);
   return true;
 }

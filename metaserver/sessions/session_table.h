@@ -49,6 +49,11 @@ class SessionTable {
   // It says what it holds open, besides what it opened since. True if it had not yet reclaimed.
   bool Reclaim(SessionId session, const std::vector<InodeId>& open_inodes);
   bool IsReclaimed(SessionId session) const;
+  // It has opened the file under an earlier leader, and still holds it.
+  bool IsReclaimedFile(SessionId session, InodeId inode) const;
+  // Which rules its mount knows (namespace/mount_rules.h). It says so to each leader.
+  void NoteKnownRules(SessionId session, uint32_t rules);
+  uint32_t KnownRules(SessionId session) const;
 
   // kRegistered: the session holds the inode from now on, and every later removal knows it.
   // kDeferred: the inode is just losing a name; `again` runs when that is decided.
@@ -56,6 +61,9 @@ class SessionTable {
   OpenResult RegisterOpen(SessionId session, InodeId inode, std::function<void()> again);
   // For an inode nobody can know of yet.
   void RegisterNew(SessionId session, InodeId inode);
+  // For a file that a confined session has opened under its delegation, and so without a token.
+  void RegisterUnderDelegation(SessionId session, InodeId inode);
+  bool IsOpenUnderDelegation(SessionId session, InodeId inode) const;
   // For a file that the session has opened under its lease, which has held every removal up.
   // Returns false if the session holds too many.
   bool RegisterReported(SessionId session, InodeId inode);
@@ -108,7 +116,11 @@ class SessionTable {
     uint64_t files_in_use = UINT64_MAX;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
-    absl::flat_hash_set<InodeId> only_reported;   // They are among `open`.
+    // These three are among `open`.
+    absl::flat_hash_set<InodeId> only_reported;
+    absl::flat_hash_set<InodeId> under_delegation;
+    absl::flat_hash_set<InodeId> reclaimed_files;
+    uint32_t known_rules = 0;
     std::vector<std::string> troubles;
     std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
     BootTime activity_heard;

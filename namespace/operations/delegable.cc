@@ -1,5 +1,6 @@
 #include "namespace/operations/delegable.h"
 
+#include "common/cluster_version.h"
 #include "namespace/operations/operations.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
@@ -7,11 +8,16 @@
 namespace cairn {
 
 Result<v1::Outcome> RunDelegable(const v1::Command& command, MetadataTransaction& txn) {
-  Operation::Run run = nullptr;
-  VisitMountOperation(command, [&](const Operation& row, const auto&) { run = row.run; });
-  if (run != nullptr) return run(command, txn);
-  return Fail(ErrorCode::kNotSupported, "operation {} cannot be delegated",
-              static_cast<int>(command.operation_case()));
+  Operation operation{};
+  if (!VisitMountOperation(command, [&](const Operation& row, const auto&) { operation = row; })) {
+    return Fail(ErrorCode::kNotSupported, "operation {} cannot be delegated",
+                static_cast<int>(command.operation_case()));
+  }
+  // With this error a mount leaves the command to the leader, which says why it refuses it.
+  if (operation.version > ClusterVersionFrom(txn.state().cluster_version())) {
+    return Fail(ErrorCode::kInternal, "it needs cluster version {}", operation.version);
+  }
+  return operation.run(command, txn);
 }
 
 Result<uint64_t> VersionOf(const ReadView& view, InodeId inode) {

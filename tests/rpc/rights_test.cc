@@ -33,8 +33,7 @@ TEST(RightsTest, EveryMethodHasARow) {
 TEST(RightsTest, LocalUsersReachOnlyTheNamespaceOfAMetaserver) {
   for (const v1::Method method : MethodsCalled("")) {
     const std::string& name = v1::Method_Name(method);
-    // The leader does not check the callers named inside a batch, so a batch could speak for root.
-    const bool allowed = name.starts_with("METADATA_") && method != v1::METADATA_COMMIT_CHANGES;
+    const bool allowed = name.starts_with("METADATA_");
     EXPECT_EQ(TraitsOf(method).Allows(MethodTraits::kLocalUsers), allowed) << name;
   }
 }

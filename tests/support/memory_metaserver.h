@@ -12,10 +12,12 @@
 namespace cairn::testing {
 
 // One life of a leader. It founds the cluster if `entries` is empty, and replays them otherwise.
+// The cluster has version 2 unless `found` names another.
 class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
  public:
   MemoryMetaserver(std::vector<LogEntry>& entries, const Clock& clock, Term term,
-                   std::unique_ptr<DiskReserve> reserve = nullptr, uint32_t chunk_size = 0)
+                   std::unique_ptr<DiskReserve> reserve = nullptr,
+                   v1::FoundClusterCommand found = {})
       : state_(Open(entries, clock, std::move(reserve))),
         sessions_(clock),
         admission_(*state_),
@@ -28,11 +30,11 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
     service_.keeper().OnLeadership(term);
     service_.Register(dispatcher_);
     if (state_->IsBorn()) return;
+    found.set_cluster_id("test");
+    found.set_copies(1);
+    if (found.cluster_version() == 0) found.set_cluster_version(2);
     v1::Command command;
-    command.mutable_found_cluster()->set_cluster_id("test");
-    command.mutable_found_cluster()->set_copies(1);
-    command.mutable_found_cluster()->set_chunk_size(chunk_size);
-    command.mutable_found_cluster()->set_cluster_version(2);
+    *command.mutable_found_cluster() = std::move(found);
     CAIRN_CHECK(state_->ProposeAndWait(command).value().code() == 0);
   }
   // Changes that are held back end first, because they refer to the other parts.

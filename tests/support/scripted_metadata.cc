@@ -21,6 +21,12 @@ constexpr Duration kAnswerPatience = std::chrono::seconds(20);
 
 using Message = google::protobuf::MessageLite;
 
+v1::FoundClusterCommand SmallChunks() {
+  v1::FoundClusterCommand found;
+  found.set_chunk_size(kMinChunkSize);
+  return found;
+}
+
 // A call whose answer goes to a function. `response` is null if the call has failed.
 class CapturedCall final : public ServerCall {
  public:
@@ -84,7 +90,7 @@ ScriptedMetadata::ScriptedMetadata(FaultScript* script, std::chrono::seconds clo
     : script_(script),
       clock_(std::make_unique<ShiftedClock>(clock_offset)),
       leader_(
-          std::make_unique<MemoryMetaserver>(entries_, *clock_, Term(1), nullptr, kMinChunkSize)) {
+          std::make_unique<MemoryMetaserver>(entries_, *clock_, Term(1), nullptr, SmallChunks())) {
   ticker_.Start("test-ticker", kTickInterval, [this] { Tick(); });
 }
 

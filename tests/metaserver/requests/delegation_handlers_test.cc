@@ -2,62 +2,10 @@
 #include <sys/stat.h>
 
 #include "namespace/rows/schema.h"
-#include "tests/metaserver/requests/service_test.h"
+#include "tests/metaserver/requests/delegation_test.h"
 
 namespace cairn::testing {
 namespace {
-
-class DelegationServiceTest : public ServiceTest {
- protected:
-  DelegationServiceTest() : mount_(OpenWithLeases("mount")) {}
-
-  uint64_t OpenWithLeases(const std::string& client) {
-    v1::OpenSessionRequest request;
-    request.set_client_id(client);
-    request.set_leases(true);
-    return Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)->session();
-  }
-  void Finalize() {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(2);
-    ASSERT_EQ(state_->ProposeAndWait(command)->code(), 0u);
-  }
-  v1::CommitChangesRequest Batch() {
-    v1::CommitChangesRequest request;
-    *request.mutable_id() = NextId(mount_);
-    return request;
-  }
-  Result<v1::CommitChangesResponse> Submit(const v1::CommitChangesRequest& request) {
-    return Ask<v1::CommitChangesResponse>(v1::METADATA_COMMIT_CHANGES, request);
-  }
-  Result<v1::CommitChangesResponse> AcquireRoot(uint32_t max_names = 100) {
-    v1::CommitChangesRequest request = Batch();
-    request.mutable_acquire()->set_directory(kRootInode.value);
-    request.mutable_acquire()->set_max_names(max_names);
-    request.mutable_acquire()->set_max_file_bytes(1u << 20);
-    request.set_reserve_inodes(10);
-    return Submit(request);
-  }
-  static void AddMakeDirectory(v1::CommitChangesRequest& request, const std::string& name,
-                               uint64_t inode) {
-    v1::Command command;
-    command.set_new_inode(inode);
-    command.mutable_make_directory()->set_parent(kRootInode.value);
-    command.mutable_make_directory()->set_name(name);
-    v1::QueuedChange& change = *request.add_changes();
-    change.set_command(command.SerializeAsString());
-    change.set_inode(inode);
-    change.set_version(1);
-  }
-  std::shared_ptr<RecordedCall> SendLookup(const std::string& name) {
-    v1::LookupRequest request;
-    request.set_parent(kRootInode.value);
-    request.set_name(name);
-    return Send(v1::METADATA_LOOKUP, request);
-  }
-
-  const uint64_t mount_;
-};
 
 TEST_F(DelegationServiceTest, NoneIsGrantedBeforeTheUpgradeIsFinalized) {
   const size_t entries = entries_.size();
@@ -67,7 +15,7 @@ TEST_F(DelegationServiceTest, NoneIsGrantedBeforeTheUpgradeIsFinalized) {
   EXPECT_EQ(AcquireRoot()->granted_size(), 1);
 }
 
-TEST_F(DelegationServiceTest, AnOrdinaryUserGetsNone) {
+TEST_F(DelegationServiceTest, AnOrdinaryUserGetsNoneAtClusterVersion2) {
   Finalize();
   peer_.kind = PeerIdentity::Kind::kUnixSocket;
   peer_.uid = 54321;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/metadata/conversions.h"
+#include "namespace/mount_rules.h"
 #include "namespace/operations/queries.h"
 #include "namespace/rows/rows.h"
 
@@ -54,6 +55,7 @@ Request RequestFor(InodeId parent, const std::string& name) {
 }  // namespace
 
 Mount::Mount(World& world, int id) : world_(world), id_(id) {
+  if (world_.setup.user != 0 && id % 3 != 0) world_.network.SetUser(id, world_.setup.user);
   OpenSession();
 }
 
@@ -97,6 +99,13 @@ v1::RequestId Mount::NextId() {
   return id;
 }
 
+template <typename Request>
+void Mount::SetCaller(Request& request) const {
+  if (world_.setup.user == 0) return;
+  request.mutable_caller()->set_uid(world_.setup.user);
+  request.mutable_caller()->set_gid(world_.setup.user);
+}
+
 void Mount::Step(bool may_call) {
   if (lost_) ReplaceSession();
   if (state_.session() == SessionId()) return;
@@ -115,6 +124,7 @@ void Mount::OpenSession() {
   v1::OpenSessionRequest request;
   request.set_client_id(std::to_string(id_));
   request.set_leases(true);
+  request.set_known_rules(kKnownRules);
   const auto opened = [this](const Result<v1::OpenSessionResponse>& reply) {
     opening_ = false;
     const SessionId session(reply.value().session());
@@ -281,7 +291,9 @@ void Mount::BeginChange() {
   } else {
     v1::SetAttributesRequest request;
     request.set_inode(Pick(inodes_).value);
-    request.set_mode(static_cast<uint32_t>(world_.random.Below(01000)));
+    // The oracle does not know which reads an ordinary user is refused.
+    const uint32_t kept = world_.setup.user == 0 ? 0 : S_IRWXU;
+    request.set_mode(static_cast<uint32_t>(world_.random.Below(01000)) | kept);
     Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES, request);
   }
 }
@@ -299,6 +311,7 @@ void Mount::Change(v1::Method method, Request request, int grants) {
     return When([this] { return state_.MayChange(); },
                 [=, this] { Change<Response>(method, request, grants); });
   }
+  SetCaller(request);
   const uint64_t ticket = cache_.Ticket();
   v1::Command command;
   PutInto(command, request);
@@ -370,6 +383,7 @@ void Mount::AskForName(InodeId parent, const std::string& name, size_t began, bo
   auto request = RequestFor<v1::LookupRequest>(parent, name);
   request.set_session(state_.session().value);
   request.set_may_be_absent(true);
+  SetCaller(request);
   const uint64_t mark = state_.committed();
   const uint64_t ticket = cache_.Ticket();
   Ask<v1::EntryResponse>(v1::METADATA_LOOKUP, request, [=, this](const auto& entry) {
@@ -393,6 +407,7 @@ void Mount::List(InodeId directory) {
   v1::ReadDirectoryRequest request;
   request.set_inode(directory.value);
   request.set_session(state_.session().value);
+  SetCaller(request);
   const auto finish = [=, this](const Result<v1::ReadDirectoryResponse>& listing) {
     const auto reading = [request](const ReadView& view) {
       return Describe(ListDirectory(view, request, /*may_read=*/true));

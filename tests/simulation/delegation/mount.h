@@ -14,9 +14,18 @@
 
 namespace cairn::delegation_simulation {
 
-struct World {
-  explicit World(uint64_t seed) : random(seed, 0) {}
+// What a seed chooses before the run.
+struct Setup {
+  uint32_t cluster_version = 2;
+  // All programs run as this user. Unless that is root, two mounts in three are the user's own.
+  uint32_t user = 0;
+  client::DelegationSizes sizes;
+};
 
+struct World {
+  World(uint64_t seed, const Setup& chosen) : setup(chosen), random(seed, 0) {}
+
+  const Setup setup;
   ManualClock clock;
   simulation::Random random;
   Network network{clock, random};
@@ -50,6 +59,8 @@ class Mount {
   void When(std::function<bool()> condition, Action action);
   void WhenCommitted(uint64_t change, Action action);
   v1::RequestId NextId();
+  template <typename Request>
+  void SetCaller(Request& request) const;
 
   void OpenSession();
   void ReplaceSession();
@@ -76,7 +87,7 @@ class Mount {
 
   World& world_;
   const int id_;
-  client::DelegationState state_{world_.clock, {}};
+  client::DelegationState state_{world_.clock, {}, world_.setup.sizes};
   client::MetadataCache cache_{world_.clock};
   std::vector<std::pair<std::function<bool()>, Action>> waits_;
   std::set<uint64_t> unanswered_;

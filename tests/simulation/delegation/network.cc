@@ -12,7 +12,7 @@ class Network::Exchange final : public ServerCall {
  public:
   std::string_view body() const override { return request; }
   const Payload& payload() const override { return payload_; }
-  const PeerIdentity& peer() const override { return peer_; }
+  const PeerIdentity& peer() const override { return from; }
   Deadline deadline() const override { return Deadline::After(timing::kMountTimeout); }
   bool IsAbandoned() const override { return hung_up; }
   void Reply(const google::protobuf::MessageLite& response, Payload) override {
@@ -41,6 +41,7 @@ class Network::Exchange final : public ServerCall {
   }
 
   int sender = 0;
+  PeerIdentity from;
   v1::Method method = v1::METHOD_NONE;
   std::string request;
   BootTime sent;
@@ -51,13 +52,16 @@ class Network::Exchange final : public ServerCall {
 
  private:
   Payload payload_;
-  PeerIdentity peer_;
 };
 
 void Network::Send(int sender, v1::Method method, const google::protobuf::MessageLite& request,
                    Done done) {
   const auto exchange = std::make_shared<Exchange>();
   exchange->sender = sender;
+  if (const auto user = users_.find(sender); user != users_.end()) {
+    exchange->from.kind = PeerIdentity::Kind::kUnixSocket;
+    exchange->from.uid = exchange->from.gid = user->second;
+  }
   exchange->method = method;
   exchange->request = request.SerializeAsString();
   exchange->sent = clock_.Now();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -29,6 +30,8 @@ class Network {
   void OnLeaderLost();
   void SetCutOff(int sender, bool cut_off);
   void Kill(int sender);
+  // The sender is an ordinary user on the leader's UNIX socket.
+  void SetUser(int sender, uint32_t user) { users_[sender] = user; }
 
  private:
   class Exchange;
@@ -38,6 +41,7 @@ class Network {
   simulation::Random& random_;
   std::vector<ExchangePtr> exchanges_;
   std::set<int> cut_off_;
+  std::map<int, uint32_t> users_;
 };
 
 }  // namespace cairn::delegation_simulation

@@ -41,6 +41,7 @@ const Bug kBugs[] = {
     {"RowsKeptAfterDirectChange", DelegationBug::kRowsKeptAfterDirectChange},
     {"RowsKeptAfterRecall", DelegationBug::kRowsKeptAfterRecall},
     {"GrantTakenAfterRecall", DelegationBug::kGrantTakenAfterRecall},
+    {"UnfetchedNameIsAbsent", DelegationBug::kUnfetchedNameIsAbsent},
     {"ChangeOvertakesLoss", DelegationBug::kChangeOvertakesLoss},
     {"GrantedDespiteReaders", DelegationBug::kGrantedDespiteReaders},
     {"NameNotResolved", DelegationBug::kNameNotResolved},

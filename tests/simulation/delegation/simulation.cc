@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "namespace/rows/rows.h"
 #include "tests/simulation/delegation/mount.h"
@@ -20,10 +21,23 @@ constexpr int kSteps = 3000;
 constexpr int kStepsToSettle = 30000;
 constexpr size_t kMounts = 3;
 
+constexpr uint32_t kUser = 54321;
+
+Setup ChooseSetup(uint64_t seed, uint32_t cluster_version) {
+  simulation::Random random(seed, 1);
+  Setup setup;
+  setup.cluster_version = random.Chance(250) ? 2 : kMaxClusterVersion;
+  if (cluster_version != 0) setup.cluster_version = cluster_version;
+  if (setup.cluster_version == 2) return setup;
+  if (random.Chance(400)) setup.user = kUser;
+  if (random.Chance(500)) setup.sizes = {.most_names = 1, .hashes_per_page = 2};
+  return setup;
+}
+
 class Simulation {
  public:
-  explicit Simulation(uint64_t seed)
-      : world_(seed),
+  Simulation(uint64_t seed, const Setup& setup)
+      : world_(seed, setup),
         fault_rate_(world_.random.Between(0, 3)),
         visit_rate_(world_.random.Between(2, 40)) {
     ReplaceLeader();
@@ -126,7 +140,12 @@ class Simulation {
   void ReplaceLeader() {
     leader_.reset();
     world_.network.OnLeaderLost();
-    leader_ = std::make_unique<testing::MemoryMetaserver>(entries_, world_.clock, Term(++term_));
+    v1::FoundClusterCommand found;
+    found.set_cluster_version(world_.setup.cluster_version);
+    found.set_root_uid(world_.setup.user);
+    found.set_root_gid(world_.setup.user);
+    leader_ = std::make_unique<testing::MemoryMetaserver>(entries_, world_.clock, Term(++term_),
+                                                          nullptr, found);
     leader_->log().Hold();
     world_.oracle.FollowLog(entries_);
   }
@@ -147,9 +166,9 @@ class Simulation {
 
 }  // namespace
 
-RunResult Run(uint64_t seed) {
+RunResult Run(uint64_t seed, uint32_t cluster_version) {
   spdlog::set_level(spdlog::level::off);
-  return Simulation(seed).Run();
+  return Simulation(seed, ChooseSetup(seed, cluster_version)).Run();
 }
 
 }  // namespace cairn::delegation_simulation

@@ -15,6 +15,7 @@ struct RunResult {
   uint64_t state_hash = 0;  // It is that of the last leader's rows.
 };
 
-RunResult Run(uint64_t seed);
+// The seed chooses the cluster version if that is 0.
+RunResult Run(uint64_t seed, uint32_t cluster_version = 0);
 
 }  // namespace cairn::delegation_simulation

@@ -16,9 +16,10 @@ uint64_t NumberFrom(const char* variable, uint64_t otherwise) {
 TEST(RulesL11ToL13, MountsSeeOneFileSystemAndLoseOnlyTheirNewestChanges) {
   const uint64_t first = NumberFrom("CAIRN_SEED", 1);
   const uint64_t count = NumberFrom("CAIRN_SEEDS", 40);
+  const auto version = static_cast<uint32_t>(NumberFrom("CAIRN_CLUSTER_VERSION", 0));
   RunResult total;
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    const RunResult result = delegation_simulation::Run(seed);
+    const RunResult result = delegation_simulation::Run(seed, version);
     EXPECT_EQ(result.violation, "") << "CAIRN_SEED=" << seed;
     total.local_changes += result.local_changes;
     total.lost_changes += result.lost_changes;

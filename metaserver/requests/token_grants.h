@@ -12,9 +12,9 @@ namespace cairn {
 inline constexpr int kMostTokens = 1000;
 
 // Thread-safe.
-class FileTokens {
+class TokenGrants {
  public:
-  FileTokens(SessionTable& sessions, const Authorizer& authorizer, TokenIssuer& issuer)
+  TokenGrants(SessionTable& sessions, const Authorizer& authorizer, TokenIssuer& issuer)
       : sessions_(sessions), authorizer_(authorizer), issuer_(issuer) {}
 
   // Adds the token of an open with `flags`. REQUIRES: that open was allowed.
@@ -33,7 +33,8 @@ class FileTokens {
   std::string Renew(const ReadView& view, const Principal& principal, SessionId session,
                     const std::string& token);
   // Returns the token of a file that the session has opened under a delegation.
-  std::string IssueDeferred(const ReadView& view, SessionId session, InodeId inode);
+  std::string IssueDeferred(const ReadView& view, const Principal& principal, SessionId session,
+                            InodeId inode);
 
  private:
   SessionTable& sessions_;

@@ -1,4 +1,4 @@
-#include "metaserver/requests/file_tokens.h"
+#include "metaserver/requests/token_grants.h"
 
 #include <fcntl.h>
 
@@ -12,8 +12,8 @@
 namespace cairn {
 
 // The rights that the file lends may have changed since the open was checked.
-Result<v1::EntryResponse> FileTokens::WithToken(const Principal& principal, SessionId session,
-                                                uint32_t flags, Result<v1::EntryResponse> entry) {
+Result<v1::EntryResponse> TokenGrants::WithToken(const Principal& principal, SessionId session,
+                                                 uint32_t flags, Result<v1::EntryResponse> entry) {
   if (!entry || !entry->has_file()) return entry;
   const InodeId inode(entry->attributes().inode());
   RETURN_IF_ERROR(authorizer_.CheckLends(principal, inode, flags & O_ACCMODE));
@@ -22,8 +22,8 @@ Result<v1::EntryResponse> FileTokens::WithToken(const Principal& principal, Sess
   return entry;
 }
 
-void FileTokens::AddReadToken(const Principal& principal, SessionId session,
-                              const v1::Caller& reader, v1::EntryResponse& entry) {
+void TokenGrants::AddReadToken(const Principal& principal, SessionId session,
+                               const v1::Caller& reader, v1::EntryResponse& entry) {
   const v1::Attributes& attributes = entry.attributes();
   const bool opens = !principal.is_local_user() && entry.lease() != v1::LEASE_NONE &&
                      entry.file().has_layout() && attributes.links() > 0;
@@ -34,7 +34,7 @@ void FileTokens::AddReadToken(const Principal& principal, SessionId session,
 
 // The token stands for the checks of an open. They are not repeated, because what was opened keeps
 // its rights.
-Status FileTokens::RegisterOpened(const Principal& principal, const v1::CloseRequest& request) {
+Status TokenGrants::RegisterOpened(const Principal& principal, const v1::CloseRequest& request) {
   if (request.opened().empty()) return OkStatus();
   if (principal.is_local_user()) {
     return Status::Error(ErrorCode::kPermission, "user {} opens nothing under lease",
@@ -57,8 +57,8 @@ Status FileTokens::RegisterOpened(const Principal& principal, const v1::CloseReq
 }
 
 // What was opened keeps its rights until it is closed, whatever becomes of the mode bits.
-std::string FileTokens::Renew(const ReadView& view, const Principal& principal, SessionId session,
-                              const std::string& token) {
+std::string TokenGrants::Renew(const ReadView& view, const Principal& principal, SessionId session,
+                               const std::string& token) {
   const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(token, session);
   if (!claims) return {};
   const InodeId inode(claims->inode());
@@ -71,9 +71,11 @@ std::string FileTokens::Renew(const ReadView& view, const Principal& principal, 
   return issuer_.Issue(session, inode, claims->rights(), file->file().generation());
 }
 
-std::string FileTokens::IssueDeferred(const ReadView& view, SessionId session, InodeId inode) {
+std::string TokenGrants::IssueDeferred(const ReadView& view, const Principal& principal,
+                                       SessionId session, InodeId inode) {
   const Result<v1::InodeRecord> file = LoadRegularFile(view, inode);
-  if (!file) return {};
+  if (!file || !authorizer_.HasDeferredRights(principal, session, inode)) return {};
+  if (!authorizer_.CheckLends(principal, inode, O_RDWR).ok()) return {};
   return issuer_.Issue(session, inode, TokenRights(O_RDWR), file->file().generation());
 }
 

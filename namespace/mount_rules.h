@@ -1,0 +1,17 @@
+// A mount with a delegation answers changes that the leader must then accept, so it has to know
+// every rule by which the leader could refuse one. A session states how many of them its mount
+// knows, and gets no delegation under a later one (decision 0044).
+#pragma once
+
+#include <cstdint>
+
+namespace cairn {
+
+// Releases 0.1 and 0.2 state nothing.
+inline constexpr uint32_t kBasicRules = 0;
+// The mount queues changes only for the callers that its session speaks for.
+inline constexpr uint32_t kConfinementRules = 1;
+
+inline constexpr uint32_t kKnownRules = kConfinementRules;
+
+}  // namespace cairn
