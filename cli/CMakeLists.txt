@@ -18,6 +18,8 @@ cairn_library(cairn_cli
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
+    files/change_text.cc files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
+    files/watch_changes.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc

@@ -58,6 +58,14 @@ void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
   AddDebugBundleVerb(debug, chosen);
 }
 
+void AddFilesVerbs(CLI::App& app, Action& chosen) {
+  AddDuVerb(app, chosen);
+  AddWatchVerb(app, chosen);
+  AddFeedVerb(app, chosen);
+  AddWhereVerb(app, chosen);
+  AddCopiesVerb(app, chosen);
+}
+
 void AddVerbs(CLI::App& app, Action& chosen) {
   app.require_subcommand(1);
   CLI::App& dev = *app.add_subcommand("dev", "A cluster of separate processes on this machine");
@@ -76,10 +84,8 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddStatusVerb(app, chosen);
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);
-  AddDuVerb(app, chosen);
   AddTopVerb(app, chosen);
-  AddWhereVerb(app, chosen);
-  AddCopiesVerb(app, chosen);
+  AddFilesVerbs(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
   AddFleetVerbs(app, chosen);

@@ -35,6 +35,8 @@ void AddStatusVerb(CLI::App& app, Action& chosen);
 void AddHealthVerb(CLI::App& app, Action& chosen);
 void AddDfVerb(CLI::App& app, Action& chosen);
 void AddDuVerb(CLI::App& app, Action& chosen);
+void AddWatchVerb(CLI::App& app, Action& chosen);
+void AddFeedVerb(CLI::App& app, Action& chosen);
 void AddCopiesVerb(CLI::App& app, Action& chosen);
 void AddTopVerb(CLI::App& app, Action& chosen);
 void AddBenchVerb(CLI::App& app, Action& chosen);

@@ -7,6 +7,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
+#include "common/cluster_version.h"
 #include "namespace/open_flags.h"
 #include "permissions/access.h"
 
@@ -347,11 +348,16 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
 
 Status FileOperations::Flush(FileHandle& handle) {
   FileWriter& writer = handle.writer();
-  writer.OnClose();
-  const uint64_t newest = writer.StartFlush();
-  const bool waits = mount_.options.sync_close || (Writes(handle.flags) && writer.ServersAreAway());
-  Status committed = waits ? writer.AwaitCommitted(newest) : OkStatus();
   Delegation& delegation = mount_.metadata.delegation();
+  const bool waits = mount_.options.sync_close || (Writes(handle.flags) && writer.ServersAreAway());
+  // Only the release shows that no descriptor is left, and the feed must not tell of the file as
+  // written before. A commit in the queue can still be amended then. Any other waits for it.
+  const bool awaits_release = Writes(handle.flags) &&
+                              mount_.session.cluster_version() >= kBooksClusterVersion &&
+                              (waits || !delegation.AnswersAtOnce(handle.inode));
+  const bool is_small = writer.OnClose(/*may_end_intent=*/!awaits_release);
+  const uint64_t newest = awaits_release && is_small && !waits ? 0 : writer.StartFlush();
+  Status committed = waits ? writer.AwaitCommitted(newest) : OkStatus();
   if (committed.ok() && Writes(handle.flags)) {
     committed = mount_.options.sync_close ? names_.SyncChanges(handle.inode, handle.session)
                                           : delegation.CheckLoss(handle.inode, handle.session);
@@ -373,8 +379,8 @@ Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
 
 void FileOperations::Release(FileHandle& handle) {
   handle.file().reader().Release(handle.readahead());
-  handle.writer().StartFlush();
   handle.writer().RemoveHandle();
+  handle.writer().StartFlush();
 }
 
 }  // namespace cairn::client

@@ -13,7 +13,9 @@
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
 #include "client/locks/lock_manager.h"
+#include "client/metadata/conversions.h"
 #include "client/metadata/event_listener.h"
+#include "client/metadata/file_calls.h"
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
 #include "client/write_back.h"
@@ -236,6 +238,11 @@ class Mount final : public MountedFileSystem {
   bool IsKnownOwner(uint32_t uid, InodeId inode) override {
     const std::optional<v1::Attributes> leased = cache_.FindAttributes(inode);
     return leased && leased->uid() == uid;
+  }
+  void CallFiles(const Identity& who, InodeId inode, uint32_t method, std::string_view request,
+                 const FileCalls::Done& done) override {
+    FileCalls(*channels_, leader_, delegation_, options_.timeout)
+        .Call(static_cast<v1::Method>(method), ToCaller(who), inode, request, done);
   }
   bool ResumeChanges() override { return delegation_.Resume(); }
   bool IsHalted() override { return !delegation_.CheckNotHalted().ok(); }

@@ -309,6 +309,12 @@ class MountedFileSystem {
   virtual bool IsHalted() { return false; }
   // Returns whether the mount knows, without asking, that the user owns the inode.
   virtual bool IsKnownOwner(uint32_t /*uid*/, InodeId /*inode*/) { return false; }
+  // Makes a call of the service Files about the inode, as client/metadata/file_calls.h says.
+  virtual void CallFiles(const Identity& /*who*/, InodeId /*inode*/, uint32_t /*method*/,
+                         std::string_view /*request*/,
+                         const std::function<void(Result<std::string>)>& done) {
+    done(Fail(ErrorCode::kUnimplemented, "this file system makes no calls"));
+  }
 };
 
 }  // namespace cairn

@@ -3,19 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/write/stored_bytes.h"
+#include "namespace/runs.h"
 
 namespace cairn::client {
 
 namespace {
 
 uint64_t AllocatedBytesOf(const v1::EntryResponse& entry) {
-  if (!entry.has_file()) return 0;
-  const v1::FileMap& map = entry.file();
-  const uint64_t size = entry.attributes().size();
-  // A listing leaves out the contents of a small file, and its layout with them.
-  if (!map.inline_data().empty() || !map.has_layout()) return size == 0 ? 0 : kBlockSize;
-  return StoredBytes(RunSet(map.runs()), PresentIn(map), map.layout().chunk_size(), size);
+  return entry.has_file() ? AllocatedBytes(entry.file(), entry.attributes().size()) : 0;
 }
 
 }  // namespace

@@ -31,6 +31,8 @@ inline constexpr uint32_t kLargeMapClusterVersion = 3;
 // From this version on confined mounts and very large directories are delegated, and a grant
 // recalls readers (decision 0044).
 inline constexpr uint32_t kWideDelegationsClusterVersion = 3;
+// From this version on the metaservers keep sums and a change feed (decision 0045).
+inline constexpr uint32_t kBooksClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

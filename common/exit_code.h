@@ -14,6 +14,7 @@ enum class ExitCode : int {
   kUnavailable = 5,
   kRefused = 6,      // for safety
   kPartial = 7,
+  kTooLate = 8,  // The change feed no longer has what was asked for.
   kInterrupted = 130,
 };
 

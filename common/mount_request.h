@@ -39,4 +39,17 @@ inline constexpr unsigned kWriteBackRequest = _IO(0xCA, 0x41);
 // Only root and the user who mounted may ask.
 inline constexpr unsigned kResumeRequest = _IO(0xCA, 0x48);
 
+// This ioctl(2) on a directory has the mount make a call of the service Files for the calling user,
+// who thus needs no certificate. The mount fills in the caller and the inode. A long reply comes in
+// parts, which the descriptor keeps until the next call. Later releases keep this layout.
+struct MountCall {
+  uint32_t method = 0;  // It is a v1::Method, or 0 to get the next part of the last reply.
+  uint32_t code = 0;    // The mount sets it to an ErrorCode. The bytes are its message then.
+  uint32_t size = 0;    // So many of the bytes are the request, and then a part of the reply.
+  uint32_t left = 0;    // So many bytes of the reply follow in further parts.
+  std::array<char, 256> name{};  // The call is about this entry of the directory, if there is one.
+  std::array<char, 16000> bytes{};
+};
+inline constexpr unsigned kCallRequest = _IOWR(0xCA, 0x50, MountCall);
+
 }  // namespace cairn

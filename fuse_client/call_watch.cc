@@ -18,6 +18,8 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(200);
 constexpr uint32_t kPatience = 2;
 // Waiting for a lock is given up by asking the metaserver, whose answer counts if there is one.
 constexpr uint32_t kLockPatience = 25;
+// A thousand watchers may wait in an ioctl(2), so they are looked at only after a signal.
+constexpr uint32_t kIoctlPatience = 150;
 
 void AnswerInterrupted(int descriptor, uint64_t call) {
   fuse_out_header header{};
@@ -45,7 +47,9 @@ void CallWatch::Stop() {
 void CallWatch::Began(uint64_t call, uint32_t caller, uint32_t opcode, InodeId inode) {
   const Request request{opcode, inode, SystemClock().Now()};
   absl::MutexLock lock(&mu_);
-  calls_[call] = {caller, opcode == FUSE_SETLKW ? kLockPatience : kPatience, false, request};
+  uint32_t patience = opcode == FUSE_SETLKW ? kLockPatience : kPatience;
+  if (opcode == FUSE_IOCTL) patience = kIoctlPatience;
+  calls_[call] = {caller, patience, false, request};
 }
 
 std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
@@ -57,7 +61,10 @@ std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
 
 void CallWatch::Interrupted(uint64_t call) {
   absl::MutexLock lock(&mu_);
-  if (auto found = calls_.find(call); found != calls_.end()) found->second.interrupted = true;
+  const auto found = calls_.find(call);
+  if (found == calls_.end()) return;
+  found->second.interrupted = true;
+  if (found->second.request.opcode == FUSE_IOCTL) found->second.patience = 0;
 }
 
 std::vector<uint64_t> CallWatch::TakeAbandoned() {

@@ -86,6 +86,11 @@ void ReadDirectoryPlus(fuse_req_t request, fuse_ino_t inode, size_t size, off_t 
 
 }  // namespace
 
+std::shared_ptr<CallReply> CallReplyOf(const fuse_file_info* directory) {
+  const StreamPtr& stream = *StreamOf(directory);
+  return {stream, &stream->call_reply()};
+}
+
 void AddDirectoryOperations(fuse_lowlevel_ops& operations) {
   operations.opendir = OpenDirectory;
   operations.releasedir = ReleaseDirectory;

@@ -37,10 +37,10 @@ void HaveItLookedUp(fuse_req_t request, MountedFileSystem& files, OpenFilePtr fi
 Result<MountedFileSystem::Opened> CreateNamed(fuse_req_t request, InodeId parent, const char* name,
                                               uint32_t bits, int flags) {
   MountedFileSystem& files = FileSystemOf(request);
-  const uint32_t uid = fuse_req_ctx(request)->uid;
-  if (uid != 0 && (bits & S_ISGID) == 0 && files.IsKnownOwner(uid, parent)) {
+  if ((bits & S_ISGID) == 0 && IsByOwnerOf(request, parent)) {
     auto made = files.Create(CallerWithoutGroups(request), parent, name, bits, flags | O_EXCL);
-    if (made || made.error().code() != ErrorCode::kExists) return made;
+    const ErrorCode code = made ? ErrorCode::kOk : made.error().code();
+    if (code != ErrorCode::kExists && code != ErrorCode::kAccessDenied) return made;
   }
   return files.Create(CallerOf(request), parent, name, bits, flags);
 }

@@ -33,10 +33,9 @@ Identity CallerWithoutGroups(fuse_req_t request) {
   return caller;
 }
 
-Identity CallerIn(fuse_req_t request, InodeId directory) {
+bool IsByOwnerOf(fuse_req_t request, InodeId directory) {
   const uint32_t uid = fuse_req_ctx(request)->uid;
-  const bool owns = uid != 0 && FileSystemOf(request).IsKnownOwner(uid, directory);
-  return owns ? CallerWithoutGroups(request) : CallerOf(request);
+  return uid != 0 && FileSystemOf(request).IsKnownOwner(uid, directory);
 }
 
 Identity CallerOf(fuse_req_t request) {

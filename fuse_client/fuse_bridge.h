@@ -6,8 +6,10 @@
 #include <fuse_lowlevel.h>
 
 #include <functional>
+#include <memory>
 
 #include "client/file_system.h"
+#include "fuse_client/call_reply.h"
 #include "fuse_client/handle_owner.h"
 
 namespace cairn::fuse {
@@ -24,21 +26,37 @@ struct MountContext {
   Duration timeout{};  // for writing back
   MountEnd* end = nullptr;  // may be null
   HandleOwner handles{};
+  std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
 HandleOwner& HandlesOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 
+// REQUIRES: `directory` is the handle of one.
+std::shared_ptr<CallReply> CallReplyOf(const fuse_file_info* directory);
+
 // Must precede the reply that hands out a descriptor of the inode.
 void BeforeOpenReply(fuse_req_t request, InodeId inode);
 
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);
-// The same for a call that needs only rights to the directory. Groups do not matter to its owner,
-// and reading them from /proc takes as long as the rest of such a call.
-Identity CallerIn(fuse_req_t request, InodeId directory);
 Identity CallerWithoutGroups(fuse_req_t request);
+
+// Returns whether the caller is an ordinary user who is known to own the directory. Groups do not
+// matter to its owner, and reading them from /proc takes as long as the rest of a call.
+bool IsByOwnerOf(fuse_req_t request, InodeId directory);
+
+// Makes a call that needs only rights to the directory, which may just have got another owner.
+template <typename Call>
+auto AsCallerIn(fuse_req_t request, InodeId directory, const Call& call) {
+  if (IsByOwnerOf(request, directory)) {
+    auto result = call(CallerWithoutGroups(request));
+    const ErrorCode code = internal::StatusOf(result).code();
+    if (code != ErrorCode::kAccessDenied) return result;
+  }
+  return call(CallerOf(request));
+}
 
 inline InodeId InodeOf(fuse_ino_t inode) {
   return InodeId{inode};

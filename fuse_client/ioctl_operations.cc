@@ -2,6 +2,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <cstring>
+#include <memory>
 #include <string>
 
 #include "common/mount_request.h"
@@ -44,8 +47,43 @@ Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
   return {ErrorCode::kIoError, "the mount has halted"};
 }
 
-void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info*, unsigned,
-           const void*, size_t, size_t) {
+void ReplyWithPart(fuse_req_t request, CallReply& reply) {
+  MountCall part;
+  reply.TakePart(part);
+  fuse_reply_ioctl(request, 0, &part, offsetof(MountCall, bytes) + part.size);
+}
+
+Result<InodeId> FindInodeOfCall(MountedFileSystem& files, const Identity& who, InodeId directory,
+                                const MountCall& call) {
+  const std::string_view name(call.name.data(), strnlen(call.name.data(), call.name.size()));
+  if (name.empty()) return directory;
+  ASSIGN_OR_RETURN(const Entry entry, files.Lookup(who, directory, name));
+  return InodeId(entry.attributes.st_ino);
+}
+
+void MakeCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
+              const MountCall& call) {
+  const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
+  const std::shared_ptr<CallReply> reply = CallReplyOf(file);
+  if (call.method == 0) return ReplyWithPart(request, *reply);
+  if (call.size > call.bytes.size()) return ReplyStatus(request, {ErrorCode::kInvalidArgument, ""});
+  const auto done = [request, reply, gate = context.late_replies](Result<std::string> response) {
+    reply->Keep(std::move(response));
+    gate->IfOpen([&] { ReplyWithPart(request, *reply); });
+  };
+  const Identity who = CallerOf(request);
+  const Result<InodeId> inode = FindInodeOfCall(context.files, who, directory, call);
+  if (!inode) return done(Fail(inode.error()));
+  context.files.CallFiles(who, *inode, call.method, {call.bytes.data(), call.size}, done);
+}
+
+void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info* file,
+           unsigned flags, const void* input, size_t input_size, size_t) {
+  if (command == kCallRequest && (flags & FUSE_IOCTL_DIR) != 0 && input_size == sizeof(MountCall)) {
+    MountCall call;
+    std::memcpy(&call, input, sizeof(call));
+    return MakeCall(request, InodeOf(inode), file, call);
+  }
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&
       command != kResumeRequest) {
     fuse_reply_err(request, ENOTTY);

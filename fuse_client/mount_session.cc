@@ -250,6 +250,7 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   files.SetKernelCache(&kernel);
   Status status = MountAndRun(session, files, link, options);
   files.SetKernelCache(nullptr);  // unmounted: nothing is kept any more
+  context.late_replies->Close();
   fuse_session_destroy(session);
   RETURN_IF_ERROR(status);
   return greeter.Finish();

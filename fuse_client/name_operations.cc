@@ -12,8 +12,9 @@ namespace {
 // The kernel keeps only the names of directories, because those come again in the next path.
 void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   MountedFileSystem& files = FileSystemOf(request);
-  const Result<Entry> entry =
-      files.Lookup(CallerIn(request, InodeOf(parent)), InodeOf(parent), name);
+  const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+    return files.Lookup(who, InodeOf(parent), name);
+  });
   if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, entry);
   KernelNames& names = NamesOf(request);
   const auto thread = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
@@ -34,15 +35,15 @@ void MakeNode(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mo
 }
 
 void MakeDirectory(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode) {
-  const Identity who = CallerIn(request, InodeOf(parent));
-  ReplyEntry(request,
-             FileSystemOf(request).MakeDirectory(who, InodeOf(parent), name, mode));
+  ReplyEntry(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+    return FileSystemOf(request).MakeDirectory(who, InodeOf(parent), name, mode);
+  }));
 }
 
 void MakeSymlink(fuse_req_t request, const char* target, fuse_ino_t parent, const char* name) {
-  const Identity who = CallerIn(request, InodeOf(parent));
-  ReplyEntry(request,
-             FileSystemOf(request).MakeSymlink(who, InodeOf(parent), name, target));
+  ReplyEntry(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+    return FileSystemOf(request).MakeSymlink(who, InodeOf(parent), name, target);
+  }));
 }
 
 void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const char* new_name) {
@@ -51,14 +52,15 @@ void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const cha
 }
 
 void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  const Identity who = CallerIn(request, InodeOf(parent));
-  ReplyStatus(request, FileSystemOf(request).Unlink(who, InodeOf(parent), name));
+  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+    return FileSystemOf(request).Unlink(who, InodeOf(parent), name);
+  }));
 }
 
 void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  const Identity who = CallerIn(request, InodeOf(parent));
-  ReplyStatus(request,
-              FileSystemOf(request).RemoveDirectory(who, InodeOf(parent), name));
+  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+    return FileSystemOf(request).RemoveDirectory(who, InodeOf(parent), name);
+  }));
 }
 
 // A kept name that moves to where no lease covers it must expire before the kernel moves it.

@@ -25,6 +25,8 @@
 #include "metaserver/access/token_issuer.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
+#include "metaserver/books/books_admin.h"
+#include "metaserver/books/change_feed.h"
 #include "metaserver/cluster/fence_watch.h"
 #include "metaserver/cluster/group_activation.h"
 #include "metaserver/cluster/member_monitor.h"
@@ -127,6 +129,8 @@ class RunningMetaserver final : public Metaserver {
   Status OpenState(const MetaserverConfig& config);
   void MakePlacement();
   void MakeServices();
+  void MakeBooks();
+  void AskLeaderForRevision(const std::function<void(const Result<uint64_t>&)>& done);
   AdminServiceParts AdminParts();
   void MakeMonitoring(const MetaserverConfig& config);
   std::string HttpListen() const;
@@ -181,6 +185,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> checks_;
   std::unique_ptr<FileCensus> census_;
+  std::unique_ptr<BooksAdmin> books_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<OverviewService> overviews_;
@@ -226,6 +231,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
     return opened;
   }
   MakeServices();
+  MakeBooks();
   MakeMonitoring(config);
   gate_ = MakeServiceGate(services_, *state_, leases_.get(), &membership_->metadata_guard(),
                           &reporters_);
@@ -244,6 +250,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   census_->Start();
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
+    books_->Tick();
     GuardMetadata();
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
     dashboard_->Tick();
@@ -431,6 +438,28 @@ void RunningMetaserver::MakeServices() {
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });
 }
 
+void RunningMetaserver::MakeBooks() {
+  books_ = std::make_unique<BooksAdmin>(*state_);
+  books_->Register(services_);
+  metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
+}
+
+void RunningMetaserver::AskLeaderForRevision(
+    const std::function<void(const Result<uint64_t>&)>& done) {
+  const auto finish = [done](const Result<RawReply>& reply) {
+    if (!reply) return done(Fail(reply.error()));
+    const Result<v1::FeedStatus> feed = reply->Parse<v1::FeedStatus>();
+    feed ? done(feed->newest()) : done(Fail(feed.error()));
+  };
+  const v1::ListMetaserversResponse self = group_->List();
+  for (const v1::MetaserverInfo& member : self.members()) {
+    if (member.server() != self.leader() || member.server() == self.server()) continue;
+    return channels_->Get(ChooseAddress(member.address().frames()))
+        ->CallAsync(v1::ADMIN_GET_FEED, v1::GetFeedRequest(), {}, Deadline::After(kReach), finish);
+  }
+  done(Fail(ErrorCode::kNotLeader, "no other metaserver leads"));
+}
+
 AdminServiceParts RunningMetaserver::AdminParts() {
   return {state_.get(), maps_.get(), registry_.get(), &clock_, directory_.get(), group_.get(),
           kTakesFaults ? &faults_ : nullptr,
@@ -463,6 +492,7 @@ void RunningMetaserver::Observe() {
     monitor_->Wake();
   });
   state_->OnBatchApplied([this] {
+    metadata_->feed().NoteApplied();
     if (!state_->Serves()) return;
     ticker_->NoteChange();
     reaper_->NoteChange();
@@ -539,7 +569,7 @@ Status RunningMetaserver::Listen(const MetaserverConfig& config) {
   GrpcServerOptions grpc;
   grpc.listen = config.grpc_listen;
   grpc.tls = tls_;
-  grpc.services = {"cairn.v1.Admin", "cairn.v1.Cluster", "cairn.v1.Metadata"};
+  grpc.services = {"cairn.v1.Admin", "cairn.v1.Cluster", "cairn.v1.Files", "cairn.v1.Metadata"};
   ASSIGN_OR_RETURN(grpc_, GrpcServer::Start(std::move(grpc), metered_));
   http_ = HttpServer::StartIfPossible(config.http_listen, dashboard_->Routes());
   if (http_ != nullptr) http_port_ = http_->port();
@@ -583,6 +613,8 @@ Status RunningMetaserver::StopServing() {
   if (checks_ != nullptr) checks_->Stop();
   if (census_ != nullptr) census_->Stop();
   if (backups_ != nullptr) backups_->Stop();
+  if (books_ != nullptr) books_->Stop();
+  if (metadata_ != nullptr) metadata_->feed().Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);
     grpc_->Stop();

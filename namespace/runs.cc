@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/block_range.h"
+
 namespace cairn {
 
 namespace {
@@ -95,6 +97,27 @@ ChunkRuns RunsFrom(const ChunkRuns& runs, uint64_t first) {
 
 uint64_t EndOfRuns(const ChunkRuns& runs) {
   return runs.empty() ? 0 : EndOfRun(*runs.rbegin());
+}
+
+// A chunk counts as full up to the end of the file, unless it is listed as sparse.
+uint64_t AllocatedBytes(const v1::FileMap& file, uint64_t size_bytes) {
+  // A listing leaves out the contents of a small file, and its layout with them.
+  if (!file.inline_data().empty() || !file.has_layout()) return size_bytes == 0 ? 0 : kBlockSize;
+  const uint64_t chunk_size = file.layout().chunk_size();
+  const uint64_t limit = BlockEnd(size_bytes);
+  const auto inside = [&](uint64_t first, uint64_t end) {
+    return std::min(end * chunk_size, limit) - std::min(first * chunk_size, limit);
+  };
+  uint64_t bytes = 0;
+  for (const v1::ChunkRun& run : file.runs()) bytes += inside(run.first(), EndOfRun(run));
+  for (const v1::SparseChunk& chunk : file.sparse()) {
+    const auto is_before = [&](const v1::ChunkRun& run) { return EndOfRun(run) <= chunk.index(); };
+    const auto run = std::partition_point(file.runs().begin(), file.runs().end(), is_before);
+    if (run == file.runs().end() || run->first() > chunk.index()) continue;
+    bytes += uint64_t{chunk.blocks()} * kBlockSize;
+    bytes -= inside(chunk.index(), uint64_t{chunk.index()} + 1);
+  }
+  return bytes;
 }
 
 }  // namespace cairn

@@ -32,4 +32,7 @@ ChunkRuns RunsFrom(const ChunkRuns& runs, uint64_t first);
 // One past the last chunk that holds bytes; 0 if none does.
 uint64_t EndOfRuns(const ChunkRuns& runs);
 
+// Returns the room that one copy of a file of this size takes, as st_blocks tells it.
+uint64_t AllocatedBytes(const v1::FileMap& file, uint64_t size_bytes);
+
 }  // namespace cairn

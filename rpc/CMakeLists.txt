@@ -11,5 +11,5 @@ target_compile_definitions(cairn_rpc PRIVATE ASIO_DISABLE_STD_ALIGNED_ALLOC)
 # gRPC headers are slow to compile: they stay inside the grpc_* files.
 cairn_library(cairn_grpc
   SOURCES grpc_channel.cc grpc_credentials.cc grpc_deadline.cc grpc_log.cc grpc_probe.cc grpc_reflection.cc
-          grpc_server.cc grpc_status.cc grpc_unary.cc
+          grpc_server.cc grpc_status.cc grpc_unary.cc grpc_watch.cc
   DEPS cairn_rpc gRPC::grpc++)

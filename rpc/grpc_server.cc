@@ -10,12 +10,14 @@
 #include "absl/container/flat_hash_map.h"
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/cluster.pb.h"
+#include "cairn/v1/files.pb.h"
 #include "cairn/v1/metadata.pb.h"
 #include "rpc/grpc_credentials.h"
 #include "rpc/grpc_deadline.h"
 #include "rpc/grpc_reflection.h"
 #include "rpc/grpc_status.h"
 #include "rpc/grpc_unary.h"
+#include "rpc/grpc_watch.h"
 
 namespace cairn {
 
@@ -29,6 +31,7 @@ void KeepServiceDescriptions() {
   v1::LookupRequest::descriptor();
   v1::GetStatusRequest::descriptor();
   v1::HeartbeatRequest::descriptor();
+  v1::ReadChangesRequest::descriptor();
 }
 
 Status AddService(const std::string& name, MethodTable& table) {
@@ -54,6 +57,9 @@ class GenericService final : public grpc::CallbackGenericService {
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
     if (context->method() == kReflectionMethod) return NewReflectionStream(services_);
+    if (context->method() == kWatchMethod && methods_.contains("/cairn.v1.Files/ReadChanges")) {
+      return NewWatchStream(dispatcher_, *context);
+    }
     const auto method = methods_.find(context->method());
     if (method != methods_.end()) return NewUnaryCall(dispatcher_, method->second, *context);
     return NewRefusedCall(Status(ErrorCode::kUnimplemented, "no method " + context->method()),

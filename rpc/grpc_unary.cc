@@ -30,21 +30,6 @@ std::vector<std::string> PropertyValues(const grpc::AuthContext& peer, const cha
   return values;
 }
 
-Result<PeerIdentity> IdentityOf(const grpc::ServerContextBase& context) {
-  PeerIdentity identity;
-  identity.address = context.peer();
-  const std::shared_ptr<const grpc::AuthContext> peer = context.auth_context();
-  if (!peer->IsPeerAuthenticated()) return identity;
-  const std::vector<std::string> names = PropertyValues(*peer, GRPC_X509_CN_PROPERTY_NAME);
-  ASSIGN_OR_RETURN(const CertificateIdentity holder,
-                   ParseCertificateIdentity(names.empty() ? "" : names[0],
-                                            PropertyValues(*peer, GRPC_PEER_URI_PROPERTY_NAME)));
-  identity.kind = PeerIdentity::Kind::kCertificate;
-  identity.role = holder.role;
-  identity.name = holder.name;
-  return identity;
-}
-
 // Whoever claims it first finishes the call: the handler, or the reactor when the client is gone.
 // The reactor and its context live until then.
 class Claim {
@@ -147,6 +132,21 @@ class RefusingReactor final : public grpc::ServerGenericBidiReactor {
   void OnDone() override { delete this; }
 };
 }  // namespace
+
+Result<PeerIdentity> IdentityOf(const grpc::ServerContextBase& context) {
+  PeerIdentity identity;
+  identity.address = context.peer();
+  const std::shared_ptr<const grpc::AuthContext> peer = context.auth_context();
+  if (!peer->IsPeerAuthenticated()) return identity;
+  const std::vector<std::string> names = PropertyValues(*peer, GRPC_X509_CN_PROPERTY_NAME);
+  ASSIGN_OR_RETURN(const CertificateIdentity holder,
+                   ParseCertificateIdentity(names.empty() ? "" : names[0],
+                                            PropertyValues(*peer, GRPC_PEER_URI_PROPERTY_NAME)));
+  identity.kind = PeerIdentity::Kind::kCertificate;
+  identity.role = holder.role;
+  identity.name = holder.name;
+  return identity;
+}
 
 grpc::ServerGenericBidiReactor* NewUnaryCall(const Dispatcher& dispatcher, v1::Method method,
                                              grpc::GenericCallbackServerContext& context) {

@@ -9,6 +9,9 @@
 
 namespace cairn {
 
+// Returns who is calling, by the certificate.
+Result<PeerIdentity> IdentityOf(const grpc::ServerContextBase& context);
+
 // Reads the one request, hands it to `dispatcher` and deletes itself when gRPC is done with it. A
 // call whose client went away is finished at once, so that a handler that answers late (or never)
 // does not keep the server from stopping.

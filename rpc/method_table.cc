@@ -44,6 +44,10 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_COMMIT_CHANGES:   return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_COMMIT_ACCESS_TIMES: return {kMounts | kLocalUsers, kLeader};
 
+    case v1::FILES_READ_CHANGES:        return {kMounts | kLocalUsers, kAnyServer};
+    case v1::FILES_GET_USAGE:           return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LOCATE:              return {kMounts | kLocalUsers, kLeader};
+
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};
     case v1::CHUNK_SYNC:                return {kMounts, kAnyServer};
     case v1::CHUNK_MAP:                 return {kMounts, kAnyServer};
@@ -82,6 +86,8 @@ MethodTraits TraitsOf(v1::Method method) {
     // Followers ask the leader for these, and the dashboard shows them.
     case v1::ADMIN_GET_OVERVIEW:        return {kAdmins | kMetaservers, kAnyServer};
     case v1::ADMIN_GET_HISTORY:         return {kAdmins | kMetaservers, kAnyServer};
+    // A follower tells of no change that the leader does not show yet.
+    case v1::ADMIN_GET_FEED:            return {kAdmins | kMetaservers, kLeader};
     // The leader adopts a metaserver that is added, and prepares the others for an upgrade.
     case v1::ADMIN_ADOPT_METASERVER:    return {kAdmins | kMetaservers, kAnyServer};
     case v1::ADMIN_PREPARE_UPGRADE:     return {kAdmins | kMetaservers, kAnyServer};
@@ -117,6 +123,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_GET_ACTIVITY:        return {kAdmins, kLeader};
     case v1::ADMIN_SUM_TREE:            return {kAdmins, kLeader};
     case v1::ADMIN_SEARCH_FILES:        return {kAdmins, kLeader};
+    case v1::ADMIN_CHECK_SUMS:          return {kAdmins, kLeader};
+    case v1::ADMIN_SET_FEED:            return {kAdmins, kLeader};
 
     case v1::METHOD_NONE:
     case v1::Method_INT_MIN_SENTINEL_DO_NOT_USE_:

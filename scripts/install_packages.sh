@@ -23,7 +23,7 @@ ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy
 # builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
 full="dbench fio make nftables postgresql rsync libbenchmark-dev libcpp-httplib-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
-  btrfs-progs xfsprogs
+  btrfs-progs xfsprogs python3-grpcio python3-protobuf python3-etcd3 etcd-server
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 # tests/old_kernel takes this kernel. Only Debian has it, and only for x86.
 if grep -qx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ]; then

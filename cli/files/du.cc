@@ -1,4 +1,5 @@
-// `cairn du` has the leader add up a tree, which needs no call for each file.
+// `cairn du` reads the sums that the metaservers keep. Without those, it has the leader add the
+// tree up, which needs no call for each file.
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -6,7 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "cli/connection/admin_client.h"
-#include "cli/files/local_file.h"
+#include "cli/files/kept_sums.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
 #include "cli/verb.h"
@@ -21,27 +22,38 @@ struct DuOptions {
   ClusterOptions cluster;
   std::string path = ".";
   bool summarize = false;
+  bool allocated = false;
+  bool walk = false;
+  bool users = false;
+  bool groups = false;
 };
 
 struct TreeSize {
   uint64_t bytes = 0;
   uint64_t files = 0;
   uint64_t directories = 0;
+  std::optional<uint64_t> allocated_bytes = std::nullopt;  // A walk does not tell them.
 
+  static TreeSize From(const v1::Sums& sums) {
+    return {sums.bytes(), sums.files(), sums.directories(), sums.allocated_bytes()};
+  }
+  uint64_t Shown(bool allocated) const { return allocated ? allocated_bytes.value_or(0) : bytes; }
   void Add(const TreeSize& other) {
     bytes += other.bytes;
     files += other.files;
     directories += other.directories;
   }
-  std::vector<std::string> Row(const std::string& path) const {
-    return {FormatBytes(bytes), std::to_string(files), std::to_string(directories),
+  std::vector<std::string> Row(const std::string& path, bool allocated) const {
+    return {FormatBytes(Shown(allocated)), std::to_string(files), std::to_string(directories),
             Printable(path)};
   }
   Json JsonFields(const std::string& path) const {
-    return {{"path", Printable(path)},
-            {"bytes", std::to_string(bytes)},
-            {"files", std::to_string(files)},
-            {"directories", std::to_string(directories)}};
+    Json fields = {{"path", Printable(path)},
+                   {"bytes", std::to_string(bytes)},
+                   {"files", std::to_string(files)},
+                   {"directories", std::to_string(directories)}};
+    if (allocated_bytes) fields["allocated_bytes"] = std::to_string(*allocated_bytes);
+    return fields;
   }
 };
 
@@ -87,27 +99,57 @@ Result<TreeSizes> FetchTreeSizes(const DuOptions& options, uint64_t top, const C
 void PrintTreeSizes(const DuOptions& options, const TreeSizes& sizes, const Console& console) {
   std::vector<std::pair<std::string, TreeSize>> rows;
   if (!options.summarize) rows.assign(sizes.subdirectories.begin(), sizes.subdirectories.end());
-  std::stable_sort(rows.begin(), rows.end(),
-                   [](const auto& a, const auto& b) { return a.second.bytes > b.second.bytes; });
+  std::stable_sort(rows.begin(), rows.end(), [&](const auto& a, const auto& b) {
+    return a.second.Shown(options.allocated) > b.second.Shown(options.allocated);
+  });
   const std::string prefix = options.path.ends_with('/') ? options.path : options.path + "/";
-  Table table({"SIZE", "FILES", "DIRECTORIES", "PATH"});
+  Table table({options.allocated ? "ALLOCATED" : "SIZE", "FILES", "DIRECTORIES", "PATH"});
   Json subdirectories = Json::array();
   for (const auto& [name, size] : rows) {
-    table.Add(size.Row(prefix + name));
+    table.Add(size.Row(prefix + name, options.allocated));
     subdirectories.push_back(size.JsonFields(prefix + name));
   }
-  table.Add(sizes.total.Row(options.path));
+  table.Add(sizes.total.Row(options.path, options.allocated));
   if (!options.cluster.json) return table.Print(console);
   Json tree = sizes.total.JsonFields(options.path);
   tree["subdirectories"] = subdirectories;
   PrintJson(tree, console);
 }
 
-Result<ExitCode> RunDu(DuOptions options, const Console& console) {
+Result<TreeSizes> FetchKeptSizes(const DuOptions& options, const LocalFile& top) {
+  using Request = v1::GetUsageRequest;
+  const Request::Parts parts = options.summarize ? Request::NONE : Request::SUBDIRECTORIES;
+  ASSIGN_OR_RETURN(const v1::GetUsageResponse usage, FetchUsage(options.path, top, parts));
+  TreeSizes sizes;
+  sizes.total = TreeSize::From(usage.total());
+  for (const auto& part : usage.parts()) {
+    sizes.subdirectories[part.name()] = TreeSize::From(part.sums());
+  }
+  return sizes;
+}
+
+// An administrator's certificate may get further than the mount, whose root may be squashed.
+Result<TreeSizes> FetchSizes(DuOptions options, const LocalFile& top, const Console& console) {
+  UseClusterOf(top, options.cluster);
+  if (options.walk) return FetchTreeSizes(options, top.inode, console);
+  Result<TreeSizes> kept = FetchKeptSizes(options, top);
+  if (kept || options.allocated || !OpenCluster(options.cluster)) return kept;
+  if (kept.error().code() == ErrorCode::kNotSupported) {
+    console.err << fmt::format("cairn: {}, so the tree is walked\n", kept.error().message());
+  }
+  return FetchTreeSizes(options, top.inode, console);
+}
+
+Result<ExitCode> RunDu(const DuOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const LocalFile top, FindLocalFile(options.path));
   RETURN_IF_ERROR(CheckDirectory(options.path, top));
-  UseClusterOf(top, options.cluster);
-  ASSIGN_OR_RETURN(const TreeSizes sizes, FetchTreeSizes(options, top.inode, console));
+  if (options.users || options.groups) {
+    const auto parts = options.users ? v1::GetUsageRequest::USERS : v1::GetUsageRequest::GROUPS;
+    ASSIGN_OR_RETURN(const v1::GetUsageResponse usage, FetchUsage(options.path, top, parts));
+    PrintOwners(usage, options.users, options.cluster.json, console);
+    return ExitCode::kOk;
+  }
+  ASSIGN_OR_RETURN(const TreeSizes sizes, FetchSizes(options, top, console));
   PrintTreeSizes(options, sizes, console);
   return ExitCode::kOk;
 }
@@ -118,11 +160,19 @@ void AddDuVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb = *app.add_subcommand("du", "Bytes and files below a directory");
   verb.footer(
       "SIZE adds up the sizes of regular files, with their holes and without their copies.\n"
-      "A file with several names counts once.");
+      "ALLOCATED is what one copy takes. A file with several names counts once, at one of them.");
   auto options = std::make_shared<DuOptions>();
   verb.add_option("directory", options->path, "A directory below a mount")->capture_default_str();
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("-s,--summarize", options->summarize, "Only the total");
+  CLI::Option* walk = verb.add_flag("--walk", options->walk,
+                                    "Walk the tree, and count each file that has any name in it");
+  verb.add_flag("--allocated", options->allocated, "Allocated bytes instead of sizes")
+      ->excludes(walk);
+  CLI::Option* users =
+      verb.add_flag("--users", options->users, "What each user has in the whole cluster");
+  users->excludes(walk);
+  verb.add_flag("--groups", options->groups, "The same for groups")->excludes(walk, users);
   AddHumanReadableFlag(verb);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunDu(*options, console); };

@@ -1,5 +1,4 @@
-#include "cli/connection/admin_client.h"
-#include "cli/files/local_file.h"
+#include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -10,14 +9,11 @@ struct LayoutShowOptions {
   std::string path = ".";
 };
 
-Result<ExitCode> ShowLayout(LayoutShowOptions options, const Console& console) {
+Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(options.path));
   RETURN_IF_ERROR(CheckDirectory(options.path, directory));
-  UseClusterOf(directory, options.cluster);
-  v1::WhereRequest request;
-  request.set_inode(directory.inode);
-  v1::WhereResponse where;
-  RETURN_IF_ERROR(AskCluster(options.cluster, "Where", request, where));
+  ASSIGN_OR_RETURN(const v1::WhereResponse where,
+                   LocateFile(options.path, directory, options.cluster));
   if (options.cluster.json) {
     PrintJsonOf(where, console);
     return ExitCode::kOk;

@@ -2,8 +2,7 @@
 
 #include <map>
 
-#include "cli/connection/admin_client.h"
-#include "cli/files/local_file.h"
+#include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -49,13 +48,10 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
   if (!table.empty()) table.Print(console);
 }
 
-Result<ExitCode> Where(WhereOptions options, const Console& console) {
+Result<ExitCode> Where(const WhereOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(options.path));
-  UseClusterOf(file, options.cluster);
-  v1::WhereRequest request;
-  request.set_inode(file.inode);
-  v1::WhereResponse response;
-  RETURN_IF_ERROR(AskCluster(options.cluster, "Where", request, response));
+  ASSIGN_OR_RETURN(const v1::WhereResponse response,
+                   LocateFile(options.path, file, options.cluster));
   if (options.cluster.json) {
     PrintJsonOf(response, console);
   } else {

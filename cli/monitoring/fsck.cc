@@ -21,6 +21,7 @@ namespace {
 // A page waits for chunkservers that do not answer.
 constexpr Duration kFsckTry = std::chrono::seconds(30);
 constexpr Duration kFsckPageTime = std::chrono::seconds(70);
+constexpr Duration kSumsPause = std::chrono::milliseconds(500);
 
 struct FsckOptions {
   ClusterOptions cluster;
@@ -87,16 +88,25 @@ void PrintFindings(const v1::CheckChunksResponse& all, const Console& console) {
   if (!table.empty()) table.Print(console);
 }
 
-void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks, bool repair,
-                  const Console& console) {
+void PrintWrongSums(const v1::CheckSumsResponse& sums, const Console& console) {
+  if (sums.wrong_sums() == 0) return;
+  for (const std::string& example : sums.examples()) console.out << example << "\n";
+  console.out << CountText(sums.wrong_sums(), "sum") << " of 'cairn du' did not match the files: "
+              << (sums.recounts() ? "all are being counted anew" : "--repair counts all anew")
+              << "\n";
+}
+
+void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
+                  const v1::CheckSumsResponse& sums, bool repair, const Console& console) {
   PrintFindings(all, console);
+  PrintWrongSums(sums, console);
   for (const uint32_t server : all.silent_servers()) {
     console.out << fmt::format("chunkserver {} did not answer: what it stores was not looked at\n",
                                server);
   }
   for (const v1::FilesAtRisk& files : risks) console.out << FilesAtRiskText(files);
   const std::string counts = CountsText(all);
-  const bool saw_all = all.silent_servers().empty() && risks.empty();
+  const bool saw_all = all.silent_servers().empty() && risks.empty() && sums.wrong_sums() == 0;
   const char* const clean = saw_all ? "all is well" : "no fault among these";
   console.out << Seen(all) << ": " << (counts.empty() ? clean : counts) << "\n";
   const bool orphans = counts.find("ORPHAN") != std::string::npos;
@@ -106,10 +116,14 @@ void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
 }
 
 void PrintFsckJson(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
-                   const Console& console) {
+                   const v1::CheckSumsResponse& sums, const Console& console) {
   Json document = ToJson(all);
   document.erase("reserved_inodes");
   for (const v1::FilesAtRisk& files : risks) document["files_at_risk"].push_back(ToJson(files));
+  if (sums.wrong_sums() > 0) {
+    document["sums"] = ToJson(sums);
+    document["sums"].erase("check");
+  }
   PrintJson(document, console);
 }
 
@@ -209,6 +223,25 @@ Status FindFilesAtRisk(AdminClient& client, bool json, const Console& console,
   return OkStatus();
 }
 
+// A cluster that keeps no sums, or is counting them, has nothing to compare.
+Status CheckKeptSums(AdminClient& client, const FsckOptions& options, const Console& console,
+                     v1::CheckSumsResponse& sums) {
+  const Interruption interruption;
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.cluster.json);
+  v1::CheckSumsRequest request;
+  request.set_recount(options.repair);
+  for (Duration pause = std::chrono::milliseconds(2);; pause = std::min(2 * pause, kSumsPause)) {
+    const Status asked = client.CallLeader("CheckSums", request, sums, Deadline::After(kFsckTry));
+    const ErrorCode code = asked.code();
+    if (code == ErrorCode::kUnimplemented || code == ErrorCode::kNotSupported) return OkStatus();
+    if (!asked.ok() || sums.done()) return asked;
+    request.set_check(sums.check());
+    progress.Show({"adding up", "inodes", sums.checked_inodes(), sums.inodes()});
+    if (interruption.Rest(pause)) return {ErrorCode::kCancelled, "interrupted"};
+  }
+}
+
 Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   v1::CheckChunksResponse all;
@@ -217,14 +250,16 @@ Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
   std::stable_sort(all.mutable_findings()->pointer_begin(), all.mutable_findings()->pointer_end(),
                    [](const auto* a, const auto* b) { return a->inode() < b->inode(); });
   if (checked.ok()) checked = FindFilesAtRisk(client, options.cluster.json, console, risks);
+  v1::CheckSumsResponse sums;
+  if (checked.ok()) checked = CheckKeptSums(client, options, console, sums);
   // What was found, and set aside, is told whatever came in between.
   if (options.cluster.json) {
-    PrintFsckJson(all, risks, console);
+    PrintFsckJson(all, risks, sums, console);
   } else if (checked.ok() || !all.findings().empty()) {
-    PrintSummary(all, risks, options.repair, console);
+    PrintSummary(all, risks, sums, options.repair, console);
   }
   RETURN_IF_ERROR(checked);
-  return ExitOf(all, risks);
+  return sums.wrong_sums() > 0 && !sums.recounts() ? ExitCode::kPartial : ExitOf(all, risks);
 }
 }  // namespace
 
@@ -234,7 +269,8 @@ void AddFsckVerb(CLI::App& app, Action& chosen) {
   auto options = std::make_shared<FsckOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("--repair", options->repair,
-                "Set chunks that belong to no file aside; they are deleted a day later");
+                "Set chunks that belong to no file aside; they are deleted a day later. Count "
+                "wrong sums anew");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Fsck(*options, console); };
   });

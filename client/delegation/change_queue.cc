@@ -11,6 +11,16 @@ uint64_t ChangeQueue::Add(v1::QueuedChange change, BootTime now) {
   return newest();
 }
 
+// A parser merges messages that follow each other, and takes the last value of a field.
+bool ChangeQueue::Amend(uint64_t number, const std::string& fields) {
+  if (number <= committed_ + in_flight_ || number > newest()) return false;
+  Entry& entry = entries_[number - committed_ - 1];
+  entry.change.mutable_command()->append(fields);
+  entry.bytes += fields.size();
+  bytes_ += fields.size();
+  return true;
+}
+
 uint64_t ChangeQueue::BeginBatch(uint64_t last, v1::CommitChangesRequest& request) {
   size_t bytes = 0;
   while (in_flight_ < entries_.size() && committed_ + in_flight_ < last && bytes < kBatchBytes) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "cairn/v1/metadata.pb.h"
@@ -20,6 +21,8 @@ class ChangeQueue {
 
   // Returns the number of the change.
   uint64_t Add(v1::QueuedChange change, BootTime now);
+  // Adds fields to the command of a change. Returns false if it has been sent.
+  bool Amend(uint64_t number, const std::string& fields);
 
   // Copies the oldest changes into `request`, up to the one numbered `last`, and returns the number
   // of the newest one there. REQUIRES: no batch is in flight.

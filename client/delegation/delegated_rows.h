@@ -28,6 +28,7 @@ struct DelegatedInode {
   bool gone = false;         // It was removed, and has no rows any more.
   InodeId parent;            // It has a name in this directory.
   uint64_t last_change = 0;  // This is the number of its newest change in the queue.
+  uint64_t open_commit = 0;  // This change has ended its write intent, but kept it open.
 };
 
 // Reading a row of an inode that is not delegated fails, and TakeMissing() then names that inode.

@@ -371,7 +371,11 @@ void DelegationState::TakeGrant(const v1::DelegationRequest& asked,
   const InodeId directory(asked.directory());
   const bool was_delegated = IsDelegated(directory);
   if (reply.has_hash_page()) return TakeHashPage(directory, reply);
-  if (!TakeRows(reply)) return policy_.OnRefused(directory, clock_.Now(), reply.too_many_names());
+  if (!TakeRows(reply)) {
+    // The change asks again, a few times. A direct one would cost the mount the whole directory.
+    if (reply.recalls_readers()) return;
+    return policy_.OnRefused(directory, clock_.Now(), reply.too_many_names());
+  }
   local_.Begin(session_, reply);
   if (!reply.withholds_names() || was_delegated || !IsDelegated(directory)) return;
   rows_.WithholdNames(directory);

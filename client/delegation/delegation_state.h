@@ -83,6 +83,7 @@ class DelegationState {
   // Closes what is delegated, and takes that out of the request. If something is left, this counts
   // as BeginDirect(). REQUIRES: MayChange().
   uint64_t BeginClose(v1::CloseRequest& request);
+  bool ConfirmClosed(InodeId inode) { return local_.ConfirmClosed(inode); }
   // `done` gets the token when the changes so far are committed.
   void RequestToken(InodeId inode, TokenDone done);
   bool IsDelegated(InodeId inode) const { return rows_.Find(inode) != nullptr; }

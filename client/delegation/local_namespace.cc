@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/hash.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/operations/delegable.h"
 #include "namespace/operations/lock_ranges.h"
 #include "namespace/operations/new_entry.h"
@@ -113,6 +114,9 @@ std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& mis
   }
   if (DelegatedInode* named = rows_.Find(InodeId(outcome.inode()))) {
     named->last_change = queue_.newest() + 1;
+    if (command.has_commit_write() || command.has_extend()) {
+      named->open_commit = command.commit_write().keeps_open() ? named->last_change : 0;
+    }
   }
   FollowChanges(changes, change);
   queue_.Add(std::move(change), clock_.Now());
@@ -162,6 +166,10 @@ bool LocalNamespace::PrecedesData(const v1::Command& command, InodeId inode) con
 LocalNamespace::Before LocalNamespace::Prepare(v1::Command& command,
                                                const CommandTargets& targets) const {
   SetSession(command, session_);
+  if (command.has_commit_write() && confinement_ && !KeepsSetId(*confinement_) &&
+      !TellsOnlyOfReading(command.commit_write())) {
+    command.mutable_commit_write()->set_clear_set_id(true);
+  }
   Before before;
   if (!RemovesName(command)) return before;
   if (command.has_rename()) before.source = ChildOf(targets.entries.front());
@@ -308,6 +316,16 @@ std::optional<LocalReply> LocalNamespace::Lock(v1::Command command, InodeId& mis
   change.set_inode(inode.value);
   state->last_change = queue_.Add(std::move(change), clock_.Now());
   return LocalReply();
+}
+
+bool LocalNamespace::ConfirmClosed(InodeId inode) {
+  static const auto* const closed = [] {
+    v1::Command command;
+    command.mutable_commit_write()->set_keeps_open(false);
+    return new std::string(command.SerializeAsString());
+  }();
+  DelegatedInode* state = rows_.Find(inode);
+  return state != nullptr && queue_.Amend(std::exchange(state->open_commit, 0), *closed);
 }
 
 bool LocalNamespace::Close(InodeId inode, bool ends_intent) {

@@ -50,6 +50,8 @@ class LocalNamespace {
   std::optional<LocalReply> Run(v1::Command& command, InodeId& missing);
   // Closes a file, and with `ends_intent` its write intent. Returns whether it did.
   bool Close(InodeId inode, bool ends_intent);
+  // The file's last commit no longer keeps it open. Returns false unless that is still to be sent.
+  bool ConfirmClosed(InodeId inode);
 
   std::optional<DelegatedName> FindName(InodeId directory, std::string_view name) const;
   std::optional<Result<v1::EntryResponse>> Answer(const v1::GetAttributesRequest& request) const;

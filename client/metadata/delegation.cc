@@ -254,6 +254,11 @@ bool Delegation::AnswersAtOnce(InodeId inode) const {
   return state_.IsDelegated(inode) && cache_->IsRenewed();
 }
 
+bool Delegation::ConfirmClosed(InodeId inode, SessionId session) {
+  absl::MutexLock lock(&mu_);
+  return session == state_.session() && state_.ConfirmClosed(inode);
+}
+
 bool Delegation::IsConfined() const {
   absl::MutexLock lock(&mu_);
   return state_.local().is_confined();

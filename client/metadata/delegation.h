@@ -80,6 +80,8 @@ class Delegation {
                    DelegationState::TokenDone done);
   // Closes delegated files, and leaves the others in the request.
   Result<DirectRequest> Close(v1::CloseRequest& request, Deadline deadline);
+  // The file's last commit no longer keeps it open. Returns false unless that is still to be sent.
+  bool ConfirmClosed(InodeId inode, SessionId session);
   // Returns whether a change of the inode would probably be answered here and now.
   bool AnswersAtOnce(InodeId inode) const;
   // Returns whether the mount has it as an ordinary user or as the client of an export.

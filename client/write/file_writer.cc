@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/chunks/token_renewal.h"
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
+#include "common/cluster_version.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -37,6 +39,21 @@ bool IsRetryableCommit(ErrorCode code) {
 
 bool PromotesCommittedData(const v1::CommitWriteRequest& request) {
   return request.inline_version() != 0 && !request.has_inline_data();
+}
+
+// A new leader does not know what a confined mount has opened under a delegation. If the file has
+// another owner by now, it takes only a token for proof.
+template <typename Request>
+Result<v1::EntryResponse> ChangeAsWriter(MetadataClient& metadata, ChunkFile& file,
+                                         v1::Method method, const Request& request) {
+  auto reply = metadata.Change<v1::EntryResponse>(method, request, file.session());
+  if (reply || request.token() != kDeferredToken) return reply;
+  const ErrorCode code = reply.error().code();
+  if (code != ErrorCode::kPermission && code != ErrorCode::kAccessDenied) return reply;
+  RenewTokens(metadata, file, SystemClock().Now(), Deadline::After(metadata.timeout()));
+  Request again = request;
+  again.set_token(file.tokens().For(TokenUse::kWrite));
+  return metadata.Change<v1::EntryResponse>(method, std::move(again), file.session());
 }
 
 }  // namespace
@@ -402,8 +419,7 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
   request.set_inode(id().value);
   if (chunks) *request.mutable_chunks() = *chunks;
   request.set_token(tokens().For(TokenUse::kWrite));
-  return context_.metadata->Change<v1::EntryResponse>(v1::METADATA_EXTEND, std::move(request),
-                                                      session());
+  return ChangeAsWriter(*context_.metadata, *this, v1::METADATA_EXTEND, request);
 }
 
 // ---- Sent and acknowledged ----
@@ -537,6 +553,11 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
   const bool closed = handles_ == 0 || (closing_ && fits_inline && !rest_of_append_);
   const bool complete = contents_.buffer().empty() && !commits.has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
+  if (request.last()) {
+    owes_written_ =
+        handles_ > 0 && context_.metadata->session().cluster_version() >= kBooksClusterVersion;
+    if (owes_written_) request.set_keeps_open(true);
+  }
   ReleaseLeaseIfLast(request);
   return request;
 }
@@ -544,8 +565,7 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
 void FileWriter::Commit(v1::CommitWriteRequest request) {
   const std::optional<v1::Time> access_time = context_.access_times->Pending(id());
   if (access_time) *request.mutable_access_time() = *access_time;
-  const auto reply =
-      context_.metadata->Change<v1::EntryResponse>(v1::METADATA_COMMIT_WRITE, request, session());
+  const auto reply = ChangeAsWriter(*context_.metadata, *this, v1::METADATA_COMMIT_WRITE, request);
   if (!reply.has_value() && IsInlineConflict(request, reply.error().code())) {
     return RebaseInlineWrites(reply.error().code());
   }

@@ -166,8 +166,9 @@ class FileWriter final : public ChunkFile {
   // An earlier handle of this session left the intent tainted.
   void InheritTaintedIntent();
   void InheritUnsynced(const UnsyncedChunks& chunks);
-  // A descriptor is closed. If the file has one handle, no write is likely to follow.
-  void OnClose();
+  // A descriptor is closed. If the file has one handle, no write is likely to follow, so the commit
+  // of a small file `may_end_intent`. Returns whether the file is small.
+  bool OnClose(bool may_end_intent = true);
   void RemoveHandle();
   bool HasHandles() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.
@@ -285,6 +286,9 @@ class FileWriter final : public ChunkFile {
   void RetryCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
 
+  // Has the feed tell of the file as written, and then removes its last handle.
+  void TellWritten();
+
   // Promotes the inline data and waits for that.
   Status ForcePromotion();
 
@@ -355,6 +359,8 @@ class FileWriter final : public ChunkFile {
   int advancing_waiters_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
   bool closing_ ABSL_GUARDED_BY(mu_) = false;
+  // The intent has ended while a handle was left, so the feed has not told of the file as written.
+  bool owes_written_ ABSL_GUARDED_BY(mu_) = false;
   bool unlinked_ ABSL_GUARDED_BY(mu_) = false;
   bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<Deadline> rest_of_append_ ABSL_GUARDED_BY(mu_);  // It is expected until then.

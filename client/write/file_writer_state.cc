@@ -104,18 +104,36 @@ void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
   ++acknowledgements_;
 }
 
-void FileWriter::OnClose() {
+bool FileWriter::OnClose(bool may_end_intent) {
   absl::MutexLock lock(&mu_);
-  closing_ = handles_ == 1;
+  closing_ = may_end_intent && handles_ == 1;
+  return contents_.FitsInline();
 }
 
 void FileWriter::RemoveHandle() {
-  {
-    absl::MutexLock lock(&mu_);
-    if (--handles_ == 0) rest_of_append_.reset();
-    set_abandoned(unlinked_ && handles_ == 0);
+  absl::ReleasableMutexLock lock(&mu_);
+  if (handles_ == 1 && std::exchange(owes_written_, false) && !unlinked_ &&
+      (intent_.ending() || intent_.state() == IntentState::kNone)) {
+    lock.Release();
+    return TellWritten();
   }
+  if (--handles_ == 0) rest_of_append_.reset();
+  set_abandoned(unlinked_ && handles_ == 0);
+  lock.Release();
   owner_.OnMaybeIdle();
+}
+
+// The commit is nearly always still in the queue. Otherwise the end of another intent tells it.
+void FileWriter::TellWritten() {
+  if (context_.metadata->delegation().ConfirmClosed(id(), session())) return RemoveHandle();
+  context_.pool->Submit([self = Shared()] {
+    const Status begun = self->AcquireLease(/*for_writeback=*/false);
+    if (!begun.ok() && begun.code() != ErrorCode::kStaleHandle) {
+      LOG_WARN("the feed does not tell of a file as written inode={} cause=\"{}\"", self->id(),
+               begun);
+    }
+    self->RemoveHandle();
+  });
 }
 
 void FileWriter::OnUnlinked() {

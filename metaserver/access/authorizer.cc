@@ -12,6 +12,7 @@
 #include "metaserver/operations/required_version.h"
 #include "namespace/operations/queries.h"
 #include "namespace/rows/rows.h"
+#include "permissions/confinement.h"
 #include "rpc/chunk_token.h"
 
 namespace cairn {
@@ -282,9 +283,7 @@ Status Authorizer::Restrict(const Principal& principal, v1::CommitChangesRequest
 
 Status Authorizer::Restrict(const Principal& principal, v1::CommitWriteRequest& request) const {
   if (!TellsOnlyOfReading(request)) {
-    // Only root keeps the set-id bits of a file that it writes.
-    const v1::Export* rule = principal.export_rule();
-    if (rule == nullptr || rule->squash() != v1::SQUASH_NONE) request.set_clear_set_id(true);
+    if (!KeepsSetId(principal.confinement())) request.set_clear_set_id(true);
     return OkStatus();
   }
   if (!principal.is_local_user()) return OkStatus();

@@ -1,7 +1,6 @@
 // Counts the files and bytes below a directory, a page at a time. Pure.
 //
-// Sums that are kept in each directory would answer at once. But every write would then change all
-// directories above its file, which other mounts may hold, and a hard link has no single place.
+// It serves `cairn du --walk`, and clusters that keep no sums yet (metaserver/books).
 #pragma once
 
 #include "cairn/v1/monitoring.pb.h"

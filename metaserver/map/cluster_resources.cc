@@ -16,6 +16,7 @@
 #include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/plan_groups.h"
 #include "namespace/pools.h"
+#include "metaserver/search/where.h"
 
 namespace cairn {
 namespace {
@@ -167,6 +168,14 @@ ClusterResources::Room ClusterResources::CurrentRoom() const {
 Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
   if (const std::optional<Space> space = CurrentRoom().space) return *space;
   return Fail(ErrorCode::kUnavailable, "no chunkserver has said how much room it has");
+}
+
+Status ClusterResources::Locate(InodeId inode, v1::WhereResponse& where) const {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  v1::WhereRequest request;
+  request.set_inode(inode.value);
+  ASSIGN_OR_RETURN(where, FindWhere(request, *state_.View(), *map));
+  return OkStatus();
 }
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 #include "metaserver/operations/apply.h"
 
+#include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/command_table.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
@@ -14,8 +15,10 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
   if (run == nullptr) {
     return Fail(ErrorCode::kUnimplemented, "a command without an operation this version knows");
   }
+  Bookkeeper books(txn);
   ASSIGN_OR_RETURN(v1::Outcome outcome, run(command, txn));
   txn.EndChange(command.time());
+  books.Finish(command.time());
   return outcome;
 }
 

@@ -50,6 +50,7 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
     const Result<bool> cut = CutForTheGone(*inode, txn);
     if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
     if (cut.value_or(false)) txn.StoreInode(*inode);
+    txn.NoteEvent(v1::CHANGE_ABANDONED, *inode);
   }
   return OkStatus();
 }

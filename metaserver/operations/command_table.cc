@@ -12,6 +12,10 @@ RoomNeeded RoomFor(const v1::RestoreCommand& restore) {
   return restore.has_load() ? RoomNeeded::kAddsRows : RoomNeeded::kNone;
 }
 
+RoomNeeded RoomFor(const v1::KeepBooksCommand& keep) {
+  return keep.has_count_rows() ? RoomNeeded::kAddsRows : RoomNeeded::kNone;
+}
+
 RoomNeeded RoomFor(const v1::LockRequest& request) {
   return request.type() == v1::LOCK_NONE ? RoomNeeded::kNone : RoomNeeded::kChangesRows;
 }
@@ -54,6 +58,7 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kRestore:           return {{Restore, kRestoreClusterVersion, RoomFor(c.restore())}};
     case C::kLock:              return {{Lock, 1, RoomFor(c.lock())}, &c.lock().id()};
     case C::kSetLayout:         return {{SetLayout, 1, kChangesRows}};
+    case C::kKeepBooks:         return {{KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books())}};
     case C::kCommitAccessTimes: return {{RunAccessTimes, kSmallFilesClusterVersion, kChangesRows},
                                         &c.commit_access_times().id()};
 

@@ -67,6 +67,7 @@ Result<v1::Outcome> FoundCluster(const v1::Command& command, MetadataTransaction
   if (found.cluster_version() > kFirstClusterVersion) {
     state.set_cluster_version(found.cluster_version());
   }
+  if (found.cluster_version() >= kBooksClusterVersion) state.mutable_books()->set_has_names(true);
   state.set_next_inode(kRootInode.value + 1);
   state.set_next_server(1);
   state.set_next_session(1);

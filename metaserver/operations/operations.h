@@ -22,6 +22,7 @@ Result<v1::Outcome> ReserveInodes(const v1::Command& command, MetadataTransactio
 Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> SetExport(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> KeepBooks(const v1::Command& command, MetadataTransaction& txn);
 
 // Locks. Grant, refusal, wait and cancel are all commands (rule L8). Each tells in Outcome.woken
 // whose requests wait no longer because of it: session and sequence, one after the other.

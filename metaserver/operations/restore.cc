@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/cluster_version.h"
+#include "metaserver/books/feed_writer.h"
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/group_checks.h"
 #include "metaserver/operations/operations.h"
@@ -32,7 +33,8 @@ void AddRestoreEvent(const char* code, std::string text, const v1::Time& time,
 }
 
 // The counters are the snapshot's; the position in the log and the metaservers are this group's.
-Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransaction& txn) {
+Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, const v1::Time& time,
+                          MetadataTransaction& txn) {
   v1::StateRecord state = load.request().record().header().state();
   if (state.cluster_id().empty() || state.cluster_id() == load.request().cluster_id()) {
     return Status(ErrorCode::kInvalidArgument, "a snapshot is restored under a new cluster id");
@@ -46,6 +48,7 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, MetadataTransact
   restore.set_rebuild(load.request().record().header().has_origin());
   state.add_former_clusters(state.cluster_id());
   state.set_cluster_version(std::max(state.cluster_version(), kRestoreClusterVersion));
+  if (state.has_books()) RestartFeed(time, *state.mutable_books());
   state.clear_cluster_id();
   state.clear_newer_disk();
   state.set_applied_term(own.applied_term());
@@ -115,7 +118,9 @@ Status LoadSnapshotRecord(const v1::Command& command, MetadataTransaction& txn) 
     return Status::Error(ErrorCode::kInvalidArgument, "record {} of the snapshot is out of order",
                          request.position());
   }
-  if (record.has_header()) RETURN_IF_ERROR(LoadSnapshotHeader(command.restore().load(), txn));
+  if (record.has_header()) {
+    RETURN_IF_ERROR(LoadSnapshotHeader(command.restore().load(), command.time(), txn));
+  }
   for (const auto& row : record.block().rows()) RETURN_IF_ERROR(LoadSnapshotRow(row, txn));
   if (record.has_end()) RETURN_IF_ERROR(EndSnapshotLoad(command, txn));
   txn.mutable_state().mutable_restore()->set_records_loaded(loaded + 1);

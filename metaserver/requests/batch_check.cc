@@ -12,6 +12,7 @@
 #include "metaserver/operations/apply.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/store/cached_view.h"
+#include "namespace/operations/access_time.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/operations.h"
 #include "namespace/operations/unnamed.h"
@@ -36,6 +37,7 @@ class BatchCheck::Run {
     for (const v1::QueuedChange& change : batch.commit_changes().changes()) {
       RETURN_IF_ERROR(CheckCommand(change));
     }
+    txn.mutable_state().clear_books();  // They refuse nothing, so the trial can do without.
     const v1::Outcome outcome = ApplyCommand(batch, txn);
     RETURN_IF_ERROR(txn.store_status());
     if (outcome.code() != 0) {
@@ -76,13 +78,21 @@ class BatchCheck::Run {
         (command_.has_lock() && (command_.lock().wait() || !HasOwnId(command_.lock())))) {
       return Broken("is one that only the leader makes");
     }
+    if (command_.has_commit_write() && !command_.commit_write().clear_set_id() &&
+        !TellsOnlyOfReading(command_.commit_write()) && !KeepsSetId(principal_.confinement())) {
+      return Broken("keeps the set-id bits of a file that it has written");
+    }
+    // A direct change of the session may give the name to another inode before the batch runs.
+    const InodeId victim(command_.expected_victim());
+    if (victim != InodeId()) RETURN_IF_ERROR(CheckCovered(victim));
     const CommandTargets targets = TargetsOf(command_);
     for (const NamedEntry& entry : targets.entries) RETURN_IF_ERROR(CheckCovered(entry.directory));
     if (targets.inode != InodeId()) RETURN_IF_ERROR(CheckCovered(targets.inode));
     if (!MakesInode(command_)) return OkStatus();
     // The id itself is checked when the batch is applied, against the ranges of the session.
     if (command_.layout_seed() != MixBits(command_.new_inode())) return Broken("chooses its disks");
-    checked_.inodes.emplace(command_.new_inode());
+    const bool is_file = command_.has_create() || S_ISREG(command_.make_node().mode());
+    checked_.inodes.emplace(InodeId(command_.new_inode()), is_file);
     if (command_.has_layout_generation()) chosen_layouts_.emplace_back(command_.new_inode());
     return OkStatus();
   }
@@ -129,23 +139,37 @@ class BatchCheck::Run {
 
   Result<bool> Cover(InodeId inode) {
     if (checked_.inodes.contains(inode)) return true;
-    ASSIGN_OR_RETURN(const bool is_covered, IsCovered(inode));
-    if (is_covered) checked_.inodes.insert(inode);
+    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view_, schema::InodeKey(inode)));
+    if (!record) return false;
+    ASSIGN_OR_RETURN(const bool is_covered, IsCovered(inode, *record));
+    if (is_covered) checked_.inodes.emplace(inode, IsRegularFile(*record));
     return is_covered;
   }
 
   // A new leader takes all files of a delegated directory for delegated, whoever owns them.
-  Result<bool> IsCovered(InodeId inode) const {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view_, schema::InodeKey(inode)));
-    if (!record) return false;
-    if (IsDirectory(*record)) return HasDelegationRow(inode.value);
-    ASSIGN_OR_RETURN(const bool controls, check_.authorizer_.Controls(view_, principal_, *record));
+  Result<bool> IsCovered(InodeId inode, const v1::InodeRecord& record) const {
+    if (IsDirectory(record)) return HasDelegationRow(inode.value);
+    ASSIGN_OR_RETURN(const bool controls, check_.authorizer_.Controls(view_, principal_, record));
     if (!controls) return false;
     if (check_.leases_.IsDelegatedTo(session_, inode)) return true;
     // It does not know a removed file that is still open, nor those of a very large directory.
-    if (record->attributes().links() == 0) return IsHolder(view_, inode, session_);
+    if (record.attributes().links() == 0) {
+      if (!HasDelegation()) return false;
+      return IsHolder(view_, inode, session_);
+    }
     if (!check_.leases_.HasUnlistedFiles(session_)) return false;
-    return HasDelegationRow(record->parent());
+    return HasDelegationRow(record.parent());
+  }
+
+  // After an error of the store the batch is not refused for this.
+  bool HasDelegation() const {
+    const std::string prefix = schema::DelegationPrefix(session_);
+    bool has_row = false;
+    const auto stop = [&](std::string_view, std::string_view) {
+      has_row = true;
+      return false;
+    };
+    return !view_.Scan(prefix, prefix, stop).ok() || has_row;
   }
 
   Result<bool> HasDelegationRow(uint64_t directory) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
 #include "metaserver/access/authorizer.h"
@@ -11,8 +12,9 @@
 namespace cairn {
 
 struct CheckedBatch {
-  // The session may say that it has these inodes open, or has a lease on them.
-  absl::flat_hash_set<InodeId> inodes;
+  // The session may say that it has a lease on these inodes, and that it has open those that map to
+  // true, which are regular files.
+  absl::flat_hash_map<InodeId, bool> inodes;
   // It is false if the principal can no longer get to a directory that the batch has changed.
   bool is_in_reach = true;
 };

@@ -11,6 +11,10 @@
 
 namespace cairn {
 
+namespace v1 {
+class WhereResponse;
+}  // namespace v1
+
 // Room for files' bytes, copies taken into account: what fits while the disks are kept in
 // balance. kUnavailable: not known yet. Thread-safe; must answer from memory.
 class ClusterSpace {
@@ -36,6 +40,10 @@ class PlacementGroups {
   virtual void NoteReadTimes(const v1::ActivityReport& /*report*/) {}
   // Returns a page of the map, from memory.
   virtual Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const = 0;
+  // Says which layout the inode has, and which groups hold its chunks.
+  virtual Status Locate(InodeId /*inode*/, v1::WhereResponse& /*where*/) const {
+    return {ErrorCode::kUnimplemented, "there is no map"};
+  }
 };
 
 }  // namespace cairn

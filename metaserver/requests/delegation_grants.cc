@@ -69,7 +69,7 @@ Result<size_t> CopyInode(const ReadView& view, const DelegationGrants::Asker& as
   const SessionId session = asker.session;
   ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
   if (!record || (!IsDirectory(*record) && record->attributes().links() != 1)) return 0;
-  if (!record->file().cuts().empty()) return 0;
+  if (!record->file().cuts().empty() || record->parent() == 0) return 0;
   ASSIGN_OR_RETURN(const auto extend, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(inode)));
   if (extend && (extend->sessions_size() != 1 || extend->sessions(0) != session.value)) return 0;
   ASSIGN_OR_RETURN(const auto locks, LoadRow<v1::LockRecord>(view, schema::LockKey(inode)));
@@ -188,6 +188,7 @@ class DelegationGrants::FileGrant {
       RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(*view, prefix, prefix, visit_earlier));
     }
     grants_.leases_.RecallReaders(asker_.session, recalled_);
+    if (!recalled_.empty()) response_.set_recalls_readers(true);
     return status;
   }
 
@@ -429,6 +430,7 @@ Result<EarlierDelegations> LoadDelegated(const ReadView& view, size_t most_names
                             }));
   EarlierDelegations delegated{directories, {}};
   if (DelegationBugIs(DelegationBug::kNewLeaderForgetsFiles)) return delegated;
+  if (!HasWideDelegations(view)) most_names = SIZE_MAX;
   std::map<SessionId, size_t> names;
   for (const auto& directory : directories) {
     const SessionId session = directory.first;

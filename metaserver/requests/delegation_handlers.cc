@@ -9,6 +9,7 @@
 
 #include "common/logging.h"
 #include "metaserver/requests/pipeline.h"
+#include "namespace/limits.h"
 
 namespace cairn {
 namespace {
@@ -41,7 +42,9 @@ void NoteUse(const HandlerParts& parts, SessionId session, const v1::InodeUse& u
   const InodeId inode(use.inode());
   if (!use.open()) parts.sessions.RegisterClose(session, inode);
   if (checked != nullptr && !checked->inodes.contains(inode)) return;
-  if (use.open() && checked != nullptr) parts.sessions.RegisterUnderDelegation(session, inode);
+  if (use.open() && checked != nullptr && checked->inodes.at(inode)) {
+    parts.sessions.RegisterUnderDelegation(session, inode);
+  }
   if (use.open() && checked == nullptr) parts.sessions.RegisterNew(session, inode);
   if (use.lease() != v1::LEASE_NONE) {
     parts.leases.NoteDelegatedUse(session, inode, use.lease());
@@ -120,6 +123,13 @@ void ProposeBatch(const HandlerParts& parts, const BatchCall& call, Batch batch)
     Result<CheckedBatch> checked = parts.batches.Begin(call.principal(), command);
     if (!checked) return FailBatch(parts, call, checked.error());
     batch.checked = *std::move(checked);
+    // A mount that may not go on has only its queue left to send. The room for that is set aside.
+    const bool may_go_on = parts.grants.MayDelegate({call.principal(), call.session()});
+    const uint64_t bytes = may_go_on ? 0 : command.ByteSizeLong();
+    if (parts.sessions.AddUninvitedBytes(call.session(), bytes) > 3 * kMaxQueuedBytes) {
+      parts.batches.End(call.session());
+      return FailBatch(parts, call, {ErrorCode::kInternal, "it goes on without a delegation"});
+    }
   }
   auto reply = [&parts, call, batch = std::move(batch)](const Result<v1::Outcome>& outcome) {
     if (outcome && !outcome->replayed()) {

@@ -14,6 +14,8 @@
 
 namespace cairn {
 
+class ChangeFeed;
+
 struct HandlerParts {
   ReplicatedState& state;
   SessionTable& sessions;
@@ -30,6 +32,7 @@ struct HandlerParts {
   DelegationGrants& grants;
   BatchCheck& batches;
   LossReports& loss_reports;
+  ChangeFeed& feed;
 };
 
 }  // namespace cairn

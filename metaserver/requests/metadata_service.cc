@@ -1,5 +1,6 @@
 #include "metaserver/requests/metadata_service.h"
 
+#include "metaserver/books/change_feed.h"
 #include "metaserver/requests/pipeline.h"
 
 namespace cairn {
@@ -16,14 +17,20 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
       keeper_(state, sessions, notices, leases, follower_, proposer_),
       grants_(state, sessions, leases, authorizer_),
       batches_(state, leases, authorizer_),
-      parts_{state,    sessions, notices,  leases,  space,   groups,   authorizer_,  proposer_,
-             replies_, tokens_,  orphans_, keeper_, grants_, batches_, loss_reports_} {}
+      feed_(std::make_unique<ChangeFeed>(state)),
+      parts_{state,    sessions, notices,  leases,  space,   groups,   authorizer_,   proposer_,
+             replies_, tokens_,  orphans_, keeper_, grants_, batches_, loss_reports_, *feed_} {}
+
+MetadataService::~MetadataService() {
+  feed_->Stop();
+}
 
 void MetadataService::Register(Dispatcher& dispatcher) const {
   RequestPipeline pipeline(dispatcher, parts_);
   RegisterAttributeHandlers(pipeline);
   RegisterClusterHandlers(pipeline);
   RegisterDelegationHandlers(pipeline);
+  RegisterFilesHandlers(pipeline);
   RegisterLockHandlers(pipeline);
   RegisterLookupHandlers(pipeline);
   RegisterNameHandlers(pipeline);

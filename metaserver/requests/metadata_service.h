@@ -1,6 +1,8 @@
 // Owns the parts that serve the namespace, and registers their handlers. README.md describes them.
 #pragma once
 
+#include <memory>
+
 #include "metaserver/requests/handler_parts.h"
 #include "metaserver/sessions/change_follower.h"
 #include "rpc/dispatcher.h"
@@ -13,11 +15,13 @@ class MetadataService {
   MetadataService(ReplicatedState& state, SessionTable& sessions, Notices& notices,
                   LeaseTable& leases, const ClusterSpace& space, PlacementGroups& groups,
                   TokenIssuer& issuer);
+  ~MetadataService();
 
   void Register(Dispatcher& dispatcher) const;
 
   SessionKeeper& keeper() { return keeper_; }
   Proposer& proposer() { return proposer_; }
+  ChangeFeed& feed() { return *feed_; }
 
  private:
   ChangeFollower follower_;
@@ -30,6 +34,7 @@ class MetadataService {
   DelegationGrants grants_;
   BatchCheck batches_;
   LossReports loss_reports_;
+  const std::unique_ptr<ChangeFeed> feed_;
   const HandlerParts parts_;
 };
 

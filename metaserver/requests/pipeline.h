@@ -3,15 +3,22 @@
 
 #include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "common/printable.h"
 #include "metaserver/requests/handler_parts.h"
 #include "metaserver/requests/pending_request.h"
 #include "namespace/operations/commands.h"
+#include "namespace/rows/find_inode.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
+
+namespace v1 {
+class ReadChangesRequest;
+}  // namespace v1
 
 // It only registers, and need not outlive the dispatcher.
 class RequestPipeline {
@@ -48,6 +55,10 @@ class RequestPipeline {
   }
 
   static Status Parse(const ServerCall& call, google::protobuf::Message& request);
+  // A request that names a path gets its inode.
+  template <typename Request>
+  static Result<Principal> Authorize(const HandlerParts& parts, const PeerIdentity& peer,
+                                     Effect effect, Request& request);
   // Notes that the session was heard, and returns the one that the handler is to use.
   static Result<SessionId> Hear(SessionTable& sessions, const Principal& principal, Effect effect,
                                 SessionId named);
@@ -56,6 +67,8 @@ class RequestPipeline {
   static std::vector<InodeId> InodesNamedBy(const ReadView& view, const CommandTargets& targets);
   template <typename Request>
   static std::vector<InodeId> InodesReadBy(const ReadView& view, const Request& request) {
+    // A watcher reads only what is committed, and so disturbs no mount.
+    if constexpr (std::is_same_v<Request, v1::ReadChangesRequest>) return {};
     return InodesNamedBy(view, TargetsIn(request));
   }
   static std::vector<InodeId> InodesReadBy(const ReadView& view,
@@ -69,6 +82,24 @@ class RequestPipeline {
   const HandlerParts& parts_;
 };
 
+template <typename Request>
+Result<Principal> RequestPipeline::Authorize(const HandlerParts& parts, const PeerIdentity& peer,
+                                             Effect effect, Request& request) {
+  if constexpr (requires { request.path(); }) {
+    if (request.inode() == 0) {
+      const Result<InodeId> inode = FindInode(*parts.state.View(), InodeId(), request.path());
+      if (!inode && inode.error().code() == ErrorCode::kInvalidArgument) return Fail(inode.error());
+      request.set_inode(inode.value_or(InodeId()).value);
+      Result<Principal> principal = parts.authorizer.Authorize(peer, effect, request);
+      if (inode && principal) return principal;
+      // The error must not tell what exists outside an export.
+      return Fail(ErrorCode::kNotFound, "there is no {} that this client may see",
+                  Printable(request.path(), 4096));
+    }
+  }
+  return parts.authorizer.Authorize(peer, effect, request);
+}
+
 template <typename Request, typename Response>
 void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
                           Handler<Request, Response> handler,
@@ -76,7 +107,7 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
   Request request;
   if (const Status parsed = Parse(*call, request); !parsed.ok()) return call->Fail(parsed);
 
-  Result<Principal> principal = parts.authorizer.Authorize(call->peer(), effect, request);
+  Result<Principal> principal = Authorize(parts, call->peer(), effect, request);
   if (!principal) return call->Fail(principal.error());
   const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
   if (!session) return call->Fail(session.error());
@@ -97,6 +128,7 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
 void RegisterAttributeHandlers(RequestPipeline& pipeline);
 void RegisterClusterHandlers(RequestPipeline& pipeline);
 void RegisterDelegationHandlers(RequestPipeline& pipeline);
+void RegisterFilesHandlers(RequestPipeline& pipeline);
 void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);
 void RegisterNameHandlers(RequestPipeline& pipeline);

@@ -9,15 +9,11 @@
 #include "common/status.h"
 #include "metaserver/map/map_cache.h"
 #include "metaserver/store/kv_store.h"
+#include "namespace/rows/find_inode.h"
 
 namespace cairn {
 
 inline constexpr int kMaxChunksListed = 10000;
-
-// `inode` itself, or for 0 the one at `path`, which is absolute within the file system. Symbolic
-// links are not followed. kNotFound, kNotDirectory, kInvalidArgument: the path; an inode given by
-// its number may be gone.
-Result<InodeId> FindInode(const ReadView& view, InodeId inode, std::string_view path);
 
 // Every chunk up to the file's size, the first kMaxChunksListed of them; layout and copies. A
 // directory has no chunks: its layout is the one a new file in it would get (without a seed), and

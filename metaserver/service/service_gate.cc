@@ -16,7 +16,8 @@ bool ReadsFiles(int method) {
   return method == v1::ADMIN_WHERE || method == v1::ADMIN_SET_LAYOUT ||
          method == v1::ADMIN_SET_EXPORT || method == v1::ADMIN_CHECK_CHUNKS ||
          method == v1::ADMIN_LIST_EXPORTS || method == v1::ADMIN_SAVE_SNAPSHOT ||
-         method == v1::ADMIN_SUM_TREE || method == v1::ADMIN_SEARCH_FILES;
+         method == v1::ADMIN_SUM_TREE || method == v1::ADMIN_SEARCH_FILES ||
+         method == v1::ADMIN_REMOVE_EXPORT;
 }
 
 // These take long in a large cluster, and must not hold a thread on which heartbeats arrive.

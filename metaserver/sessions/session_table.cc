@@ -107,6 +107,13 @@ void SessionTable::NoteKnownRules(SessionId session, uint32_t rules) {
   if (entry != sessions_.end()) entry->second.known_rules = rules;
 }
 
+uint64_t SessionTable::AddUninvitedBytes(SessionId session, uint64_t bytes) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end()) return 0;
+  return entry->second.uninvited_bytes = bytes == 0 ? 0 : entry->second.uninvited_bytes + bytes;
+}
+
 uint32_t SessionTable::KnownRules(SessionId session) const {
   absl::MutexLock lock(&mu_);
   const auto entry = sessions_.find(session);

@@ -54,6 +54,9 @@ class SessionTable {
   // Which rules its mount knows (namespace/mount_rules.h). It says so to each leader.
   void NoteKnownRules(SessionId session, uint32_t rules);
   uint32_t KnownRules(SessionId session) const;
+  // Adds up the batches that a session sends while it may have no delegation, and returns the sum.
+  // 0 says that it may have one again.
+  uint64_t AddUninvitedBytes(SessionId session, uint64_t bytes);
 
   // kRegistered: the session holds the inode from now on, and every later removal knows it.
   // kDeferred: the inode is just losing a name; `again` runs when that is decided.
@@ -121,6 +124,7 @@ class SessionTable {
     absl::flat_hash_set<InodeId> under_delegation;
     absl::flat_hash_set<InodeId> reclaimed_files;
     uint32_t known_rules = 0;
+    uint64_t uninvited_bytes = 0;
     std::vector<std::string> troubles;
     std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
     BootTime activity_heard;

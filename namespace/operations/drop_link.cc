@@ -39,6 +39,7 @@ Result<std::set<uint64_t>> Holders(const v1::Command& command, const v1::InodeRe
 Status BeginRemoval(v1::InodeRecord& inode, MetadataTransaction& txn) {
   const InodeId id(inode.attributes().inode());
   inode.clear_parent();  // of one that never had a name: it gets none any more
+  inode.set_is_released(txn.state().has_books());
   ASSIGN_OR_RETURN(auto trim, LoadRow<v1::TrimRecord>(txn, schema::TrimKey(id)));
   if (trim) {
     AddRuns(*inode.mutable_file()->mutable_runs(), trim->runs());

@@ -55,11 +55,14 @@ Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
   return OkStatus();
 }
 
-Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataTransaction& txn) {
+Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataTransaction& txn,
+                            bool keeps_open) {
   const std::string key = schema::ExtendKey(InodeId(inode.attributes().inode()));
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, key));
   if (!row || !RemoveSession(*row->mutable_sessions(), session)) return false;
   txn.NoteUse(FileUse::Kind::kEndedWriting, session, InodeId(inode.attributes().inode()));
+  ASSIGN_OR_RETURN(const bool others_write, AnyLives(row->sessions(), txn));
+  if (!others_write && !keeps_open) txn.NoteEvent(v1::CHANGE_WRITTEN, inode);
   if (row->sessions().empty()) {
     txn.Erase(key);
     return false;

@@ -21,8 +21,10 @@ Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
                    MetadataTransaction& txn, bool shared = false);
 
 // All that `session` wrote past the size is committed. True: that left nobody but sessions that are
-// gone, so `inode` was cut and has to be stored.
-Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataTransaction& txn);
+// gone, so `inode` was cut and has to be stored. Unless the session `keeps_open` the file, it
+// counts as written when no living writer is left.
+Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataTransaction& txn,
+                            bool keeps_open = false);
 
 // If nobody but sessions that are gone wrote past the size, cuts the file there (true: `inode` has
 // to be stored). While a living one does the cut waits for it, or what was acknowledged to that one

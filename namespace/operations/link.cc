@@ -26,6 +26,7 @@ Result<v1::Outcome> Link(const v1::Command& command, MetadataTransaction& txn) {
                attributes.mode());
   AddParent(InodeId(request.new_parent()), inode);
   attributes.set_links(attributes.links() + 1);
+  HoldOnlyName(txn.state(), InodeId(request.new_parent()), request.new_name(), inode);
   MarkChanged(inode, command.time());
   txn.StoreInode(inode);
   MarkModified(parent, command.time());

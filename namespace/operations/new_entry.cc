@@ -92,6 +92,7 @@ Result<v1::Outcome> StoreNewEntry(const v1::Command& command, MetadataTransactio
     parent_attributes.set_links(parent_attributes.links() + 1);  // the child's ".."
   }
   AddParent(InodeId(parent_attributes.inode()), child);
+  HoldOnlyName(txn.state(), InodeId(parent_attributes.inode()), name, child);
   txn.AddInode(child);
   txn.AddEntry(InodeId(parent_attributes.inode()), name, InodeId(child.attributes().inode()),
                child.attributes().mode());

@@ -21,6 +21,7 @@ Result<v1::Outcome> OpenTruncate(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(CheckOpen(inode, request.caller(), request.flags() | O_TRUNC));
   RETURN_IF_ERROR(TruncateFile(command, request.caller(), 0, inode, txn));
   txn.StoreInode(inode);
+  txn.NoteEvent(v1::CHANGE_MODIFIED, inode);
   txn.NoteUse(FileUse::Kind::kOpened, SessionId(request.id().session()), InodeId(request.inode()));
   v1::Outcome outcome;
   outcome.set_inode(request.inode());

@@ -1,5 +1,6 @@
 #include <optional>
 
+#include "namespace/operations/commands.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/operations.h"
@@ -125,13 +126,14 @@ void StoreParents(Move& move, const v1::Time& time, MetadataTransaction& txn) {
   txn.StoreInode(*move.other_parent);
 }
 
-// Gives `inode` the name in `parent` for one it had in `old_parent`; a directory's ".." follows.
-void PlaceUnder(InodeId old_parent, v1::InodeRecord& parent, std::string_view name,
+// Gives `inode` the name in `parent` for its `old` one; a directory's ".." follows.
+void PlaceUnder(const NamedEntry& old, v1::InodeRecord& parent, std::string_view name,
                 v1::InodeRecord& inode, const v1::Time& time, MetadataTransaction& txn) {
   const InodeId parent_id(parent.attributes().inode());
   if (IsDirectory(inode)) AddLinks(parent, 1);
-  RemoveParent(old_parent, inode);
+  RemoveParent(old.directory, old.name, inode);
   AddParent(parent_id, inode);
+  HoldOnlyName(txn.state(), parent_id, name, inode);
   MarkChanged(inode, time);
   txn.StoreInode(inode);
   txn.AddEntry(parent_id, name, InodeId(inode.attributes().inode()), inode.attributes().mode());
@@ -145,8 +147,10 @@ Result<v1::Outcome> Exchange(const v1::Command& command, Move& move, MetadataTra
   const InodeId to(request.new_parent());
   txn.RemoveEntry(from, request.name(), InodeId(move.source.attributes().inode()));
   txn.RemoveEntry(to, request.new_name(), InodeId(move.target->attributes().inode()));
-  PlaceUnder(from, move.to_parent(), request.new_name(), move.source, command.time(), txn);
-  PlaceUnder(to, move.from_parent, request.name(), *move.target, command.time(), txn);
+  PlaceUnder({from, request.name()}, move.to_parent(), request.new_name(), move.source,
+             command.time(), txn);
+  PlaceUnder({to, request.new_name()}, move.from_parent, request.name(), *move.target,
+             command.time(), txn);
   StoreParents(move, command.time(), txn);
   return v1::Outcome();
 }
@@ -161,7 +165,7 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
       AddLinks(move.to_parent(), -1);
       txn.RemoveInode(*move.target);
     } else {
-      RemoveParent(InodeId(request.new_parent()), *move.target);
+      RemoveParent(InodeId(request.new_parent()), request.new_name(), *move.target);
       ASSIGN_OR_RETURN(const bool still_open, DropLink(command, *move.target, txn));
       outcome.set_still_open(still_open);
     }
@@ -169,8 +173,8 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
   txn.RemoveEntry(InodeId(request.parent()), request.name(),
                   InodeId(move.source.attributes().inode()));
   if (IsDirectory(move.source)) AddLinks(move.from_parent, -1);
-  PlaceUnder(InodeId(request.parent()), move.to_parent(), request.new_name(), move.source,
-             command.time(), txn);
+  PlaceUnder({InodeId(request.parent()), request.name()}, move.to_parent(), request.new_name(),
+             move.source, command.time(), txn);
   StoreParents(move, command.time(), txn);
   return outcome;
 }

@@ -131,6 +131,7 @@ Result<v1::Outcome> SetAttributes(const v1::Command& command, MetadataTransactio
   SetTimes(request, command.time(), attributes);
   MarkChanged(inode, command.time());
   txn.StoreInode(inode);
+  txn.NoteEvent(request.has_size() ? v1::CHANGE_MODIFIED : v1::CHANGE_CHANGED, inode);
   return outcome;
 }
 

@@ -81,6 +81,7 @@ Result<v1::Outcome> SetXattr(const v1::Command& command, MetadataTransaction& tx
   if (!*changed) return outcome;
   MarkChanged(inode, command.time());
   txn.StoreInode(inode);
+  txn.NoteEvent(v1::CHANGE_CHANGED, inode);
   return outcome;
 }
 

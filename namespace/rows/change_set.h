@@ -22,9 +22,13 @@ struct InodeSummary {
   uint32_t links = 0;
   InodeId parent;
   uint64_t size_bytes = 0;
+  uint64_t allocated_bytes = 0;
+  bool holds_name = false;   // Its row has the name under `parent`.
+  bool is_released = false;  // It has neither a name nor a holder.
 
   friend bool operator==(const InodeSummary&, const InodeSummary&) = default;
 };
+InodeSummary SummaryOf(const v1::InodeRecord& inode);
 
 struct InodeChange {
   InodeId inode;
@@ -45,6 +49,14 @@ struct FileUse {
   InodeId inode;
 };
 
+// What has happened to an inode besides its names, in the words of the change feed.
+struct InodeEvent {
+  v1::ChangeKind kind = v1::CHANGE_NONE;
+  InodeId inode;
+  InodeSummary summary;
+  std::string name;  // It is the one that its row holds.
+};
+
 struct ChangeSet {
   WallTime time;
   // An inode is listed for each time that it was stored. A new access time alone does not count.
@@ -53,6 +65,7 @@ struct ChangeSet {
   absl::InlinedVector<NameChange, 1> removed_names;
   absl::InlinedVector<NameChange, 1> added_names;
   absl::InlinedVector<FileUse, 2> uses;
+  absl::InlinedVector<InodeEvent, 1> events;  // They are noted only while the books are kept.
   // These directories, pipes and devices are gone, but a program may still have one open.
   std::vector<v1::Attributes> vanished;
 };

@@ -36,6 +36,10 @@ constexpr RowKind kRowKinds[] = {
     {'E',      8,       false, true,   MountCopy::kNone},     // event
     {'q',      0,       false, true,   MountCopy::kNone},     // settings
     {'X',      0,       true,  true,   MountCopy::kNone},     // export
+    {'U',      16,      false, true,   MountCopy::kNone},     // sums of a tree
+    {'A',      8,       false, true,   MountCopy::kNone},     // sums of an owner
+    {'N',      16,      true,  true,   MountCopy::kNone},     // further name of an inode
+    {'F',      8,       false, false,  MountCopy::kNone},     // events of the feed
 };
 // clang-format on
 

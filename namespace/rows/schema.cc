@@ -30,6 +30,24 @@ std::string StateKey() {
 std::string InodeKey(InodeId inode) {
   return NumberKey('i', inode.value);
 }
+std::string TreeSumsPrefix(InodeId parent) {
+  return NumberKey('U', parent.value);
+}
+std::string TreeSumsKey(InodeId parent, InodeId directory) {
+  return TreeSumsPrefix(parent).append(NumberValue(directory.value));
+}
+std::string OwnerSumsKey(uint64_t owner) {
+  return NumberKey('A', owner);
+}
+std::string NamePrefix(InodeId inode) {
+  return NumberKey('N', inode.value);
+}
+std::string NameKey(InodeId inode, InodeId directory, std::string_view name) {
+  return NamePrefix(inode).append(NumberValue(directory.value)).append(name);
+}
+std::string FeedKey(uint64_t revision) {
+  return NumberKey('F', revision);
+}
 std::string OrphanKey(InodeId inode) {
   return NumberKey('o', inode.value);
 }

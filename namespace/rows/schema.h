@@ -24,6 +24,10 @@
 //   f <sequence:8>                     Fence: a session that is shut out
 //   w <session:8> <directory:8>        empty: the directory is delegated to the session
 //   k                                  TokenKeysRecord
+//   U <parent:8> <directory:8>         Sums of a tree; the parent of the root is 0
+//   A <kind:4> <id:4>                  Sums of a user (kind 0) or a group (kind 1)
+//   N <inode:8> <directory:8> <name>   empty: a name that the inode's row does not hold
+//   F <revision:8>                     FeedBlock whose last event has this revision
 #pragma once
 
 #include <cstdint>
@@ -72,6 +76,19 @@ std::string TokenKeysKey();
 std::string DelegationKey(SessionId session, InodeId directory);
 std::string DelegationPrefix(SessionId session);
 std::pair<SessionId, InodeId> ParseDelegationKey(std::string_view key);
+std::string TreeSumsKey(InodeId parent, InodeId directory);
+std::string TreeSumsPrefix(InodeId parent);
+// An owner is a user or a group, as one number.
+constexpr uint64_t UserOwner(uint32_t uid) {
+  return uid;
+}
+constexpr uint64_t GroupOwner(uint32_t gid) {
+  return (uint64_t{1} << 32) | gid;
+}
+std::string OwnerSumsKey(uint64_t owner);
+std::string NameKey(InodeId inode, InodeId directory, std::string_view name);
+std::string NamePrefix(InodeId inode);
+std::string FeedKey(uint64_t revision);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
@@ -92,5 +109,8 @@ inline constexpr std::string_view kEventPrefix = "E";
 inline constexpr std::string_view kExportPrefix = "X";
 inline constexpr std::string_view kFencePrefix = "f";
 inline constexpr std::string_view kDelegationPrefix = "w";
+inline constexpr std::string_view kTreeSumsPrefix = "U";
+inline constexpr std::string_view kOwnerSumsPrefix = "A";
+inline constexpr std::string_view kFeedPrefix = "F";
 
 }  // namespace cairn::schema

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "namespace/rows/state_hash.h"
+#include "namespace/runs.h"
 
 namespace cairn {
 
@@ -25,6 +26,8 @@ Status DropErasesOfAbsentRows(const ReadView& before, RowChanges& changes) {
   return OkStatus();
 }
 
+}  // namespace
+
 InodeSummary SummaryOf(const v1::InodeRecord& inode) {
   const v1::Attributes& attributes = inode.attributes();
   return {.mode = attributes.mode(),
@@ -32,10 +35,11 @@ InodeSummary SummaryOf(const v1::InodeRecord& inode) {
           .gid = attributes.gid(),
           .links = attributes.links(),
           .parent = InodeId(inode.parent()),
-          .size_bytes = attributes.size()};
+          .size_bytes = attributes.size(),
+          .allocated_bytes = inode.has_file() ? AllocatedBytes(inode.file(), attributes.size()) : 0,
+          .holds_name = !inode.name().empty(),
+          .is_released = inode.is_released()};
 }
-
-}  // namespace
 
 Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {
   ASSIGN_OR_RETURN(v1::StateRecord state, LoadState(base));
@@ -135,8 +139,15 @@ void MetadataTransaction::RemoveEntry(InodeId parent, std::string_view name, Ino
   change_.removed_names.push_back({parent, std::string(name), child});
 }
 
+void MetadataTransaction::NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode) {
+  if (!state_.has_books()) return;
+  change_.events.push_back(
+      {kind, InodeId(inode.attributes().inode()), SummaryOf(inode), inode.name()});
+}
+
 const ChangeSet& MetadataTransaction::EndChange(const v1::Time& time) {
   change_.time = {time.seconds(), time.nanoseconds()};
+  if (observer_) observer_(change_);
   return ended_changes_.emplace_back(std::exchange(change_, {}));
 }
 

@@ -2,6 +2,7 @@
 // next one reads. Nothing reaches the store until the batch is written as a whole.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,8 @@ class MetadataTransaction final : public ReadView {
   void StoreInode(v1::InodeRecord& inode);
   // Only st_atime changed. The version stays, for what anybody caches of the inode is still right.
   void StoreAccessTime(const v1::InodeRecord& inode);
+  // Only the name or the parent that the row holds was filled in, so the version stays too.
+  void StoreName(const v1::InodeRecord& inode) { StoreAccessTime(inode); }
   // Sets the size of a regular file and keeps the sum of all sizes.
   void ChangeSize(v1::InodeRecord& inode, uint64_t size_bytes);
   // The row goes, and with it extended attributes and what waits to be trimmed; counters follow.
@@ -60,9 +63,12 @@ class MetadataTransaction final : public ReadView {
   void NoteUse(FileUse::Kind kind, SessionId session, InodeId inode) {
     change_.uses.push_back({kind, session, inode});
   }
+  void NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode);
 
   // An operation has succeeded, so its ChangeSet is complete. A batch of a mount has many.
   const ChangeSet& EndChange(const v1::Time& time);
+  // The observer gets each ChangeSet when it ends, while the rows are as that change has left them.
+  void ObserveChanges(std::function<void(ChangeSet&)> observer) { observer_ = std::move(observer); }
   // Returns those that have ended since Mark(), in order.
   std::vector<ChangeSet> TakeChangeSets() { return std::exchange(ended_changes_, {}); }
 
@@ -89,6 +95,7 @@ class MetadataTransaction final : public ReadView {
   v1::StateRecord marked_state_;
   ChangeSet change_;  // It is that of the operation under way.
   std::vector<ChangeSet> ended_changes_;
+  std::function<void(ChangeSet&)> observer_;
   mutable Status store_status_;
 };
 

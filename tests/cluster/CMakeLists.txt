@@ -26,6 +26,12 @@ cairn_cluster_test(any_copy full)
 cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)
+cairn_cluster_test(books full)
+cairn_cluster_test(books_quick ci SCRIPT books
+                   CASES written_comes_once_when_the_last_descriptor_is_closed
+                         an_ordinary_user_in_a_container_needs_no_certificate
+                         names_stay_text_and_a_cursor_goes_on_where_a_command_failed
+                         a_watch_follows_its_directory_and_ends_with_it)
 cairn_cluster_test(rebuild full)
 cairn_cluster_test(bad_input full)
 cairn_cluster_test(certificates full)

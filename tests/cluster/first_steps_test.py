@@ -157,7 +157,7 @@ def an_ordinary_user_is_told_to_use_sudo():
         # First only the key is closed, and then the whole directory, as it is in root's home.
         for mode in (0o755, 0o700):
             os.chmod(c.directory, mode)
-            for words in (["du", c.mount], ["where", c.mount], ["layout", "show", c.mount],
+            for words in (["du", "--walk", c.mount], ["copies", c.mount],
                           ["status", "--dir", c.directory]):
                 assert_refused(cairn(*words, before=AS_USER), 4,
                                "this needs an administrator's certificate; use sudo")

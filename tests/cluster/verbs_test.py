@@ -36,6 +36,9 @@ status
 health
 df
 du {mount}
+du {mount} --users
+watch {mount} --since 0 --only created --no-follow
+feed --keep 128M
 top --once ~
 log level chunk1 debug --for 1m
 where {mount}/file
@@ -213,8 +216,10 @@ def expect_cluster_verbs_to_fail(made, values, tls, exit_code):
     wrong = []
     for line in TOUR + NOT_ON_THE_TOUR:
         verb = verb_of(line)
-        if "--tls-dir" not in options_of(verb) or verb[0] == "tls":
+        if "--tls-dir" not in options_of(verb) or verb[0] == "tls" or "--users" in line:
             continue
+        if verb == ("du",):  # Otherwise it asks the mount.
+            line += " --walk"
         line = line.replace("--tls-dir {dev}/tls", "")
         if verb == ("mount",):
             line = "mount {new_frames} {root}/second -o timeout=2,no_unix"

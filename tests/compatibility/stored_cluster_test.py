@@ -79,6 +79,14 @@ def assert_finalizes_once(cluster, old):
     cluster.meta_hash()
 
 
+def assert_counts_once(cluster):
+    wait_until(lambda: "FILES_COUNTED" in cluster.cairn("events").stdout, 60, "the count to end")
+    kept, walked = (json.loads(cluster.cairn("du", "-s", "--json", cluster.mount, *more).stdout)
+                    for more in ([], ["--walk"]))
+    assert kept.pop("allocated_bytes") and kept == walked, (kept, walked)
+    assert "sums" not in json.loads(cluster.cairn("fsck", "--json").stdout)
+
+
 def every_stored_cluster_opens_whole_and_can_be_finalized():
     assert RELEASES
     for release in RELEASES:
@@ -88,6 +96,7 @@ def every_stored_cluster_opens_whole_and_can_be_finalized():
             assert_not_finalized(cluster, version_of(release))
             assert_absent_server_blocks(cluster, version_of(release))
             assert_finalizes_once(cluster, version_of(release))
+            assert_counts_once(cluster)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 add_subdirectory(backup)
+add_subdirectory(books)
 add_subdirectory(dashboard)
 add_subdirectory(operations)
 add_subdirectory(requests)

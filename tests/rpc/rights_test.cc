@@ -33,7 +33,7 @@ TEST(RightsTest, EveryMethodHasARow) {
 TEST(RightsTest, LocalUsersReachOnlyTheNamespaceOfAMetaserver) {
   for (const v1::Method method : MethodsCalled("")) {
     const std::string& name = v1::Method_Name(method);
-    const bool allowed = name.starts_with("METADATA_");
+    const bool allowed = name.starts_with("METADATA_") || name.starts_with("FILES_");
     EXPECT_EQ(TraitsOf(method).Allows(MethodTraits::kLocalUsers), allowed) << name;
   }
 }

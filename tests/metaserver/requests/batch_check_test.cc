@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/hash.h"
+#include "namespace/limits.h"
 #include "tests/metaserver/requests/delegation_test.h"
 
 namespace cairn::testing {
@@ -156,6 +157,7 @@ TEST_F(BatchCheckTest, RuleL16EveryWayOutOfItsRightsEndsTheSession) {
       [&](v1::Command& c) {
         c.mutable_commit_write()->set_inode(foreign_);
         c.mutable_commit_write()->set_end(1);
+        c.mutable_commit_write()->set_clear_set_id(true);
       },
       [&](v1::Command& c) {
         v1::UnlinkRequest& unlink = ByUser(c.mutable_unlink());
@@ -167,6 +169,16 @@ TEST_F(BatchCheckTest, RuleL16EveryWayOutOfItsRightsEndsTheSession) {
         lock.mutable_id()->set_session(mount_);
         lock.set_inode(foreign_);
         lock.set_type(v1::LOCK_EXCLUSIVE);
+      },
+      [&](v1::Command& c) {
+        c.mutable_commit_write()->set_inode(own_);
+        c.mutable_commit_write()->set_inline_data("and its set-id bits stay");
+      },
+      [&](v1::Command& c) {
+        v1::UnlinkRequest& unlink = ByUser(c.mutable_unlink());
+        unlink.set_parent(home_);
+        unlink.set_name("own");
+        c.set_expected_victim(foreign_);
       },
       [](v1::Command& c) { c.mutable_set_pool()->set_pool(1); },
   };
@@ -203,7 +215,7 @@ TEST_F(BatchCheckTest, RuleL16TokensAreOnlyForItsOwnFilesThatItHasOpen) {
   ASSERT_EQ(Acquire(home_).size(), 2u);
   const v1::Command create = NewFile(home_);
   v1::CommitChangesRequest batch = BatchOf(create);
-  for (const uint64_t inode : {create.new_inode(), foreign_}) {
+  for (const uint64_t inode : {create.new_inode(), foreign_, home_}) {
     v1::InodeUse& use = *batch.mutable_changes(0)->add_uses();
     use.set_inode(inode);
     use.set_lease(v1::LEASE_WRITE);
@@ -211,7 +223,8 @@ TEST_F(BatchCheckTest, RuleL16TokensAreOnlyForItsOwnFilesThatItHasOpen) {
     batch.add_tokens_for(inode);
   }
   batch.add_tokens_for(own_);
-  EXPECT_THAT(Submit(batch)->tokens(), ::testing::ElementsAre(::testing::Ne(""), "", ""));
+  EXPECT_THAT(Submit(batch)->tokens(), ::testing::ElementsAre(::testing::Ne(""), "", "", ""));
+  EXPECT_FALSE(sessions_->MayHold(SessionId(mount_), InodeId(home_)));
   EXPECT_FALSE(sessions_->MayHold(SessionId(mount_), InodeId(foreign_)));
 }
 
@@ -251,6 +264,19 @@ TEST_F(BatchCheckTest, ADelegationEndsWhenItsDirectoryGetsOutOfReach) {
   EXPECT_TRUE(Ask<v1::ListenResponse>(v1::METADATA_LISTEN, listen)->recalls(0).delegation());
 }
 
+TEST_F(BatchCheckTest, AMountThatMayHaveNoDelegationCannotFillTheLog) {
+  MountAsUser(kBasicRules);
+  uint64_t sent = 0;
+  for (Code code = Code::kOk; code == Code::kOk && sent < 8 * kMaxQueuedBytes;) {
+    v1::CommitChangesRequest batch = Batch();
+    batch.add_changes()->add_uses()->mutable_removed()->set_access_acl(std::string(1u << 20, 'x'));
+    sent += batch.ByteSizeLong();
+    code = CodeOf(Submit(batch));
+  }
+  EXPECT_GT(sent, 2 * kMaxQueuedBytes);
+  EXPECT_LT(sent, 4 * kMaxQueuedBytes);
+}
+
 TEST_F(BatchCheckTest, ANewLeaderTakesTheQueueAndStillRefusesForeignFiles) {
   MountAsUser();
   ASSERT_EQ(Acquire(home_).size(), 2u);
@@ -262,6 +288,7 @@ TEST_F(BatchCheckTest, ANewLeaderTakesTheQueueAndStillRefusesForeignFiles) {
   v1::Command write;
   write.mutable_commit_write()->set_inode(foreign_);
   write.mutable_commit_write()->set_end(1);
+  write.mutable_commit_write()->set_clear_set_id(true);
   ExpectRefused(write);
 }
 

@@ -81,12 +81,12 @@ TEST_P(ParentsTest, OfManyNamesSomeAreNotKnown) {
   v1::InodeRecord inode;
   for (uint64_t parent = 10; parent < 200; ++parent) AddParent(InodeId(parent), inode);
   EXPECT_EQ(inode.other_parents_size(), kMostOtherParents);
-  for (uint64_t parent = 10; parent < 199; ++parent) RemoveParent(InodeId(parent), inode);
+  for (uint64_t parent = 10; parent < 199; ++parent) RemoveParent(InodeId(parent), "f", inode);
   EXPECT_THAT(inode.other_parents(), IsEmpty());
   EXPECT_EQ(inode.parent(), 0u);
   AddParent(InodeId(7), inode);
   AddParent(InodeId(8), inode);
-  RemoveParent(InodeId(7), inode);
+  RemoveParent(InodeId(7), "f", inode);
   EXPECT_EQ(inode.parent(), 8u);
   EXPECT_THAT(inode.other_parents(), ElementsAre());
 }

@@ -39,6 +39,8 @@ class Oracle {
 
   // REQUIRES: every mount has committed its changes.
   void CheckEnd();
+  // The sums must equal a walk, and each event must name an inode that had its path then.
+  void CheckBooks();
 
   // The first one is kept. It is empty if there was none.
   const std::string& violation() const { return violation_; }

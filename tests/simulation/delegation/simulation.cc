@@ -58,6 +58,9 @@ class Simulation {
       Step(/*may_call=*/false);
     }
     world_.oracle.CheckEnd();
+    if (world_.setup.cluster_version >= kBooksClusterVersion) {
+      world_.oracle.CheckBooks();
+    }
     return {.violation = world_.oracle.violation(),
             .local_changes = world_.oracle.local_changes(),
             .lost_changes = world_.oracle.lost_changes(),

@@ -1,0 +1,167 @@
+#!/usr/bin/python3
+"""What the sums and the change feed achieve and cost: `cairn du`, a replay, idle watchers, and the
+time from a change to its watcher beside three members of etcd. It needs Debian's python3-grpcio,
+python3-protobuf, python3-etcd3 and etcd-server.
+
+  bench/books_bench.py [--files 1000000] [--watchers 1000] [--rounds 5]
+"""
+
+import argparse
+import contextlib
+import itertools
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import etcd3  # type: ignore
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/cluster"))
+from feed_client import watch  # noqa: E402
+from hand_made import free_ports  # noqa: E402
+from harness import Cluster, binaries, cluster, run, wait_until  # noqa: E402
+from name_cases import Place  # noqa: E402
+
+CAIRN = binaries() / "cairn"
+
+
+def seconds_of(action: Callable[[], object]) -> float:
+    began = time.perf_counter()
+    action()
+    return time.perf_counter() - began
+
+
+def fill(tree: pathlib.Path, files: int) -> None:
+    for first in range(0, files, 10_000):
+        directory = tree / str(first)
+        directory.mkdir(parents=True)
+        descriptor = os.open(directory, os.O_RDONLY)
+        for number in range(min(10_000, files - first)):
+            os.mknod(str(number), dir_fd=descriptor)
+        os.fsync(descriptor)
+        os.close(descriptor)
+
+
+def measure_du_and_replay(made: Cluster, files: int) -> None:
+    made.cairn("feed", "--keep", "1G")
+    fill(made.mount / "tree", files)
+    verbs = {"version": ["version"], "du": ["du", made.mount / "tree"],
+             "du --users": ["du", "--users", made.mount]}
+    rounds = [{name: seconds_of(lambda: run(CAIRN, *words)) for name, words in verbs.items()}
+              for _ in range(21)]
+    for name in verbs:
+        print(f"cairn {name}: {1000 * statistics.median(one[name] for one in rounds):.1f} ms")
+    began = time.perf_counter()
+    replay = run(CAIRN, "watch", made.mount, "--since", 0, "--no-follow", "--json")
+    events = replay.stdout.count("\n")
+    print(f"replay of {events:,} events: {events / (time.perf_counter() - began):,.0f} a second")
+    print(made.cairn("feed").stdout, end="")
+
+
+@contextlib.contextmanager
+def processes(commands: list[list[Any]]) -> Iterator[list[subprocess.Popen[bytes]]]:
+    started = [subprocess.Popen(words, stderr=subprocess.PIPE) for words in commands]
+    try:
+        yield started
+    finally:
+        for process in started:
+            process.kill()
+        for process in started:
+            process.communicate()
+
+
+def measure_idle_watchers(made: Cluster, watchers: int, rounds: int) -> None:
+    numbers = itertools.count()
+    names = [str(number) for number in range(5000)]
+
+    def seconds_of_work() -> float:
+        place = Place(made.mount / f"work{next(numbers)}")
+        place.directory.mkdir()
+        return seconds_of(lambda: place.create(names)) + seconds_of(lambda: place.remove(names))
+
+    idle = [made.mounts[1] / f"idle{number}" for number in range(watchers)]
+    for directory in idle:
+        directory.mkdir()
+    alone = [seconds_of_work() for _ in range(rounds)]
+    with processes([[CAIRN, "watch", directory] for directory in idle]) as started:
+        for process in started:
+            assert process.stderr and b"watching" in process.stderr.readline()
+        watched = [seconds_of_work() for _ in range(2 * rounds)]
+    alone += [seconds_of_work() for _ in range(rounds)]
+    error = (statistics.variance(alone) + statistics.variance(watched)) ** 0.5 / (2 * rounds) ** 0.5
+    mean = statistics.mean(watched)
+    print(f"rate of changes beside {watchers} idle watchers: "
+          f"{statistics.mean(alone) / mean:.3f} +- {error / mean:.3f} of that without")
+
+
+@contextlib.contextmanager
+def etcd_leader(root: pathlib.Path) -> Iterator[Any]:
+    """Yields a client of the leader of three members."""
+    ports = free_ports(6)
+    urls = [f"http://127.0.0.1:{port}" for port in ports]
+    members = ",".join(f"m{number}={urls[3 + number]}" for number in range(3))
+    with processes([["etcd", f"--name=m{number}", f"--data-dir={root}/etcd{number}",
+                     f"--listen-client-urls={urls[number]}", "--logger=zap", "--log-level=error",
+                     f"--advertise-client-urls={urls[number]}",
+                     f"--listen-peer-urls={urls[3 + number]}", f"--initial-cluster={members}",
+                     f"--initial-advertise-peer-urls={urls[3 + number]}"] for number in range(3)]):
+        def find_leader() -> str | None:
+            with contextlib.suppress(etcd3.Etcd3Exception, AttributeError):
+                return str(etcd3.client("127.0.0.1", ports[0]).status().leader.client_urls[0])
+            return None
+
+        yield etcd3.client("127.0.0.1", wait_until(find_leader, 30, "etcd").rsplit(":", 1)[1])
+
+
+def measure_latency(made: Cluster) -> None:
+    """Each time runs from the call that makes the change until the watcher has it."""
+    direct = made.root / "direct"
+    direct.mkdir()
+    made.mounts.append(direct)
+    made.cairn("mount", direct, "-o", "dirsync")
+    (direct / "quick").mkdir()
+    streams = {member["role"]: watch(member["grpc"], made.directory / "tls", "/quick")
+               for member in made.meta_ls()["members"]}
+    with etcd_leader(made.root) as etcd:
+        events, _ = etcd.watch_prefix("key")
+
+        def change_and_watch(role: str, name: str) -> None:
+            if role == "etcd":
+                etcd.put(f"key{name}", "")
+                next(events)
+                return
+            (direct / "quick" / name).mkdir()
+            while not any(each.path == name.encode() for each in next(streams[role]).changes):
+                pass
+
+        for stream in streams.values():
+            next(stream)
+        times: dict[str, list[float]] = {"etcd": [], "leader": [], "follower": []}
+        for number, role in itertools.product(range(20), times):
+            for each in range(51):
+                seconds = seconds_of(lambda: change_and_watch(role, f"{role}-{number}-{each}"))
+                if each > 0:  # The first has to pass over the changes of the other stream.
+                    times[role].append(1000 * seconds)
+    for role, values in times.items():
+        print(f"from change to watcher, {role}: median {statistics.median(values):.1f} ms, "
+              f"p99 {statistics.quantiles(values, n=100)[98]:.1f} ms")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--files", type=int, default=1_000_000)
+    parser.add_argument("--watchers", type=int, default=1000)
+    parser.add_argument("--rounds", type=int, default=5)
+    words = parser.parse_args()
+    with cluster(mounts=2) as made:
+        measure_latency(made)
+        measure_idle_watchers(made, words.watchers, words.rounds)
+        measure_du_and_replay(made, words.files)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,28 @@
+// How `cairn watch` tells a change: as a line, as JSON, or to a command. A name stays text in each.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cairn/v1/files.pb.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// "created", "written" and so on.
+std::string ChangeKindName(v1::ChangeKind kind);
+// kInvalidArgument lists the kinds.
+Result<v1::ChangeKind> ParseChangeKind(std::string_view name);
+
+// These take a change whose paths are those that the user is to see, and end with a line feed.
+// The line quotes a path as the shell's $'...' does if it is not plain text. The JSON adds the
+// bytes in Base64 if it is not UTF-8.
+std::string ChangeLine(const v1::Change& change);
+std::string ChangeJsonLine(const v1::Change& change);
+
+// Has the shell run `command` with the path as its last argument, and waits for it. It fails unless
+// the command exits with 0.
+Status RunForChange(const std::string& command, const v1::Change& change);
+
+}  // namespace cairn

@@ -1,0 +1,41 @@
+// Asks the cluster through a mount of this machine, which needs no certificate and no address.
+#pragma once
+
+#include <google/protobuf/message_lite.h>
+
+#include <string>
+
+#include "cairn/v1/admin.pb.h"
+#include "cairn/v1/methods.pb.h"
+#include "cli/connection/cluster_lookup.h"
+#include "cli/files/local_file.h"
+#include "common/descriptor.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// It keeps a directory open, and follows it wherever it is moved. Confined to one thread.
+class MountCaller {
+ public:
+  // The calls are about `file`, which is at `path`. One that is no directory is named by its entry
+  // in the directory above, so this user must be allowed to list that.
+  static Result<MountCaller> Open(const std::string& path, const LocalFile& file);
+
+  // The mount fills in the caller and the inode. It returns within the mount's timeout.
+  // kUnimplemented: the mount or the leader is of an older release.
+  Status Call(v1::Method method, const google::protobuf::MessageLite& request,
+              google::protobuf::MessageLite& response) const;
+
+  int descriptor() const { return directory_.get(); }
+
+ private:
+  Descriptor directory_;
+  std::string name_;
+};
+
+// Says what layout the file has and where its chunks are. It asks through the mount, unless the
+// options name a cluster or the mount cannot tell.
+Result<v1::WhereResponse> LocateFile(const std::string& path, const LocalFile& file,
+                                     ClusterOptions options);
+
+}  // namespace cairn

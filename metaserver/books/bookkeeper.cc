@@ -1,0 +1,55 @@
+#include "metaserver/books/bookkeeper.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "common/cluster_version.h"
+#include "metaserver/books/name_rows.h"
+
+namespace cairn {
+namespace {
+
+// The count passes about `passes` rows for each inode before it is far enough.
+Status NotKeptYet(const v1::StateRecord& state, std::string_view what, uint64_t passes) {
+  if (state.cluster_version() < kBooksClusterVersion) {
+    return Status::Error(ErrorCode::kNotSupported,
+                         "{} cluster version {}: upgrade all servers, then run 'cairn upgrade "
+                         "finalize'",
+                         what, kBooksClusterVersion);
+  }
+  const uint64_t rows = std::max<uint64_t>(passes * state.inode_count(), 1);
+  return Status::Error(ErrorCode::kNotSupported, "{} a count of all files, which is {} % done",
+                       what, std::min<uint64_t>(100 * state.books().counted_rows() / rows, 99));
+}
+
+}  // namespace
+
+Bookkeeper::Bookkeeper(MetadataTransaction& txn) : txn_(txn) {
+  txn.ObserveChanges([this](ChangeSet& changes) { Follow(changes); });
+}
+
+void Bookkeeper::Follow(ChangeSet& changes) {
+  if (!txn_.state().has_books()) return;
+  for (const NameChange& name : changes.removed_names) directories_.Forget(name.inode);
+  for (const InodeEvent& event : changes.events) directories_.Forget(event.inode);
+  FollowNames(changes, txn_);
+  for (const InodeChange& change : changes.inodes) sums_.Follow(change);
+  if (txn_.state().books().has_names()) feed_.Follow(changes);
+}
+
+void Bookkeeper::Finish(const v1::Time& time) {
+  sums_.Finish();
+  feed_.Finish(time);
+}
+
+Status CheckHasSums(const v1::StateRecord& state) {
+  if (state.has_books() && state.books().next_key().empty()) return OkStatus();
+  return NotKeptYet(state, "the sums need", /*passes=*/2);
+}
+
+Status CheckHasFeed(const v1::StateRecord& state) {
+  if (state.books().has_names()) return OkStatus();
+  return NotKeptYet(state, "the change feed needs", /*passes=*/1);
+}
+
+}  // namespace cairn

@@ -1,0 +1,233 @@
+#include "metaserver/books/feed_reader.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/node_hash_map.h"
+#include "common/printable.h"
+#include "metaserver/books/bookkeeper.h"
+#include "metaserver/books/directory_table.h"
+#include "namespace/rows/rows.h"
+#include "permissions/access.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMostReplyBytes = 256u << 10;
+// Reading a byte of a block counts as one step, and looking at a directory as some more.
+constexpr size_t kMostReadSteps = 4u << 20;
+constexpr size_t kStepsPerDirectory = 32;
+constexpr size_t kBytesPerChange = 40;
+constexpr size_t kMostToldPathBytes = 64u << 10;
+
+Status CheckIsKept(const v1::Books& books, uint64_t after) {
+  if (after >= books.feed_floor()) return OkStatus();
+  return Status::Error(
+      ErrorCode::kRange,
+      "too late: the changes up to revision {} are no longer kept, and this reader "
+      "has seen only those up to {}",
+      books.feed_floor(), after);
+}
+
+// Visits the blocks that hold revisions above `after`, each with the revision before its first,
+// until `visit` returns false. The keys have to follow each other without a gap.
+template <typename Visit>
+Status ScanFeed(const ReadView& view, const v1::Books& books, uint64_t after, const Visit& visit) {
+  bool wants_more = after < books.revision();
+  if (!wants_more) return OkStatus();
+  v1::FeedBlock block;
+  const auto take = [&](std::string_view key, std::string_view row) {
+    const uint64_t last = schema::KeyNumber(key.substr(1));
+    if (!ParseRow(key, row, block).ok()) return false;
+    const uint64_t before = last - static_cast<uint64_t>(block.events_size());
+    if (before > after) return false;
+    wants_more = visit(block, before, row.size()) && last < books.revision();
+    after = last;
+    return wants_more;
+  };
+  RETURN_IF_ERROR(view.Scan(schema::kFeedPrefix, schema::FeedKey(after + 1), take));
+  if (!wants_more) return OkStatus();
+  return Status::Error(ErrorCode::kCorruption, "the change feed is damaged after revision {}",
+                       after);
+}
+
+// One reply.
+class FeedPage {
+ public:
+  FeedPage(const ReadView& view, const v1::ReadChangesRequest& request,
+           v1::ReadChangesResponse& response)
+      : request_(request), response_(response), present_(view) {}
+
+  // Returns false when the reply is full.
+  bool Take(const v1::FeedBlock& block, uint64_t revision, size_t bytes) {
+    then_.clear();
+    places_.clear();
+    for (const v1::FeedEvent& event : block.events()) {
+      for (const v1::FeedDirectory& directory : event.directories()) {
+        if (!then_.insert_or_assign(directory.rights().inode(), &directory).second) places_.clear();
+      }
+      if (++revision <= response_.through()) continue;
+      response_.set_through(revision);
+      Tell(event, block.time());
+      if (IsFull()) return false;
+    }
+    steps_ += bytes;
+    return !IsFull();
+  }
+
+ private:
+  // Where a directory lies below the one that is watched.
+  struct Place {
+    std::string prefix;  // It is empty, or ends with a slash.
+    bool is_cut = false;
+  };
+
+  bool IsFull() const { return bytes_ >= kMostReplyBytes || steps_ >= kMostReadSteps; }
+
+  // The caller must have had the rights at the time, and still have them.
+  bool Allows(const v1::FeedDirectory& then, uint32_t mask) {
+    if (IsRoot(request_.caller())) return true;
+    const v1::FeedDirectory* now = present_.Find(InodeId(then.rights().inode()));
+    return CheckAccess(then.rights(), request_.caller(), mask).ok() &&
+           (now == nullptr || CheckAccess(now->rights(), request_.caller(), mask).ok());
+  }
+
+  std::optional<Place> FindPlace(uint64_t directory) {
+    std::vector<const v1::FeedDirectory*> way;
+    for (uint64_t at = directory;; at = way.back()->parent()) {
+      steps_ += kStepsPerDirectory;
+      const auto found = then_.find(at);
+      if (found == then_.end() || way.size() == then_.size()) return std::nullopt;
+      way.push_back(found->second);
+      if (at == request_.inode()) break;
+    }
+    Place place;
+    for (auto entry = way.rbegin(); entry != way.rend(); ++entry) {
+      // A watcher that may not list a directory must not learn the names in it from a path either.
+      if (!Allows(**entry, kMayRead | kMayExecute)) return std::nullopt;
+      place.is_cut = place.is_cut || place.prefix.size() > kMostToldPathBytes;
+      if (entry != way.rbegin() && !place.is_cut) place.prefix.append((*entry)->name()) += '/';
+    }
+    steps_ += place.prefix.size();
+    return place;
+  }
+
+  // Returns null if the caller does not see the names in the directory.
+  const Place* PlaceOf(uint64_t directory) {
+    const auto [known, is_new] = places_.try_emplace(directory);
+    if (is_new) known->second = FindPlace(directory);
+    return known->second ? &*known->second : nullptr;
+  }
+
+  void Tell(const v1::FeedEvent& event, const v1::Time& time) {
+    v1::Change change;
+    if (!TellOfWatched(event, change) && !TellOfNames(event, change)) return;
+    const auto& only = request_.only();
+    if (!only.empty() && std::ranges::find(only, change.kind()) == only.end()) return;
+    change.set_revision(response_.through());
+    *change.mutable_time() = time;
+    bytes_ += kBytesPerChange + change.path().size() + change.from().size();
+    *response_.add_changes() = std::move(change);
+  }
+
+  static void SetInode(const v1::FeedEvent& event, bool is_other, v1::Change& change) {
+    change.set_inode(is_other ? event.other_inode() : event.inode());
+    change.set_mode(is_other ? event.other_mode() : event.mode());
+    change.set_size(is_other ? event.other_size() : event.size());
+  }
+
+  // Its own names lie above it, so they are not told.
+  bool TellOfWatched(const v1::FeedEvent& event, v1::Change& change) const {
+    const bool is_other = event.other_inode() == request_.inode();
+    if (event.inode() != request_.inode() && !is_other) return false;
+    change.set_kind(event.kind() == v1::CHANGE_EXCHANGED ? v1::CHANGE_RENAMED : event.kind());
+    if (is_other && event.kind() == v1::CHANGE_RENAMED) change.set_kind(v1::CHANGE_REMOVED);
+    change.set_path(".");
+    SetInode(event, is_other, change);
+    return true;
+  }
+
+  bool TellOfNames(const v1::FeedEvent& event, v1::Change& change) {
+    const Place* to = PlaceOf(event.directory());
+    const Place* from = event.old_directory() == 0 ? nullptr : PlaceOf(event.old_directory());
+    if (to == nullptr && from == nullptr) return false;
+    const bool is_exchange = event.kind() == v1::CHANGE_EXCHANGED;
+    change.set_kind(event.kind());
+    change.set_path(to != nullptr ? to->prefix + event.name() : from->prefix + event.old_name());
+    change.set_is_cut((to != nullptr && to->is_cut) || (from != nullptr && from->is_cut));
+    SetInode(event, /*is_other=*/to == nullptr && is_exchange, change);
+    if (to != nullptr && from != nullptr) {
+      change.set_from(from->prefix + event.old_name());
+    } else if (event.old_directory() != 0) {
+      change.set_kind(to != nullptr || is_exchange ? v1::CHANGE_CREATED : v1::CHANGE_REMOVED);
+      change.set_is_moved(true);
+    }
+    return true;
+  }
+
+  const v1::ReadChangesRequest& request_;
+  v1::ReadChangesResponse& response_;
+  DirectoryTable present_;
+  absl::flat_hash_map<uint64_t, const v1::FeedDirectory*> then_;  // They point into the block.
+  absl::node_hash_map<uint64_t, std::optional<Place>> places_;
+  size_t bytes_ = 0;
+  size_t steps_ = 0;
+};
+
+}  // namespace
+
+Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
+                                         const v1::ReadChangesRequest& request) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  RETURN_IF_ERROR(CheckHasFeed(state));
+  if (!request.cluster_id().empty() && request.cluster_id() != state.cluster_id()) {
+    return Fail(ErrorCode::kWrongCluster, "the revision is of cluster {}, and this is cluster {}",
+                Printable(request.cluster_id(), 64), state.cluster_id());
+  }
+  const Result<v1::InodeRecord> directory = LoadDirectory(view, InodeId(request.inode()));
+  if (directory) {
+    RETURN_IF_ERROR(CheckAccess(directory->attributes(), request.caller(), kMayRead | kMayExecute));
+  } else if (directory.error().code() != ErrorCode::kNotFound) {
+    return Fail(directory.error());
+  }
+  const v1::Books& books = state.books();
+  v1::ReadChangesResponse response;
+  response.set_through(request.has_after() ? request.after() : books.revision());
+  response.set_newest(books.revision());
+  response.set_inode(request.inode());
+  response.set_cluster_id(state.cluster_id());
+  RETURN_IF_ERROR(CheckIsKept(books, response.through()));
+  FeedPage page(view, request, response);
+  const auto take = [&](const v1::FeedBlock& block, uint64_t before, size_t bytes) {
+    return page.Take(block, before, bytes);
+  };
+  RETURN_IF_ERROR(ScanFeed(view, books, response.through(), take));
+  if (!directory && response.changes().empty() && response.through() == books.revision()) {
+    return Fail(ErrorCode::kNotFound, "the directory was removed");
+  }
+  return response;
+}
+
+Result<uint64_t> FindChangedDirectories(const ReadView& view, uint64_t after,
+                                        absl::flat_hash_set<InodeId>& directories) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  RETURN_IF_ERROR(CheckIsKept(state.books(), after));
+  const auto add = [&](const v1::FeedBlock& block, uint64_t, size_t) {
+    for (const v1::FeedEvent& event : block.events()) {
+      for (const auto& entry : event.directories()) directories.emplace(entry.rights().inode());
+      if (S_ISDIR(event.mode())) directories.emplace(event.inode());
+      if (S_ISDIR(event.other_mode())) directories.emplace(event.other_inode());
+    }
+    return true;
+  };
+  RETURN_IF_ERROR(ScanFeed(view, state.books(), after, add));
+  return state.books().revision();
+}
+
+}  // namespace cairn

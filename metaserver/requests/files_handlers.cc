@@ -1,0 +1,52 @@
+// The service Files: the change feed, sums, and where the chunks of a file lie.
+#include <memory>
+
+#include "cairn/v1/files.pb.h"
+#include "metaserver/books/change_feed.h"
+#include "metaserver/books/usage.h"
+#include "metaserver/requests/pipeline.h"
+#include "permissions/access.h"
+
+namespace cairn {
+namespace {
+
+void HandleReadChanges(
+    const HandlerParts& parts,
+    const PendingRequest<v1::ReadChangesRequest, v1::ReadChangesResponse>& call) {
+  parts.feed.Read(call.request(), [&parts, call](const Result<v1::ReadChangesResponse>& changes) {
+    if (!changes || changes->changes().empty()) return call.Finish(changes);
+    // The client may have lost its export, or its way to the directory, while it has waited.
+    v1::ReadChangesRequest request = call.request();
+    const auto still = parts.authorizer.Authorize(call.peer(), Effect::kQuery, request);
+    const ErrorCode code = still ? ErrorCode::kOk : still.error().code();
+    const bool is_removed = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
+    still || is_removed ? call.Reply(*changes) : call.Fail(still.error());
+  });
+}
+
+void HandleGetUsage(const HandlerParts& parts,
+                    const PendingRequest<v1::GetUsageRequest, v1::GetUsageResponse>& call) {
+  const bool sees_all = !call.principal().is_confined() && IsRoot(call.request().caller());
+  const auto answer = [&parts, call, sees_all] {
+    call.Finish(ReadUsage(*parts.state.View(), call.request(), sees_all));
+  };
+  // Only root may slow all mounts down to see what they have queued.
+  sees_all&& call.request().first() == 0 ? parts.leases.RecallAllDelegations(answer) : answer();
+}
+
+void HandleLocate(const HandlerParts& parts,
+                  const PendingRequest<v1::LocateRequest, v1::WhereResponse>& call) {
+  v1::WhereResponse where;
+  const Status found = parts.groups.Locate(InodeId(call.request().inode()), where);
+  found.ok() ? call.Reply(where) : call.Fail(found);
+}
+
+}  // namespace
+
+void RegisterFilesHandlers(RequestPipeline& pipeline) {
+  pipeline.Serve(v1::FILES_READ_CHANGES, Effect::kQuery, HandleReadChanges);
+  pipeline.Serve(v1::FILES_GET_USAGE, Effect::kQuery, HandleGetUsage);
+  pipeline.Serve(v1::FILES_LOCATE, Effect::kQuery, HandleLocate);
+}
+
+}  // namespace cairn
