@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <string>
 #include <utility>
 
@@ -15,12 +16,16 @@ namespace cairn::fuse {
 // Thread-safe.
 class CallReply {
  public:
+  ~CallReply() { all_bytes_ -= bytes_.size(); }
+
   // Replaces what is left of the last reply.
   void Keep(Result<std::string> reply) {
+    if (reply && reply->size() > sizeof(MountCall::bytes) && all_bytes_ > kMostBytes) {
+      reply = Fail(ErrorCode::kBusy, "the mount holds too many replies that nobody has fetched");
+    }
     absl::MutexLock lock(&mu_);
     code_ = reply ? ErrorCode::kOk : reply.error().code();
-    bytes_ = reply ? *std::move(reply) : reply.error().message();
-    taken_ = 0;
+    reply ? Replace(*std::move(reply)) : Replace(reply.error().message());
   }
 
   void TakePart(MountCall& part) {
@@ -29,12 +34,19 @@ class CallReply {
     part.size = static_cast<uint32_t>(bytes_.copy(part.bytes.data(), part.bytes.size(), taken_));
     taken_ += part.size;
     part.left = static_cast<uint32_t>(bytes_.size() - taken_);
-    if (part.left > 0) return;
-    std::string().swap(bytes_);
-    taken_ = 0;
+    if (part.left == 0) Replace("");
   }
 
  private:
+  static constexpr size_t kMostBytes = 512u << 20;
+
+  void Replace(std::string bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    all_bytes_ += bytes.size() - bytes_.size();
+    bytes_.swap(bytes);
+    taken_ = 0;
+  }
+
+  static inline std::atomic<size_t> all_bytes_{0};  // All descriptors of the mount keep so many.
   absl::Mutex mu_;
   ErrorCode code_ ABSL_GUARDED_BY(mu_) = ErrorCode::kOk;
   std::string bytes_ ABSL_GUARDED_BY(mu_);

@@ -142,8 +142,10 @@ class ChangeWatch {
   Status Tell(v1::ReadChangesResponse& page) {
     if (options_.command && !page.changes().empty()) FollowDirectory();
     std::string lines;
+    bool is_any_told = false;
     for (v1::Change& change : *page.mutable_changes()) {
       if (!name_.empty() && change.path() != name_ && change.from() != name_) continue;
+      is_any_told = true;
       change.set_path(change.path() == "." ? prefix_ : prefix_ + change.path());
       if (!change.from().empty()) change.set_from(prefix_ + change.from());
       if (!options_.command) {
@@ -156,6 +158,9 @@ class ChangeWatch {
     if (!lines.empty() && !(console_.out << lines << std::flush)) {
       return {ErrorCode::kIoError, "the output cannot be written"};
     }
+    // The cursor of a file may lie beside it, and each saving then brings another page.
+    if (!name_.empty() && saved_ && !is_any_told && !next_idle_save_.Passed()) return OkStatus();
+    next_idle_save_ = Deadline::After(std::chrono::milliseconds(kWatchWaitMs));
     return Save(page, page.through());
   }
 
@@ -163,7 +168,9 @@ class ChangeWatch {
     const FeedCursor cursor{page.cluster_id(), page.inode(), revision};
     if (!options_.cursor || saved_ == cursor) return OkStatus();
     saved_ = cursor;
-    return SaveCursor(*options_.cursor, cursor);
+    const Status status = SaveCursor(*options_.cursor, cursor);
+    if (status.ok()) return status;
+    return Status::Error(ErrorCode::kIoError, "the cursor cannot be saved: {}", status.message());
   }
 
   const ChangeWatchOptions& options_;
@@ -174,6 +181,7 @@ class ChangeWatch {
   std::string name_;    // If it is set, only this entry of the directory is watched.
   v1::ReadChangesRequest request_;
   std::optional<FeedCursor> saved_;
+  Deadline next_idle_save_ = Deadline::After(Duration::zero());
 };
 
 Result<ExitCode> RunWatch(const ChangeWatchOptions& options, const Console& console) {

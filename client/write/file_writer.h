@@ -286,8 +286,9 @@ class FileWriter final : public ChunkFile {
   void RetryCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
 
-  // Has the feed tell of the file as written, and then removes its last handle.
+  // These have the feed tell of the file as written, and then remove its last handle.
   void TellWritten();
+  void BeginIntentToTell();
 
   // Promotes the inline data and waits for that.
   Status ForcePromotion();

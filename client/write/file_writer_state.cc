@@ -13,6 +13,8 @@ namespace cairn::client {
 
 namespace {
 
+constexpr Duration kLookAtLastCommit = std::chrono::milliseconds(10);
+
 LossCause CauseOfLoss(const ChunkFile& file, MetadataClient& metadata, const Status& error) {
   if (error.code() == ErrorCode::kNoSpace) return v1::MountLoss::CAUSE_NO_SPACE;
   const bool alive = metadata.session().Current() == file.session();
@@ -126,14 +128,27 @@ void FileWriter::RemoveHandle() {
 // The commit is nearly always still in the queue. Otherwise the end of another intent tells it.
 void FileWriter::TellWritten() {
   if (context_.metadata->delegation().ConfirmClosed(id(), session())) return RemoveHandle();
-  context_.pool->Submit([self = Shared()] {
-    const Status begun = self->AcquireLease(/*for_writeback=*/false);
-    if (!begun.ok() && begun.code() != ErrorCode::kStaleHandle) {
-      LOG_WARN("the feed does not tell of a file as written inode={} cause=\"{}\"", self->id(),
-               begun);
+  context_.pool->Submit([self = Shared()] { self->BeginIntentToTell(); });
+}
+
+// A request that names chunks, even none, does not queue behind the mounts that want to write.
+void FileWriter::BeginIntentToTell() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (intent_.ending()) {
+      return context_.pool->RunAfter(kLookAtLastCommit,
+                                     [self = Shared()] { self->BeginIntentToTell(); });
     }
-    self->RemoveHandle();
-  });
+    intent_.Begin();
+  }
+  const Result<v1::EntryResponse> entry = SendExtend(v1::ChunkRun());
+  if (entry) {
+    Revalidate(*entry);
+  } else if (entry.error().code() != ErrorCode::kStaleHandle) {
+    LOG_WARN("the feed may not tell of a file as written inode={} cause=\"{}\"", id(),
+             entry.error());
+  }
+  RemoveHandle();
 }
 
 void FileWriter::OnUnlinked() {

@@ -183,6 +183,10 @@ Status Authorizer::CheckScopeOfExport(const Principal& client, const RequestScop
     return Status::Error(ErrorCode::kAccessDenied, "session {} has not opened inode {} for writing",
                          scope.session, inode);
   }
+  if (scope.reads_past) {
+    ASSIGN_OR_RETURN(const auto row, view->Get(schema::InodeKey(inode)));
+    if (!row) return OkStatus();
+  }
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*view, inode));
   const bool exceeds_report = scope.writes && sessions_.IsOnlyReported(scope.session, inode);
   if (!Holds(scope.session, inode) || exceeds_report) {

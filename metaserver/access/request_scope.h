@@ -32,6 +32,7 @@ struct RequestScope {
   std::optional<InodeId> inode;
   std::vector<InodeId> directories;
   bool writes = false;
+  bool reads_past = false;  // `inode` may be gone, and the handler looks where it was.
   // The mount says that these rights to `inode` were checked when it was opened.
   uint32_t vouched_rights = 0;
   // It is set if the request publishes written bytes, and points into the request.
@@ -73,6 +74,7 @@ RequestScope ScopeOf(const Request& request, Effect effect) {
   for (const NamedEntry& entry : TargetsIn(request).entries) {
     scope.directories.push_back(entry.directory);
   }
+  scope.reads_past = requires { request.after(); };
   AddParticulars(request, scope);
   return scope;
 }

@@ -4,8 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "metaserver/books/feed_reader.h"
-
 namespace cairn {
 namespace {
 
@@ -15,6 +13,7 @@ constexpr Duration kFollowerPatience = std::chrono::seconds(3);
 constexpr Duration kPauseAfterSilence = std::chrono::milliseconds(100);
 constexpr Duration kPauseWhileBehind = std::chrono::milliseconds(2);
 constexpr size_t kMostParked = 65536;
+constexpr size_t kMostParkedOfUser = 4096;  // Root has no limit of its own.
 
 Status NotReached(uint64_t after, uint64_t newest) {
   return Status::Error(ErrorCode::kInvalidArgument,
@@ -49,12 +48,16 @@ void ChangeFeed::Stop() {
   for (const ReaderPtr& reader : std::exchange(unconfirmed_, {})) reader->done(Fail(Stopping()));
 }
 
-void ChangeFeed::Read(v1::ReadChangesRequest request, Done done) {
+void ChangeFeed::Read(v1::ReadChangesRequest request, const FeedScope& scope, Done done) {
   const Duration wait = std::min(std::chrono::milliseconds(request.wait_ms()), kLongestFeedWait);
   // A reader that begins is told its revision at once.
   const Deadline wait_until = Deadline::After(request.has_after() ? wait : Duration::zero());
-  auto reader = std::make_shared<Reader>(Reader{
-      std::move(request), std::move(done), wait_until, {}, Deadline::After(kFollowerPatience)});
+  auto reader = std::make_shared<Reader>(Reader{std::move(request),
+                                                scope,
+                                                std::move(done),
+                                                wait_until,
+                                                {},
+                                                Deadline::After(kFollowerPatience)});
   if (!RunAfter(Duration::zero(), [this, reader] { Serve(reader); })) {
     reader->done(Fail(Stopping()));
   }
@@ -66,7 +69,8 @@ void ChangeFeed::NoteApplied() {
 }
 
 void ChangeFeed::Serve(const ReaderPtr& reader) {
-  Result<v1::ReadChangesResponse> response = ReadFeed(*state_.View(), reader->request);
+  Result<v1::ReadChangesResponse> response =
+      ReadFeed(*state_.View(), reader->request, reader->scope);
   if (!response) return reader->done(response);
   const bool is_level = response->through() == response->newest();
   reader->response = *std::move(response);
@@ -79,10 +83,16 @@ void ChangeFeed::Serve(const ReaderPtr& reader) {
 // ---- Waiting ----
 
 void ChangeFeed::Park(const ReaderPtr& reader) {
-  if (parked_count_ >= kMostParked) {
-    return reader->done(
-        Fail(ErrorCode::kBusy, "this metaserver has {} watchers already", kMostParked));
+  const uint32_t user = reader->request.caller().uid();
+  size_t& of_user = parked_by_user_[user];
+  if (parked_count_ >= kMostParked || (user != 0 && of_user >= kMostParkedOfUser)) {
+    const size_t own = of_user;
+    if (own == 0) parked_by_user_.erase(user);
+    return reader->done(Fail(ErrorCode::kBusy,
+                             "too many watchers wait at this metaserver: {}, and {} of user {}",
+                             parked_count_.load(), own, user));
   }
+  ++of_user;
   reader->request.set_after(reader->response.through());
   parked_[InodeId(reader->request.inode())].push_back(reader);
   if (parked_count_++ == 0) {
@@ -128,6 +138,8 @@ void ChangeFeed::WakeOverdue() {
 void ChangeFeed::ServeAgain(const std::vector<ReaderPtr>& readers, uint64_t level) {
   parked_count_ -= readers.size();
   for (const ReaderPtr& reader : readers) {
+    const uint32_t user = reader->request.caller().uid();
+    if (--parked_by_user_[user] == 0) parked_by_user_.erase(user);
     reader->request.set_after(std::max(reader->request.after(), level));
     reader->give_up = Deadline::After(kFollowerPatience);
     Serve(reader);
@@ -154,7 +166,8 @@ void ChangeFeed::Confirm(const ReaderPtr& reader) {
 }
 
 void ChangeFeed::AskLeader() {
-  const auto take = [this, readers = std::exchange(unconfirmed_, {})](Result<uint64_t> newest) {
+  const std::vector<ReaderPtr> readers = std::exchange(unconfirmed_, {});
+  const auto take = [this, readers](const Result<uint64_t>& newest) {
     RunAfter(Duration::zero(), [this, readers, newest] { OnLeaderAnswer(readers, newest); });
   };
   ask_leader_ ? ask_leader_(take) : take(Fail(ErrorCode::kNotLeader, "no leader is known"));

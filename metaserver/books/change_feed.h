@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/files.pb.h"
 #include "common/thread_pool.h"
+#include "metaserver/books/feed_reader.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {
@@ -32,7 +33,7 @@ class ChangeFeed {
 
   // Works like ReadFeed(), and waits for a change if there is none. kInvalidArgument: the revision
   // has not been reached. kUnavailable: this follower hears no leader, or is far behind it.
-  void Read(v1::ReadChangesRequest request, Done done);
+  void Read(v1::ReadChangesRequest request, const FeedScope& scope, Done done);
   // Views show another batch. This is cheap, and free while nobody waits.
   void NoteApplied();
   // Those who wait get kUnavailable.
@@ -41,6 +42,7 @@ class ChangeFeed {
  private:
   struct Reader {
     v1::ReadChangesRequest request;
+    FeedScope scope;
     Done done;
     Deadline wait_until;
     v1::ReadChangesResponse response;  // It is held back until the leader has confirmed it.
@@ -66,6 +68,7 @@ class ChangeFeed {
 
   // These are confined to the thread.
   absl::flat_hash_map<InodeId, std::vector<ReaderPtr>> parked_;
+  absl::flat_hash_map<uint32_t, size_t> parked_by_user_;
   uint64_t scanned_ = 0;  // No event up to this revision concerns a reader that is parked.
   bool has_timer_ = false;
   std::vector<ReaderPtr> unconfirmed_;

@@ -23,6 +23,7 @@ constexpr size_t kMostReplyBytes = 256u << 10;
 // Reading a byte of a block counts as one step, and looking at a directory as some more.
 constexpr size_t kMostReadSteps = 4u << 20;
 constexpr size_t kStepsPerDirectory = 32;
+constexpr int kMostKindsAsked = 32;
 constexpr size_t kBytesPerChange = 40;
 constexpr size_t kMostToldPathBytes = 64u << 10;
 
@@ -60,9 +61,9 @@ Status ScanFeed(const ReadView& view, const v1::Books& books, uint64_t after, co
 // One reply.
 class FeedPage {
  public:
-  FeedPage(const ReadView& view, const v1::ReadChangesRequest& request,
+  FeedPage(const ReadView& view, const v1::ReadChangesRequest& request, const FeedScope& scope,
            v1::ReadChangesResponse& response)
-      : request_(request), response_(response), present_(view) {}
+      : request_(request), scope_(scope), response_(response), present_(view) {}
 
   // Returns false when the reply is full.
   bool Take(const v1::FeedBlock& block, uint64_t revision, size_t bytes) {
@@ -93,9 +94,41 @@ class FeedPage {
   // The caller must have had the rights at the time, and still have them.
   bool Allows(const v1::FeedDirectory& then, uint32_t mask) {
     if (IsRoot(request_.caller())) return true;
+    steps_ += static_cast<size_t>(request_.caller().groups_size());
     const v1::FeedDirectory* now = present_.Find(InodeId(then.rights().inode()));
     return CheckAccess(then.rights(), request_.caller(), mask).ok() &&
            (now == nullptr || CheckAccess(now->rights(), request_.caller(), mask).ok());
+  }
+
+  bool MaySearch(const v1::FeedDirectory& directory) {
+    steps_ += kStepsPerDirectory + static_cast<size_t>(request_.caller().groups_size());
+    return CheckAccess(directory.rights(), request_.caller(), kMayExecute).ok();
+  }
+
+  // Returns whether the directory still keeps the caller from the one that is watched.
+  bool IsStillInTheWay(InodeId directory) {
+    const v1::FeedDirectory* now = present_.Find(directory);
+    if (now == nullptr || MaySearch(*now)) return false;
+    const v1::FeedDirectory* below = present_.Find(InodeId(request_.inode()));
+    if (below == nullptr) return true;  // It was removed, so its last place is not known.
+    for (; below != nullptr; below = present_.Find(InodeId(below->parent()))) {
+      steps_ += kStepsPerDirectory;
+      if (below->parent() == directory.value) return true;
+    }
+    return false;
+  }
+
+  // A directory that was moved here, or removed, must not tell what it held in a private place.
+  bool WasInReach(const v1::FeedDirectory& watched) {
+    const v1::FeedDirectory* at = &watched;
+    for (size_t left = then_.size(); at->rights().inode() != scope_.top.value; --left) {
+      const auto above = then_.find(at->parent());
+      if (above == then_.end() || left == 0) return false;
+      at = above->second;
+      if (MaySearch(*at)) continue;
+      if (!scope_.is_vouched || !IsStillInTheWay(InodeId(at->rights().inode()))) return false;
+    }
+    return true;
   }
 
   std::optional<Place> FindPlace(uint64_t directory) {
@@ -107,6 +140,7 @@ class FeedPage {
       way.push_back(found->second);
       if (at == request_.inode()) break;
     }
+    if (!WasInReach(*way.back())) return std::nullopt;
     Place place;
     for (auto entry = way.rbegin(); entry != way.rend(); ++entry) {
       // A watcher that may not list a directory must not learn the names in it from a path either.
@@ -143,9 +177,13 @@ class FeedPage {
   }
 
   // Its own names lie above it, so they are not told.
-  bool TellOfWatched(const v1::FeedEvent& event, v1::Change& change) const {
+  bool TellOfWatched(const v1::FeedEvent& event, v1::Change& change) {
     const bool is_other = event.other_inode() == request_.inode();
     if (event.inode() != request_.inode() && !is_other) return false;
+    v1::FeedDirectory watched;
+    watched.mutable_rights()->set_inode(request_.inode());
+    watched.set_parent(event.directory());
+    if (!WasInReach(watched)) return false;
     change.set_kind(event.kind() == v1::CHANGE_EXCHANGED ? v1::CHANGE_RENAMED : event.kind());
     if (is_other && event.kind() == v1::CHANGE_RENAMED) change.set_kind(v1::CHANGE_REMOVED);
     change.set_path(".");
@@ -172,6 +210,7 @@ class FeedPage {
   }
 
   const v1::ReadChangesRequest& request_;
+  const FeedScope scope_;
   v1::ReadChangesResponse& response_;
   DirectoryTable present_;
   absl::flat_hash_map<uint64_t, const v1::FeedDirectory*> then_;  // They point into the block.
@@ -183,7 +222,11 @@ class FeedPage {
 }  // namespace
 
 Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
-                                         const v1::ReadChangesRequest& request) {
+                                         const v1::ReadChangesRequest& request,
+                                         const FeedScope& scope) {
+  if (request.only_size() > kMostKindsAsked) {
+    return Fail(ErrorCode::kInvalidArgument, "{} kinds of changes", request.only_size());
+  }
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   RETURN_IF_ERROR(CheckHasFeed(state));
   if (!request.cluster_id().empty() && request.cluster_id() != state.cluster_id()) {
@@ -203,7 +246,7 @@ Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
   response.set_inode(request.inode());
   response.set_cluster_id(state.cluster_id());
   RETURN_IF_ERROR(CheckIsKept(books, response.through()));
-  FeedPage page(view, request, response);
+  FeedPage page(view, request, scope, response);
   const auto take = [&](const v1::FeedBlock& block, uint64_t before, size_t bytes) {
     return page.Take(block, before, bytes);
   };

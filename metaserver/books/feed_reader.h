@@ -11,11 +11,20 @@
 
 namespace cairn {
 
+// How the caller has come by the directory, which decides what of its past it may see.
+struct FeedScope {
+  InodeId top = kRootInode;  // The directory must have lain at or below this one.
+  // A mount has let the caller in, maybe past directories that it cannot search, as a bind mount
+  // does. Those that still lie above the directory, and are still closed, then hide nothing.
+  bool is_vouched = true;
+};
+
 // Returns the first changes that follow the request's revision. If that lies ahead of the view, it
 // returns none, with `through` above `newest`. kRange: some are no longer kept. kNotFound: the
 // directory is gone, and there is nothing more to tell. kWrongCluster, kAccessDenied.
 Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
-                                         const v1::ReadChangesRequest& request);
+                                         const v1::ReadChangesRequest& request,
+                                         const FeedScope& scope = {});
 
 // Adds each directory that has an event below it, or of its own, among those that follow `after`.
 // Returns the newest revision. kRange as above.

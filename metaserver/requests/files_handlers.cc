@@ -13,15 +13,17 @@ namespace {
 void HandleReadChanges(
     const HandlerParts& parts,
     const PendingRequest<v1::ReadChangesRequest, v1::ReadChangesResponse>& call) {
-  parts.feed.Read(call.request(), [&parts, call](const Result<v1::ReadChangesResponse>& changes) {
-    if (!changes || changes->changes().empty()) return call.Finish(changes);
+  FeedScope scope{.is_vouched = !call.principal().is_local_user()};
+  if (const v1::Export* rule = call.principal().export_rule()) scope.top = InodeId(rule->inode());
+  const auto reply = [&parts, call](const Result<v1::ReadChangesResponse>& changes) {
+    if (!changes) return call.Fail(FinalOnlyOnLeader(parts.state, changes.error()));
+    if (changes->changes().empty()) return call.Reply(*changes);
     // The client may have lost its export, or its way to the directory, while it has waited.
     v1::ReadChangesRequest request = call.request();
     const auto still = parts.authorizer.Authorize(call.peer(), Effect::kQuery, request);
-    const ErrorCode code = still ? ErrorCode::kOk : still.error().code();
-    const bool is_removed = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
-    still || is_removed ? call.Reply(*changes) : call.Fail(still.error());
-  });
+    still ? call.Reply(*changes) : call.Fail(FinalOnlyOnLeader(parts.state, still.error()));
+  };
+  parts.feed.Read(call.request(), scope, reply);
 }
 
 void HandleGetUsage(const HandlerParts& parts,

@@ -7,6 +7,15 @@
 
 namespace cairn {
 
+Status FinalOnlyOnLeader(const ReplicatedState& state, const Status& refusal) {
+  const ErrorCode code = refusal.code();
+  const bool may_pass = code == ErrorCode::kNotFound || code == ErrorCode::kAccessDenied ||
+                        code == ErrorCode::kNotSupported;
+  if (!may_pass || state.Serves()) return refusal;
+  return Status::Error(ErrorCode::kUnavailable, "{}, as far as this follower knows: ask the leader",
+                       refusal.message());
+}
+
 Status RequestPipeline::Parse(const ServerCall& call, google::protobuf::Message& request) {
   const std::string_view body = call.body();
   if (request.ParseFromArray(body.data(), static_cast<int>(body.size()))) return OkStatus();

@@ -20,6 +20,9 @@ namespace v1 {
 class ReadChangesRequest;
 }  // namespace v1
 
+// A follower may lag, so its word that something is missing or forbidden becomes kUnavailable.
+Status FinalOnlyOnLeader(const ReplicatedState& state, const Status& refusal);
+
 // It only registers, and need not outlive the dispatcher.
 class RequestPipeline {
  public:
@@ -108,7 +111,7 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
   if (const Status parsed = Parse(*call, request); !parsed.ok()) return call->Fail(parsed);
 
   Result<Principal> principal = Authorize(parts, call->peer(), effect, request);
-  if (!principal) return call->Fail(principal.error());
+  if (!principal) return call->Fail(FinalOnlyOnLeader(parts.state, principal.error()));
   const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
   if (!session) return call->Fail(session.error());
 

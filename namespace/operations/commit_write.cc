@@ -79,13 +79,6 @@ v1::CommitWriteRequest MergedWithOthers(v1::CommitWriteRequest request,
   return request;
 }
 
-// The feed tells of a file that is being written once in each second of its time.
-bool IsToldAsModified(const v1::CommitWriteRequest& request, const v1::Attributes& before) {
-  if (request.last()) return request.keeps_open();
-  return request.has_modify_time() &&
-         request.modify_time().seconds() != before.modify_time().seconds();
-}
-
 Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWriteRequest& request,
                                v1::InodeRecord& inode, MetadataTransaction& txn) {
   v1::Outcome outcome;
@@ -119,7 +112,7 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
     txn.ChangeSize(inode, end);
   }
   const bool counted = TakePresent(request, *limit, attributes.size(), *inode.mutable_file());
-  if (IsToldAsModified(request, attributes)) txn.NoteEvent(v1::CHANGE_MODIFIED, inode);
+  if (request.has_modify_time()) txn.NoteEvent(v1::CHANGE_MODIFIED, inode);
   bool cut = false;
   if (request.last()) {
     const SessionId session(request.id().session());

@@ -141,8 +141,11 @@ void MetadataTransaction::RemoveEntry(InodeId parent, std::string_view name, Ino
 
 void MetadataTransaction::NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode) {
   if (!state_.has_books()) return;
-  change_.events.push_back(
-      {kind, InodeId(inode.attributes().inode()), SummaryOf(inode), inode.name()});
+  const InodeId id(inode.attributes().inode());
+  auto& events = change_.events;
+  // That a file is written says that it was modified.
+  if (kind == v1::CHANGE_WRITTEN && !events.empty() && events.back().inode == id) events.pop_back();
+  events.push_back({kind, id, SummaryOf(inode), inode.name()});
 }
 
 const ChangeSet& MetadataTransaction::EndChange(const v1::Time& time) {

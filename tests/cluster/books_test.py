@@ -151,6 +151,7 @@ def bad_cursors_and_revisions_are_named():
         assert_fails(watch("--only", "touched"), 2, "no kind of change")
         assert_fails(watch(path=c.root), 2, "not on a Cairn mount")
         assert_fails(watch(path=place / "none"), 3, "none")
+        assert_fails(watch("--cursor", c.root / "none/cursor"), 1, "cannot be saved")
         good = cursor.read_text()
         cursor.write_text(good.replace(" 1 ", " 1 x", 1))
         assert_fails(watch("--cursor", cursor), 1, "damaged")
@@ -175,6 +176,20 @@ def a_watch_follows_its_directory_and_ends_with_it():
             kinds = [line.split()[1] for line in watch.stdout]
             assert kinds == ["renamed", "created", "written", "removed", "removed"], kinds
             assert watch.wait() == 3 and "was removed" in watch.stderr.read()
+
+
+def a_cursor_beside_its_file_does_not_feed_itself():
+    with cluster(**SMALL) as c:
+        (c.mount / "f").touch()
+        with watcher(c.mount / "f", "--cursor", c.mount / "cursor", "--only", "removed") as watch:
+            wait_until((c.mount / "cursor").exists, 30, "the cursor")
+            for number in range(20):
+                (c.mount / str(number)).mkdir()
+                (c.mount / str(number)).rmdir()
+                run("sync", c.mount)
+            (c.mount / "f").unlink()
+            assert watch.stdout.readline().split()[1:] == ["removed", f"{c.mount}/f"]
+        assert len(changes(c.mount, "--since", 0, "--only", "renamed")) <= 4
 
 
 def replay(tree, change):
@@ -286,4 +301,5 @@ if __name__ == "__main__":
          names_stay_text_and_a_cursor_goes_on_where_a_command_failed,
          bad_cursors_and_revisions_are_named,
          a_watch_follows_its_directory_and_ends_with_it,
+         a_cursor_beside_its_file_does_not_feed_itself,
          a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree)

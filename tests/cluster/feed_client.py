@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-import grpc  # type: ignore
+import grpc
 
 PROTO = pathlib.Path(__file__).resolve().parents[2] / "proto"
 

@@ -56,8 +56,9 @@ def facts_in(scope, node):
             yield f"value {scope}.{enum['name']}.{value['name']} = {value['number']}"
     for service in node.get("service", []):
         for call in service["method"]:
+            options = call.get("options") or [{}]  # A stream travels in no frame.
             yield (f"rpc {scope}.{service['name']}.{call['name']} {call['input_type']} "
-                   f"{call['output_type']} {call['options'][0]['[cairn.v1.frame_method]']}")
+                   f"{call['output_type']} {options[0].get('[cairn.v1.frame_method]', 'stream')}")
     for message in node.get("message_type", []) + node.get("nested_type", []):
         yield f"message {scope}.{message['name']}"
         yield from facts_in(f"{scope}.{message['name']}", message)

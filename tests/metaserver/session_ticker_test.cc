@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "metaserver/requests/metadata_service.h"
 #include "metaserver/sessions/session_table.h"
 #include "tests/metaserver/cluster/stamped_cluster.h"
 

@@ -50,7 +50,7 @@ class BooksTest : public ::testing::Test {
   }
   // Returns the changes since the last call, as "renamed a b".
   std::vector<std::string> Told() {
-    const v1::ReadChangesResponse page = ValueOf(ReadFeed(*fs_.store().View(), request_));
+    const v1::ReadChangesResponse page = ValueOf(ReadFeed(*fs_.store().View(), request_, scope_));
     request_.set_after(page.through());
     std::vector<std::string> lines;
     for (const v1::Change& change : page.changes()) {
@@ -60,12 +60,13 @@ class BooksTest : public ::testing::Test {
     return lines;
   }
   Code Refusal() {
-    const auto page = ReadFeed(*fs_.store().View(), request_);
+    const auto page = ReadFeed(*fs_.store().View(), request_, scope_);
     return page ? Code::kOk : page.error().code();
   }
 
   BooksNamespace fs_;
   v1::ReadChangesRequest request_;
+  FeedScope scope_;
 };
 
 }  // namespace cairn::testing

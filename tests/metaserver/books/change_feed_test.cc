@@ -45,7 +45,7 @@ class ChangeFeedTest : public ::testing::Test {
     request.set_after(after);
     request.set_wait_ms(wait_ms);
     const auto promise = std::make_shared<std::promise<Answer>>();
-    feed_.Read(request, [promise](const Answer& answer) { promise->set_value(answer); });
+    feed_.Read(request, {}, [promise](const Answer& answer) { promise->set_value(answer); });
     return promise->get_future();
   }
   uint64_t Newest() { return LoadState(*books_.state().View())->books().revision(); }

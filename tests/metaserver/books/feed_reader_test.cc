@@ -81,6 +81,46 @@ TEST_F(FeedTest, RuleM13AUserSeesOnlyNamesThatItCouldListThenAndCanNow) {
   EXPECT_EQ(Refusal(), Code::kAccessDenied);
 }
 
+TEST_F(FeedTest, RuleM13ADirectoryDoesNotTellWhatItHeldInAPrivatePlace) {
+  ASSERT_EQ(fs_.Chmod("/in", 0700), Code::kOk);
+  Watch("/in/sub", User(7, 7));
+  const uint64_t began = request_.after();
+  const auto all = [&](FeedScope scope) {
+    scope_ = scope;
+    request_.set_after(began);
+    return Told();
+  };
+  ASSERT_EQ(fs_.MakeFile("/in/sub/private"), Code::kOk);
+  EXPECT_THAT(all({}), ElementsAre("created private")) << "as through a bind mount";
+  EXPECT_THAT(all({.is_vouched = false}), IsEmpty());
+  ASSERT_EQ(fs_.Rename("/in/sub", "/out/sub"), Code::kOk);
+  ASSERT_EQ(fs_.MakeFile("/out/sub/public"), Code::kOk);
+  EXPECT_THAT(all({}), ElementsAre("renamed .", "created public"));
+  request_.clear_caller();
+  EXPECT_THAT(all({.top = fs_.Resolve("/out")}), ElementsAre("renamed .", "created public"));
+}
+
+TEST_F(FeedTest, EachCommitOfAFileThatIsStillWrittenIsTold) {
+  const uint64_t holder = fs_.OpenSession("holder");
+  const uint64_t visitor = fs_.OpenSession("visitor");
+  fs_.InSession(holder);
+  ASSERT_EQ(fs_.MakeFile("/in/f"), Code::kOk);
+  fs_.InSession(visitor);
+  ASSERT_EQ(fs_.BeginWriting("/in/f"), Code::kOk);
+  v1::Command command;
+  v1::CommitWriteRequest& commit = *command.mutable_commit_write();
+  commit.set_inode(fs_.Resolve("/in/f").value);
+  commit.mutable_modify_time()->set_seconds(1);
+  ASSERT_EQ(fs_.Run(command), Code::kOk);
+  commit.set_last(true);
+  commit.mutable_id()->set_sequence(100);
+  for (const uint64_t session : {visitor, holder}) {
+    commit.mutable_id()->set_session(session);
+    ASSERT_EQ(fs_.Run(command), Code::kOk);
+  }
+  EXPECT_THAT(Told(), ElementsAre("created f", "modified f", "modified f", "written f"));
+}
+
 TEST_F(FeedTest, RuleM12AReaderThatComesTooLateIsToldSoAndAnotherOneLosesNothing) {
   constexpr uint64_t kLimit = 2000;
   v1::KeepBooksCommand keep;
