@@ -4,6 +4,7 @@ time from a change to its watcher beside three members of etcd. It needs Debian'
 python3-protobuf, python3-etcd3 and etcd-server.
 
   bench/books_bench.py [--files 1000000] [--watchers 1000] [--rounds 5]
+  bench/books_bench.py --before BIN_DIRECTORY [--rounds 5]   # only the cost, beside another build
 """
 
 import argparse
@@ -95,7 +96,46 @@ def measure_idle_watchers(made: Cluster, watchers: int, rounds: int) -> None:
     error = (statistics.variance(alone) + statistics.variance(watched)) ** 0.5 / (2 * rounds) ** 0.5
     mean = statistics.mean(watched)
     print(f"rate of changes beside {watchers} idle watchers: "
-          f"{statistics.mean(alone) / mean:.3f} +- {error / mean:.3f} of that without")
+          f"{statistics.mean(alone) / mean:.3f} +- {2 * error / mean:.3f} of that without")
+
+
+@contextlib.contextmanager
+def programs_of(build: pathlib.Path) -> Iterator[None]:
+    own = str(binaries())
+    os.environ["CAIRN_BIN"] = str(build.resolve())
+    try:
+        yield
+    finally:
+        os.environ["CAIRN_BIN"] = own
+
+
+def seconds_of_names(directory: pathlib.Path) -> float:
+    """Creates, renames and removes small files."""
+    place = Place(directory)
+    directory.mkdir(parents=True)
+    names = [str(number) for number in range(2000)]
+    began = time.perf_counter()
+    place.create(names)
+    place.for_each(rename, names)
+    place.remove([f"{name}r" for name in names])
+    return time.perf_counter() - began
+
+
+def rename(name: str, directory: int) -> None:
+    os.rename(name, f"{name}r", src_dir_fd=directory, dst_dir_fd=directory)
+
+
+def measure_cost(before: pathlib.Path, rounds: int) -> None:
+    with cluster() as new, programs_of(before), cluster() as old:
+        for depth in (1, 10):
+            ratios = []
+            for turn in range(2 * rounds):
+                place = pathlib.Path(*[f"{depth}-{turn}"] * depth)
+                order = (old, new) if turn % 2 == 0 else (new, old)
+                seconds = {made: seconds_of_names(made.mount / place) for made in order}
+                ratios.append(seconds[old] / seconds[new])
+            error = 2 * statistics.stdev(ratios) / len(ratios) ** 0.5
+            print(f"rate of changes at depth {depth}: {statistics.mean(ratios):.3f} +- {error:.3f}")
 
 
 @contextlib.contextmanager
@@ -156,7 +196,10 @@ def main() -> None:
     parser.add_argument("--files", type=int, default=1_000_000)
     parser.add_argument("--watchers", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--before", type=pathlib.Path)
     words = parser.parse_args()
+    if words.before:
+        return measure_cost(words.before, words.rounds)
     with cluster(mounts=2) as made:
         measure_latency(made)
         measure_idle_watchers(made, words.watchers, words.rounds)
