@@ -182,7 +182,8 @@ def measure_latency(made: Cluster) -> None:
             next(stream)
         times: dict[str, list[float]] = {"etcd": [], "leader": [], "follower": []}
         for number, role in itertools.product(range(20), times):
-            for each in range(51):
+            # A follower learns of a commit with the next heartbeat, so it gets fewer turns.
+            for each in range(6 if role == "follower" else 51):
                 seconds = seconds_of(lambda: change_and_watch(role, f"{role}-{number}-{each}"))
                 if each > 0:  # The first has to pass over the changes of the other stream.
                     times[role].append(1000 * seconds)

@@ -36,7 +36,11 @@ std::vector<std::string> KeysOfNoInode() {
           schema::SettingsKey(),
           schema::ExportKey("name"),
           schema::FenceKey(1),
-          schema::TokenKeysKey()};
+          schema::TokenKeysKey(),
+          schema::TreeSumsKey(kRootInode, kOwner),
+          schema::OwnerSumsKey(schema::GroupOwner(1)),
+          schema::NameKey(kOwner, kRootInode, "name"),
+          schema::FeedKey(1)};
 }
 
 TEST(RowKindsTest, TheTableAndTheKeysAgree) {
