@@ -168,7 +168,7 @@ class ChangeWatch {
     const FeedCursor cursor{page.cluster_id(), page.inode(), revision};
     if (!options_.cursor || saved_ == cursor) return OkStatus();
     saved_ = cursor;
-    const Status status = SaveCursor(*options_.cursor, cursor);
+    Status status = SaveCursor(*options_.cursor, cursor);
     if (status.ok()) return status;
     return Status::Error(ErrorCode::kIoError, "the cursor cannot be saved: {}", status.message());
   }

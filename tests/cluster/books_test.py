@@ -225,8 +225,14 @@ def work_at_random(mount, own, chance, operations, failures):
         top = own if chance.random() < 0.995 else chance.choice("AB")
         return mount.joinpath(top, *chance.choices("abc", k=chance.randint(1, 4)))
 
+    def rename(old, new):
+        # Otherwise trees would sink deeper and deeper, out of the reach of these paths.
+        if len(new.parts) > len(old.parts) and old.is_dir() and os.listdir(old):
+            raise IsADirectoryError
+        old.rename(new)
+
     actions = [lambda: place().mkdir(), lambda: place().write_bytes(b"x" * chance.randrange(99)),
-               lambda: place().rename(place()), lambda: place().unlink(), lambda: place().rmdir(),
+               lambda: rename(place(), place()), lambda: place().unlink(), lambda: place().rmdir(),
                lambda: os.link(place(), place()), lambda: place().chmod(0o750)]
     try:
         while operations > 0:
