@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/logging.h"
+#include "metaserver/operations/replies.h"
 #include "metaserver/requests/pipeline.h"
 #include "namespace/limits.h"
 
@@ -126,7 +127,10 @@ void ProposeBatch(const HandlerParts& parts, const BatchCall& call, Batch batch)
     // A mount that may not go on has only its queue left to send. The room for that is set aside.
     const bool may_go_on = parts.grants.MayDelegate({call.principal(), call.session()});
     const uint64_t bytes = may_go_on ? 0 : command.ByteSizeLong();
-    if (parts.sessions.AddUninvitedBytes(call.session(), bytes) > 3 * kMaxQueuedBytes) {
+    // A retry does not count, or lost replies alone would cost a correct mount its queue.
+    const bool is_retry = !may_go_on && HasReply(*parts.state.View(), command);
+    if (!is_retry &&
+        parts.sessions.AddUninvitedBytes(call.session(), bytes) > 3 * kMaxQueuedBytes) {
       parts.batches.End(call.session());
       return FailBatch(parts, call, {ErrorCode::kInternal, "it goes on without a delegation"});
     }

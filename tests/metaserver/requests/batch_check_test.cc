@@ -277,6 +277,15 @@ TEST_F(BatchCheckTest, AMountThatMayHaveNoDelegationCannotFillTheLog) {
   EXPECT_LT(sent, 4 * kMaxQueuedBytes);
 }
 
+TEST_F(BatchCheckTest, RetriesOfOneBatchDoNotEndTheSession) {
+  MountAsUser(kBasicRules);
+  v1::CommitChangesRequest batch = Batch();
+  batch.add_changes()->add_uses()->mutable_removed()->set_access_acl(std::string(1u << 20, 'x'));
+  for (uint64_t sent = 0; sent < 4 * kMaxQueuedBytes; sent += batch.ByteSizeLong()) {
+    ASSERT_EQ(CodeOf(Submit(batch)), Code::kOk);
+  }
+}
+
 TEST_F(BatchCheckTest, ANewLeaderTakesTheQueueAndStillRefusesForeignFiles) {
   MountAsUser();
   ASSERT_EQ(Acquire(home_).size(), 2u);
