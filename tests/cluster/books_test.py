@@ -275,7 +275,7 @@ def a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree():
             faults += 1
             workers[0].join(5)
         workers[1].join()
-        # A new member gets all of its rows as a snapshot.
+        # A member that joins afterwards must tell the same events.
         new = c.add_metaserver()
         c.cairn("meta", "add", new["frames"], "--grpc", new["grpc"])
         found = tree_of(c.mount)
