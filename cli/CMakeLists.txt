@@ -19,7 +19,8 @@ cairn_library(cairn_cli
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     files/change_text.cc files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
-    files/watch_changes.cc
+    files/watch_changes.cc files/owner_names.cc
+    quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
@@ -38,7 +39,7 @@ cairn_library(cairn_cli
     setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
-  DEPS cairn_grpc cairn_health cairn_rpc cairn_common cairn_proto absl::strings CLI11::CLI11 OpenSSL::Crypto
+  DEPS cairn_grpc cairn_health cairn_rpc cairn_common cairn_proto absl::int128 absl::strings CLI11::CLI11 OpenSSL::Crypto
        nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # The verbs wait for servers and for people, and optimising them would take a quarter of the whole build. Only the

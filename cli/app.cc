@@ -62,6 +62,7 @@ void AddFilesVerbs(CLI::App& app, Action& chosen) {
   AddDuVerb(app, chosen);
   AddWatchVerb(app, chosen);
   AddFeedVerb(app, chosen);
+  AddQuotaVerbs(app, chosen);
   AddWhereVerb(app, chosen);
   AddCopiesVerb(app, chosen);
 }

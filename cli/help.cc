@@ -24,7 +24,8 @@ std::vector<VerbGroup> VerbGroups() {
   return {{"Set up a cluster", {"dev", "config", "tls", "cluster", "upgrade"}},
           {"Mount it", {"mount", "umount", "sync", "resume", "export", "session", "lock"}},
           {"See how it is", {"status", "health", "events", "top", "df"}},
-          {"Files and their copies", {"du", "watch", "feed", "where", "copies", "layout", "pool"}},
+          {"Files and their copies",
+           {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Check and repair", {"repair", "scrub", "fsck"}},
           {"Look into a problem", {"log", "bench", "debug"}}};

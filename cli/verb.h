@@ -83,6 +83,7 @@ void AddLockBreakVerb(CLI::App& lock, Action& chosen);
 void AddSessionLsVerb(CLI::App& session, Action& chosen);
 void AddSessionEvictVerb(CLI::App& session, Action& chosen);
 void AddExportVerbs(CLI::App& app, Action& chosen);   // set, ls, remove
+void AddQuotaVerbs(CLI::App& app, Action& chosen);    // set, ls, show, rm
 void AddUpgradeVerbs(CLI::App& app, Action& chosen);  // check, finalize
 void AddConfigVerbs(CLI::App& app, Action& chosen);  // scaffold, check, show
 void AddTlsVerbs(CLI::App& app, Action& chosen);  // init-ca, issue, status, renew

@@ -6,6 +6,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
+#include "client/read/hole_finder.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
 #include "namespace/open_flags.h"
@@ -206,6 +207,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
   FileWriter& writer = (*file)->writer();
   // The intent is set before the token, which lets other threads open the file from the cache.
   if (response.created() && Writes(flags)) writer.OnCreated(token != kDeferredToken);
+  if (Writes(flags)) writer.SetDirectory(InodeId(response.directory()));
   if (mount_.session.opens().IsTainted(session, inode)) writer.InheritTaintedIntent();
   // The mount has checked such an open, and the mode may forbid it by the time the token is needed.
   // So it asks as root then, if it may.
@@ -322,17 +324,24 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   // A page has its own offset, whatever the flags of the descriptor are.
   if (writeback) flags = 0;
   const bool append = (flags & O_APPEND) != 0;
-  const WriteKind kind{.append = append,
-                       .clear_set_id = uid != 0,
-                       .writeback = writeback,
-                       .may_continue = append && MayBeFirstPart(offset, data.size())};
+  WriteKind kind{.append = append,
+                 .clear_set_id = uid != 0,
+                 .writeback = writeback,
+                 .may_continue = append && MayBeFirstPart(offset, data.size())};
   if (append) writer.BeginAppend();
   const absl::Cleanup end_append = [&] {
     if (append) writer.EndAppend();
   };
-  const auto write = [&] { return writer.Write(offset, kind, data); };
   FileState& file = handle.file();
   const ByteRange bytes{offset, offset + data.size()};
+  const auto write = [&] {
+    Status written = writer.Write(offset, kind, data);
+    if (written.code() != ErrorCode::kQuotaExceeded || append) return written;
+    // Only its chunkservers know which blocks a sparse chunk has.
+    const HoleFinder holes(&mount_.chunks, mount_.options.timeout);
+    kind.overwrites = holes.NextHole(writer, offset, bytes.end).value_or(0) >= bytes.end;
+    return kind.overwrites ? writer.Write(offset, kind, data) : written;
+  };
   RETURN_IF_ERROR(writeback ? file.WithWritebackLease(std::cref(write), bytes)
                   : append  ? file.WithWriteLease(std::cref(write), bytes)
                             : file.WithRangeLease(std::cref(write), bytes));

@@ -16,6 +16,7 @@
 #include "client/metadata/conversions.h"
 #include "client/metadata/event_listener.h"
 #include "client/metadata/file_calls.h"
+#include "client/metadata/quota_calls.h"
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
 #include "client/write_back.h"
@@ -154,7 +155,9 @@ class Mount final : public MountedFileSystem {
     request.set_remove(true);
     return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
-  Result<FileSystemSpace> Space() override { return metadata_operations_.Space(); }
+  Result<FileSystemSpace> Space(InodeId inode) override {
+    return metadata_operations_.Space(inode);
+  }
 
   Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
                         int flags) override {
@@ -270,6 +273,7 @@ class Mount final : public MountedFileSystem {
   RecallHandler::Hooks RecallHooks();
   EventListener::Handlers EventHandlers();
   void OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Time& time);
+  void OnAllowancesRecalled(bool has_charges);
   // These two schedule their own next run.
   void RenewTokensOfOpenFiles();
   void CloseUnusedFiles();
@@ -278,6 +282,7 @@ class Mount final : public MountedFileSystem {
   const CacheLimits limits_;
   const ActivitySource activity_;
   const SystemClock clock_;
+  std::atomic<bool> is_returning_allowances_{false};
   ThreadPool pool_{"client-flush", kFlushThreads};
 
   KernelInvalidator kernel_{clock_};
@@ -406,7 +411,18 @@ EventListener::Handlers Mount::EventHandlers() {
     const FileStatePtr file = files_.Find(inode);
     return file != nullptr && file->writer().HasHandles();
   };
+  handlers.allowances_recalled = [this](bool has_charges) { OnAllowancesRecalled(has_charges); };
   return handlers;
+}
+
+// The leader repeats a recall while somebody waits, so one that finds another under way is dropped.
+void Mount::OnAllowancesRecalled(bool has_charges) {
+  if (is_returning_allowances_.exchange(true)) return;
+  pool_.Submit([this, has_charges] {
+    if (has_charges) write_context_.start_flushing_all();
+    ReturnAllowances(metadata_);
+    is_returning_allowances_ = false;
+  });
 }
 
 void Mount::OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Time& time) {

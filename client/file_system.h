@@ -138,6 +138,7 @@ struct FileSystemSpace {
   uint64_t total_bytes = 0;
   uint64_t available_bytes = 0;
   uint64_t inodes = 0;
+  uint64_t available_inodes = uint64_t{1} << 40;  // Only a quota limits them.
 };
 
 // Files and directories whose writes or queued changes the mount has lost.
@@ -285,7 +286,8 @@ class MountedFileSystem {
   // Returns the export that the metaservers confine this mount to, or nullopt if there is none.
   virtual std::optional<v1::Export> GetExport() const { return std::nullopt; }
 
-  virtual Result<FileSystemSpace> Space() = 0;
+  // Below a directory with a quota, this shows that quota.
+  virtual Result<FileSystemSpace> Space(InodeId inode) = 0;
   // Flushes the buffers of every open file, and the queued changes. It syncs no chunk.
   virtual Status FlushAll(Deadline deadline) = 0;
   // Has the kernel write back the pages that programs have changed through mmap(2), before the

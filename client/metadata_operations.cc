@@ -8,6 +8,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "client/metadata/conversions.h"
+#include "client/metadata/quota_calls.h"
 #include "common/backoff.h"
 #include "namespace/names.h"
 #include "namespace/uncommitted.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr uint32_t kMostEntries = 1000;
 // After this time, the attributes of an open file are shown without a lease.
 constexpr Duration kAttributeLeaseTimeout = std::chrono::seconds(1);
+constexpr Duration kFlushBeforeMoveTime = std::chrono::seconds(10);
 
 template <typename Request>
 uint64_t ParentOf(const Request& request) {
@@ -275,6 +277,12 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
   // The commit of earlier writes may clear these bits, so it goes first.
   const bool sets_id_bits = change.mode && (*change.mode & (S_ISUID | S_ISGID)) != 0;
   if (file != nullptr && sets_id_bits) RETURN_IF_ERROR(file->Flush());
+  if (file != nullptr && mount_.session.allowances().any() && (change.uid || change.gid)) {
+    const v1::Attributes now = file->writer().CommittedAttributes();
+    const bool stays =
+        change.uid.value_or(now.uid()) == now.uid() && change.gid.value_or(now.gid()) == now.gid();
+    if (!stays) RETURN_IF_ERROR(FlushIfQuotas(inode));
+  }
   const bool sets_access_time = change.access_time || change.access_time_now;
   const bool sets_modify_time = change.modify_time || change.modify_time_now;
   if (sets_access_time) mount_.access_times.Forget(inode, Deadline::After(mount_.options.timeout));
@@ -358,6 +366,10 @@ Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId paren
 Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, InodeId new_parent,
                                        std::string_view new_name) {
   RETURN_IF_ERROR(CheckChange(new_name));
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file != nullptr && file->writer().CommittedAttributes().links() == 0) {
+    RETURN_IF_ERROR(FlushIfQuotas(inode));
+  }
   v1::LinkRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
@@ -454,6 +466,45 @@ Status MetadataOperations::CheckNoChangesLost(const Identity& who, InodeId paren
   return delegation.CheckLoss(InodeId(source->attributes().inode()), {});
 }
 
+Status MetadataOperations::FlushIfQuotas(InodeId inode) {
+  const FileStatePtr file = mount_.session.allowances().any() ? mount_.files.Find(inode) : nullptr;
+  return file == nullptr ? OkStatus() : file->writer().Flush();
+}
+
+// The rename request itself reports any other error with the names.
+Result<bool> MetadataOperations::FlushBeforeMoving(const Identity& who,
+                                                   const v1::RenameRequest& request) {
+  if (!mount_.session.allowances().any()) return false;
+  const InodeId parent(request.parent());
+  const Result<bool> same =
+      FetchHaveSameQuotas(mount_.metadata, parent, InodeId(request.new_parent()),
+                          Deadline::After(mount_.options.timeout));
+  if (!same && IsTransient(same.error().code())) return Fail(same.error());
+  if (same.value_or(false)) return false;
+  const Result<v1::EntryResponse> source = FindEntry(who, parent, request.name());
+  if (source && !S_ISDIR(source->attributes().mode()) && (request.flags() & RENAME_EXCHANGE) == 0) {
+    RETURN_IF_ERROR(FlushIfQuotas(InodeId(source->attributes().inode())));
+    return true;
+  }
+  // Any file may lie below a directory. One that cannot be committed must not hold the move up.
+  (void)FileWriter::FlushAll(mount_.files.Dirty(), Deadline::After(kFlushBeforeMoveTime)).ok();
+  return true;
+}
+
+void MetadataOperations::NoteMoved(const v1::RemovedResponse& moved, InodeId parent,
+                                   InodeId new_parent, bool changes_quotas) {
+  for (const v1::Witness& witness : moved.also()) {
+    const InodeId inode(witness.attributes().inode());
+    if (inode == parent || inode == new_parent) continue;
+    if (!S_ISDIR(witness.attributes().mode())) {
+      if (const FileStatePtr file = mount_.files.Find(inode))
+        file->writer().SetDirectory(InodeId());
+    } else if (changes_quotas) {
+      mount_.session.allowances().ForgetDirectories();
+    }
+  }
+}
+
 Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::string_view name,
                                   InodeId new_parent, std::string_view new_name, uint32_t flags) {
   RETURN_IF_ERROR(CheckName(name));
@@ -470,10 +521,12 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   request.set_new_parent(new_parent.value);
   request.set_new_name(std::string(new_name));
   request.set_flags(flags);
+  ASSIGN_OR_RETURN(const bool changes_quotas, FlushBeforeMoving(who, request));
   const auto source = mount_.cache.BeforeChange(parent, name);
   const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,
                    Remove(admitted, v1::METADATA_RENAME, std::move(request), new_parent, new_name));
+  if (parent != new_parent) NoteMoved(removed, parent, new_parent, changes_quotas);
   // A name whose new target is uncertain is dropped from the cache and looked up again later.
   const bool certain =
       mount_.cache.IsOnlyChange(source, removed) && mount_.cache.IsOnlyChange(target, removed);
@@ -533,12 +586,16 @@ Status MetadataOperations::SyncChanges(InodeId inode, SessionId opened_under) {
                                            Deadline::After(mount_.options.timeout));
 }
 
-Result<FileSystemSpace> MetadataOperations::Space() {
+Result<FileSystemSpace> MetadataOperations::Space(InodeId inode) {
   // The count of inodes needs the queued changes.
   RETURN_IF_ERROR(mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout)));
-  ASSIGN_OR_RETURN(auto response, mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS,
-                                                                            v1::StatFsRequest()));
-  return FileSystemSpace{response.total_bytes(), response.available_bytes(), response.inodes()};
+  v1::StatFsRequest request;
+  if (mount_.session.allowances().any()) request.set_quotas_of(inode.value);
+  ASSIGN_OR_RETURN(auto response,
+                   mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS, request));
+  FileSystemSpace space{response.total_bytes(), response.available_bytes(), response.inodes()};
+  if (response.has_available_inodes()) space.available_inodes = response.available_inodes();
+  return space;
 }
 
 // ---- Extended attributes ----

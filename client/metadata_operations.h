@@ -42,7 +42,7 @@ class MetadataOperations {
   // Makes a change that names one inode and needs nothing else from the mount.
   template <typename Request>
   Status ChangeInode(const Identity& who, v1::Method method, InodeId inode, Request request);
-  Result<FileSystemSpace> Space();
+  Result<FileSystemSpace> Space(InodeId inode);
   // Waits until the queued changes are committed, and reports if some of the inode were lost.
   // `opened_under` is 0 for a directory.
   Status SyncChanges(InodeId inode, SessionId opened_under);
@@ -91,6 +91,13 @@ class MetadataOperations {
   // file that would be replaced is then the only good one.
   Status FlushBeforeReplacing(const Identity& who, InodeId parent, std::string_view name,
                               InodeId new_parent, std::string_view new_name);
+
+  // A quota judges a file by its committed size, so these commit what would come under another.
+  // The second returns whether the two directories lie under different quotas.
+  Status FlushIfQuotas(InodeId inode);
+  Result<bool> FlushBeforeMoving(const Identity& who, const v1::RenameRequest& request);
+  void NoteMoved(const v1::RemovedResponse& moved, InodeId parent, InodeId new_parent,
+                 bool changes_quotas);
 
   // Does the same for queued changes. The program that renames may not be the one that resumed.
   Status CheckNoChangesLost(const Identity& who, InodeId parent, std::string_view name);

@@ -48,7 +48,7 @@ uint64_t NewBytes(const FileWriter& file, uint64_t begin, uint64_t end) {
 Status RangeOperations::CheckRoom(FileWriter& file, uint64_t begin, uint64_t end) {
   const uint64_t wanted = NewBytes(file, begin, end);
   if (wanted < kMuchRoom) return OkStatus();
-  ASSIGN_OR_RETURN(const FileSystemSpace space, names_.Space());
+  ASSIGN_OR_RETURN(const FileSystemSpace space, names_.Space(InodeId()));
   if (wanted <= space.available_bytes) return OkStatus();
   return Status::Error(ErrorCode::kNoSpace, "no room for {} bytes of inode {}", wanted, file.id());
 }
@@ -71,7 +71,11 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
   }
   const auto fill = [&]() -> Status {
     const auto change = [&] { return ranges_.Fill(handle.writer(), filling); };
-    RETURN_IF_ERROR(handle.file().WithWriteLease(change));
+    const auto charged = [&] {
+      if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return change();
+      return handle.writer().WithCharge(filling.offset, filling.offset + filling.length, change);
+    };
+    RETURN_IF_ERROR(handle.file().WithWriteLease(charged));
     return handle.TakeError();  // The metaserver may have refused the commit.
   };
   if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return fill();
@@ -143,13 +147,17 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
   const RangeWriter::Copying copying{&from.handle.writer(), from.offset, offset,
                                      BlockStart(from.length), uid != 0};
   uint64_t copied = 0;
-  const Status status = to.file().WithWriteLease([&]() -> Status {
+  const auto copy = [&]() -> Status {
     ASSIGN_OR_RETURN(copied, ranges_.Copy(to.writer(), copying));
     return OkStatus();
-  });
-  // The mount copies the data itself if the servers cannot, or if others keep truncating the file.
-  const bool by_hand =
-      status.code() == ErrorCode::kNotSupported || status.code() == ErrorCode::kBusy;
+  };
+  const Status status = to.file().WithWriteLease(
+      [&] { return to.writer().WithCharge(offset, offset + copying.length, copy); });
+  // The mount copies the data itself if the servers cannot, if others keep truncating the file, or
+  // if a quota has room only for a part.
+  const bool by_hand = status.code() == ErrorCode::kNotSupported ||
+                       status.code() == ErrorCode::kBusy ||
+                       status.code() == ErrorCode::kQuotaExceeded;
   if (by_hand) return CopyThrough(uid, from, to, offset);
   RETURN_IF_ERROR(status);
   files_.NoteRead(from.handle);

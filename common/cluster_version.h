@@ -31,7 +31,8 @@ inline constexpr uint32_t kLargeMapClusterVersion = 3;
 // From this version on confined mounts and very large directories are delegated, and a grant
 // recalls readers (decision 0044).
 inline constexpr uint32_t kWideDelegationsClusterVersion = 3;
-// From this version on the metaservers keep sums and a change feed (decision 0045).
+// From this version on the metaservers keep sums, a change feed and quotas (decisions 0045 and
+// 0046).
 inline constexpr uint32_t kBooksClusterVersion = 3;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.

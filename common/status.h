@@ -45,6 +45,7 @@ enum class ErrorCode : uint16_t {
   kOverflow = 24,       // EOVERFLOW
   kTextBusy = 25,       // ETXTBSY: the file is being run
   kNoLocks = 26,        // ENOLCK: more locks than are kept
+  kQuotaExceeded = 27,  // EDQUOT: a quota of Cairn's own. One of a server's disk is kNoSpace.
   // What can go wrong between processes.
   kIoError = 40,        // EIO from a disk, or every copy is gone
   kCorruption = 41,     // bytes do not match their checksum, or do not parse

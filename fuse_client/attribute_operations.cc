@@ -53,19 +53,18 @@ void CheckAccess(fuse_req_t request, fuse_ino_t inode, int mask) {
                                                          static_cast<uint32_t>(mask)));
 }
 
-void StatFs(fuse_req_t request, fuse_ino_t) {
-  Result<FileSystemSpace> space = FileSystemOf(request).Space();
+void StatFs(fuse_req_t request, fuse_ino_t inode) {
+  Result<FileSystemSpace> space = FileSystemOf(request).Space(InodeOf(inode));
   if (!space.has_value()) return ReplyStatus(request, space.error());
-  constexpr uint64_t kInodeRoom = uint64_t{1} << 40;  // ids are 64-bit: there is no real limit
   struct statvfs answer {};
   answer.f_bsize = kBlockSize;
   answer.f_frsize = kBlockSize;
   answer.f_blocks = space->total_bytes / kBlockSize;
   answer.f_bfree = space->available_bytes / kBlockSize;
   answer.f_bavail = answer.f_bfree;
-  answer.f_files = space->inodes + kInodeRoom;
-  answer.f_ffree = kInodeRoom;
-  answer.f_favail = kInodeRoom;
+  answer.f_files = space->inodes + space->available_inodes;
+  answer.f_ffree = space->available_inodes;
+  answer.f_favail = space->available_inodes;
   answer.f_namemax = kMaxNameBytes;
   fuse_reply_statfs(request, &answer);
 }

@@ -35,3 +35,5 @@
 {"SERVER_FLAPPING", "warning", "", "Check its log, its network and the memory of its host."},
 {"SERVER_SLOW", "warning", "", "Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers"},
 {"WRITES_LOST", "warning", "", "'cairn events' and the mount's log name the files. Write them again. The item goes by itself. Manual: operations/mounting.md#lost-writes"},
+{"QUOTA_NEARLY_FULL", "warning", "", "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"},
+{"QUOTA_FULL", "warning", "", "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"},

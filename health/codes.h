@@ -40,6 +40,8 @@ enum class HealthCode {
   kServerFlapping,
   kServerSlow,
   kWritesLost,
+  kQuotaNearlyFull,
+  kQuotaFull,
 };
 
 }  // namespace cairn

@@ -23,6 +23,8 @@ cairn_library(cairn_metadata
           store/memory_store.cc store/state_home.cc store/view_rows.cc
           books/bookkeeper.cc books/change_feed.cc books/feed_reader.cc books/feed_writer.cc books/name_rows.cc
           books/sum_check.cc books/sums.cc books/usage.cc operations/keep_books.cc requests/files_handlers.cc
+          operations/change_allowances.cc operations/set_quota.cc quotas/quota_keeper.cc quotas/quota_status.cc
+          quotas/quota_watch.cc quotas/standing.cc requests/quota_handlers.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
 # Cluster: membership, placement, administration.
@@ -46,7 +48,8 @@ cairn_library(cairn_metacluster
           search/file_search.cc search/tree_walk.cc search/where.cc service/admin_service.cc service/check_chunks.cc
           service/cluster_birth.cc service/cluster_service.cc service/export_admin.cc service/layout_admin.cc
           service/leader_call.cc service/lock_admin.cc service/server_admin.cc service/service_gate.cc
-          service/upgrade_admin.cc reclaim/chunk_need.cc books/books_admin.cc
+          service/upgrade_admin.cc reclaim/chunk_need.cc books/books_admin.cc quotas/quota_admin.cc
+          quotas/room_census.cc
   DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup

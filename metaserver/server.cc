@@ -41,6 +41,8 @@
 #include "metaserver/locks/lock_release.h"
 #include "metaserver/map/cluster_resources.h"
 #include "metaserver/map/map_cache.h"
+#include "metaserver/quotas/quota_admin.h"
+#include "metaserver/quotas/room_census.h"
 #include "metaserver/reclaim/chunk_check.h"
 #include "metaserver/reclaim/chunk_inspector.h"
 #include "metaserver/reclaim/chunk_lookup.h"
@@ -185,6 +187,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkCheck> check_;
   std::unique_ptr<CheckChunksService> checks_;
   std::unique_ptr<FileCensus> census_;
+  std::unique_ptr<RoomCensus> room_;
   std::unique_ptr<BooksAdmin> books_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
@@ -363,6 +366,7 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   transport_->SetNode(node_);
   RETURN_IF_ERROR(directory_->MarkRecovered());
   maps_ = std::make_unique<MapCache>(*state_);
+  room_ = std::make_unique<RoomCensus>(*state_);
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_->Get());
   RETURN_IF_ERROR(CheckIdentity(*map, *directory_));
   return directory_->RaiseFormat(map->cluster_version);
@@ -441,6 +445,8 @@ void RunningMetaserver::MakeServices() {
 void RunningMetaserver::MakeBooks() {
   books_ = std::make_unique<BooksAdmin>(*state_);
   books_->Register(services_);
+  RegisterQuotaAdmin(services_,
+                     {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
 }
 
@@ -467,7 +473,7 @@ AdminServiceParts RunningMetaserver::AdminParts() {
           [this](SessionId id) { return sessions_->Silence(id); },
           [this](SessionId id) { return leases_->LeasesOf(id); },
           [this] { return sessions_->Troubles(); }, tls_.get(),
-          [this] { return sessions_->Certificates(); }, census_.get()};
+          [this] { return sessions_->Certificates(); }, census_.get(), room_.get()};
 }
 
 void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {

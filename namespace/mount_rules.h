@@ -11,7 +11,9 @@ namespace cairn {
 inline constexpr uint32_t kBasicRules = 0;
 // The mount queues changes only for the callers that its session speaks for.
 inline constexpr uint32_t kConfinementRules = 1;
+// The mount spends an allowance before it accepts what counts for a quota.
+inline constexpr uint32_t kQuotaRules = 2;
 
-inline constexpr uint32_t kKnownRules = kConfinementRules;
+inline constexpr uint32_t kKnownRules = kQuotaRules;
 
 }  // namespace cairn

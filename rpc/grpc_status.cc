@@ -25,6 +25,7 @@ grpc::StatusCode GrpcCode(ErrorCode code) {
     case ErrorCode::kOverflow: return grpc::StatusCode::OUT_OF_RANGE;
     case ErrorCode::kNoLocks:
     case ErrorCode::kNoSpace:
+    case ErrorCode::kQuotaExceeded:
     case ErrorCode::kFileTooBig:
     case ErrorCode::kTooManyLinks:
     case ErrorCode::kTooLarge: return grpc::StatusCode::RESOURCE_EXHAUSTED;

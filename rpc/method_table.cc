@@ -43,9 +43,13 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_SET_XATTR:        return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_COMMIT_CHANGES:   return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_COMMIT_ACCESS_TIMES: return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_FIND_QUOTAS:      return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_TAKE_ALLOWANCES:  return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_RETURN_ALLOWANCES: return {kMounts | kLocalUsers, kLeader};
 
     case v1::FILES_READ_CHANGES:        return {kMounts | kLocalUsers, kAnyServer};
     case v1::FILES_GET_USAGE:           return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_GET_QUOTAS:          return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_LOCATE:              return {kMounts | kLocalUsers, kLeader};
 
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};
@@ -124,6 +128,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_SUM_TREE:            return {kAdmins, kLeader};
     case v1::ADMIN_SEARCH_FILES:        return {kAdmins, kLeader};
     case v1::ADMIN_CHECK_SUMS:          return {kAdmins, kLeader};
+    case v1::ADMIN_SET_QUOTA:           return {kAdmins, kLeader};
+    case v1::ADMIN_LIST_QUOTAS:         return {kAdmins, kLeader};
     case v1::ADMIN_SET_FEED:            return {kAdmins, kLeader};
 
     case v1::METHOD_NONE:

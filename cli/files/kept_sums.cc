@@ -1,31 +1,13 @@
 #include "cli/files/kept_sums.h"
 
-#include <grp.h>
-#include <pwd.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <vector>
 
 #include "cli/files/mount_caller.h"
-#include "common/printable.h"
+#include "cli/files/owner_names.h"
 
 namespace cairn {
-namespace {
-
-// Returns the number if this host has no name for it.
-// NOLINTBEGIN(concurrency-mt-unsafe): the verb has one thread.
-std::string OwnerName(uint32_t id, bool is_user) {
-  if (is_user) {
-    if (const passwd* user = ::getpwuid(id)) return Printable(user->pw_name);
-  } else if (const group* members = ::getgrgid(id)) {
-    return Printable(members->gr_name);
-  }
-  return std::to_string(id);
-}
-// NOLINTEND(concurrency-mt-unsafe)
-
-}  // namespace
 
 Result<v1::GetUsageResponse> FetchUsage(const std::string& path, const LocalFile& directory,
                                         v1::GetUsageRequest::Parts parts) {

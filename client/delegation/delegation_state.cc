@@ -101,11 +101,12 @@ bool DelegationState::MayChange() const {
 }
 
 std::optional<LocalReply> DelegationState::Run(v1::Command& command,
-                                               std::optional<v1::DelegationRequest>& wanted) {
+                                               std::optional<v1::DelegationRequest>& wanted,
+                                               const ChangeFilter& filter) {
   wanted.reset();
   InodeId missing;
   const uint64_t before = queue_.newest();
-  std::optional<LocalReply> reply = local_.Run(command, missing);
+  std::optional<LocalReply> reply = local_.Run(command, missing, filter);
   if (!reply) {
     if (allowed_ && !releasing_ && missing != InodeId()) wanted = RequestFor(command, missing);
     return std::nullopt;

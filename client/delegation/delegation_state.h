@@ -71,7 +71,8 @@ class DelegationState {
   // Returns nullopt if the delegation does not cover the command. `wanted` is then set if asking
   // for more is worth it. REQUIRES: the leases are renewed, for the session may be fenced
   // otherwise.
-  std::optional<LocalReply> Run(v1::Command& command, std::optional<v1::DelegationRequest>& wanted);
+  std::optional<LocalReply> Run(v1::Command& command, std::optional<v1::DelegationRequest>& wanted,
+                                const ChangeFilter& filter = nullptr);
   // Asks for more with the next batch. MayChange() is false until that is answered, and the request
   // is not sent while a direct request is in flight, for the grant would miss its effect.
   void Acquire(const v1::DelegationRequest& wanted);

@@ -75,7 +75,8 @@ uint64_t LocalNamespace::CountInodeIds() const {
 
 // ---- Changes ----
 
-std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& missing) {
+std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& missing,
+                                              const ChangeFilter& filter) {
   missing = InodeId();
   if (!SpeaksForCallerOf(command)) return std::nullopt;
   if (IsPlainOpen(command)) return Open(command.open_truncate().request());
@@ -100,7 +101,7 @@ std::optional<LocalReply> LocalNamespace::Run(v1::Command& command, InodeId& mis
   const Before before = Prepare(command, targets);
   const bool precedes_data = PrecedesData(command, targets.inode);
   v1::QueuedChange change;
-  const std::optional<Result<Applied>> applied = Apply(command, change);
+  const std::optional<Result<Applied>> applied = Apply(command, change, filter);
   missing = rows_.TakeMissing();
   if (!applied) return std::nullopt;
   if (!*applied) {
@@ -185,7 +186,8 @@ LocalNamespace::Before LocalNamespace::Prepare(v1::Command& command,
 }
 
 std::optional<Result<LocalNamespace::Applied>> LocalNamespace::Apply(v1::Command& command,
-                                                                     v1::QueuedChange& change) {
+                                                                     v1::QueuedChange& change,
+                                                                     const ChangeFilter& filter) {
   (void)rows_.TakeMissing();
   Result<MetadataTransaction> txn = MetadataTransaction::Begin(rows_);
   if (!txn) return std::nullopt;
@@ -200,7 +202,9 @@ std::optional<Result<LocalNamespace::Applied>> LocalNamespace::Apply(v1::Command
   }
   Result<v1::Outcome> outcome = RunDelegable(command, *txn);
   RowChanges changes = txn->TakeChanges();
-  const bool declined = !txn->store_status().ok() || NeedsLeader(outcome) || CutsChunks(changes);
+  const ChangeSet& change_set = txn->EndChange(command.time());
+  const bool declined = !txn->store_status().ok() || NeedsLeader(outcome) || CutsChunks(changes) ||
+                        (outcome && filter && !filter(change_set));
   if (declined || !outcome) {
     rows_.Drop(made);
     if (declined) return std::nullopt;
@@ -223,7 +227,6 @@ std::optional<Result<LocalNamespace::Applied>> LocalNamespace::Apply(v1::Command
   change.set_command(command.SerializeAsString());
   change.set_inode(checked.value);
   change.set_version(record ? record->attributes().version() : 0);
-  txn->EndChange(command.time());
   return Applied{*std::move(outcome), std::move(txn->TakeChangeSets().front())};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,9 @@ struct LocalReply {
   bool precedes_data = false;
 };
 
+// Sees what a change would do before the mount makes it, and may forbid that.
+using ChangeFilter = std::function<bool(const ChangeSet&)>;
+
 struct DelegatedName {
   v1::Attributes directory;
   InodeId child;  // It is 0 if the name is absent.
@@ -47,7 +51,8 @@ class LocalNamespace {
 
   // `missing` gets the inode whose rows were needed, or 0 if rows would not have helped.
   // REQUIRES: the command has its time.
-  std::optional<LocalReply> Run(v1::Command& command, InodeId& missing);
+  std::optional<LocalReply> Run(v1::Command& command, InodeId& missing,
+                                const ChangeFilter& filter = nullptr);
   // Closes a file, and with `ends_intent` its write intent. Returns whether it did.
   bool Close(InodeId inode, bool ends_intent);
   // The file's last commit no longer keeps it open. Returns false unless that is still to be sent.
@@ -86,7 +91,8 @@ class LocalNamespace {
   bool PrecedesData(const v1::Command& command, InodeId inode) const;
   Before Prepare(v1::Command& command, const CommandTargets& targets) const;
   // Runs the operation, and writes its rows if it succeeds.
-  std::optional<Result<Applied>> Apply(v1::Command& command, v1::QueuedChange& change);
+  std::optional<Result<Applied>> Apply(v1::Command& command, v1::QueuedChange& change,
+                                       const ChangeFilter& filter = nullptr);
   void FollowChanges(const ChangeSet& changes, v1::QueuedChange& change);
   void NoteUse(InodeId inode, v1::QueuedChange& change);
   void SetOpen(InodeId inode, bool open);

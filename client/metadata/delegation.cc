@@ -185,8 +185,13 @@ Status Delegation::AwaitSettled(Deadline deadline) {
 
 Result<Delegation::Route> Delegation::Change(v1::Command command, SessionId bound,
                                              std::optional<SessionId> admitted_under,
-                                             Deadline deadline) {
+                                             Deadline deadline, const AdmissionCheck& check) {
   absl::MutexLock lock(&mu_);
+  Admission admission = Admission::kHere;
+  const auto admits = [&](const ChangeSet& changes) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    admission = check(state_.session(), changes);
+    return admission == Admission::kHere;
+  };
   for (int grants = 0;; ++grants) {
     RETURN_IF_ERROR(AwaitMayChange(deadline));
     const bool usable = IsUsable();
@@ -194,7 +199,9 @@ Result<Delegation::Route> Delegation::Change(v1::Command command, SessionId boun
     if (!usable || (admitted_under && *admitted_under != state_.session())) break;
     *command.mutable_time() = ToTime(session_->file_clock().Now());
     std::optional<v1::DelegationRequest> wanted;
-    std::optional<LocalReply> reply = state_.Run(command, wanted);
+    std::optional<LocalReply> reply =
+        state_.Run(command, wanted, check ? ChangeFilter(std::cref(admits)) : nullptr);
+    if (admission == Admission::kLater) return Route{{}, {}, {}, /*is_held_back=*/true};
     if (reply) {
       const bool opens = command.has_create() || command.has_open_truncate();
       if (opens && reply->entry.has_file()) reply->entry.set_token(std::string(kDeferredToken));

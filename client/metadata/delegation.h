@@ -23,7 +23,12 @@ class Session;
 // A file that the mount opens by itself has this token until its bytes must reach a chunkserver.
 inline constexpr std::string_view kDeferredToken = "deferred";
 
-// Thread-safe. Under its lock it takes only those of Session and MetadataCache.
+// Where a change is made that the delegation covers.
+enum class Admission { kHere, kLater, kAtLeader };
+// It runs under the delegation's lock.
+using AdmissionCheck = std::function<Admission(SessionId, const ChangeSet&)>;
+
+// Thread-safe. Under its lock it takes only those of Session, Allowances and MetadataCache.
 class Delegation {
  public:
   // While one exists, the mount asks for no directory. It may be null.
@@ -32,6 +37,7 @@ class Delegation {
     std::optional<LocalReply> reply;  // Without one, the request is to go to the leader now.
     SessionId session;
     DirectRequest direct;
+    bool is_held_back = false;  // Nothing was done, and the change is to be tried again.
   };
 
   Delegation(LeaderChannel* leader, Session* session, MetadataCache* cache, DelegationTiming timing)
@@ -74,7 +80,8 @@ class Delegation {
   // waits until all earlier changes are committed. `bound` is as in MetadataClient::Change.
   // A change that was admitted under another session than the current one is not run here.
   Result<Route> Change(v1::Command command, SessionId bound,
-                       std::optional<SessionId> admitted_under, Deadline deadline);
+                       std::optional<SessionId> admitted_under, Deadline deadline,
+                       const AdmissionCheck& check = nullptr);
   // Queues an Extend without waiting, or returns false. `done` runs on the sending thread.
   bool QueueExtend(const v1::ExtendRequest& request, SessionId bound,
                    DelegationState::TokenDone done);

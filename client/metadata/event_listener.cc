@@ -123,6 +123,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
       reply.has_value() ? reply->Parse<v1::ListenResponse>() : Fail(reply.error());
   if (!response.has_value()) return OnFailure(sent, response.error());
   session_->OnHeard(sent.session, sent.at_by_silence_clock);
+  session_->allowances().Hear(sent.session, response->quotas());
   session_->delegation().OnListenReply(sent.session, response->may_delegate());
   session_->OnLeaderFeatures(response->cluster_version(), response->may_open_under_lease());
   leases_->lapses().OnReply(sent.at, response->term());
@@ -171,6 +172,13 @@ void EventListener::DispatchEvents(const v1::ListenResponse& response) {
     } else {
       session_->delegation().OnRecall(InodeId(recall.inode()));
     }
+  }
+  if (!response.recalled_allowances().empty() && handlers_.allowances_recalled) {
+    bool has_charges = false;
+    for (const uint64_t quota : response.recalled_allowances()) {
+      has_charges = session_->allowances().OnRecall({quota}) || has_charges;
+    }
+    handlers_.allowances_recalled(has_charges);
   }
   if (response.locks().empty() || !handlers_.locks_decided) return;
   handlers_.locks_decided({response.locks().begin(), response.locks().end()});

@@ -29,6 +29,8 @@ class EventListener {
     std::function<void()> missed_recalls;
     // Returns whether programs have the inode open, so that its lease is kept. It may be null.
     std::function<bool(InodeId)> is_in_use = nullptr;
+    // Allowances are to be returned, and with `has_charges` writes to be committed. It may be null.
+    std::function<void(bool has_charges)> allowances_recalled = nullptr;
   };
 
   // The listener needs its own `channels`: on a shared connection its waiting request would keep

@@ -1,6 +1,7 @@
 #include "client/metadata/metadata_client.h"
 
 #include "client/metadata/conversions.h"
+#include "client/metadata/quota_calls.h"
 #include "common/backoff.h"
 
 namespace cairn::client {
@@ -68,10 +69,25 @@ bool MetadataClient::IsOutdated(uint64_t mark, const v1::ReadDirectoryResponse& 
 Result<Delegation::Route> MetadataClient::FindRoute(v1::Command command, SessionId bound,
                                                     Deadline deadline) {
   Result<Delegation::Route> route =
-      delegation().Change(std::move(command), bound, admitted_under_, deadline);
+      session_->allowances().any()
+          ? FindRouteUnderQuotas(command, bound, deadline)
+          : delegation().Change(std::move(command), bound, admitted_under_, deadline);
   // The change may be in the queue although the wait for it has failed.
-  if (!route) leases_->DropEntries();
+  if (!route && route.error().code() != ErrorCode::kQuotaExceeded) leases_->DropEntries();
   return route;
+}
+
+Result<Delegation::Route> MetadataClient::FindRouteUnderQuotas(const v1::Command& command,
+                                                               SessionId bound, Deadline deadline) {
+  QuotaGate gate(*this);
+  const AdmissionCheck check = [&gate](SessionId session, const ChangeSet& changes) {
+    return gate.Admit(session, changes);
+  };
+  for (;;) {
+    auto route = delegation().Change(command, bound, admitted_under_, deadline, check);
+    if (!route || !route->is_held_back) return route;
+    RETURN_IF_ERROR(gate.Prepare(deadline));
+  }
 }
 
 void MetadataClient::SawTimeOf(const v1::EntryResponse& changed) {

@@ -35,6 +35,13 @@ class MetadataClient {
     return response;
   }
 
+  // Leaves kBusy to the caller, and waits for no queued change.
+  template <typename Response, typename Request>
+  Result<Response> QueryOnce(v1::Method method, const Request& request, Deadline deadline) {
+    ASSIGN_OR_RETURN(const RawReply reply, leader_->Call(method, request, deadline).reply);
+    return reply.Parse<Response>();
+  }
+
   // Runs a change under the session `bound`, and returns kIoError if that session is lost. If
   // `bound` is 0, it uses the current session, and retries under a new one if the session is lost
   // before the change can have run.
@@ -134,6 +141,8 @@ class MetadataClient {
     }
   }
   Result<Delegation::Route> FindRoute(v1::Command command, SessionId bound, Deadline deadline);
+  Result<Delegation::Route> FindRouteUnderQuotas(const v1::Command& command, SessionId bound,
+                                                 Deadline deadline);
   static void TakeResponse(LocalReply& from, v1::EntryResponse& to) { to.Swap(&from.entry); }
   static void TakeResponse(LocalReply& from, v1::RemovedResponse& to) { to.Swap(&from.removed); }
 

@@ -160,6 +160,8 @@ Status Session::SendOpen(Deadline deadline) {
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response.near_full());
   if (const SessionId old = Current(); old != opened) Lost(old);  // It has ended unnoticed.
   opens_.Reset(opened);
+  allowances_.BeginSession(opened);
+  allowances_.Hear(opened, response.quotas());
   absl::MutexLock lock(&mu_);
   if (closed_) return OkStatus();
   if (current_ != opened) LOG_INFO("session opened session={}", opened);

@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "client/cache/metadata_cache.h"
+#include "client/metadata/allowances.h"
 #include "client/metadata/connect_failures.h"
 #include "client/metadata/leader_channel.h"
 #include "client/metadata/loss_log.h"
@@ -95,6 +96,7 @@ class Session {
 
   Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
+  Allowances& allowances() { return allowances_; }
   RequestNumbers& numbers() { return numbers_; }
   // These two outlast a lost session, and the next one reports the losses.
   KnownNames& names() { return names_; }
@@ -142,6 +144,7 @@ class Session {
                                     ? *options_.silence_clock
                                     : static_cast<const Clock&>(clock_);
   RisingClock file_clock_{clock_};
+  Allowances allowances_{clock_};
   KnownNames names_;
   LossLog losses_{clock_, &names_, [this] { CheckSoon(); }};
   mutable absl::Mutex mu_;

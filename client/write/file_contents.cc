@@ -5,6 +5,7 @@
 #include "client/metadata/access_times.h"
 #include "client/metadata/conversions.h"
 #include "common/block_range.h"
+#include "namespace/operations/sparse_chunks.h"
 #include "namespace/pools.h"
 
 namespace cairn::client {
@@ -86,6 +87,24 @@ uint64_t FileContents::AllocatedBytes() const {
   if (HasInlineData()) stored += kBlockSize;
   // Buffered bytes will take room, unless they overwrite others.
   return std::max(stored, std::min(BlockEnd(Size()), stored + buffer_.charge()));
+}
+
+uint64_t FileContents::NewBytesAtMost(uint64_t begin, uint64_t end) const {
+  if (!map_.inline_data().empty()) begin = std::max<uint64_t>(begin, kBlockSize);
+  uint64_t bytes = 0;
+  for (uint64_t next = 0; begin < end; begin = next) {
+    const uint32_t index = ChunkOf(begin);
+    const uint64_t chunk_begin = uint64_t{index} * chunk_size();
+    next = std::min(end, chunk_begin + chunk_size());
+    const uint64_t counted = uint64_t{CountedBlocks(map_, index, attributes_.size())} * kBlockSize;
+    const uint64_t inside =
+        uint64_t{BlocksInside(index, attributes_.size(), chunk_size())} * kBlockSize;
+    // Only of a chunk without holes is it known which blocks it has.
+    const uint64_t first_new =
+        counted == inside ? std::clamp(chunk_begin + inside, begin, next) : begin;
+    bytes += std::min(next - first_new, chunk_size() - std::min<uint64_t>(counted, chunk_size()));
+  }
+  return bytes;
 }
 
 ChunkPresence FileContents::PresenceOf(uint64_t index) const {

@@ -70,6 +70,8 @@ class FileContents {
   bool OnlyOverwrites() const;
   // Returns the room that the file takes or will take, for st_blocks.
   uint64_t AllocatedBytes() const;
+  // Returns how much the committed file can grow by a write of the whole blocks [begin, end).
+  uint64_t NewBytesAtMost(uint64_t begin, uint64_t end) const;
   ChunkPresence PresenceOf(uint64_t index) const;
   std::vector<ReadPiece> PlanRead(uint64_t begin, uint64_t end);
   KnownExtents ExtentsFrom(uint64_t offset) const;

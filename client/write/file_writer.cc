@@ -5,6 +5,7 @@
 
 #include "client/chunks/token_renewal.h"
 #include "client/metadata/conversions.h"
+#include "client/metadata/quota_calls.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
@@ -73,7 +74,8 @@ Status FileWriter::Write(uint64_t offset, WriteKind kind, std::span<const std::b
   return OkStatus();
 }
 
-Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data) {
+Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
+                                  std::optional<Charge>& quota_charge, QuotaNeed& need) {
   const Deadline deadline = Deadline::After(context_.timeout);
   const uint64_t charge = MaxChargeOf(data.size());
   RETURN_IF_ERROR(AcquireBudget(offset, data.size(), deadline));
@@ -81,7 +83,15 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
   bool first = false;
   {
     absl::MutexLock lock(&mu_);
-    if (Status admitted = Admit(offset, kind, data.size(), deadline); !admitted.ok()) {
+    Status admitted = Admit(offset, kind, data.size(), deadline);
+    // A program has stored into a page already, so it cannot be refused (rule Q2).
+    const bool counts =
+        !kind.writeback && !kind.overwrites && context_.metadata->session().allowances().any();
+    if (admitted.ok() && counts && !TryCharge(offset, offset + data.size(), quota_charge, need)) {
+      admitted = Status(ErrorCode::kQuotaExceeded, "no allowance");
+    }
+    if (!admitted.ok()) {
+      offset = assumed;
       context_.budget->Release(charge);
       return admitted;
     }
@@ -221,6 +231,7 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
     absl::MutexLock lock(&mu_);
     Update(entry, Origin::kLease);
     intent_.Begin();
+    directory_ = InodeId(entry.directory());
     if (for_writeback && accepts_writeback_) return OkStatus();
     // The lease may be recalled already, and a new leader grants none at first.
     if (entry.has_range() && TakeRange(ticket, entry.range())) return OkStatus();
@@ -298,6 +309,7 @@ void FileWriter::OnTimer() {
     absl::MutexLock lock(&mu_);
     timer_armed_ = false;
     clean = Clean();
+    ReleaseCharges();  // Their writes may have been dropped.
     RequestFlush();
   }
   if (clean) return owner_.OnMaybeIdle();
@@ -588,6 +600,9 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
   const bool deleted = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
   intent_.CommitAnswered(reply.has_value());
   if (reply.has_value()) {
+    if (reply->attributes().version() > contents_.attributes().version()) {
+      directory_ = InodeId(reply->directory());
+    }
     Update(*reply, Origin::kOwnChange);
     last_progress_ = SystemClock().Now();
   } else if (!deleted) {
@@ -614,6 +629,7 @@ void FileWriter::FinishCommit() {
   context_.budget->Release(contents_.commits().in_flight().charge);
   in_flight_effects_ = {};
   contents_.commits().FinishCommit();
+  ReleaseCharges();
 }
 
 void FileWriter::RetryCommit() {

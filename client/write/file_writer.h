@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -43,6 +44,7 @@ struct WriteKind {
   bool clear_set_id = false;  // The commit clears the set-id bits.
   bool writeback = false;     // The kernel writes back a page that was changed through mmap(2).
   bool may_continue = false;  // The kernel may have split an append here, and sends the rest next.
+  bool overwrites = false;    // All its blocks are known to exist, so no quota counts it.
 };
 
 // What fdatasync(2) and fsync(2) make durable.
@@ -76,7 +78,7 @@ class FileWriter final : public ChunkFile {
 
   // Buffers the data, and waits for room if it must. Without the write lease it returns
   // kWouldBlock, and then nothing of a write of up to 4 MiB was buffered. Returns kFileTooBig
-  // beyond the last chunk.
+  // beyond the last chunk, and kQuotaExceeded if a quota lacks room for it.
   Status Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data);
   // Asks the metaserver for the write lease, which also brings the true size. If `enough` is given
   // and other mounts write too, it may get a lease on those bytes instead (rule L15).
@@ -152,6 +154,9 @@ class FileWriter final : public ChunkFile {
   // Runs a change that writes chunks without the buffer. New writes wait, inline data is promoted
   // first, and a recall waits for the change. Returns kWouldBlock without the write lease.
   Status WithDirectWrite(const std::function<Status()>& change);
+  // Runs a change that may allocate [begin, end), once the quotas have room for that. Returns
+  // kWouldBlock without the write lease.
+  Status WithCharge(uint64_t begin, uint64_t end, const std::function<Status()>& change);
   // Such a change uses these three: before its frames, after each one, and at its end.
   Status ReserveRange(uint64_t begin, uint64_t end);
   UncommittedWrites OnDirectWriteAck(uint64_t offset, const WriteAck& ack);
@@ -163,6 +168,8 @@ class FileWriter final : public ChunkFile {
   void AddHandle();
   // The file was created for writing. That reserved its first chunks if it is `committed`.
   void OnCreated(bool committed);
+  // The file counts for the quotas of this directory. With 0 the leader is asked when it matters.
+  void SetDirectory(InodeId directory);
   // An earlier handle of this session left the intent tainted.
   void InheritTaintedIntent();
   void InheritUnsynced(const UnsyncedChunks& chunks);
@@ -242,6 +249,9 @@ class FileWriter final : public ChunkFile {
 
   // Buffered.
   Status BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data);
+  // Returns kQuotaExceeded, and sets `need`, if neither `charge` nor the allowances suffice.
+  Status TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
+                        std::optional<Charge>& charge, QuotaNeed& need);
   Status AcquireBudget(uint64_t offset, size_t length, Deadline deadline);
   bool MayOverdraw(uint64_t offset, size_t length, Deadline deadline);
   Status Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline)
@@ -256,6 +266,13 @@ class FileWriter final : public ChunkFile {
   std::optional<Segment> TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Moves every write as far as it can go without waiting.
   void Advance();
+
+  // Quotas (file_writer_quota.cc).
+  QuotaNeed NeedOf(uint64_t begin, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // Charges the next write, from `charge` if that suffices. Returns false if `need` is lacking.
+  bool TryCharge(uint64_t begin, uint64_t end, std::optional<Charge>& charge, QuotaNeed& need)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ReleaseCharges() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   // Reserved.
   bool IsUnreserved(uint64_t offset, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -334,6 +351,10 @@ class FileWriter final : public ChunkFile {
   NewestBlockCounts block_counts_ ABSL_GUARDED_BY(mu_);
   RangeLease ranges_ ABSL_GUARDED_BY(mu_);
   bool shares_ ABSL_GUARDED_BY(mu_) = false;  // The last lease that it got was on a range.
+
+  InodeId directory_ ABSL_GUARDED_BY(mu_);  // The file counts there. It is 0 if that is not known.
+  std::list<std::pair<uint64_t, Charge>> charges_ ABSL_GUARDED_BY(mu_);  // Each has its write.
+  ByteRange charged_ ABSL_GUARDED_BY(mu_){};  // The latest writes have paid for these blocks.
 
   // Writes are numbered from 1, and round_end_ <= flush_up_to_ <= last_write_. Writes up to
   // flush_up_to_ are to be sent. A commit is due when those up to round_end_ are acknowledged.

@@ -107,6 +107,47 @@ export interface Metaserver {
   }[];
 }
 
+export interface Subject {
+  kind: 'DIRECTORY'|'USER'|'GROUP';
+  id: Int64;
+  path: string;
+}
+
+export interface QuotaAmount {
+  bytes: Int64;
+  inodes: Int64;
+}
+
+export interface Quota {
+  subject: Subject;
+  limits: {hard: QuotaAmount, soft: QuotaAmount};
+  used: QuotaAmount;
+  state: 'OK'|'NEARLY_FULL'|'IN_GRACE'|'FULL';
+  fullness: number;
+  grace_seconds_left?: Int64;
+}
+
+export interface Sums {
+  allocated_bytes: Int64;
+  files: Int64;
+}
+
+export interface RoomPart {
+  subject: Subject;
+  sums: Sums;
+  depth: number;
+}
+
+export interface RoomUse {
+  total: Sums;
+  directories: RoomPart[];
+  users: RoomPart[];
+  groups: RoomPart[];
+  quotas: Quota[];
+  quota_count: Int64;
+  is_partial: boolean;
+}
+
 export interface Overview {
   led: boolean;
   status: {
@@ -124,6 +165,7 @@ export interface Overview {
   headline?: string;
   advice?: Record<string, string>;
   room_bytes?: Int64;
+  room?: RoomUse;
   graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];

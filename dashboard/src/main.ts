@@ -10,6 +10,7 @@ import {healthPanel, verdict} from './pages/health';
 import {metaserversPage} from './pages/metaservers';
 import {mountsPage} from './pages/mounts';
 import {overviewPage} from './pages/overview';
+import {roomPage} from './pages/room';
 import {topologyPage} from './pages/topology';
 import {badge} from './widgets';
 
@@ -27,6 +28,7 @@ const PAGES: Record<string, () => unknown> = {
   Overview: () => html`${healthPanel(feed)}${overview()}`,
   Copies: withLeader(copiesPage),
   Topology: withLeader((led) => topologyPage(led, feed.events)),
+  Room: withLeader(roomPage),
   Metaservers: () => metaserversPage(feed.latest ?? feed.led),
   Mounts: withLeader(mountsPage),
   Events: () => eventsPage(feed.events),

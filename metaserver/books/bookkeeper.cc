@@ -24,7 +24,8 @@ Status NotKeptYet(const v1::StateRecord& state, std::string_view what, uint64_t 
 
 }  // namespace
 
-Bookkeeper::Bookkeeper(MetadataTransaction& txn) : txn_(txn) {
+Bookkeeper::Bookkeeper(MetadataTransaction& txn, const v1::Command& command)
+    : txn_(txn), quotas_(txn, command) {
   txn.ObserveChanges([this](ChangeSet& changes) { Follow(changes); });
 }
 
@@ -35,11 +36,13 @@ void Bookkeeper::Follow(ChangeSet& changes) {
   FollowNames(changes, txn_);
   for (const InodeChange& change : changes.inodes) sums_.Follow(change);
   if (txn_.state().books().has_names()) feed_.Follow(changes);
+  quotas_.Follow(changes);
 }
 
-void Bookkeeper::Finish(const v1::Time& time) {
-  sums_.Finish();
+Status Bookkeeper::Finish(const v1::Time& time) {
+  RETURN_IF_ERROR(quotas_.Finish(sums_.Finish()));
   feed_.Finish(time);
+  return OkStatus();
 }
 
 Status CheckHasSums(const v1::StateRecord& state) {

@@ -1,9 +1,11 @@
-// Keeps the names of inodes, the sums and the change feed in step with one command (rule M11).
+// Keeps the names of inodes, the sums, the change feed and the quotas in step with one command
+// (rule M11).
 #pragma once
 
 #include "metaserver/books/directory_table.h"
 #include "metaserver/books/feed_writer.h"
 #include "metaserver/books/sums.h"
+#include "metaserver/quotas/quota_keeper.h"
 #include "namespace/rows/transaction.h"
 
 namespace cairn {
@@ -12,13 +14,14 @@ namespace cairn {
 // Thread-compatible.
 class Bookkeeper {
  public:
-  explicit Bookkeeper(MetadataTransaction& txn);
+  Bookkeeper(MetadataTransaction& txn, const v1::Command& command);
   ~Bookkeeper() { txn_.ObserveChanges(nullptr); }
   Bookkeeper(const Bookkeeper&) = delete;
   Bookkeeper& operator=(const Bookkeeper&) = delete;
 
-  // The command has succeeded.
-  void Finish(const v1::Time& time);
+  // The operation has succeeded. The command must be rolled back if a quota refuses it.
+  Status Finish(const v1::Time& time);
+  const v1::QuotaNews& quota_news() const { return quotas_.news(); }
 
  private:
   void Follow(ChangeSet& changes);
@@ -27,6 +30,7 @@ class Bookkeeper {
   DirectoryTable directories_{txn_};
   SumKeeper sums_{txn_, directories_};
   FeedWriter feed_{txn_, directories_};
+  QuotaKeeper quotas_;
 };
 
 // These return kNotSupported before the upgrade is finalized, and then with the progress until the

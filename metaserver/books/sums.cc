@@ -123,7 +123,7 @@ void SumKeeper::AddTo(std::string key, const Amount& amount) {
   sum == Amount() ? txn_.Erase(std::move(key)) : txn_.Put(std::move(key), sum.ToSums());
 }
 
-void SumKeeper::Finish() {
+Amounts SumKeeper::Finish() {
   const auto parent_of = [&](InodeId directory) {
     const v1::FeedDirectory* entry = directories_.Find(directory);
     return InodeId(entry == nullptr ? 0 : entry->parent());
@@ -134,7 +134,7 @@ void SumKeeper::Finish() {
     AddTo(schema::TreeSumsKey(parent_of(directory), directory), amount);
   }
   for (const auto& [owner, amount] : pending_.owners) AddTo(schema::OwnerSumsKey(owner), amount);
-  pending_ = {};
+  return std::exchange(pending_, {});
 }
 
 }  // namespace cairn

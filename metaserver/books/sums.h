@@ -45,8 +45,8 @@ class SumKeeper {
   void Follow(const InodeChange& change);
   // Adds an inode that the count has reached.
   void Count(InodeId inode, const InodeSummary& summary) { pending_.Add(inode, summary); }
-  // Writes the rows.
-  void Finish();
+  // Writes the rows, and returns what it has added to each.
+  Amounts Finish();
 
  private:
   void MoveTree(InodeId directory, InodeId from, InodeId to);

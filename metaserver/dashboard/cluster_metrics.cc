@@ -3,6 +3,8 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/ascii.h"
+
 namespace cairn {
 namespace {
 
@@ -90,6 +92,24 @@ void AddRedundancyMetrics(const v1::Overview& overview, Scrape& scrape) {
               repair.seconds_left());
 }
 
+void AddQuotaMetrics(const v1::RoomUse& room, Scrape& scrape) {
+  Gauges(scrape).Add("cairn_quotas", "Directories, users and groups that have a quota.",
+                     room.quota_count());
+  for (const v1::QuotaStatus& quota : room.quotas()) {
+    const v1::QuotaSubject& subject = quota.subject();
+    const Gauges gauges(
+        scrape, {{"kind", absl::AsciiStrToLower(v1::QuotaSubject::Kind_Name(subject.kind()))},
+                 {"id", std::to_string(subject.id())},
+                 {"path", subject.path()}});
+    gauges.Add("cairn_quota_used_ratio", "The use of a quota, divided by its nearest limit.",
+               quota.fullness());
+    gauges.Add("cairn_quota_used_bytes", "The allocated bytes that count for a quota.",
+               quota.used().bytes());
+    gauges.Add("cairn_quota_used_inodes", "The inodes that count for a quota.",
+               quota.used().inodes());
+  }
+}
+
 }  // namespace
 
 void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
@@ -103,6 +123,7 @@ void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
   cluster.Add("cairn_mounts", "Mounts that have a session.", status.sessions_size());
   AddDiskMetrics(status, scrape);
   AddRedundancyMetrics(overview, scrape);
+  if (overview.has_room()) AddQuotaMetrics(overview.room(), scrape);
 }
 
 }  // namespace cairn

@@ -11,6 +11,7 @@
 #include "metaserver/dashboard/assets.h"
 #include "metaserver/dashboard/cluster_metrics.h"
 #include "metaserver/dashboard/group_health.h"
+#include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_census.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -135,6 +136,7 @@ Result<v1::Overview> Dashboard::FetchOverview() {
   if (!overview || !overview->led()) overview = parts_.overviews->BuildOverview();
   RETURN_IF_ERROR(overview);
   LimitPaths(*overview->mutable_health(), parts_.paths_shown);
+  if (parts_.paths_shown == 0) HideRoomPaths(*overview);
   AddMembers(*overview);
   for (const std::string& origin : Origins()) overview->add_dashboards(origin);
   overview->set_headline(HealthHeadline(overview->health()));
@@ -267,6 +269,7 @@ Probes Dashboard::MakeProbes() {
     if (!overview) return;
     // A follower that has a leader leaves the judgement of the group to it.
     if (!HearsAnotherLeader(overview->group())) AddMembers(*overview);
+    if (parts_.paths_shown == 0) HideRoomPaths(*overview);
     AddMetaserverMetrics(*overview, scrape);
   };
   return {collect, [this] { return CheckReady(); }};

@@ -6,6 +6,7 @@
 #include "metaserver/dashboard/tree_sums.h"
 #include "metaserver/map/cluster_resources.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_search.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
@@ -58,6 +59,9 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   const auto space = ClusterResources(*parts_.state, *parts_.maps, *parts_.registry).CurrentSpace();
   if (space) overview.set_room_bytes(space->available_bytes);
   *overview.mutable_activity() = ListActivity(overview.status(), sessions_.Activity(), servers);
+  if (const auto room = parts_.room != nullptr ? parts_.room->Get() : nullptr) {
+    *overview.mutable_room() = *room;
+  }
   overview.set_led(true);
   return overview;
 }

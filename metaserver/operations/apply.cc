@@ -10,22 +10,28 @@ namespace cairn {
 
 namespace {
 
+v1::Outcome FailedOutcome(const Status& status) {
+  v1::Outcome outcome;
+  outcome.set_code(static_cast<uint32_t>(status.code()));
+  outcome.set_message(status.message());
+  return outcome;
+}
+
 Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
   const Operation::Run run = TraitsOf(command).operation.run;
   if (run == nullptr) {
     return Fail(ErrorCode::kUnimplemented, "a command without an operation this version knows");
   }
-  Bookkeeper books(txn);
+  Bookkeeper books(txn, command);
   ASSIGN_OR_RETURN(v1::Outcome outcome, run(command, txn));
   txn.EndChange(command.time());
-  books.Finish(command.time());
-  return outcome;
-}
-
-v1::Outcome FailedOutcome(const Status& status) {
-  v1::Outcome outcome;
-  outcome.set_code(static_cast<uint32_t>(status.code()));
-  outcome.set_message(status.message());
+  if (const Status kept = books.Finish(command.time()); !kept.ok()) {
+    txn.RollBack();
+    outcome = FailedOutcome(kept);
+    *outcome.mutable_quotas()->mutable_contended() = books.quota_news().contended();
+  } else if (books.quota_news().ByteSizeLong() > 0) {
+    outcome.mutable_quotas()->MergeFrom(books.quota_news());
+  }
   return outcome;
 }
 

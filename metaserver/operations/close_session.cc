@@ -104,6 +104,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
   RETURN_IF_ERROR(EraseReplies(id, txn));
   RETURN_IF_ERROR(EraseDelegation(id, txn));
+  RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(written, txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));
   RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));

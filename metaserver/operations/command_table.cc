@@ -65,6 +65,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     // The room for these changes was checked when the session got its delegation.
     case C::kCommitChanges:     return {{CommitChanges, kDelegationsVersion, kNone},
                                         &c.commit_changes().id()};
+    // A session has one small row for each quota, and without it could not even overwrite a file.
+    case C::kChangeAllowances:  return {{ChangeAllowances, kBooksClusterVersion, kNone}};
 
     // These free room.
     case C::kCloseSession:      return {{CloseSession, 1, kNone}};
@@ -90,6 +92,7 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kActivateGroups:    return {{ActivateGroups, 1, kNone}};
     case C::kSetPool:           return {{SetPool, 1, kNone}};
     case C::kSetServer:         return {{SetServer, 1, kNone}};
+    case C::kSetQuota:          return {{SetQuota, kBooksClusterVersion, kNone}};
     case C::kSetExport:         return {{SetExport, kExportsVersion, kNone}};
     case C::kRemoveExport:      return {{RemoveExport, kExportsVersion, kNone}};
     case C::kSetSettings:       return {{SetSettings, VersionFor(c.set_settings()), kNone}};

@@ -24,6 +24,12 @@ Result<v1::Outcome> SetExport(const v1::Command& command, MetadataTransaction& t
 Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> KeepBooks(const v1::Command& command, MetadataTransaction& txn);
 
+// Quotas.
+Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& txn);
+// If allowances are in the way, it changes nothing, and its outcome has kBusy and names them.
+Result<v1::Outcome> ChangeAllowances(const v1::Command& command, MetadataTransaction& txn);
+Status EraseAllowances(SessionId session, MetadataTransaction& txn);
+
 // Locks. Grant, refusal, wait and cancel are all commands (rule L8). Each tells in Outcome.woken
 // whose requests wait no longer because of it: session and sequence, one after the other.
 Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn);

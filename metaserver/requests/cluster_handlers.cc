@@ -1,6 +1,8 @@
 // What mounts ask about the cluster: its map and its room.
 #include <algorithm>
+#include <memory>
 
+#include "metaserver/quotas/quota_status.h"
 #include "metaserver/requests/pipeline.h"
 #include "namespace/rows/rows.h"
 
@@ -35,6 +37,14 @@ void HandleStatFs(const HandlerParts& parts,
   response.set_total_bytes(space->total_bytes);
   response.set_available_bytes(space->available_bytes);
   response.set_inodes(state->inode_count());
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  const InodeId inode(call.request().quotas_of());
+  // A file that is out of reach, as a removed one is, still has the cluster's figures.
+  const Result<v1::InodeRecord> record = LoadInode(*view, inode);
+  if (record && parts.authorizer.Reaches(*view, call.principal(), *record).value_or(false)) {
+    const Status shown = ShowQuotasAsSpace(*view, *record, parts.state.Now(), response);
+    if (!shown.ok()) return call.Fail(shown);
+  }
   call.Reply(response);
 }
 

@@ -294,8 +294,10 @@ bool DelegationGrants::MayDelegate(const Asker& asker) const {
                       asker.principal.confinement().export_rule().read_only())) {
     return false;
   }
-  const uint32_t rules_in_force = is_confined ? kConfinementRules : kBasicRules;
+  uint32_t rules_in_force = is_confined ? kConfinementRules : kBasicRules;
+  if (state->books().quotas().count() > 0) rules_in_force = kQuotaRules;
   if (sessions_.KnownRules(asker.session) < rules_in_force) return false;
+  if (is_confined && quotas_.IsOverdrawn(asker.session)) return false;
   return state_.HasRoomFor((leases_.CountDelegations(asker.session) + 1) * kRoomPerDelegation);
 }
 

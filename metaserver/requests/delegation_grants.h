@@ -9,6 +9,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "metaserver/access/authorizer.h"
+#include "metaserver/quotas/quota_watch.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/session_table.h"
@@ -25,8 +26,12 @@ class DelegationGrants {
   };
 
   DelegationGrants(ReplicatedState& state, SessionTable& sessions, LeaseTable& leases,
-                   const Authorizer& authorizer)
-      : state_(state), sessions_(sessions), leases_(leases), authorizer_(authorizer) {}
+                   const Authorizer& authorizer, QuotaWatch& quotas)
+      : state_(state),
+        sessions_(sessions),
+        leases_(leases),
+        authorizer_(authorizer),
+        quotas_(quotas) {}
 
   // Returns whether the cluster's version, its room and the rules that the mount knows allow a
   // delegation.
@@ -60,6 +65,7 @@ class DelegationGrants {
   SessionTable& sessions_;
   LeaseTable& leases_;
   const Authorizer& authorizer_;
+  QuotaWatch& quotas_;
 };
 
 // What a new leader must take as delegated.

@@ -1,9 +1,10 @@
-// The service Files: the change feed, sums, and where the chunks of a file lie.
+// The service Files: the change feed, sums, quotas, and where the chunks of a file lie.
 #include <memory>
 
 #include "cairn/v1/files.pb.h"
 #include "metaserver/books/change_feed.h"
 #include "metaserver/books/usage.h"
+#include "metaserver/quotas/quota_status.h"
 #include "metaserver/requests/pipeline.h"
 #include "permissions/access.h"
 
@@ -36,6 +37,12 @@ void HandleGetUsage(const HandlerParts& parts,
   sees_all&& call.request().first() == 0 ? parts.leases.RecallAllDelegations(answer) : answer();
 }
 
+void HandleGetQuotas(const HandlerParts& parts,
+                     const PendingRequest<v1::GetQuotasRequest, v1::GetQuotasResponse>& call) {
+  const bool sees_all = !call.principal().is_confined() && IsRoot(call.request().caller());
+  call.Finish(ReadQuotas(*parts.state.View(), call.request(), sees_all, parts.state.Now()));
+}
+
 void HandleLocate(const HandlerParts& parts,
                   const PendingRequest<v1::LocateRequest, v1::WhereResponse>& call) {
   v1::WhereResponse where;
@@ -48,6 +55,7 @@ void HandleLocate(const HandlerParts& parts,
 void RegisterFilesHandlers(RequestPipeline& pipeline) {
   pipeline.Serve(v1::FILES_READ_CHANGES, Effect::kQuery, HandleReadChanges);
   pipeline.Serve(v1::FILES_GET_USAGE, Effect::kQuery, HandleGetUsage);
+  pipeline.Serve(v1::FILES_GET_QUOTAS, Effect::kQuery, HandleGetQuotas);
   pipeline.Serve(v1::FILES_LOCATE, Effect::kQuery, HandleLocate);
 }
 

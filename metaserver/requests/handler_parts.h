@@ -24,6 +24,7 @@ struct HandlerParts {
   const ClusterSpace& space;
   PlacementGroups& groups;
   Authorizer& authorizer;
+  QuotaWatch& quotas;
   Proposer& proposer;
   EntryReplies& replies;
   TokenGrants& tokens;

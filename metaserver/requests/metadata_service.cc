@@ -10,16 +10,18 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
                                  PlacementGroups& groups, TokenIssuer& issuer)
     : follower_(state, sessions, leases),
       authorizer_(state, sessions, issuer),
-      proposer_(state, notices, leases),
+      quotas_(state, sessions, notices, leases),
+      proposer_(state, notices, leases, quotas_),
       replies_(state, leases, proposer_, follower_.removed()),
       tokens_(sessions, authorizer_, issuer),
       orphans_(state, sessions, leases, proposer_, replies_),
       keeper_(state, sessions, notices, leases, follower_, proposer_),
-      grants_(state, sessions, leases, authorizer_),
+      grants_(state, sessions, leases, authorizer_, quotas_),
       batches_(state, leases, authorizer_),
       feed_(std::make_unique<ChangeFeed>(state)),
-      parts_{state,    sessions, notices,  leases,  space,   groups,   authorizer_,   proposer_,
-             replies_, tokens_,  orphans_, keeper_, grants_, batches_, loss_reports_, *feed_} {}
+      parts_{state,       sessions, notices,   leases,        space,   groups,
+             authorizer_, quotas_,  proposer_, replies_,      tokens_, orphans_,
+             keeper_,     grants_,  batches_,  loss_reports_, *feed_} {}
 
 MetadataService::~MetadataService() {
   feed_->Stop();
@@ -35,6 +37,7 @@ void MetadataService::Register(Dispatcher& dispatcher) const {
   RegisterLookupHandlers(pipeline);
   RegisterNameHandlers(pipeline);
   RegisterOpenHandlers(pipeline);
+  RegisterQuotaHandlers(pipeline);
   RegisterRemovalHandlers(pipeline);
   RegisterSessionHandlers(pipeline);
   RegisterWriteHandlers(pipeline);

@@ -26,6 +26,7 @@ class MetadataService {
  private:
   ChangeFollower follower_;
   Authorizer authorizer_;
+  QuotaWatch quotas_;
   Proposer proposer_;
   EntryReplies replies_;
   TokenGrants tokens_;

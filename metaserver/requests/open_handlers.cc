@@ -157,12 +157,18 @@ void CreateOrOpen(const HandlerParts& parts, const CreateCall& call, int tries_l
   {
     // A retry must hear of its own success, and not of the file that it finds there.
     const std::unique_ptr<ReadView> view = parts.state.View();
-    const Result<InodeId> existing =
-        HasReply(*view, command) ? InodeId() : FindExisting(*view, request);
+    const bool is_retry = HasReply(*view, command);
+    const Result<InodeId> existing = is_retry ? InodeId() : FindExisting(*view, request);
     if (!existing) return call.Fail(existing.error());
     if (*existing != InodeId()) {
       return OpenAndReply(parts, call, OpenOf(request, *existing, request.flags()));
     }
+    // A new file comes with its write lease.
+    const Status admitted = is_retry
+                                ? OkStatus()
+                                : parts.quotas.AdmitWriter(
+                                      call.session(), InodeId(request.parent()), &request.caller());
+    if (!admitted.ok()) return call.Fail(admitted);
   }
   const auto reply = [&parts, call, tries_left](Result<v1::EntryResponse> entry) {
     const bool has_raced = !entry && entry.error().code() == ErrorCode::kBusy;

@@ -70,8 +70,12 @@ class RequestPipeline {
   static std::vector<InodeId> InodesNamedBy(const ReadView& view, const CommandTargets& targets);
   template <typename Request>
   static std::vector<InodeId> InodesReadBy(const ReadView& view, const Request& request) {
-    // A watcher reads only what is committed, and so disturbs no mount.
-    if constexpr (std::is_same_v<Request, v1::ReadChangesRequest>) return {};
+    // These read only what is committed, and so disturb no mount.
+    if constexpr (std::is_same_v<Request, v1::ReadChangesRequest> ||
+                  std::is_same_v<Request, v1::FindQuotasRequest> ||
+                  std::is_same_v<Request, v1::TakeAllowancesRequest>) {
+      return {};
+    }
     return InodesNamedBy(view, TargetsIn(request));
   }
   static std::vector<InodeId> InodesReadBy(const ReadView& view,
@@ -136,6 +140,7 @@ void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);
 void RegisterNameHandlers(RequestPipeline& pipeline);
 void RegisterOpenHandlers(RequestPipeline& pipeline);
+void RegisterQuotaHandlers(RequestPipeline& pipeline);
 void RegisterRemovalHandlers(RequestPipeline& pipeline);
 void RegisterSessionHandlers(RequestPipeline& pipeline);
 void RegisterWriteHandlers(RequestPipeline& pipeline);

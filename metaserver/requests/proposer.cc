@@ -17,11 +17,15 @@ void Proposer::RecallAndPropose(SessionId session, v1::Command command, Done don
 }
 
 void Proposer::Propose(v1::Command command, Done done, LeaseTable::Change change) {
-  state_.Propose(std::move(command), [this, done = std::move(done),
+  const v1::RequestId* id = TraitsOf(command).request_id;
+  const SessionId session(id == nullptr ? 0 : id->session());
+  state_.Propose(std::move(command), [this, session, done = std::move(done),
                                       change = std::move(change)](Result<v1::Outcome> outcome) {
     if (outcome) TellWoken(*outcome);
+    if (outcome && outcome->has_quotas()) quotas_.Follow(session, *outcome);
     if (outcome && outcome->code() != 0) {
-      outcome = Fail(Status(static_cast<ErrorCode>(outcome->code()), outcome->message()));
+      const auto code = static_cast<ErrorCode>(outcome->code());
+      outcome = Fail(quotas_.Translate(session, Status(code, outcome->message())));
     }
     done(outcome);
   });

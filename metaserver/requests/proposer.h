@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "metaserver/quotas/quota_watch.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/notices.h"
@@ -15,8 +16,8 @@ class Proposer {
   // The error of an outcome comes as an error of the result.
   using Done = std::function<void(const Result<v1::Outcome>&)>;
 
-  Proposer(ReplicatedState& state, Notices& notices, LeaseTable& leases)
-      : state_(state), notices_(notices), leases_(leases) {}
+  Proposer(ReplicatedState& state, Notices& notices, LeaseTable& leases, QuotaWatch& quotas)
+      : state_(state), notices_(notices), leases_(leases), quotas_(quotas) {}
 
   // Proposes when no other session has a lease on the inodes that the command names. None gets one
   // until `done` has returned.
@@ -32,6 +33,7 @@ class Proposer {
   ReplicatedState& state_;
   Notices& notices_;
   LeaseTable& leases_;
+  QuotaWatch& quotas_;
 };
 
 }  // namespace cairn

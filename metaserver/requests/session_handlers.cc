@@ -20,6 +20,10 @@ using ListenCall = PendingRequest<v1::ListenRequest, v1::ListenResponse>;
 constexpr Duration kLongestListen = std::chrono::seconds(5);
 constexpr int kMostEvicted = 1000;
 
+bool IsNearFull(const HandlerParts& parts, SessionId session) {
+  return parts.space.NearFull() || parts.quotas.WritesNearLimit(session);
+}
+
 void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, SessionId session,
                        ClaimedFiles files) {
   const std::unique_ptr<ReadView> view = parts.state.View();
@@ -38,7 +42,8 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
     *response.mutable_export_rule() = *rule;
   }
   response.set_cluster_id(state->cluster_id());
-  response.set_near_full(parts.space.NearFull());
+  if (state->books().has_quotas()) *response.mutable_quotas() = state->books().quotas();
+  response.set_near_full(IsNearFull(parts, session));
   *response.mutable_now() = parts.state.Now();
   response.set_life_ms(static_cast<uint32_t>(timing::kSessionLife / std::chrono::milliseconds(1)));
   LOG_INFO("session opened session={} host={} mount={}", session, call.request().host(),
@@ -112,7 +117,7 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
   }
   v1::RenewSessionResponse response;
   response.set_reclaim(!parts.sessions.IsReclaimed(session));
-  response.set_near_full(parts.space.NearFull());
+  response.set_near_full(IsNearFull(parts, session));
   *response.mutable_now() = parts.state.Now();
   if (request.has_loss()) return RecordLoss(parts, call, std::move(response));
   call.Reply(response);
@@ -134,10 +139,11 @@ void HandleCloseSession(
 void FinishListen(const HandlerParts& parts, const ListenCall& call, v1::ListenResponse news) {
   const SessionId session = call.session();
   news.set_reclaim(!parts.sessions.IsReclaimed(session));
-  news.set_near_full(parts.space.NearFull());
+  news.set_near_full(IsNearFull(parts, session));
   news.set_may_delegate(parts.grants.MayDelegate({call.principal(), session}));
   const Result<v1::StateRecord> state = LoadState(*parts.state.View());
   if (state) news.set_cluster_version(ClusterVersionFrom(state->cluster_version()));
+  if (state && state->books().has_quotas()) *news.mutable_quotas() = state->books().quotas();
   // What an ordinary user may do with a file depends on its being registered as open.
   if (!call.principal().is_local_user() && news.cluster_version() >= kSmallFilesClusterVersion) {
     news.set_may_open_under_lease(parts.leases.AllowOpens(session));

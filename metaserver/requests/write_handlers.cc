@@ -83,6 +83,8 @@ void HandleExtend(const HandlerParts& parts, const ExtendCall& call) {
   const InodeId inode(request.inode());
   Status status = parts.authorizer.CheckWriter(call.principal(), session, inode, request.token());
   if (status.ok()) status = CheckWriteRange(request);
+  // A request for chunks has bytes that are accepted already (rule Q2).
+  if (status.ok() && !request.has_chunks()) status = parts.quotas.AdmitWriter(session, inode);
   if (!status.ok()) return call.Fail(status);
 
   if (request.has_range() && request.holds_ranges()) {
@@ -118,6 +120,7 @@ void HandleCommitWrite(const HandlerParts& parts,
   const auto reply = [=, &parts](const Result<v1::Outcome>& outcome) {
     if (!outcome) return call.Fail(outcome.error());
     if (call.request().last()) parts.leases.StopWriting(session, inode);
+    if (!TellsOnlyOfReading(call.request())) parts.quotas.AfterCommit(session, inode);
     call.Finish(CheckEntryIsOf(inode, call.request().id(),
                                parts.replies.LeasedEntry(session, InodeId(outcome->inode()))));
   };

@@ -11,6 +11,7 @@
 #include "metaserver/diagnosis/disk_status.h"
 #include "metaserver/diagnosis/health.h"
 #include "metaserver/locks/lock_listing.h"
+#include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_census.h"
 #include "metaserver/search/where.h"
 #include "metaserver/service/cluster_birth.h"
@@ -50,6 +51,7 @@ class AdminService {
 
  private:
   std::vector<v1::HealthItem> JudgeCertificates(const MapSnapshot& map) const;
+  std::vector<v1::HealthItem> JudgeQuotas() const;
   Status AddRows(const ReadView& view, v1::GetStatusResponse& response);
 
   AdminServiceParts parts_;
@@ -120,6 +122,13 @@ std::vector<v1::HealthItem> AdminService::JudgeCertificates(const MapSnapshot& m
   return DiagnoseCertificates(all, parts_.clock->WallNow());
 }
 
+std::vector<v1::HealthItem> AdminService::JudgeQuotas() const {
+  const Result<v1::StateRecord> state = LoadState(*parts_.state->View());
+  if (parts_.room == nullptr || !state || state->books().quotas().count() == 0) return {};
+  const std::shared_ptr<const v1::RoomUse> room = parts_.room->Get();
+  return room == nullptr ? std::vector<v1::HealthItem>() : DiagnoseQuotas(*room);
+}
+
 Result<v1::GetHealthResponse> AdminService::GetHealth() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   v1::GetHealthResponse response;
@@ -134,6 +143,7 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   for (v1::HealthItem& item : DiagnoseLostWrites(*parts_.state->View(), parts_.clock->WallNow())) {
     *response.add_items() = std::move(item);
   }
+  for (v1::HealthItem& item : JudgeQuotas()) *response.add_items() = std::move(item);
   if (!parts_.troubles) return response;
   for (v1::HealthItem& item : DiagnoseMounts(*parts_.state->View(), parts_.troubles())) {
     *response.add_items() = std::move(item);

@@ -20,6 +20,7 @@
 namespace cairn {
 
 class FileCensus;
+class RoomCensus;
 
 // Everything must outlive the dispatcher's use.
 struct AdminServiceParts {
@@ -40,6 +41,7 @@ struct AdminServiceParts {
   const TlsContext* tls = nullptr;  // null: certificates are not judged
   std::function<MountCertificates()> mount_certificates = nullptr;
   FileCensus* census = nullptr;  // null: health names no files
+  RoomCensus* room = nullptr;    // null: quotas are not judged
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

@@ -30,7 +30,14 @@ std::optional<Notices::Delivery> Notices::Deliver(Mailbox& mailbox, bool anyhow)
     *news.add_recalls() = told.recall;
   }
   for (const uint64_t sequence : std::exchange(mailbox.locks, {})) news.add_locks(sequence);
-  if (!anyhow && news.recalls().empty() && news.locks().empty()) return std::nullopt;
+  for (const uint64_t quota : std::exchange(mailbox.allowances, {})) {
+    news.add_recalled_allowances(quota);
+  }
+  if (mailbox.announcement == Announcement::kDue) {
+    mailbox.announcement = Announcement::kSent;
+  } else if (!anyhow && news.ByteSizeLong() == 0) {
+    return std::nullopt;
+  }
   Listener listener = *std::move(mailbox.listener);
   mailbox.listener.reset();
   return Delivery(std::move(listener), std::move(news));
@@ -47,6 +54,7 @@ void Notices::Listen(SessionId session, Duration patience, Listener listener) {
     mailbox.last_heard = clock_.Now();
     mailbox.until = mailbox.last_heard + patience;
     mailbox.gone_since.reset();
+    if (mailbox.announcement == Announcement::kSent) mailbox.announcement = Announcement::kHeard;
     now = Deliver(mailbox, patience == Duration::zero());
   }
   if (!now) on_due_(patience);
@@ -82,6 +90,47 @@ void Notices::LockDecided(SessionId session, uint64_t sequence) {
     delivery = Deliver(mailbox, false);
   }
   Answer(std::move(delivery));
+}
+
+void Notices::RecallAllowance(SessionId session, uint64_t quota) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const auto found = mailboxes_.find(session);
+  if (found == mailboxes_.end()) return;
+  found->second.allowances.insert(quota);
+  std::optional<Delivery> delivery = Deliver(found->second, false);
+  lock.Release();
+  Answer(std::move(delivery));
+}
+
+void Notices::Announce(SessionId session) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const auto found = mailboxes_.find(session);
+  if (found == mailboxes_.end()) return;
+  found->second.announcement = Announcement::kDue;
+  std::optional<Delivery> delivery = Deliver(found->second, false);
+  lock.Release();
+  Answer(std::move(delivery));
+}
+
+void Notices::AnnounceToAll() {
+  for (const SessionId session : Listeners()) Announce(session);
+}
+
+size_t Notices::CountUnaware() const {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  return static_cast<size_t>(std::ranges::count_if(mailboxes_, [&](const auto& each) {
+    return each.second.announcement != Announcement::kHeard && !each.second.gone_since &&
+           now - each.second.last_heard < timing::kMountLeaseEnded;
+  }));
+}
+
+std::vector<SessionId> Notices::Listeners() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<SessionId> sessions;
+  sessions.reserve(mailboxes_.size());
+  for (const auto& [session, mailbox] : mailboxes_) sessions.push_back(session);
+  return sessions;
 }
 
 std::optional<Duration> Notices::SilentFor(SessionId session) const {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -42,6 +43,13 @@ class Notices {
   void Answered(SessionId session, uint64_t recall);
   // A Lock request of the session that waited is decided.
   void LockDecided(SessionId session, uint64_t sequence);
+  void RecallAllowance(SessionId session, uint64_t quota);
+  // Something has changed that every reply tells, so the next one is not to wait.
+  void Announce(SessionId session);
+  void AnnounceToAll();
+  // Counts the sessions that still listen, and have not asked again since such a reply.
+  size_t CountUnaware() const;
+  std::vector<SessionId> Listeners() const;
 
   // Since the session last listened; nullopt: it never did.
   std::optional<Duration> SilentFor(SessionId session) const;
@@ -62,6 +70,7 @@ class Notices {
     v1::Recall recall;
     BootTime at{};
   };
+  enum class Announcement : uint8_t { kHeard, kDue, kSent };
   struct Mailbox {
     std::optional<Listener> listener;
     BootTime until{};  // of the listener
@@ -69,6 +78,8 @@ class Notices {
     std::optional<BootTime> gone_since;
     std::map<uint64_t, Told> recalls;  // by number
     std::vector<uint64_t> locks;
+    std::set<uint64_t> allowances;
+    Announcement announcement = Announcement::kHeard;
   };
   using Delivery = std::pair<Listener, v1::ListenResponse>;
 

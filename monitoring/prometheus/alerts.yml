@@ -221,6 +221,20 @@ groups:
         annotations:
           summary: "Some data waits for servers that are starting."
           description: "Wait, and start the servers that the text names if they do not start by themselves."
+      - alert: CairnQuotaFull
+        expr: max by (job) (cairn_health_items{code="QUOTA_FULL"}) > 0
+        for: 5m
+        labels: {code: QUOTA_FULL, severity: warning}
+        annotations:
+          summary: "A quota is used up."
+          description: "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"
+      - alert: CairnQuotaNearlyFull
+        expr: max by (job) (cairn_health_items{code="QUOTA_NEARLY_FULL"}) > 0
+        for: 15m
+        labels: {code: QUOTA_NEARLY_FULL, severity: warning}
+        annotations:
+          summary: "A quota is nearly used up."
+          description: "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"
       - alert: CairnRestorePending
         expr: max by (job) (cairn_health_items{code="RESTORE_PENDING"}) > 0
         for: 15m

@@ -95,6 +95,7 @@ v1::EntryResponse EntryOf(v1::InodeRecord inode) {
   v1::EntryResponse response;
   response.mutable_attributes()->Swap(inode.mutable_attributes());
   if (!inode.has_file()) return response;
+  response.set_directory(inode.parent());
   auto cuts = KnownCuts(inode);
   response.mutable_file()->Swap(inode.mutable_file());
   response.mutable_file()->mutable_cuts()->Swap(&cuts);

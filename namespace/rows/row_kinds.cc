@@ -40,6 +40,9 @@ constexpr RowKind kRowKinds[] = {
     {'A',      8,       false, true,   MountCopy::kNone},     // sums of an owner
     {'N',      16,      true,  true,   MountCopy::kNone},     // further name of an inode
     {'F',      8,       false, false,  MountCopy::kNone},     // events of the feed
+    {'Q',      8,       false, true,   MountCopy::kNone},     // quota
+    {'a',      16,      false, false,  MountCopy::kNone},     // allowance of a session
+    {'H',      8,       false, false,  MountCopy::kNone},     // all allowances of a quota
 };
 // clang-format on
 

@@ -48,6 +48,18 @@ std::string NameKey(InodeId inode, InodeId directory, std::string_view name) {
 std::string FeedKey(uint64_t revision) {
   return NumberKey('F', revision);
 }
+std::string QuotaKey(QuotaId quota) {
+  return NumberKey('Q', quota.value);
+}
+std::string AllowancePrefix(SessionId session) {
+  return NumberKey('a', session.value);
+}
+std::string AllowanceKey(SessionId session, QuotaId quota) {
+  return AllowancePrefix(session).append(NumberValue(quota.value));
+}
+std::string HeldKey(QuotaId quota) {
+  return NumberKey('H', quota.value);
+}
 std::string OrphanKey(InodeId inode) {
   return NumberKey('o', inode.value);
 }

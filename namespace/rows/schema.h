@@ -28,6 +28,9 @@
 //   A <kind:4> <id:4>                  Sums of a user (kind 0) or a group (kind 1)
 //   N <inode:8> <directory:8> <name>   empty: a name that the inode's row does not hold
 //   F <revision:8>                     FeedBlock whose last event has this revision
+//   Q <quota:8>                        QuotaRecord
+//   a <session:8> <quota:8>            AllowanceRecord
+//   H <quota:8>                        HeldRecord: the sum of those
 #pragma once
 
 #include <cstdint>
@@ -37,6 +40,7 @@
 
 #include "common/ids.h"
 #include "common/status.h"
+#include "namespace/quota_id.h"
 
 namespace cairn::schema {
 
@@ -89,6 +93,10 @@ std::string OwnerSumsKey(uint64_t owner);
 std::string NameKey(InodeId inode, InodeId directory, std::string_view name);
 std::string NamePrefix(InodeId inode);
 std::string FeedKey(uint64_t revision);
+std::string QuotaKey(QuotaId quota);
+std::string AllowanceKey(SessionId session, QuotaId quota);
+std::string AllowancePrefix(SessionId session);
+std::string HeldKey(QuotaId quota);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
@@ -112,5 +120,6 @@ inline constexpr std::string_view kDelegationPrefix = "w";
 inline constexpr std::string_view kTreeSumsPrefix = "U";
 inline constexpr std::string_view kOwnerSumsPrefix = "A";
 inline constexpr std::string_view kFeedPrefix = "F";
+inline constexpr std::string_view kQuotaPrefix = "Q";
 
 }  // namespace cairn::schema

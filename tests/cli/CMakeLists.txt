@@ -14,6 +14,7 @@ cairn_test(cli_test
     mounts/umount_helper_test.cc
     output/output_test.cc output/progress_line_test.cc output/progress_report_test.cc
     output/quantities_test.cc output/verb_progress_test.cc
+    quotas/quota_limits_test.cc
     repair/repair_text_test.cc repair/repair_verbs_test.cc repair/scrub_verbs_test.cc
     setup/cluster_birth_test.cc setup/cluster_init_test.cc setup/config_verbs_test.cc
     tls/certificates_test.cc tls/tls_verbs_test.cc

@@ -143,7 +143,7 @@ TEST_F(RuleL1Sleep, AFileThatIsGoneOrForbiddenStaysDead) {
     RequireOk(cluster_.metadata().Call<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES, chmod));
   });
   // A change that was sent on the broken connection would not be repeated.
-  ASSERT_THAT(mount_->Space(), IsOk());
+  ASSERT_THAT(mount_->Space(kRootInode), IsOk());
   Close(Synced("removed"));
   for (const OpenFilePtr& file : {removed, unnamed, forbidden}) ExpectToBeDead(file);
   EXPECT_EQ(Read(allowed, 0, 6), "before");

@@ -79,6 +79,12 @@ cairn_cluster_test(old_image_quick ci SCRIPT old_image CASES a_restore_is_the_wa
 cairn_cluster_test(operator_messages full)
 cairn_cluster_test(power_cut full)
 cairn_cluster_test(prometheus full)
+cairn_cluster_test(quota full)
+cairn_cluster_test(quota_quick ci SCRIPT quota
+                   CASES every_call_that_takes_room_is_refused_itself_and_all_others_work
+                         creates_stay_in_the_queue_and_end_at_the_limit
+                         moves_links_and_owners_are_judged_with_what_is_still_buffered
+                         the_verbs_name_what_is_wrong_and_the_manual_is_true)
 cairn_cluster_test(quickstart full)
 cairn_cluster_test(ranges full)
 cairn_cluster_test(remount full)

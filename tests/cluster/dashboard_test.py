@@ -19,7 +19,7 @@ from harness import cluster, main, run, wait_until
 from http_pages import get_json, origins
 from monitoring_test import MEBIBYTE, store
 
-PAGES = ["Overview", "Copies", "Topology", "Metaservers", "Mounts", "Events"]
+PAGES = ["Overview", "Copies", "Topology", "Room", "Metaservers", "Mounts", "Events"]
 MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
 
 

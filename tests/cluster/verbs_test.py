@@ -39,6 +39,10 @@ du {mount}
 du {mount} --users
 watch {mount} --since 0 --only created --no-follow
 feed --keep 128M
+quota set --user 54321 --bytes 10G
+quota ls
+quota show {mount} --user 54321
+quota rm --user 54321
 top --once ~
 log level chunk1 debug --for 1m
 where {mount}/file

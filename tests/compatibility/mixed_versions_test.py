@@ -13,11 +13,13 @@ import threading
 from released import NEW, NEW_VERSION, RELEASES, can_be_built, old_programs, version_of
 from harness import main, wait_until
 from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
+from quota_race import PIECE, race
 from sample_tree import assert_tree, describe, make_tree, pattern, write
 
 RELEASE = next(release for release in RELEASES if release.name == sys.argv[1])
 OLD_VERSION = version_of(RELEASE)
 STORED = (RELEASE / "tree.txt").read_text().splitlines()
+FILE_BUFFER_BYTES = 64 << 20
 
 
 @contextlib.contextmanager
@@ -174,6 +176,19 @@ def after_finalizing_old_servers_are_refused_and_old_clients_are_not():
                                f"this chunkserver supports only version {OLD_VERSION}")
 
 
+def an_old_mount_passes_a_quota_by_at_most_its_buffer():
+    with mixed_cluster() as cluster:
+        cluster.open_stored(RELEASE)
+        refused = cluster.cairn("quota", "set", "--user", 1, "--bytes", "1G", check=False)
+        assert refused.returncode != 0 and "cairn upgrade finalize" in refused.stderr, refused
+        mounts = [cluster.mount_with(each) for each in (NEW, NEW, NEW, old_programs(RELEASE))]
+        cluster.upgrade("finalize")
+        wait_until(lambda: cluster.cairn("quota", "ls", check=False).returncode == 0, 60, "sums")
+        used, errors = race(cluster, mounts, 1024, lambda: cluster.kill("meta", cluster.leader()))
+        assert errors == ["EDQUOT"] * 3 + ["ENOSPC"]
+        assert 0.99 * 1024 * PIECE <= used <= 1024 * PIECE + FILE_BUFFER_BYTES
+
+
 def a_cluster_with_an_old_founder_begins_at_its_version():
     with mixed_cluster() as cluster:
         cluster.write_files()
@@ -193,4 +208,5 @@ if __name__ == "__main__":
     del sys.argv[1]
     main(a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
          after_finalizing_old_servers_are_refused_and_old_clients_are_not,
+         an_old_mount_passes_a_quota_by_at_most_its_buffer,
          a_cluster_with_an_old_founder_begins_at_its_version)

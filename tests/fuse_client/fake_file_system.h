@@ -98,7 +98,7 @@ class FakeFileSystem : public MountedFileSystem {
   Status FsyncDirectory(InodeId) override { return OkStatus(); }
   void Release(OpenFilePtr) override {}
   void SetKernelCache(KernelCache*) override {}
-  Result<FileSystemSpace> Space() override { return FileSystemSpace(); }
+  Result<FileSystemSpace> Space(InodeId) override { return FileSystemSpace(); }
   Status FlushAll(Deadline) override { return OkStatus(); }
   FileLocks& locks() override { return locks_; }
 

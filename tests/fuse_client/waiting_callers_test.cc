@@ -24,7 +24,7 @@ using WaitingCallersTest = PlayedMountTest;
 // Whoever asks for its space waits until let go.
 class StuckFileSystem : public FakeFileSystem {
  public:
-  Result<FileSystemSpace> Space() override {
+  Result<FileSystemSpace> Space(InodeId) override {
     entered_.release();
     let_go_.wait();
     return FileSystemSpace();

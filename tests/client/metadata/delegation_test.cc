@@ -466,7 +466,8 @@ TEST_F(DelegationTest, AFileWhoseContentsWereLostReplacesNoOtherAndShowsWhatIsCo
   ASSERT_THAT(mount_->Flush(open), IsOk());
   mount_->Release(std::move(open));
   ASSERT_THAT(Evict(session), IsOk());
-  ASSERT_THAT(mount_->Space(), IsOk());  // It sends the queue, and so finds the session gone.
+  ASSERT_THAT(mount_->Space(kRootInode),
+              IsOk());  // It sends the queue, and so finds the session gone.
   EXPECT_TRUE(mount_->ResumeChanges());
 
   EXPECT_THAT(mount_->Rename(root_, top_, "temporary", top_, "final", 0),
@@ -482,7 +483,7 @@ TEST_F(DelegationTest, RuleL13NoRemovalAndNoFsyncOvertakesALostCopy) {
   ASSERT_THAT(mount_->Fsync(original), IsOk());
   WriteFile(*mount_, top_, "b", "precious");
   ASSERT_THAT(Evict(original->session), IsOk());
-  ASSERT_THAT(mount_->Space(), IsOk());
+  ASSERT_THAT(mount_->Space(kRootInode), IsOk());
   for (int tries = 0; tries < 3; ++tries) {
     EXPECT_THAT(mount_->FsyncDirectory(kRootInode), StatusIs(ErrorCode::kIoError));
     EXPECT_THAT(mount_->Unlink(root_, source, "a"), StatusIs(ErrorCode::kIoError));
@@ -502,7 +503,7 @@ TEST_F(DelegationTest, RuleL13QueuedOpensAndLocksAreNoLoss) {
   EXPECT_EQ(ReadFile(*mount_, top_, "f"), "safe");
   ASSERT_THAT(Lock(*mount_, file, 1, FileLock::Type::kShared), IsOk());
   ASSERT_THAT(Evict(file->session), IsOk());
-  ASSERT_THAT(mount_->Space(), IsOk());
+  ASSERT_THAT(mount_->Space(kRootInode), IsOk());
   EXPECT_THAT(mount_->MakeDirectory(root_, top_, "later", 0755), IsOk());
   EXPECT_THAT(mount_->FsyncDirectory(top_), IsOk());
   mount_->Release(file);
@@ -513,7 +514,7 @@ TEST_F(DelegationTest, AnFsyncOfAFileReportsThatItsRenameWasLost) {
   ASSERT_THAT(mount_->Fsync(open), IsOk());
   ASSERT_THAT(mount_->Rename(root_, top_, "old", top_, "new", 0), IsOk());
   ASSERT_THAT(Evict(open->session), IsOk());
-  ASSERT_THAT(mount_->Space(), IsOk());
+  ASSERT_THAT(mount_->Space(kRootInode), IsOk());
   EXPECT_THAT(mount_->Fsync(open), StatusIs(ErrorCode::kIoError));
   mount_->Release(std::move(open));
 }

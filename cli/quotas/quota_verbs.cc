@@ -1,0 +1,273 @@
+// `cairn quota set`, `rm`, `ls` and `show`.
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "cairn/v1/files.pb.h"
+#include "cli/connection/admin_client.h"
+#include "cli/files/mount_caller.h"
+#include "cli/files/owner_names.h"
+#include "cli/output/quantities.h"
+#include "cli/quotas/quota_limits.h"
+#include "cli/quotas/quota_text.h"
+#include "cli/verb.h"
+#include "common/backoff.h"
+#include "common/mount_table.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr uint32_t kQuotasPerPage = 1000;
+
+struct QuotaOptions {
+  ClusterOptions cluster;
+  std::optional<std::string> directory;
+  std::optional<std::string> cluster_path;
+  std::optional<std::string> user;
+  std::optional<std::string> group;
+  std::optional<std::string> bytes;
+  std::optional<std::string> inodes;
+  std::optional<std::string> soft_bytes;
+  std::optional<std::string> soft_inodes;
+  std::optional<std::string> grace;
+};
+
+Status ExplainNoQuotas(const Status& status) {
+  if (status.code() != ErrorCode::kUnimplemented) return status;
+  return {ErrorCode::kNotSupported,
+          "the metaservers run a release without quotas: upgrade all servers, then run 'cairn "
+          "upgrade finalize'"};
+}
+
+// REQUIRES: the options name a user or a group.
+Result<v1::QuotaSubject> OwnerFrom(const QuotaOptions& options) {
+  const bool is_user = options.user.has_value();
+  ASSIGN_OR_RETURN(const uint32_t id,
+                   FindOwner(options.user.value_or(options.group.value_or("")), is_user));
+  v1::QuotaSubject subject;
+  subject.set_kind(is_user ? v1::QuotaSubject::USER : v1::QuotaSubject::GROUP);
+  subject.set_id(id);
+  return subject;
+}
+
+// A directory below a mount also names its cluster.
+Result<v1::QuotaSubject> SubjectFrom(QuotaOptions& options) {
+  if (options.user || options.group) return OwnerFrom(options);
+  v1::QuotaSubject subject;
+  if (options.cluster_path) {
+    if (Printable(*options.cluster_path) != *options.cluster_path) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  "--path must be printable UTF-8: name the directory below a mount instead");
+    }
+    subject.set_path(*options.cluster_path);
+    return subject;
+  }
+  if (!options.directory) {
+    return Fail(ErrorCode::kInvalidArgument, "name a directory, or give --user, --group or --path");
+  }
+  ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(*options.directory));
+  RETURN_IF_ERROR(CheckDirectory(*options.directory, directory));
+  UseClusterOf(directory, options.cluster);
+  subject.set_id(directory.inode);
+  return subject;
+}
+
+Result<v1::QuotaChange> QuotaChangeFrom(const QuotaOptions& options) {
+  v1::QuotaChange change;
+  const auto read = [&](const std::optional<std::string>& text, auto parse, auto set) -> Status {
+    if (!text) return OkStatus();
+    ASSIGN_OR_RETURN(const uint64_t limit, parse(*text));
+    (change.*set)(limit);
+    return OkStatus();
+  };
+  using Change = v1::QuotaChange;
+  RETURN_IF_ERROR(read(options.bytes, ParseByteLimit, &Change::set_bytes));
+  RETURN_IF_ERROR(read(options.inodes, ParseInodeLimit, &Change::set_inodes));
+  RETURN_IF_ERROR(read(options.soft_bytes, ParseByteLimit, &Change::set_soft_bytes));
+  RETURN_IF_ERROR(read(options.soft_inodes, ParseInodeLimit, &Change::set_soft_inodes));
+  if (options.grace) {
+    ASSIGN_OR_RETURN(const std::chrono::seconds grace, ParseDuration(*options.grace));
+    change.set_grace_seconds(static_cast<uint64_t>(grace.count()));
+  }
+  if (change.ByteSizeLong() > 0) return change;
+  return Fail(ErrorCode::kInvalidArgument,
+              "give --bytes, --inodes, --soft-bytes, --soft-inodes or --grace");
+}
+
+// The change is to hold for whatever a script does next. A silent mount hears of it on its return.
+void AwaitMounts(AdminClient& client) {
+  const Deadline deadline = Deadline::After(timing::kMountLeaseEnded);
+  Backoff backoff;
+  v1::ListQuotasResponse list;
+  while (client.CallLeader("ListQuotas", v1::ListQuotasRequest(), list, deadline).ok() &&
+         list.unaware_mounts() > 0 && backoff.Sleep(deadline)) {
+  }
+}
+
+Result<v1::SetQuotaResponse> ChangeQuota(QuotaOptions options, const v1::QuotaChange& change) {
+  v1::SetQuotaRequest request;
+  *request.mutable_change() = change;
+  ASSIGN_OR_RETURN(*request.mutable_subject(), SubjectFrom(options));
+  ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  v1::SetQuotaResponse response;
+  *response.mutable_quota()->mutable_subject() = request.subject();
+  if (options.directory) {
+    response.mutable_quota()->mutable_subject()->set_path(Printable(*options.directory));
+  }
+  const std::string subject = SubjectText(response.quota().subject());
+  const Status status =
+      client.CallLeader("SetQuota", request, response, Deadline::After(kChangeTime));
+  const bool removed_by_lost_attempt =
+      change.remove() && status.code() == ErrorCode::kNotFound && client.repeated();
+  if (!status.ok() && !removed_by_lost_attempt) {
+    const Status cause = ExplainNoQuotas(status);
+    return Fail(cause.code(), "{}: {}", subject, cause.message());
+  }
+  AwaitMounts(client);
+  return response;
+}
+
+Result<ExitCode> RunQuotaSet(const QuotaOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const v1::QuotaChange change, QuotaChangeFrom(options));
+  ASSIGN_OR_RETURN(const v1::SetQuotaResponse set, ChangeQuota(options, change));
+  const std::vector<std::string> remarks = RemarksOn(set);
+  if (options.cluster.json) {
+    Json quota = QuotaJson(set.quota());
+    quota["remarks"] = remarks;
+    PrintJson(quota, console);
+    return ExitCode::kOk;
+  }
+  PrintQuotas({set.quota()}, "", /*json=*/false, console);
+  for (const std::string& remark : remarks) console.out << remark << "\n";
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunQuotaRm(const QuotaOptions& options, const Console& console) {
+  v1::QuotaChange change;
+  change.set_remove(true);
+  ASSIGN_OR_RETURN(const v1::SetQuotaResponse removed, ChangeQuota(options, change));
+  const std::string subject = SubjectText(removed.quota().subject());
+  if (options.cluster.json) {
+    PrintJson({{"removed", subject}}, console);
+  } else {
+    console.out << "removed the quota of " << subject << "\n";
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunQuotaLs(const QuotaOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  std::vector<v1::QuotaStatus> quotas;
+  v1::ListQuotasRequest request;
+  request.set_limit(kQuotasPerPage);
+  for (v1::ListQuotasResponse page;; request.set_first(page.next())) {
+    RETURN_IF_ERROR(
+        ExplainNoQuotas(client.CallLeader("ListQuotas", request, page, Deadline::After(kAskTime))));
+    quotas.insert(quotas.end(), page.quotas().begin(), page.quotas().end());
+    if (!page.has_next()) break;
+  }
+  std::ranges::stable_sort(quotas, {}, [](const v1::QuotaStatus& quota) {
+    return std::pair(quota.subject().kind(), quota.subject().path());
+  });
+  PrintQuotas(quotas, "no quotas are set", options.cluster.json, console);
+  return ExitCode::kOk;
+}
+
+// The leader tells no names, for the directory may lie outside an export. Returns nothing if it is
+// above the mount.
+std::string LocalPathOf(const v1::QuotaStatus& quota, const std::string& below) {
+  std::error_code error;
+  const bool is_link = std::filesystem::is_symlink(below, error);
+  const std::filesystem::path absolute = std::filesystem::absolute(below, error);
+  std::filesystem::path path =
+      std::filesystem::canonical(is_link ? absolute.parent_path() : absolute, error);
+  const std::vector<MountEntry> mounts = ListMounts();
+  const MountEntry* mount = MountOf(mounts, path.string());
+  for (uint32_t level = is_link ? 1 : 0; level < quota.levels_up(); ++level) {
+    path = path.parent_path();
+  }
+  struct stat attributes{};
+  const bool is_it = MountOf(mounts, path.string()) == mount &&
+                     ::stat(path.c_str(), &attributes) == 0 &&
+                     attributes.st_ino == quota.subject().id();
+  return is_it ? Printable(path.string()) : "";
+}
+
+Result<ExitCode> RunQuotaShow(const QuotaOptions& options, const Console& console) {
+  const std::string path = options.directory.value_or(".");
+  ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(path));
+  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::Open(path, file));
+  v1::GetQuotasRequest request;
+  std::string if_none =
+      fmt::format("no quota applies to {}, to you or to your groups", Printable(path));
+  if (options.user || options.group) {
+    ASSIGN_OR_RETURN(*request.mutable_owner(), OwnerFrom(options));
+    if_none = SubjectText(request.owner()) + " has no quota";
+  }
+  v1::GetQuotasResponse response;
+  RETURN_IF_ERROR(mount.Call(v1::FILES_GET_QUOTAS, request, response));
+  std::vector<v1::QuotaStatus> quotas(response.quotas().begin(), response.quotas().end());
+  for (v1::QuotaStatus& quota : quotas) {
+    if (quota.subject().kind() != v1::QuotaSubject::DIRECTORY) continue;
+    quota.mutable_subject()->set_path(LocalPathOf(quota, path));
+  }
+  PrintQuotas(quotas, if_none, options.cluster.json, console);
+  return ExitCode::kOk;
+}
+
+void AddOwnerOptions(CLI::App& verb, QuotaOptions& options) {
+  CLI::Option* user = verb.add_option("--user", options.user, "A user, by name or number");
+  verb.add_option("--group", options.group, "A group, by name or number")->excludes(user);
+}
+
+void AddSubjectOptions(CLI::App& verb, QuotaOptions& options) {
+  CLI::Option* directory =
+      verb.add_option("directory", options.directory, "A directory below a mount");
+  AddOwnerOptions(verb, options);
+  directory->excludes("--user", "--group");
+  verb.add_option("--path", options.cluster_path,
+                  "A directory, counted from the root of the cluster")
+      ->excludes(directory)
+      ->excludes("--user", "--group");
+}
+
+void AddLimitOptions(CLI::App& verb, QuotaOptions& options) {
+  verb.add_option("--bytes", options.bytes, "The hard limit: 10G, 10 GiB, 1.5TB, or none");
+  verb.add_option("--inodes", options.inodes, "The same for files and directories: 50000, 1M");
+  verb.add_option("--soft-bytes", options.soft_bytes, "A limit that may be exceeded for a time");
+  verb.add_option("--soft-inodes", options.soft_inodes, "The same for files and directories");
+  verb.add_option("--grace", options.grace, "That time: 12h, 30d (default: 7d)");
+  verb.footer(
+      "Limits that are not given stay as they are. Bytes are allocated ones of one copy, as du(1)\n"
+      "counts them. G and GiB count in 1024s, and GB in 1000s. Quotas hold for root too.");
+}
+
+}  // namespace
+
+void AddQuotaVerbs(CLI::App& app, Action& chosen) {
+  CLI::App& group = *app.add_subcommand("quota", "Limits for directories, users and groups");
+  group.require_subcommand(1);
+  auto options = std::make_shared<QuotaOptions>();
+  const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
+    CLI::App& verb = *group.add_subcommand(name, help);
+    verb.callback([&chosen, options, run] {
+      chosen = [options, run](const Console& console) { return run(*options, console); };
+    });
+    return verb;
+  };
+  CLI::App& set = add("set", "Limit the bytes or the inodes of one of them", RunQuotaSet);
+  CLI::App& list = add("ls", "List all quotas and their use", RunQuotaLs);
+  CLI::App& show = add("show", "The quotas that apply to a file and to you", RunQuotaShow);
+  CLI::App& remove = add("rm", "Remove a quota, and no file", RunQuotaRm);
+  for (CLI::App* verb : {&set, &remove}) AddSubjectOptions(*verb, *options);
+  AddLimitOptions(set, *options);
+  for (CLI::App* verb : {&set, &list, &remove}) AddClusterOptions(*verb, options->cluster);
+  show.add_option("path", options->directory, "A file or directory below a mount (default: .)");
+  AddOwnerOptions(show, *options);
+  show.add_flag("--json", options->cluster.json, "Answer in JSON");
+}
+
+}  // namespace cairn
