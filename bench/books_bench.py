@@ -36,22 +36,17 @@ def seconds_of(action: Callable[[], object]) -> float:
     return time.perf_counter() - began
 
 
-def fill(tree: pathlib.Path, files: int) -> None:
-    for first in range(0, files, 10_000):
-        directory = tree / str(first)
-        directory.mkdir(parents=True)
-        descriptor = os.open(directory, os.O_RDONLY)
-        for number in range(min(10_000, files - first)):
-            os.mknod(str(number), dir_fd=descriptor)
-        os.fsync(descriptor)
-        os.close(descriptor)
+def fill(made: Cluster, files: int) -> None:
+    """It makes directories of 10,000 files, without FUSE."""
+    run(binaries() / "create_bench", "--config", made.directory / "client.toml", "--files", files,
+        *(member["address"] for member in made.meta_ls()["members"]), timeout=3600)
 
 
 def measure_du_and_replay(made: Cluster, files: int) -> None:
     made.cairn("feed", "--keep", "1G")
-    fill(made.mount / "tree", files)
-    verbs = {"version": ["version"], "du": ["du", made.mount / "tree"],
-             "du --users": ["du", "--users", made.mount]}
+    fill(made, files)
+    verbs = {"du --help": ["du", "--help"], "du": ["du", made.mount],
+             "du --summarize": ["du", "-s", made.mount], "du --users": ["du", "--users", made.mount]}
     rounds = [{name: seconds_of(lambda: run(CAIRN, *words)) for name, words in verbs.items()}
               for _ in range(21)]
     for name in verbs:
@@ -203,8 +198,11 @@ def main() -> None:
         return measure_cost(words.before, words.rounds)
     with cluster(mounts=2) as made:
         measure_latency(made)
-        measure_idle_watchers(made, words.watchers, words.rounds)
-        measure_du_and_replay(made, words.files)
+        if words.watchers > 0:
+            measure_idle_watchers(made, words.watchers, words.rounds)
+    if words.files > 0:
+        with cluster() as made:
+            measure_du_and_replay(made, words.files)
 
 
 if __name__ == "__main__":

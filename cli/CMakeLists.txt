@@ -46,6 +46,7 @@ target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # sources that handle bulk data are optimised.
 cairn_cold_target(cairn_cli -O0)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set_source_files_properties(backup/snapshot_format.cc monitoring/bench_workloads.cc PROPERTIES COMPILE_OPTIONS -O2)
+  set_source_files_properties(backup/snapshot_format.cc files/change_text.cc monitoring/bench_workloads.cc
+                              PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

@@ -1,6 +1,9 @@
 #include "cli/app.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
 
 #include "cli/help.h"
 #include "cli/verb.h"
@@ -58,17 +61,16 @@ void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
   AddDebugBundleVerb(debug, chosen);
 }
 
-void AddFilesVerbs(CLI::App& app, Action& chosen) {
-  AddDuVerb(app, chosen);
-  AddWatchVerb(app, chosen);
-  AddFeedVerb(app, chosen);
-  AddQuotaVerbs(app, chosen);
-  AddWhereVerb(app, chosen);
-  AddCopiesVerb(app, chosen);
-}
+// Scripts run these often, and declaring all other verbs would take most of their time.
+using FileVerb = std::pair<std::string_view, void (*)(CLI::App&, Action&)>;
+constexpr std::array<FileVerb, 6> kFileVerbs = {{{"du", AddDuVerb},
+                                                 {"watch", AddWatchVerb},
+                                                 {"feed", AddFeedVerb},
+                                                 {"quota", AddQuotaVerbs},
+                                                 {"where", AddWhereVerb},
+                                                 {"copies", AddCopiesVerb}}};
 
 void AddVerbs(CLI::App& app, Action& chosen) {
-  app.require_subcommand(1);
   CLI::App& dev = *app.add_subcommand("dev", "A cluster of separate processes on this machine");
   dev.require_subcommand(1);
   AddDevUpVerb(dev, chosen);
@@ -86,7 +88,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);
   AddTopVerb(app, chosen);
-  AddFilesVerbs(app, chosen);
+  for (const FileVerb& verb : kFileVerbs) verb.second(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
   AddFleetVerbs(app, chosen);
@@ -130,6 +132,7 @@ void AddAliases(CLI::App& app) {
   for (CLI::App* verb : app.get_subcommands({})) {
     if (verb->get_name() == "ls") verb->alias("list");
     if (verb->get_name() == "remove") verb->alias("rm");
+    if (verb->get_name() == "rm") verb->alias("remove");
     AddAliases(*verb);
   }
 }
@@ -163,7 +166,10 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
   });
   app.set_version_flag("--version", "cairn " CAIRN_VERSION);
   Action chosen;
-  AddVerbs(app, chosen);
+  app.require_subcommand(1);
+  const auto* alone =
+      std::ranges::find(kFileVerbs, arguments.empty() ? "" : arguments[0], &FileVerb::first);
+  alone == kFileVerbs.end() ? AddVerbs(app, chosen) : alone->second(app, chosen);
   AddAliases(app);
   if (arguments.empty()) {
     console.out << app.help();

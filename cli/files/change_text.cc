@@ -75,8 +75,8 @@ std::string ChangeLine(const v1::Change& change) {
     return QuotedPath(S_ISDIR(change.mode()) && !path.ends_with('/') ? path + "/" : path);
   };
   const std::string from = change.from().empty() ? "" : shown(change.from()) + " -> ";
-  return fmt::format("{} {} {}{}\n", change.revision(), ChangeKindName(change.kind()), from,
-                     shown(change.path()));
+  return fmt::format("{} {} {}{}{}\n", change.revision(), ChangeKindName(change.kind()), from,
+                     shown(change.path()), change.is_cut() ? " (path cut)" : "");
 }
 
 std::string ChangeJsonLine(const v1::Change& change) {

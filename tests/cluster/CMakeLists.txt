@@ -27,6 +27,7 @@ cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)
 cairn_cluster_test(books full)
+cairn_cluster_test(feed_faults full)
 cairn_cluster_test(books_quick ci SCRIPT books
                    CASES written_comes_once_when_the_last_descriptor_is_closed
                          an_ordinary_user_in_a_container_needs_no_certificate

@@ -5,14 +5,12 @@ import contextlib
 import json
 import os
 import pathlib
-import random
 import subprocess
 import threading
 
 from delegation_test import assert_same_outcomes
 from harness import binaries, cluster, main, run, wait_until
 
-SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
 SMALL = {"meta": 1, "chunkservers": 1, "copies": 1}
 CAIRN = binaries() / "cairn"
 USER = 54321
@@ -192,120 +190,10 @@ def a_cursor_beside_its_file_does_not_feed_itself():
         assert len(changes(c.mount, "--since", 0, "--only", "renamed")) <= 4
 
 
-def replay(tree, change):
-    """`tree` maps each name to an inode, or to such a tree."""
-    def entry(path):
-        *above, name = path.split("/")[1:]
-        directory = tree
-        for step in above:
-            directory = directory[step]
-        return directory, name
-
-    if change["kind"] not in ("created", "removed", "renamed"):
-        return
-    directory, name = entry(change["path"])
-    if change["kind"] == "created":
-        assert name not in directory, change
-        directory[name] = {} if change["type"] == "directory" else int(change["inode"])
-    elif change["kind"] == "removed":
-        del directory[name]
-    else:
-        source, old_name = entry(change["from"])
-        directory[name] = source.pop(old_name)
-
-
-def tree_of(path):
-    return {entry.name: tree_of(entry.path) if entry.is_dir() else entry.inode()
-            for entry in os.scandir(path)}
-
-
-def work_at_random(mount, own, chance, operations, failures):
-    """It mostly stays in its own tree, where it has a delegation."""
-    def place():
-        top = own if chance.random() < 0.995 else chance.choice("AB")
-        return mount.joinpath(top, *chance.choices("abc", k=chance.randint(1, 4)))
-
-    def rename(old, new):
-        # Otherwise trees would sink deeper and deeper, out of the reach of these paths.
-        if len(new.parts) > len(old.parts) and old.is_dir() and os.listdir(old):
-            raise IsADirectoryError
-        old.rename(new)
-
-    actions = [lambda: place().mkdir(), lambda: place().write_bytes(b"x" * chance.randrange(99)),
-               lambda: rename(place(), place()), lambda: place().unlink(), lambda: place().rmdir(),
-               lambda: os.link(place(), place()), lambda: place().chmod(0o750)]
-    try:
-        while operations > 0:
-            with contextlib.suppress(OSError):
-                chance.choices(actions, weights=(6, 3, 3, 4, 1, 0.2, 1))[0]()
-                operations -= 1
-    except Exception as error:  # The main thread tells it.
-        failures.append(error)
-
-
-def break_something(c, chance):
-    number = c.leader(60) if chance.random() < 0.7 else chance.randint(1, 3)
-    if chance.random() < 0.5:
-        c.kill("meta", number)
-        c.leader(60)
-        c.start("meta", number)
-    else:
-        c.pause("meta", number)
-        wait_until(lambda: c.leader(60) != number, 60, "another leader")
-        c.resume("meta", number)
-
-
-def a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree():
-    operations = int(os.environ.get("CAIRN_OPERATIONS", 10_000))
-    chance = random.Random(SEED)
-    with cluster(mounts=2, chunkservers=1, copies=1) as c, \
-            watcher(c.mounts[1], "--json") as watch:
-        lines, failures, faults = [], [], 0
-        reader = threading.Thread(target=lambda: lines.extend(watch.stdout), daemon=True)
-        reader.start()
-        for top in "AB":
-            (c.mount / top).mkdir()
-        workers = [threading.Thread(target=work_at_random, daemon=True, args=(
-            mount, top, random.Random(chance.random()), operations // 2, failures))
-            for mount, top in zip(c.mounts, "AB")]
-        for worker in workers:
-            worker.start()
-        while workers[0].is_alive():
-            break_something(c, chance)
-            faults += 1
-            workers[0].join(5)
-        workers[1].join()
-        # A member that joins afterwards must tell the same events.
-        new = c.add_metaserver()
-        c.cairn("meta", "add", new["frames"], "--grpc", new["grpc"])
-        found = tree_of(c.mount)
-        (c.mount / "end").mkdir()
-        wait_until(lambda: lines and "/end" in lines[-1], 60, "the watcher to see the end")
-        assert not failures, failures
-        live = [json.loads(line.replace(str(c.mounts[1]), "")) for line in lines]
-        rebuilt = {}
-        for change in live[:-1]:
-            replay(rebuilt, change)
-        assert rebuilt == found
-        assert [int(change["revision"]) for change in live] == list(range(1, len(live) + 1))
-        streams = {run("/usr/bin/python3", pathlib.Path(__file__).with_name("feed_client.py"),
-                       member["grpc"], c.directory / "tls", "/", 0, len(live)).stdout
-                   for member in c.meta_ls()["members"]}
-        assert len(streams) == 1 and len(streams.pop().splitlines()) == len(live)
-        kept, walked = (json.loads(c.cairn("du", "-s", "--json", c.mount, *more).stdout)
-                        for more in ([], ["--walk"]))
-        assert kept.pop("allocated_bytes") and kept == walked, (kept, walked)
-        assert "all is well" in c.cairn("fsck").stdout
-        assert_same_outcomes(c)
-        print(f"{operations} operations, {len(live)} events, {faults} faults")
-
-
 if __name__ == "__main__":
-    print(f"CAIRN_SEED={SEED}")
     main(written_comes_once_when_the_last_descriptor_is_closed,
          an_ordinary_user_in_a_container_needs_no_certificate,
          names_stay_text_and_a_cursor_goes_on_where_a_command_failed,
          bad_cursors_and_revisions_are_named,
          a_watch_follows_its_directory_and_ends_with_it,
-         a_cursor_beside_its_file_does_not_feed_itself,
-         a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree)
+         a_cursor_beside_its_file_does_not_feed_itself)
