@@ -46,7 +46,7 @@ def measure_du_and_replay(made: Cluster, files: int) -> None:
     made.cairn("feed", "--keep", "1G")
     fill(made, files)
     verbs = {"du --help": ["du", "--help"], "du": ["du", made.mount],
-             "du --summarize": ["du", "-s", made.mount], "du --users": ["du", "--users", made.mount]}
+             "du -s": ["du", "-s", made.mount], "du --users": ["du", "--users", made.mount]}
     rounds = [{name: seconds_of(lambda: run(CAIRN, *words)) for name, words in verbs.items()}
               for _ in range(21)]
     for name in verbs:

@@ -207,7 +207,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
   FileWriter& writer = (*file)->writer();
   // The intent is set before the token, which lets other threads open the file from the cache.
   if (response.created() && Writes(flags)) writer.OnCreated(token != kDeferredToken);
-  if (Writes(flags)) writer.SetDirectory(InodeId(response.directory()));
+  if (Writes(flags)) writer.SetDirectory(DirectoryOf(response));
   if (mount_.session.opens().IsTainted(session, inode)) writer.InheritTaintedIntent();
   // The mount has checked such an open, and the mode may forbid it by the time the token is needed.
   // So it asks as root then, if it may.

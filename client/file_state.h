@@ -83,6 +83,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
     context_.write.kernel->OnPagesWithoutLease(pages_);
   }
   void OnMaybeIdle() override { context_.on_maybe_idle(*this); }
+  KernelPages& kernel_pages() override { return *pages_; }
 
   const FileContext& context_;
   const KernelPagesPtr pages_;

@@ -367,15 +367,16 @@ Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, Inode
                                        std::string_view new_name) {
   RETURN_IF_ERROR(CheckChange(new_name));
   const FileStatePtr file = mount_.files.Find(inode);
-  if (file != nullptr && file->writer().CommittedAttributes().links() == 0) {
-    RETURN_IF_ERROR(FlushIfQuotas(inode));
-  }
+  const bool is_first_name = file != nullptr && file->writer().CommittedAttributes().links() == 0;
+  if (is_first_name) RETURN_IF_ERROR(FlushIfQuotas(inode));
   v1::LinkRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
   request.set_new_parent(new_parent.value);
   request.set_new_name(std::string(new_name));
-  return MakeEntry(who, v1::METADATA_LINK, std::move(request));
+  Result<Entry> linked = MakeEntry(who, v1::METADATA_LINK, std::move(request));
+  if (is_first_name) file->writer().SetDirectory(InodeId());
+  return linked;
 }
 
 template <typename Request>
@@ -482,12 +483,16 @@ Result<bool> MetadataOperations::FlushBeforeMoving(const Identity& who,
   if (!same && IsTransient(same.error().code())) return Fail(same.error());
   if (same.value_or(false)) return false;
   const Result<v1::EntryResponse> source = FindEntry(who, parent, request.name());
-  if (source && !S_ISDIR(source->attributes().mode()) && (request.flags() & RENAME_EXCHANGE) == 0) {
+  if (!source) return true;
+  if (!S_ISDIR(source->attributes().mode()) && (request.flags() & RENAME_EXCHANGE) == 0) {
     RETURN_IF_ERROR(FlushIfQuotas(InodeId(source->attributes().inode())));
     return true;
   }
   // Any file may lie below a directory. One that cannot be committed must not hold the move up.
-  (void)FileWriter::FlushAll(mount_.files.Dirty(), Deadline::After(kFlushBeforeMoveTime)).ok();
+  std::vector<std::pair<std::shared_ptr<FileWriter>, uint64_t>> flushes;
+  for (const auto& file : mount_.files.Dirty()) flushes.emplace_back(file, file->StartFlush());
+  const Deadline deadline = Deadline::After(kFlushBeforeMoveTime);
+  for (const auto& [file, write] : flushes) (void)file->AwaitCommittedUntil(write, deadline).ok();
   return true;
 }
 

@@ -71,6 +71,8 @@ Json QuotaJson(const v1::QuotaStatus& quota) {
           {"state", absl::AsciiStrToLower(v1::QuotaStatus::State_Name(quota.state()))},
           {"used_bytes", std::to_string(quota.used().bytes())},
           {"used_inodes", std::to_string(quota.used().inodes())},
+          {"reserved_bytes", std::to_string(quota.reserved().bytes())},
+          {"reserved_inodes", std::to_string(quota.reserved().inodes())},
           {"bytes", LimitJson(limits.hard().bytes())},
           {"inodes", LimitJson(limits.hard().inodes())},
           {"soft_bytes", LimitJson(limits.soft().bytes())},

@@ -57,13 +57,14 @@ void Allowances::BeginSession(SessionId session) {
   accounts_.clear();
 }
 
-// A limit may be lower now, so nothing that was granted before is spent.
 void Allowances::Hear(SessionId session, const v1::QuotaSummary& summary) {
   absl::MutexLock lock(&mu_);
   if (session != session_ || summary.epoch() <= epoch_) return;
+  if (summary.limits_epoch() > epoch_) {  // A limit may be lower than what was granted.
+    for (auto& [quota, account] : accounts_) account.GiveUpRest();
+  }
   epoch_ = summary.epoch();
   Forget();
-  for (auto& [quota, account] : accounts_) account.GiveUpRest();
   any_ = summary.count() > 0;
 }
 
@@ -103,9 +104,12 @@ void Allowances::ForgetDirectories() {
 }
 
 std::optional<QuotaIds> Allowances::Known(const QuotaNeed& need) const {
-  const auto above = directories_.find(need.directory);
-  if (above == directories_.end()) return std::nullopt;
-  QuotaIds quotas = above->second;
+  QuotaIds quotas;
+  if (need.directory != kNoDirectory) {
+    const auto above = directories_.find(need.directory);
+    if (above == directories_.end()) return std::nullopt;
+    quotas = above->second;
+  }
   for (const QuotaId owner : {QuotaId::OfUser(need.uid), QuotaId::OfGroup(need.gid)}) {
     const auto found = owners_.find(owner);
     if (found == owners_.end()) return std::nullopt;

@@ -19,6 +19,12 @@ namespace cairn::client {
 
 using QuotaIds = absl::InlinedVector<QuotaId, 4>;
 
+// A file that has lost its last name counts in no directory.
+inline constexpr InodeId kNoDirectory{UINT64_MAX};
+inline InodeId DirectoryOf(const v1::EntryResponse& file) {
+  return file.directory() == 0 ? kNoDirectory : InodeId(file.directory());
+}
+
 // What a call is about to add, and where and for whom it will count.
 struct QuotaNeed {
   SessionId session;

@@ -231,7 +231,7 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
     absl::MutexLock lock(&mu_);
     Update(entry, Origin::kLease);
     intent_.Begin();
-    directory_ = InodeId(entry.directory());
+    directory_ = DirectoryOf(entry);
     if (for_writeback && accepts_writeback_) return OkStatus();
     // The lease may be recalled already, and a new leader grants none at first.
     if (entry.has_range() && TakeRange(ticket, entry.range())) return OkStatus();
@@ -601,7 +601,7 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
   intent_.CommitAnswered(reply.has_value());
   if (reply.has_value()) {
     if (reply->attributes().version() > contents_.attributes().version()) {
-      directory_ = InodeId(reply->directory());
+      directory_ = DirectoryOf(*reply);
     }
     Update(*reply, Origin::kOwnChange);
     last_progress_ = SystemClock().Now();

@@ -68,6 +68,7 @@ class FileWriter final : public ChunkFile {
     // the file may have become idle.
     virtual void OnAppendMoved() = 0;
     virtual void OnMaybeIdle() = 0;
+    virtual KernelPages& kernel_pages() = 0;
   };
 
   FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session)

@@ -9,13 +9,15 @@
 
 namespace cairn::client {
 
-// The wait for an allowance holds neither the lock nor memory of the buffer.
+// The wait for an allowance holds neither the lock nor memory of the buffer. The kernel may have
+// the pages of the write locked meanwhile (rule L4).
 Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data) {
   std::optional<Charge> charge;
   QuotaNeed need;
   for (;;) {
     Status status = TryBufferPiece(offset, kind, data, charge, need);
     if (status.code() != ErrorCode::kQuotaExceeded) return status;
+    const KernelPages::LeaseWait wait(owner_.kernel_pages(), {offset, offset + data.size()});
     ASSIGN_OR_RETURN(charge,
                      SpendAllowance(*context_.metadata, need, Deadline::After(context_.timeout)));
   }

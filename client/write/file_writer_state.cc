@@ -154,6 +154,7 @@ void FileWriter::BeginIntentToTell() {
 void FileWriter::OnUnlinked() {
   absl::MutexLock lock(&mu_);
   unlinked_ = true;
+  directory_ = kNoDirectory;
   set_abandoned(handles_ == 0);
 }
 

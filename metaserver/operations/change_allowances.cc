@@ -37,7 +37,9 @@ Status StoreAllowance(SessionId session, QuotaId quota, const Room& held_before,
 }
 
 // Returns what the session gets. The shares shrink near the limit, so that few must be recalled.
-Result<Room> Grant(const Standing& standing, const Room& need, const v1::Time& now) {
+Result<Room> Grant(const Standing& standing, const Room& need, const v1::Command& command) {
+  const v1::Time& now = command.time();
+  const Room largest = command.change_allowances().only_needed() ? Room() : kLargestShare;
   Room grant;
   Status busy;
   for (const RoomPart part : kRoomParts) {
@@ -49,13 +51,13 @@ Result<Room> Grant(const Standing& standing, const Room& need, const v1::Time& n
     }
     const uint64_t free =
         standing.Limit(part, now) - standing.used.*part - standing.held.*part - need.*part;
-    grant.*part = need.*part + std::min(kLargestShare.*part, free / (2 * standing.sessions + 2));
+    grant.*part = need.*part + std::min(largest.*part, free / (2 * standing.sessions + 2));
   }
   RETURN_IF_ERROR(busy);
   return grant;
 }
 
-Status ChangeAllowance(SessionId session, const v1::Allowance& asked, const v1::Time& now,
+Status ChangeAllowance(SessionId session, const v1::Allowance& asked, const v1::Command& command,
                        MetadataTransaction& txn) {
   const QuotaId quota{asked.quota()};
   ASSIGN_OR_RETURN(const auto row,
@@ -76,7 +78,7 @@ Status ChangeAllowance(SessionId session, const v1::Allowance& asked, const v1::
     ASSIGN_OR_RETURN(std::optional<Standing> standing, LoadStanding(txn, quota));
     if (standing) {
       standing->held = standing->held + (granted - released) - held_before;
-      ASSIGN_OR_RETURN(const Room grant, Grant(*standing, need, now));
+      ASSIGN_OR_RETURN(const Room grant, Grant(*standing, need, command));
       granted += grant;
     }
   }
@@ -93,7 +95,7 @@ Result<v1::Outcome> ChangeAllowances(const v1::Command& command, MetadataTransac
   if (!row) return Fail(ErrorCode::kUnknownSession, "session {}", session);
   v1::Outcome outcome;
   for (const v1::Allowance& asked : command.change_allowances().allowances()) {
-    const Status status = ChangeAllowance(session, asked, command.time(), txn);
+    const Status status = ChangeAllowance(session, asked, command, txn);
     if (status.code() != ErrorCode::kBusy) {
       RETURN_IF_ERROR(status);
       continue;

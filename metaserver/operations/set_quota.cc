@@ -83,6 +83,7 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
   txn.Put(key, standing.record);
   if (!before) quotas.set_count(quotas.count() + 1);
   BeginQuotaEpoch(txn);
+  quotas.set_limits_epoch(quotas.epoch());
   return outcome;
 }
 

@@ -65,6 +65,7 @@ v1::QuotaStatus DescribeQuota(const Standing& standing, const v1::Time& now) {
   *status.mutable_subject() = SubjectOf(standing.id);
   *status.mutable_limits() = standing.record.limits();
   *status.mutable_used() = standing.used.ToAmount();
+  *status.mutable_reserved() = standing.held.ToAmount();
   for (const RoomPart part : kRoomParts) {
     status.set_state(std::max(status.state(), StateOf(standing, part, now)));
     if (const auto nearest = static_cast<double>(NearestLimit(standing, part)); nearest > 0) {

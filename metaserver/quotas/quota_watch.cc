@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/logging.h"
 #include "metaserver/quotas/standing.h"
 #include "namespace/mount_rules.h"
 #include "namespace/rows/rows.h"
@@ -16,6 +17,9 @@ namespace {
 
 // However many requests wait for a quota, its holders are asked only this often.
 constexpr Duration kAllowanceRecallPause = std::chrono::milliseconds(10);
+// Whoever waits asks again within this time.
+constexpr Duration kContentionTime = std::chrono::seconds(1);
+constexpr Duration kContentionLogPause = std::chrono::seconds(10);
 // A mount commits twice a second, and writes less than this in between.
 constexpr uint64_t kNearLimitBytes = uint64_t{2} << 30;
 constexpr Duration kNearLimitTime = std::chrono::seconds(10);
@@ -32,6 +36,25 @@ Result<std::vector<QuotaId>> QuotasOfWrite(const ReadView& view, InodeId id,
   return quotas;
 }
 
+// It may be one that does not listen.
+void LogLargestHolder(const ReadView& view, QuotaId quota) {
+  SessionId holder;
+  Room most;
+  const auto look = [&](std::string_view key, std::string_view) {
+    const SessionId session(schema::KeyNumber(key.substr(1)));
+    const auto row = LoadRow<v1::AllowanceRecord>(view, schema::AllowanceKey(session, quota));
+    if (!row || !*row) return true;
+    const Room held = Room::From((*row)->granted()) - Room::From((*row)->released());
+    if (std::pair(held.bytes, held.inodes) <= std::pair(most.bytes, most.inodes)) return true;
+    holder = session;
+    most = held;
+    return true;
+  };
+  if (!view.Scan(schema::kSessionPrefix, schema::kSessionPrefix, look).ok()) return;
+  LOG_WARN("calls wait for reserved room quota=\"{}\" session={} bytes={} inodes={}",
+           QuotaName(quota), holder, most.bytes, most.inodes);
+}
+
 }  // namespace
 
 void QuotaWatch::Follow(SessionId session, const v1::Outcome& outcome) {
@@ -46,10 +69,17 @@ void QuotaWatch::Follow(SessionId session, const v1::Outcome& outcome) {
 
 // A recall may be lost. Whoever waits for it asks again, and so causes another.
 void QuotaWatch::Recall(QuotaId quota) {
+  const BootTime now = SystemClock().Now();
+  bool is_long = false;
   {
     absl::MutexLock lock(&mu_);
-    absl::erase_if(recalled_, [](const auto& each) { return each.second.Passed(); });
-    if (!recalled_.try_emplace(quota, Deadline::After(kAllowanceRecallPause)).second) return;
+    absl::erase_if(contended_,
+                   [&](const auto& each) { return now - each.second.recalled > kContentionTime; });
+    Contention& contention = contended_.try_emplace(quota, Contention{{}, now}).first->second;
+    if (now - contention.recalled < kAllowanceRecallPause) return;
+    contention.recalled = now;
+    is_long = now - contention.logged >= kContentionLogPause;
+    if (is_long) contention.logged = now;
   }
   const std::unique_ptr<ReadView> view = state_.View();
   for (const SessionId session : notices_.Listeners()) {
@@ -57,6 +87,14 @@ void QuotaWatch::Recall(QuotaId quota) {
       notices_.RecallAllowance(session, quota.value);
     }
   }
+  if (is_long) LogLargestHolder(*view, quota);
+}
+
+bool QuotaWatch::IsContended(QuotaId quota) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = contended_.find(quota);
+  return found != contended_.end() &&
+         SystemClock().Now() - found->second.recalled <= kContentionTime;
 }
 
 bool QuotaWatch::TakesAllowances(SessionId session) const {

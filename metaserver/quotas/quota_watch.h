@@ -25,6 +25,8 @@ class QuotaWatch {
 
   // Call it when views show the command of the session that has this outcome.
   void Follow(SessionId session, const v1::Outcome& outcome);
+  // Returns whether somebody has lately had to wait for the allowances of the quota.
+  bool IsContended(QuotaId quota) const;
   // Returns the error in a form that the session's mount knows.
   Status Translate(SessionId session, Status error) const;
   // Returns whether the session has made inodes beyond a quota that is still exceeded.
@@ -42,6 +44,11 @@ class QuotaWatch {
   bool WritesNearLimit(SessionId session) const;
 
  private:
+  struct Contention {
+    BootTime recalled{};
+    BootTime logged{};  // It is the beginning, until the holders have been logged.
+  };
+
   bool TakesAllowances(SessionId session) const;
   Status CheckWriter(SessionId session, InodeId inode, const v1::Caller* creator);
   void NoteNearLimit(SessionId session);
@@ -53,7 +60,7 @@ class QuotaWatch {
   LeaseTable& leases_;
 
   mutable absl::Mutex mu_;
-  absl::flat_hash_map<QuotaId, Deadline> recalled_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<QuotaId, Contention> contended_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<SessionId, Deadline> near_limit_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<SessionId, QuotaId> overdrawn_ ABSL_GUARDED_BY(mu_);
 };

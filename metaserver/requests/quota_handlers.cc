@@ -40,7 +40,6 @@ void HandleFindQuotas(const HandlerParts& parts,
 bool CouldFill(const Principal& principal, const v1::InodeRecord& inode,
                const std::vector<QuotaAbove>& above, QuotaId quota) {
   const v1::Attributes& attributes = inode.attributes();
-  if (!principal.ActsAs(attributes.uid()) && !principal.May(attributes, kMayWrite)) return false;
   const auto id = static_cast<uint32_t>(quota.id());
   if (quota == QuotaId::OfUser(id)) {
     return IsDirectory(inode) ? principal.ActsAs(id) : id == attributes.uid();
@@ -52,10 +51,18 @@ bool CouldFill(const Principal& principal, const v1::InodeRecord& inode,
   return std::ranges::find(above, quota, &QuotaAbove::quota) != above.end();
 }
 
-Status KeepWhatItCouldFill(const ReadView& view, const Principal& principal, InodeId id,
+Status KeepWhatItCouldFill(const HandlerParts& parts, const Principal& principal, InodeId id,
                            v1::ChangeAllowancesCommand& change) {
-  ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view, id));
-  ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(view, PlaceOf(inode)));
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(*view, id));
+  // A file stays writable through its descriptor, whatever its mode has become.
+  const SessionId session(change.session());
+  if (!principal.ActsAs(inode.attributes().uid()) &&
+      !principal.May(inode.attributes(), kMayWrite) &&
+      parts.leases.ModeOf(session, id) != v1::LEASE_WRITE && !parts.leases.Shares(session, id)) {
+    return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id);
+  }
+  ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(*view, PlaceOf(inode)));
   auto& asked = *change.mutable_allowances();
   const auto is_foreign = [&](const v1::Allowance& each) {
     return !CouldFill(principal, inode, above, {each.quota()});
@@ -105,6 +112,32 @@ Status TryOut(const HandlerParts& parts, v1::Command command) {
   return {static_cast<ErrorCode>(outcome.code()), outcome.message()};
 }
 
+Status RestrictAllowances(const HandlerParts& parts, const Principal& principal,
+                          const v1::TakeAllowancesRequest& request, v1::Command& command) {
+  v1::ChangeAllowancesCommand& change = *command.mutable_change_allowances();
+  if (principal.is_confined()) {
+    RETURN_IF_ERROR(KeepWhatItCouldFill(parts, principal, InodeId(request.inode()), change));
+  }
+  change.set_only_needed(std::ranges::any_of(change.allowances(), [&](const v1::Allowance& each) {
+    return parts.quotas.IsContended({each.quota()});
+  }));
+  return TryOut(parts, command);
+}
+
+// The reply must not tell of quotas that the session has nothing of.
+Status RestrictAllowances(const HandlerParts& parts, const Principal&,
+                          const v1::ReturnAllowancesRequest& request, v1::Command& command) {
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  auto& returned = *command.mutable_change_allowances()->mutable_allowances();
+  const auto is_not_held = [&](const v1::Allowance& each) {
+    const std::string key = schema::AllowanceKey(SessionId(request.session()), {each.quota()});
+    return !view->Get(key).value_or(std::nullopt);
+  };
+  returned.erase(std::remove_if(returned.begin(), returned.end(), is_not_held), returned.end());
+  for (v1::Allowance& each : returned) each.clear_granted();
+  return OkStatus();
+}
+
 template <typename Request>
 void HandleAllowances(const HandlerParts& parts,
                       const PendingRequest<Request, v1::AllowancesResponse>& call) {
@@ -117,17 +150,9 @@ void HandleAllowances(const HandlerParts& parts,
   v1::ChangeAllowancesCommand& change = *command.mutable_change_allowances();
   change.set_session(call.session().value);
   *change.mutable_allowances() = request.allowances();
-  if constexpr (requires { request.inode(); }) {
-    Status status;
-    if (call.principal().is_confined()) {
-      const InodeId inode(request.inode());
-      status = KeepWhatItCouldFill(*parts.state.View(), call.principal(), inode, change);
-    }
-    if (status.ok()) status = TryOut(parts, command);
-    if (!status.ok()) return call.Fail(status);
-  } else {
-    for (v1::Allowance& each : *change.mutable_allowances()) each.clear_granted();
-  }
+  const Status allowed = RestrictAllowances(parts, call.principal(), request, command);
+  if (!allowed.ok()) return call.Fail(allowed);
+  if (change.allowances().empty()) return call.Reply({});
   auto reply = [&parts, call, change](const Result<v1::Outcome>& outcome) {
     if (!outcome) return call.Fail(outcome.error());
     call.Finish(DescribeAllowances(*parts.state.View(), parts.state.Now(), change));

@@ -7,12 +7,15 @@ import mmap
 import os
 import re
 import signal
+import subprocess
+import sys
 import time
 
 from books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from delegation_test import assert_same_outcomes
 from harness import SOURCE, cluster, main, run, wait_until
-from http_pages import get, get_json, origins
+from http_pages import get, get_json, metrics, origins
+from name_cases import mount_as_user
 from quota_race import PIECE, race
 
 BLOCK = b"x" * 4096
@@ -142,7 +145,8 @@ def moves_links_and_owners_are_judged_with_what_is_still_buffered():
                 file.write(BLOCK)
                 os.fsync(file.fileno())
                 (free / moved).rename(place / "moved")
-                c.cairn("quota", "ls")
+                if mount != c.mount and moved == "tree":  # It returns when all mounts have heard.
+                    c.cairn("quota", "set", "--user", USER, "--bytes", "1M")
                 with refused():
                     for _ in range(5):
                         file.write(bytes(PIECE))
@@ -177,8 +181,8 @@ def a_soft_limit_turns_hard_and_health_metrics_and_the_page_tell():
         origin = origins(c)["meta1"]
         room = get_json(origin + "/api/v1/overview")["room"]
         assert room["directories"][0]["subject"]["path"] == "/q", room
-        metrics = get(origin + "/metrics")[1]
-        assert re.search(r'^cairn_quota_used_ratio{.*path="/q".*} 1\.99', metrics, re.M), metrics
+        scraped = get(origin + "/metrics")[1]
+        assert re.search(r'^cairn_quota_used_ratio{.*path="/q".*} 1\.99', scraped, re.M), scraped
         os.truncate(place / "f", 0)
         (place / "g").write_bytes(bytes(2 * PIECE))
         c.cairn("quota", "rm", place)
@@ -232,6 +236,61 @@ def the_verbs_name_what_is_wrong_and_the_manual_is_true():
         assert_fails(in_container("--user", "0"), 4, "only root")
 
 
+def a_large_request_gets_past_a_steady_writer():
+    with cluster(mounts=2, **SMALL) as c:
+        place = limited(c, "q", "--bytes", "64M")
+        (c.mount / "large").write_bytes(bytes(60 * PIECE))
+        script = ("import os, sys\nlog = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT)\n"
+                  "while True: os.pwrite(log, b'x', 1 << 20); os.fsync(log); print(flush=True)")
+        with subprocess.Popen([sys.executable, "-c", script, c.mounts[1] / "q/log"],
+                              stdout=subprocess.PIPE) as steady:
+            try:
+                steady.stdout.readline()
+                with open(place / "f", "wb") as file:
+                    os.posix_fallocate(file.fileno(), 0, 60 * PIECE)
+                (place / "f").unlink()
+                (c.mount / "large").rename(place / "large")
+                assert steady.poll() is None
+            finally:
+                steady.kill()
+
+
+def files_that_change_their_mode_or_their_names_stay_under_their_quotas():
+    with cluster(**SMALL) as c:
+        place = limited(c, "q", "--bytes", "2M")
+        c.root.chmod(0o711)
+        (place / "shared").touch()
+        (place / "shared").chmod(0o666)
+        script = ("import os, sys\nfile = os.open(sys.argv[1], os.O_WRONLY)\nprint(flush=True)\n"
+                  "input()\nfor _ in range(1000): os.write(file, bytes(4096))")
+        with subprocess.Popen(["/usr/bin/python3", "-c", script, mount_as_user(c) / "q/shared"],
+                              user=USER, group=USER, extra_groups=[], text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE) as writer:
+            writer.stdout.readline()
+            (place / "shared").chmod(0o600)
+            assert "Disk quota exceeded" in writer.communicate("\n", 120)[1]
+        assert (place / "shared").stat().st_size == 2 * PIECE
+
+        with open(os.open(c.mount, os.O_TMPFILE | os.O_WRONLY), "wb", buffering=0) as unnamed:
+            directory = os.open(place, os.O_RDONLY)
+            os.link(f"/proc/self/fd/{unnamed.fileno()}", "named", dst_dir_fd=directory)
+            os.close(directory)
+            with refused():
+                unnamed.write(BLOCK)
+            (place / "named").unlink()
+            unnamed.write(BLOCK)
+            asked = calls_to_find_quotas(c)
+            for _ in range(100):
+                unnamed.write(BLOCK)
+            assert calls_to_find_quotas(c) == asked > 0
+
+
+def calls_to_find_quotas(c):
+    return sum(value for series, value in metrics(origins(c)["meta1"]).items()
+               if "_count{" in series and "findquotas" in series.lower().replace("_", ""))
+
+
 def pages_of_a_mapping_are_never_refused():
     with cluster(**SMALL) as c:
         place = limited(c, "q", "--bytes", "1M")
@@ -272,6 +331,8 @@ if __name__ == "__main__":
          moves_links_and_owners_are_judged_with_what_is_still_buffered,
          a_soft_limit_turns_hard_and_health_metrics_and_the_page_tell,
          the_verbs_name_what_is_wrong_and_the_manual_is_true,
+         a_large_request_gets_past_a_steady_writer,
+         files_that_change_their_mode_or_their_names_stay_under_their_quotas,
          pages_of_a_mapping_are_never_refused,
          what_a_dead_mount_held_comes_back,
          four_mounts_race_for_a_quota_across_a_change_of_leader)

@@ -17,6 +17,7 @@ class AllowancesTest : public ::testing::Test {
   void Hear(uint64_t epoch, uint64_t count) {
     v1::QuotaSummary summary;
     summary.set_epoch(epoch);
+    summary.set_limits_epoch(epoch);
     summary.set_count(count);
     allowances_.Hear(kSession, summary);
   }

@@ -83,7 +83,7 @@ TEST_F(QuotaHandlersTest, AnOrdinaryUserHoldsNothingOfAQuotaThatItCouldNotFill) 
   peer_.kind = PeerIdentity::Kind::kUnixSocket;
   peer_.uid = peer_.gid = 7;
   const uint64_t own = OpenWithLeases("own");
-  EXPECT_EQ(Take(own, QuotaId::OfUser(7), {.inodes = 1})->allowances_size(), 0);
+  EXPECT_EQ(CodeOf(Take(own, QuotaId::OfUser(7), {.inodes = 1})), Code::kWouldBlock);
   v1::Command chmod;
   chmod.mutable_set_attributes()->set_inode(kRootInode.value);
   chmod.mutable_set_attributes()->set_mode(0777);
@@ -92,6 +92,11 @@ TEST_F(QuotaHandlersTest, AnOrdinaryUserHoldsNothingOfAQuotaThatItCouldNotFill) 
   EXPECT_EQ(Take(own, QuotaId::OfGroup(8), {.inodes = 1})->allowances_size(), 0);
   EXPECT_EQ(Take(own, QuotaId::OfUser(7), {.inodes = 1})->allowances_size(), 1);
   EXPECT_EQ(CodeOf(Take(mount_, QuotaId::OfUser(7), {.inodes = 1})), Code::kUnknownSession);
+  v1::ReturnAllowancesRequest probe;
+  probe.set_session(own);
+  probe.add_allowances()->set_quota(QuotaId::OfUser(8).value);
+  EXPECT_EQ(Ask<v1::AllowancesResponse>(v1::METADATA_RETURN_ALLOWANCES, probe)->allowances_size(),
+            0);
   v1::GetQuotasRequest show;
   show.set_inode(kRootInode.value);
   show.mutable_caller()->set_uid(7);
