@@ -13,6 +13,7 @@
 #include <asio/steady_timer.hpp>
 #include <atomic>
 #include <cerrno>
+#include <span>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -27,7 +28,9 @@
 namespace cairn {
 namespace {
 
-constexpr auto kSweepPeriod = std::chrono::seconds(1);
+// A door watches for Hellos. The limits of open connections are longer, and lanes may be many.
+constexpr int kDoorSweepSeconds = 1;
+constexpr int kLaneSweepSeconds = 3;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);  // after EMFILE and its like
 constexpr int kMaxBeingRefused = 64;
 constexpr auto kAbandonLaneCheck = std::chrono::milliseconds(200);
@@ -257,12 +260,15 @@ void FrameServerImpl::Admit(int descriptor, bool is_unix, const sockaddr_storage
 }
 
 void FrameServerImpl::Sweep(Loop& loop) {
-  loop.sweep.expires_after(kSweepPeriod);
-  loop.sweep.async_wait([this, &loop](const asio::error_code& error) {
+  const auto is_it = [&](const std::unique_ptr<Loop>& each) { return each.get() == &loop; };
+  const bool is_door = std::ranges::any_of(std::span(loops_).first(doors_), is_it);
+  const int seconds = is_door ? kDoorSweepSeconds : kLaneSweepSeconds;
+  loop.sweep.expires_after(std::chrono::seconds(seconds));
+  loop.sweep.async_wait([this, &loop, seconds](const asio::error_code& error) {
     if (error || shared_->stopped) return;
     // A copy: a connection that closes leaves the set.
     auto connections = loop.worker->connections;
-    for (const auto& connection : connections) connection->Sweep();
+    for (const auto& connection : connections) connection->Sweep(seconds);
     ++loop.sweeps;
     Sweep(loop);
   });

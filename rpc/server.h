@@ -60,7 +60,7 @@ class FrameServer {
   virtual ~FrameServer() = default;  // Stop()s
 
   virtual uint16_t port() const = 0;
-  // Rises about once a second while every event loop that takes new connections is running. The
+  // Rises every few seconds while every event loop that takes new connections is running. The
   // loops of further lanes do not count: one slow disk says nothing about the process.
   virtual uint64_t sweeps() const = 0;
   // Set once the server knows its cluster; peers that name another one are refused (kWrongCluster).

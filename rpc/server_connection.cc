@@ -16,10 +16,10 @@ namespace cairn {
 namespace {
 
 constexpr int kFramesPerTurn = 64;          // then other connections of the thread have their turn
-constexpr int kHelloSweeps = 5;             // seconds
-constexpr int kUnfinishedFrameSweeps = 60;
-constexpr int kUnsentAnswerSweeps = 60;
-constexpr int kLingerSweeps = 2;
+constexpr int kHelloSeconds = 5;
+constexpr int kUnfinishedFrameSeconds = 60;
+constexpr int kUnsentAnswerSeconds = 60;
+constexpr int kLingerSeconds = 2;
 constexpr size_t kMaxLingerBytes = 32u << 20;
 // Over one of these a peer is not read from until it falls below: it gets its own pressure back.
 constexpr size_t kMaxUnansweredBytes = 64u << 20;
@@ -255,7 +255,7 @@ void ServerConnection::Dismiss(const Status& why) {
   closed_ = true;
   (void)shutdown(stream_->descriptor(), SHUT_WR);
   state_ = State::kLingering;
-  idle_sweeps_ = 0;
+  idle_seconds_ = 0;
   Linger();
 }
 
@@ -284,23 +284,23 @@ void ServerConnection::Linger() {
   }
 }
 
-void ServerConnection::Sweep() {
+void ServerConnection::Sweep(int seconds) {
   bool moved = frames_ != frames_at_sweep_;
   frames_at_sweep_ = frames_;
   bool may_rest = state_ == State::kOpen && (moved || !reader_.in_frame() || paused_);
-  idle_sweeps_ = may_rest ? 0 : idle_sweeps_ + 1;
-  if (state_ == State::kExpectHello && idle_sweeps_ > kHelloSweeps) {
-    Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "no Hello within {} s", kHelloSweeps));
-  } else if (state_ == State::kOpen && idle_sweeps_ > kUnfinishedFrameSweeps) {
+  idle_seconds_ = may_rest ? 0 : idle_seconds_ + seconds;
+  if (state_ == State::kExpectHello && idle_seconds_ > kHelloSeconds) {
+    Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "no Hello within {} s", kHelloSeconds));
+  } else if (state_ == State::kOpen && idle_seconds_ > kUnfinishedFrameSeconds) {
     Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "a frame was not finished within {} s",
-                         kUnfinishedFrameSweeps));
-  } else if (state_ == State::kLingering && idle_sweeps_ > kLingerSweeps) {
+                         kUnfinishedFrameSeconds));
+  } else if (state_ == State::kLingering && idle_seconds_ > kLingerSeconds) {
     Close();
   }
   size_t unsent = writer_.queued_bytes();
-  stuck_sweeps_ = unsent > 0 && unsent == unsent_at_sweep_ ? stuck_sweeps_ + 1 : 0;
+  stuck_seconds_ = unsent > 0 && unsent == unsent_at_sweep_ ? stuck_seconds_ + seconds : 0;
   unsent_at_sweep_ = unsent;
-  if (stuck_sweeps_ > kUnsentAnswerSweeps) {
+  if (stuck_seconds_ > kUnsentAnswerSeconds) {
     LOG_WARN("connection closed peer={} cause=it takes no answers", peer_.address);
     Close();
   }

@@ -58,9 +58,9 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   ~ServerConnection();
 
   void Start();
-  // Once a second: ends peers that do not say Hello, stop inside a frame, take no answers, or do
-  // not hang up after a goodbye.
-  void Sweep();
+  // Every so many seconds: ends peers that do not say Hello, stop inside a frame, take no answers,
+  // or do not hang up after a goodbye.
+  void Sweep(int seconds);
   // Says goodbye and stops reading; the rest of the peer's bytes are thrown away for a moment, so
   // that the goodbye is not lost in a reset.
   void Refuse(const Status& why);
@@ -112,9 +112,9 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   State state_ = State::kExpectHello;
   uint64_t frames_ = 0;
   uint64_t frames_at_sweep_ = 0;
-  int idle_sweeps_ = 0;
+  int idle_seconds_ = 0;
   size_t unsent_at_sweep_ = 0;
-  int stuck_sweeps_ = 0;
+  int stuck_seconds_ = 0;
   size_t lingered_bytes_ = 0;
   std::atomic<bool> closed_{false};
   std::atomic<bool> paused_{false};
