@@ -9,10 +9,12 @@ python3-protobuf, python3-etcd3 and etcd-server.
 
 import argparse
 import contextlib
+import ctypes
 import itertools
 import os
 import pathlib
 import statistics
+import struct
 import subprocess
 import sys
 import time
@@ -42,6 +44,17 @@ def fill(made: Cluster, files: int) -> None:
         *(member["address"] for member in made.meta_ls()["members"]), timeout=3600)
 
 
+def ask_for_usage(directory: int, parts: int) -> None:
+    """Makes the call of `cairn du`, as common/mount_request.h lays it out."""
+    get_usage, call_request = 61, 0xFF90CA50
+    call = bytearray(struct.pack("4I256x16000s", get_usage, 0, 2, 0, bytes([0x20, parts])))
+    if ctypes.CDLL(None).ioctl(directory, ctypes.c_ulong(call_request),
+                               (ctypes.c_char * len(call)).from_buffer(call)) != 0:
+        raise OSError("the mount has refused the call")
+    _, code, size, _ = struct.unpack_from("4I", call)
+    assert code == 0 and size > 0
+
+
 def measure_du_and_replay(made: Cluster, files: int) -> None:
     made.cairn("feed", "--keep", "1G")
     fill(made, files)
@@ -51,6 +64,11 @@ def measure_du_and_replay(made: Cluster, files: int) -> None:
               for _ in range(21)]
     for name in verbs:
         print(f"cairn {name}: {1000 * statistics.median(one[name] for one in rounds):.1f} ms")
+    top = os.open(made.mount, os.O_RDONLY)
+    for name, parts in (("du", 1), ("du --users", 2)):
+        times = [seconds_of(lambda: ask_for_usage(top, parts)) for _ in range(21)]
+        print(f"the answer to {name}: {1000 * statistics.median(times):.2f} ms")
+    os.close(top)
     began = time.perf_counter()
     replay = run(CAIRN, "watch", made.mount, "--since", 0, "--no-follow", "--json")
     events = replay.stdout.count("\n")
