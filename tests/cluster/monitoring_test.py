@@ -41,6 +41,9 @@ def metrics_count_what_happened_and_the_manual_lists_them():
         leader = servers[f"meta{made.leader()}"]
         complete = 'cairn_data_bytes{present="3",wanted="3"}'
         wait_until(lambda: metrics(leader).get(complete) == 8 * MEBIBYTE, 30, "the data")
+        made.cairn("quota", "set", place, "--bytes", "1G")
+        wait_until(lambda: total(metrics(leader), "cairn_quota_used_bytes") == 8 * MEBIBYTE, 30,
+                   "the use of the quota")
         scraped = {name: metrics(origin) for name, origin in {**servers, "mount": mount}.items()}
         assert scraped["mount"]["cairn_mount_written_bytes_total"] == 8 * MEBIBYTE
         syncs = 'cairn_mount_request_duration_seconds_count{operation="fsync"}'

@@ -14,6 +14,8 @@ NAMES = {code.name for code in CODES}
 # These words only look like health codes. Events are stored, so their codes must never change.
 OTHER_MEANINGS = {
     ("cli/repair/scrub_status.cc", "LOST"),  # the title of a column
+    ("dashboard/src/api.ts", "FULL"),  # the state of a quota
+    ("dashboard/src/pages/room.ts", "FULL"),  # the same
     ("metaserver/reclaim/chunk_check.cc", "LOST"),  # a finding of fsck
     ("metaserver/diagnosis/timeline.cc", "SERVER_SLOW"),  # an event
     ("metaserver/operations/join_server.cc", "DISK_DAMAGED"),  # an event

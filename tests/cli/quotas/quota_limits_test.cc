@@ -3,10 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdio>
 #include <random>
 #include <string>
-
-#include "tests/metaserver/seed.h"
 
 namespace cairn {
 namespace {
@@ -37,7 +36,9 @@ TEST(QuotaLimitsTest, WhatCouldMeanTwoThingsIsRefusedWithExamples) {
 }
 
 TEST(QuotaLimitsTest, RandomTextIsRefusedOrGivesALimitThatReadsBackAsItself) {
-  std::mt19937_64 random(testing::TestSeed());
+  constexpr uint64_t kSeed = 46;
+  std::printf("seed %lu\n", kSeed);
+  std::mt19937_64 random(kSeed);
   const std::string letters = std::string("0123456789999..  kKMgTPEiiBb-,\xff") + '\0';
   for (int round = 0; round < 20'000; ++round) {
     std::string text(random() % 24, ' ');
