@@ -56,7 +56,7 @@ class MockFileSystem : public MountedFileSystem {
   MOCK_METHOD(void, Release, (OpenFilePtr), (override));
   MOCK_METHOD(void, SetKernelCache, (KernelCache*), (override));
   MOCK_METHOD(FileLocks&, locks, (), (override));
-  MOCK_METHOD(Result<FileSystemSpace>, Space, (), (override));
+  MOCK_METHOD(Result<FileSystemSpace>, Space, (InodeId), (override));
   MOCK_METHOD(Status, FlushAll, (Deadline), (override));
 };
 
