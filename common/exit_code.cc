@@ -19,6 +19,7 @@ ExitCode ExitCodeOf(const Status& status) {
     case ErrorCode::kWrongCluster:
     case ErrorCode::kBelowMinActive: return ExitCode::kRefused;
     case ErrorCode::kCancelled: return ExitCode::kInterrupted;
+    case ErrorCode::kOutcomeUnknown: return ExitCode::kOutcomeUnknown;
     default: return ExitCode::kFailed;
   }
 }

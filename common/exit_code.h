@@ -15,6 +15,9 @@ enum class ExitCode : int {
   kRefused = 6,      // for safety
   kPartial = 7,
   kTooLate = 8,  // The change feed no longer has what was asked for.
+  kConditionFailed = 9,  // A transaction has not run, because a condition does not hold.
+  kOutcomeUnknown = 10,  // A transaction may or may not have run.
+  kLockLost = 11,        // The command was ended, or its work may not count.
   kInterrupted = 130,
 };
 

@@ -40,16 +40,34 @@ inline constexpr unsigned kWriteBackRequest = _IO(0xCA, 0x41);
 inline constexpr unsigned kResumeRequest = _IO(0xCA, 0x48);
 
 // This ioctl(2) on a directory has the mount make a call of the service Files for the calling user,
-// who thus needs no certificate. The mount fills in the caller and the inode. A long reply comes in
-// parts, which the descriptor keeps until the next call. Later releases keep this layout.
+// who thus needs no certificate. The mount fills in the caller and the inode. A long request or
+// reply travels in parts, so a descriptor serves one call at a time. It also owns the locks that
+// its transactions take, until it is closed. Later releases keep this layout.
 struct MountCall {
   uint32_t method = 0;  // It is a v1::Method, or 0 to get the next part of the last reply.
   uint32_t code = 0;    // The mount sets it to an ErrorCode. The bytes are its message then.
   uint32_t size = 0;    // So many of the bytes are the request, and then a part of the reply.
-  uint32_t left = 0;    // So many bytes of the reply follow in further parts.
+  uint32_t left = 0;    // So many bytes of the request, or of the reply, follow in further parts.
   std::array<char, 256> name{};  // The call is about this entry of the directory, if there is one.
   std::array<char, 16000> bytes{};
 };
 inline constexpr unsigned kCallRequest = _IOWR(0xCA, 0x50, MountCall);
+inline constexpr uint32_t kLongestCallBytes = 1u << 20;  // A request has at most so many.
+
+// The kernel lets an ioctl(2) through a read-only bind mount, but no setxattr(2). So before its
+// first change a program sets this attribute of the descriptor to 16 random bytes, which nothing
+// stores. A MountCall with the method below and the same bytes then allows changes through it.
+inline constexpr char kChangesAttribute[] = "system.cairn.changes";
+inline constexpr uint32_t kChangesKeyBytes = 16;
+inline constexpr uint32_t kAllowChangesMethod = 0x10000;
+
+// This ioctl(2) on a file asks the leader for the token of the flock(2) that the descriptor holds.
+// ENOLCK: it holds none, or has lost it. ETIMEDOUT: no leader has answered within two seconds.
+// EOPNOTSUPP: the cluster's version has no tokens.
+inline constexpr unsigned kLockTokenRequest = _IOR(0xCA, 0x51, uint64_t);
+
+// This extended attribute tells in seconds, as text, how old what the mount shows of an inode may
+// be. It is not listed.
+inline constexpr char kAgeAttribute[] = "system.cairn.age";
 
 }  // namespace cairn

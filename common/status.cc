@@ -60,6 +60,7 @@ std::string_view ErrorCodeName(ErrorCode code) {
     case ErrorCode::kStaleGeneration: return "stale generation";
     case ErrorCode::kTokenRefused: return "token refused";
     case ErrorCode::kFenced: return "fenced";
+    case ErrorCode::kOutcomeUnknown: return "outcome unknown";
   }
   return "unknown error";
 }
@@ -117,6 +118,7 @@ int ErrnoFromCode(ErrorCode code) {
     case ErrorCode::kDiskFailed:
     case ErrorCode::kStaleGeneration:
     case ErrorCode::kTokenRefused:
+    case ErrorCode::kOutcomeUnknown:
     case ErrorCode::kFenced: return EIO;
   }
   return EIO;

@@ -71,6 +71,7 @@ enum class ErrorCode : uint16_t {
   kStaleGeneration = 68,  // the file was cut since (rule C9); fetch its map and try again
   kTokenRefused = 69,   // none, run out, or of a key not known here; renew it and try again
   kFenced = 70,         // the session is shut out (rule L1)
+  kOutcomeUnknown = 71,  // a transaction got no answer, and may have run (rule T3)
 };
 
 std::string_view ErrorCodeName(ErrorCode code);

@@ -66,6 +66,7 @@
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
 #include "metaserver/store/found_damage.h"
+#include "metaserver/transactions/coordination.h"
 #include "monitoring/diagnostics.h"
 #include "monitoring/metered_dispatcher.h"
 #include "raft/frame_transport.h"
@@ -133,6 +134,8 @@ class RunningMetaserver final : public Metaserver {
   void MakeServices();
   void MakeBooks();
   void AskLeaderForRevision(const std::function<void(const Result<uint64_t>&)>& done);
+  void AskLeaderForIndex(const Freshness::Done& done);
+  std::shared_ptr<Channel> ChannelToOtherLeader();
   AdminServiceParts AdminParts();
   void MakeMonitoring(const MetaserverConfig& config);
   std::string HttpListen() const;
@@ -254,11 +257,13 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
     books_->Tick();
+    metadata_->coordination().freshness().Tick();
     GuardMetadata();
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
     dashboard_->Tick();
   });
   ticker_->Start();
+  metadata_->coordination().Start();
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
            directory_->has_identity() ? directory_->identity().cluster_id : "(not founded)",
@@ -448,6 +453,32 @@ void RunningMetaserver::MakeBooks() {
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
+  metadata_->coordination().freshness().SetLeaderQuery(
+      [this](const auto& done) { AskLeaderForIndex(done); });
+}
+
+// Returns null if no other metaserver is known to lead.
+std::shared_ptr<Channel> RunningMetaserver::ChannelToOtherLeader() {
+  const v1::ListMetaserversResponse self = group_->List();
+  for (const v1::MetaserverInfo& member : self.members()) {
+    if (member.server() != self.leader() || member.server() == self.server()) continue;
+    return channels_->Get(ChooseAddress(member.address().frames()));
+  }
+  return nullptr;
+}
+
+void RunningMetaserver::AskLeaderForIndex(const Freshness::Done& done) {
+  if (state_->Serves()) {
+    const Status serves = membership_->metadata_guard().CheckServesMounts();
+    return done(serves.ok() ? ConfirmOwnIndex(*state_) : Fail(serves));
+  }
+  const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
+  if (leader == nullptr) return done(Fail(ErrorCode::kNotLeader, "no metaserver leads"));
+  leader->CallAsync(v1::METADATA_CONFIRM, v1::ConfirmRequest(), {}, Deadline::After(kReach),
+                    [done](const Result<RawReply>& reply) {
+                      if (!reply) return done(Fail(reply.error()));
+                      done(reply->Parse<v1::ConfirmResponse>().map(&v1::ConfirmResponse::index));
+                    });
 }
 
 void RunningMetaserver::AskLeaderForRevision(
@@ -457,13 +488,9 @@ void RunningMetaserver::AskLeaderForRevision(
     const Result<v1::FeedStatus> feed = reply->Parse<v1::FeedStatus>();
     feed ? done(feed->newest()) : done(Fail(feed.error()));
   };
-  const v1::ListMetaserversResponse self = group_->List();
-  for (const v1::MetaserverInfo& member : self.members()) {
-    if (member.server() != self.leader() || member.server() == self.server()) continue;
-    return channels_->Get(ChooseAddress(member.address().frames()))
-        ->CallAsync(v1::ADMIN_GET_FEED, v1::GetFeedRequest(), {}, Deadline::After(kReach), finish);
-  }
-  done(Fail(ErrorCode::kNotLeader, "no other metaserver leads"));
+  const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
+  if (leader == nullptr) return done(Fail(ErrorCode::kNotLeader, "no other metaserver leads"));
+  leader->CallAsync(v1::ADMIN_GET_FEED, v1::GetFeedRequest(), {}, Deadline::After(kReach), finish);
 }
 
 AdminServiceParts RunningMetaserver::AdminParts() {
@@ -500,6 +527,7 @@ void RunningMetaserver::Observe() {
   state_->OnBatchApplied([this] {
     metadata_->feed().NoteApplied();
     if (!state_->Serves()) return;
+    metadata_->coordination().NoteApplied();
     ticker_->NoteChange();
     reaper_->NoteChange();
   });
@@ -514,6 +542,7 @@ void RunningMetaserver::Observe() {
       membership_->BeginTerm();
     }
     metadata_->keeper().OnLeadership(term);
+    metadata_->coordination().NoteLeadership();
     monitor_->NoteLeadership();
     ticker_->NoteChange();
     reaper_->NoteChange();
@@ -621,6 +650,7 @@ Status RunningMetaserver::StopServing() {
   if (backups_ != nullptr) backups_->Stop();
   if (books_ != nullptr) books_->Stop();
   if (metadata_ != nullptr) metadata_->feed().Stop();
+  if (metadata_ != nullptr) metadata_->coordination().Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);
     grpc_->Stop();

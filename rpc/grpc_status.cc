@@ -59,6 +59,7 @@ grpc::StatusCode GrpcCode(ErrorCode code) {
     case ErrorCode::kDiskFailed: return grpc::StatusCode::DATA_LOSS;
     case ErrorCode::kIoError:
     case ErrorCode::kInternal: return grpc::StatusCode::INTERNAL;
+    case ErrorCode::kOutcomeUnknown: return grpc::StatusCode::UNKNOWN;
   }
   return grpc::StatusCode::UNKNOWN;
 }

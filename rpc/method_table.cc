@@ -46,10 +46,14 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_FIND_QUOTAS:      return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_TAKE_ALLOWANCES:  return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_RETURN_ALLOWANCES: return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_PEEK:             return {kMounts | kLocalUsers, kAnyServer};
+    case v1::METADATA_CONFIRM:          return {kMounts | kLocalUsers | kMetaservers, kLeader};
 
     case v1::FILES_READ_CHANGES:        return {kMounts | kLocalUsers, kAnyServer};
     case v1::FILES_GET_USAGE:           return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_GET_QUOTAS:          return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_TRANSACT:            return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_GET_QUEUE:           return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_LOCATE:              return {kMounts | kLocalUsers, kLeader};
 
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};

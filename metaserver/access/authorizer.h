@@ -120,9 +120,10 @@ Result<Principal> Authorizer::Authorize(const PeerIdentity& peer, Effect effect,
   }
   if constexpr (requires { request.caller(); }) {
     // The caller of this one counts only for a token, which an ordinary user does not get.
-    constexpr bool kMayLackCaller = std::is_same_v<Request, v1::GetAttributesRequest>;
+    bool may_lack_caller = std::is_same_v<Request, v1::GetAttributesRequest>;
+    if constexpr (std::is_same_v<Request, v1::PeekRequest>) may_lack_caller = !NeedsCaller(request);
     Status adopted = principal.Adopt(*request.mutable_caller());
-    if (!adopted.ok() && !kMayLackCaller) return Fail(std::move(adopted));
+    if (!adopted.ok() && !may_lack_caller) return Fail(std::move(adopted));
   }
   RETURN_IF_ERROR(Restrict(principal, request));
   return principal;

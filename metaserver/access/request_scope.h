@@ -11,6 +11,7 @@
 
 #include "cairn/v1/metadata.pb.h"
 #include "common/ids.h"
+#include "metaserver/transactions/request_check.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/commands.h"
 #include "permissions/access.h"
@@ -46,6 +47,12 @@ SessionId SessionIn(const Request& request) {
   return SessionId();
 }
 
+// Attributes and the map are told to whoever reaches the inode.
+inline bool NeedsCaller(const v1::PeekRequest& request) {
+  return request.wants_contents() || request.holds() ||
+         (request.more_case() != v1::PeekRequest::MORE_NOT_SET && !request.has_map());
+}
+
 // These add what the names of the fields do not tell.
 inline void AddParticulars(const google::protobuf::Message&, RequestScope&) {}
 inline void AddParticulars(const v1::OpenRequest& request, RequestScope& scope) {
@@ -62,6 +69,13 @@ inline void AddParticulars(const v1::ExtendRequest& request, RequestScope& scope
 }
 inline void AddParticulars(const v1::CommitWriteRequest& request, RequestScope& scope) {
   if (!TellsOnlyOfReading(request)) scope.write_token = request.token();
+}
+inline void AddParticulars(const v1::PeekRequest&, RequestScope& scope) {
+  scope.reads_past = true;
+}
+inline void AddParticulars(const v1::TransactRequest& request, RequestScope& scope) {
+  scope.writes = !IsReadOnly(request);
+  scope.needs_session = scope.session != SessionId();
 }
 
 template <typename Request>

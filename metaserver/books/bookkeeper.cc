@@ -5,6 +5,9 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
+#include "metaserver/frozen/frozen_trees.h"
+#include "metaserver/queues/jobs.h"
+#include "metaserver/transactions/lives.h"
 
 namespace cairn {
 namespace {
@@ -25,7 +28,7 @@ Status NotKeptYet(const v1::StateRecord& state, std::string_view what, uint64_t 
 }  // namespace
 
 Bookkeeper::Bookkeeper(MetadataTransaction& txn, const v1::Command& command)
-    : txn_(txn), quotas_(txn, command) {
+    : txn_(txn), command_(command), quotas_(txn, command) {
   txn.ObserveChanges([this](ChangeSet& changes) { Follow(changes); });
 }
 
@@ -37,9 +40,13 @@ void Bookkeeper::Follow(ChangeSet& changes) {
   for (const InodeChange& change : changes.inodes) sums_.Follow(change);
   if (txn_.state().books().has_names()) feed_.Follow(changes);
   quotas_.Follow(changes);
+  FollowLives(changes, command_.time(), txn_);
+  FollowJobs(changes, command_.time(), txn_);
+  if (frozen_.ok()) frozen_ = CheckNothingFrozenChanges(command_, changes, txn_);
 }
 
 Status Bookkeeper::Finish(const v1::Time& time) {
+  RETURN_IF_ERROR(frozen_);
   RETURN_IF_ERROR(quotas_.Finish(sums_.Finish()));
   feed_.Finish(time);
   return OkStatus();
@@ -53,6 +60,11 @@ Status CheckHasSums(const v1::StateRecord& state) {
 Status CheckHasFeed(const v1::StateRecord& state) {
   if (state.books().has_names()) return OkStatus();
   return NotKeptYet(state, "the change feed needs", /*passes=*/1);
+}
+
+Status CheckHasTransactions(const v1::StateRecord& state) {
+  if (state.books().has_names()) return OkStatus();
+  return NotKeptYet(state, "this needs", /*passes=*/1);
 }
 
 }  // namespace cairn

@@ -1,5 +1,5 @@
-// Keeps the names of inodes, the sums, the change feed and the quotas in step with one command
-// (rule M11).
+// Keeps the names of inodes, the sums, the change feed, the quotas, the lives of files and the
+// queues in step with one command (rule M11).
 #pragma once
 
 #include "metaserver/books/directory_table.h"
@@ -19,7 +19,8 @@ class Bookkeeper {
   Bookkeeper(const Bookkeeper&) = delete;
   Bookkeeper& operator=(const Bookkeeper&) = delete;
 
-  // The operation has succeeded. The command must be rolled back if a quota refuses it.
+  // The operation has succeeded. The command must be rolled back if a quota or a frozen tree
+  // refuses it.
   Status Finish(const v1::Time& time);
   const v1::QuotaNews& quota_news() const { return quotas_.news(); }
 
@@ -27,6 +28,8 @@ class Bookkeeper {
   void Follow(ChangeSet& changes);
 
   MetadataTransaction& txn_;
+  const v1::Command& command_;
+  Status frozen_;
   DirectoryTable directories_{txn_};
   SumKeeper sums_{txn_, directories_};
   FeedWriter feed_{txn_, directories_};
@@ -37,5 +40,7 @@ class Bookkeeper {
 // count has got far enough.
 Status CheckHasSums(const v1::StateRecord& state);
 Status CheckHasFeed(const v1::StateRecord& state);
+// Tokens, queues, frozen trees and reads without leases come with transactions.
+Status CheckHasTransactions(const v1::StateRecord& state);
 
 }  // namespace cairn

@@ -110,6 +110,24 @@ void AddQuotaMetrics(const v1::RoomUse& room, Scrape& scrape) {
   }
 }
 
+void AddQueueMetrics(const v1::Overview& overview, Scrape& scrape) {
+  Gauges(scrape).Add("cairn_queues", "Directories that are queues.", overview.queue_count());
+  for (const v1::QueueStatus& queue : overview.queues()) {
+    const std::string id = std::to_string(queue.inode());
+    for (const auto& [state, count] : {std::pair("ready", queue.ready()),
+                                       {"taken", queue.taken()},
+                                       {"delayed", queue.delayed()},
+                                       {"writing", queue.writing()},
+                                       {"dead", queue.dead()}}) {
+      Gauges(scrape, {{"id", id}, {"path", queue.path()}, {"state", state}})
+          .Add("cairn_queue_jobs", "The jobs of a queue that are in a state.", count);
+    }
+    Gauges(scrape, {{"id", id}, {"path", queue.path()}})
+        .Add("cairn_queue_oldest_seconds", "The age of the next job of a queue.",
+             queue.oldest_seconds());
+  }
+}
+
 }  // namespace
 
 void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
@@ -124,6 +142,7 @@ void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
   AddDiskMetrics(status, scrape);
   AddRedundancyMetrics(overview, scrape);
   if (overview.has_room()) AddQuotaMetrics(overview.room(), scrape);
+  AddQueueMetrics(overview, scrape);
 }
 
 }  // namespace cairn

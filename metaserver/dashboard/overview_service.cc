@@ -6,6 +6,7 @@
 #include "metaserver/dashboard/tree_sums.h"
 #include "metaserver/map/cluster_resources.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/queues/queue_status.h"
 #include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_search.h"
 #include "namespace/rows/rows.h"
@@ -62,6 +63,7 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   if (const auto room = parts_.room != nullptr ? parts_.room->Get() : nullptr) {
     *overview.mutable_room() = *room;
   }
+  AddQueues(*parts_.state->View(), parts_.state->Now(), overview);
   overview.set_led(true);
   return overview;
 }

@@ -32,6 +32,9 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
   } else if (books.quota_news().ByteSizeLong() > 0) {
     outcome.mutable_quotas()->MergeFrom(books.quota_news());
   }
+  if (outcome.has_transacted()) {
+    outcome.mutable_transacted()->set_revision(txn.state().books().revision());
+  }
   return outcome;
 }
 

@@ -40,7 +40,8 @@ Result<v1::Outcome> BreakLock(const v1::Command& command, MetadataTransaction& t
   if (meant.session() == 0) {
     return Fail(ErrorCode::kInvalidArgument, "the locks of which file, or of which session?");
   }
-  ASSIGN_OR_RETURN(const std::vector<InodeId> inodes, LockedFiles(SessionId(meant.session()), txn));
+  ASSIGN_OR_RETURN(const std::vector<InodeId> inodes,
+                   LockedFiles(SessionId(meant.session()), txn, meant.owner()));
   for (const InodeId inode : inodes) RETURN_IF_ERROR(BreakIn(inode, command, outcome, txn));
   return outcome;
 }

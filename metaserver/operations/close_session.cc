@@ -4,6 +4,7 @@
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/locked_file.h"
 #include "metaserver/operations/operations.h"
+#include "metaserver/transactions/coordination_bug.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/rows/scan_rows.h"
@@ -49,7 +50,10 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
     }
     const Result<bool> cut = CutForTheGone(*inode, txn);
     if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
-    if (cut.value_or(false)) txn.StoreInode(*inode);
+    // It may have overwritten bytes, so the file gets another tag (rule T2).
+    const bool has_tags =
+        txn.state().has_books() && !CoordinationBugIs(CoordinationBug::kAbandonedKeepsTag);
+    if (cut.value_or(false) || has_tags) txn.StoreInode(*inode);
     txn.NoteEvent(v1::CHANGE_ABANDONED, *inode);
   }
   return OkStatus();

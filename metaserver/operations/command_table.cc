@@ -1,5 +1,7 @@
 #include "metaserver/operations/command_table.h"
 
+#include <algorithm>
+
 #include "metaserver/operations/operations.h"
 #include "metaserver/operations/required_version.h"
 #include "namespace/operations/access_time.h"
@@ -18,6 +20,17 @@ RoomNeeded RoomFor(const v1::KeepBooksCommand& keep) {
 
 RoomNeeded RoomFor(const v1::LockRequest& request) {
   return request.type() == v1::LOCK_NONE ? RoomNeeded::kNone : RoomNeeded::kChangesRows;
+}
+
+RoomNeeded RoomFor(const v1::TransactCommand& transact) {
+  const auto frees_room = [](const v1::Step& step) {
+    return step.kind() == v1::Step::REMOVE || step.kind() == v1::Step::TAKE ||
+           step.kind() == v1::Step::RELEASE || step.kind() == v1::Step::THAW ||
+           step.kind() == v1::Step::EXPIRE || step.kind() == v1::Step::EXTEND ||
+           step.kind() == v1::Step::KEEP;
+  };
+  return std::ranges::all_of(transact.request().steps(), frees_room) ? RoomNeeded::kNone
+                                                                     : RoomNeeded::kAddsRows;
 }
 
 uint32_t VersionFor(const v1::JoinServerCommand& join) {
@@ -59,6 +72,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kLock:              return {{Lock, 1, RoomFor(c.lock())}, &c.lock().id()};
     case C::kSetLayout:         return {{SetLayout, 1, kChangesRows}};
     case C::kKeepBooks:         return {{KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books())}};
+    case C::kTransact:          return {{Transact, kBooksClusterVersion, RoomFor(c.transact())},
+                                        &c.transact().request().id()};
     case C::kCommitAccessTimes: return {{RunAccessTimes, kSmallFilesClusterVersion, kChangesRows},
                                         &c.commit_access_times().id()};
 

@@ -72,6 +72,7 @@ Status LockedFile::Settle(const v1::Command& command, v1::Outcome& outcome,
     RETURN_IF_ERROR(ChangeReply(SessionId(entry.session()), entry.sequence(), granted, txn));
   }
   Store(txn);
+  txn.NoteLocks(inode_);
   return OkStatus();
 }
 
@@ -100,8 +101,22 @@ LockMoment MomentOf(const v1::Command& command, const MetadataTransaction& txn) 
   return {command.time(), txn.state().applied_term(), txn.state().applied_index()};
 }
 
-Result<std::vector<InodeId>> LockedFiles(SessionId session, const MetadataTransaction& txn) {
-  return FilesBelow(schema::LockOwnerPrefix(session), /*awaited=*/false, txn);
+Result<std::vector<InodeId>> LockedFiles(SessionId session, const MetadataTransaction& txn,
+                                         uint64_t owner) {
+  return FilesBelow(
+      owner != 0 ? schema::LockOwnerPrefix(session, owner) : schema::LockOwnerPrefix(session),
+      /*awaited=*/false, txn);
+}
+
+uint64_t TokenOf(const v1::LockEntry& lock, const v1::StateRecord& state) {
+  return state.books().token_floor() + lock.fencing_index();
+}
+
+const v1::LockEntry* FindFlock(const v1::LockRecord& locks, uint64_t fencing_index) {
+  for (const v1::LockEntry& lock : locks.held()) {
+    if (lock.flock() && lock.fencing_index() == fencing_index) return &lock;
+  }
+  return nullptr;
 }
 
 Result<std::vector<InodeId>> AwaitedFiles(SessionId session, std::optional<uint64_t> owner,

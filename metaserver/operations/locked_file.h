@@ -35,8 +35,14 @@ class LockedFile {
 // The entry that is being applied.
 LockMoment MomentOf(const v1::Command& command, const MetadataTransaction& txn);
 
+// Returns the token of a lock, which is higher than that of all earlier ones (rule T6).
+uint64_t TokenOf(const v1::LockEntry& lock, const v1::StateRecord& state);
+// Returns the flock(2) that was granted at this index of the log, or null if it has ended.
+const v1::LockEntry* FindFlock(const v1::LockRecord& locks, uint64_t fencing_index);
+
 // Files in which the session, or one owner of it, has locks or waits for some.
-Result<std::vector<InodeId>> LockedFiles(SessionId session, const MetadataTransaction& txn);
+Result<std::vector<InodeId>> LockedFiles(SessionId session, const MetadataTransaction& txn,
+                                         uint64_t owner = 0);
 // Those in which an owner waits, or with nullopt any of the session.
 Result<std::vector<InodeId>> AwaitedFiles(SessionId session, std::optional<uint64_t> owner,
                                           const MetadataTransaction& txn);

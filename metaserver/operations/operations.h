@@ -30,6 +30,9 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
 Result<v1::Outcome> ChangeAllowances(const v1::Command& command, MetadataTransaction& txn);
 Status EraseAllowances(SessionId session, MetadataTransaction& txn);
 
+// It has its own folder, metaserver/transactions.
+Result<v1::Outcome> Transact(const v1::Command& command, MetadataTransaction& txn);
+
 // Locks. Grant, refusal, wait and cancel are all commands (rule L8). Each tells in Outcome.woken
 // whose requests wait no longer because of it: session and sequence, one after the other.
 Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn);

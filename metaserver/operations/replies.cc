@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "metaserver/operations/command_table.h"
+#include "metaserver/transactions/coordination_bug.h"
 
 namespace cairn {
 
@@ -65,6 +66,7 @@ v1::Outcome OutcomeOf(const v1::ReplyRecord& reply) {
   outcome.set_waits(reply.waits());
   outcome.set_fencing_term(reply.fencing_term());
   outcome.set_fencing_index(reply.fencing_index());
+  if (reply.has_transacted()) *outcome.mutable_transacted() = reply.transacted();
   outcome.set_replayed(true);
   return outcome;
 }
@@ -109,6 +111,9 @@ void StoreReply(const v1::RequestId& id, const v1::Outcome& outcome, MetadataTra
   reply.set_waits(outcome.waits());
   reply.set_fencing_term(outcome.fencing_term());
   reply.set_fencing_index(outcome.fencing_index());
+  if (outcome.has_transacted() && !CoordinationBugIs(CoordinationBug::kRetryForgetsAnswer)) {
+    *reply.mutable_transacted() = outcome.transacted();
+  }
   txn.Put(schema::ReplyKey(SessionId(id.session()), id.sequence()), reply);
 }
 

@@ -48,7 +48,12 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, const v1::Time& 
   restore.set_rebuild(load.request().record().header().has_origin());
   state.add_former_clusters(state.cluster_id());
   state.set_cluster_version(std::max(state.cluster_version(), kRestoreClusterVersion));
-  if (state.has_books()) RestartFeed(time, *state.mutable_books());
+  if (state.has_books()) {
+    v1::Books& books = *state.mutable_books();
+    RestartFeed(time, books);
+    // The log begins anew, and the tokens of locks must go on rising (rule T6).
+    books.set_token_floor(std::max(books.revision(), books.token_floor() + state.applied_index()));
+  }
   state.clear_cluster_id();
   state.clear_newer_disk();
   state.set_applied_term(own.applied_term());
@@ -186,9 +191,20 @@ Status ReleaseOldSessions(MetadataTransaction& txn) {
   return OkStatus();
 }
 
+// A backup has no locks, so ephemeral files go and jobs that were taken come again.
+Status EndOldLocks(MetadataTransaction& txn) {
+  const auto note = [&](std::string_view key, const auto& record) {
+    if (record.lock_index() != 0) txn.NoteLocks(InodeId(schema::KeyNumber(key.substr(1))));
+    return true;
+  };
+  RETURN_IF_ERROR(ScanRows<v1::LifeRecord>(txn, schema::kLifePrefix, schema::kLifePrefix, note));
+  return ScanRows<v1::JobRecord>(txn, schema::kJobPrefix, schema::kJobPrefix, note);
+}
+
 Status FinishRestore(const v1::Command& command, MetadataTransaction& txn) {
   const v1::RestoreCommand::Finish& finish = command.restore().finish();
   RETURN_IF_ERROR(ReleaseOldSessions(txn));
+  RETURN_IF_ERROR(EndOldLocks(txn));
   for (const auto& [disk, order] : finish.scrub_orders()) {
     const std::string key = schema::ServerKey(ServerId(disk));
     ASSIGN_OR_RETURN(auto server, LoadRow<v1::ServerRecord>(txn, key));

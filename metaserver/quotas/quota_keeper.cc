@@ -14,6 +14,7 @@ namespace {
 
 // No program has been told yet that such a command has succeeded.
 bool MayRefuseForQuota(const v1::Command& command) {
+  if (command.has_transact()) return !command.transact().is_expiry();
   const v1::SetAttributesRequest& set = command.set_attributes();
   return MakesInode(command) || command.has_link() || command.has_rename() || set.has_uid() ||
          set.has_gid();

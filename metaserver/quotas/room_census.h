@@ -18,7 +18,7 @@ Result<v1::RoomUse> CountRoom(const ReadView& view, const v1::Time& now, size_t 
 
 // Returns the items of the quotas that are full or nearly so.
 std::vector<v1::HealthItem> DiagnoseQuotas(const v1::RoomUse& room);
-// Takes the paths of directories out of the room and of those items.
+// Takes the paths of directories out of the room, of those items and of the queues.
 void HideRoomPaths(v1::Overview& overview);
 
 // Thread-safe.

@@ -9,7 +9,9 @@
 #include <optional>
 #include <string>
 
+#include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/operations/required_version.h"
+#include "metaserver/transactions/coordination_bug.h"
 #include "namespace/delegation_bug.h"
 #include "namespace/limits.h"
 #include "namespace/mount_rules.h"
@@ -305,6 +307,8 @@ bool DelegationGrants::MayHaveDirectory(const ReadView& view, const Principal& p
                                         InodeId directory) const {
   const Result<v1::InodeRecord> record = LoadDirectory(view, directory);
   return record && principal.May(record->attributes(), kMayRead | kMayWrite | kMayExecute) &&
+         (CheckNotFrozen(view, *record).ok() ||
+          CoordinationBugIs(CoordinationBug::kFrozenIsDelegated)) &&
          authorizer_.Reaches(view, principal, *record).value_or(false);
 }
 
@@ -357,7 +361,7 @@ std::vector<InodeId> DelegationGrants::ReserveNeighbours(const Asker& asker, Ino
     candidates.pop_back();
     if (next == directory || has_row(next)) continue;
     ++looks;
-    if (asker.principal.is_confined() && !MayHaveDirectory(*view, asker.principal, next)) continue;
+    if (!MayHaveDirectory(*view, asker.principal, next)) continue;
     names += PushSubdirectories(*view, next, candidates);
     if (names >= kMaxNeighbourNames) break;
     if (leases_.TryDelegate(asker.session, next) != v1::LEASE_NONE) neighbours.push_back(next);
@@ -398,10 +402,9 @@ Status DelegationGrants::GrantDirectory(const Asker& asker, const v1::Delegation
   // The first attempt of a retried request may have been refused by an earlier leader.
   ASSIGN_OR_RETURN(const auto row, view->Get(schema::DelegationKey(asker.session, directory)));
   if (!row) return OkStatus();
-  // Another session may have changed its mode just before it was reserved.
-  if (asker.principal.is_confined() && !MayHaveDirectory(*view, asker.principal, directory)) {
-    return OkStatus();
-  }
+  // Another session may have changed its mode just before it was reserved, and a tree may have been
+  // frozen since (rule F1).
+  if (!MayHaveDirectory(*view, asker.principal, directory)) return OkStatus();
   if (request.has_hash_page()) return AddHashPage(*view, request, response);
   if (request.max_names() > 0) {
     const bool withholds_names = verdict == Verdict::kReservedWithoutNames;

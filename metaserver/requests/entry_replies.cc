@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "metaserver/frozen/frozen_trees.h"
 #include "namespace/operations/commands.h"
 #include "namespace/operations/queries.h"
 #include "namespace/rows/rows.h"
@@ -36,6 +37,7 @@ Result<v1::EntryResponse> EntryReplies::LeasedEntry(SessionId session, InodeId i
   const bool nameless = !record || record->attributes().links() == 0;
   if (nameless && ForgetIfGone(inode)) lease = v1::LEASE_NONE;
   RETURN_IF_ERROR(record);
+  if (IsDirectory(*record)) ShowFrozenTop(*state_.View(), *record);
   v1::EntryResponse entry = EntryOf(*std::move(record));
   entry.set_lease(lease);
   return entry;

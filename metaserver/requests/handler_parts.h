@@ -15,6 +15,7 @@
 namespace cairn {
 
 class ChangeFeed;
+class Coordination;
 
 struct HandlerParts {
   ReplicatedState& state;
@@ -34,6 +35,7 @@ struct HandlerParts {
   BatchCheck& batches;
   LossReports& loss_reports;
   ChangeFeed& feed;
+  Coordination& coordination;
 };
 
 }  // namespace cairn

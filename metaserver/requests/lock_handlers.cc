@@ -4,7 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "metaserver/operations/lock_queue.h"
+#include "metaserver/books/bookkeeper.h"
+#include "metaserver/operations/locked_file.h"
 #include "metaserver/requests/pipeline.h"
 #include "namespace/rows/rows.h"
 
@@ -112,10 +113,26 @@ void HandleLock(const HandlerParts& parts, const LockCall& call) {
   });
 }
 
+Result<v1::TestLockResponse> FindOwnToken(const ReadView& view,
+                                          const v1::TestLockRequest& request) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  RETURN_IF_ERROR(CheckHasTransactions(state));
+  ASSIGN_OR_RETURN(const v1::LockRecord locks, LocksOf(view, request.inode()));
+  v1::TestLockResponse response;
+  response.set_token(0);
+  for (const v1::LockEntry& lock : locks.held()) {
+    if (lock.flock() && lock.session() == request.session() && lock.owner() == request.owner()) {
+      response.set_token(TokenOf(lock, state));
+    }
+  }
+  return response;
+}
+
 void HandleTestLock(const HandlerParts& parts,
                     const PendingRequest<v1::TestLockRequest, v1::TestLockResponse>& call) {
   if (const Status may = CheckMayLock(parts, call); !may.ok()) return call.Fail(may);
   const v1::TestLockRequest& request = call.request();
+  if (request.wants_token()) return call.Finish(FindOwnToken(*parts.state.View(), request));
   const Result<v1::LockRecord> locks = LocksOf(*parts.state.View(), request.inode());
   if (!locks) return call.Fail(locks.error());
   v1::LockEntry wanted;

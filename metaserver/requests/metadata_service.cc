@@ -2,6 +2,7 @@
 
 #include "metaserver/books/change_feed.h"
 #include "metaserver/requests/pipeline.h"
+#include "metaserver/transactions/coordination.h"
 
 namespace cairn {
 
@@ -19,12 +20,15 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
       grants_(state, sessions, leases, authorizer_, quotas_),
       batches_(state, leases, authorizer_),
       feed_(std::make_unique<ChangeFeed>(state)),
+      coordination_(std::make_unique<Coordination>(
+          Transactor::Parts{state, sessions, leases, proposer_, orphans_})),
       parts_{state,       sessions, notices,   leases,        space,   groups,
              authorizer_, quotas_,  proposer_, replies_,      tokens_, orphans_,
-             keeper_,     grants_,  batches_,  loss_reports_, *feed_} {}
+             keeper_,     grants_,  batches_,  loss_reports_, *feed_,  *coordination_} {}
 
 MetadataService::~MetadataService() {
   feed_->Stop();
+  coordination_->Stop();
 }
 
 void MetadataService::Register(Dispatcher& dispatcher) const {
@@ -37,9 +41,11 @@ void MetadataService::Register(Dispatcher& dispatcher) const {
   RegisterLookupHandlers(pipeline);
   RegisterNameHandlers(pipeline);
   RegisterOpenHandlers(pipeline);
+  RegisterPeekHandlers(pipeline);
   RegisterQuotaHandlers(pipeline);
   RegisterRemovalHandlers(pipeline);
   RegisterSessionHandlers(pipeline);
+  RegisterTransactionHandlers(pipeline);
   RegisterWriteHandlers(pipeline);
   RegisterXattrHandlers(pipeline);
 }

@@ -22,6 +22,7 @@ class MetadataService {
   SessionKeeper& keeper() { return keeper_; }
   Proposer& proposer() { return proposer_; }
   ChangeFeed& feed() { return *feed_; }
+  Coordination& coordination() { return *coordination_; }
 
  private:
   ChangeFollower follower_;
@@ -36,6 +37,7 @@ class MetadataService {
   BatchCheck batches_;
   LossReports loss_reports_;
   const std::unique_ptr<ChangeFeed> feed_;
+  const std::unique_ptr<Coordination> coordination_;
   const HandlerParts parts_;
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "metaserver/access/reach.h"
+#include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/requests/pipeline.h"
 #include "namespace/names.h"
@@ -52,6 +53,10 @@ void OpenSettled(const HandlerParts& parts, const v1::OpenRequest& request,
   const Status allowed = CheckOpen(*inode, request.caller(), request.flags());
   if (!allowed.ok()) return done(Fail(allowed));
   if (!IsRegularFile(*inode)) return done(EntryOf(*inode));
+  if ((request.flags() & O_ACCMODE) != O_RDONLY) {
+    const Status writable = CheckNotFrozen(*parts.state.View(), *inode);
+    if (!writable.ok()) return done(Fail(writable));
+  }
 
   const auto again = [&parts, request, done] { OpenInode(parts, request, done); };
   switch (parts.sessions.RegisterOpen(session, id, again)) {
@@ -239,9 +244,22 @@ void CloseFiles(const HandlerParts& parts, const CloseCall& call, uint64_t opens
   finish_one();
 }
 
+void EndLocksOfOwner(const HandlerParts& parts, const CloseCall& call) {
+  if (call.session() == SessionId()) {
+    return call.Fail(Status(ErrorCode::kInvalidArgument, "a lock belongs to a session"));
+  }
+  v1::Command command;
+  command.mutable_break_lock()->set_session(call.session().value);
+  command.mutable_break_lock()->set_owner(call.request().lock_owner());
+  parts.proposer.Propose(std::move(command), [call](const auto& outcome) {
+    outcome ? call.Reply({}) : call.Fail(outcome.error());
+  });
+}
+
 // The write intents end first. Otherwise an unlinked file would be searched for more chunks.
 void HandleClose(const HandlerParts& parts, const CloseCall& call) {
   const v1::CloseRequest& request = call.request();
+  if (request.lock_owner() != 0) return EndLocksOfOwner(parts, call);
   if (request.extended_size() > kMostEnds) {
     return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} ends, at most {}",
                                    request.extended_size(), kMostEnds));

@@ -30,6 +30,7 @@ class PendingRequest {
   // The principal may use this session. It is 0 if there is none, or if that of a query has ended.
   SessionId session() const { return state_->session; }
   bool IsAbandoned() const { return state_->call->IsAbandoned(); }
+  bool IsOverdue() const { return state_->call->deadline().Passed(); }
 
   // This is the last stage: the principal gets only what it may see.
   void Reply(const Response& response) const {

@@ -32,6 +32,13 @@ Result<SessionId> RequestPipeline::Hear(SessionTable& sessions, const Principal&
   return Fail(ErrorCode::kUnknownSession, "session {}", named);
 }
 
+bool RequestPipeline::DeferIfPathIsDelegated(const HandlerParts& parts, std::string_view path,
+                                             const std::function<void()>& again) {
+  return parts.leases.CountDelegations(SessionId()) > 0 &&
+         parts.leases.DeferIfDelegated(SessionId(), FindInodesOnPath(*parts.state.View(), path),
+                                       again);
+}
+
 std::vector<InodeId> RequestPipeline::InodesNamedBy(const ReadView& view,
                                                     const CommandTargets& targets) {
   std::vector<InodeId> inodes;

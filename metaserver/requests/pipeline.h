@@ -66,12 +66,16 @@ class RequestPipeline {
   static Result<SessionId> Hear(SessionTable& sessions, const Principal& principal, Effect effect,
                                 SessionId named);
 
+  static bool DeferIfPathIsDelegated(const HandlerParts& parts, std::string_view path,
+                                     const std::function<void()>& again);
+
   // These return the inodes that the reply depends on, which the request names by number or name.
   static std::vector<InodeId> InodesNamedBy(const ReadView& view, const CommandTargets& targets);
   template <typename Request>
   static std::vector<InodeId> InodesReadBy(const ReadView& view, const Request& request) {
     // These read only what is committed, and so disturb no mount.
     if constexpr (std::is_same_v<Request, v1::ReadChangesRequest> ||
+                  std::is_same_v<Request, v1::PeekRequest> ||
                   std::is_same_v<Request, v1::FindQuotasRequest> ||
                   std::is_same_v<Request, v1::TakeAllowancesRequest>) {
       return {};
@@ -113,6 +117,11 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
                           const std::shared_ptr<ServerCall>& call) {
   Request request;
   if (const Status parsed = Parse(*call, request); !parsed.ok()) return call->Fail(parsed);
+  // The delegate's changes may take the caller's rights away, so all is checked again.
+  const auto again = [&parts, effect, handler, call] { Run(parts, effect, handler, call); };
+  if constexpr (std::is_same_v<Request, v1::TransactRequest>) {
+    if (request.inode() == 0 && DeferIfPathIsDelegated(parts, request.path(), again)) return;
+  }
 
   Result<Principal> principal = Authorize(parts, call->peer(), effect, request);
   if (!principal) return call->Fail(FinalOnlyOnLeader(parts.state, principal.error()));
@@ -121,8 +130,6 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
 
   // No other session may have a delegation of what the request reads (rule L12).
   if (parts.leases.CountDelegations(/*except=*/*session) > 0) {
-    // The delegate's changes may take the caller's rights away, so all is checked again.
-    const auto again = [&parts, effect, handler, call] { Run(parts, effect, handler, call); };
     const std::vector<InodeId> inodes = InodesReadBy(*parts.state.View(), request);
     if (parts.leases.DeferIfDelegated(*session, inodes, again)) return;
   }
@@ -140,9 +147,11 @@ void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);
 void RegisterNameHandlers(RequestPipeline& pipeline);
 void RegisterOpenHandlers(RequestPipeline& pipeline);
+void RegisterPeekHandlers(RequestPipeline& pipeline);
 void RegisterQuotaHandlers(RequestPipeline& pipeline);
 void RegisterRemovalHandlers(RequestPipeline& pipeline);
 void RegisterSessionHandlers(RequestPipeline& pipeline);
+void RegisterTransactionHandlers(RequestPipeline& pipeline);
 void RegisterWriteHandlers(RequestPipeline& pipeline);
 void RegisterXattrHandlers(RequestPipeline& pipeline);
 

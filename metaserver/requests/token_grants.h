@@ -1,6 +1,8 @@
 // Gives sessions the tokens for the bytes of their open files.
 #pragma once
 
+#include <fcntl.h>
+
 #include <cstdint>
 #include <string>
 
@@ -32,6 +34,11 @@ class TokenGrants {
   // Returns the same rights once more, to the file as it is now.
   std::string Renew(const ReadView& view, const Principal& principal, SessionId session,
                     const std::string& token);
+  // Returns a token to read the file. REQUIRES: the session is the principal's, and that may.
+  std::string IssueForReading(SessionId session, const v1::EntryResponse& file) {
+    return issuer_.Issue(session, InodeId(file.attributes().inode()), TokenRights(O_RDONLY),
+                         file.file().generation());
+  }
   // Returns the token of a file that the session has opened under a delegation.
   std::string IssueDeferred(const ReadView& view, const Principal& principal, SessionId session,
                             InodeId inode);

@@ -33,6 +33,8 @@ class SessionTable {
  public:
   explicit SessionTable(const Clock& clock) : clock_(clock) {}
 
+  const Clock& clock() const { return clock_; }
+
   // Begins anew with the committed sessions, after a start or when this metaserver becomes the
   // leader: a full life each, not reclaimed. Removals that are under way go on.
   Status Restore(const ReadView& view);

@@ -134,7 +134,8 @@ void PlaceUnder(const NamedEntry& old, v1::InodeRecord& parent, std::string_view
   RemoveParent(old.directory, old.name, inode);
   AddParent(parent_id, inode);
   HoldOnlyName(txn.state(), parent_id, name, inode);
-  MarkChanged(inode, time);
+  // Mounts keep the attributes of a frozen tree without a lease.
+  if (inode.attributes().frozen_top() == 0) MarkChanged(inode, time);
   txn.StoreInode(inode);
   txn.AddEntry(parent_id, name, InodeId(inode.attributes().inode()), inode.attributes().mode());
 }

@@ -25,6 +25,7 @@ struct InodeSummary {
   uint64_t allocated_bytes = 0;
   bool holds_name = false;   // Its row has the name under `parent`.
   bool is_released = false;  // It has neither a name nor a holder.
+  bool is_frozen_top = false;
 
   friend bool operator==(const InodeSummary&, const InodeSummary&) = default;
 };
@@ -57,6 +58,11 @@ struct InodeEvent {
   std::string name;  // It is the one that its row holds.
 };
 
+struct TimerChange {
+  v1::TimerKind kind = v1::TIMER_NONE;
+  uint64_t due_ms = 0;
+};
+
 struct ChangeSet {
   WallTime time;
   // An inode is listed for each time that it was stored. A new access time alone does not count.
@@ -68,6 +74,11 @@ struct ChangeSet {
   absl::InlinedVector<InodeEvent, 1> events;  // They are noted only while the books are kept.
   // These directories, pipes and devices are gone, but a program may still have one open.
   std::vector<v1::Attributes> vanished;
+  std::vector<InodeId> locked;  // The locks of these files have changed.
+  // The leader has to act on these two: timers that were set, and the queue of each job that has
+  // become ready.
+  std::vector<TimerChange> timers;
+  std::vector<InodeId> filled_queues;
 };
 
 }  // namespace cairn

@@ -25,7 +25,7 @@ Result<InodeId> FindChild(const ReadView& view, InodeId parent, std::string_view
   return InodeId(entry->inode());
 }
 
-Result<InodeId> Resolve(const ReadView& view, std::string_view path) {
+Result<InodeId> Resolve(const ReadView& view, std::string_view path, std::vector<InodeId>& passed) {
   if (path.empty() || path.front() != '/' || path.size() > kMaxPathBytes) {
     return Fail(ErrorCode::kInvalidArgument, "'{}' is not an absolute path",
                 Printable(path, kMaxPathBytes));
@@ -36,6 +36,7 @@ Result<InodeId> Resolve(const ReadView& view, std::string_view path) {
     const std::string_view name = rest.substr(0, end);
     if (name == "..") return Fail(ErrorCode::kInvalidArgument, "'..' in {}", Printable(path));
     if (!name.empty() && name != ".") {
+      passed.push_back(inode);
       ASSIGN_OR_RETURN(inode, FindChild(view, inode, name, path));
     }
     rest.remove_prefix(std::min(end + 1, rest.size()));
@@ -46,7 +47,14 @@ Result<InodeId> Resolve(const ReadView& view, std::string_view path) {
 }  // namespace
 
 Result<InodeId> FindInode(const ReadView& view, InodeId inode, std::string_view path) {
-  return inode.value != 0 ? inode : Resolve(view, path);
+  std::vector<InodeId> passed;
+  return inode.value != 0 ? inode : Resolve(view, path, passed);
+}
+
+std::vector<InodeId> FindInodesOnPath(const ReadView& view, std::string_view path) {
+  std::vector<InodeId> passed;
+  if (const Result<InodeId> last = Resolve(view, path, passed)) passed.push_back(*last);
+  return passed;
 }
 
 }  // namespace cairn

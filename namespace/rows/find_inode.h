@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <vector>
 
 #include "common/ids.h"
 #include "common/status.h"
@@ -13,5 +14,7 @@ namespace cairn {
 // system, and symbolic links are not followed. kNotFound, kNotDirectory and kInvalidArgument are
 // about the path.
 Result<InodeId> FindInode(const ReadView& view, InodeId inode, std::string_view path);
+// Returns the inodes that such a path leads through, as far as it leads.
+std::vector<InodeId> FindInodesOnPath(const ReadView& view, std::string_view path);
 
 }  // namespace cairn

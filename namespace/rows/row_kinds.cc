@@ -43,6 +43,12 @@ constexpr RowKind kRowKinds[] = {
     {'Q',      8,       false, true,   MountCopy::kNone},     // quota
     {'a',      16,      false, false,  MountCopy::kNone},     // allowance of a session
     {'H',      8,       false, false,  MountCopy::kNone},     // all allowances of a quota
+    {'D',      8,       false, true,   MountCopy::kNone},     // life of a file
+    {'T',      20,      false, true,   MountCopy::kNone},     // timer
+    {'W',      8,       false, true,   MountCopy::kNone},     // queue
+    {'J',      8,       false, true,   MountCopy::kNone},     // job
+    {'j',      16,      false, true,   MountCopy::kNone},     // place of a ready job
+    {'Z',      8,       false, true,   MountCopy::kNone},     // frozen tree
 };
 // clang-format on
 

@@ -60,6 +60,30 @@ std::string AllowanceKey(SessionId session, QuotaId quota) {
 std::string HeldKey(QuotaId quota) {
   return NumberKey('H', quota.value);
 }
+std::string LifeKey(InodeId inode) {
+  return NumberKey('D', inode.value);
+}
+std::string TimerPrefix(uint32_t kind) {
+  return NumberKey('T', kind);
+}
+std::string TimerKey(uint32_t kind, uint64_t due_ms, InodeId inode) {
+  return TimerPrefix(kind).append(NumberValue(due_ms)).append(NumberValue(inode.value));
+}
+std::string QueueKey(InodeId directory) {
+  return NumberKey('W', directory.value);
+}
+std::string JobKey(InodeId inode) {
+  return NumberKey('J', inode.value);
+}
+std::string ReadyJobPrefix(InodeId queue) {
+  return NumberKey('j', queue.value);
+}
+std::string ReadyJobKey(InodeId queue, uint64_t position) {
+  return ReadyJobPrefix(queue).append(NumberValue(position));
+}
+std::string FreezeKey(InodeId top) {
+  return NumberKey('Z', top.value);
+}
 std::string OrphanKey(InodeId inode) {
   return NumberKey('o', inode.value);
 }

@@ -31,6 +31,12 @@
 //   Q <quota:8>                        QuotaRecord
 //   a <session:8> <quota:8>            AllowanceRecord
 //   H <quota:8>                        HeldRecord: the sum of those
+//   D <inode:8>                        LifeRecord
+//   T <kind:4> <due:8> <inode:8>       TimerRecord
+//   W <directory:8>                    QueueRecord
+//   J <inode:8>                        JobRecord
+//   j <directory:8> <position:8>       inode (8 bytes) of a job that is ready
+//   Z <directory:8>                    FreezeRecord
 #pragma once
 
 #include <cstdint>
@@ -97,6 +103,14 @@ std::string QuotaKey(QuotaId quota);
 std::string AllowanceKey(SessionId session, QuotaId quota);
 std::string AllowancePrefix(SessionId session);
 std::string HeldKey(QuotaId quota);
+std::string LifeKey(InodeId inode);
+std::string TimerPrefix(uint32_t kind);
+std::string TimerKey(uint32_t kind, uint64_t due_ms, InodeId inode);
+std::string QueueKey(InodeId directory);
+std::string JobKey(InodeId inode);
+std::string ReadyJobPrefix(InodeId queue);
+std::string ReadyJobKey(InodeId queue, uint64_t position);
+std::string FreezeKey(InodeId top);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
@@ -121,5 +135,8 @@ inline constexpr std::string_view kTreeSumsPrefix = "U";
 inline constexpr std::string_view kOwnerSumsPrefix = "A";
 inline constexpr std::string_view kFeedPrefix = "F";
 inline constexpr std::string_view kQuotaPrefix = "Q";
+inline constexpr std::string_view kLifePrefix = "D";
+inline constexpr std::string_view kQueuePrefix = "W";
+inline constexpr std::string_view kJobPrefix = "J";
 
 }  // namespace cairn::schema

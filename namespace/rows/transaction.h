@@ -64,6 +64,9 @@ class MetadataTransaction final : public ReadView {
     change_.uses.push_back({kind, session, inode});
   }
   void NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode);
+  void NoteLocks(InodeId inode) { change_.locked.push_back(inode); }
+  void NoteTimer(v1::TimerKind kind, uint64_t due_ms) { change_.timers.push_back({kind, due_ms}); }
+  void NoteReadyJob(InodeId queue) { change_.filled_queues.push_back(queue); }
 
   // An operation has succeeded, so its ChangeSet is complete. A batch of a mount has many.
   const ChangeSet& EndChange(const v1::Time& time);

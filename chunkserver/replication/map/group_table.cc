@@ -165,6 +165,17 @@ Result<Assignment> GroupTable::CheckLeaseAndEpoch(PgId group, Epoch epoch) const
               behind ? "not known here yet" : "it has moved on");
 }
 
+bool GroupTable::WasActiveWithin(PgId group, Duration quiet) const {
+  absl::ReaderMutexLock lock(&mu_);
+  const Duration lapse = clock_.Now() - lease_until_;
+  const bool had_lease = lease_until_ != BootTime() && revoked_.empty();
+  if (!had_lease || lapse < Duration::zero() || lapse > quiet) return false;
+  const auto found = groups_.find(group);
+  if (found == groups_.end() || !found->second->activated) return false;
+  const OwnRole role = AssignmentOf(found->second).role;
+  return role == OwnRole::kPrimary || role == OwnRole::kReplica;
+}
+
 Assignment GroupTable::Current(PgId group) const {
   absl::ReaderMutexLock lock(&mu_);
   const auto found = groups_.find(group);

@@ -84,6 +84,9 @@ class GroupTable {
   // Succeeds if this server may act in `group` at `epoch` now. Fails as CheckLease() does, or with
   // kStaleEpoch if this table knows another epoch or none. If it is behind, it asks for a refresh.
   Result<Assignment> CheckLeaseAndEpoch(PgId group, Epoch epoch) const;
+  // Returns whether the lease has run out, but no longer ago than `quiet`, and this server was an
+  // active member of the group until then. It has all that was written before that (rule F4).
+  bool WasActiveWithin(PgId group, Duration quiet) const;
   // Returns the group at whatever epoch is known. It needs no lease.
   Assignment Current(PgId group) const;
   std::optional<ServerLocation> Locate(ServerId server) const;

@@ -1,5 +1,6 @@
 #include "chunkserver/replication/read/read_path.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "chunkserver/replication/core/seeded_bug.h"
@@ -40,8 +41,32 @@ Result<Assignment> ReadPath::CheckActive(const ReadCall& call) const {
   return assignment;
 }
 
+bool ReadPath::MayReadWithoutLease(const ReadCall& call) const {
+  constexpr uint64_t kLongestQuietMs = uint64_t{1} << 40;
+  const std::chrono::milliseconds quiet(std::min(call.request().quiet_ms(), kLongestQuietMs));
+  return quiet.count() > 0 &&
+         parts_.table.WasActiveWithin(PgId(call.request().chunk().group()), quiet);
+}
+
+// Nothing can be mended without a lease, so the reader is sent on to the next copy.
+void ReadPath::ReadWithoutLease(const ReadCall& call) {
+  parts_.disk.queue().Submit(DiskWork::kRead, [this, call] {
+    if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
+    const v1::ReadChunkRequest& request = call.request();
+    Result<ChunkRead> read = parts_.disk.store().Read(
+        IdOf(request.chunk()), FileOf(request.chunk()), request.offset(), request.length());
+    parts_.disk.StopIfFailed(read);
+    if (read && !read->absent && MayReadWithoutLease(call))
+      return ReplyWith(call, *std::move(read));
+    if (!read && read.error().code() == ErrorCode::kStaleGeneration) return call.Fail(read.error());
+    call.Fail(Status::Error(ErrorCode::kUnavailable, "chunk {} cannot be read without a lease",
+                            IdOf(request.chunk())));
+  });
+}
+
 void ReadPath::Read(const ReadCall& call) {
   parts_.disk.throttle().NoteClient();
+  if (MayReadWithoutLease(call)) return ReadWithoutLease(call);
   const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
   if (assignment->role == OwnRole::kReplica) return ReadBlocks({call, nullptr});

@@ -28,6 +28,8 @@ class ReadPath {
   };
 
   Result<Assignment> CheckActive(const ReadCall& call) const;
+  bool MayReadWithoutLease(const ReadCall& call) const;
+  void ReadWithoutLease(const ReadCall& call);
   void AwaitWrites(const Attempt& attempt);
   // Reads from memory on this thread, or else in the disk's queue.
   void ReadBlocks(const Attempt& attempt);

@@ -1,0 +1,33 @@
+// Keeps the state of each file in a queue, in the batch of whatever changes it (rule T5). README.md
+// draws the states. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "namespace/rows/transaction.h"
+
+namespace cairn {
+
+inline constexpr std::string_view kDeadLetters = ".dead";
+
+// A row that does not parse counts as absent, as in all of the books.
+std::optional<v1::QueueRecord> FindQueue(const ReadView& view, InodeId directory);
+std::optional<v1::JobRecord> FindJob(const ReadView& view, InodeId inode);
+uint64_t CountJobs(const v1::QueueRecord& queue, v1::JobRecord::State state);
+// Returns the ready job that is next, or 0.
+Result<InodeId> FindNextJob(const ReadView& view, InodeId directory, const v1::QueueRecord& queue);
+
+// Stores the job, and keeps its queue's counts, its order and its timer in step.
+void SetJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
+// Makes the job ready, unless somebody writes it or has locked it.
+void OfferJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
+// A job that is being written is looked at again after a session's life.
+void AwaitWriter(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
+// The job is to move to the dead letters.
+void GiveJobUp(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
+
+void FollowJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn);
+
+}  // namespace cairn

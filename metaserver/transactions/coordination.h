@@ -1,0 +1,48 @@
+// Owns what a metaserver keeps in memory for transactions, timers, queues and reads without leases,
+// and the one thread that looks after it.
+#pragma once
+
+#include <vector>
+
+#include "common/periodic_thread.h"
+#include "metaserver/frozen/freshness.h"
+#include "metaserver/queues/job_waiters.h"
+#include "metaserver/transactions/expirer.h"
+#include "metaserver/transactions/transactor.h"
+
+namespace cairn {
+
+// Thread-safe.
+class Coordination {
+ public:
+  explicit Coordination(const Transactor::Parts& parts);
+
+  Transactor& transactor() { return transactor_; }
+  JobWaiters& waiters() { return waiters_; }
+  Freshness& freshness() { return freshness_; }
+
+  // Without the thread, as in tests, somebody else has to call RunOnce().
+  void Start();
+  void Stop();
+  // Returns the time until there is more to do.
+  Duration RunOnce();
+
+  // The applying thread calls these two: when views show a batch, and when the leader changes.
+  void NoteApplied();
+  void NoteLeadership();
+
+ private:
+  void Follow(const ReplicatedState::AppliedCommand& applied);
+
+  ReplicatedState& state_;
+  Transactor transactor_;
+  Expirer expirer_;
+  JobWaiters waiters_;
+  Freshness freshness_;
+  // These two are confined to the applying thread, and are of the batch that views do not show yet.
+  std::vector<TimerChange> timers_;
+  std::vector<InodeId> filled_queues_;
+  PeriodicThread thread_;
+};
+
+}  // namespace cairn

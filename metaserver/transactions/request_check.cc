@@ -1,0 +1,161 @@
+#include "metaserver/transactions/request_check.h"
+
+#include <set>
+
+#include "absl/strings/ascii.h"
+#include "common/ids.h"
+#include "common/printable.h"
+#include "namespace/limits.h"
+#include "namespace/names.h"
+
+namespace cairn {
+namespace {
+
+// Each name is looked up on the one thread that applies the log.
+constexpr size_t kMostNamesOnPaths = 4096;
+constexpr size_t kMostBarriers = 1024;
+constexpr size_t kLongestStepPath = 4096;
+constexpr size_t kLongestShownPath = 200;
+constexpr size_t kLongestTag = 64;
+constexpr uint32_t kLongestNoticeSeconds = 3600;
+
+Status Malformed(std::string_view why) {
+  return {ErrorCode::kInvalidArgument, std::string(why)};
+}
+
+Status CheckRelativePath(std::string_view path, size_t& name_count) {
+  if (path.size() > kLongestStepPath) return {ErrorCode::kNameTooLong, "the path is too long"};
+  const std::vector<std::string_view> names = NamesOnPath(path);
+  if (path.starts_with('/') || std::ranges::count(names, "..") > 0) {
+    return Malformed("the path leaves the directory of the transaction");
+  }
+  for (const std::string_view name : names) RETURN_IF_ERROR(CheckName(name));
+  name_count += names.size();
+  if (name_count <= kMostNamesOnPaths) return OkStatus();
+  return Status::Error(ErrorCode::kTooLarge, "all paths together have more than {} names",
+                       kMostNamesOnPaths);
+}
+
+bool ChangesItsName(const v1::Step& step) {
+  return step.kind() >= v1::Step::PUT && step.kind() <= v1::Step::REMOVE;
+}
+
+Status CheckPutStep(const v1::Step& step) {
+  if (!step.source().empty() && !step.data().empty()) return Malformed("it has data and a source");
+  if (step.is_ephemeral() && step.seconds() != 0) {
+    return Malformed("an ephemeral file has no time to live");
+  }
+  const std::vector<std::string_view> names = NamesOnPath(step.path());
+  if (step.is_sequential() && !names.empty() && !step.path().ends_with('/') &&
+      names.back().size() + kSequenceDigits > kMaxNameBytes) {
+    return {ErrorCode::kNameTooLong, "the name leaves no room for the number"};
+  }
+  return OkStatus();
+}
+
+Status CheckStepFields(const v1::TransactRequest& request, const v1::Step& step) {
+  const v1::Step::Kind kind = step.kind();
+  if (kind <= v1::Step::NONE || kind >= v1::Step::EXPIRE) return Malformed("there is no such step");
+  if (step.data().size() > kMaxInlineBytes) {
+    return Status::Error(ErrorCode::kTooLarge, "{} bytes are more than the {} of a step",
+                         step.data().size(), kMaxInlineBytes);
+  }
+  if (step.mode() > 07777) return Malformed("the mode has more than permission bits");
+  if (kind != v1::Step::PUT && (step.is_sequential() || step.is_ephemeral())) {
+    return Malformed("only a put is sequential or ephemeral");
+  }
+  if (ChangesItsName(step) && !step.is_sequential() && NamesOnPath(step.path()).empty()) {
+    return Malformed("the path has no name");
+  }
+  const bool needs_source = kind >= v1::Step::LINK && kind <= v1::Step::EXCHANGE;
+  if ((needs_source || !step.source().empty()) && NamesOnPath(step.source()).empty()) {
+    return Malformed("the source has no name");
+  }
+  const bool locks = step.is_ephemeral() || (kind >= v1::Step::TAKE && kind <= v1::Step::RELEASE);
+  if (locks && (request.id().session() == 0 || request.owner() == 0)) {
+    return Malformed("a lock needs a session and an owner");
+  }
+  if (kind == v1::Step::FREEZE && (step.seconds() == 0 || step.seconds() > kLongestNoticeSeconds)) {
+    return Malformed("the notice must be from a second to an hour");
+  }
+  return kind == v1::Step::PUT ? CheckPutStep(step) : OkStatus();
+}
+
+using ChangedPaths = std::set<std::vector<std::string_view>>;
+
+Status CheckStep(const v1::TransactRequest& request, const v1::Step& step, ChangedPaths& changed,
+                 size_t& name_count) {
+  RETURN_IF_ERROR(CheckRelativePath(step.path(), name_count));
+  RETURN_IF_ERROR(CheckRelativePath(step.source(), name_count));
+  RETURN_IF_ERROR(CheckStepFields(request, step));
+  if ((step.kind() == v1::Step::GET) != (request.steps(0).kind() == v1::Step::GET)) {
+    return Malformed("a transaction either gets or changes");
+  }
+  if (!ChangesItsName(step) || step.is_sequential()) return OkStatus();
+  const std::vector<std::string_view> names = NamesOnPath(step.path());
+  if (names == NamesOnPath(step.source()) || !changed.insert(names).second) {
+    return Malformed("the path is named twice");
+  }
+  return OkStatus();
+}
+
+Status CheckCondition(const v1::Condition& condition, size_t& name_count) {
+  if (!v1::Condition::Kind_IsValid(condition.kind()))
+    return Malformed("there is no such condition");
+  const bool has_tag = !condition.tag().empty() && condition.tag().size() <= kLongestTag;
+  if (condition.kind() == v1::Condition::TAG && !has_tag) return Malformed("that is no tag");
+  return CheckRelativePath(condition.path(), name_count);
+}
+
+Status ErrorOfPart(std::string_view part, int index, const std::string& kind, std::string_view path,
+                   const Status& error) {
+  return Status::Error(error.code(), "{} {} ({} {}): {}", part, index + 1,
+                       absl::AsciiStrToLower(kind),
+                       path.empty() ? "." : Printable(path, kLongestShownPath), error.message());
+}
+
+}  // namespace
+
+std::vector<std::string_view> NamesOnPath(std::string_view path) {
+  std::vector<std::string_view> names;
+  while (!path.empty()) {
+    const std::string_view name = path.substr(0, path.find('/'));
+    if (!name.empty() && name != ".") names.push_back(name);
+    path.remove_prefix(std::min(name.size() + 1, path.size()));
+  }
+  return names;
+}
+
+Status ErrorOfStep(int index, const v1::Step& step, const Status& error) {
+  return ErrorOfPart("step", index, v1::Step::Kind_Name(step.kind()), step.path(), error);
+}
+
+Status ErrorOfCondition(int index, const v1::Condition& condition, const Status& error) {
+  return ErrorOfPart("condition", index, v1::Condition::Kind_Name(condition.kind()),
+                     condition.path(), error);
+}
+
+Status CheckTransaction(const v1::TransactRequest& request) {
+  if (request.steps_size() > kMostSteps || request.conditions_size() > kMostSteps) {
+    return Status::Error(ErrorCode::kTooLarge,
+                         "a transaction has at most {} steps and as many conditions, not {} and {}",
+                         kMostSteps, request.steps_size(), request.conditions_size());
+  }
+  if (static_cast<size_t>(request.barriers_size()) > kMostBarriers) {
+    return Status::Error(ErrorCode::kTooLarge, "more than {} other mounts lie on this one",
+                         kMostBarriers);
+  }
+  size_t name_count = 0;
+  for (int i = 0; i < request.conditions_size(); ++i) {
+    const Status checked = CheckCondition(request.conditions(i), name_count);
+    if (!checked.ok()) return ErrorOfCondition(i, request.conditions(i), checked);
+  }
+  ChangedPaths changed;
+  for (int i = 0; i < request.steps_size(); ++i) {
+    const Status checked = CheckStep(request, request.steps(i), changed, name_count);
+    if (!checked.ok()) return ErrorOfStep(i, request.steps(i), checked);
+  }
+  return OkStatus();
+}
+
+}  // namespace cairn
