@@ -13,6 +13,10 @@ install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME cairn.conf
 install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME cairn.conf COMPONENT server)
 install(DIRECTORY ../docs/ DESTINATION share/doc/cairn-tools COMPONENT tools FILES_MATCHING PATTERN *.md PATTERN *.png)
 install(DIRECTORY ../monitoring/prometheus/ DESTINATION share/cairn COMPONENT server)
+install(DIRECTORY ../python/cairn DESTINATION lib/python3/dist-packages COMPONENT python
+        FILES_MATCHING PATTERN *.py PATTERN py.typed PATTERN __pycache__ EXCLUDE)
+install(DIRECTORY ../examples DESTINATION share/doc/python3-cairn USE_SOURCE_PERMISSIONS COMPONENT python
+        FILES_MATCHING PATTERN *.py PATTERN __pycache__ EXCLUDE)
 
 # The other files depend on the prefix or on the built `cairn`, so they are made while installing.
 function(cairn_install_generated component)

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds the four programs and leaves cairn-tools, cairn-server and cairn-client in BUILD/packages.
+# Builds the four programs and leaves cairn-tools, cairn-server, cairn-client and python3-cairn in
+# BUILD/packages.
 #   scripts/build_packages.sh [BUILD]    BUILD: a build directory (build/release)
 set -euo pipefail
 source=$(cd "$(dirname "$0")/.." && pwd)
@@ -22,6 +23,6 @@ fi
 cmake --build "$build" --target programs --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
 
 # Packages of an earlier version would be picked up by `apt-get install packages/*.deb`.
-rm -f "$build"/packages/cairn-{tools,server,client}_*.deb
+rm -f "$build"/packages/{cairn-{tools,server,client},python3-cairn}_*.deb
 cpack --config "$build/CPackConfig.cmake"
 rm -r "$build/packages/_CPack_Packages"

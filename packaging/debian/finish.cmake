@@ -3,6 +3,9 @@ string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 foreach(part ${CPACK_COMPONENTS_ALL})
   set(root "${CPACK_TEMPORARY_DIRECTORY}/${part}")
   set(doc "${root}/usr/share/doc/cairn-${part}")
+  if(part STREQUAL "python")
+    set(doc "${root}/usr/share/doc/python3-cairn")
+  endif()
   file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}")
   file(WRITE "${doc}/changelog" "cairn (${CPACK_DEBIAN_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
        "  * The changes are listed in /usr/share/doc/cairn-tools/NEWS.gz.\n\n"
@@ -29,8 +32,10 @@ foreach(part ${CPACK_COMPONENTS_ALL})
     file(CREATE_LINK "${program}" "${helper}" SYMBOLIC)
   endforeach()
   file(GLOB programs "${root}/usr/bin/*")
-  execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
-                  COMMAND_ERROR_IS_FATAL ANY)
+  if(programs)
+    execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
+                    COMMAND_ERROR_IS_FATAL ANY)
+  endif()
   # The modes must not depend on the builder's umask.
   execute_process(COMMAND chmod -R u=rwX,go=rX,a-s "${root}" COMMAND_ERROR_IS_FATAL ANY)
 endforeach()

@@ -1,7 +1,7 @@
 # The settings of CPack: one Debian package for each component.
 set(CPACK_GENERATOR DEB)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
-set(CPACK_COMPONENTS_ALL tools server client)
+set(CPACK_COMPONENTS_ALL tools server client python)
 set(CPACK_VERBATIM_VARIABLES ON)
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
@@ -30,6 +30,8 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION "distributed file system (servers)\n${about}
 This package contains the metaserver, the chunkserver and their systemd units.")
 set(CPACK_DEBIAN_CLIENT_DESCRIPTION "distributed file system (FUSE client)\n${about}\n
 This package contains the FUSE client and the helpers for mount and umount.")
+set(CPACK_DEBIAN_PYTHON_DESCRIPTION "distributed file system (Python module)\n${about}\n
+This package contains the module for transactions, locks, queues and changes.")
 
 set(tools "cairn-tools (= ${CPACK_DEBIAN_PACKAGE_VERSION})")
 set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/conffiles)
@@ -37,4 +39,14 @@ set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "${tools}, fuse3")
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${tools}, systemd | systemd-sysusers, systemd | systemd-tmpfiles")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/server/)
+
+# The module needs only a mount, which in a container is the host's.
+set(CPACK_DEBIAN_PYTHON_PACKAGE_NAME python3-cairn)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_SECTION python)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_SHLIBDEPS OFF)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_DEPENDS "python3:any (>= 3.11~)")
+set(CPACK_DEBIAN_PYTHON_PACKAGE_SUGGESTS cairn-client)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA postinst prerm)
+list(TRANSFORM CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/python/)
 include(CPack)

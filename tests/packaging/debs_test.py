@@ -11,7 +11,7 @@ from installed import (BUILD, SOURCE, WRITE_AND_READ, bare_debian, install, main
 def lintian_has_no_error_and_no_warning():
     debs = sorted((BUILD / "packages").glob("*.deb"))
     names = [deb.name.split("_")[0] for deb in debs]
-    assert names == ["cairn-client", "cairn-server", "cairn-tools"], names
+    assert names == ["cairn-client", "cairn-server", "cairn-tools", "python3-cairn"], names
     run("lintian", "--fail-on", "error,warning", *debs, timeout=1200)
 
 
@@ -42,6 +42,8 @@ def the_packages_work_in_a_bare_debian_and_a_purge_leaves_the_data():
         assert not list((root / "etc/systemd").rglob("cairn*"))
         assert "no certificates" in shell("! mount -t cairn localhost /mnt 2>&1")
         shell(WRITE_AND_READ)
+        assert shell("python3 -c 'import cairn; print(cairn.Queue.__name__)'") == "Queue\n"
+        shell("apt-get purge -y -qq python3-cairn")
 
         kept = ["var/lib/cairn/data", "etc/cairn/client.toml", "etc/cairn/tls/metaserver.key"]
         for name in kept:

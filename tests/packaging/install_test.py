@@ -24,6 +24,15 @@ def the_installed_programs_run_a_cluster():
         assert (c.mounts[1] / "file").read_bytes() == data
 
 
+def the_python_module_is_whole_and_needs_only_the_standard_library():
+    modules = PREFIX / "lib/python3/dist-packages"
+    found = run(sys.executable, "-B", "-S", "-c", "import cairn; print(cairn.__file__)",
+                env={**os.environ, "PYTHONPATH": modules})
+    assert found.stdout == f"{modules}/cairn/__init__.py\n"
+    assert (modules / "cairn/py.typed").exists()
+    assert os.access(PREFIX / "share/doc/python3-cairn/examples/farm.py", os.X_OK)
+
+
 def the_manifest_lists_the_files_below_the_prefix_and_no_others():
     files = {str(path) for path in PREFIX.rglob("*") if not path.is_dir()}
     assert set((BUILD / "install_manifest.txt").read_text().splitlines()) == files
@@ -57,6 +66,7 @@ if __name__ == "__main__":
     os.environ["CAIRN_BIN"] = str(PREFIX / "bin")
     os.chdir("/")
     main(the_installed_programs_run_a_cluster,
+         the_python_module_is_whole_and_needs_only_the_standard_library,
          the_manifest_lists_the_files_below_the_prefix_and_no_others,
          every_program_has_the_same_version_and_its_flags_in_a_man_page,
          the_configuration_page_matches_the_table_of_keys)

@@ -95,7 +95,7 @@ def let_needrestart_look_at_replaced_programs(host):
     # A service that mounts Cairn has the mount's process among its own.
     host.run("""apt-get install -y -qq --no-install-recommends needrestart
                 systemd-run --unit mounter -p Type=forking mount -t cairn node1 /mnt
-                dpkg --install /srv/debs/*.deb""")
+                dpkg --install /srv/debs/cairn-*.deb""")
     said = host.run(restart).stdout
     assert "cairn-metaserver.service" in said and "mounter" not in said, said
     assert show(host, "MainPID") == processes
@@ -109,12 +109,12 @@ def let_needrestart_look_at_replaced_programs(host):
 def the_services_live_from_installation_to_purge():
     with network("node1", debs=packages.current()) as hosts:
         host = hosts["node1"]
-        host.run("apt-get install -y -qq --no-install-recommends /srv/debs/*.deb")
+        host.run("apt-get install -y -qq --no-install-recommends /srv/debs/cairn-*.deb")
         assert show(host, "ActiveState") == ["inactive"] * 2
         start_with_copied_keys_and_two_disks(host)
 
         processes = show(host, "MainPID")
-        host.run("dpkg --install /srv/debs/*.deb")  # runs the scripts of an upgrade
+        host.run("dpkg --install /srv/debs/cairn-*.deb")  # runs the scripts of an upgrade
         assert show(host, "MainPID") == processes
 
         let_needrestart_look_at_replaced_programs(host)

@@ -21,7 +21,7 @@ def a_fresh_clone_builds_and_runs_without_its_checkout():
         shell("""cd /root/cairn
                  scripts/build_packages.sh
                  cmake --install build/release --strip""", timeout=5400)
-        assert len(list(root.glob("root/cairn/build/release/packages/*.deb"))) == 3
+        assert len(list(root.glob("root/cairn/build/release/packages/*.deb"))) == 4
         shell("rm -r /root/cairn /srv/cairn.git\n" + WRITE_AND_READ)
 
 

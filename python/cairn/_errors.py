@@ -1,0 +1,48 @@
+"""What can go wrong. Any refusal that has no class here is an OSError, and has changed nothing."""
+
+import errno
+
+
+class ConditionFailed(Exception):
+    """The condition with this `index` did not hold, so nothing was changed."""
+
+    def __init__(self, message: str, index: int = 0) -> None:
+        super().__init__(message)
+        self.index = index
+
+
+class OutcomeUnknown(Exception):
+    """The transaction got no answer. It has run as a whole, or will, or never does."""
+
+
+class LockLost(Exception):
+    """The lock, or the job, is no longer this process's. Another may have it."""
+
+
+class TooLate(Exception):
+    """The changes that follow the revision or the cursor are no longer kept."""
+
+
+class Unavailable(OSError):
+    """No leader has answered. Nothing was changed, and another try may work."""
+
+
+# These are the numbers of ErrorCode in common/status.h. Any that is not listed stands for EIO.
+OUTCOME_UNKNOWN = 71
+TRANSIENT = {42, 43, 63}
+ERRNO_OF_CODE = {
+    1: errno.ENOENT, 2: errno.EEXIST, 3: errno.ENOTDIR, 4: errno.EISDIR, 5: errno.ENOTEMPTY,
+    6: errno.EPERM, 7: errno.EACCES, 8: errno.EINVAL, 9: errno.ENAMETOOLONG, 10: errno.ENOSPC,
+    11: errno.EFBIG, 12: errno.EMLINK, 13: errno.EXDEV, 14: errno.EOPNOTSUPP, 15: errno.EROFS,
+    16: errno.ESTALE, 17: errno.ELOOP, 18: errno.ENODATA, 19: errno.ERANGE, 20: errno.EBUSY,
+    21: errno.EAGAIN, 22: errno.EDEADLK, 23: errno.ENXIO, 24: errno.EOVERFLOW, 25: errno.ETXTBSY,
+    26: errno.ENOLCK, 27: errno.EDQUOT, 43: errno.ETIMEDOUT, 44: errno.EINTR,
+    45: errno.EOPNOTSUPP, 46: errno.EACCES, 47: errno.EMSGSIZE,
+}
+
+
+def error_of_code(code: int, message: str) -> Exception:
+    if code == OUTCOME_UNKNOWN:
+        return OutcomeUnknown(message)
+    kind = Unavailable if code in TRANSIENT else OSError
+    return kind(ERRNO_OF_CODE.get(code, errno.EIO), message)

@@ -1,0 +1,165 @@
+"""Conditions and steps that take effect together or not at all."""
+
+import contextlib
+import dataclasses
+import errno
+import os
+import pathlib
+
+from ._errors import ConditionFailed
+from ._messages import CONDITION_KINDS, FILES_TRANSACT, STEP_KINDS
+from ._mount import Directory, Path
+from ._wire import Message
+
+MOST_STEPS = 128
+MOST_STEP_BYTES = 4096
+_FAILURES = ["does not exist", "exists", "has another tag", "is not locked with this token"]
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    """It tells of the file of one step, as the whole transaction has left it."""
+    tag: str
+    name: str  # Only a sequential file has one.
+
+
+def checked(number: int | None, least: int, what: str) -> int | None:
+    """A server would keep only the low 32 bits of a larger number."""
+    if number is not None and not least <= number < 1 << 32:
+        raise ValueError(f"{what} must be from {least} to {(1 << 32) - 1}, not {number}")
+    return number
+
+
+def _umask() -> int:
+    """os.umask() cannot read it without changing it for all threads."""
+    with contextlib.suppress(OSError), open("/proc/self/status", "rb", buffering=0) as status:
+        return int(status.read(512).split(b"\nUmask:")[1].split()[0], 8)
+    return 0o077
+
+
+class Transaction:
+    """Its paths are relative to its directory, have no "..", and follow no symbolic link. As a
+    context manager it commits at the end of the block, unless that raises an exception."""
+
+    def __init__(self, directory: Directory) -> None:
+        self._directory = directory
+        self._conditions: list[Message] = []
+        self._steps: list[Message] = []
+        self.results: list[Result] = []  # After the commit there is one for each step.
+        self.revision = 0  # The change feed has all of the transaction up to here.
+
+    def __enter__(self) -> "Transaction":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None and (self._conditions or self._steps):
+            self.commit()
+
+    def if_exists(self, path: Path) -> "Transaction":
+        return self._condition("EXISTS", path)
+
+    def if_absent(self, path: Path) -> "Transaction":
+        return self._condition("ABSENT", path)
+
+    def if_tag(self, path: Path, tag: str) -> "Transaction":
+        return self._condition("TAG", path, tag=tag.encode())
+
+    def if_locked(self, path: Path, token: int) -> "Transaction":
+        return self._condition("LOCKED", path, token=token)
+
+    def put(self, path: Path, data: bytes | str, *, mode: int | None = None,
+            ttl: int | None = None, sequential: bool = False) -> "Transaction":
+        """A new file takes the place of what is at `path`, and keeps its rights. It is removed
+        after `ttl` seconds. A sequential one gets a rising number at the end of its name."""
+        contents = data.encode() if isinstance(data, str) else bytes(memoryview(data))
+        return self._step("PUT", path, data=contents, mode=checked(mode, 0, "mode"),
+                          seconds=checked(ttl, 1, "ttl"), is_sequential=sequential or None)
+
+    def mkdir(self, path: Path, mode: int | None = None) -> "Transaction":
+        return self._step("MKDIR", path, mode=checked(mode, 0, "mode"))
+
+    def symlink(self, target: Path, path: Path) -> "Transaction":
+        """The link takes the place of anything but a directory."""
+        return self._step("SYMLINK", path, data=os.fsencode(target))
+
+    def link(self, source: Path, path: Path) -> "Transaction":
+        return self._step("LINK", path, source=os.fsencode(source))
+
+    def rename(self, source: Path, path: Path) -> "Transaction":
+        return self._step("RENAME", path, source=os.fsencode(source))
+
+    def exchange(self, source: Path, path: Path) -> "Transaction":
+        return self._step("EXCHANGE", path, source=os.fsencode(source))
+
+    def remove(self, path: Path) -> "Transaction":
+        """Removes a file or an empty directory."""
+        return self._step("REMOVE", path)
+
+    def keep(self, path: Path, ttl: int | None) -> "Transaction":
+        """The file has `ttl` seconds to live from now on. With None it stays."""
+        return self._step("KEEP", path, seconds=checked(ttl, 1, "ttl"))
+
+    def commit(self) -> list[Result]:
+        """Raises ConditionFailed or OSError if nothing was changed, and OutcomeUnknown if nobody
+        can say. The transaction is empty afterwards."""
+        self.results = [Result(each.get("tag", b"").decode(), os.fsdecode(each.get("name", b"")))
+                        for each in self._run()]
+        return self.results
+
+    def _condition(self, kind: str, path: Path, **more: object) -> "Transaction":
+        self._conditions.append({"kind": CONDITION_KINDS[kind], "path": os.fsencode(path), **more})
+        return self
+
+    def _step(self, kind: str, path: Path, **more: object) -> "Transaction":
+        self._steps.append({"kind": STEP_KINDS[kind], "path": os.fsencode(path), **more})
+        return self
+
+    def _run(self) -> list[Message]:
+        conditions, steps, self._conditions, self._steps = self._conditions, self._steps, [], []
+        request: Message = {"conditions": conditions, "steps": steps}
+        kinds = {step["kind"] for step in steps}
+        if kinds & {STEP_KINDS["PUT"], STEP_KINDS["MKDIR"]}:
+            request["umask"] = _umask()
+        with contextlib.ExitStack() as staged:
+            for step in steps:
+                if step["kind"] == STEP_KINDS["PUT"] and len(step["data"]) > MOST_STEP_BYTES:
+                    self._stage(step, staged)
+            changes = bool(kinds - {STEP_KINDS["GET"]})
+            response = self._directory.call(FILES_TRANSACT, request, changes)
+            if not response.get("has_succeeded"):
+                index = response.get("failed_condition", 0)
+                path, kind = os.fsdecode(conditions[index]["path"]), conditions[index]["kind"]
+                raise ConditionFailed(f"{path} {_FAILURES[kind]}", index)
+            staged.pop_all()
+        self.revision = response.get("revision", 0)
+        return list(response.get("results", []))
+
+    def _stage(self, step: Message, staged: contextlib.ExitStack) -> None:
+        """The bytes are on disk under a hidden name before the step gives them their own."""
+        path, top = os.fsdecode(step["path"]), self._directory.fileno()
+        if os.path.isabs(path) or ".." in path.split("/"):
+            raise OSError(errno.EINVAL, "the path leaves the directory of the transaction", path)
+        # An earlier step may be the one that makes the directory.
+        folder = pathlib.PurePath(os.path.dirname(path))
+        while folder.parts and not os.access(folder, os.F_OK, dir_fd=top):
+            folder = folder.parent
+        source = folder / f".cairn-put-{os.urandom(8).hex()}"
+        is_new = step["is_sequential"] or not os.access(path, os.F_OK, dir_fd=top)
+        mode = 0o666 if is_new and step["mode"] is None else 0o600
+        descriptor = os.open(source, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode, dir_fd=top)
+        staged.callback(_discard, source, top)
+        with open(descriptor, "wb") as file:
+            file.write(step.pop("data"))
+            file.flush()
+            os.fsync(descriptor)
+        step["source"] = os.fsencode(source)
+
+
+def _discard(path: Path, directory: int) -> None:
+    with contextlib.suppress(OSError):
+        os.unlink(path, dir_fd=directory)
+
+
+def transaction(directory: Path) -> Transaction:
+    """Begins a transaction on the files below a directory of a mount."""
+    return Transaction(Directory(directory))
