@@ -148,6 +148,17 @@ export interface RoomUse {
   is_partial: boolean;
 }
 
+export interface Queue {
+  inode: Int64;
+  path: string;
+  ready: Int64;
+  taken: Int64;
+  delayed: Int64;
+  writing: Int64;
+  dead: Int64;
+  oldest_seconds: number;
+}
+
 export interface Overview {
   led: boolean;
   status: {
@@ -166,6 +177,8 @@ export interface Overview {
   advice?: Record<string, string>;
   room_bytes?: Int64;
   room?: RoomUse;
+  queues?: Queue[];
+  queue_count?: Int64;
   graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];

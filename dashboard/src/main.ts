@@ -10,6 +10,7 @@ import {healthPanel, verdict} from './pages/health';
 import {metaserversPage} from './pages/metaservers';
 import {mountsPage} from './pages/mounts';
 import {overviewPage} from './pages/overview';
+import {queuesPage} from './pages/queues';
 import {roomPage} from './pages/room';
 import {topologyPage} from './pages/topology';
 import {badge} from './widgets';
@@ -29,6 +30,7 @@ const PAGES: Record<string, () => unknown> = {
   Copies: withLeader(copiesPage),
   Topology: withLeader((led) => topologyPage(led, feed.events)),
   Room: withLeader(roomPage),
+  Queues: withLeader(queuesPage),
   Metaservers: () => metaserversPage(feed.latest ?? feed.led),
   Mounts: withLeader(mountsPage),
   Events: () => eventsPage(feed.events),

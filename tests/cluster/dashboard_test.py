@@ -18,8 +18,9 @@ from browser import DASHBOARD, install_packages, open_page
 from harness import cluster, main, run, wait_until
 from http_pages import get_json, origins
 from monitoring_test import MEBIBYTE, store
+from python_module import cairn
 
-PAGES = ["Overview", "Copies", "Topology", "Room", "Metaservers", "Mounts", "Events"]
+PAGES = ["Overview", "Copies", "Topology", "Room", "Queues", "Metaservers", "Mounts", "Events"]
 MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
 
 
@@ -185,6 +186,23 @@ def a_dead_disk_has_one_name_one_state_and_what_it_held():
         page.do("open", origins(made)["meta2"] + "/#topology")
         page.wait_for(tile, held)
         assert "of 0 B" not in page.text(tile)
+
+
+def a_queue_shows_its_depth_and_age_but_not_its_path():
+    with cluster() as made, open_page() as page:
+        page.do("open", origins(made)["meta1"])
+        page.go("Queues")
+        page.wait_for("#queues", "0 queues")
+        with cairn.Queue.create(made.mount / "secret", attempts=1) as queue:
+            queue.put_all("abcde")
+            queue.take().release()
+            queue.take()
+            inode = os.stat(queue.path).st_ino
+            page.wait_for("#queues tbody", f"directory {inode} 3 1 0 0 1 ")
+            assert page.text("#queues h2") == "1 queue"
+            page.wait_for("#queues td[data-label=Oldest]", " s")
+            assert "secret" not in page.text("body")
+            picture(page, "queues")
 
 
 def the_room_for_files_is_that_of_df():
@@ -375,6 +393,7 @@ if __name__ == "__main__":
          a_phone_shows_every_figure_of_a_failure,
          the_grace_is_a_countdown_and_the_repair_is_one_of_copies,
          a_dead_disk_has_one_name_one_state_and_what_it_held,
+         a_queue_shows_its_depth_and_age_but_not_its_path,
          the_room_for_files_is_that_of_df,
          a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
          the_page_shows_a_dead_chunkserver_and_its_repair,

@@ -11,6 +11,7 @@ import tarfile
 
 from harness import SOURCE, binaries, cluster, main, run, wait_until
 from http_pages import free_port, get, get_json, metrics, origins, total
+from python_module import cairn
 
 MEBIBYTE = 1 << 20
 
@@ -44,6 +45,9 @@ def metrics_count_what_happened_and_the_manual_lists_them():
         made.cairn("quota", "set", place, "--bytes", "1G")
         wait_until(lambda: total(metrics(leader), "cairn_quota_used_bytes") == 8 * MEBIBYTE, 30,
                    "the use of the quota")
+        with cairn.Queue.create(place / "jobs") as queue:
+            queue.put_all(["first", "second"])
+        wait_until(lambda: total(metrics(leader), "cairn_queue_jobs") == 2, 30, "the jobs")
         scraped = {name: metrics(origin) for name, origin in {**servers, "mount": mount}.items()}
         assert scraped["mount"]["cairn_mount_written_bytes_total"] == 8 * MEBIBYTE
         syncs = 'cairn_mount_request_duration_seconds_count{operation="fsync"}'
