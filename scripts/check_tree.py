@@ -217,7 +217,8 @@ MAX_COLUMNS = {".h": 100, ".cc": 100, ".py": 100, ".sh": 100, ".proto": 140, ".c
 CODE = set(MAX_COLUMNS)
 README_LEAST_LINES = 10
 README_COLUMNS = 120
-README_FOLDERS = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "bench"})
+README_FOLDERS = sorted({folder.split("/")[0] for folder in MAY_INCLUDE} |
+                        {"proto", "bench", "python", "examples"})
 UNFINISHED = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME"]) + r")\b")
 OWN_CONSTANT = re.compile(r"^(?:constexpr|const) .*?\b(k[A-Z]\w*)\b *[{=\[]")
 # Abseil and gRPC 1.51 end such waits by the wall clock, which may be set meanwhile.

@@ -80,6 +80,9 @@ cairn_cluster_test(old_image_quick ci SCRIPT old_image CASES a_restore_is_the_wa
 cairn_cluster_test(operator_messages full)
 cairn_cluster_test(power_cut full)
 cairn_cluster_test(prometheus full)
+cairn_cluster_test(python ci)
+cairn_cluster_test(coordination_faults full)
+set_tests_properties(cluster_coordination_faults PROPERTIES TIMEOUT 1800)
 cairn_cluster_test(quota full)
 cairn_cluster_test(quota_quick ci SCRIPT quota
                    CASES every_call_that_takes_room_is_refused_itself_and_all_others_work
