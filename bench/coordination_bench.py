@@ -29,8 +29,7 @@ from etcd3 import etcdrpc
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/cluster"))
 from books_bench import etcd_leader  # noqa: E402
-from feed_client import load_messages  # noqa: E402
-from harness import cluster  # noqa: E402
+from harness import SOURCE, cluster, run  # noqa: E402
 from python_module import cairn  # noqa: E402
 
 WORKERS = 16
@@ -43,12 +42,13 @@ class Servers(NamedTuple):
     cairn: str
     tls: pathlib.Path
     mount: pathlib.Path
+    stubs: pathlib.Path
     etcd: str
 
 
 class CairnClient:
     def __init__(self, servers: Servers) -> None:
-        load_messages()
+        cairn.__path__.append(str(servers.stubs / "cairn"))
         self.messages = importlib.import_module("cairn.v1.transaction_pb2")
         self.metadata = importlib.import_module("cairn.v1.metadata_pb2")
         keys = [(servers.tls / name).read_bytes() for name in ("ca.crt", "admin.key", "admin.crt")]
@@ -188,20 +188,26 @@ class EtcdClient:
         return done
 
 
-CLIENTS: dict[str, Any] = {}
+SHARED: dict[str, Any] = {}
 
 
-def connect(servers: Servers, start: Any) -> None:
-    CLIENTS.update(cairn=CairnClient(servers), etcd=EtcdClient(servers), start=start)
+def share(servers: Servers, start: Any) -> None:
+    """A pool starts processes for ever if this fails, so it connects to nothing."""
+    SHARED.update(servers=servers, start=start)
+
+
+@functools.cache
+def client_of(system: str) -> CairnClient | EtcdClient:
+    return CairnClient(SHARED["servers"]) if system == "cairn" else EtcdClient(SHARED["servers"])
 
 
 def run_client(system: str, method: str, arguments: tuple[Any, ...],
                is_one_of_all: bool) -> tuple[float, float, int]:
     if is_one_of_all:
-        CLIENTS["start"].wait(PATIENCE_SECONDS)
+        SHARED["start"].wait(PATIENCE_SECONDS)
     began = time.monotonic()
     try:
-        count = getattr(CLIENTS[system], method)(*arguments)
+        count = getattr(client_of(system), method)(*arguments)
     except grpc.RpcError as error:
         raise RuntimeError(str(error)) from None  # The original cannot leave its process.
     return began, time.monotonic(), count or 0
@@ -269,10 +275,12 @@ def main() -> None:
     words = parser.parse_args()
     context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.
     with cluster() as made, etcd_leader(made.root) as etcd:
+        run("protoc", f"-I{SOURCE}/proto", f"--python_out={made.root}",
+            *SOURCE.glob("proto/cairn/v1/*.proto"))
         leader = next(each for each in made.meta_ls()["members"] if each["role"] == "leader")
-        servers = Servers(leader["grpc"], made.directory / "tls", made.mount,
+        servers = Servers(leader["grpc"], made.directory / "tls", made.mount, made.root,
                           etcd.status().leader.client_urls[0].removeprefix("http://"))
-        with context.Pool(WORKERS, connect, (servers, context.Barrier(WORKERS))) as pool:
+        with context.Pool(WORKERS, share, (servers, context.Barrier(WORKERS))) as pool:
             measure(pool, words)
 
 
