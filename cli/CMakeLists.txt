@@ -13,6 +13,10 @@ cairn_library(cairn_cli
     monitoring/health_files.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
     connection/survey.cc
+    coordination/contents.cc coordination/freeze.cc coordination/get_put.cc
+    coordination/guarded_command.cc coordination/lock_run.cc coordination/queue_verbs.cc
+    coordination/queue_work.cc coordination/register.cc coordination/transaction_caller.cc
+    coordination/transaction_paths.cc coordination/transaction_text.cc coordination/txn.cc
     dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc
     dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/coordination/guarded_command.h"
 #include "cli/help.h"
 #include "cli/verb.h"
 
@@ -45,8 +46,12 @@ void AddMountsVerbs(CLI::App& app, Action& chosen) {
   session.require_subcommand(1);
   AddSessionLsVerb(session, chosen);
   AddSessionEvictVerb(session, chosen);
+}
+
+void AddLockVerbs(CLI::App& app, Action& chosen) {
   CLI::App& lock = *app.add_subcommand("lock", "Locks that programs have on files");
   lock.require_subcommand(1);
+  AddLockRunVerb(lock, chosen);
   AddLockLsVerb(lock, chosen);
   AddLockBreakVerb(lock, chosen);
 }
@@ -63,12 +68,22 @@ void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
 
 // Scripts run these often, and declaring all other verbs would take most of their time.
 using FileVerb = std::pair<std::string_view, void (*)(CLI::App&, Action&)>;
-constexpr std::array<FileVerb, 6> kFileVerbs = {{{"du", AddDuVerb},
-                                                 {"watch", AddWatchVerb},
-                                                 {"feed", AddFeedVerb},
-                                                 {"quota", AddQuotaVerbs},
-                                                 {"where", AddWhereVerb},
-                                                 {"copies", AddCopiesVerb}}};
+constexpr std::array<FileVerb, 14> kFileVerbs = {{
+    {"du", AddDuVerb},
+    {"watch", AddWatchVerb},
+    {"feed", AddFeedVerb},
+    {"quota", AddQuotaVerbs},
+    {"where", AddWhereVerb},
+    {"copies", AddCopiesVerb},
+    {"get", AddGetVerb},
+    {"put", AddPutVerb},
+    {"txn", AddTxnVerb},
+    {"lock", AddLockVerbs},
+    {"register", AddRegisterVerb},
+    {"queue", AddQueueVerbs},
+    {"freeze", AddFreezeVerb},
+    {"thaw", AddThawVerb},
+}};
 
 void AddVerbs(CLI::App& app, Action& chosen) {
   CLI::App& dev = *app.add_subcommand("dev", "A cluster of separate processes on this machine");
@@ -158,6 +173,12 @@ class ObservedOutput final : public std::streambuf {
   bool used_ = false;
 };
 
+bool RunsACommand(const std::vector<std::string>& arguments) {
+  if (arguments.size() < 2) return false;
+  const std::string verb = arguments[0] + " " + arguments[1];
+  return arguments[0] == "register" || verb == "lock run" || verb == "queue work";
+}
+
 Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& console) {
   CLI::App app("Cairn, a distributed file system.", "cairn");
   // Verbs take over the formatter when they are added.
@@ -218,6 +239,12 @@ void AddHumanReadableFlag(CLI::App& verb) {
   verb.add_flag("-h,--human-readable")->description("Changes nothing: sizes always have units");
 }
 
+CLI::Option* AddTextOption(CLI::App& verb, const std::string& name,
+                           std::optional<std::string>& value, const std::string& description) {
+  const auto set = [&value](const std::string& text) { value = text; };
+  return verb.add_option_function<std::string>(name, set, description);
+}
+
 void AddServerArgument(CLI::App& verb, DiskTarget& server) {
   server.one_disk = false;
   verb.add_option("server", server.id, "Its id, as 'cairn server ls' shows it")
@@ -233,6 +260,7 @@ void AddDiskArgument(CLI::App& verb, DiskTarget& disk) {
 }
 
 ExitCode RunCairn(std::vector<std::string> arguments, const Console& console) {
+  if (RunsACommand(arguments)) JoinCommandWords(arguments);
   const bool json = std::find(arguments.begin(), arguments.end(), "--json") != arguments.end();
   ObservedOutput observed(console.out);
   std::ostream out(&observed);

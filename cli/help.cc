@@ -22,10 +22,12 @@ struct VerbGroup {
 
 std::vector<VerbGroup> VerbGroups() {
   return {{"Set up a cluster", {"dev", "config", "tls", "cluster", "upgrade"}},
-          {"Mount it", {"mount", "umount", "sync", "resume", "export", "session", "lock"}},
+          {"Mount it", {"mount", "umount", "sync", "resume", "export", "session"}},
           {"See how it is", {"status", "health", "events", "top", "df"}},
           {"Files and their copies",
            {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
+          {"Work together",
+           {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Check and repair", {"repair", "scrub", "fsck"}},
           {"Look into a problem", {"log", "bench", "debug"}}};

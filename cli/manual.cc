@@ -46,6 +46,18 @@ Refused, because data would be at risk.
 7
 Done only in part, or damage was found.
 .TP
+8
+The changes that were asked for are no longer kept.
+.TP
+9
+A condition has failed, and nothing was changed.
+.TP
+10
+The outcome of a transaction is unknown.
+.TP
+11
+A lock was lost while its command ran.
+.TP
 130
 Interrupted.
 .SH SEE ALSO

@@ -5,6 +5,8 @@
 #include <CLI/CLI.hpp>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "cli/chunkservers/disk_target.h"
 #include "cli/connection/cluster_lookup.h"
@@ -26,6 +28,10 @@ void AddDevDirectoryOption(CLI::App& verb, std::string& directory);
 // Accepts -h as du(1) and df(1) do. It changes nothing, and only --help gives the verb's help.
 void AddHumanReadableFlag(CLI::App& verb);
 
+// Unlike CLI11's own optional, it tells an empty value from a missing one.
+CLI::Option* AddTextOption(CLI::App& verb, const std::string& name,
+                           std::optional<std::string>& value, const std::string& description);
+
 // A chunkserver's or a disk's id as the verb's argument.
 void AddServerArgument(CLI::App& verb, DiskTarget& server);
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk);
@@ -37,6 +43,15 @@ void AddDfVerb(CLI::App& app, Action& chosen);
 void AddDuVerb(CLI::App& app, Action& chosen);
 void AddWatchVerb(CLI::App& app, Action& chosen);
 void AddFeedVerb(CLI::App& app, Action& chosen);
+void AddGetVerb(CLI::App& app, Action& chosen);
+void AddPutVerb(CLI::App& app, Action& chosen);
+void AddTxnVerb(CLI::App& app, Action& chosen);
+void AddRegisterVerb(CLI::App& app, Action& chosen);
+void AddQueueVerbs(CLI::App& app, Action& chosen);
+void AddQueueWorkVerb(CLI::App& queue, Action& chosen);
+void AddFreezeVerb(CLI::App& app, Action& chosen);
+void AddThawVerb(CLI::App& app, Action& chosen);
+void AddLockRunVerb(CLI::App& lock, Action& chosen);
 void AddCopiesVerb(CLI::App& app, Action& chosen);
 void AddTopVerb(CLI::App& app, Action& chosen);
 void AddBenchVerb(CLI::App& app, Action& chosen);

@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -35,31 +37,62 @@ Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& 
   return caller;
 }
 
-Status MountCaller::Call(v1::Method method, const google::protobuf::MessageLite& request,
-                         google::protobuf::MessageLite& response) const {
-  MountCall call;
-  call.method = static_cast<uint32_t>(method);
-  name_.copy(call.name.data(), call.name.size() - 1);
-  call.size = static_cast<uint32_t>(request.ByteSizeLong());
-  if (!request.SerializeToArray(call.bytes.data(), static_cast<int>(call.bytes.size()))) {
-    return Status::Error(ErrorCode::kTooLarge, "a request of {} bytes", call.size);
+Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view request) const {
+  if (request.size() > kLongestCallBytes) {
+    return Fail(ErrorCode::kTooLarge, "the request has {} bytes, and a mount takes at most {}",
+                request.size(), kLongestCallBytes);
   }
-  std::string reply;
+  MountCall call;
+  name_.copy(call.name.data(), call.name.size() - 1);
+  const auto send = [&] {
+    if (::ioctl(directory_.get(), kCallRequest, &call) == 0) return OkStatus();
+    return errno == ENOTTY ? OlderRelease("the mount") : Status::FromErrno(errno, "the mount");
+  };
   do {
-    if (::ioctl(directory_.get(), kCallRequest, &call) != 0) {
-      return errno == ENOTTY ? OlderRelease("the mount") : Status::FromErrno(errno, "the mount");
+    call.method = method;
+    call.size = static_cast<uint32_t>(request.copy(call.bytes.data(), call.bytes.size()));
+    request.remove_prefix(call.size);
+    call.left = static_cast<uint32_t>(request.size());
+    const Status sent = send();
+    // A mount that dies during the call may have sent the transaction.
+    const bool is_cut =
+        !sent.ok() && (errno == ECONNABORTED || errno == ENOTCONN || errno == EINTR);
+    if (is_cut && method == v1::FILES_TRANSACT && request.empty()) {
+      return Fail(ErrorCode::kOutcomeUnknown, "the outcome is unknown: {}", sent.message());
     }
+    RETURN_IF_ERROR(sent);
+  } while (!request.empty() && call.code == 0);
+  std::string reply;
+  while (true) {
     if (call.size > call.bytes.size() || reply.size() > kMostMountReplyBytes) {
-      return {ErrorCode::kTooLarge, "the mount's reply is too long"};
+      return Fail(ErrorCode::kTooLarge, "the mount's reply is too long");
     }
     reply.append(call.bytes.data(), call.size);
+    if (call.left == 0 || call.size == 0) break;
     call.method = 0;
-  } while (call.left > 0 && call.size > 0);
+    RETURN_IF_ERROR(send());
+  }
   const auto code = static_cast<ErrorCode>(call.code);
-  if (code == ErrorCode::kUnimplemented) return OlderRelease("the leading metaserver");
-  if (code != ErrorCode::kOk) return {code, reply};
+  if (code == ErrorCode::kUnimplemented) return Fail(OlderRelease("the leading metaserver"));
+  if (code != ErrorCode::kOk) return Fail(Status(code, reply));
+  return reply;
+}
+
+Status MountCaller::Call(v1::Method method, const google::protobuf::MessageLite& request,
+                         google::protobuf::MessageLite& response) const {
+  ASSIGN_OR_RETURN(const std::string reply,
+                   Exchange(static_cast<uint32_t>(method), request.SerializeAsString()));
   if (response.ParseFromString(reply)) return OkStatus();
   return {ErrorCode::kCorruption, "the mount's reply does not parse"};
+}
+
+Status MountCaller::AllowChanges(const std::string& shown) const {
+  std::string key(kChangesKeyBytes, '\0');
+  if (::getentropy(key.data(), key.size()) != 0) return Status::FromErrno(errno, "getentropy");
+  if (::fsetxattr(directory_.get(), kChangesAttribute, key.data(), key.size(), 0) != 0) {
+    return errno == EOPNOTSUPP ? OlderRelease("the mount") : Status::FromErrno(errno, shown);
+  }
+  return internal::StatusOf(Exchange(kAllowChangesMethod, key));
 }
 
 Result<v1::WhereResponse> LocateFile(const std::string& path, const LocalFile& file,

@@ -25,10 +25,14 @@ class MountCaller {
   // kUnimplemented: the mount or the leader is of an older release.
   Status Call(v1::Method method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response) const;
+  // Lets later calls change files. It fails in a read-only mount, with a message about `shown`.
+  Status AllowChanges(const std::string& shown) const;
 
   int descriptor() const { return directory_.get(); }
 
  private:
+  Result<std::string> Exchange(uint32_t method, std::string_view request) const;
+
   Descriptor directory_;
   std::string name_;
 };

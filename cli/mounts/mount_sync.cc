@@ -89,6 +89,12 @@ Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadlin
   return answer;
 }
 
+Status SyncMountAt(const std::string& path) {
+  SyncAnswer answer;
+  const int error = ReadSyncAttribute({path, /*before_unmount=*/false, std::nullopt}, &answer);
+  return error == 0 ? StatusOfSync(answer) : Status::FromErrno(error, "sync " + Printable(path));
+}
+
 Status StatusOfSync(const SyncAnswer& answer) {
   const std::string cause = Printable(TextBeforeNul(answer.cause));
   if (answer.unfinished != 0) {

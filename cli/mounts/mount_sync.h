@@ -37,4 +37,7 @@ bool TakesSyncRequests(const MountSyncRequest& request, Deadline deadline);
 // halted.
 Status StatusOfSync(const SyncAnswer& answer);
 
+// Does both without a child process, which is quicker, but waits for a mount that hangs.
+Status SyncMountAt(const std::string& path);
+
 }  // namespace cairn

@@ -76,7 +76,7 @@ TEST_F(UsageTest, AMistypedVerbGetsTheNearestOne) {
 }
 
 TEST_F(UsageTest, AGroupAloneNamesItsVerbs) {
-  EXPECT_EQ(Refusal({"lock"}), "cairn: 'cairn lock' needs a verb first: ls, break\n");
+  EXPECT_EQ(Refusal({"lock"}), "cairn: 'cairn lock' needs a verb first: run, ls, break\n");
 }
 
 TEST_F(UsageTest, AMistypedOptionGetsTheNearestOne) {

@@ -26,6 +26,12 @@ cairn_cluster_test(any_copy full)
 cairn_cluster_test(backup full)
 cairn_cluster_test(backup_quick ci SCRIPT backup
                    CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)
+cairn_cluster_test(transaction full)
+cairn_cluster_test(transaction_quick ci SCRIPT transaction CASES the_verbs_do_what_they_say)
+cairn_cluster_test(lock_run full)
+cairn_cluster_test(lock_run_quick ci SCRIPT lock_run CASES commands_run_only_while_they_hold_their_lock)
+cairn_cluster_test(queue full)
+cairn_cluster_test(queue_quick ci SCRIPT queue CASES the_verbs_do_what_they_say)
 cairn_cluster_test(books full)
 cairn_cluster_test(feed_faults full)
 cairn_cluster_test(books_quick ci SCRIPT books

@@ -65,6 +65,15 @@ scrub start --wait ~
 session ls
 lock ls
 lock break {mount}/file --all
+put {mount}/note hello --if-absent
+get {mount}/note {root}/note
+txn -C {mount} --if-exists note --mkdir set --rename note set/note
+queue create {mount}/jobs
+queue put {mount}/jobs hello
+queue ls {mount}/jobs
+queue work {mount}/jobs --once true
+freeze {mount}/set --notice 1h
+thaw {mount}/set --no-wait
 upgrade check
 upgrade finalize
 meta ls
@@ -101,7 +110,8 @@ dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
 
 # These succeed only during a restore (backup_test.py, rebuild_test.py) or in a build with fault
-# injection, or they need a place of their own (monitoring_test.py, shortage_test.py).
+# injection, or they need a place of their own (monitoring_test.py, shortage_test.py), or their
+# output is that of another command (lock_run_test.py).
 NOT_ON_THE_TOUR = [
     "meta snapshot restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
     "meta rebuild {root}/stopped --meta {meta} --tls-dir {dev}/tls",
@@ -109,6 +119,8 @@ NOT_ON_THE_TOUR = [
     "meta snapshot confirm",
     "dev fault chunk 1 clear",
     "disk readmit {dev}/chunk1",
+    "lock run {mount}/file true",
+    "register {mount}/service address true",
     "bench {root} --seconds 1",
     "debug bundle {root}/bundle.tar.gz",
 ]
@@ -149,6 +161,7 @@ def type_in(made, values, line, *more):
 def masked(text, root):
     text = text.replace(str(root), "ROOT")
     text = re.sub(rf"(?<!\S){re.escape(socket.gethostname())}(?!\w)", "HOST", text)
+    text = re.sub(r"\b[0-9a-f]{8}-[0-9a-f]+-[0-9a-f]+\b", "TAG", text)
     text = re.sub(r"\b[0-9a-f]{8,}\b|[0-9]+(\.[0-9]+)*", "N", text)
     return re.sub(r" +", " ", re.sub(r"N ([KMGTP]i)?B\b", "BYTES", text))
 

@@ -1,0 +1,46 @@
+// Moves the contents of files between descriptors and the steps of transactions.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "cairn/v1/transaction.pb.h"
+#include "common/descriptor.h"
+#include "common/status.h"
+
+namespace cairn {
+
+inline constexpr size_t kMostStepBytes = 4096;
+
+// Reads until the end, or until it has `most` bytes.
+Result<std::string> ReadAtMost(int descriptor, size_t most);
+// Passes on all that is left to read, piece by piece.
+Status ReadPieces(int descriptor, const std::function<Status(std::string_view)>& take);
+Status WriteWhole(int descriptor, std::string_view bytes);
+
+// Returns a file without a name, which is on this host.
+Result<Descriptor> OpenSpoolFile();
+
+// It gives a put its contents. What does not fit into the step goes into a hidden file beside the
+// step's path, which is removed with this object unless the put has moved it.
+class StagedContents {
+ public:
+  // The step's path is relative to `directory`, which must stay open.
+  explicit StagedContents(int directory) : directory_(directory) {}
+  ~StagedContents();
+  StagedContents(const StagedContents&) = delete;
+  StagedContents& operator=(const StagedContents&) = delete;
+
+  // Each is called at most once, and returns when the hidden file is on disk.
+  Status FillFromText(std::string_view text, v1::Step& put) { return Fill(text, -1, put); }
+  Status FillFromDescriptor(int source, v1::Step& put);
+
+ private:
+  Status Fill(std::string_view head, int rest, v1::Step& put);
+
+  const int directory_;
+  std::string staged_;
+};
+
+}  // namespace cairn

@@ -1,0 +1,106 @@
+// `cairn freeze` and `cairn thaw` (docs/operations/frozen.md).
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "cli/coordination/transaction_caller.h"
+#include "cli/coordination/transaction_text.h"
+#include "cli/verb.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr uint32_t kLongestFreezeNoticeSeconds = 3600;
+constexpr uint32_t kThawMarginSeconds = 5;
+constexpr Duration kThawPollInterval = std::chrono::milliseconds(250);
+
+struct FreezeOptions {
+  std::string path;
+  std::string notice = "60s";
+  bool no_wait = false;
+  bool json = false;
+};
+
+ExitCode PrintFrozenState(const FreezeOptions& options, const v1::StepResult& top,
+                          const Console& console) {
+  const std::string path = Printable(options.path);
+  if (options.json) {
+    PrintJson({{"path", options.path},
+               {"frozen", top.is_frozen()},
+               {"thawing", top.is_thawing()},
+               {"notice_seconds", top.seconds()}},
+              console);
+  } else if (top.is_thawing()) {
+    console.out << fmt::format("{} is thawing, and can be changed within {} s.\n", path,
+                               top.seconds() + kThawMarginSeconds);
+  } else if (top.is_frozen()) {
+    console.out << fmt::format("{} is frozen, with a notice of {} s.\n", path, top.seconds());
+  } else {
+    console.out << fmt::format("{} can be changed again.\n", path);
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunFreezeVerb(const FreezeOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(options.notice));
+  if (seconds > kLongestFreezeNoticeSeconds) {
+    return Fail(ErrorCode::kInvalidArgument, "the notice must be from a second to an hour");
+  }
+  ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
+  RETURN_IF_ERROR(caller.Sync());
+  v1::Step freeze = StepAt(v1::Step::FREEZE, "");
+  freeze.set_seconds(seconds);
+  ASSIGN_OR_RETURN(const v1::StepResult top, caller.Run(freeze));
+  return PrintFrozenState(options, top, console);
+}
+
+Result<ExitCode> RunThawVerb(const FreezeOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
+  ASSIGN_OR_RETURN(v1::StepResult top, caller.Run(StepAt(v1::Step::THAW, "")));
+  if (options.no_wait) return PrintFrozenState(options, top, console);
+  const std::chrono::seconds wait(top.seconds() + kThawMarginSeconds);
+  console.err << fmt::format("cairn: waiting up to {} s, until no mount relies on the freeze\n",
+                             wait.count());
+  // Each new leader begins the wait again.
+  const Deadline deadline = Deadline::After(3 * wait + std::chrono::minutes(1));
+  while (top.is_thawing()) {
+    if (deadline.Passed()) {
+      return Fail(ErrorCode::kDeadlineExceeded, "{} is still thawing, and that goes on by itself",
+                  Printable(options.path));
+    }
+    std::this_thread::sleep_for(kThawPollInterval);
+    ASSIGN_OR_RETURN(top, caller.Run(StepAt(v1::Step::GET, "")));
+  }
+  if (top.is_frozen())
+    return Fail(ErrorCode::kBusy, "{} was frozen again", Printable(options.path));
+  return PrintFrozenState(options, top, console);
+}
+
+}  // namespace
+
+void AddFreezeVerb(CLI::App& app, Action& chosen) {
+  CLI::App& verb = *app.add_subcommand("freeze", "Makes a tree unchangeable, and faster to read");
+  auto options = std::make_shared<FreezeOptions>();
+  verb.add_option("directory", options->path, "A directory below a mount")->required();
+  verb.add_option("--notice", options->notice,
+                  "Readers go on so long without a leader, and a thaw takes so long; up to 1h")
+      ->type_name("DURATION")
+      ->capture_default_str();
+  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunFreezeVerb(*options, console); };
+  });
+}
+
+void AddThawVerb(CLI::App& app, Action& chosen) {
+  CLI::App& verb = *app.add_subcommand("thaw", "Lets a frozen tree be changed, after its notice");
+  auto options = std::make_shared<FreezeOptions>();
+  verb.add_option("directory", options->path, "The top of a frozen tree")->required();
+  verb.add_flag("--no-wait", options->no_wait, "End as soon as the notice has begun");
+  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunThawVerb(*options, console); };
+  });
+}
+
+}  // namespace cairn

@@ -1,0 +1,159 @@
+// `cairn lock run` runs a command under a lock that protects (docs/operations/sessions.md).
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+
+#include "cli/coordination/guarded_command.h"
+#include "cli/coordination/transaction_caller.h"
+#include "cli/mounts/mount_sync.h"
+#include "cli/verb.h"
+#include "common/mount_request.h"
+#include "common/mount_table.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+struct LockRunOptions {
+  std::string path;
+  std::string command;
+  bool shared = false;
+  bool no_wait = false;
+  bool no_sync = false;
+  bool json = false;
+};
+
+Result<std::string> FindMountPointOfLock(const std::string& path) {
+  std::error_code error;
+  std::filesystem::path place = std::filesystem::absolute(path, error);
+  if (!error) place = std::filesystem::weakly_canonical(place, error);
+  if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
+  const std::vector<MountEntry> mounts = ListMounts();
+  const MountEntry* mount = MountOf(mounts, place.string());
+  if (mount != nullptr && mount->type == kCairnMountType) return mount->mount_point;
+  return Fail(ErrorCode::kInvalidArgument, "{} is not on a Cairn mount", Printable(path));
+}
+
+// kWouldBlock: another holds the lock.
+Result<Descriptor> TakeRunLock(const LockRunOptions& options) {
+  const char* path = options.path.c_str();
+  const int how = (options.shared ? LOCK_SH : LOCK_EX) | (options.no_wait ? LOCK_NB : 0);
+  while (true) {
+    Descriptor file(::open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    if (!file.is_open() && errno == ENOENT) {
+      file = Descriptor(::open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0666));
+    }
+    struct stat locked{};
+    if (!file.is_open() || ::fstat(file.get(), &locked) != 0) break;
+    if (!S_ISREG(locked.st_mode)) {
+      return Fail(ErrorCode::kInvalidArgument, "{} is no regular file", Printable(path));
+    }
+    if (::flock(file.get(), how) != 0) {
+      if (errno != EWOULDBLOCK) return Fail(Status::FromErrno(errno, "lock " + Printable(path)));
+      return Fail(ErrorCode::kWouldBlock, "another process has locked {}", Printable(path));
+    }
+    // The last holder may have removed or replaced the file, whose lock then excludes nobody.
+    struct stat named{};
+    const bool exists = ::stat(path, &named) == 0;
+    if (!exists && errno != ENOENT) break;
+    if (exists && named.st_ino == locked.st_ino) return file;
+  }
+  return Fail(Status::FromErrno(errno, Printable(path)));
+}
+
+// kNoLocks: the lock is lost. kUnavailable: no leader has answered.
+Result<uint64_t> FetchLockToken(int file, Duration patience) {
+  const Deadline deadline = Deadline::After(patience);
+  uint64_t token = 0;
+  while (::ioctl(file, kLockTokenRequest, &token) != 0) {
+    const int error = errno;
+    if (error == ENOLCK) return Fail(ErrorCode::kNoLocks, "the lock was lost");
+    if (error == ENOTCONN) return Fail(ErrorCode::kNoLocks, "the lock was lost with its mount");
+    if (error == ENOTTY) {
+      return Fail(ErrorCode::kUnimplemented,
+                  "the mount is of an older release, which has no tokens");
+    }
+    if (error == EOPNOTSUPP) {
+      return Fail(ErrorCode::kNotSupported,
+                  "this needs cluster version 3: upgrade all servers, then run 'cairn upgrade "
+                  "finalize'");
+    }
+    if (error != ETIMEDOUT && error != EINTR) return Fail(Status::FromErrno(error, "the lock"));
+    if (deadline.Passed()) return Fail(ErrorCode::kUnavailable, "no leader has confirmed the lock");
+  }
+  return token;
+}
+
+Result<bool> HoldsLockToken(int file, uint64_t token, Duration patience) {
+  const Result<uint64_t> held = FetchLockToken(file, patience);
+  if (!held && held.error().code() != ErrorCode::kNoLocks) return Fail(held.error());
+  return held && *held == token;
+}
+
+Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file,
+                              const std::string& mount_point, const Console& console) {
+  const auto report_loss = [&](const std::string& cause) {
+    return ReportWithCode(ExitCode::kLockLost, Printable(options.path) + ": " + cause, options.json,
+                          console);
+  };
+  const Result<uint64_t> token = FetchLockToken(file, kLongestUnconfirmedLock);
+  if (!token && token.error().code() == ErrorCode::kNoLocks) {
+    return report_loss("the lock was lost before the command began");
+  }
+  RETURN_IF_ERROR(token);
+  const GuardedCommand command{
+      .words = SplitCommandWords(options.command),
+      .environment = {{"CAIRN_LOCK_TOKEN", std::to_string(*token)}},
+      .inherited = file,
+      .is_held = [&] { return HoldsLockToken(file, *token, Duration::zero()); }};
+  const HeldSignals signals;
+  ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+  const std::string cause = CommandEndText(command, end);
+  if (end.cause != CommandEnd::Cause::kExited) return report_loss(cause);
+  const auto code = static_cast<ExitCode>(end.exit_code);
+  if (!cause.empty()) return ReportWithCode(code, cause, options.json, console);
+
+  // The command's exit code counts only if its writes were on disk while the lock was still held.
+  const Status synced = options.no_sync ? OkStatus() : SyncMountAt(mount_point);
+  const Result<bool> is_held = HoldsLockToken(file, *token, kLongestUnconfirmedLock);
+  if (!is_held) return report_loss("after the command, " + is_held.error().message());
+  if (!*is_held) return report_loss("the lock was lost before the command's work was safe");
+  RETURN_IF_ERROR(synced);
+  // A close would return before the lock is free.
+  ::flock(file, LOCK_UN);
+  return code;
+}
+
+Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const std::string mount_point, FindMountPointOfLock(options.path));
+  const Result<Descriptor> file = TakeRunLock(options);
+  if (file) return RunUnderLock(options, file->get(), mount_point, console);
+  if (file.error().code() != ErrorCode::kWouldBlock) return Fail(file.error());
+  return ReportWithCode(ExitCode::kConditionFailed, file.error().message(), options.json, console);
+}
+
+}  // namespace
+
+void AddLockRunVerb(CLI::App& lock, Action& chosen) {
+  CLI::App& verb = *lock.add_subcommand("run", "Runs a command for as long as it holds a lock");
+  verb.footer(
+      "The command gets the lock's fencing token in CAIRN_LOCK_TOKEN, and its exit code is passed\n"
+      "on. Exit code 9: another holds the lock. 11: the lock was lost, and the command killed.");
+  auto options = std::make_shared<LockRunOptions>();
+  verb.add_option("file", options->path, "A file below a mount; it is made if it is missing")
+      ->required();
+  verb.add_option("command", options->command, "The command and its arguments, after --")
+      ->required();
+  verb.add_flag("--shared", options->shared, "Let others with --shared run at the same time");
+  verb.add_flag("--no-wait", options->no_wait, "Fail if another holds the lock");
+  verb.add_flag("--no-sync", options->no_sync,
+                "Unlock without bringing the mount's writes to disk");
+  verb.add_flag("--json", options->json, "Tell a failure in JSON");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunLockRun(*options, console); };
+  });
+}
+
+}  // namespace cairn

@@ -1,0 +1,236 @@
+// `cairn queue work` runs a command for each job of a queue (docs/operations/queues.md).
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "cli/coordination/contents.h"
+#include "cli/coordination/guarded_command.h"
+#include "cli/coordination/transaction_caller.h"
+#include "cli/coordination/transaction_text.h"
+#include "cli/verb.h"
+#include "common/backoff.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr uint32_t kIdleWorkerWaitMs = 15'000;
+// Another worker may take the delayed job that this one waits for, and nothing tells of that.
+constexpr uint32_t kLastJobsWaitMs = 1000;
+constexpr Duration kWorkerPauseAfterError = std::chrono::milliseconds(200);
+
+struct WorkOptions {
+  std::string path;
+  std::string command;
+  std::optional<std::string> results;
+  std::optional<std::string> timeout;
+  bool once = false;
+  bool until_empty = false;
+  bool no_sync = false;
+  bool json = false;
+};
+
+struct JobAttempt {
+  ExitCode code = ExitCode::kOk;
+  std::string failure{};  // It is empty if the job is done.
+  bool is_last = false;   // The worker was asked to end, or its command cannot be started.
+};
+
+class QueueWorker {
+ public:
+  QueueWorker(const WorkOptions& options, const Console& console)
+      : options_(options), console_(console) {}
+
+  // Whatever an earlier descriptor had taken goes back into the queue.
+  Status Open() {
+    if (options_.timeout) {
+      ASSIGN_OR_RETURN(timeout_seconds_, ParseStepSeconds(*options_.timeout));
+    }
+    ASSIGN_OR_RETURN(queue_, TransactionCaller::Open(options_.path));
+    RETURN_IF_ERROR(queue_.FetchQueue());
+    // The paths of sequential files may end with a slash, and so can stand for directories.
+    v1::TransactRequest places;
+    const auto add = [&](const TransactionCaller& directory) {
+      v1::Step& step = *places.add_steps() = StepAt(v1::Step::PUT, directory.directory() / "");
+      step.set_is_sequential(true);
+    };
+    add(queue_);
+    if (options_.results) {
+      ASSIGN_OR_RETURN(const TransactionCaller results, TransactionCaller::Open(*options_.results));
+      if (results.directory() == queue_.directory()) {
+        return {ErrorCode::kInvalidArgument, "results in the queue itself would be jobs again"};
+      }
+      add(results);
+    }
+    ASSIGN_OR_RETURN(owner_, TransactionCaller::OpenAbove(places));
+    queue_prefix_ = places.steps(0).path();
+    results_prefix_ = places.steps(places.steps_size() - 1).path();
+    return OkStatus();
+  }
+
+  // Returns an exit code if the worker is to end.
+  Result<std::optional<ExitCode>> TakeAndWork() {
+    v1::Step take = StepAt(v1::Step::TAKE, queue_prefix_);
+    take.set_seconds(timeout_seconds_);
+    ASSIGN_OR_RETURN(const v1::StepResult job, owner_.Run(take));
+    if (job.inode() == 0) {
+      ASSIGN_OR_RETURN(const bool has_job, AwaitJob());
+      return has_job ? std::nullopt : std::optional(ExitCode::kOk);
+    }
+    const HeldSignals signals;
+    const Result<JobAttempt> attempt = Attempt(job, signals);
+    RETURN_IF_ERROR(attempt);
+    Tell(job, *attempt);
+    if (!attempt->failure.empty()) {
+      v1::Step release = StepAt(v1::Step::RELEASE, "");
+      release.set_inode(job.inode());
+      RETURN_IF_ERROR(owner_.Run(release));
+    }
+    return attempt->is_last || options_.once ? std::optional(attempt->code) : std::nullopt;
+  }
+
+ private:
+  // Returns false if the worker is to end at an empty queue, and this one is empty.
+  Result<bool> AwaitJob() const {
+    for (uint32_t wait_ms = 0;;) {
+      const Result<v1::QueueStatus> queue = queue_.FetchQueue(wait_ms);
+      if (!queue && wait_ms > 0 && IsTransient(queue.error().code())) {
+        wait_ms = 0;  // The mount then looks for the leader, up to its timeout.
+        std::this_thread::sleep_for(kWorkerPauseAfterError);
+        continue;
+      }
+      RETURN_IF_ERROR(queue);
+      if (queue->ready() > 0) return true;
+      if (options_.until_empty && queue->delayed() == 0) return false;
+      wait_ms = options_.until_empty ? kLastJobsWaitMs : kIdleWorkerWaitMs;
+    }
+  }
+
+  Result<JobAttempt> Attempt(const v1::StepResult& job, const HeldSignals& signals) {
+    const Deadline timeout = Deadline::After(std::chrono::seconds(job.seconds()));
+    const std::string path = queue_prefix_ + job.name();
+    const Descriptor input(
+        ::openat(owner_.descriptor(), path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+    struct stat opened{};
+    if (!input.is_open() || ::fstat(input.get(), &opened) != 0) {
+      return JobAttempt{ExitCode::kFailed, Status::FromErrno(errno, "it cannot be read").message()};
+    }
+    if (opened.st_ino != job.inode()) return JobAttempt{ExitCode::kLockLost, "it was replaced"};
+    ASSIGN_OR_RETURN(const Descriptor output,
+                     options_.results ? OpenSpoolFile() : Result<Descriptor>(Descriptor()));
+    const GuardedCommand command{
+        .words = SplitCommandWords(options_.command),
+        .environment = {{"CAIRN_JOB", (owner_.directory() / path).string()},
+                        {"CAIRN_JOB_NAME", job.name()},
+                        {"CAIRN_JOB_ATTEMPT", std::to_string(job.attempts())},
+                        {"CAIRN_JOB_TOKEN", std::to_string(job.token())}},
+        .input = input.get(),
+        .output = output.get(),
+        .timeout = timeout,
+        .is_held = [&] { return owner_.IsLocked(path, job.token()); }};
+    ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+    JobAttempt attempt{static_cast<ExitCode>(end.exit_code), CommandEndText(command, end),
+                       end.stop_signal != 0 || end.start_error != 0};
+    if (end.cause != CommandEnd::Cause::kExited) {
+      attempt.code = ExitCode::kLockLost;
+    } else if (end.exit_code == 0) {
+      ASSIGN_OR_RETURN(const bool is_done, Acknowledge(job, output));
+      if (is_done) return attempt;
+      attempt.code = ExitCode::kLockLost;
+      attempt.failure = "it was no longer this worker's when the command ended";
+    } else if (attempt.failure.empty()) {
+      attempt.failure = fmt::format("the command ended with exit code {}", end.exit_code);
+    }
+    return attempt;
+  }
+
+  Result<bool> Acknowledge(const v1::StepResult& job, const Descriptor& output) {
+    if (!options_.no_sync) RETURN_IF_ERROR(owner_.Sync());
+    v1::TransactRequest publication;
+    StagedContents result(owner_.descriptor());
+    if (output.is_open()) {
+      v1::Step& put = *publication.add_steps() =
+          StepAt(v1::Step::PUT, results_prefix_ + job.name());
+      ::lseek(output.get(), 0, SEEK_SET);
+      RETURN_IF_ERROR(result.FillFromDescriptor(output.get(), put));
+    }
+    return owner_.RemoveLocked(queue_prefix_ + job.name(), job, std::move(publication));
+  }
+
+  void Tell(const v1::StepResult& job, const JobAttempt& attempt) const {
+    if (!attempt.failure.empty()) {
+      console_.err << fmt::format("cairn: job {}, attempt {}: {}\n", Printable(job.name()),
+                                  job.attempts(), attempt.failure);
+    }
+    if (!options_.json) return;
+    PrintJson({{"job", job.name()},
+               {"attempt", job.attempts()},
+               {"done", attempt.failure.empty()},
+               {"exit_code", static_cast<int>(attempt.code)}},
+              console_);
+    console_.out.flush();
+  }
+
+  const WorkOptions& options_;
+  const Console& console_;
+  uint32_t timeout_seconds_ = 0;
+  TransactionCaller queue_;
+  TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
+  std::string queue_prefix_;  // These begin there, and are empty or end with a slash.
+  std::string results_prefix_;
+};
+
+Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console) {
+  QueueWorker worker(options, console);
+  RETURN_IF_ERROR(worker.Open());
+  const bool outlasts_outages = !options.once && !options.until_empty;
+  for (Status status;;) {
+    if (status.ok()) {
+      const Result<std::optional<ExitCode>> end = worker.TakeAndWork();
+      if (end && *end) return **end;
+      status = internal::StatusOf(end);
+      if (status.ok()) continue;
+    }
+    // An unknown outcome does no harm here: the job is either done or comes again.
+    const bool goes_on = status.code() == ErrorCode::kOutcomeUnknown
+                             ? !options.once
+                             : outlasts_outages && IsTransient(status.code());
+    if (!goes_on) return Fail(status);
+    console.err << fmt::format("cairn: {}; the worker goes on\n", status.message());
+    std::this_thread::sleep_for(kWorkerPauseAfterError);
+    status = worker.Open();
+  }
+}
+
+}  // namespace
+
+void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
+  CLI::App& verb = *queue.add_subcommand("work", "Runs a command for each job, the oldest first");
+  verb.footer(
+      "The command has the job on standard input, and CAIRN_JOB, CAIRN_JOB_NAME,\n"
+      "CAIRN_JOB_ATTEMPT and CAIRN_JOB_TOKEN in its environment. If it exits with 0, the job is\n"
+      "removed. Otherwise the job comes again, until it is a dead letter.");
+  auto options = std::make_shared<WorkOptions>();
+  verb.add_option("directory", options->path, "A queue")->required();
+  verb.add_option("command", options->command, "The command and its arguments, after --")
+      ->required();
+  AddTextOption(verb, "--results", options->results,
+                "Publish the command's output here, under the job's name, as the job is removed")
+      ->type_name("DIRECTORY");
+  AddTextOption(verb, "--timeout", options->timeout,
+                "Kill the command after this time, in place of the queue's")
+      ->type_name("DURATION");
+  verb.add_flag("--once", options->once, "End after one job, with the command's exit code");
+  verb.add_flag("--until-empty", options->until_empty, "End when no job is ready or delayed");
+  verb.add_flag("--no-sync", options->no_sync,
+                "Remove a job without bringing the mount's writes to disk");
+  verb.add_flag("--json", options->json, "A line of JSON for each attempt");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunQueueWork(*options, console); };
+  });
+}
+
+}  // namespace cairn

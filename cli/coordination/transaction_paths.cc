@@ -1,0 +1,71 @@
+#include "cli/coordination/transaction_paths.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+struct TypedPath {
+  std::string* field = nullptr;
+  bool is_prefix = false;  // A number completes its last name.
+  std::filesystem::path parent{};
+  std::string name{};
+};
+
+Status ResolveTypedPath(TypedPath& typed) {
+  const std::string& text = *typed.field;
+  if (text.empty() || text.find('\0') != std::string::npos) {
+    return {ErrorCode::kInvalidArgument, "a path is empty, or has a NUL byte"};
+  }
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(text, error);
+  const bool has_dots = path.filename() == "." || path.filename() == "..";
+  if (!error && has_dots) path = std::filesystem::weakly_canonical(path, error);
+  if (typed.is_prefix && has_dots) path /= "";
+  if (!typed.is_prefix && !path.has_filename()) path = path.parent_path();
+  if (!error) typed.parent = std::filesystem::weakly_canonical(path.parent_path(), error);
+  if (error) return Status::FromErrno(error.value(), Printable(text, /*max_bytes=*/200));
+  if (!typed.parent.has_filename()) typed.parent = typed.parent.parent_path();
+  typed.name = path.filename().string();
+  return OkStatus();
+}
+
+bool LiesAtOrBelow(const std::filesystem::path& path, const std::filesystem::path& top) {
+  return std::mismatch(top.begin(), top.end(), path.begin(), path.end()).first == top.end();
+}
+
+}  // namespace
+
+Result<std::filesystem::path> MovePathsBelowOneDirectory(v1::TransactRequest& request) {
+  std::vector<TypedPath> paths;
+  for (v1::Condition& each : *request.mutable_conditions()) paths.push_back({each.mutable_path()});
+  for (v1::Step& step : *request.mutable_steps()) {
+    paths.push_back({step.mutable_path(), step.is_sequential()});
+    if (!step.source().empty()) paths.push_back({step.mutable_source()});
+  }
+  if (paths.empty()) return Fail(ErrorCode::kInvalidArgument, "the transaction names no path");
+  for (TypedPath& path : paths) RETURN_IF_ERROR(ResolveTypedPath(path));
+  std::filesystem::path top = paths.front().parent;
+  for (const TypedPath& path : paths) {
+    while (!LiesAtOrBelow(path.parent, top)) top = top.parent_path();
+  }
+  std::error_code error;
+  while (top.has_relative_path() && !std::filesystem::is_directory(top, error)) {
+    const bool is_missing = !error || error == std::errc::no_such_file_or_directory ||
+                            error == std::errc::not_a_directory;
+    if (!is_missing) return Fail(Status::FromErrno(error.value(), Printable(top.string())));
+    top = top.parent_path();
+  }
+  for (const TypedPath& path : paths) {
+    *path.field = path.name;
+    if (path.parent != top)
+      *path.field = (path.parent.lexically_relative(top) / path.name).string();
+  }
+  return top;
+}
+
+}  // namespace cairn
