@@ -108,9 +108,13 @@ void FollowNamesOfJobs(const ChangeSet& changes, const v1::Time& now, MetadataTr
 void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn) {
   for (const FileUse& use : changes.uses) {
     if (use.kind != FileUse::Kind::kBeganWriting) continue;
-    const std::optional<Job> job = FindJob(txn, use.inode);
-    if (job && (job->state() == Job::READY || job->state() == Job::WRITING)) {
+    std::optional<Job> job = FindJob(txn, use.inode);
+    if (job && job->state() == Job::READY) {
       OfferJob(use.inode, *job, now, txn);
+    } else if (job && job->state() == Job::WRITING) {
+      // The intent may have ended already, as when a restore cuts the file.
+      job->set_writer(use.session.value);
+      AwaitWriter(use.inode, *job, now, txn);
     }
   }
   for (const InodeEvent& event : changes.events) {

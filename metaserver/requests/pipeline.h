@@ -103,7 +103,12 @@ Result<Principal> RequestPipeline::Authorize(const HandlerParts& parts, const Pe
       request.set_inode(inode.value_or(InodeId()).value);
       Result<Principal> principal = parts.authorizer.Authorize(peer, effect, request);
       if (inode && principal) return principal;
-      // The error must not tell what exists outside an export.
+      // The error must not tell what exists outside an export. These two are found before that.
+      const ErrorCode code = internal::StatusOf(principal).code();
+      if (peer.role == v1::ROLE_CLIENT &&
+          (code == ErrorCode::kReadOnly || code == ErrorCode::kUnknownSession)) {
+        return principal;
+      }
       return Fail(ErrorCode::kNotFound, "there is no {} that this client may see",
                   Printable(request.path(), 4096));
     }

@@ -41,6 +41,7 @@ Duration Coordination::RunOnce() {
 
 // A new leader finds the timers in the rows, and has no waiters yet.
 void Coordination::Follow(const ReplicatedState::AppliedCommand& applied) {
+  if (applied.command.has_restore()) is_restoring_ = true;
   for (const ChangeSet& changes : applied.changes) {
     if ((changes.timers.empty() && changes.filled_queues.empty()) || !state_.Serves()) continue;
     timers_.insert(timers_.end(), changes.timers.begin(), changes.timers.end());
@@ -50,6 +51,7 @@ void Coordination::Follow(const ReplicatedState::AppliedCommand& applied) {
 }
 
 void Coordination::NoteApplied() {
+  if (std::exchange(is_restoring_, false)) expirer_.NoteRestore();
   for (const TimerChange& timer : std::exchange(timers_, {})) expirer_.NoteTimer(timer);
   for (const InodeId queue : std::exchange(filled_queues_, {})) waiters_.Wake(queue, 1);
 }

@@ -39,7 +39,8 @@ class Coordination {
   Expirer expirer_;
   JobWaiters waiters_;
   Freshness freshness_;
-  // These two are confined to the applying thread, and are of the batch that views do not show yet.
+  // These are confined to the applying thread, and are of the batch that views do not show yet.
+  bool is_restoring_ = false;
   std::vector<TimerChange> timers_;
   std::vector<InodeId> filled_queues_;
   PeriodicThread thread_;

@@ -47,6 +47,7 @@ Duration TimeUntil(uint64_t due_ms, uint64_t now_ms) {
 void Expirer::NoteTimer(const TimerChange& timer) {
   {
     absl::MutexLock lock(&mu_);
+    if (CanBeRenewed(timer.kind) && !first_noted_) first_noted_ = clock_.Now();
     const auto known = std::ranges::find(noted_, timer.kind, &TimerChange::kind);
     if (known != noted_.end() && known->due_ms <= timer.due_ms) return;
     known == noted_.end() ? noted_.push_back(timer) : void(*known = timer);
@@ -55,14 +56,23 @@ void Expirer::NoteTimer(const TimerChange& timer) {
   wake_(timer.kind == v1::TIMER_THAW ? Duration::zero() : std::min(left, kLookForStandstill));
 }
 
+void Expirer::NoteRestore() {
+  absl::MutexLock lock(&mu_);
+  is_restored_ = true;
+}
+
 // Nobody could renew anything while there was no leader, or while this one stood still. A clock
 // that jumps has taken the time for it away too.
 void Expirer::FollowTime(Term term, uint64_t now_ms) {
   const BootTime now = clock_.Now();
   const Duration offset = milliseconds(now_ms) - now.since_boot;
   const bool has_jumped = offset - std::exchange(clock_offset_, offset) > kShortestStandstill;
-  const bool has_stood_still = last_watch_ && now - *last_watch_ > kShortestStandstill;
-  const bool is_new_term = std::exchange(term_, term) != term;
+  absl::MutexLock lock(&mu_);
+  const std::optional<BootTime> first_noted = std::exchange(first_noted_, std::nullopt);
+  const BootTime watched = last_watch_.value_or(first_noted.value_or(now));
+  const bool has_stood_still = now - watched > kShortestStandstill;
+  const bool is_restored = std::exchange(is_restored_, false);
+  const bool is_new_term = std::exchange(term_, term) != term || is_restored;
   if (is_new_term) {
     earliest_.fill(0);
     thaws_.clear();
@@ -71,7 +81,6 @@ void Expirer::FollowTime(Term term, uint64_t now_ms) {
     grace_ends_ = now + timing::kSessionLife;
     grace_began_ms_ = now_ms;
   }
-  absl::MutexLock lock(&mu_);
   for (const TimerChange& timer : std::exchange(noted_, {})) {
     uint64_t& earliest = earliest_.at(static_cast<size_t>(timer.kind));
     earliest = std::min(earliest, timer.due_ms);
@@ -82,6 +91,9 @@ void Expirer::FollowTime(Term term, uint64_t now_ms) {
 Duration Expirer::RunOnce() {
   const Term term = state_.ServingTerm();
   if (term == Term()) return kNothingDue;
+  // The log runs no transaction until a restore is confirmed.
+  const Result<v1::StateRecord> state = LoadState(*state_.View());
+  if (state && state->has_restore()) return kPauseAfterFailedBatch;
   const uint64_t now_ms = MillisecondsAfter(state_.Now());
   FollowTime(term, now_ms);
   const std::unique_ptr<ReadView> view = state_.View();

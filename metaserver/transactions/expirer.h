@@ -28,6 +28,8 @@ class Expirer {
 
   // Call it when views show the timer.
   void NoteTimer(const TimerChange& timer);
+  // A restore has brought rows, whose timers nobody has noted.
+  void NoteRestore();
   // Begins what is due, and returns the time until it is to be called again.
   Duration RunOnce();
 
@@ -62,7 +64,9 @@ class Expirer {
   std::map<std::string, BootTime> thaws_;  // This leader has known them since then.
 
   absl::Mutex mu_;
-  std::vector<TimerChange> noted_ ABSL_GUARDED_BY(mu_);  // It has the earliest of each kind.
+  std::vector<TimerChange> noted_ ABSL_GUARDED_BY(mu_);       // It has the earliest of each kind.
+  std::optional<BootTime> first_noted_ ABSL_GUARDED_BY(mu_);  // It is of those that are renewable.
+  bool is_restored_ ABSL_GUARDED_BY(mu_) = false;
   // A lane is busy while its batch is under way, and until this time after one has failed.
   std::map<Lane, std::optional<BootTime>> busy_ ABSL_GUARDED_BY(mu_);
 };

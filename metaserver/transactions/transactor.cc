@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 
+#include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/request_check.h"
@@ -40,6 +42,10 @@ Result<v1::Outcome> Transactor::Try(Pending& pending, Footprint& footprint) cons
   const std::unique_ptr<ReadView> view = parts_.state.View();
   ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*view));
   *pending.command.mutable_time() = parts_.state.Now();
+  // A step may depend on what the books make of an earlier one, as a job does on its file. That is
+  // rare, so only a try that follows a refusal pays for them.
+  std::optional<Bookkeeper> books;
+  if (pending.tries > 0) books.emplace(txn, pending.command);
   return RunTransaction(pending.command, txn, footprint);
 }
 
