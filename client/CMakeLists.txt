@@ -20,5 +20,6 @@ cairn_library(cairn_client
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_width.cc chunks/write_windows.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
-          write/file_writer_quota.cc
+          write/file_writer_quota.cc metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
+          unleased/peeked_tree.cc unleased/promises.cc unleased/unleased_names.cc unleased/unleased_opens.cc
   DEPS cairn_delegation cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

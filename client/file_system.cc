@@ -17,8 +17,11 @@
 #include "client/metadata/event_listener.h"
 #include "client/metadata/file_calls.h"
 #include "client/metadata/quota_calls.h"
+#include "client/metadata/transactions.h"
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
+#include "client/unleased/unleased_names.h"
+#include "client/unleased/unleased_opens.h"
 #include "client/write_back.h"
 #include "common/hash.h"
 #include "common/host_memory.h"
@@ -68,6 +71,9 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.client_id = options.client_id;
   session.host = HostName();
   session.mount_point = options.mount_point;
+  session.takes_leases = options.consistency == Consistency::kStrong;
+  // Such a mount has no Listen, by which a leader would hear it and it would find the next leader.
+  if (!session.takes_leases) session.renew_interval = std::chrono::seconds(3);
   return session;
 }
 
@@ -77,27 +83,24 @@ class Mount final : public MountedFileSystem {
   ~Mount() override;
   Status Start();
 
-  Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override {
-    return Noted(parent, name, metadata_operations_.Lookup(who, parent, name));
-  }
+  Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override;
   bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
     // With the leader's own margin, this leaves a thread a second to take its reply.
     constexpr Duration kMinLeaseLeft = timing::kMountLeaseEnded - timing::kMountLease;
     return cache_.FindName(parent, name) == child && cache_.IsRenewedFor(kMinLeaseLeft);
   }
-  Result<Entry> GetAttributes(InodeId inode) override {
-    RETURN_IF_ERROR(reopener_.BeforeGetAttributes(inode));
-    return metadata_operations_.GetAttributes(inode);
-  }
+  Result<Entry> GetAttributes(InodeId inode) override;
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                 const AttributeChanges& change) override {
     if (change.handle == nullptr) return metadata_operations_.SetAttributesOf(who, inode, change);
-    return reopener_.Run(change.handle, [&](FileHandle& handle) {
+    return RunLeased(change.handle, [&](FileHandle& handle) {
       return SetAttributesThrough(who, handle, change);
     });
   }
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask) override {
-    return metadata_operations_.CheckAccess(who, inode, mask);
+    return Either(
+        inode, [&] { return unleased_names_.CheckAccess(who, inode, mask); },
+        [&] { return metadata_operations_.CheckAccess(who, inode, mask); });
   }
   Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
                          uint64_t device) override {
@@ -128,18 +131,26 @@ class Mount final : public MountedFileSystem {
     return OkStatus();
   }
   Result<std::string> ReadSymlink(InodeId inode) override {
-    return metadata_operations_.ReadSymlink(inode);
+    return Either(
+        inode, [&] { return unleased_names_.ReadSymlink(inode); },
+        [&] { return metadata_operations_.ReadSymlink(inode); });
   }
   Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
                                                    uint64_t cookie, uint32_t limit,
                                                    bool attributes) override {
-    return metadata_operations_.ReadDirectory(who, inode, cookie, limit, attributes);
+    return Either(
+        inode, [&] { return unleased_names_.ReadDirectory(who, inode, cookie, limit); },
+        [&] { return metadata_operations_.ReadDirectory(who, inode, cookie, limit, attributes); });
   }
   Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name) override {
-    return metadata_operations_.GetXattr(who, inode, name);
+    return Either(
+        inode, [&] { return unleased_names_.GetXattr(who, inode, name); },
+        [&] { return metadata_operations_.GetXattr(who, inode, name); });
   }
   Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode) override {
-    return metadata_operations_.ListXattrs(who, inode);
+    return Either(
+        inode, [&] { return unleased_names_.ListXattrs(who, inode); },
+        [&] { return metadata_operations_.ListXattrs(who, inode); });
   }
   Status SetXattr(const Identity& who, InodeId inode, std::string_view name, std::string_view value,
                   int flags) override {
@@ -156,7 +167,7 @@ class Mount final : public MountedFileSystem {
     return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
   Result<FileSystemSpace> Space(InodeId inode) override {
-    return metadata_operations_.Space(inode);
+    return peeked_.Covers(inode) ? unleased_names_.Space(inode) : metadata_operations_.Space(inode);
   }
 
   Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
@@ -169,16 +180,19 @@ class Mount final : public MountedFileSystem {
                                int flags) override {
     return Added(who, file_operations_.CreateUnnamed(who, directory, mode, flags));
   }
-  Result<Opened> Open(const Identity& who, InodeId inode, int flags) override {
-    return Added(who, file_operations_.Open(who, inode, flags));
-  }
+  Result<Opened> Open(const Identity& who, InodeId inode, int flags) override;
   Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset,
                                     size_t length) override {
-    return reopener_.Run(
+    if (file->session == kUnleased) {
+      Result<std::vector<Payload>> bytes = unleased_opens_.Read(file, offset, length);
+      if (bytes || !NeedsLease(bytes.error())) return bytes;
+    }
+    return RunLeased(
         file, [&](FileHandle& handle) { return file_operations_.Read(handle, offset, length); });
   }
   Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
                std::span<const std::byte> data, int flags) override {
+    if (file->session == kUnleased) return Status(ErrorCode::kReadOnly, "it is open for reading");
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
       return file_operations_.Write(uid, handle, offset, data, flags);
     });
@@ -188,6 +202,7 @@ class Mount final : public MountedFileSystem {
     return written;
   }
   Status Flush(const OpenFilePtr& file) override {
+    if (file->session == kUnleased) return OkStatus();
     const OpenFilePtr handle = reopener_.Newest(file);
     Status flushed = file_operations_.Flush(FileHandle::Of(handle));
     // The kernel releases the handle only after close(2) has returned.
@@ -197,6 +212,8 @@ class Mount final : public MountedFileSystem {
   Status Fsync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kDataAndTimes); }
   Status Fdatasync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kData); }
   void Release(OpenFilePtr file) override {
+    file = unleased_opens_.Release(file);
+    if (file == nullptr) return;
     const OpenFilePtr handle = reopener_.Remove(file);
     // A mapping may have been written after the close.
     if ((file->flags & O_ACCMODE) == O_RDWR) unsynced_.Track(FileHandle::Of(handle).writer());
@@ -205,18 +222,22 @@ class Mount final : public MountedFileSystem {
 
   Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
                   uint64_t length) override {
-    return reopener_.Run(file, [&](FileHandle& handle) {
+    return RunLeased(file, [&](FileHandle& handle) {
       return range_operations_.Allocate(uid, handle, mode, offset, length);
     });
   }
   Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) override {
-    return reopener_.Run(
+    if (file->session == kUnleased) {
+      Result<uint64_t> found = unleased_opens_.Seek(file, offset, whence);
+      if (found || !NeedsLease(found.error())) return found;
+    }
+    return RunLeased(
         file, [&](FileHandle& handle) { return range_operations_.Seek(handle, offset, whence); });
   }
   Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                              uint64_t offset) override {
-    return reopener_.Run(from.file, [&](FileHandle& source) {
-      return reopener_.Run(to, [&](FileHandle& target) {
+    return RunLeased(from.file, [&](FileHandle& source) {
+      return RunLeased(to, [&](FileHandle& target) {
         return range_operations_.CopyRange(uid, {source, from.offset, from.length}, target, offset);
       });
     });
@@ -247,6 +268,15 @@ class Mount final : public MountedFileSystem {
     FileCalls(*channels_, leader_, delegation_, options_.timeout)
         .Call(static_cast<v1::Method>(method), ToCaller(who), inode, request, done);
   }
+  Result<std::string> Transact(const Identity& who, const TransactionOrigin& origin,
+                               std::string_view request) override {
+    if (MayLag()) return Fail(ErrorCode::kReadOnly, "a mount that lags runs no transactions");
+    return transactions_.Run(who, origin, request,
+                             [&] { return internal::StatusOf(parts_.Admit(who)); });
+  }
+  void EndTransactions(uint64_t owner) override { transactions_.EndOwner(owner); }
+  bool MayLag() const override { return peeked_.may_lag(); }
+  Result<Duration> AgeOf(InodeId inode) override { return unleased_names_.AgeOf(inode); }
   bool ResumeChanges() override { return delegation_.Resume(); }
   bool IsHalted() override { return !delegation_.CheckNotHalted().ok(); }
   void SetKernelCache(KernelCache* kernel) override { kernel_.SetKernel(kernel); }
@@ -254,6 +284,23 @@ class Mount final : public MountedFileSystem {
   std::optional<v1::Export> GetExport() const override { return session_.export_rule(); }
 
  private:
+  // Makes the first call if the inode is read without a lease, and otherwise the second.
+  template <typename Unleased, typename Leased>
+  std::invoke_result_t<Leased> Either(InodeId inode, const Unleased& unleased,
+                                      const Leased& leased) {
+    if (!peeked_.Covers(inode)) return leased();
+    auto result = unleased();
+    if (NeedsLease(internal::StatusOf(result))) return leased();
+    return result;
+  }
+  template <typename Call>
+  std::invoke_result_t<Call, FileHandle&> RunLeased(const OpenFilePtr& file, const Call& call) {
+    ASSIGN_OR_RETURN(const OpenFilePtr leased, unleased_opens_.Leased(file));
+    return reopener_.Run(leased, call);
+  }
+  // The kernel is about to get these attributes.
+  Result<Entry> Shown(Result<Entry> entry);
+  Result<OpenFilePtr> OpenLeased(const Identity& who, InodeId inode, int flags, Deadline deadline);
   void NoteName(InodeId parent, std::string_view name, const struct stat& attributes);
   Result<Entry> Noted(InodeId parent, std::string_view name, Result<Entry> entry) {
     if (entry) NoteName(parent, name, entry->attributes);
@@ -332,6 +379,16 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   FileReopener reopener_{parts_, file_operations_, locks_};
+  Transactions transactions_{leader_, session_, pool_, options_.timeout};
+
+  ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
+  PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_},
+                     options_.consistency == Consistency::kStrong ? limits_.metadata_bytes / 2
+                                                                  : limits_.metadata_bytes,
+                     [this] { unleased_opens_.LeaseAllThawed(); }};
+  UnleasedNames unleased_names_{peeked_};
+  UnleasedOpens unleased_opens_{
+      {peeked_, map_, read_context_, kernel_, std::bind_front(&Mount::OpenLeased, this)}};
   std::once_flag end_once_;
 };
 
@@ -355,10 +412,14 @@ Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource act
 
 LockManager::Handles Mount::LockHandles() {
   LockManager::Handles handles;
-  handles.for_close = [this](const OpenFilePtr& file) { return reopener_.Newest(file); };
+  handles.for_close = [this](const OpenFilePtr& file) {
+    return reopener_.Newest(UnleasedOpens::LeasedIfAny(file));
+  };
   handles.for_request = [this](const OpenFilePtr& file) {
-    const Result<OpenFilePtr> handle = reopener_.Resolve(file);
-    return handle ? *handle : reopener_.Newest(file);
+    const Result<OpenFilePtr> leased = unleased_opens_.Leased(file);
+    if (!leased) return file;
+    const Result<OpenFilePtr> handle = reopener_.Resolve(*leased);
+    return handle ? *handle : reopener_.Newest(*leased);
   };
   return handles;
 }
@@ -445,8 +506,53 @@ Status Mount::Start() {
   // Even a mount that queues nothing must return what an earlier one with its client id has left.
   if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
   delegation_.Start();
-  events_.Start();
-  return OkStatus();
+  if (!peeked_.may_lag()) events_.Start();
+  return peeked_.CheckClusterServes();
+}
+
+Result<Entry> Mount::Shown(Result<Entry> entry) {
+  if (!entry) return entry;
+  const InodeId inode(entry->attributes.st_ino);
+  if (entry->is_frozen) peeked_.Enter(inode);
+  unleased_opens_.BeforeShowing(inode);
+  return entry;
+}
+
+Result<Entry> Mount::Lookup(const Identity& who, InodeId parent, std::string_view name) {
+  Result<Entry> entry = Either(
+      parent, [&] { return unleased_names_.Lookup(who, parent, name); },
+      [&] { return Noted(parent, name, metadata_operations_.Lookup(who, parent, name)); });
+  // These attributes let the kernel use the pages that it has of the file.
+  if (entry) {
+    RETURN_IF_ERROR(
+        unleased_opens_.LeaseIfThawed(InodeId(entry->attributes.st_ino), options_.timeout));
+  }
+  return Shown(std::move(entry));
+}
+
+Result<Entry> Mount::GetAttributes(InodeId inode) {
+  RETURN_IF_ERROR(unleased_opens_.LeaseIfThawed(inode, options_.timeout));
+  const auto leased = [&]() -> Result<Entry> {
+    RETURN_IF_ERROR(reopener_.BeforeGetAttributes(inode));
+    return metadata_operations_.GetAttributes(inode);
+  };
+  return Shown(Either(inode, [&] { return unleased_names_.GetAttributes(inode); }, leased));
+}
+
+Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags) {
+  const auto leased = [&] { return Added(who, file_operations_.Open(who, inode, flags)); };
+  if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();
+  // After this error the kernel looks the whole path up again.
+  if (peeked_.ForgetIfThawed(inode)) return Fail(ErrorCode::kStaleHandle, "its tree has thawed");
+  return Either(inode, [&] { return unleased_opens_.Open(who, inode, flags); }, leased);
+}
+
+Result<OpenFilePtr> Mount::OpenLeased(const Identity& who, InodeId inode, int flags,
+                                      Deadline deadline) {
+  ASSIGN_OR_RETURN(const Opened opened,
+                   Added(who, file_operations_.OpenForMount(who, inode, flags, deadline)));
+  kernel_.OnPagesWithoutLease(FileHandle::Of(opened.file).file().pages());
+  return opened.file;
 }
 
 void Mount::NoteName(InodeId parent, std::string_view name, const struct stat& attributes) {
@@ -467,6 +573,7 @@ Result<Entry> Mount::SetAttributesThrough(const Identity& who, const FileHandle&
 }
 
 Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
+  if (file->session == kUnleased) return OkStatus();
   RETURN_IF_ERROR(reopener_.Run(
       file, [&](FileHandle& handle) { return file_operations_.Fsync(handle, scope); }));
   return reopener_.CheckNothingLost(file);
@@ -503,6 +610,7 @@ void Mount::CloseUnusedFiles() {
 }
 
 void Mount::EndSession() {
+  unleased_pool_.Stop();
   reopener_.Stop();
   const Status dropped(ErrorCode::kIoError, "the mount ended before the servers took the writes");
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
@@ -542,6 +650,7 @@ Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions
     return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
   }
   if (options.client_id.empty()) options.client_id = RandomHex(16);
+  if (options.consistency != Consistency::kStrong) options.read_only = true;
   BufferLimits& buffers = options.buffers;
   const client::CacheLimits limits = client::DivideCacheMemory(
       buffers.metadata_cache_bytes.value_or(client::DefaultCacheMemory(HostMemoryBytes())));

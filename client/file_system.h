@@ -78,6 +78,9 @@ struct BufferLimits {
   std::optional<uint64_t> metadata_cache_bytes;
 };
 
+// A mount with either of the weaker levels only reads, and may lag (docs/consistency.md).
+enum class Consistency { kStrong, kBounded, kEventual };
+
 struct MountOptions {
   std::vector<Address> metaservers;
   TransportOptions transport;
@@ -87,6 +90,8 @@ struct MountOptions {
   Duration timeout = timing::kMountTimeout;
   bool sync_close = false;  // If set, close(2) waits for the servers.
   bool read_only = false;
+  Consistency consistency = Consistency::kStrong;
+  Duration bound{};  // A kBounded mount shows nothing older.
   AccessTimeRule access_times = AccessTimeRule::kRelative;
   BufferLimits buffers;
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,
@@ -106,6 +111,18 @@ struct Entry {
   // Lookup and GetAttributes set how long the attributes may be cached. A call to KernelCache can
   // invalidate them earlier.
   Duration valid{};
+  // Lookup sets this for a name that needs no lease. Nothing invalidates it, or the attributes.
+  Duration name_valid{};
+  bool is_frozen = false;  // The leader has said so of this directory.
+};
+
+// Where a transaction comes from.
+struct TransactionOrigin {
+  InodeId directory;
+  uint64_t owner = 0;  // It holds the locks that the transaction takes.
+  uint32_t pid = 0;
+  bool may_change = false;
+  std::vector<uint64_t> barriers{};  // No path may lead to these inodes.
 };
 
 // One open file. Released by MountedFileSystem::Release. It outlasts a session that ended because
@@ -317,6 +334,16 @@ class MountedFileSystem {
                          const std::function<void(Result<std::string>)>& done) {
     done(Fail(ErrorCode::kUnimplemented, "this file system makes no calls"));
   }
+  // Runs a serialized v1::TransactRequest, as client/metadata/transactions.h says.
+  virtual Result<std::string> Transact(const Identity& /*who*/, const TransactionOrigin& /*origin*/,
+                                       std::string_view /*request*/) {
+    return Fail(ErrorCode::kUnimplemented, "this file system runs no transactions");
+  }
+  // Ends the locks that the owner's transactions have taken. It does not wait.
+  virtual void EndTransactions(uint64_t /*owner*/) {}
+  virtual bool MayLag() const { return false; }
+  // Returns how old what the mount shows of the inode may be.
+  virtual Result<Duration> AgeOf(InodeId /*inode*/) { return Duration::zero(); }
 };
 
 }  // namespace cairn

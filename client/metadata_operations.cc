@@ -47,7 +47,8 @@ uint64_t BlocksOf(const FileWriter::Reconciled& shown) {
 Entry EntryOf(const v1::Attributes& attributes, uint64_t blocks) {
   const v1::Time& birth = attributes.birth_time();
   return {.attributes = ToStat(attributes, blocks),
-          .birth_time = {birth.seconds(), birth.nanoseconds()}};
+          .birth_time = {birth.seconds(), birth.nanoseconds()},
+          .is_frozen = attributes.frozen_top() != 0};
 }
 
 v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
@@ -65,13 +66,6 @@ v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
   request.set_modify_time_now(change.modify_time_now);
   request.set_by_open_handle(change.by_open_handle);
   return request;
-}
-
-// Returns nullopt if only the metaserver has the value.
-std::optional<std::string> ValueIn(const v1::Attributes& attributes, std::string_view name) {
-  if (name == kAccessAclName) return attributes.access_acl();
-  if (name == kDefaultAclName) return attributes.default_acl();
-  return attributes.xattrs() == 0 ? std::optional<std::string>("") : std::nullopt;
 }
 
 }  // namespace
@@ -598,9 +592,7 @@ Result<FileSystemSpace> MetadataOperations::Space(InodeId inode) {
   if (mount_.session.allowances().any()) request.set_quotas_of(inode.value);
   ASSIGN_OR_RETURN(auto response,
                    mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS, request));
-  FileSystemSpace space{response.total_bytes(), response.available_bytes(), response.inodes()};
-  if (response.has_available_inodes()) space.available_inodes = response.available_inodes();
-  return space;
+  return ToSpace(response);
 }
 
 // ---- Extended attributes ----
@@ -620,7 +612,7 @@ Result<std::string> MetadataOperations::GetXattr(const Identity& who, InodeId in
                                                  std::string_view name) {
   if (const auto attributes = AttributesForXattr(inode, name)) {
     RETURN_IF_ERROR(CheckXattr(*attributes, ToCaller(who), name, XattrUse::kRead));
-    const std::optional<std::string> value = ValueIn(*attributes, name);
+    const std::optional<std::string> value = XattrIn(*attributes, name);
     if (value && !value->empty()) return *value;
     if (value) return Fail(ErrorCode::kNoData, "{} of inode {}", name, inode);
   }
@@ -637,12 +629,7 @@ Result<std::string> MetadataOperations::GetXattr(const Identity& who, InodeId in
 Result<std::vector<std::string>> MetadataOperations::ListXattrs(const Identity& who,
                                                                 InodeId inode) {
   const std::optional<v1::Attributes> leased = mount_.cache.FindAttributes(inode);
-  if (leased && leased->xattrs() == 0) {
-    std::vector<std::string> names;
-    if (!leased->access_acl().empty()) names.emplace_back(kAccessAclName);
-    if (!leased->default_acl().empty()) names.emplace_back(kDefaultAclName);
-    return names;
-  }
+  if (leased && leased->xattrs() == 0) return AclNamesIn(*leased);
   v1::ListXattrsRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);

@@ -5,6 +5,9 @@
 
 namespace cairn {
 
+// A file that is open without a lease has this in the place of a session.
+inline constexpr SessionId kUnleased{UINT64_MAX};
+
 class OpenFile {
  public:
   const InodeId inode;

@@ -59,7 +59,8 @@ std::optional<MountEntry> ParseMountLine(std::string_view line) {
   const auto right = FieldsOf(line.substr(separator + kSeparator.size()));  // type source ...
   if (left.size() < 6 || right.size() < 2) return std::nullopt;
   return MountEntry{Unescape(left[4]), std::string(left[5]), std::string(right[0]),
-                    Unescape(right[1]), std::string(left[2]), Unescape(left[3])};
+                    Unescape(right[1]), std::string(left[2]), Unescape(left[3]),
+                    std::string(left[0]), std::string(left[1])};
 }
 }  // namespace
 

@@ -17,6 +17,8 @@ struct MountEntry {
   std::string source;  // of ours: what the mount was told, with its escapes
   std::string device;  // "0:57": of one mount, whatever its places
   std::string root{};  // "/": the directory of its file system that is shown at this place
+  std::string id{};
+  std::string parent_id{};  // This is the id of the mount that it lies on.
 };
 
 inline constexpr std::string_view kCairnMountType = "fuse.cairn";

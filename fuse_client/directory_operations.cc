@@ -29,6 +29,9 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
 }
 
 void ReleaseDirectory(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
+  DescriptorCalls& calls = (*StreamOf(file))->calls();
+  calls.is_closed = true;
+  if (calls.may_change) FileSystemOf(request).EndTransactions(calls.owner());
   HandlesOf(request).Remove(file->fh);
   fuse_reply_err(request, 0);
 }
@@ -86,9 +89,9 @@ void ReadDirectoryPlus(fuse_req_t request, fuse_ino_t inode, size_t size, off_t 
 
 }  // namespace
 
-std::shared_ptr<CallReply> CallReplyOf(const fuse_file_info* directory) {
+std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory) {
   const StreamPtr& stream = *StreamOf(directory);
-  return {stream, &stream->call_reply()};
+  return {stream, &stream->calls()};
 }
 
 void AddDirectoryOperations(fuse_lowlevel_ops& operations) {

@@ -12,7 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/file_system.h"
-#include "fuse_client/call_reply.h"
+#include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_places.h"
 
 namespace cairn::fuse {
@@ -25,7 +25,7 @@ class DirectoryStream {
       : inode_(inode), open_flags_(open_flags) {}
 
   int open_flags() const { return open_flags_; }
-  CallReply& call_reply() { return call_reply_; }
+  DescriptorCalls& calls() { return calls_; }
 
   // Gets an entry with its name, inode number and type; `cookie` is the offset to go on behind it.
   // Answers false when it has no room for the entry, which is then offered again next time.
@@ -78,7 +78,7 @@ class DirectoryStream {
 
   const InodeId inode_;
   const int open_flags_;
-  CallReply call_reply_;
+  DescriptorCalls calls_;
   absl::Mutex mu_;  // never held during a call
   DirectoryPlaces places_ ABSL_GUARDED_BY(mu_);
   std::deque<BatchPtr> held_ ABSL_GUARDED_BY(mu_);  // oldest first

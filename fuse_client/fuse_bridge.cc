@@ -74,7 +74,9 @@ void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_ti
   fuse_entry_param parameters = EntryParameters(entry->attributes);
   parameters.entry_timeout = Seconds(name_timeout);
   const KernelLink& link = *static_cast<MountContext*>(fuse_req_userdata(request))->link;
-  if (link.KernelKnows(InodeId(parameters.ino))) parameters.attr_timeout = Seconds(entry->valid);
+  if (entry->name_valid > Duration::zero() || link.KernelKnows(InodeId(parameters.ino))) {
+    parameters.attr_timeout = Seconds(entry->valid);
+  }
   fuse_reply_entry(request, &parameters);
 }
 

@@ -9,7 +9,7 @@
 #include <memory>
 
 #include "client/file_system.h"
-#include "fuse_client/call_reply.h"
+#include "fuse_client/descriptor_calls.h"
 #include "fuse_client/handle_owner.h"
 
 namespace cairn::fuse {
@@ -27,6 +27,7 @@ struct MountContext {
   MountEnd* end = nullptr;  // may be null
   HandleOwner handles{};
   std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
+  ChangeKeys change_keys{};
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
@@ -34,7 +35,7 @@ HandleOwner& HandlesOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 
 // REQUIRES: `directory` is the handle of one.
-std::shared_ptr<CallReply> CallReplyOf(const fuse_file_info* directory);
+std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory);
 
 // Must precede the reply that hands out a descriptor of the inode.
 void BeforeOpenReply(fuse_req_t request, InodeId inode);
@@ -70,11 +71,14 @@ inline double Seconds(Duration time) {
 fuse_entry_param EntryParameters(const struct stat& attributes);
 
 void ReplyStatus(fuse_req_t request, const Status& status);
-// Only a name that KernelNames tracks may have a timeout.
+// Only a name that KernelNames tracks, or that needs no lease, may have a timeout.
 void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout = {});
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
 // Answers a getxattr of kSyncAttribute or kSyncBeforeUnmountAttribute (common/mount_request.h).
 void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount);
+// REQUIRES: `file` is the handle of the directory.
+void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
+                     const MountCall& call);
 
 // One function per callback family fills its part of the table.
 void AddNameOperations(fuse_lowlevel_ops& operations);

@@ -4,14 +4,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstring>
-#include <memory>
 #include <string>
 
+#include "client/file_locks.h"
+#include "common/backoff.h"
 #include "common/mount_request.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/mount_end.h"
 #include "fuse_client/mount_requests.h"
+#include "fuse_client/open_handle.h"
 
 namespace cairn::fuse {
 
@@ -47,34 +49,16 @@ Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
   return {ErrorCode::kIoError, "the mount has halted"};
 }
 
-void ReplyWithPart(fuse_req_t request, CallReply& reply) {
-  MountCall part;
-  reply.TakePart(part);
-  fuse_reply_ioctl(request, 0, &part, offsetof(MountCall, bytes) + part.size);
-}
-
-Result<InodeId> FindInodeOfCall(MountedFileSystem& files, const Identity& who, InodeId directory,
-                                const MountCall& call) {
-  const std::string_view name(call.name.data(), strnlen(call.name.data(), call.name.size()));
-  if (name.empty()) return directory;
-  ASSIGN_OR_RETURN(const Entry entry, files.Lookup(who, directory, name));
-  return InodeId(entry.attributes.st_ino);
-}
-
-void MakeCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
-              const MountCall& call) {
-  const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const std::shared_ptr<CallReply> reply = CallReplyOf(file);
-  if (call.method == 0) return ReplyWithPart(request, *reply);
-  if (call.size > call.bytes.size()) return ReplyStatus(request, {ErrorCode::kInvalidArgument, ""});
-  const auto done = [request, reply, gate = context.late_replies](Result<std::string> response) {
-    reply->Keep(std::move(response));
-    gate->IfOpen([&] { ReplyWithPart(request, *reply); });
-  };
-  const Identity who = CallerOf(request);
-  const Result<InodeId> inode = FindInodeOfCall(context.files, who, directory, call);
-  if (!inode) return done(Fail(inode.error()));
-  context.files.CallFiles(who, *inode, call.method, {call.bytes.data(), call.size}, done);
+void AnswerLockTokenRequest(fuse_req_t request, const fuse_file_info* file) {
+  const Result<uint64_t> token = FileSystemOf(request).locks().FlockToken(FileOf(file));
+  const ErrorCode code = token ? ErrorCode::kOk : token.error().code();
+  if (token && *token != 0) {
+    fuse_reply_ioctl(request, 0, &*token, sizeof(*token));
+  } else if (token) {
+    fuse_reply_err(request, ENOLCK);
+  } else {
+    fuse_reply_err(request, IsTransient(code) ? ETIMEDOUT : EOPNOTSUPP);
+  }
 }
 
 void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info* file,
@@ -82,7 +66,10 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
   if (command == kCallRequest && (flags & FUSE_IOCTL_DIR) != 0 && input_size == sizeof(MountCall)) {
     MountCall call;
     std::memcpy(&call, input, sizeof(call));
-    return MakeCall(request, InodeOf(inode), file, call);
+    return AnswerMountCall(request, InodeOf(inode), file, call);
+  }
+  if (command == kLockTokenRequest && (flags & FUSE_IOCTL_DIR) == 0) {
+    return AnswerLockTokenRequest(request, file);
   }
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&
       command != kResumeRequest) {

@@ -93,6 +93,7 @@ void KernelLink::ForgetAttributes(const std::vector<InodeId>& inodes) const {
 }
 
 Status KernelLink::Install(fuse_session* session, const std::string& device) {
+  device_ = device;
   processes_.SetDevice(device);
   fuse_custom_io io{};
   io.read = Read;

@@ -48,6 +48,9 @@ class KernelLink {
     calls_.Stop();
   }
 
+  InodeId root() const { return root_; }
+  // It is spelled as in the table of mounts.
+  const std::string& device() const { return device_; }
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
   LockFence& lock_fence() { return lock_fence_; }
@@ -88,6 +91,7 @@ class KernelLink {
   const InodeId root_;
   const Squash squash_;
   RequestMeter* const meter_;
+  std::string device_;
   CallWatch calls_;
   std::atomic<int> descriptor_{-1};
   // Of the first message, INIT, which is answered before any other is read.

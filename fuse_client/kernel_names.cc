@@ -36,11 +36,6 @@ bool KernelNames::Grant::IsIn(InodeId directory) const {
   return directory == InodeId() || std::ranges::count(names, directory, &Name::directory) > 0;
 }
 
-void KernelNames::Enable() {
-  absl::MutexLock lock(&mu_);
-  enabled_ = true;
-}
-
 bool KernelNames::IsPaused(InodeId directory, BootTime now) const {
   const auto pause = pauses_.find(directory);
   return pause != pauses_.end() && now < pause->second;

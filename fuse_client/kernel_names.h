@@ -1,6 +1,7 @@
 // Tracks the names that the kernel may use without a lookup (decision 0020).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -47,7 +48,8 @@ class KernelNames {
       : clock_(clock), tick_(tick), observe_(std::move(observe)) {}
 
   // Nothing is granted before this is called.
-  void Enable();
+  void Enable() { enabled_ = true; }
+  bool IsEnabled() const { return enabled_; }
 
   // Announces a reply to `thread` that lets the kernel keep a name. The caller checks the lease
   // only afterwards, so that a recall either fails that check or finds the grant. Returns a number
@@ -90,8 +92,8 @@ class KernelNames {
   const Duration tick_;
   const Observe observe_;
 
+  std::atomic<bool> enabled_{false};
   absl::Mutex mu_;
-  bool enabled_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
   ByThread untaken_ ABSL_GUARDED_BY(mu_);
   std::deque<Grant> taken_ ABSL_GUARDED_BY(mu_);  // The one that ends first comes first.

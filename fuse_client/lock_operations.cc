@@ -51,13 +51,22 @@ void Wait(fuse_req_t request, const fuse_file_info* file, const FileLock& lock) 
               [request](const Status& status) { return Answer(request, status); });
 }
 
+// A lock promises that its holder sees what the last one has written.
+bool RefuseIfLagging(fuse_req_t request) {
+  if (!FileSystemOf(request).MayLag()) return false;
+  fuse_reply_err(request, ENOLCK);
+  return true;
+}
+
 void Set(fuse_req_t request, const fuse_file_info* file, const FileLock& lock, bool wait) {
+  if (RefuseIfLagging(request)) return;
   if (wait && lock.type != FileLock::Type::kNone) return Wait(request, file, lock);
   FileSystemOf(request).locks().Set(
       FileOf(file), lock, [request](const Status& status) { return Answer(request, status); });
 }
 
 void GetLock(fuse_req_t request, fuse_ino_t, fuse_file_info* file, struct flock* range) {
+  if (RefuseIfLagging(request)) return;
   const Result<FileLock> found =
       FileSystemOf(request).locks().Test(FileOf(file), LockOf(file, *range));
   if (!found.has_value()) return ReplyStatus(request, found.error());

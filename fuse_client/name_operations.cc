@@ -9,14 +9,18 @@ namespace cairn::fuse {
 
 namespace {
 
-// The kernel keeps only the names of directories, because those come again in the next path.
+// Under leases the kernel keeps only the names of directories, because those come again in the next
+// path.
 void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   MountedFileSystem& files = FileSystemOf(request);
   const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return files.Lookup(who, InodeOf(parent), name);
   });
-  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, entry);
   KernelNames& names = NamesOf(request);
+  if (entry && entry->name_valid > Duration::zero()) {
+    return ReplyEntry(request, entry, names.IsEnabled() ? entry->name_valid : Duration::zero());
+  }
+  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, entry);
   const auto thread = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
   const InodeId child(entry->attributes.st_ino);
   const std::optional<uint64_t> grant = names.BeginGrant(thread, {InodeOf(parent), name}, child);

@@ -31,6 +31,12 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
   if (before_unmount || std::string_view(name) == kSyncAttribute) {
     return AnswerSyncRequest(request, InodeOf(inode), size, before_unmount);
   }
+  if (std::string_view(name) == kAgeAttribute) {
+    const Result<Duration> age = FileSystemOf(request).AgeOf(InodeOf(inode));
+    if (!age) return ReplyStatus(request, age.error());
+    // Programs ask for the length first, so that must not grow.
+    return ReplyBytes(request, fmt::format("{:08.3f}", Seconds(*age)), size);
+  }
   const Result<std::string> value =
       FileSystemOf(request).GetXattr(ReaderOf(request, name), InodeOf(inode), name);
   if (!value.has_value()) return ReplyStatus(request, value.error());
@@ -48,6 +54,10 @@ void ListXattrs(fuse_req_t request, fuse_ino_t inode, size_t size) {
 
 void SetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char* value,
               size_t size, int flags) {
+  if (std::string_view(name) == kChangesAttribute) {
+    ChangeKeys& keys = static_cast<MountContext*>(fuse_req_userdata(request))->change_keys;
+    return ReplyStatus(request, keys.Add(InodeOf(inode), std::string_view(value, size)));
+  }
   ReplyStatus(request, FileSystemOf(request).SetXattr(CallerOf(request), InodeOf(inode), name,
                                                       std::string_view(value, size), flags));
 }

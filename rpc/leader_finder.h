@@ -51,6 +51,12 @@ class LeaderFinder {
   void SetMembers(const MemberList& members);
 
   bool Knows(const Address& address) const;
+  std::vector<Address> addresses() const {
+    std::vector<Address> all;
+    all.reserve(members_.size());
+    for (const Member& member : members_) all.push_back(member.address);
+    return all;
+  }
   size_t size() const { return members_.size(); }
   // Counts a metaserver once even if two of its addresses are known.
   size_t servers() const;

@@ -43,11 +43,13 @@ CLIENT_SUBSYSTEMS = {
     "metadata": (["cache", "delegation"],
                  ["access_times", "conversions", "delegation", "event_listener", "file_calls",
                   "metadata_client", "near_full", "open_registry", "quota_calls", "request_numbers",
-                  "session"]),
+                  "session", "transactions"]),
     "locks": (["metadata"], ["lock_manager"]),
     "chunks": (["local_read", "metadata"], ["chunk_client", "token_renewal"]),
-    "write": (["cache", "chunks", "metadata"], ["file_writer", "stored_bytes"]),
+    "write": (["cache", "chunks", "metadata"], ["file_writer", "readable_file", "stored_bytes"]),
     "read": (["chunks", "write"], ["file_reader", "hole_finder"]),
+    "unleased": (["cache", "chunks", "metadata", "read", "write"],
+                 ["unleased_names", "unleased_opens"]),
     "ranges": (["chunks", "read", "write"], ["range_writer"]),
 }
 CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "window"]
@@ -67,6 +69,14 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    # These need a kernel and several servers.
+    "client/unleased/peek_channel.cc": "tests/cluster/frozen_test.py",
+    "client/unleased/peeked_tree.cc": "tests/cluster/frozen_test.py",
+    "client/unleased/promises.cc": "tests/cluster/frozen_test.py",
+    "client/unleased/unleased_names.cc": "tests/cluster/frozen_test.py",
+    "client/unleased/unleased_opens.cc": "tests/cluster/frozen_test.py",
+    "client/metadata/transactions.cc": "tests/cluster/transaction_test.py",
+    "fuse_client/call_operations.cc": "tests/cluster/transaction_test.py",
     # Small pieces of a mechanism whose test drives it whole.
     "metaserver/placement/move_plan.cc": "tests/metaserver/placement/plan_moves_test.cc",
     "metaserver/placement/rebalance_progress.cc": "tests/metaserver/placement/plan_balance_test.cc",
@@ -133,6 +143,17 @@ COVERED_BY = {
     "metaserver/quotas/quota_status.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
     "metaserver/quotas/room_census.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
     "metaserver/quotas/standing.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
+    "metaserver/frozen/freeze_steps.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
+    "metaserver/frozen/freshness.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
+    "metaserver/requests/peek_handlers.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
+    "metaserver/queues/job_waiters.cc": "tests/metaserver/queues/jobs_test.cc",
+    "metaserver/queues/queue_status.cc": "tests/metaserver/queues/jobs_test.cc",
+    "metaserver/queues/queue_steps.cc": "tests/metaserver/queues/jobs_test.cc",
+    "metaserver/requests/transaction_handlers.cc":
+        "tests/metaserver/transactions/request_check_test.cc",
+    "metaserver/transactions/lives.cc": "tests/metaserver/transactions/expirer_test.cc",
+    "metaserver/transactions/name_steps.cc": "tests/metaserver/transactions/transact_test.cc",
+    "metaserver/transactions/transaction_run.cc": "tests/metaserver/transactions/transact_test.cc",
     "metaserver/operations/keep_books.cc": "tests/metaserver/books/bookkeeper_test.cc",
     "namespace/rows/find_inode.cc": "tests/metaserver/requests/files_handlers_test.cc",
     "rpc/grpc_watch.cc": "tests/cluster/books_test.py",
@@ -227,7 +248,7 @@ WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Time
 TIMED_WAITS = {"common/await.h", "common/await.cc", "rpc/grpc_deadline.cc"}
 SAFETY_RULES = "docs/safety_rules.md"
 OLDER_FILES = "scripts/older_files.txt"
-RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCL][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
+RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCLTF][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
 # These pages are a newcomer's way into the tree, so the paths that they name must exist.
 GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
 FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| ABSL_\w+| -> .*)* \{( +//.*)?$")

@@ -161,6 +161,10 @@ std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& r
 
 std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::vector<Copy>& copies,
                                                   v1::ReadChunkRequest request, Deadline deadline) {
+  if (const std::optional<BootTime> quiet_since = file.QuietSince()) {
+    const auto quiet = (clock_.Now() - *quiet_since) / std::chrono::milliseconds(1);
+    request.set_quiet_ms(static_cast<uint64_t>(std::max<int64_t>(quiet, 0)));
+  }
   if (map_->ClaimRefresh()) {
     pool_->Submit([this, layout = file.layout()] {
       (void)map_->Refresh(clock_.Now(), layout, Deadline::After(kLongestRefresh));
@@ -211,6 +215,7 @@ Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t lengt
       LOG_ERROR("read fails its checksums inode={} offset={}", file.id(), offset);
       return Fail(ErrorCode::kIoError, "{}", status.message());
     }
+    if (file.QuietSince()) return bytes;
     if (status.code() == ErrorCode::kChunkMissing) {
       // Either our map is old, or every copy is gone.
       if (std::exchange(missed, true)) return Fail(ErrorCode::kIoError, "{}", status.message());
@@ -276,7 +281,7 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
     } else {
       status = target.error();
     }
-    if (!IsRetryable(status) || !backoff.Sleep(deadline)) return Fail(status);
+    if (file.QuietSince() || !IsRetryable(status) || !backoff.Sleep(deadline)) return Fail(status);
     PrepareRetry(file, {status, began, SystemClock().Now()}, deadline);
   }
 }

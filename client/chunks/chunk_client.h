@@ -121,6 +121,9 @@ class ChunkClient {
   // Returns whether writes are kept for the group of that chunk.
   bool IsAway(const ChunkFile& file, uint32_t index) const;
 
+  // Returns whether another try may succeed, perhaps with a newer map, entry or token.
+  static bool IsRetryable(const Status& status);
+
  private:
   class PendingWrite;
   struct Target {
@@ -136,7 +139,6 @@ class ChunkClient {
   // This is longer than a primary waits for its members, because its reply names the cause.
   static constexpr Duration kLongestSync = std::chrono::seconds(15);
 
-  static bool IsRetryable(const Status& status);
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
   std::shared_ptr<Channel> ChannelTo(const Route& route, Traffic traffic = Traffic::kSmall) const {
     return channels_->Get(route.address, route.server, traffic);

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 
 #include "cairn/v1/chunk.pb.h"
 #include "cairn/v1/metadata.pb.h"
@@ -40,6 +41,9 @@ class ChunkFile {
   virtual void Learn(const v1::EntryResponse& entry) = 0;
   // A server has done something for the file, so callers that wait for it get more time.
   virtual void NoteProgress() = 0;
+  // It is set for a file that is read without a lease, and has not changed since that time. Such a
+  // file may have no leader to ask, so its calls are not repeated after a failure.
+  virtual std::optional<BootTime> QuietSince() const { return std::nullopt; }
 
  private:
   const InodeId id_;

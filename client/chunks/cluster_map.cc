@@ -114,7 +114,8 @@ Result<Route> ClusterMapCache::Locate(const v1::Layout& layout, uint32_t index, 
   return Get(layout, index);
 }
 
-Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline) {
+Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline,
+                                const Source& source) {
   BootTime sent;
   {
     absl::MutexLock lock(&mu_);
@@ -126,15 +127,15 @@ Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadl
     fetching_ = true;
     sent = SystemClock().Now();
   }
-  Result<bool> fresh = FetchPages(PoolId(layout.pool()), deadline);
-  if (fresh.has_value() && !*fresh) fresh = FetchPages(PoolId(layout.pool()), deadline);
+  Result<bool> fresh = FetchPages(PoolId(layout.pool()), deadline, source);
+  if (fresh.has_value() && !*fresh) fresh = FetchPages(PoolId(layout.pool()), deadline, source);
   absl::MutexLock lock(&mu_);
   fetching_ = false;
   if (fresh.has_value()) fresh_at_ = sent;
   return internal::StatusOf(fresh);
 }
 
-Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline) {
+Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline, const Source& source) {
   v1::FetchMapRequest request;
   request.set_pool(pool.value);
   bool resumes = false;
@@ -146,7 +147,9 @@ Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline) {
   }
   while (true) {
     ASSIGN_OR_RETURN(const v1::ClusterMap page,
-                     metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request, deadline));
+                     source ? source(request)
+                            : metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request,
+                                                               deadline));
     Apply(page);
     if (!page.has_next()) return !resumes;
     if (deadline.Passed()) {

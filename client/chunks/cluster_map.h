@@ -54,8 +54,11 @@ class ClusterMapCache {
   // Works like Get, but fetches the map first if the pool is unknown.
   Result<Route> Locate(const v1::Layout& layout, uint32_t index, Deadline deadline);
   // Ensures that the map is not older than `moment` and has the layout's groups, which are created
-  // on first use. Callers that wait for the same groups share one fetch.
-  Status Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline);
+  // on first use. Callers that wait for the same groups share one fetch. Without a `source` the
+  // leader is asked.
+  using Source = std::function<Result<v1::ClusterMap>(const v1::FetchMapRequest&)>;
+  Status Refresh(BootTime moment, const v1::Layout& layout, Deadline deadline,
+                 const Source& source = nullptr);
   // Applies a full map, an incremental update, or a page of either.
   void Apply(const v1::ClusterMap& map);
 
@@ -78,7 +81,7 @@ class ClusterMapCache {
   };
 
   // Returns whether the map is now as new as it was when the call began.
-  Result<bool> FetchPages(PoolId pool, Deadline deadline);
+  Result<bool> FetchPages(PoolId pool, Deadline deadline, const Source& source);
   void ApplyGroups(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void NotePage(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Distance DistanceTo(const Server& server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);

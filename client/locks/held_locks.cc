@@ -91,6 +91,16 @@ std::vector<LockOwner> HeldLocks::BeginReleases(const OpenFile* through, Session
   return owners;
 }
 
+std::optional<LockOwner> HeldLocks::FindFlock(const OpenFile* through, SessionId session,
+                                              InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  for (auto at = holdings_.lower_bound({session, inode, 0, false}); at != holdings_.end(); ++at) {
+    if (at->first.session != session || at->first.inode != inode) break;
+    if (at->first.flock && at->second.through == through) return at->first;
+  }
+  return std::nullopt;
+}
+
 void HeldLocks::EndRelease(const LockOwner& owner) {
   absl::MutexLock lock(&mu_);
   const auto holding = holdings_.find(owner);

@@ -56,6 +56,9 @@ class HeldLocks {
   void LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uint64_t mark);
   void Forget(const LockOwner& owner);
 
+  // Returns the owner of the flock(2) that was asked for through this open file.
+  std::optional<LockOwner> FindFlock(const OpenFile* through, SessionId session,
+                                     InodeId inode) const;
   bool MayHold(const LockOwner& owner) const;
   // Returns whether the owner may hold any part of the range.
   bool MayHold(const LockOwner& owner, uint64_t first, uint64_t last) const;

@@ -149,6 +149,30 @@ Result<FileLock> LockManager::Test(const std::shared_ptr<OpenFile>& file, const 
   return found;
 }
 
+Result<uint64_t> LockManager::FlockToken(const std::shared_ptr<OpenFile>& file) {
+  const std::shared_ptr<OpenFile> handle = handles_.for_close(file);
+  const std::optional<LockOwner> owner =
+      held_.FindFlock(handle.get(), handle->session, handle->inode);
+  if (!owner || metadata_->session().Current() != owner->session) return 0;
+  v1::TestLockRequest request;
+  request.set_session(owner->session.value);
+  request.set_inode(owner->inode.value);
+  request.set_type(v1::LOCK_SHARED);
+  request.set_owner(owner->owner);
+  request.set_wants_token(true);
+  const auto reply = metadata_->Query<v1::TestLockResponse>(
+      v1::METADATA_TEST_LOCK, request, Deadline::After(timing_.background_timeout));
+  if (!reply && reply.error().code() == ErrorCode::kUnknownSession) {
+    metadata_->session().Lost(owner->session);
+    return 0;
+  }
+  RETURN_IF_ERROR(reply);
+  if (!reply->has_token()) return Fail(ErrorCode::kUnimplemented, "the leader has no tokens");
+  // A lock that has ended with its session must also end the holder's changes (rule L14).
+  if (reply->token() == 0) metadata_->session().CheckSoon();
+  return reply->token();
+}
+
 uint64_t LockManager::NumberWait() {
   absl::MutexLock lock(&mu_);
   const uint64_t wait = next_wait_++;

@@ -44,6 +44,7 @@ class LockManager final : public FileLocks {
   void Set(const std::shared_ptr<OpenFile>& file, const FileLock& lock,
            const Decided& decided) override;
   Result<FileLock> Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) override;
+  Result<uint64_t> FlockToken(const std::shared_ptr<OpenFile>& file) override;
   uint64_t NumberWait() override;
   void Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, const FileLock& lock,
              Decided decided) override;

@@ -1,6 +1,7 @@
 #include "client/metadata/conversions.h"
 
 #include "common/ids.h"
+#include "permissions/acl.h"
 
 namespace cairn::client {
 
@@ -47,6 +48,25 @@ v1::Time ToTime(const WallTime& time) {
 
 WallTime FromTime(const v1::Time& time) {
   return {time.seconds(), time.nanoseconds()};
+}
+
+FileSystemSpace ToSpace(const v1::StatFsResponse& response) {
+  FileSystemSpace space{response.total_bytes(), response.available_bytes(), response.inodes()};
+  if (response.has_available_inodes()) space.available_inodes = response.available_inodes();
+  return space;
+}
+
+std::optional<std::string> XattrIn(const v1::Attributes& attributes, std::string_view name) {
+  if (name == kAccessAclName) return attributes.access_acl();
+  if (name == kDefaultAclName) return attributes.default_acl();
+  return attributes.xattrs() == 0 ? std::optional<std::string>("") : std::nullopt;
+}
+
+std::vector<std::string> AclNamesIn(const v1::Attributes& attributes) {
+  std::vector<std::string> names;
+  if (!attributes.access_acl().empty()) names.emplace_back(kAccessAclName);
+  if (!attributes.default_acl().empty()) names.emplace_back(kDefaultAclName);
+  return names;
 }
 
 bool HaveOtherRights(const v1::Attributes& one, const v1::Attributes& other) {

@@ -55,6 +55,8 @@ void FileCalls::Call(v1::Method method, const v1::Caller& caller, InodeId inode,
       return Forward<v1::GetUsageRequest>(method, caller, inode, request, done);
     case v1::FILES_GET_QUOTAS:
       return Forward<v1::GetQuotasRequest>(method, caller, inode, request, done);
+    case v1::FILES_GET_QUEUE:
+      return Forward<v1::GetQueueRequest>(method, caller, inode, request, done);
     case v1::FILES_LOCATE:
       return Forward<v1::LocateRequest>(method, caller, inode, request, done);
     default:

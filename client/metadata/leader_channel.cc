@@ -51,6 +51,11 @@ Address LeaderChannel::LeaderAddress() {
   return Current()->address();
 }
 
+std::vector<Address> LeaderChannel::MemberAddresses() {
+  absl::MutexLock lock(&mu_);
+  return members_.addresses();
+}
+
 LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
                                           Deadline deadline) {

@@ -51,6 +51,8 @@ class LeaderChannel {
 
   // Returns the address that the next request will go to.
   Address LeaderAddress();
+  // Returns all known addresses of metaservers, in the same order each time.
+  std::vector<Address> MemberAddresses();
 
   // Fetches the current members of the group. The channel does so after its first reply. Repeat it
   // periodically, because a mount may outlive every metaserver it was started with.

@@ -32,6 +32,7 @@ struct SessionOptions {
   std::string client_id;
   std::string host;
   std::string mount_point;
+  bool takes_leases = true;
   Duration renew_interval = timing::kSessionLife / 3;
   NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/read/readahead.h"
-#include "client/write/file_writer.h"
+#include "client/write/readable_file.h"
 
 namespace cairn::client {
 
@@ -25,7 +25,7 @@ struct ReadContext {
 // Thread-safe.
 class FileReader {
  public:
-  FileReader(const ReadContext& context, FileWriter& file)
+  FileReader(const ReadContext& context, ReadableFile& file)
       : context_(context), file_(file), cache_(context.max_file_bytes) {}
 
   // Reads up to the end of the file as this mount knows it. The slices share their bytes with the
@@ -42,7 +42,7 @@ class FileReader {
   Result<Payload> ReadStored(const ReadPiece& piece, Deadline deadline);
 
   const ReadContext& context_;
-  FileWriter& file_;
+  ReadableFile& file_;
   ReadaheadCache cache_;
 };
 

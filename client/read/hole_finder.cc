@@ -6,7 +6,7 @@
 
 namespace cairn::client {
 
-Result<uint64_t> HoleFinder::FindBlock(FileWriter& file, const KnownExtents& known, uint64_t offset,
+Result<uint64_t> HoleFinder::FindBlock(ReadableFile& file, const KnownExtents& known, uint64_t offset,
                                        bool present) const {
   const auto index =
       static_cast<uint32_t>(known.chunk_begin / (known.chunk_end - known.chunk_begin));
@@ -19,7 +19,7 @@ Result<uint64_t> HoleFinder::FindBlock(FileWriter& file, const KnownExtents& kno
   return known.chunk_end;
 }
 
-Result<uint64_t> HoleFinder::NextData(FileWriter& file, uint64_t offset) const {
+Result<uint64_t> HoleFinder::NextData(ReadableFile& file, uint64_t offset) const {
   for (;;) {
     const KnownExtents known = file.ExtentsFrom(offset);
     if (offset >= known.size) {
@@ -36,7 +36,7 @@ Result<uint64_t> HoleFinder::NextData(FileWriter& file, uint64_t offset) const {
   }
 }
 
-Result<uint64_t> HoleFinder::NextHole(FileWriter& file, uint64_t offset, uint64_t limit) const {
+Result<uint64_t> HoleFinder::NextHole(ReadableFile& file, uint64_t offset, uint64_t limit) const {
   for (bool first = true;; first = false) {
     const KnownExtents known = file.ExtentsFrom(offset);
     if (offset >= known.size && first) {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client/chunks/chunk_client.h"
-#include "client/write/file_writer.h"
+#include "client/write/readable_file.h"
 
 namespace cairn::client {
 
@@ -13,15 +13,15 @@ class HoleFinder {
   HoleFinder(ChunkClient* chunks, Duration timeout) : chunks_(chunks), timeout_(timeout) {}
 
   // Returns the first byte of data from `offset` on, or kBeyondEnd if there is none.
-  Result<uint64_t> NextData(FileWriter& file, uint64_t offset) const;
+  Result<uint64_t> NextData(ReadableFile& file, uint64_t offset) const;
   // Returns the first byte of a hole from `offset` on. The end of the file counts as a hole. The
   // search may stop anywhere from `limit` on. Returns kBeyondEnd if `offset` is outside the file.
-  Result<uint64_t> NextHole(FileWriter& file, uint64_t offset, uint64_t limit = UINT64_MAX) const;
+  Result<uint64_t> NextHole(ReadableFile& file, uint64_t offset, uint64_t limit = UINT64_MAX) const;
 
  private:
   // Returns the first byte from `offset` on whose block is present, or absent, or else the chunk's
   // end.
-  Result<uint64_t> FindBlock(FileWriter& file, const KnownExtents& known, uint64_t offset,
+  Result<uint64_t> FindBlock(ReadableFile& file, const KnownExtents& known, uint64_t offset,
                              bool present) const;
 
   ChunkClient* const chunks_;

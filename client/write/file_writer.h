@@ -19,6 +19,7 @@
 #include "client/metadata/access_times.h"
 #include "client/write/file_contents.h"
 #include "client/write/range_lease.h"
+#include "client/write/readable_file.h"
 #include "client/write/write_budget.h"
 #include "client/write/write_errors.h"
 #include "client/write/write_intent.h"
@@ -51,7 +52,7 @@ struct WriteKind {
 enum class SyncScope { kData, kDataAndTimes };
 
 // Thread-safe. It takes only leaf locks under its own, and never calls a server under it.
-class FileWriter final : public ChunkFile {
+class FileWriter final : public ReadableFile {
  public:
   // The object that contains the writer. Pending work keeps it alive.
   class Owner : public std::enable_shared_from_this<Owner> {
@@ -72,7 +73,7 @@ class FileWriter final : public ChunkFile {
   };
 
   FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session)
-      : ChunkFile(id, session), context_(context), owner_(owner) {}
+      : ReadableFile(id, session), context_(context), owner_(owner) {}
   std::shared_ptr<FileWriter> Shared() { return {owner_.shared_from_this(), this}; }
 
   // Writing.
@@ -218,7 +219,7 @@ class FileWriter final : public ChunkFile {
   bool NeedsReservation(uint64_t offset, uint64_t end) const override;
   void NoteProgress() override;
 
-  uint64_t Size() const;
+  uint64_t Size() const override;
   bool IsClean() const;
   bool HasUnreportedError() const;
   bool HasInlineData() const;
@@ -235,10 +236,10 @@ class FileWriter final : public ChunkFile {
   // Returns the attributes with the uncommitted writes on top, or nullopt if there are none.
   std::optional<v1::Attributes> DirtyAttributes() const;
   // The pieces stop at the end of the file.
-  std::vector<ReadPiece> PlanRead(uint64_t offset, uint64_t length);
+  std::vector<ReadPiece> PlanRead(uint64_t offset, uint64_t length) override;
   // Returns whether chunkservers have the newest bytes of [begin, end), which lies in one chunk.
-  bool IsStored(uint64_t begin, uint64_t end) const;
-  KnownExtents ExtentsFrom(uint64_t offset) const;
+  bool IsStored(uint64_t begin, uint64_t end) const override;
+  KnownExtents ExtentsFrom(uint64_t offset) const override;
 
  private:
   struct Promotion;

@@ -32,6 +32,11 @@ cairn_cluster_test(lock_run full)
 cairn_cluster_test(lock_run_quick ci SCRIPT lock_run CASES commands_run_only_while_they_hold_their_lock)
 cairn_cluster_test(queue full)
 cairn_cluster_test(queue_quick ci SCRIPT queue CASES the_verbs_do_what_they_say)
+cairn_cluster_test(frozen full)
+cairn_cluster_test(frozen_quick ci SCRIPT frozen CASES nothing_changes_it_and_it_reads_as_before)
+cairn_cluster_test(lagging full)
+cairn_cluster_test(lagging_quick ci SCRIPT lagging
+                   CASES it_only_reads_follows_within_its_bound_and_holds_up_no_writer)
 cairn_cluster_test(books full)
 cairn_cluster_test(feed_faults full)
 cairn_cluster_test(books_quick ci SCRIPT books

@@ -1,0 +1,50 @@
+// Runs transactions for the programs on this mount, under the mount's session.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "cairn/v1/transaction.pb.h"
+#include "client/file_system.h"
+#include "client/metadata/session.h"
+#include "common/thread_pool.h"
+
+namespace cairn::client {
+
+// Thread-safe. Its arguments must outlive it, and the pool must stop first.
+class Transactions {
+ public:
+  Transactions(LeaderChannel& leader, Session& session, ThreadPool& pool, Duration timeout)
+      : leader_(leader), session_(session), pool_(pool), timeout_(timeout) {}
+
+  // Takes a serialized request, and returns the response. `admit` may refuse a change, and is asked
+  // under each session that it goes to. After any error but kOutcomeUnknown nothing has changed
+  // (rule T3).
+  Result<std::string> Run(const Identity& who, const TransactionOrigin& origin,
+                          std::string_view bytes, const std::function<Status()>& admit);
+  // Ends the owner's locks in the background.
+  void EndOwner(uint64_t owner);
+
+ private:
+  struct Holdings {
+    SessionId session;
+    bool is_unsure = false;  // A request that takes a lock may still be on its way.
+  };
+
+  Result<RawReply> Change(v1::TransactRequest& request, const std::function<Status()>& admit,
+                          Deadline deadline);
+  void NoteHoldings(const v1::TransactRequest& request, bool is_unsure);
+  void EndLocks(uint64_t owner, Holdings holdings);
+
+  LeaderChannel& leader_;
+  Session& session_;
+  ThreadPool& pool_;
+  const Duration timeout_;
+  absl::Mutex mu_;
+  absl::flat_hash_map<uint64_t, Holdings> owners_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::client

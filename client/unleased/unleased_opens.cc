@@ -1,0 +1,274 @@
+#include "client/unleased/unleased_opens.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "client/metadata/conversions.h"
+#include "client/read/hole_finder.h"
+#include "client/unleased/unleased_names.h"
+#include "common/backoff.h"
+#include "namespace/pools.h"
+#include "permissions/access.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr Duration kBackgroundLeaseTimeout = std::chrono::seconds(2);
+constexpr Duration kLongestMapPeek = std::chrono::seconds(2);
+
+Status HasThawed() {
+  return {ErrorCode::kWouldBlock, "its tree has thawed"};
+}
+
+}  // namespace
+
+// All handles of a file share this.
+struct UnleasedOpens::OpenInode {
+  explicit OpenInode(InodeId inode) : pages(std::make_shared<KernelPages>(inode)) {}
+
+  const KernelPagesPtr pages;
+  std::atomic<uint64_t> version{0};  // The kernel's pages are not older than this.
+  absl::Mutex mu;
+  std::shared_ptr<UnleasedFile> file ABSL_GUARDED_BY(mu);
+};
+
+class UnleasedOpens::Handle final : public OpenFile {
+ public:
+  Handle(const Identity& who, PeekedPtr peeked, int open_flags)
+      : OpenFile(peeked->id(), kUnleased, open_flags),
+        opener{who.uid, who.gid, who.groups},
+        opened(std::move(peeked)) {}
+  static Handle& Of(const OpenFilePtr& file) { return static_cast<Handle&>(*file); }
+
+  bool HasThawed() const {
+    return has_lease || (opened->stamp.promise != nullptr && !opened->stamp.IsValid());
+  }
+
+  const Identity opener;
+  const PeekedPtr opened;
+  std::shared_ptr<OpenInode> shared;  // Open sets this and the next.
+  SessionId held_under;               // It is 0 if the leader does not keep the file for it.
+  ReadaheadPolicy readahead;
+  std::atomic<bool> has_lease{false};
+  absl::Mutex mu;  // It is held while the lease is asked for.
+  OpenFilePtr leased ABSL_GUARDED_BY(mu);
+  bool is_released ABSL_GUARDED_BY(mu) = false;
+};
+
+// ---- Opening and closing ----
+
+Result<PeekedPtr> UnleasedOpens::FindContents(const Identity& who, InodeId inode,
+                                              bool is_cache_suspect) {
+  PeekedPtr found = parts_.tree.cache().Find(inode);
+  const bool is_usable =
+      !is_cache_suspect && found != nullptr && found->stamp.IsValid() && found->HasContents() &&
+      (found->entry.token().empty() || found->reader == parts_.tree.parts().session.Current());
+  if (!is_usable) {
+    v1::PeekRequest request;
+    *request.mutable_caller() = ToCaller(who);
+    request.set_inode(inode.value);
+    request.set_wants_contents(true);
+    ASSIGN_OR_RETURN(found, parts_.tree.Fetch(std::move(request)).map(&PeekedTree::Answer::inode));
+  }
+  if (!found->HasContents()) return Fail(ErrorCode::kAccessDenied, "inode {}", inode);
+  if (IsChunkSize(found->entry.file().layout().chunk_size())) return found;
+  return Fail(ErrorCode::kCorruption, "inode {} has no valid chunk size", inode);
+}
+
+Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, InodeId inode,
+                                                      int flags) {
+  ASSIGN_OR_RETURN(const PeekedPtr found, FindContents(who, inode, /*is_cache_suspect=*/false));
+  v1::InodeRecord record;
+  *record.mutable_attributes() = found->entry.attributes();
+  RETURN_IF_ERROR(CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)));
+  const auto handle = std::make_shared<Handle>(who, found, flags);
+  // A file that is not frozen may be replaced while it is read. A small one is here as a whole.
+  if (parts_.tree.may_lag() && !found->entry.token().empty()) {
+    Session& session = parts_.tree.parts().session;
+    if (session.opens().Begin(inode, Deadline::After(kLongestMapPeek)).ok()) {
+      handle->held_under = session.Current();
+      if (Status held = parts_.tree.Hold(inode, ToCaller(who)); !held.ok()) {
+        session.Release(handle->held_under, inode);
+        return Fail(std::move(held));
+      }
+      session.opens().OnOpened(handle->held_under, inode);
+    }
+  }
+  {
+    const absl::MutexLock lock(&mu_);
+    std::vector<HandlePtr>& all = handles_[inode];
+    handle->shared = all.empty() ? std::make_shared<OpenInode>(inode) : all.front()->shared;
+    if (all.empty()) handle->shared->version = found->version();
+    all.push_back(handle);
+    ++count_;
+  }
+  Entry entry = EntryOfPeeked(*found, Stamp());
+  entry.keep_cache = found->has_current_pages;
+  return MountedFileSystem::Opened{entry, handle};
+}
+
+OpenFilePtr UnleasedOpens::Release(const OpenFilePtr& file) {
+  if (file->session != kUnleased) return file;
+  Handle& handle = Handle::Of(file);
+  {
+    const absl::MutexLock lock(&mu_);
+    const auto all = handles_.find(file->inode);
+    std::erase(all->second, file);
+    if (all->second.empty()) handles_.erase(all);
+    --count_;
+  }
+  {
+    const absl::MutexLock lock(&handle.shared->mu);
+    if (handle.shared->file != nullptr) handle.shared->file->reader().Release(handle.readahead);
+  }
+  if (handle.held_under != SessionId()) {
+    parts_.tree.parts().session.Release(handle.held_under, file->inode);
+  }
+  const absl::MutexLock lock(&handle.mu);
+  handle.is_released = true;
+  return std::move(handle.leased);
+}
+
+// ---- Reading ----
+
+void UnleasedOpens::NoteVersion(OpenInode& open, uint64_t version) {
+  if (open.version.exchange(version) != version) parts_.kernel.OnPagesWithoutLease(open.pages);
+}
+
+Result<std::shared_ptr<UnleasedFile>> UnleasedOpens::FileOf(Handle& handle, bool is_cache_suspect) {
+  if (handle.HasThawed()) return Fail(HasThawed());
+  // The kernel has dropped older pages before it has let the program read.
+  handle.opened->has_current_pages = true;
+  OpenInode& open = *handle.shared;
+  Result<PeekedPtr> found = FindContents(handle.opener, handle.inode, is_cache_suspect);
+  // As on a disk, a small file that was removed can be read to its end.
+  const bool is_gone = !found && found.error().code() == ErrorCode::kStaleHandle;
+  if (is_gone && handle.opened->entry.token().empty()) found = handle.opened;
+  RETURN_IF_ERROR(found);
+  const PeekedInode& inode = **found;
+  if (!is_gone) NoteVersion(open, inode.version());
+  const SessionId session = parts_.tree.parts().session.Current();
+  const absl::MutexLock lock(&open.mu);
+  if (open.file == nullptr || is_cache_suspect || open.file->version() != inode.version() ||
+      open.file->session() != session) {
+    open.file = std::make_shared<UnleasedFile>(parts_.read, inode, session);
+  }
+  return open.file;
+}
+
+Status UnleasedOpens::RefreshMap(const UnleasedFile& file, Deadline deadline) {
+  const auto peek = [&](const v1::FetchMapRequest& wanted) -> Result<v1::ClusterMap> {
+    v1::PeekRequest request;
+    request.set_inode(file.id().value);
+    *request.mutable_map() = wanted;
+    ASSIGN_OR_RETURN(PeekedTree::Answer answer, parts_.tree.Fetch(std::move(request), deadline));
+    return std::move(*answer.response.mutable_map());
+  };
+  return parts_.map.Refresh(SystemClock().Now(), file.layout(), deadline, peek);
+}
+
+Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64_t offset,
+                                                 size_t length) {
+  Handle& handle = Handle::Of(file);
+  const Deadline deadline = Deadline::After(parts_.read.timeout);
+  Backoff backoff;
+  for (bool has_failed = false;; has_failed = true) {
+    ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version, FileOf(handle, has_failed));
+    const bool lacks_map =
+        version->HasChunks() && parts_.map.GetGroup(version->layout(), 0) == PgId();
+    if (has_failed || lacks_map) {
+      const Status mapped = RefreshMap(*version, Earlier(deadline, kLongestMapPeek));
+      if (NeedsLease(mapped)) return Fail(mapped);
+    }
+    Result<std::vector<Payload>> bytes = version->reader().Read(handle.readahead, offset, length);
+    if (handle.HasThawed()) return Fail(HasThawed());
+    if (bytes) return bytes;
+    // A missing chunk, or a lost session, may only mean that the entry is outdated.
+    const ErrorCode code = bytes.error().code();
+    const bool may_pass = ChunkClient::IsRetryable(bytes.error()) || !has_failed;
+    if (!may_pass || !backoff.Sleep(deadline)) return bytes;
+    if (code == ErrorCode::kFenced) parts_.tree.parts().session.Lost(version->session());
+  }
+}
+
+// Without an answer of the chunkservers, all of the file counts as data.
+Result<uint64_t> UnleasedOpens::Seek(const OpenFilePtr& file, uint64_t offset, int whence) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version,
+                   FileOf(Handle::Of(file), /*is_cache_suspect=*/false));
+  const HoleFinder holes(parts_.read.chunks, kLongestMapPeek);
+  Result<uint64_t> found =
+      whence == SEEK_DATA ? holes.NextData(*version, offset) : holes.NextHole(*version, offset);
+  if (found || found.error().code() == ErrorCode::kBeyondEnd) return found;
+  return whence == SEEK_DATA ? offset : version->Size();
+}
+
+std::vector<UnleasedOpens::HandlePtr> UnleasedOpens::HandlesOf(InodeId inode) {
+  if (count_ == 0) return {};
+  const absl::MutexLock lock(&mu_);
+  const auto found = handles_.find(inode);
+  return found == handles_.end() ? std::vector<HandlePtr>() : found->second;
+}
+
+void UnleasedOpens::BeforeShowing(InodeId inode) {
+  if (!parts_.tree.may_lag()) return;
+  const std::vector<HandlePtr> handles = HandlesOf(inode);
+  const PeekedPtr shown = handles.empty() ? nullptr : parts_.tree.cache().Find(inode);
+  if (shown == nullptr) return;
+  NoteVersion(*handles.front()->shared, shown->version());
+  parts_.kernel.BeforeGetAttributes(*handles.front()->shared->pages);
+}
+
+// ---- Getting a lease ----
+
+Result<OpenFilePtr> UnleasedOpens::Lease(Handle& handle, Duration timeout) {
+  if (parts_.tree.may_lag()) return Fail(ErrorCode::kReadOnly, "the mount takes no leases");
+  const absl::MutexLock lock(&handle.mu);
+  if (handle.is_released) return Fail(ErrorCode::kStaleHandle, "the file was closed");
+  if (handle.leased == nullptr) {
+    ASSIGN_OR_RETURN(handle.leased, parts_.open_leased(handle.opener, handle.inode, handle.flags,
+                                                       Deadline::After(timeout)));
+    handle.has_lease = true;
+  }
+  return handle.leased;
+}
+
+Result<OpenFilePtr> UnleasedOpens::Leased(const OpenFilePtr& file) {
+  if (file->session != kUnleased) return file;
+  return Lease(Handle::Of(file), parts_.read.timeout);
+}
+
+OpenFilePtr UnleasedOpens::LeasedIfAny(const OpenFilePtr& file) {
+  if (file->session != kUnleased || !Handle::Of(file).has_lease) return file;
+  Handle& handle = Handle::Of(file);
+  const absl::MutexLock lock(&handle.mu);
+  return handle.leased == nullptr ? file : handle.leased;
+}
+
+Status UnleasedOpens::LeaseIfThawed(InodeId inode, Duration timeout) {
+  for (const HandlePtr& handle : HandlesOf(inode)) {
+    if (handle->has_lease || !handle->HasThawed()) continue;
+    const Result<OpenFilePtr> leased = Lease(*handle, timeout);
+    if (leased) continue;
+    if (IsTransient(leased.error().code())) return leased.error();
+    // The file is gone, or may no longer be opened. Its reads fail, and so must those of its pages.
+    parts_.kernel.OnPagesWithoutLease(handle->shared->pages);
+    parts_.kernel.BeforeGetAttributes(*handle->shared->pages);
+  }
+  return OkStatus();
+}
+
+void UnleasedOpens::LeaseAllThawed() {
+  std::vector<InodeId> inodes;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& [inode, handles] : handles_) inodes.push_back(inode);
+  }
+  const auto fails = [this](InodeId inode) {
+    return !LeaseIfThawed(inode, kBackgroundLeaseTimeout).ok();
+  };
+  if (std::ranges::none_of(inodes, fails)) return;
+  parts_.tree.parts().pool.RunAfter(kBackgroundLeaseTimeout, [this] { LeaseAllThawed(); });
+}
+
+}  // namespace cairn::client

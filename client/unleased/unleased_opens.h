@@ -1,0 +1,74 @@
+// The files that are open without a lease. When a tree thaws, or a program locks one of its files,
+// the handle gets an ordinary one to stand behind it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "client/cache/kernel_invalidator.h"
+#include "client/open_file.h"
+#include "client/unleased/peeked_tree.h"
+#include "client/unleased/unleased_file.h"
+
+namespace cairn::client {
+
+// Thread-safe. The tree's pool must stop before this is destroyed.
+class UnleasedOpens {
+ public:
+  struct Parts {
+    PeekedTree& tree;
+    ClusterMapCache& map;
+    const ReadContext& read;
+    KernelInvalidator& kernel;
+    // It opens the file in the ordinary way, and has the kernel drop the file's pages.
+    std::function<Result<OpenFilePtr>(const Identity&, InodeId, int flags, Deadline)> open_leased;
+  };
+
+  explicit UnleasedOpens(Parts parts) : parts_(std::move(parts)) {}
+
+  // These three may return an error for which NeedsLease() holds. REQUIRES: the flags only read,
+  // and the file is one that Open has returned.
+  Result<MountedFileSystem::Opened> Open(const Identity& who, InodeId inode, int flags);
+  Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset, size_t length);
+  Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence);
+
+  // The rest takes any handle, and stands aside for an ordinary one.
+
+  // Returns the ordinary handle behind this one, which it opens if there is none yet.
+  Result<OpenFilePtr> Leased(const OpenFilePtr& file);
+  // Returns that handle, or else the file itself. It asks no server.
+  static OpenFilePtr LeasedIfAny(const OpenFilePtr& file);
+  // Returns the ordinary handle that the caller must release, or null.
+  OpenFilePtr Release(const OpenFilePtr& file);
+
+  // The kernel asks for attributes before it uses its pages. In a mount that lags, this then drops
+  // those of another version.
+  void BeforeShowing(InodeId inode);
+  // In any other mount, this gives an open file whose tree has thawed its lease first.
+  Status LeaseIfThawed(InodeId inode, Duration timeout);
+  // Does that for all files, because no call may come for one that is only mapped.
+  void LeaseAllThawed();
+
+ private:
+  class Handle;
+  struct OpenInode;
+  using HandlePtr = std::shared_ptr<Handle>;
+
+  Result<PeekedPtr> FindContents(const Identity& who, InodeId inode, bool is_cache_suspect);
+  Result<std::shared_ptr<UnleasedFile>> FileOf(Handle& handle, bool is_cache_suspect);
+  Status RefreshMap(const UnleasedFile& file, Deadline deadline);
+  Result<OpenFilePtr> Lease(Handle& handle, Duration timeout);
+  void NoteVersion(OpenInode& open, uint64_t version);
+  std::vector<HandlePtr> HandlesOf(InodeId inode);
+
+  const Parts parts_;
+  std::atomic<size_t> count_{0};  // So many handles there are.
+  absl::Mutex mu_;
+  absl::flat_hash_map<InodeId, std::vector<HandlePtr>> handles_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::client

@@ -1,0 +1,91 @@
+#include "fuse_client/descriptor_calls.h"
+
+#include <algorithm>
+
+#include "absl/container/flat_hash_map.h"
+#include "common/hash.h"
+
+namespace cairn::fuse {
+namespace {
+
+constexpr size_t kMostChangeKeys = 4096;
+constexpr size_t kMostUnfinishedBytes = 256u << 20;
+
+std::atomic<size_t> unfinished_bytes{0};  // All descriptors have so much of their requests.
+
+}  // namespace
+
+DescriptorCalls::DescriptorCalls() : owner_(RandomBits() | 1) {}
+
+DescriptorCalls::~DescriptorCalls() {
+  unfinished_bytes -= request_.size();
+}
+
+std::string DescriptorCalls::TakeRequest() {
+  unfinished_bytes -= request_.size();
+  return std::exchange(request_, {});
+}
+
+Result<std::optional<std::string>> DescriptorCalls::AddPart(const MountCall& call) {
+  const absl::MutexLock lock(&mu_);
+  const uint64_t whole = uint64_t{call.size} + call.left + request_.size();
+  if (call.size > call.bytes.size() || whole > kLongestCallBytes) {
+    TakeRequest();
+    return Fail(ErrorCode::kTooLarge, "the request has {} bytes, and may have {}", whole,
+                kLongestCallBytes);
+  }
+  if (call.left > 0 && unfinished_bytes > kMostUnfinishedBytes) {
+    TakeRequest();
+    return Fail(ErrorCode::kBusy, "the mount holds too many requests that nobody has finished");
+  }
+  request_.append(call.bytes.data(), call.size);
+  unfinished_bytes += call.size;
+  if (call.left > 0) return std::nullopt;
+  return TakeRequest();
+}
+
+std::optional<std::vector<uint64_t>> DescriptorCalls::barriers() const {
+  const absl::MutexLock lock(&mu_);
+  return barriers_;
+}
+
+void DescriptorCalls::set_barriers(std::vector<uint64_t> barriers) {
+  const absl::MutexLock lock(&mu_);
+  barriers_ = std::move(barriers);
+}
+
+Status ChangeKeys::Add(InodeId directory, std::string_view key) {
+  if (key.size() != kChangesKeyBytes) return {ErrorCode::kInvalidArgument, "it is no key"};
+  const absl::MutexLock lock(&mu_);
+  if (keys_.size() == kMostChangeKeys) keys_.pop_front();
+  keys_.emplace_back(directory, key);
+  return OkStatus();
+}
+
+bool ChangeKeys::Take(InodeId directory, std::string_view key) {
+  const absl::MutexLock lock(&mu_);
+  const auto found = std::ranges::find(keys_, std::pair(directory, std::string(key)));
+  if (found == keys_.end()) return false;
+  keys_.erase(found);
+  return true;
+}
+
+std::vector<std::string> CoveredPaths(const std::vector<MountEntry>& mounts,
+                                      std::string_view device) {
+  absl::flat_hash_map<std::string_view, const MountEntry*> ours;
+  for (const MountEntry& mount : mounts) {
+    if (mount.device == device) ours[mount.id] = &mount;
+  }
+  std::vector<std::string> paths;
+  for (const MountEntry& mount : mounts) {
+    const auto parent = ours.find(mount.parent_id);
+    if (parent == ours.end()) continue;
+    const MountEntry& below = *parent->second;
+    const size_t prefix = below.mount_point == "/" ? 0 : below.mount_point.size();
+    if (mount.mount_point.size() <= below.mount_point.size()) continue;
+    paths.push_back((below.root == "/" ? "" : below.root) + mount.mount_point.substr(prefix));
+  }
+  return paths;
+}
+
+}  // namespace cairn::fuse
