@@ -1,7 +1,7 @@
 """The calls that a mount makes for a program, as common/mount_request.h lays them out."""
 
+import ctypes
 import errno
-import fcntl
 import os
 import struct
 import threading
@@ -23,6 +23,15 @@ HEADER = struct.Struct("4I256x")  # The numbers are method, code, size and left.
 PART_BYTES = 16000
 LONGEST_WAIT_SECONDS = 15.0
 PAUSE_AFTER_LOST_WAIT_SECONDS = 0.1
+
+_LIBC = ctypes.CDLL(None, use_errno=True)
+_CallBytes = ctypes.c_char * (HEADER.size + PART_BYTES)
+
+
+def _request_call(descriptor: int, call: bytearray) -> None:
+    """With a buffer of this size, fcntl.ioctl() would stop all other threads while it waits."""
+    if _LIBC.ioctl(descriptor, ctypes.c_ulong(CALL_REQUEST), _CallBytes.from_buffer(call)) != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
 def explain(error: OSError, path: str) -> OSError:
@@ -120,7 +129,7 @@ class Directory:
             HEADER.pack_into(call, 0, method, 0, len(part), len(request))
             call[HEADER.size:HEADER.size + len(part)] = part
             try:
-                fcntl.ioctl(descriptor, CALL_REQUEST, call)
+                _request_call(descriptor, call)
             except OSError as error:
                 if changes and not request and (method == 0 or error.errno in (
                         errno.ENOTCONN, errno.ECONNABORTED, errno.EINTR, errno.EIO)):

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import tempfile
 
-from harness import SOURCE, cluster, main, run, wait_until
+from harness import SOURCE, binaries, cluster, main, run, wait_until
 from metaservers import members
 from python_module import cairn, running_python
 
@@ -191,8 +191,8 @@ def a_cursor_is_shared_with_cairn_watch():
     assert [(each.kind, each.path, each.source) for each in (next(changes), next(changes))] == \
         [("created", "a", None), ("renamed", "b", "a")]
     changes.close()
-    told = c.cairn("watch", there, "--cursor", cursor, "--no-follow", "--json").stdout
-    assert [json.loads(line)["kind"] for line in told.splitlines()] == ["renamed"]
+    told = run(binaries() / "cairn", "watch", there, "--cursor", cursor, "--no-follow", "--json")
+    assert [json.loads(line)["kind"] for line in told.stdout.splitlines()] == ["renamed"]
     cairn.transaction(here).remove("b").commit()
     assert [each.kind for each in cairn.watch(there, cursor=cursor, follow=False)] == ["removed"]
     raised(ValueError, cairn.watch, there / "..", cursor=cursor)
@@ -255,7 +255,7 @@ def the_swap_over_grpc_of_the_manual_works():
 
 
 if __name__ == "__main__":
-    with CLEANUP:
+    with contextlib.closing(CLEANUP):
         main(a_swap_wins_once_with_small_and_large_contents,
              a_transaction_publishes_all_or_nothing,
              long_requests_and_replies_travel_in_parts,
