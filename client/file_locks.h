@@ -53,8 +53,8 @@ class FileLocks {
   // Returns a lock that conflicts with `lock`, or one of type kNone if there is no conflict.
   virtual Result<FileLock> Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) = 0;
 
-  // Asks the leader for the token of the flock(2) that was taken through this file. It is 0 if there
-  // is no such lock, or no longer.
+  // Asks the leader for the token of the flock(2) that was taken through this file. It is 0 if
+  // there is no such lock, or no longer.
   virtual Result<uint64_t> FlockToken(const std::shared_ptr<OpenFile>& /*file*/) { return 0; }
 
   // Returns an id for Await(). The wait can be interrupted from now on.

@@ -111,8 +111,8 @@ Status SetConsistency(MountOptions& mount, std::string_view value) {
     mount.consistency = value == "strong" ? Consistency::kStrong : Consistency::kEventual;
   } else {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "consistency={} is not strong, eventual, or bounded with a time from 1s to "
-                         "60m (bounded:5s)",
+                         "consistency={} is not strong, eventual, or bounded with a time from 1s "
+                         "to 60m (bounded:5s)",
                          value);
   }
   return OkStatus();

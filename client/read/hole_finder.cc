@@ -6,8 +6,8 @@
 
 namespace cairn::client {
 
-Result<uint64_t> HoleFinder::FindBlock(ReadableFile& file, const KnownExtents& known, uint64_t offset,
-                                       bool present) const {
+Result<uint64_t> HoleFinder::FindBlock(ReadableFile& file, const KnownExtents& known,
+                                       uint64_t offset, bool present) const {
   const auto index =
       static_cast<uint32_t>(known.chunk_begin / (known.chunk_end - known.chunk_begin));
   ASSIGN_OR_RETURN(const std::vector<bool> blocks,

@@ -105,8 +105,11 @@ Result<PeekedTree::Answer> PeekedTree::Fetch(v1::PeekRequest request, Deadline d
   for (Backoff backoff;;) {
     Result<Peeked> peeked = AskOnce(request, deadline);
     if (!peeked) {
-      if (IsTransient(peeked.error().code()) && backoff.Sleep(deadline)) continue;
-      return Fail(may_lag() || deadline.Passed() ? peeked.error() : NotFrozen());
+      if (!IsTransient(peeked.error().code()))
+        return Fail(may_lag() ? peeked.error() : NotFrozen());
+      if (backoff.Sleep(deadline)) continue;
+      return Fail(ErrorCode::kDeadlineExceeded, "no metaserver has answered in time: {}",
+                  peeked.error().message());
     }
     if (may_lag()) RaiseIndex(peeked->response.index());
     if (!peeked->response.has_entry()) {
