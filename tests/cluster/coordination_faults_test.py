@@ -27,9 +27,10 @@ CLIENTS, WORKERS = 8, 16
 FAULTS = 12  # About so many strike in a run of any size, because they follow its progress.
 
 
-def kill_leader(c):
+def kill_leader(c, meanwhile=lambda: None):
     number = c.leader(60)
     c.kill("meta", number)
+    meanwhile()
     wait_until(lambda: leader_and_term(c, but=number), 60, "another leader")
     c.start("meta", number)
     wait_whole(c)
@@ -44,6 +45,13 @@ def evict(c, mount):
         c.cairn("session", "evict", session)
 
 
+def lose_answers(c, number):
+    """The mount cannot ask the next leader what has become of its requests."""
+    kill_leader(c, meanwhile=lambda: c.pause("client", number))
+    evict(c, c.mounts[number - 1])
+    c.resume("client", number)
+
+
 def history_under_faults(c, mode, progress, end):
     """Runs the clients to their end, where progress() is about `end`. Returns all their records."""
     chance, faults = random.Random(SEED), collections.Counter()
@@ -56,13 +64,19 @@ def history_under_faults(c, mode, progress, end):
         def have_ended():
             return all(client.poll() is not None for client in clients)
 
-        for turn in itertools.count():
+        for fault in itertools.cycle(["both at once", "evictions", "leader kills"]):
             goal = progress() + end // FAULTS
             wait_until(lambda: have_ended() or progress() >= goal, 300, "the clients to go on")
             if have_ended():
                 break
-            evict(c, chance.choice(c.mounts[:4])) if turn % 2 else kill_leader(c)
-            faults["evictions" if turn % 2 else "leader kills"] += 1
+            number = chance.randint(1, 4)
+            if fault == "leader kills":
+                kill_leader(c)
+            elif fault == "evictions":
+                evict(c, c.mounts[number - 1])
+            else:
+                lose_answers(c, number)
+            faults[fault] += 1
         assert [client.returncode for client in clients] == [0] * CLIENTS
         history = []
         for output in outputs:
@@ -70,7 +84,7 @@ def history_under_faults(c, mode, progress, end):
             history += json.load(output)
     outcomes = collections.Counter(f"{each['kind']} {each['outcome']}" for each in history)
     print(dict(faults), dict(outcomes))
-    assert len(faults) == 2, "the clients have ended before the faults"
+    assert len(faults) == 3, "the clients have ended before the faults"
     assert outcomes["swap ok"] == CLIENTS * SWAPS
     return history, outcomes["swap unknown"]
 

@@ -188,20 +188,18 @@ def a_dead_disk_has_one_name_one_state_and_what_it_held():
         assert "of 0 B" not in page.text(tile)
 
 
-def a_queue_shows_its_depth_and_age_but_not_its_path():
+def a_queue_shows_its_depth_and_age_and_its_name_as_text():
     with cluster() as made, open_page() as page:
         page.do("open", origins(made)["meta1"])
         page.go("Queues")
         page.wait_for("#queues", "0 queues")
-        with cairn.Queue.create(made.mount / "secret", attempts=1) as queue:
+        with cairn.Queue.create(made.mount / MARKUP, attempts=1) as queue:
             queue.put_all("abcde")
             queue.take().release()
             queue.take()
-            inode = os.stat(queue.path).st_ino
-            page.wait_for("#queues tbody", f"directory {inode} 3 1 0 0 1 ")
+            page.wait_for("#queues tbody", f"/{MARKUP} 3 1 0 0 ▲1 ")
             assert page.text("#queues h2") == "1 queue"
             page.wait_for("#queues td[data-label=Oldest]", " s")
-            assert "secret" not in page.text("body")
             picture(page, "queues")
 
 
@@ -393,7 +391,7 @@ if __name__ == "__main__":
          a_phone_shows_every_figure_of_a_failure,
          the_grace_is_a_countdown_and_the_repair_is_one_of_copies,
          a_dead_disk_has_one_name_one_state_and_what_it_held,
-         a_queue_shows_its_depth_and_age_but_not_its_path,
+         a_queue_shows_its_depth_and_age_and_its_name_as_text,
          the_room_for_files_is_that_of_df,
          a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
          the_page_shows_a_dead_chunkserver_and_its_repair,

@@ -163,8 +163,8 @@ def a_worker_that_has_timed_out_leaves_no_result():
 
 
 def idle_workers_cause_no_log_entry_and_hear_ctrl_c():
-    with cluster(meta=1, chunkservers=1, copies=1) as c, contextlib.ExitStack() as stack:
-        queue = stack.enter_context(cairn.Queue.create(c.mount / "jobs"))
+    c, (here, _) = shared_cluster(), places("idle")
+    with cairn.Queue.create(here) as queue, contextlib.ExitStack() as stack:
         program = "import cairn, sys; q = cairn.Queue(sys.argv[1]); q.take(0.01); print(); q.take()"
 
         def is_quiet_with_new_worker():
@@ -175,7 +175,7 @@ def idle_workers_cause_no_log_entry_and_hear_ctrl_c():
             assert queue.take(wait=0.5) is None
             return members(c)[0]["applied_index"] == before
 
-        # A new cluster still has entries of its own to write.
+        # What was done before may still cause entries.
         workers = []
         wait_until(is_quiet_with_new_worker, 10, "a time without entries")
         workers[0].send_signal(signal.SIGINT)
