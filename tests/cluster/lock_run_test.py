@@ -5,6 +5,7 @@ CAIRN_LOCKED_UPDATES sets how many updates the five workers make.
 
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import os
@@ -16,7 +17,6 @@ import threading
 import time
 
 from books_test import CAIRN, SMALL, assert_fails, cairn
-from fence_test import stopped
 from harness import cluster, is_running, main, run, wait_until
 from lost_session_test import evict
 from transaction_test import run_manual, started, told
@@ -24,6 +24,15 @@ from transaction_test import run_manual, started, told
 UPDATES = int(os.environ.get("CAIRN_LOCKED_UPDATES", 10_000))
 # It prints its pid and that of a grandchild, which has left its session and its parent.
 FAMILY = ("sh", "-c", "echo $$ $(setsid tail -f /dev/null >/dev/null 2>&1 & echo $!); read _")
+
+
+@contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
 
 
 def family_of(process):
@@ -144,50 +153,62 @@ def disturb(c, done, acknowledged):
     """Pauses or evicts a mount after every few updates. Returns how often it has done each."""
     chance = random.Random(40)
     faults = collections.Counter()
-    for fault in itertools.cycle(("paused and evicted", "evicted", "paused")):
-        goal = len(acknowledged) + max(UPDATES // 100, 20)
-        wait_until(lambda: done.is_set() or len(acknowledged) >= goal, 120, "further updates")
-        if done.is_set():
+
+    def await_updates(count):
+        goal = len(acknowledged) + count
+        wait_until(lambda: len(acknowledged) >= goal, 120, "further updates")
+
+    def evict_between_read_and_write():
+        (c.root / "trap").touch()
+        sprung, = wait_until(lambda: list(c.root.glob("sprung.*")), 120, "a holder")
+        number = int(sprung.suffix[1:])
+        with stopped(c.pid(f"client{number}")):
+            evict(c, c.mounts[number - 1])
+            await_updates(3)  # What the holder has read is old when its mount wakes up.
+        sprung.unlink()
+
+    for fault in itertools.cycle(("holder paused and evicted", "evicted", "paused")):
+        await_updates(max(UPDATES // 100, 20))
+        if len(acknowledged) >= UPDATES:
             break
-        number = chance.randrange(len(c.mounts))
         faults[fault] += 1
+        number = chance.randrange(len(c.mounts))
         if fault == "evicted":
             evict(c, c.mounts[number])
-            continue
-        with stopped(c.pid(f"client{number + 1}")):
-            if fault == "paused":
+        elif fault == "paused":
+            with stopped(c.pid(f"client{number + 1}")):
                 done.wait(chance.uniform(0.1, 1))
-                continue
-            evict(c, c.mounts[number])
-            # The others go on, so that what the paused worker has read is old when it wakes up.
-            goal = len(acknowledged) + 3
-            wait_until(lambda: done.is_set() or len(acknowledged) >= goal, 120, "the others")
+        else:
+            evict_between_read_and_write()
     return dict(faults)
 
 
 def no_acknowledged_update_is_lost_under_pauses_and_evictions():
-    # Each update reads the whole file, and replaces it by a copy with one more line.
-    update = 'cd "$0" && old=$(cat list) && printf "%s\\n" "$old" $1 >new.$1 && mv new.$1 list'
+    # An update reads the whole file, and replaces it by a copy with one more line. If it finds the
+    # trap in between, it pauses its own mount.
+    update = """cd "$0/mnt$1"; old=$(cat list)
+        if [ -e "$0/trap" ]; then mv "$0/trap" "$0/sprung.$1"; kill -STOP $2; fi
+        printf '%s\\n' "$old" $3 >new.$3; mv new.$3 list"""
     acknowledged, failures, done = [], [], threading.Event()
     numbers = itertools.count(1)
 
-    def work(mount):
+    def work(index, mount):
+        pid = c.pid(f"client{index}")
         while not done.is_set():
             number = next(numbers)
-            result = cairn("lock", "run", mount / "lock", "--", "sh", "-c", update, mount, number)
+            result = cairn("lock", "run", mount / "lock", "--", "sh", "-ec", update, c.root, index,
+                           pid, number)
             if result.returncode == 0:
                 acknowledged.append(number)
             else:
                 failures.append(result.returncode)
                 cairn("resume", mount)
-            if len(acknowledged) >= UPDATES:
-                done.set()
 
     with cluster(mounts=5) as c, concurrent.futures.ThreadPoolExecutor(5) as pool:
         (c.mount / "list").write_text("0\n")
         run(CAIRN, "sync", c.mount)
         began = time.monotonic()
-        workers = [pool.submit(work, mount) for mount in c.mounts]
+        workers = [pool.submit(work, *each) for each in enumerate(c.mounts, 1)]
         try:
             faults = disturb(c, done, acknowledged)
         finally:
@@ -199,7 +220,7 @@ def no_acknowledged_update_is_lost_under_pauses_and_evictions():
         print(f"{len(lost)} of {len(acknowledged)} acknowledged updates lost in "
               f"{time.monotonic() - began:.0f} s; mounts: {faults}; "
               f"other exit codes: {dict(collections.Counter(failures))}")
-        assert not lost and len(listed) == len(set(listed)) and failures, sorted(lost)
+        assert not lost and len(listed) == len(set(listed)) and 11 in failures, sorted(lost)
 
 
 if __name__ == "__main__":

@@ -125,6 +125,8 @@ def workers_outlast_a_dead_leader_and_an_eviction():
         assert counts(here) == {}
         for worker in workers:
             assert worker.poll() is None, worker.stderr.read()
+            worker.terminate()
+            assert worker.wait(timeout=5) == -signal.SIGTERM
 
 
 if __name__ == "__main__":

@@ -105,8 +105,8 @@ def steps_run_in_order_and_bad_ones_change_nothing(c):
     place = c.mount / "steps"
     place.mkdir()
     told("txn", "--mkdir", "d", "--put", "d/a", "[1,2]", "--mkdir", "d/e", "--put", "d/e/b", "-b",
-         "--link", "d/a", "hard", "--exchange", "d/e/b", "hard", "--symlink", "d", "link",
-         cwd=place)
+         "--link", "d/a", "hard", "--symlink", "d", "link", cwd=place)
+    told("txn", "--exchange", place / "d/e/b", place / "hard")
     assert [(place / name).read_text() for name in ("hard", "d/e/b")] == ["-b", "[1,2]"]
     before = sorted(place.rglob("*"))
 
@@ -186,7 +186,7 @@ def a_frozen_tree_refuses_changes(c):
     assert_fails(cairn("freeze", tree, "--notice", "2h"), 2, "a second to an hour")
     assert_fails(cairn("thaw", tree), 2, "not frozen")
     assert "notice of 1 s" in told("freeze", tree, "--notice", "1s")
-    assert_fails(cairn("put", tree / "f", "new"), 1, "frozen")
+    assert_fails(cairn("put", tree / "f", "new"), 4, "frozen tree")
     assert json.loads(told("thaw", tree, "--no-wait", "--json"))["thawing"]
     assert told("get", c.mounts[1] / "tree/f") == "old"
 
@@ -224,7 +224,7 @@ def a_lost_answer_is_no_failed_condition():
                 _, cause = put.communicate("new", timeout=60)
             finally:
                 c.resume("meta", 1)
-        assert put.returncode == 10 and "unknown" in cause, (put.returncode, cause)
+        assert put.returncode == 10 and "may or may not" in cause, (put.returncode, cause)
         assert told("get", c.mount / "f") in ("old", "new")
 
 
