@@ -8,6 +8,9 @@ namespace cairn {
 namespace {
 
 constexpr Duration kRepeat = std::chrono::seconds(1);
+// A recall has this time if its lease may have passed on without an answer. Any reply renews all
+// leases, and the one before it may have been lost, so each must carry such a recall (rule L2).
+constexpr BootTime kToldWithEachReply{Duration::max()};
 
 void Answer(std::optional<std::pair<Notices::Listener, v1::ListenResponse>> delivery) {
   if (delivery) delivery->first.answer(std::move(delivery->second));
@@ -25,6 +28,7 @@ std::optional<Notices::Delivery> Notices::Deliver(Mailbox& mailbox, bool anyhow)
   }
   v1::ListenResponse news;
   for (auto& [number, told] : mailbox.recalls) {
+    if (told.at == kToldWithEachReply) continue;
     if (told.at != BootTime{} && now - told.at < kRepeat) continue;
     told.at = now;
     *news.add_recalls() = told.recall;
@@ -37,6 +41,9 @@ std::optional<Notices::Delivery> Notices::Deliver(Mailbox& mailbox, bool anyhow)
     mailbox.announcement = Announcement::kSent;
   } else if (!anyhow && news.ByteSizeLong() == 0) {
     return std::nullopt;
+  }
+  for (const auto& [number, told] : mailbox.recalls) {
+    if (told.at == kToldWithEachReply) *news.add_recalls() = told.recall;
   }
   Listener listener = *std::move(mailbox.listener);
   mailbox.listener.reset();
@@ -51,11 +58,18 @@ void Notices::Listen(SessionId session, Duration patience, Listener listener) {
     Mailbox& mailbox = mailboxes_[session];
     if (mailbox.listener) earlier = Delivery(*std::move(mailbox.listener), v1::ListenResponse());
     mailbox.listener = std::move(listener);
+    const bool was_away =
+        mailbox.gone_since || (mailbox.last_heard != BootTime{} &&
+                               clock_.Now() - mailbox.last_heard >= timing::kMountLeaseEnded);
+    const bool has_missed = was_away && !mailbox.recalls.empty();
+    if (has_missed) {
+      for (auto& [number, told] : mailbox.recalls) told.at = kToldWithEachReply;
+    }
     mailbox.last_heard = clock_.Now();
     mailbox.until = mailbox.last_heard + patience;
     mailbox.gone_since.reset();
     if (mailbox.announcement == Announcement::kSent) mailbox.announcement = Announcement::kHeard;
-    now = Deliver(mailbox, patience == Duration::zero());
+    now = Deliver(mailbox, has_missed || patience == Duration::zero());
   }
   if (!now) on_due_(patience);
   Answer(std::move(earlier));

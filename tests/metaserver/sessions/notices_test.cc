@@ -82,6 +82,23 @@ TEST_F(NoticesTest, ARecallIsRepeatedUntilItIsAnswered) {
   EXPECT_THAT(heard_[2].recalls(), IsEmpty());
 }
 
+TEST_F(NoticesTest, RuleL2AfterASilenceNoReplyRenewsLeasesWithoutTheRecallsThatWereMissed) {
+  Listen(Duration::zero());
+  Recall(1);
+  TickAfter(timing::kMountLeaseEnded);
+  Listen();  // The reply to this one is lost.
+  Listen(Duration::zero());
+  ASSERT_THAT(heard_, SizeIs(3));
+  EXPECT_THAT(heard_[1].recalls(), SizeIs(1));
+  EXPECT_THAT(heard_[2].recalls(), SizeIs(1));
+  Listen();
+  EXPECT_THAT(heard_, SizeIs(3));
+  notices_.Answered(kMount, 1);
+  TickAfter(std::chrono::seconds(1));
+  ASSERT_THAT(heard_, SizeIs(4));
+  EXPECT_THAT(heard_[3].recalls(), IsEmpty());
+}
+
 TEST_F(NoticesTest, OneThatHangsUpIsGoneUntilItCallsAgain) {
   EXPECT_EQ(notices_.SilentFor(kMount), std::nullopt);
   Listen();
