@@ -23,6 +23,11 @@ v1::TimerKind TimerOfJob(const Job& job) {
   return has_worker ? v1::TIMER_JOB_TIMEOUT : v1::TIMER_JOB_DELAY;
 }
 
+// Returns the session whose write intent is only left over from before PublishJob(), or 0.
+uint64_t PublisherOf(const Job& job) {
+  return job.state() == Job::WRITING ? 0 : job.writer();
+}
+
 void AddToJobCount(Job::State state, int64_t change, v1::QueueRecord& queue) {
   if (!Job::State_IsValid(state)) return;
   queue.mutable_counts()->Resize(Job::State_ARRAYSIZE, 0);
@@ -109,13 +114,16 @@ void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, Metadata
   for (const FileUse& use : changes.uses) {
     if (use.kind != FileUse::Kind::kBeganWriting) continue;
     std::optional<Job> job = FindJob(txn, use.inode);
-    if (job && job->state() == Job::READY) {
-      OfferJob(use.inode, *job, now, txn);
-    } else if (job && job->state() == Job::WRITING) {
-      // The intent may have ended already, as when a restore cuts the file.
+    if (!job) continue;
+    // The intent may have ended already, as when a restore cuts the file.
+    if (job->state() == Job::WRITING) {
       job->set_writer(use.session.value);
       AwaitWriter(use.inode, *job, now, txn);
+      continue;
     }
+    job->clear_writer();
+    job->state() == Job::READY ? OfferJob(use.inode, *job, now, txn)
+                               : txn.Put(schema::JobKey(use.inode), *job);
   }
   for (const InodeEvent& event : changes.events) {
     if (event.kind != v1::CHANGE_WRITTEN && event.kind != v1::CHANGE_ABANDONED) continue;
@@ -123,7 +131,8 @@ void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, Metadata
     if (!job) continue;
     if (event.kind == v1::CHANGE_WRITTEN && job->state() == Job::WRITING) {
       OfferJob(event.inode, *job, now, txn);
-    } else if (event.kind == v1::CHANGE_ABANDONED && job->state() != Job::TAKEN) {
+    } else if (event.kind == v1::CHANGE_ABANDONED && job->state() != Job::TAKEN &&
+               PublisherOf(*job) == 0) {
       GiveJobUp(event.inode, *job, now, txn);
     }
   }
@@ -200,10 +209,14 @@ void SetJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTrans
 }
 
 void OfferJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn) {
-  const auto writers = LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode));
-  if (writers && *writers && !(*writers)->sessions().empty() &&
-      !CoordinationBugIs(CoordinationBug::kHalfWrittenIsReady)) {
-    job.set_writer(*(*writers)->sessions().rbegin());
+  const v1::ExtendRecord writers = LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode))
+                                       .value_or(std::nullopt)
+                                       .value_or(v1::ExtendRecord());
+  job.set_writer(PublisherOf(job));
+  for (int i = writers.sessions_size() - 1; i >= 0; --i) {
+    if (writers.sessions(i) == job.writer()) continue;
+    if (CoordinationBugIs(CoordinationBug::kHalfWrittenIsReady)) break;
+    job.set_writer(writers.sessions(i));
     return AwaitWriter(inode, std::move(job), now, txn);
   }
   const v1::LockRecord locks = LocksOfJob(txn, inode);
@@ -212,6 +225,14 @@ void OfferJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTra
   job.set_lock_index(lock == nullptr ? 0 : lock->fencing_index());
   job.clear_due_ms();
   SetJob(inode, std::move(job), now, txn);
+}
+
+void PublishJob(InodeId inode, SessionId session, const v1::Time& now, MetadataTransaction& txn) {
+  std::optional<Job> job = FindJob(txn, inode);
+  if (!job || job->state() != Job::WRITING) return;
+  job->set_state(Job::READY);
+  job->set_writer(session.value);
+  OfferJob(inode, *std::move(job), now, txn);
 }
 
 void AwaitWriter(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn) {

@@ -23,6 +23,10 @@ Result<InodeId> FindNextJob(const ReadView& view, InodeId directory, const v1::Q
 void SetJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
 // Makes the job ready, unless somebody writes it or has locked it.
 void OfferJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
+// The session says that the file is whole, although its last close is still on its way. The job
+// waits for its write intent no longer, and does not die with it, unless it begins to write anew.
+// REQUIRES: the session has committed all that it wrote.
+void PublishJob(InodeId inode, SessionId session, const v1::Time& now, MetadataTransaction& txn);
 // A job that is being written is looked at again after a session's life.
 void AwaitWriter(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
 // The job is to move to the dead letters.

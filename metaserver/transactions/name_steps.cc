@@ -8,6 +8,7 @@
 
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/operations/locked_file.h"
+#include "metaserver/queues/jobs.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/transactions/request_check.h"
@@ -94,6 +95,8 @@ Result<InodeId> PutSource(TransactionRun& run, const v1::Step& step, const PathP
   run.txn().StoreInode(file);
   run.txn().NoteEvent(v1::CHANGE_WRITTEN, file);
   run.EndChange();
+  PublishJob(source.inode, SessionId(run.request().id().session()), run.command().time(),
+             run.txn());
   return source.inode;
 }
 

@@ -156,6 +156,22 @@ TEST_F(JobsTest, RuleT5AJobWhoseWriterDiesIsADeadLetterAndReplacesNoOther) {
   }
 }
 
+TEST_F(JobsTest, RuleT5AJobThatItsWriterPutsThereIsReadyBeforeItsCloseAndOutlivesIt) {
+  const uint64_t worker = std::exchange(session_, OpenSession("producer"));
+  const uint64_t whole = Create("q", ".whole", session_);
+  const uint64_t again = Create("q", ".again", session_);
+  Create("q", ".foreign", worker);
+  Run({From(v1::Step::PUT, "q/.whole", "q/whole"), From(v1::Step::PUT, "q/.again", "q/again"),
+       From(v1::Step::PUT, "q/.foreign", "q/foreign")});
+  EXPECT_EQ(Queue().ready(), 2u);
+  ASSERT_EQ(BeginWriting(again, session_), Code::kOk);
+  EXPECT_EQ(Queue().writing(), 2u);
+  Evict(std::exchange(session_, worker));
+  RunFor(1s);
+  EXPECT_TRUE(Exists("q/.dead/again"));
+  EXPECT_EQ(Take().inode(), whole);
+}
+
 TEST_F(JobsTest, IdleWorkersCauseNoEntryAndOneJobWakesOne) {
   const size_t before = CountEntries();
   const std::vector<CallPtr> idle = {Await(20'000), Await(20'000), Await(20'000)};
