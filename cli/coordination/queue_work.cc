@@ -81,16 +81,17 @@ class QueueWorker {
       return has_job ? std::nullopt : std::optional(ExitCode::kOk);
     }
     const HeldSignals signals;
-    const Result<JobAttempt> attempt = Attempt(job, signals);
-    RETURN_IF_ERROR(attempt);
-    Tell(job, *attempt);
-    if (!attempt->failure.empty()) {
+    ASSIGN_OR_RETURN(const JobAttempt attempt, Attempt(job, signals));
+    Tell(job, attempt);
+    if (!attempt.failure.empty()) {
       v1::Step release = StepAt(v1::Step::RELEASE, "");
       release.set_inode(job.inode());
       RETURN_IF_ERROR(owner_.Run(release));
     }
-    return attempt->is_last || options_.once ? std::optional(attempt->code) : std::nullopt;
+    return attempt.is_last || options_.once ? std::optional(attempt.code) : std::nullopt;
   }
+
+  bool is_asked_to_end() const { return is_asked_to_end_; }
 
  private:
   // Returns false if the worker is to end at an empty queue, and this one is empty.
@@ -132,8 +133,9 @@ class QueueWorker {
         .timeout = timeout,
         .is_held = [&] { return owner_.IsLocked(path, job.token()); }};
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+    is_asked_to_end_ = end.stop_signal != 0;
     JobAttempt attempt{static_cast<ExitCode>(end.exit_code), CommandEndText(command, end),
-                       end.stop_signal != 0 || end.start_error != 0};
+                       is_asked_to_end_ || end.start_error != 0};
     if (end.cause != CommandEnd::Cause::kExited) {
       attempt.code = ExitCode::kLockLost;
     } else if (end.exit_code == 0) {
@@ -177,6 +179,7 @@ class QueueWorker {
   const WorkOptions& options_;
   const Console& console_;
   uint32_t timeout_seconds_ = 0;
+  bool is_asked_to_end_ = false;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
   std::string queue_prefix_;  // These begin there, and are empty or end with a slash.
@@ -198,7 +201,7 @@ Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console
     const bool goes_on = status.code() == ErrorCode::kOutcomeUnknown
                              ? !options.once
                              : outlasts_outages && IsTransient(status.code());
-    if (!goes_on) return Fail(status);
+    if (!goes_on || worker.is_asked_to_end()) return Fail(status);
     console.err << fmt::format("cairn: {}; the worker goes on\n", status.message());
     std::this_thread::sleep_for(kWorkerPauseAfterError);
     status = worker.Open();
