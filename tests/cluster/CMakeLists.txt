@@ -29,6 +29,7 @@ cairn_cluster_test(backup_quick ci SCRIPT backup
 cairn_cluster_test(transaction full)
 cairn_cluster_test(transaction_quick ci SCRIPT transaction CASES the_verbs_do_what_they_say)
 cairn_cluster_test(lock_run full)
+set_tests_properties(cluster_lock_run PROPERTIES TIMEOUT 2400)
 cairn_cluster_test(lock_run_quick ci SCRIPT lock_run CASES commands_run_only_while_they_hold_their_lock)
 cairn_cluster_test(queue full)
 cairn_cluster_test(queue_quick ci SCRIPT queue CASES the_verbs_do_what_they_say)

@@ -4,7 +4,7 @@
 import json
 
 from released import NEW, NEW_VERSION, RELEASES, version_of
-from harness import main, wait_until
+from harness import main, run, wait_until
 from mixed_cluster import SERVERS, isolate, mixed_cluster
 from sample_tree import assert_tree, make_tree
 
@@ -46,6 +46,11 @@ def assert_not_finalized(cluster, old):
     if old == 1:
         refused = cluster.cairn("export", "set", "web", "--path", "/", check=False)
         assert refused.returncode == 1 and "cairn upgrade finalize" in refused.stderr, refused
+    if old < 3:
+        path = cluster.mount / "too-early"
+        for words in (["put", path, "x"], ["lock", "run", path, "true"]):
+            refused = run(NEW / "cairn", *words, check=False)
+            assert refused.returncode == 1 and "cairn upgrade finalize" in refused.stderr, refused
     for words in ([], ["check", "now"], ["finalize", "--force"]):
         assert cluster.cairn("upgrade", *words, check=False).returncode == 2, words
 
