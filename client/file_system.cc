@@ -167,7 +167,10 @@ class Mount final : public MountedFileSystem {
     return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
   Result<FileSystemSpace> Space(InodeId inode) override {
-    return peeked_.Covers(inode) ? unleased_names_.Space(inode) : metadata_operations_.Space(inode);
+    if (peeked_.SurelyCovers(inode)) {
+      if (const std::optional<FileSystemSpace> space = unleased_names_.Space(inode)) return *space;
+    }
+    return metadata_operations_.Space(inode);
   }
 
   Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
@@ -298,7 +301,7 @@ class Mount final : public MountedFileSystem {
     ASSIGN_OR_RETURN(const OpenFilePtr leased, unleased_opens_.Leased(file));
     return reopener_.Run(leased, call);
   }
-  // The kernel is about to get these attributes.
+  // The kernel is about to get these attributes, and with them uses the pages that it has.
   Result<Entry> Shown(Result<Entry> entry);
   Result<OpenFilePtr> OpenLeased(const Identity& who, InodeId inode, int flags, Deadline deadline);
   void NoteName(InodeId parent, std::string_view name, const struct stat& attributes);
@@ -382,7 +385,8 @@ class Mount final : public MountedFileSystem {
   Transactions transactions_{leader_, session_, pool_, options_.timeout};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
-  PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_},
+  PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_,
+                      [this](InodeId inode) { return files_.Find(inode) != nullptr; }},
                      options_.consistency == Consistency::kStrong ? limits_.metadata_bytes / 2
                                                                   : limits_.metadata_bytes,
                      [this] { unleased_opens_.LeaseAllThawed(); }};
@@ -507,36 +511,42 @@ Status Mount::Start() {
   if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
   delegation_.Start();
   if (!peeked_.may_lag()) events_.Start();
+  if (peeked_.may_lag()) (void)unleased_names_.Space(kRootInode);
   return peeked_.CheckClusterServes();
 }
 
 Result<Entry> Mount::Shown(Result<Entry> entry) {
   if (!entry) return entry;
   const InodeId inode(entry->attributes.st_ino);
-  if (entry->is_frozen) peeked_.Enter(inode);
+  const BootTime began = clock_.Now();
+  if (entry->is_frozen && peeked_.Enter(inode)) (void)unleased_names_.Space(inode);
+  RETURN_IF_ERROR(unleased_opens_.LeaseIfThawed(inode, options_.timeout));
   unleased_opens_.BeforeShowing(inode);
+  const Duration spent = clock_.Now() - began;
+  for (Duration* timeout : {&entry->valid, &entry->name_valid}) {
+    *timeout = std::max(*timeout - spent, Duration::zero());
+  }
   return entry;
 }
 
 Result<Entry> Mount::Lookup(const Identity& who, InodeId parent, std::string_view name) {
-  Result<Entry> entry = Either(
+  return Shown(Either(
       parent, [&] { return unleased_names_.Lookup(who, parent, name); },
-      [&] { return Noted(parent, name, metadata_operations_.Lookup(who, parent, name)); });
-  // These attributes let the kernel use the pages that it has of the file.
-  if (entry) {
-    RETURN_IF_ERROR(
-        unleased_opens_.LeaseIfThawed(InodeId(entry->attributes.st_ino), options_.timeout));
-  }
-  return Shown(std::move(entry));
+      [&] { return Noted(parent, name, metadata_operations_.Lookup(who, parent, name)); }));
 }
 
 Result<Entry> Mount::GetAttributes(InodeId inode) {
   RETURN_IF_ERROR(unleased_opens_.LeaseIfThawed(inode, options_.timeout));
+  const auto unleased = [&] {
+    Result<Entry> entry = unleased_names_.GetAttributes(inode);
+    if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
+    return unleased_opens_.AttributesAfterRemoval(inode);
+  };
   const auto leased = [&]() -> Result<Entry> {
     RETURN_IF_ERROR(reopener_.BeforeGetAttributes(inode));
     return metadata_operations_.GetAttributes(inode);
   };
-  return Shown(Either(inode, [&] { return unleased_names_.GetAttributes(inode); }, leased));
+  return Shown(Either(inode, unleased, leased));
 }
 
 Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags) {

@@ -28,6 +28,10 @@ std::string DescriptorCalls::TakeRequest() {
 
 Result<std::optional<std::string>> DescriptorCalls::AddPart(const MountCall& call) {
   const absl::MutexLock lock(&mu_);
+  // A program may have given up its last request halfway.
+  if (call.method != method_ || uint64_t{call.size} + call.left != left_) TakeRequest();
+  method_ = call.method;
+  left_ = call.left;
   const uint64_t whole = uint64_t{call.size} + call.left + request_.size();
   if (call.size > call.bytes.size() || whole > kLongestCallBytes) {
     TakeRequest();

@@ -41,6 +41,8 @@ class DescriptorCalls {
   CallReply reply_;
   mutable absl::Mutex mu_;
   std::string request_ ABSL_GUARDED_BY(mu_);
+  uint32_t method_ ABSL_GUARDED_BY(mu_) = 0;  // These two are those of the last part.
+  uint32_t left_ ABSL_GUARDED_BY(mu_) = 0;
   std::optional<std::vector<uint64_t>> barriers_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -89,7 +89,7 @@ void Transactions::NoteHoldings(const v1::TransactRequest& request, bool is_unsu
   if (std::ranges::none_of(request.steps(), TakesLock)) return;
   const absl::MutexLock lock(&mu_);
   Holdings& holdings = owners_[request.owner()];
-  holdings.session = SessionId(request.id().session());
+  if (!is_unsure) holdings.session = SessionId(request.id().session());
   holdings.is_unsure |= is_unsure;
 }
 

@@ -35,7 +35,7 @@ Result<Peeked> PeekChannel::Ask(const Address& address, v1::PeekRequest& request
   Result<v1::PeekResponse> response = channels_.Get(address)->Call<v1::PeekResponse>(
       v1::METADATA_PEEK, request, Earlier(deadline, patience_.load()));
   if (!response && response.error().code() == ErrorCode::kUnknownSession) {
-    session_.Lost(peeked.reader);
+    session_.CheckSoon();  // It may be a leader that has been replaced without knowing.
     return Fail(ErrorCode::kUnavailable, "{}", response.error().message());
   }
   RETURN_IF_ERROR(response);

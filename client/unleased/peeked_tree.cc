@@ -37,22 +37,26 @@ Status PeekedTree::CheckClusterServes() {
                        confirmed.message());
 }
 
-// While no leader renews the leases, an inode that has left the cache may still be frozen.
-bool PeekedTree::Covers(InodeId inode) {
+bool PeekedTree::SurelyCovers(InodeId inode) {
   if (may_lag()) return true;
-  if (!promises_.any()) return false;
-  const PeekedPtr cached = cache_.Find(inode);
-  return cached != nullptr ? cached->stamp.IsValid() : !parts_.leases.IsRenewed();
+  const PeekedPtr cached = promises_.any() ? cache_.Find(inode) : nullptr;
+  return cached != nullptr && cached->stamp.IsValid();
 }
 
-void PeekedTree::Enter(InodeId directory) {
-  if (Covers(directory) || SystemClock().Now() < enters_from_.load()) return;
+// While no leader renews the leases, an inode that has left the cache may still be frozen.
+bool PeekedTree::Covers(InodeId inode) {
+  return SurelyCovers(inode) ||
+         (promises_.any() && !parts_.leases.IsRenewed() && !parts_.is_open_under_lease(inode));
+}
+
+bool PeekedTree::Enter(InodeId directory) {
+  if (SurelyCovers(directory) || SystemClock().Now() < enters_from_.load()) return false;
   has_entered_ = true;
   v1::PeekRequest request;
   request.set_inode(directory.value);
-  if (!Fetch(std::move(request), Deadline::After(kEnterTimeout))) {
-    enters_from_ = SystemClock().Now() + kEnterPause;
-  }
+  if (Fetch(std::move(request), Deadline::After(kEnterTimeout))) return true;
+  enters_from_ = SystemClock().Now() + kEnterPause;
+  return false;
 }
 
 bool PeekedTree::ForgetIfThawed(InodeId inode) {
@@ -107,6 +111,7 @@ Result<PeekedTree::Answer> PeekedTree::Fetch(v1::PeekRequest request, Deadline d
     if (!peeked) {
       if (!IsTransient(peeked.error().code()))
         return Fail(may_lag() ? peeked.error() : NotFrozen());
+      if (!SurelyCovers(InodeId(request.inode()))) return Fail(NotFrozen());
       if (backoff.Sleep(deadline)) continue;
       return Fail(ErrorCode::kDeadlineExceeded, "no metaserver has answered in time: {}",
                   peeked.error().message());

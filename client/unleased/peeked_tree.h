@@ -28,6 +28,7 @@ class PeekedTree {
     Session& session;
     MetadataCache& leases;
     ThreadPool& pool;
+    std::function<bool(InodeId)> is_open_under_lease;
   };
   struct Answer {
     PeekedPtr inode;
@@ -50,8 +51,10 @@ class PeekedTree {
   Status CheckClusterServes();
   // Returns whether calls about the inode are to be tried without a lease. It asks no server.
   bool Covers(InodeId inode);
-  // The leader has shown the directory as frozen. From now on it is covered, if that is so.
-  void Enter(InodeId directory);
+  // Works like Covers(), but does not guess.
+  bool SurelyCovers(InodeId inode);
+  // The leader has shown the directory as frozen. Returns whether this call has made it covered.
+  bool Enter(InodeId directory);
   // Returns true once for an inode that the kernel may have found by a name whose promise has
   // ended.
   bool ForgetIfThawed(InodeId inode);

@@ -134,7 +134,7 @@ Result<Duration> UnleasedNames::AgeOf(InodeId inode) {
   return SystemClock().Now() - found->stamp.as_of;
 }
 
-FileSystemSpace UnleasedNames::Space(InodeId inode) {
+std::optional<FileSystemSpace> UnleasedNames::Space(InodeId inode) {
   if (!tree_.IsLeaderAway()) {
     v1::StatFsRequest request;
     if (tree_.parts().session.allowances().any()) request.set_quotas_of(inode.value);

@@ -2,6 +2,7 @@
 // NeedsLease() holds.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,13 +29,14 @@ class UnleasedNames {
   Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name);
   Result<std::vector<std::string>> ListXattrs(const Identity& who, InodeId inode);
   Result<Duration> AgeOf(InodeId inode);
-  // `find` and `cp` call statfs(2), so without a leader this repeats the last answer.
-  FileSystemSpace Space(InodeId inode);
+  // `find` and `cp` call statfs(2), so without a leader this repeats the last answer, if there
+  // is one.
+  std::optional<FileSystemSpace> Space(InodeId inode);
 
  private:
   PeekedTree& tree_;
   absl::Mutex mu_;
-  FileSystemSpace last_space_ ABSL_GUARDED_BY(mu_);
+  std::optional<FileSystemSpace> last_space_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <mutex>
 
 #include "client/metadata/conversions.h"
 #include "client/read/hole_finder.h"
@@ -25,12 +26,26 @@ Status HasThawed() {
 
 // All handles of a file share this.
 struct UnleasedOpens::OpenInode {
-  explicit OpenInode(InodeId inode) : pages(std::make_shared<KernelPages>(inode)) {}
+  explicit OpenInode(const PeekedPtr& inode)
+      : pages(std::make_shared<KernelPages>(inode->id())),
+        version(inode->version()),
+        newest(inode) {}
+
+  void Learn(const PeekedPtr& inode) {
+    const absl::MutexLock lock(&mu);
+    if (inode->HasContents() && inode->version() >= newest->version()) newest = inode;
+  }
+  // As on a disk, a small file can be read after it was removed. Returns null for a large one.
+  PeekedPtr AfterRemoval() {
+    const absl::MutexLock lock(&mu);
+    return newest->entry.token().empty() ? newest : nullptr;
+  }
 
   const KernelPagesPtr pages;
-  std::atomic<uint64_t> version{0};  // The kernel's pages are not older than this.
+  std::atomic<uint64_t> version;  // The kernel's pages are not older than this.
   absl::Mutex mu;
   std::shared_ptr<UnleasedFile> file ABSL_GUARDED_BY(mu);
+  PeekedPtr newest ABSL_GUARDED_BY(mu);  // It has the contents.
 };
 
 class UnleasedOpens::Handle final : public OpenFile {
@@ -41,9 +56,8 @@ class UnleasedOpens::Handle final : public OpenFile {
         opened(std::move(peeked)) {}
   static Handle& Of(const OpenFilePtr& file) { return static_cast<Handle&>(*file); }
 
-  bool HasThawed() const {
-    return has_lease || (opened->stamp.promise != nullptr && !opened->stamp.IsValid());
-  }
+  bool HasThawed() const { return opened->stamp.promise != nullptr && !opened->stamp.IsValid(); }
+  bool NeedsLease() const { return has_lease || HasThawed(); }
 
   const Identity opener;
   const PeekedPtr opened;
@@ -51,7 +65,8 @@ class UnleasedOpens::Handle final : public OpenFile {
   SessionId held_under;               // It is 0 if the leader does not keep the file for it.
   ReadaheadPolicy readahead;
   std::atomic<bool> has_lease{false};
-  absl::Mutex mu;  // It is held while the lease is asked for.
+  std::once_flag pages_dropped;  // That is asked for once, after the thaw.
+  absl::Mutex mu;                // It is held while the lease is asked for.
   OpenFilePtr leased ABSL_GUARDED_BY(mu);
   bool is_released ABSL_GUARDED_BY(mu) = false;
 };
@@ -98,11 +113,11 @@ Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, Inode
   {
     const absl::MutexLock lock(&mu_);
     std::vector<HandlePtr>& all = handles_[inode];
-    handle->shared = all.empty() ? std::make_shared<OpenInode>(inode) : all.front()->shared;
-    if (all.empty()) handle->shared->version = found->version();
+    handle->shared = all.empty() ? std::make_shared<OpenInode>(found) : all.front()->shared;
     all.push_back(handle);
     ++count_;
   }
+  handle->shared->Learn(found);
   Entry entry = EntryOfPeeked(*found, Stamp());
   entry.keep_cache = found->has_current_pages;
   return MountedFileSystem::Opened{entry, handle};
@@ -137,17 +152,18 @@ void UnleasedOpens::NoteVersion(OpenInode& open, uint64_t version) {
 }
 
 Result<std::shared_ptr<UnleasedFile>> UnleasedOpens::FileOf(Handle& handle, bool is_cache_suspect) {
-  if (handle.HasThawed()) return Fail(HasThawed());
+  if (handle.NeedsLease()) return Fail(HasThawed());
   // The kernel has dropped older pages before it has let the program read.
   handle.opened->has_current_pages = true;
   OpenInode& open = *handle.shared;
   Result<PeekedPtr> found = FindContents(handle.opener, handle.inode, is_cache_suspect);
-  // As on a disk, a small file that was removed can be read to its end.
-  const bool is_gone = !found && found.error().code() == ErrorCode::kStaleHandle;
-  if (is_gone && handle.opened->entry.token().empty()) found = handle.opened;
+  if (!found && found.error().code() == ErrorCode::kStaleHandle) {
+    if (PeekedPtr last = open.AfterRemoval()) found = std::move(last);
+  }
   RETURN_IF_ERROR(found);
+  open.Learn(*found);
   const PeekedInode& inode = **found;
-  if (!is_gone) NoteVersion(open, inode.version());
+  NoteVersion(open, inode.version());
   const SessionId session = parts_.tree.parts().session.Current();
   const absl::MutexLock lock(&open.mu);
   if (open.file == nullptr || is_cache_suspect || open.file->version() != inode.version() ||
@@ -182,7 +198,7 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
       if (NeedsLease(mapped)) return Fail(mapped);
     }
     Result<std::vector<Payload>> bytes = version->reader().Read(handle.readahead, offset, length);
-    if (handle.HasThawed()) return Fail(HasThawed());
+    if (handle.NeedsLease()) return Fail(HasThawed());
     if (bytes) return bytes;
     // A missing chunk, or a lost session, may only mean that the entry is outdated.
     const ErrorCode code = bytes.error().code();
@@ -215,8 +231,18 @@ void UnleasedOpens::BeforeShowing(InodeId inode) {
   const std::vector<HandlePtr> handles = HandlesOf(inode);
   const PeekedPtr shown = handles.empty() ? nullptr : parts_.tree.cache().Find(inode);
   if (shown == nullptr) return;
+  handles.front()->shared->Learn(shown);
   NoteVersion(*handles.front()->shared, shown->version());
   parts_.kernel.BeforeGetAttributes(*handles.front()->shared->pages);
+}
+
+Result<Entry> UnleasedOpens::AttributesAfterRemoval(InodeId inode) {
+  const std::vector<HandlePtr> handles = HandlesOf(inode);
+  const PeekedPtr last = handles.empty() ? nullptr : handles.front()->shared->AfterRemoval();
+  if (last == nullptr) return Fail(ErrorCode::kStaleHandle, "inode {} is gone", inode);
+  Entry entry = EntryOfPeeked(*last, Stamp());
+  entry.attributes.st_nlink = 0;
+  return entry;
 }
 
 // ---- Getting a lease ----
@@ -245,30 +271,46 @@ OpenFilePtr UnleasedOpens::LeasedIfAny(const OpenFilePtr& file) {
   return handle.leased == nullptr ? file : handle.leased;
 }
 
+void UnleasedOpens::DropPagesIfThawed(Handle& handle) {
+  if (!handle.HasThawed()) return;
+  std::call_once(handle.pages_dropped,
+                 [&] { parts_.kernel.OnPagesWithoutLease(handle.shared->pages); });
+}
+
+// If the file is gone, or may no longer be opened, its reads fail by themselves.
 Status UnleasedOpens::LeaseIfThawed(InodeId inode, Duration timeout) {
   for (const HandlePtr& handle : HandlesOf(inode)) {
-    if (handle->has_lease || !handle->HasThawed()) continue;
+    if (!handle->HasThawed()) continue;
+    DropPagesIfThawed(*handle);
     const Result<OpenFilePtr> leased = Lease(*handle, timeout);
-    if (leased) continue;
-    if (IsTransient(leased.error().code())) return leased.error();
-    // The file is gone, or may no longer be opened. Its reads fail, and so must those of its pages.
-    parts_.kernel.OnPagesWithoutLease(handle->shared->pages);
+    if (!leased && IsTransient(leased.error().code())) return leased.error();
     parts_.kernel.BeforeGetAttributes(*handle->shared->pages);
   }
   return OkStatus();
 }
 
+// The pages go first, because a mount that is cut off gets no lease.
 void UnleasedOpens::LeaseAllThawed() {
   std::vector<InodeId> inodes;
   {
     const absl::MutexLock lock(&mu_);
     for (const auto& [inode, handles] : handles_) inodes.push_back(inode);
   }
+  for (const InodeId inode : inodes) {
+    for (const HandlePtr& handle : HandlesOf(inode)) DropPagesIfThawed(*handle);
+  }
   const auto fails = [this](InodeId inode) {
     return !LeaseIfThawed(inode, kBackgroundLeaseTimeout).ok();
   };
-  if (std::ranges::none_of(inodes, fails)) return;
-  parts_.tree.parts().pool.RunAfter(kBackgroundLeaseTimeout, [this] { LeaseAllThawed(); });
+  // Only one thread at a time waits for the leader, so that the other can renew the promises.
+  const bool is_alone = !is_leasing_.exchange(true);
+  const bool is_done = is_alone && std::ranges::none_of(inodes, fails);
+  if (is_alone) is_leasing_ = false;
+  if (is_done || is_retry_due_.exchange(true)) return;
+  parts_.tree.parts().pool.RunAfter(kBackgroundLeaseTimeout, [this] {
+    is_retry_due_ = false;
+    LeaseAllThawed();
+  });
 }
 
 }  // namespace cairn::client

@@ -48,6 +48,8 @@ class UnleasedOpens {
   // The kernel asks for attributes before it uses its pages. In a mount that lags, this then drops
   // those of another version.
   void BeforeShowing(InodeId inode);
+  // Such a mount still has a small file that was removed while it was open.
+  Result<Entry> AttributesAfterRemoval(InodeId inode);
   // In any other mount, this gives an open file whose tree has thawed its lease first.
   Status LeaseIfThawed(InodeId inode, Duration timeout);
   // Does that for all files, because no call may come for one that is only mapped.
@@ -62,11 +64,14 @@ class UnleasedOpens {
   Result<std::shared_ptr<UnleasedFile>> FileOf(Handle& handle, bool is_cache_suspect);
   Status RefreshMap(const UnleasedFile& file, Deadline deadline);
   Result<OpenFilePtr> Lease(Handle& handle, Duration timeout);
+  void DropPagesIfThawed(Handle& handle);
   void NoteVersion(OpenInode& open, uint64_t version);
   std::vector<HandlePtr> HandlesOf(InodeId inode);
 
   const Parts parts_;
   std::atomic<size_t> count_{0};  // So many handles there are.
+  std::atomic<bool> is_leasing_{false};
+  std::atomic<bool> is_retry_due_{false};
   absl::Mutex mu_;
   absl::flat_hash_map<InodeId, std::vector<HandlePtr>> handles_ ABSL_GUARDED_BY(mu_);
 };

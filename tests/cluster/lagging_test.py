@@ -67,6 +67,11 @@ def it_only_reads_follows_within_its_bound_and_holds_up_no_writer():
                 os.utime(c.mount / "set/part/1", ns=(times.st_atime_ns, times.st_mtime_ns))
                 wait_until(lambda: os.pread(file.fileno(), 3, 0) == b"new", 10, "the overwrite")
 
+            with open(shown / "part/2", "rb", buffering=0) as small:
+                (c.mount / "set/part/2").unlink()
+                wait_until(lambda: os.fstat(small.fileno()).st_nlink == 0, 10, "the removal")
+                assert small.read() == contents["part/2"]
+
             # The name may still stand for the old file, whose bytes are gone.
             for _ in range(5):
                 old, new = (shown / "part/3").read_bytes(), os.urandom(LARGE)

@@ -22,10 +22,7 @@ TEST(DescriptorCallsTest, PartsAreJoinedAndNoSizeIsTrusted) {
   oversized.size = oversized.bytes.size() + 1;
   EXPECT_EQ(calls.AddPart(oversized).error().code(), ErrorCode::kTooLarge);
 
-  const MountCall endless = PartOfCall(std::string(16'000, 'x'), 1);
-  int parts = 0;
-  while (calls.AddPart(endless).has_value()) ++parts;
-  EXPECT_EQ(parts, kLongestCallBytes / 16'000);
+  EXPECT_EQ(calls.AddPart(PartOfCall("given up", 20'000)).value(), std::nullopt);
   EXPECT_EQ(calls.AddPart(PartOfCall("next", 0)).value(), "next");
 }
 
