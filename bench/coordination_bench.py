@@ -2,7 +2,7 @@
 """Swaps and jobs a second, beside three members of etcd on the same disk. It needs Debian's
 python3-grpcio, python3-protobuf, python3-etcd3 and etcd-server.
 
-  bench/coordination_bench.py [--rounds 5] [--seconds 2] [--jobs 2400] [--backlog 1000000]
+  bench/coordination_bench.py [--rounds 5] [--seconds 2] [--jobs 2000] [--backlog 1000000]
 
 The rounds alternate between the two. Each client is a Python process with a gRPC connection to the
 leader, which for Cairn has TLS and for etcd has none. Each client swaps a file or key of its own.
@@ -270,7 +270,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="of a round of swaps")
-    parser.add_argument("--jobs", type=int, default=2400, help="of a round of jobs")
+    parser.add_argument("--jobs", type=int, default=2000, help="of a round of jobs")
     parser.add_argument("--backlog", type=int, default=1_000_000)
     words = parser.parse_args()
     context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.

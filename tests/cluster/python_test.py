@@ -117,6 +117,18 @@ def a_lock_excludes_and_its_loss_is_told():
     raised(cairn.LockLost, second.__exit__, None)
 
 
+def an_evicted_holder_changes_nothing_more():
+    c, (here, _) = shared_cluster(), places("evicted")
+    lock = cairn.Lock(here / "lock").__enter__()
+    session, = (each for each in c.status()["sessions"] if each["mount_point"] == str(c.mount))
+    c.cairn("session", "evict", session["session"])
+    raised(cairn.LockLost, lock.check)
+    raised((OSError, cairn.OutcomeUnknown), cairn.put, here / "late", "")
+    raised(OSError, (here / "late").write_text, "")
+    raised(cairn.LockLost, lock.__exit__, None)
+    cairn.put(here / "late", "", if_absent=True)
+
+
 def registered_files_and_those_with_a_time_to_live_go():
     here, there = places("lives")
     cairn.put(here / "brief", "", ttl=1)
@@ -145,7 +157,7 @@ def jobs_come_in_order_and_again_until_they_are_dead():
             assert job.name == "named"
         assert worker.take().attempts == 2
     wait_until(lambda: (here / "jobs/.dead" / names[1]).exists(), 10, "the dead letter")
-    assert queue.take(wait=0.01) is None
+    assert queue.take(wait=0) is None
 
 
 def a_worker_that_has_timed_out_leaves_no_result():
@@ -165,14 +177,14 @@ def a_worker_that_has_timed_out_leaves_no_result():
 def idle_workers_cause_no_log_entry_and_hear_ctrl_c():
     c, (here, _) = shared_cluster(), places("idle")
     with cairn.Queue.create(here) as queue, contextlib.ExitStack() as stack:
-        program = "import cairn, sys; q = cairn.Queue(sys.argv[1]); q.take(0.01); print(); q.take()"
+        program = "import cairn, sys; q = cairn.Queue(sys.argv[1]); q.take(0); print(); q.take()"
 
         def is_quiet_with_new_worker():
             before = members(c)[0]["applied_index"]
             workers.append(stack.enter_context(
                 running_python("-uc", program, queue.path, stderr=subprocess.PIPE)))
             assert workers[-1].stdout.readline() == "\n"
-            assert queue.take(wait=0.5) is None
+            assert queue.take(wait=0.2) is None
             return members(c)[0]["applied_index"] == before
 
         # What was done before may still cause entries.
@@ -269,4 +281,5 @@ if __name__ == "__main__":
              the_pipeline_goes_on_where_it_was_killed,
              the_farm_has_a_result_or_a_dead_letter_for_each_job,
              the_service_has_a_new_leader_when_the_first_dies,
-             the_swap_over_grpc_of_the_manual_works)
+             the_swap_over_grpc_of_the_manual_works,
+             an_evicted_holder_changes_nothing_more)
