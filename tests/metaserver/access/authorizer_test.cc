@@ -128,7 +128,7 @@ TEST_F(ExportTest, EveryChangeIsRefusedOnAReadOnlyExportAndEveryInodeOutsideIt) 
     }
     const bool only_holds = method == v1::METADATA_OPEN || call->name().ends_with("Lock") ||
                             method == v1::METADATA_COMMIT_CHANGES;
-    const bool changes = field("id") && !only_holds;
+    const bool changes = (field("id") && !only_holds) || method == v1::METADATA_TAKE_ALLOWANCES;
     if (!changes && !names_inode) continue;
     EXPECT_EQ(CodeOf(Ask<v1::CloseResponse>(method, *request)),
               changes ? Code::kReadOnly : Code::kAccessDenied)

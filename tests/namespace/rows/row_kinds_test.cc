@@ -40,7 +40,16 @@ std::vector<std::string> KeysOfNoInode() {
           schema::TreeSumsKey(kRootInode, kOwner),
           schema::OwnerSumsKey(schema::GroupOwner(1)),
           schema::NameKey(kOwner, kRootInode, "name"),
-          schema::FeedKey(1)};
+          schema::FeedKey(1),
+          schema::QuotaKey(QuotaId::OfUser(1)),
+          schema::AllowanceKey(session, QuotaId::OfUser(1)),
+          schema::HeldKey(QuotaId::OfUser(1)),
+          schema::LifeKey(kOwner),
+          schema::TimerKey(1, 1, kOwner),
+          schema::QueueKey(kOwner),
+          schema::JobKey(kOwner),
+          schema::ReadyJobKey(kOwner, 1),
+          schema::FreezeKey(kOwner)};
 }
 
 TEST(RowKindsTest, TheTableAndTheKeysAgree) {
