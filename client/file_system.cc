@@ -39,6 +39,10 @@ constexpr Duration kReportOpenTimeout = std::chrono::seconds(1);  // Then the re
 constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
 constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
 
+bool Lags(const MountOptions& options) {
+  return options.buffers.consistency.level != Consistency::kStrong;
+}
+
 std::string HostName() {
   char name[256] = {};
   return gethostname(name, sizeof(name) - 1) == 0 ? name : "unknown";
@@ -71,7 +75,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.client_id = options.client_id;
   session.host = HostName();
   session.mount_point = options.mount_point;
-  session.takes_leases = options.consistency == Consistency::kStrong;
+  session.takes_leases = !Lags(options);
   // Such a mount has no Listen, by which a leader would hear it and it would find the next leader.
   if (!session.takes_leases) session.renew_interval = std::chrono::seconds(3);
   return session;
@@ -387,8 +391,7 @@ class Mount final : public MountedFileSystem {
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
   PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_,
                       [this](InodeId inode) { return files_.Find(inode) != nullptr; }},
-                     options_.consistency == Consistency::kStrong ? limits_.metadata_bytes / 2
-                                                                  : limits_.metadata_bytes,
+                     Lags(options_) ? limits_.metadata_bytes : limits_.metadata_bytes / 2,
                      [this] { unleased_opens_.LeaseAllThawed(); }};
   UnleasedNames unleased_names_{peeked_};
   UnleasedOpens unleased_opens_{
@@ -660,7 +663,7 @@ Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions
     return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
   }
   if (options.client_id.empty()) options.client_id = RandomHex(16);
-  if (options.consistency != Consistency::kStrong) options.read_only = true;
+  if (client::Lags(options)) options.read_only = true;
   BufferLimits& buffers = options.buffers;
   const client::CacheLimits limits = client::DivideCacheMemory(
       buffers.metadata_cache_bytes.value_or(client::DefaultCacheMemory(HostMemoryBytes())));

@@ -53,6 +53,13 @@ struct TransportOptions {
   std::optional<size_t> io_threads;
 };
 
+// How old the contents of a mount's caches may be. With a weaker level the mount only reads.
+struct Consistency {
+  enum Level { kStrong, kBounded, kEventual };
+  Level level = kStrong;
+  Duration bound{};  // A kBounded mount shows nothing older.
+};
+
 struct BufferLimits {
   uint64_t write_behind_file_bytes = 64u << 20;
   uint64_t write_behind_bytes = 256u << 20;
@@ -76,10 +83,8 @@ struct BufferLimits {
   // This bounds all that the mount keeps for each file that is not open: attributes, names, tokens
   // and the versions of the kernel's pages. If unset, it follows the host's memory.
   std::optional<uint64_t> metadata_cache_bytes;
+  Consistency consistency;
 };
-
-// A mount with either of the weaker levels only reads, and may lag (docs/consistency.md).
-enum class Consistency { kStrong, kBounded, kEventual };
 
 struct MountOptions {
   std::vector<Address> metaservers;
@@ -90,8 +95,6 @@ struct MountOptions {
   Duration timeout = timing::kMountTimeout;
   bool sync_close = false;  // If set, close(2) waits for the servers.
   bool read_only = false;
-  Consistency consistency = Consistency::kStrong;
-  Duration bound{};  // A kBounded mount shows nothing older.
   AccessTimeRule access_times = AccessTimeRule::kRelative;
   BufferLimits buffers;
   // The mount renews the tokens of all open files at this interval. A token is valid for an hour,

@@ -100,15 +100,15 @@ Status SetSync(MountArguments& arguments, std::string_view value) {
   return OkStatus();
 }
 
-Status SetConsistency(MountOptions& mount, std::string_view value) {
+Status SetConsistency(Consistency& consistency, std::string_view value) {
   constexpr std::string_view kBounded = "bounded:";
   const std::optional<Duration> bound =
       value.starts_with(kBounded) ? ParseDuration(value.substr(kBounded.size())) : std::nullopt;
   if (bound && *bound >= std::chrono::seconds(1) && *bound <= std::chrono::hours(1)) {
-    mount.consistency = Consistency::kBounded;
-    mount.bound = *bound;
+    consistency.level = Consistency::kBounded;
+    consistency.bound = *bound;
   } else if (value == "strong" || value == "eventual") {
-    mount.consistency = value == "strong" ? Consistency::kStrong : Consistency::kEventual;
+    consistency.level = value == "strong" ? Consistency::kStrong : Consistency::kEventual;
   } else {
     return Status::Error(ErrorCode::kInvalidArgument,
                          "consistency={} is not strong, eventual, or bounded with a time from 1s "
@@ -197,7 +197,7 @@ Status ApplySetting(MountArguments& arguments, std::string_view name, std::strin
   if (name == "io_threads") return SetIoThreads(arguments, value);
   if (name == "rack") return SetIdentifier(arguments.mount.transport.rack, name, value);
   if (name == "metrics") return SetMetrics(arguments, value);
-  if (name == "consistency") return SetConsistency(arguments.mount, value);
+  if (name == "consistency") return SetConsistency(buffers.consistency, value);
   if (name == "sync") return SetSync(arguments, value);
   if (name == "anonuid") return SetAnonymous(arguments.squash.uid, name, value);
   if (name == "anongid") return SetAnonymous(arguments.squash.gid, name, value);
@@ -305,7 +305,9 @@ Result<MountArguments> ParseMountArguments(std::string_view source, std::string_
     if (!sloppy) RETURN_IF_ERROR(applied);
   }
   // mount(8) adds "rw" by itself, so that word is no contradiction.
-  if (arguments.mount.consistency != Consistency::kStrong) ApplyToKernel(arguments.kernel, "ro");
+  if (arguments.mount.buffers.consistency.level != Consistency::kStrong) {
+    ApplyToKernel(arguments.kernel, "ro");
+  }
   if (HasWord(arguments.kernel, "ro")) arguments.mount.access_times = AccessTimeRule::kNever;
   if (HasWord(arguments.kernel, "sync") || HasWord(arguments.kernel, "dirsync")) {
     arguments.mount.buffers.queue_changes = false;

@@ -76,9 +76,10 @@ Result<PeekedPtr> PeekedTree::Find(InodeId inode) {
 // Half of a bound is for the metaserver, and the rest for the caches of the mount and the kernel.
 Result<Peeked> PeekedTree::AskOnce(v1::PeekRequest& request, Deadline deadline) {
   if (!may_lag()) return channel_.AskAny(request, deadline);
-  const bool is_bounded = parts_.options.consistency == Consistency::kBounded;
+  const bool is_bounded = parts_.options.buffers.consistency.level == Consistency::kBounded;
   if (is_bounded || SystemClock().Now() >= takes_old_answers_until_.load()) {
-    request.set_max_age_ms(MillisecondsOf(is_bounded ? parts_.options.bound / 2 : kEventualAge));
+    request.set_max_age_ms(
+        MillisecondsOf(is_bounded ? parts_.options.buffers.consistency.bound / 2 : kEventualAge));
     request.set_min_index(newest_index_);
     Result<Peeked> recent = channel_.AskAny(request, deadline);
     if (is_bounded || recent || !IsTransient(recent.error().code())) return recent;
@@ -97,8 +98,8 @@ Stamp PeekedTree::StampOf(const Peeked& peeked) {
   stamp.quiet_since = peeked.answered + -Duration(quiet);
   if (!may_lag()) {
     stamp.promise = promises_.Find(response.trees());
-  } else if (parts_.options.consistency == Consistency::kBounded) {
-    stamp.until = stamp.as_of + parts_.options.bound;
+  } else if (parts_.options.buffers.consistency.level == Consistency::kBounded) {
+    stamp.until = stamp.as_of + parts_.options.buffers.consistency.bound;
   } else {
     stamp.until = peeked.answered + kEventualLife;
   }

@@ -44,7 +44,7 @@ class PeekedTree {
         promises_(parts.leader, parts.pool, std::move(on_thaw)) {}
 
   const Parts& parts() const { return parts_; }
-  bool may_lag() const { return parts_.options.consistency != Consistency::kStrong; }
+  bool may_lag() const { return parts_.options.buffers.consistency.level != Consistency::kStrong; }
   PeekCache& cache() { return cache_; }
 
   // Fails if the mount may lag, and the cluster's version does not allow that.

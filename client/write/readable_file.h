@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "client/chunks/chunk_file.h"
+#include "client/chunks/chunk_client.h"
 #include "client/write/file_contents.h"
 
 namespace cairn::client {

@@ -149,7 +149,8 @@ def no_answer_is_older_than_the_bound_under_partitions():
         run(CAIRN, "sync", c.mount)
         places = [stack.enter_context(lagging(c, f"reader{number}", f"bounded:{BOUND}s"))
                   for number in range(3)]
-        with concurrent.futures.ProcessPoolExecutor(4, multiprocessing.get_context("spawn")) as pool:
+        context = multiprocessing.get_context("spawn")
+        with concurrent.futures.ProcessPoolExecutor(4, context) as pool:
             writer = pool.submit(count_up, c.mount, seconds)
             readers = [pool.submit(look, place, seconds) for place in places]
             cuts, end = 0, time.monotonic() + seconds

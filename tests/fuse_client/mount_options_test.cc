@@ -15,11 +15,11 @@ using ::testing::HasSubstr;
 TEST(MountOptionsTest, AMountThatMayLagOnlyReads) {
   const auto bounded = ParseMountArguments("m", "consistency=bounded:2m,rw");
   ASSERT_TRUE(bounded.has_value());
-  EXPECT_EQ(bounded->mount.bound, std::chrono::minutes(2));
+  EXPECT_EQ(bounded->mount.buffers.consistency.bound, std::chrono::minutes(2));
   EXPECT_THAT(bounded->kernel, ElementsAre("ro"));
   EXPECT_THAT(ParseMountArguments("m", "consistency=eventual,consistency=strong")->kernel,
               ElementsAre());
-  for (const std::string level : {"", "weak", "bounded", "bounded:", "bounded:5ms", "bounded:61m"}) {
+  for (const std::string level : {"", "bounded", "bounded:", "bounded:5ms", "bounded:61m"}) {
     EXPECT_FALSE(ParseMountArguments("m", "consistency=" + level).has_value()) << level;
   }
 }
