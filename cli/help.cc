@@ -26,8 +26,7 @@ std::vector<VerbGroup> VerbGroups() {
           {"See how it is", {"status", "health", "events", "top", "df"}},
           {"Files and their copies",
            {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
-          {"Work together",
-           {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
+          {"Work together", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Check and repair", {"repair", "scrub", "fsck"}},
           {"Look into a problem", {"log", "bench", "debug"}}};

@@ -97,9 +97,8 @@ class Mount final : public MountedFileSystem {
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                 const AttributeChanges& change) override {
     if (change.handle == nullptr) return metadata_operations_.SetAttributesOf(who, inode, change);
-    return RunLeased(change.handle, [&](FileHandle& handle) {
-      return SetAttributesThrough(who, handle, change);
-    });
+    return RunLeased(change.handle,
+                     [&](FileHandle& handle) { return SetAttributesThrough(who, handle, change); });
   }
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask) override {
     return Either(

@@ -146,10 +146,10 @@ Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline, const S
     *request.mutable_after() = resumes ? paging_->after : v1::MapCursor();
   }
   while (true) {
-    ASSIGN_OR_RETURN(const v1::ClusterMap page,
-                     source ? source(request)
-                            : metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request,
-                                                               deadline));
+    ASSIGN_OR_RETURN(
+        const v1::ClusterMap page,
+        source ? source(request)
+               : metadata_->Query<v1::ClusterMap>(v1::METADATA_FETCH_MAP, request, deadline));
     Apply(page);
     if (!page.has_next()) return !resumes;
     if (deadline.Passed()) {

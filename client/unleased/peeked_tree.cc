@@ -30,7 +30,7 @@ Status NotFrozen() {
 
 Status PeekedTree::CheckClusterServes() {
   if (!may_lag()) return OkStatus();
-  const Status confirmed = internal::StatusOf(parts_.leader.Fetch<v1::ConfirmResponse>(
+  Status confirmed = internal::StatusOf(parts_.leader.Fetch<v1::ConfirmResponse>(
       v1::METADATA_CONFIRM, v1::ConfirmRequest(), Deadline::After(parts_.options.timeout)));
   if (confirmed.ok() || IsTransient(confirmed.code())) return confirmed;
   return Status::Error(confirmed.code(), "a mount that lags needs cluster version 3: {}",

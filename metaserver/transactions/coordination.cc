@@ -9,7 +9,7 @@ namespace {
 // A new leader serves a moment after it was told.
 constexpr Duration kTimeToServe = std::chrono::milliseconds(100);
 // A follower looks this often whether it has missed that.
-constexpr Duration kLongestRest = std::chrono::seconds(10);
+constexpr Duration kLongestTimerRest = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -26,7 +26,7 @@ Coordination::Coordination(const Transactor::Parts& parts)
 
 void Coordination::Start() {
   thread_.Start("coordination", kTimeToServe,
-                [this] { thread_.SetPeriod(std::min(RunOnce(), kLongestRest)); });
+                [this] { thread_.SetPeriod(std::min(RunOnce(), kLongestTimerRest)); });
 }
 
 void Coordination::Stop() {
