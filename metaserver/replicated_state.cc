@@ -147,6 +147,8 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   v1::Command command_;             // confined to the applying thread; kept for its memory
   bool admission_touched_ = false;  // likewise: by the batch that is being applied
   std::atomic<bool> born_{false};
+  // The map tells a new version before views do, and its readers then propose what needs it.
+  std::atomic<uint32_t> cluster_version_{kFirstClusterVersion};
   NowAndThen hand_overs_;  // because of rows that cannot be read
   StateMarks marks_;
   mutable absl::Mutex mu_;
@@ -166,7 +168,7 @@ v1::Time AppliedState::Now() {
 }
 
 void AppliedState::Propose(v1::Command command, std::function<void(Result<v1::Outcome>)> done) {
-  if (RequiredVersion(command) > kFirstClusterVersion) {  // an older member must never see it
+  if (RequiredVersion(command) > cluster_version_) {  // an older member must never see it
     Status allowed = CheckRequiredVersion(command, *View());
     if (!allowed.ok()) return done(Fail(std::move(allowed)));
   }
@@ -212,6 +214,7 @@ Status AppliedState::Adopt(std::shared_ptr<KvStore> store) {
     ASSIGN_OR_RETURN(point.membership, raft::DecodeMembership(state.metaservers()));
   }
   born_ = !state.cluster_id().empty();
+  cluster_version_ = ClusterVersionFrom(state.cluster_version());
   absl::MutexLock lock(&mu_);
   if (store_ != nullptr) store_->Discard();
   store_ = std::move(store);
@@ -264,6 +267,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
   txn->SetEntry(last.term, last.index);
   const bool map_changed = txn->state().map_version() != map_version;
   born_ = !txn->state().cluster_id().empty();
+  cluster_version_ = ClusterVersionFrom(txn->state().cluster_version());
   const Result<RowChanges> changes = txn->Finish();
   StopIfBroken(changes ? OkStatus() : changes.error());
   AwaitRoom();

@@ -32,7 +32,6 @@ struct SessionOptions {
   std::string client_id;
   std::string host;
   std::string mount_point;
-  bool takes_leases = true;
   Duration renew_interval = timing::kSessionLife / 3;
   NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
@@ -40,6 +39,7 @@ struct SessionOptions {
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
   std::function<bool()> keeps_writes = nullptr;  // Every renewal reports it. It may be null.
   const Clock* silence_clock = nullptr;          // Null means the system's clock.
+  bool takes_leases = true;
 };
 
 // A session that the metaserver no longer knows is lost permanently. Its handles return kIoError,

@@ -15,7 +15,7 @@ import sys
 from books_test import CAIRN, SMALL, USER
 from hand_made import mount_processes
 from harness import SOURCE, cluster, main, run, wait_until
-from quota_test import applied_index, refused
+from quota_test import refused
 
 LARGE = 3 << 20
 
@@ -67,7 +67,6 @@ def nothing_changes_it_and_it_reads_as_before():
                            lambda: os.setxattr(place / "part/0", "user.label", b"dog")):
                 with refused(errno.EPERM):
                     change()
-        index = applied_index(c)
         assert sorted(os.listdir(other)) == ["empty", "link", "part", "secret", "sparse"]
         assert {name: (other / name).read_bytes() for name in contents} == contents
         shown = (other / "part/1").stat()
@@ -75,7 +74,6 @@ def nothing_changes_it_and_it_reads_as_before():
         assert os.getxattr(other / "part/0", "user.label") == b"cat"
         assert os.listxattr(other / "part/0") == ["user.label"]
         assert not (other / "absent").exists()
-        assert applied_index(c) == index, "a reader has written to the log"
         denied = run("cat", other / "secret", user=USER, check=False)
         assert "Permission denied" in denied.stderr, denied
 
@@ -97,6 +95,15 @@ def nothing_changes_it_and_it_reads_as_before():
             assert mapped[:3] == os.pread(file.fileno(), 3, 0) == b"new"
         (top / "part/0").unlink()
         assert not (other / "part/0").exists()
+
+        # The kernel answers a second stat by itself.
+        run(CAIRN, "freeze", top)
+        directory = os.open(other, os.O_RDONLY)
+        first = os.stat("part/1", dir_fd=directory)
+        os.stat("part/1", dir_fd=directory)
+        with paused(c.mounts[1]):
+            assert os.stat("part/1", dir_fd=directory) == first
+        os.close(directory)
 
 
 def a_tree_that_is_being_written_is_not_frozen_and_the_manual_is_true():

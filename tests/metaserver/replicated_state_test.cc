@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "metaserver/operations/required_version.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/state_hash.h"
@@ -232,6 +233,27 @@ TEST_F(ReplicatedStateTest, ObserversHearOfWhatIsAppliedAndOfTheMap) {
   state->ProposeAndWait(reserve).value();
   EXPECT_EQ(applied, 22);
   EXPECT_EQ(map_changes, 1);
+}
+
+TEST_F(ReplicatedStateTest, AVersionThatTheMapTellsMayBeUsedAtOnce) {
+  auto state = OpenOn(MakeMemoryStore());
+  v1::Command join;
+  join.mutable_join_server()->mutable_place();
+  std::optional<ErrorCode> answer;
+  state->OnMapChanged([&](const RowChanges*) {
+    if (answer) return;
+    answer = ErrorCode::kOk;
+    state->Propose(join, [&](const Result<v1::Outcome>& outcome) {
+      if (!outcome) answer = outcome.error().code();
+    });
+  });
+  v1::Command found = Found();
+  found.mutable_found_cluster()->set_cluster_version(RequiredVersion(join));
+  entries_.push_back({Term(1), LogIndex(1), found.SerializeAsString()});
+  log_->Hold();
+  machine_->Apply(entries_);
+  log_->Release();
+  EXPECT_EQ(answer, ErrorCode::kOk);
 }
 
 TEST_F(ReplicatedStateTest, AfterStopNothingIsProposed) {
