@@ -13,6 +13,8 @@ namespace {
 constexpr uint32_t kLongestFreezeNoticeSeconds = 3600;
 constexpr uint32_t kThawMarginSeconds = 5;
 constexpr Duration kThawPollInterval = std::chrono::milliseconds(250);
+constexpr Duration kWaitForCloses = std::chrono::seconds(2);
+constexpr Duration kClosesPollInterval = std::chrono::milliseconds(50);
 
 struct FreezeOptions {
   std::string path;
@@ -41,6 +43,17 @@ ExitCode PrintFrozenState(const FreezeOptions& options, const v1::StepResult& to
   return ExitCode::kOk;
 }
 
+// A mount reports a close in a batch, after close(2) has returned. Until then the file counts as
+// being written, although its writer may be the command just before this one.
+Result<v1::StepResult> FreezeAfterCloses(TransactionCaller& caller, const v1::Step& freeze) {
+  const Deadline deadline = Deadline::After(kWaitForCloses);
+  while (true) {
+    Result<v1::StepResult> top = caller.Run(freeze);
+    if (top || top.error().code() != ErrorCode::kTextBusy || deadline.Passed()) return top;
+    std::this_thread::sleep_for(kClosesPollInterval);
+  }
+}
+
 Result<ExitCode> RunFreezeVerb(const FreezeOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(options.notice));
   if (seconds > kLongestFreezeNoticeSeconds) {
@@ -50,7 +63,7 @@ Result<ExitCode> RunFreezeVerb(const FreezeOptions& options, const Console& cons
   RETURN_IF_ERROR(caller.Sync());
   v1::Step freeze = StepAt(v1::Step::FREEZE, "");
   freeze.set_seconds(seconds);
-  ASSIGN_OR_RETURN(const v1::StepResult top, caller.Run(freeze));
+  ASSIGN_OR_RETURN(const v1::StepResult top, FreezeAfterCloses(caller, freeze));
   return PrintFrozenState(options, top, console);
 }
 

@@ -115,8 +115,12 @@ def a_tree_that_is_being_written_is_not_frozen_and_the_manual_is_true():
             answer = run(CAIRN, "freeze", top, check=False)
             assert answer.returncode != 0 and "growing" in answer.stderr, answer
             file.write(b"more")
-        run(CAIRN, "sync", c.mounts[1])
         assert is_writable(top)
+        for number in range(20):
+            finished = c.mount / f"finished{number}"
+            finished.mkdir()
+            (c.mounts[number % 2] / finished.name / "result").write_bytes(bytes(LARGE))
+            run(CAIRN, "freeze", finished)
         manual = (SOURCE / "docs/operations/frozen.md").read_text()
         for block in re.findall(r"```sh\n(.*?)```", manual, re.S):
             script = block.replace("/mnt/cairn", str(c.mount)).replace("10m", "1s")
