@@ -42,7 +42,7 @@ Status PutXattr(std::string_view name, std::string_view value, v1::InodeRecord& 
   v1::XattrRecord row;
   row.set_name(name.data(), name.size());
   row.set_value(value.data(), value.size());
-  txn.Put(schema::XattrKey(id, name), row);
+  txn.ChangeXattr(schema::XattrKey(id, name), &row);
   if (!replaces) attributes.set_xattrs(attributes.xattrs() + 1);
   return OkStatus();
 }
@@ -53,7 +53,7 @@ Result<bool> RemoveXattr(std::string_view name, v1::InodeRecord& inode, Metadata
   std::string key = schema::XattrKey(InodeId(attributes.inode()), name);
   ASSIGN_OR_RETURN(const auto row, txn.Get(key));
   if (!row) return false;
-  txn.Erase(std::move(key));
+  txn.ChangeXattr(std::move(key), nullptr);
   attributes.set_xattrs(attributes.xattrs() - 1);
   return true;
 }

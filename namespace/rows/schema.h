@@ -37,6 +37,8 @@
 //   J <inode:8>                        JobRecord
 //   j <directory:8> <position:8>       inode (8 bytes) of a job that is ready
 //   Z <directory:8>                    FreezeRecord
+//
+// The keys of layers and of snapshots are made in metaserver/layers and metaserver/snapshots.
 #pragma once
 
 #include <cstdint>

@@ -70,9 +70,14 @@ void MetadataTransaction::PutNumber(std::string key, uint64_t value) {
 }
 
 // The operation has read the same row without an error, and one of the store is remembered.
-std::optional<InodeSummary> MetadataTransaction::SummaryOfStored(InodeId inode) const {
-  const auto stored = LoadRow<v1::InodeRecord>(*this, schema::InodeKey(inode));
-  return stored && *stored ? std::optional(SummaryOf(**stored)) : std::nullopt;
+std::optional<InodeSummary> MetadataTransaction::BeginInodeChange(InodeId inode,
+                                                                  v1::InodeRecord* next) {
+  const auto loaded = LoadRow<v1::InodeRecord>(*this, schema::InodeKey(inode));
+  if (!loaded) return std::nullopt;
+  const std::optional<v1::InodeRecord>& stored = *loaded;
+  if (!stored) return std::nullopt;
+  if (row_observer_ != nullptr) row_observer_->BeforeInodeChanges(&*stored, next, former_xattrs_);
+  return SummaryOf(*stored);
 }
 
 void MetadataTransaction::PutInode(v1::InodeRecord& inode,
@@ -86,11 +91,18 @@ void MetadataTransaction::PutInode(v1::InodeRecord& inode,
 
 void MetadataTransaction::AddInode(v1::InodeRecord& inode) {
   state_.set_inode_count(state_.inode_count() + 1);
+  if (row_observer_ != nullptr) row_observer_->BeforeInodeChanges(nullptr, &inode, {});
   PutInode(inode, std::nullopt);
 }
 
 void MetadataTransaction::StoreInode(v1::InodeRecord& inode) {
-  PutInode(inode, SummaryOfStored(InodeId(inode.attributes().inode())));
+  PutInode(inode, BeginInodeChange(InodeId(inode.attributes().inode()), &inode));
+}
+
+void MetadataTransaction::StoreLayers(v1::InodeRecord& inode) {
+  const InodeId id(inode.attributes().inode());
+  BeginInodeChange(id, &inode);
+  Put(schema::InodeKey(id), inode);
 }
 
 void MetadataTransaction::StoreAccessTime(const v1::InodeRecord& inode) {
@@ -104,7 +116,7 @@ void MetadataTransaction::ChangeSize(v1::InodeRecord& inode, uint64_t size_bytes
 
 void MetadataTransaction::RemoveInode(const v1::InodeRecord& inode) {
   const InodeId id(inode.attributes().inode());
-  change_.inodes.push_back({id, SummaryOfStored(id), std::nullopt});
+  change_.inodes.push_back({id, BeginInodeChange(id, nullptr), std::nullopt});
   if (!IsRegularFile(inode) && !IsSymlink(inode)) change_.vanished.push_back(inode.attributes());
   state_.set_inode_count(state_.inode_count() - 1);
   if (IsRegularFile(inode)) {
@@ -131,13 +143,23 @@ void MetadataTransaction::AddEntry(InodeId parent, std::string_view name, InodeI
   entry.set_inode(child.value);
   entry.set_mode(mode & S_IFMT);
   entry.set_name(name.data(), name.size());
+  entry.set_born(state_.books().era());
   Put(schema::DentryKey(parent, name), entry);
   change_.added_names.push_back({parent, std::move(*entry.mutable_name()), child});
 }
 
 void MetadataTransaction::RemoveEntry(InodeId parent, std::string_view name, InodeId child) {
-  Erase(schema::DentryKey(parent, name));
+  std::string key = schema::DentryKey(parent, name);
+  if (row_observer_ != nullptr) row_observer_->BeforeEntryGoes(parent, key);
+  Erase(std::move(key));
   change_.removed_names.push_back({parent, std::string(name), child});
+}
+
+void MetadataTransaction::ChangeXattr(std::string key, const v1::XattrRecord* row) {
+  if (state_.books().snapshot_count() > 0) {
+    former_xattrs_.try_emplace(key, Get(key).value_or(std::nullopt));
+  }
+  row == nullptr ? Erase(std::move(key)) : Put(std::move(key), *row);
 }
 
 void MetadataTransaction::NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode) {
@@ -152,6 +174,7 @@ void MetadataTransaction::NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& 
 const ChangeSet& MetadataTransaction::EndChange(const v1::Time& time) {
   change_.time = {time.seconds(), time.nanoseconds()};
   if (observer_) observer_(change_);
+  former_xattrs_.clear();
   return ended_changes_.emplace_back(std::exchange(change_, {}));
 }
 
@@ -165,6 +188,7 @@ void MetadataTransaction::RollBack() {
   rows_.RollBack();
   state_ = marked_state_;
   change_ = {};
+  former_xattrs_.clear();
   ended_changes_.clear();
 }
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +17,19 @@
 #include "namespace/rows/rows.h"
 
 namespace cairn {
+
+// Hears of a change of an inode or a name before its row is written. It may write other rows.
+class RowObserver {
+ public:
+  // These extended attributes had other values when the change began. Null stands for none.
+  using FormerXattrs = std::map<std::string, std::optional<std::string>>;
+
+  virtual ~RowObserver() = default;
+  // `stored` is null for a new inode, and `next` for one that goes. It may alter `next`.
+  virtual void BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRecord* next,
+                                  const FormerXattrs& xattrs) = 0;
+  virtual void BeforeEntryGoes(InodeId directory, const std::string& key) = 0;
+};
 
 // Thread-compatible. Errors of the store itself are remembered (store_status): an answer computed
 // without them would differ between members, so a batch that met one must not be applied.
@@ -53,6 +68,8 @@ class MetadataTransaction final : public ReadView {
   void StoreAccessTime(const v1::InodeRecord& inode);
   // Only the name or the parent that the row holds was filled in, so the version stays too.
   void StoreName(const v1::InodeRecord& inode) { StoreAccessTime(inode); }
+  // Only where the bytes lie has changed, which no mount caches. The observer of rows hears of it.
+  void StoreLayers(v1::InodeRecord& inode);
   // Sets the size of a regular file and keeps the sum of all sizes.
   void ChangeSize(v1::InodeRecord& inode, uint64_t size_bytes);
   // The row goes, and with it extended attributes and what waits to be trimmed; counters follow.
@@ -60,6 +77,8 @@ class MetadataTransaction final : public ReadView {
 
   void AddEntry(InodeId parent, std::string_view name, InodeId child, uint32_t mode);
   void RemoveEntry(InodeId parent, std::string_view name, InodeId child);
+  // With a null `row`, the attribute goes. The inode must be stored in the same change.
+  void ChangeXattr(std::string key, const v1::XattrRecord* row);
   void NoteUse(FileUse::Kind kind, SessionId session, InodeId inode) {
     change_.uses.push_back({kind, session, inode});
   }
@@ -72,6 +91,7 @@ class MetadataTransaction final : public ReadView {
   const ChangeSet& EndChange(const v1::Time& time);
   // The observer gets each ChangeSet when it ends, while the rows are as that change has left them.
   void ObserveChanges(std::function<void(ChangeSet&)> observer) { observer_ = std::move(observer); }
+  void ObserveRows(RowObserver* observer) { row_observer_ = observer; }
   // Returns those that have ended since Mark(), in order.
   std::vector<ChangeSet> TakeChangeSets() { return std::exchange(ended_changes_, {}); }
 
@@ -89,7 +109,8 @@ class MetadataTransaction final : public ReadView {
   MetadataTransaction(const ReadView& base, v1::StateRecord state)
       : base_(&base), rows_(base), state_(state), marked_state_(std::move(state)) {}
   void EraseAll(const std::string& prefix);
-  std::optional<InodeSummary> SummaryOfStored(InodeId inode) const;
+  // Tells the observer of rows, and returns how the inode was.
+  std::optional<InodeSummary> BeginInodeChange(InodeId inode, v1::InodeRecord* next);
   void PutInode(v1::InodeRecord& inode, const std::optional<InodeSummary>& before);
 
   const ReadView* base_;
@@ -99,6 +120,8 @@ class MetadataTransaction final : public ReadView {
   ChangeSet change_;  // It is that of the operation under way.
   std::vector<ChangeSet> ended_changes_;
   std::function<void(ChangeSet&)> observer_;
+  RowObserver* row_observer_ = nullptr;
+  RowObserver::FormerXattrs former_xattrs_;  // They are those of the operation under way.
   mutable Status store_status_;
 };
 

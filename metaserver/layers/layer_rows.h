@@ -1,0 +1,46 @@
+// The rows of layers, and who uses each (decision 0049). Pure.
+//
+//   Y <layer:8>                               LayerRecord
+//   y <layer:8> <kind:4> <id:8> <serial:8>    empty: a user of a frozen layer
+//   z <layer:8>                               empty: the collector has to look at the layer
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cairn/v1/snapshot_records.pb.h"
+#include "namespace/rows/transaction.h"
+
+namespace cairn {
+
+inline constexpr std::string_view kLayerPrefix = "Y";
+inline constexpr std::string_view kLayerMarkPrefix = "z";
+// A layer has the number of the inode that it began with, or one from the same counter.
+std::string LayerKey(InodeId layer);
+std::string LayerMarkKey(InodeId layer);
+
+struct LayerUser {
+  // The numbers are stored.
+  enum class Kind : uint32_t { kLayer = 1, kFile = 2, kSnapshot = 3, kTrash = 4 };
+  Kind kind = Kind::kFile;
+  InodeId id;           // It is the layer above, or else the file.
+  uint64_t serial = 0;  // It tells the saved rows of one file apart.
+};
+
+Result<std::optional<v1::LayerRecord>> FindLayer(const ReadView& view, InodeId layer);
+// Returns kCorruption if there is none.
+Result<v1::LayerRecord> LoadLayer(const ReadView& view, InodeId layer);
+Result<std::vector<LayerUser>> FindLayerUsers(const ReadView& view, InodeId layer, size_t most);
+
+// Raises the row's version, and marks the layer for the collector if it is frozen.
+void StoreLayer(InodeId layer, v1::LayerRecord& record, MetadataTransaction& txn);
+// These two do nothing for layer 0.
+Status AddLayerUser(InodeId layer, const LayerUser& user, MetadataTransaction& txn);
+Status RemoveLayerUser(InodeId layer, const LayerUser& user, MetadataTransaction& txn);
+
+// Ends the tokens of this era, once the disks have heard of it.
+void RaiseEra(bool with_sync, MetadataTransaction& txn);
+
+}  // namespace cairn
