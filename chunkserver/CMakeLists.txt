@@ -6,6 +6,7 @@ cairn_library(cairn_chunkstore
           store/index_database.cc store/set_aside.cc store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc store/salvage.cc
           store/overruled_chunks.cc store/file_sweep.cc store/recent_changes.cc store/sealed_sums.cc
+          store/presence_cache.cc
   DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_batcher.cc heartbeat_route.cc metaserver_calls.cc server.cc
@@ -36,6 +37,9 @@ cairn_library(cairn_chunkreplication
           replication/write/sync_path.cc replication/write/write_admission.cc replication/write/write_forwarder.cc
           replication/write/write_path.cc replication/write/chain_relay.cc replication/disk/disk_queue.cc
           replication/read/mark_exchange.cc replication/group/arrival_order.cc
+          replication/core/layer_access.cc replication/map/era_list.cc replication/read/absence_check.cc
+          replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fold_path.cc
+          replication/write/layered_write.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc disk_keeper.cc failed_disks.cc

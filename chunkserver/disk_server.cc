@@ -368,6 +368,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   FenceList& fences = replication_->parts().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
+  replication_->era_sync().AddTo(vitals);
   vitals.set_token_key_known(gate_->key_known());
   vitals.set_max_cluster_version(kMaxClusterVersion);
   joiner_->AddStamp(vitals);
@@ -411,7 +412,9 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   }
   joiner_->Heard(answer);
   replication_->parts().disk.space().SetHasRoomElsewhere(answer.has_room_elsewhere());
+  replication_->parts().disk.space().SetFreesRoom(answer.frees_room());
   gate_->Hear(answer);
+  replication_->era_sync().Hear(answer);
   if (tester_ != nullptr) tester_->Hear(table_.self(), answer);
   return replication_->parts().fences.Take(answer);
 }

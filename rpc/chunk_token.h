@@ -17,8 +17,9 @@ namespace cairn {
 inline constexpr uint32_t kTokenRead = 1;
 inline constexpr uint32_t kTokenWrite = 2;
 
-inline constexpr size_t kTokenKeyBytes = 32;   // of a key's secret
-inline constexpr size_t kMaxTokenBytes = 256;  // a longer one is refused unread
+inline constexpr size_t kTokenKeyBytes = 32;  // of a key's secret
+// A longer one is refused unread. One without bases has about 100 bytes, and each base adds 10.
+inline constexpr size_t kMaxTokenBytes = 64u << 10;
 inline constexpr Duration kTokenLife = std::chrono::hours(1);
 inline constexpr Duration kTokenKeyLife = std::chrono::hours(1);  // then the next one is made
 // Every token of a fenced session was made before its fence: after this long none is left, even if

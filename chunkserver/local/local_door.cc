@@ -124,7 +124,7 @@ bool LocalDoor::Answer(Connection& connection, const v1::OpenChunkRequest& reque
                 Refusal(Status::Error(ErrorCode::kUnavailable, "server {} is not here", server)),
                 {});
   }
-  Result<LocalGrant> grant = disk->Grant(request.chunk());
+  Result<LocalGrant> grant = disk->Grant(request.chunk(), request.knows_layers());
   if (!grant.has_value()) return Send(connection.socket, Refusal(grant.error()), {});
   const std::array<int, 2> descriptors = {grant->file.get(), disk->page_descriptor()};
   const bool sent =

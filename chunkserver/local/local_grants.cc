@@ -39,10 +39,18 @@ Result<LocalGrants::Moment> LocalGrants::Look(const v1::ChunkAddress& chunk) con
   return Moment{*chunk_change, group_change};
 }
 
-Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
+Result<LocalGrant> LocalGrants::Grant(v1::ChunkAddress chunk, bool knows_layers) {
   RETURN_IF_ERROR(CheckRequest(chunk));
   LocalGrant grant;
-  ASSIGN_OR_RETURN(grant.ticket, gate_.Admit(chunk, chunk.token(), kTokenRead));
+  ASSIGN_OR_RETURN(TokenPermit permit, gate_.Admit(chunk, chunk.token(), kTokenRead));
+  grant.ticket = std::move(permit.ticket);
+  // A client that knows no layers would watch the counts of another chunk.
+  const bool is_renamed = permit.access.top.value_or(IdOf(chunk).inode) != IdOf(chunk).inode;
+  if (permit.access.is_layered() || (is_renamed && !knows_layers)) {
+    return Fail(ErrorCode::kNotSupported, "chunk {} lies in layers", IdOf(chunk));
+  }
+  RETURN_IF_ERROR(parts_.eras.AdmitRead(permit.access, chunk.generation()));
+  AddressHighestLayer(permit.access, chunk);
   parts_.disk.throttle().NoteClient();
   ASSIGN_OR_RETURN(const Moment before, Look(chunk));
   ASSIGN_OR_RETURN(const Assignment assignment, CheckServes(chunk));
@@ -54,6 +62,7 @@ Result<LocalGrant> LocalGrants::Grant(const v1::ChunkAddress& chunk) {
                 row.id, IdOf(chunk));
   }
   grant.answer = AnswerOf(shared.blocks);
+  if (is_renamed) grant.answer.set_layer(chunk.inode());
   grant.file = std::move(shared.file);
   ASSIGN_OR_RETURN(const Moment after, Look(chunk));
   if (before != after) {

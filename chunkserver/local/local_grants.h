@@ -26,8 +26,9 @@ class LocalGrants {
   LocalGrants(const ReplicationParts& parts, AccessGate& gate, const LocalPage& page)
       : parts_(parts), gate_(gate), page_(page) {}
 
-  // Errors are those of a read, and kBusy, kChunkMissing, kNotSupported.
-  Result<LocalGrant> Grant(const v1::ChunkAddress& chunk);
+  // Errors are those of a read, and kBusy, kChunkMissing, kNotSupported. The last is for a file
+  // with bases, and for a top with a number of its own unless the client `knows_layers`.
+  Result<LocalGrant> Grant(v1::ChunkAddress chunk, bool knows_layers = false);
   bool IsShutOut(SessionId session) const;
   int page_descriptor() const { return page_.descriptor(); }
 

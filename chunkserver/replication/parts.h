@@ -4,6 +4,7 @@
 #include "chunkserver/replication/disk/own_disk.h"
 #include "chunkserver/replication/group/group_registry.h"
 #include "chunkserver/replication/map/cluster_reports.h"
+#include "chunkserver/replication/map/era_list.h"
 #include "chunkserver/replication/map/fence_list.h"
 #include "chunkserver/replication/map/group_table.h"
 #include "chunkserver/replication/peers/peer_health.h"
@@ -17,6 +18,7 @@ namespace cairn {
 struct ReplicationParts {
   GroupTable& table;
   FenceList& fences;
+  EraList& eras;
   ClusterReports& reports;
   GroupRegistry& groups;
   OwnDisk& disk;

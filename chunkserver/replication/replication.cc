@@ -15,8 +15,9 @@ Replication::Replication(ChunkStore& store, GroupTable& table, Peers& peers,
                          ClusterReports& reports, ChunkChanges& changes, int queue_depth)
     : disk_(store, table, changes, queue_depth),
       groups_(table),
+      eras_(table),
       peer_health_(reports, peers, workers_.urgent),
-      parts_{table, fences_, reports, groups_, disk_, peers, peer_health_, workers_} {}
+      parts_{table, fences_, eras_, reports, groups_, disk_, peers, peer_health_, workers_} {}
 
 void Replication::Start() {
   parts_.table.OnChange([this](const std::vector<PgId>& ids) { GroupsChanged(ids); });

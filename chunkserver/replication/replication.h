@@ -12,6 +12,8 @@
 #include "chunkserver/replication/recovery/recovery_handlers.h"
 #include "chunkserver/replication/recovery/recovery_scheduler.h"
 #include "chunkserver/replication/recovery/surplus_chunks.h"
+#include "chunkserver/replication/write/era_sync.h"
+#include "chunkserver/replication/write/fold_path.h"
 #include "chunkserver/replication/write/removal_path.h"
 #include "chunkserver/replication/write/replica_write_path.h"
 #include "chunkserver/replication/write/sync_path.h"
@@ -41,12 +43,14 @@ class Replication {
   ReplicaWritePath& replica_writes() { return replica_writes_; }
   SyncPath& syncs() { return syncs_; }
   RemovalPath& removals() { return removals_; }
+  FoldPath& folds() { return folds_; }
   RecoveryHandlers& recovery() { return recovery_; }
   FsckPath& fsck() { return fsck_; }
 
   // The scrub, local reads and heartbeats work with these.
   const ReplicationParts& parts() { return parts_; }
   BlockRepair& repair() { return repair_; }
+  EraSync& era_sync() { return era_sync_; }
   // They may be changed only while no group peers or is backfilled.
   PeeringLimits& peering_limits() { return peering_limits_; }
 
@@ -58,6 +62,7 @@ class Replication {
   OwnDisk disk_;
   GroupRegistry groups_;
   FenceList fences_;
+  EraList eras_;
   ReplicationWorkers workers_;
   PeerHealth peer_health_;
   const ReplicationParts parts_;
@@ -73,6 +78,8 @@ class Replication {
   ReplicaWritePath replica_writes_{parts_, repair_};
   SyncPath syncs_{parts_, marks_};
   RemovalPath removals_{parts_, repair_};
+  FoldPath folds_{parts_, repair_, reads_, writes_, syncs_};
+  EraSync era_sync_{parts_};
   RecoveryHandlers recovery_{parts_, repair_};
   RecoveryScheduler scheduler_{parts_, repair_, forwarder_, peering_limits_};
   SurplusChunks surplus_{parts_};

@@ -5,10 +5,17 @@
 #include <string_view>
 
 #include "cairn/v1/chunk.pb.h"
+#include "chunkserver/replication/core/layer_access.h"
 #include "chunkserver/replication/map/fence_list.h"
 #include "common/status.h"
 
 namespace cairn {
+
+// What a token allows. Its era is yet to be checked, by EraList.
+struct TokenPermit {
+  SessionTicket ticket;
+  LayerAccess access{};
+};
 
 // Thread-safe.
 class AccessGate {
@@ -19,8 +26,8 @@ class AccessGate {
   // in the generation that it names, and its session is not shut out. The ticket is held until the
   // operation has ended. kFenced: the session is shut out. kTokenRefused: no such token, or it has
   // run out. kUnavailable: it is not known here yet whether it is good.
-  virtual Result<SessionTicket> Admit(const v1::ChunkAddress& chunk, std::string_view token,
-                                      uint32_t rights) = 0;
+  virtual Result<TokenPermit> Admit(const v1::ChunkAddress& chunk, std::string_view token,
+                                    uint32_t rights) = 0;
 };
 
 }  // namespace cairn

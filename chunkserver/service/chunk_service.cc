@@ -2,7 +2,9 @@
 
 #include <memory>
 #include <utility>
+#include <vector>
 
+#include "chunkserver/replication/core/wire.h"
 #include "chunkserver/service/request_checks.h"
 #include "rpc/chunk_token.h"
 #include "rpc/peer_trust.h"
@@ -27,33 +29,99 @@ constexpr auto kCheckBoth = [](const auto& request, const Payload& payload) {
 };
 constexpr auto kNothingToCheck = [](const auto&, const Payload&) { return OkStatus(); };
 
-// Whoever could read or write the file may see to it that its bytes are on disk. A chunk without a
-// token of its own goes by that of the one before it.
-Result<SessionTicket> AdmitSync(AccessGate& gate, const v1::SyncChunksRequest& request) {
-  const std::string* token = nullptr;
-  SessionTicket ticket;
-  for (const v1::ChunkAddress& chunk : request.chunks()) {
-    const bool same_file = token != nullptr && chunk.token().empty();
-    if (!same_file) token = &chunk.token();
-    if (request.chunks(0).session() != chunk.session()) {
-      return Fail(ErrorCode::kTokenRefused, "one sync of two sessions");
-    }
-    ASSIGN_OR_RETURN(ticket, gate.Admit(chunk, *token, kTokenRead | kTokenWrite));
-  }
-  return ticket;
-}
-
-// A request together with what keeps its session's fence from passing meanwhile: both go when the
-// last copy of the call does.
+// A request together with what keeps its session's fence and its era from passing meanwhile: all go
+// when the last copy of the call does.
 template <typename Request>
 struct Admitted {
   Request request;
-  SessionTicket ticket;
+  TokenPermit permit;
+  EraTicket era;
 };
 
-// Registers `serve` for requests that pass `check`, from sessions that `admit` lets in.
-template <typename Request, typename Response, typename Check, typename Admit, typename Serve>
-void HandleAdmitted(Dispatcher& dispatcher, v1::Method method, Check check, Admit admit,
+// Decides who is let in, and makes the request name stored chunks instead of the file's.
+class Doorkeeper {
+ public:
+  Doorkeeper(AccessGate& gate, const ReplicationParts& parts) : gate_(gate), parts_(parts) {}
+
+  Status Admit(Admitted<v1::ReadChunkRequest>& read) const {
+    return AdmitReader(*read.request.mutable_chunk(), kTokenRead, read.permit);
+  }
+  Status Admit(Admitted<v1::MapChunkRequest>& map) const {
+    return AdmitReader(*map.request.mutable_chunk(), kTokenRead | kTokenWrite, map.permit);
+  }
+
+  Status Admit(Admitted<v1::WriteChunkRequest>& write) const {
+    v1::ChunkAddress& chunk = *write.request.mutable_chunk();
+    ASSIGN_OR_RETURN(write.permit, gate_.Admit(chunk, chunk.token(), kTokenWrite));
+    const LayerAccess& access = write.permit.access;
+    if (!access.has_top()) {
+      return Status::Error(ErrorCode::kTokenRefused, "the token names no layer to write to");
+    }
+    // The token may have brought a new top, and the mount would go on reading without it.
+    if (access.bases != nullptr && chunk.generation() < access.generation) {
+      return Status::Error(ErrorCode::kStaleGeneration, "the file is in generation {} by now",
+                           access.generation);
+    }
+    ASSIGN_OR_RETURN(write.era, parts_.eras.AdmitWrite(access.era));
+    AddressHighestLayer(access, chunk);
+    write.request.clear_below();
+    return OkStatus();
+  }
+
+  // Whoever could read or write the file, in any era, may see to it that its bytes are on disk. A
+  // chunk without a token of its own goes by that of the one before it.
+  Status Admit(Admitted<v1::SyncChunksRequest>& sync) const {
+    const std::string* token = nullptr;
+    std::vector<std::pair<int, LayerAccess>> layered;
+    for (int i = 0; i < sync.request.chunks_size(); ++i) {
+      v1::ChunkAddress& chunk = *sync.request.mutable_chunks(i);
+      const bool same_file = token != nullptr && chunk.token().empty();
+      if (!same_file) token = &chunk.token();
+      if (sync.request.chunks(0).session() != chunk.session()) {
+        return Status::Error(ErrorCode::kTokenRefused, "one sync of two sessions");
+      }
+      ASSIGN_OR_RETURN(sync.permit, gate_.Admit(chunk, *token, kTokenRead | kTokenWrite));
+      AddressHighestLayer(sync.permit.access, chunk);
+      if (sync.permit.access.bases != nullptr) layered.emplace_back(i, sync.permit.access);
+    }
+    AddBases(layered, sync.request);
+    return OkStatus();
+  }
+
+ private:
+  Status AdmitReader(v1::ChunkAddress& chunk, uint32_t rights, TokenPermit& permit) const {
+    ASSIGN_OR_RETURN(permit, gate_.Admit(chunk, chunk.token(), rights));
+    RETURN_IF_ERROR(parts_.eras.AdmitRead(permit.access, chunk.generation()));
+    AddressHighestLayer(permit.access, chunk);
+    return OkStatus();
+  }
+
+  // A base may have been frozen with writes that are not on disk yet. If they are too many for one
+  // request, the oldest are left to the flushes of the eras that have frozen them.
+  void AddBases(std::vector<std::pair<int, LayerAccess>>& layered,
+                v1::SyncChunksRequest& request) const {
+    for (size_t depth = 0; !layered.empty(); ++depth) {
+      for (const auto& [i, access] : layered) {
+        if (request.chunks_size() >= kMaxChunksPerRequest) return;
+        const FrozenLayer base{(*access.bases)[depth].id, 0, {}};
+        v1::ChunkAddress chunk = AddressIn(base, request.chunks(i));
+        const ChunkPresencePtr presence = parts_.disk.store().GetPresence(IdOf(chunk));
+        if (presence != nullptr && !presence->exists) continue;
+        *request.add_chunks() = std::move(chunk);
+        request.add_oldest_write_epochs(request.oldest_write_epochs(i));
+      }
+      const auto is_done = [&](const auto& each) { return each.second.bases->size() <= depth + 1; };
+      std::erase_if(layered, is_done);
+    }
+  }
+
+  AccessGate& gate_;
+  const ReplicationParts& parts_;
+};
+
+// Registers `serve` for requests that pass `check`, from sessions that `keeper` lets in.
+template <typename Request, typename Response, typename Check, typename Serve>
+void HandleAdmitted(Dispatcher& dispatcher, v1::Method method, Check check, Doorkeeper keeper,
                     Serve serve) {
   dispatcher.HandleRaw(method, [=](std::shared_ptr<ServerCall> call) {
     auto admitted = std::make_shared<Admitted<Request>>();
@@ -62,43 +130,39 @@ void HandleAdmitted(Dispatcher& dispatcher, v1::Method method, Check check, Admi
       return call->Fail(Status::Error(ErrorCode::kInvalidArgument,
                                       "the request does not parse as {}", request.GetTypeName()));
     }
-    if (const Status checked = check(request, call->payload()); !checked.ok()) {
-      return call->Fail(checked);
-    }
-    Result<SessionTicket> ticket = admit(request);
-    if (!ticket.has_value()) return call->Fail(ticket.error());
-    admitted->ticket = *std::move(ticket);
+    Status status = check(request, call->payload());
+    if (status.ok()) status = keeper.Admit(*admitted);
+    if (!status.ok()) return call->Fail(status);
     serve(Call<Request, Response>(std::move(call),
-                                  std::shared_ptr<const Request>(admitted, &request)));
+                                  std::shared_ptr<const Request>(admitted, &request)),
+          admitted->permit.access);
   });
 }
 
 void RegisterForClients(Dispatcher& dispatcher, Replication& replication, AccessGate& gate) {
+  const Doorkeeper keeper(gate, replication.parts());
   HandleAdmitted<v1::ReadChunkRequest, v1::ReadChunkResponse>(
-      dispatcher, v1::CHUNK_READ, kCheckBody,
-      [&gate](const v1::ReadChunkRequest& request) {
-        return gate.Admit(request.chunk(), request.chunk().token(), kTokenRead);
-      },
-      [&replication](const ReadCall& call) { replication.reads().Read(call); });
+      dispatcher, v1::CHUNK_READ, kCheckBody, keeper,
+      [&replication](const ReadCall& call, const LayerAccess& access) {
+        replication.reads().Read(call, access);
+      });
   HandleAdmitted<v1::WriteChunkRequest, v1::WriteChunkResponse>(
-      dispatcher, v1::CHUNK_WRITE, kCheckBoth,
-      [&gate](const v1::WriteChunkRequest& request) {
-        return gate.Admit(request.chunk(), request.chunk().token(), kTokenWrite);
-      },
-      [&replication](const WriteCall& call) { replication.writes().Write(call); });
+      dispatcher, v1::CHUNK_WRITE, kCheckBoth, keeper,
+      [&replication](const WriteCall& call, const LayerAccess& access) {
+        replication.writes().Write(call, access);
+      });
   HandleAdmitted<v1::MapChunkRequest, v1::MapChunkResponse>(
       dispatcher, v1::CHUNK_MAP,
       [](const v1::MapChunkRequest& request, const Payload&) {
         return CheckRequest(request.chunk());
       },
-      [&gate](const v1::MapChunkRequest& request) {
-        return gate.Admit(request.chunk(), request.chunk().token(), kTokenRead | kTokenWrite);
-      },
-      [&replication](const MapCall& call) { replication.block_maps().Map(call); });
+      keeper,
+      [&replication](const MapCall& call, const LayerAccess& access) {
+        replication.block_maps().Map(call, access);
+      });
   HandleAdmitted<v1::SyncChunksRequest, v1::SyncChunksResponse>(
-      dispatcher, v1::CHUNK_SYNC, kCheckBody,
-      [&gate](const v1::SyncChunksRequest& request) { return AdmitSync(gate, request); },
-      [&replication](const SyncCall& call) { replication.syncs().Sync(call); });
+      dispatcher, v1::CHUNK_SYNC, kCheckBody, keeper,
+      [&replication](const SyncCall& call, const LayerAccess&) { replication.syncs().Sync(call); });
 }
 
 // What servers ask of each other would let an ordinary user of this host change any file.
@@ -157,11 +221,23 @@ void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
       [&replication](const SetAsideCall& call) { replication.fsck().SetAside(call); });
 }
 
+void RegisterForLayers(Dispatcher& dispatcher, Replication& replication) {
+  HandleTrusted<v1::FoldChunksRequest, v1::FoldChunksResponse>(
+      dispatcher, v1::CHUNK_FOLD, kCheckBody,
+      [&replication](const FoldCall& call) { replication.folds().Fold(call); });
+  HandleTrusted<v1::PromptRequest, v1::PromptResponse>(
+      dispatcher, v1::CHUNK_PROMPT, kNothingToCheck, [&replication](const auto& call) {
+        replication.parts().table.WantRefresh();
+        call.Reply({});
+      });
+}
+
 }  // namespace
 
 void RegisterChunkService(Dispatcher& dispatcher, Replication& replication, AccessGate& gate) {
   RegisterForClients(dispatcher, replication, gate);
   RegisterForServers(dispatcher, replication);
+  RegisterForLayers(dispatcher, replication);
 }
 
 }  // namespace cairn

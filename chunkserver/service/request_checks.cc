@@ -10,7 +10,7 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxCuts = 64;
-constexpr int kMaxChunksPerRequest = 10000;
+constexpr int kMaxFolds = 1000;
 constexpr int kMaxWholeChunks = 256;
 constexpr uint32_t kMaxBlocks = kMaxChunkSize / kBlockSize;
 constexpr uint32_t kMaxTransferBlocks = kMaxTransferBytes / kBlockSize;
@@ -28,11 +28,12 @@ Status CheckRequestedChunkSize(uint32_t size) {
                  kMaxChunkSize);
 }
 
-Status CheckInside(const v1::ChunkAddress& chunk, uint32_t offset, uint64_t length) {
+Status CheckInside(const v1::ChunkAddress& chunk, uint32_t offset, uint64_t length,
+                   uint32_t most_bytes = kMaxTransferBytes) {
   if (length == 0) return Invalid("no bytes");
-  if (length > kMaxTransferBytes) {
+  if (length > most_bytes) {
     return Status::Error(ErrorCode::kTooLarge, "{} bytes, at most {} are moved at once", length,
-                         kMaxTransferBytes);
+                         most_bytes);
   }
   if (offset + length > chunk.chunk_size()) {
     return Invalid("bytes {} + {} are outside of a chunk of {}", offset, length,
@@ -91,6 +92,21 @@ Status CheckWithoutBytes(const v1::WriteChunkRequest& request, const Payload& pa
   return CheckRequest(source);
 }
 
+Status CheckWriteRequest(const v1::WriteChunkRequest& request, const Payload& payload,
+                         uint32_t most_bytes) {
+  RETURN_IF_ERROR(CheckRequest(request.chunk()));
+  if (request.has_copy() || request.fill() != v1::WriteChunkRequest::FILL_NONE) {
+    return CheckWithoutBytes(request, payload);
+  }
+  RETURN_IF_ERROR(CheckInside(request.chunk(), request.offset(), payload.size(), most_bytes));
+  const uint64_t end = request.offset() + payload.size();
+  const uint64_t pieces = (end + kBlockSize - 1) / kBlockSize - request.offset() / kBlockSize;
+  if (static_cast<uint64_t>(request.crcs_size()) != pieces) {
+    return Invalid("{} CRCs for {} pieces", request.crcs_size(), pieces);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status CheckRequest(const v1::ChunkAddress& address) {
@@ -116,22 +132,13 @@ Status CheckRequest(const v1::ReadChunkRequest& request) {
 }
 
 Status CheckRequest(const v1::WriteChunkRequest& request, const Payload& payload) {
-  RETURN_IF_ERROR(CheckRequest(request.chunk()));
-  if (request.has_copy() || request.fill() != v1::WriteChunkRequest::FILL_NONE) {
-    return CheckWithoutBytes(request, payload);
-  }
-  RETURN_IF_ERROR(CheckInside(request.chunk(), request.offset(), payload.size()));
-  const uint64_t end = request.offset() + payload.size();
-  const uint64_t pieces = (end + kBlockSize - 1) / kBlockSize - request.offset() / kBlockSize;
-  if (static_cast<uint64_t>(request.crcs_size()) != pieces) {
-    return Invalid("{} CRCs for {} pieces", request.crcs_size(), pieces);
-  }
-  return OkStatus();
+  return CheckWriteRequest(request, payload, kMaxTransferBytes);
 }
 
 Status CheckRequest(const v1::ReplicateRequest& request, const Payload& payload) {
   if (request.version_counter() == 0) return Invalid("a replicated write without a version");
-  return CheckRequest(request.write(), payload);
+  // The primary may have completed the first and the last block from a lower layer.
+  return CheckWriteRequest(request.write(), payload, kMaxTransferBytes + kBlockSize);
 }
 
 Status CheckRequest(const v1::SyncChunksRequest& request) {
@@ -144,6 +151,20 @@ Status CheckRequest(const v1::SyncChunksRequest& request) {
 Status CheckReplicaRequest(const v1::SyncChunksRequest& request) { return CheckChunks(request); }
 
 Status CheckRequest(const v1::RemoveChunksRequest& request) { return CheckChunks(request); }
+
+Status CheckRequest(const v1::FoldChunksRequest& request) {
+  if (request.folds_size() > kMaxFolds) {
+    return Status::Error(ErrorCode::kTooLarge, "{} folds, at most {}", request.folds_size(),
+                         kMaxFolds);
+  }
+  for (const v1::FoldChunksRequest::Fold& fold : request.folds()) {
+    RETURN_IF_ERROR(CheckRequest(fold.chunk()));
+    if (fold.upper().id() == fold.chunk().inode()) {
+      return Invalid("a fold of layer {} into itself", fold.upper().id());
+    }
+  }
+  return OkStatus();
+}
 
 Status CheckRequest(const v1::ListStoredRequest& request) {
   if (request.limit() >= 1 && request.limit() <= kMaxChunksPerRequest) return OkStatus();

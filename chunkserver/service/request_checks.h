@@ -8,6 +8,8 @@
 
 namespace cairn {
 
+inline constexpr int kMaxChunksPerRequest = 10000;
+
 Status CheckRequest(const v1::ChunkAddress& address);
 Status CheckRequest(const v1::ReadChunkRequest& request);
 Status CheckRequest(const v1::WriteChunkRequest& request, const Payload& payload);
@@ -17,6 +19,7 @@ Status CheckRequest(const v1::SyncChunksRequest& request);
 // Of a primary, which has looked at that.
 Status CheckReplicaRequest(const v1::SyncChunksRequest& request);
 Status CheckRequest(const v1::RemoveChunksRequest& request);
+Status CheckRequest(const v1::FoldChunksRequest& request);
 Status CheckRequest(const v1::ListStoredRequest& request);
 Status CheckRequest(const v1::SetAsideRequest& request);
 Status CheckRequest(const v1::ListBlocksRequest& request);

@@ -72,12 +72,17 @@ Result<TokenGate::Checked> TokenGate::Check(std::string_view token) {
                   claims.inode(),
                   claims.rights(),
                   claims.expires(),
-                  claims.generation(),
+                  LayerAccessOf(claims),
                   fences_.UseOf(SessionId(claims.session()))};
   Shard& shard = ShardOf(token);
   absl::MutexLock lock(&shard.mu);
   // To check a seal again costs a microsecond: not worth a list of ages.
-  if (shard.checked.size() >= kRememberedPerShard) shard.checked.clear();
+  if (shard.checked.size() >= kRememberedPerShard ||
+      shard.token_bytes >= kRememberedBytesPerShard) {
+    shard.checked.clear();
+    shard.token_bytes = 0;
+  }
+  shard.token_bytes += token.size();
   shard.checked.insert_or_assign(std::string(token), checked);
   return checked;
 }
@@ -90,7 +95,7 @@ Status TokenGate::CheckUse(const Checked& checked, const v1::ChunkAddress& chunk
   if (checked.inode != chunk.inode()) return Refused("the token is for another file");
   if ((checked.rights & rights) == 0) return Refused("the token lacks the right");
   // The chunk takes it for its stamp: a made-up one would shut everybody else out.
-  if (rights == kTokenWrite && chunk.generation() > checked.generation) {
+  if (rights == kTokenWrite && chunk.generation() > checked.access.generation) {
     return Refused("the token is of an earlier generation of the file");
   }
   const int64_t now = clock_.Now().since_boot.count() + time_offset_.load();
@@ -98,8 +103,8 @@ Status TokenGate::CheckUse(const Checked& checked, const v1::ChunkAddress& chunk
   return OkStatus();
 }
 
-Result<SessionTicket> TokenGate::Admit(const v1::ChunkAddress& chunk, std::string_view token,
-                                       uint32_t rights) {
+Result<TokenPermit> TokenGate::Admit(const v1::ChunkAddress& chunk, std::string_view token,
+                                     uint32_t rights) {
   std::optional<Checked> checked = Find(token);
   if (!checked.has_value()) {
     ASSIGN_OR_RETURN(checked, Check(token));
@@ -108,7 +113,7 @@ Result<SessionTicket> TokenGate::Admit(const v1::ChunkAddress& chunk, std::strin
   if (!checked->use->Enter()) {
     return Fail(ErrorCode::kFenced, "session {} is shut out", checked->session);
   }
-  return SessionTicket(std::move(checked->use));
+  return TokenPermit{SessionTicket(std::move(checked->use)), std::move(checked->access)};
 }
 
 }  // namespace cairn

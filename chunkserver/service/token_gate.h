@@ -26,6 +26,7 @@ namespace cairn {
 class TokenGate final : public AccessGate {
  public:
   static constexpr size_t kRememberedPerShard = 4096;
+  static constexpr size_t kRememberedBytesPerShard = 256 * kRememberedPerShard;
   static constexpr Duration kAskForKeyEvery = std::chrono::milliseconds(500);
 
   // A key that is not known here yet asks `table` for a refresh, now and then: anybody can make up
@@ -37,8 +38,8 @@ class TokenGate final : public AccessGate {
   void Hear(const v1::HeartbeatResponse& answer);
   uint32_t key_known() const;  // the latest; 0: none
 
-  Result<SessionTicket> Admit(const v1::ChunkAddress& chunk, std::string_view token,
-                              uint32_t rights) override;
+  Result<TokenPermit> Admit(const v1::ChunkAddress& chunk, std::string_view token,
+                            uint32_t rights) override;
 
   uint64_t seals_checked() const { return seals_checked_.load(); }
 
@@ -49,7 +50,7 @@ class TokenGate final : public AccessGate {
     uint64_t inode = 0;
     uint32_t rights = 0;
     int64_t expires = 0;
-    uint64_t generation = 0;
+    LayerAccess access;
     SessionUsePtr use;
   };
   // So that a frame's bytes are looked up as they are.
@@ -62,6 +63,7 @@ class TokenGate final : public AccessGate {
     absl::Mutex mu;
     absl::flat_hash_map<std::string, Checked, BytesHash, std::equal_to<>> checked
         ABSL_GUARDED_BY(mu);
+    size_t token_bytes ABSL_GUARDED_BY(mu) = 0;
   };
   static constexpr size_t kShards = 16;
 

@@ -44,65 +44,75 @@ std::vector<Extent> ZerosOver(const std::vector<uint32_t>& blocks) {
   return extents;
 }
 
-// Room for `absent`, which lie in front of `end`; zeros are there afterwards. Files can only be
-// given room from their start on, so holes that are to stay holes get some too, and give it back.
-Status Reserve(StoreParts& parts, Chunk& chunk, const std::vector<uint32_t>& absent,
-               uint32_t end) {
+// Room for `absent`; zeros are there afterwards. Files can only be given room from their start on,
+// so holes that are to stay holes get some too, and give it back.
+Status Reserve(StoreParts& parts, Chunk& chunk, const std::vector<uint32_t>& absent, uint32_t end) {
   ASSIGN_OR_RETURN(const std::shared_ptr<File> file, OpenToChange(parts, chunk));
   // What a full disk could not erase must not show.
   RETURN_IF_ERROR(EraseBlocks(parts, chunk, absent));
   BlockEdits rows(chunk);
-  ASSIGN_OR_RETURN(SortedBlocks before, SortBlocks(rows, 0, absent.front()));
+  ASSIGN_OR_RETURN(SortedBlocks before, SortBlocks(rows, 0, end));
   const Status reserved = file->Preallocate(uint64_t{end} * kBlockSize);
   chunk.ForgetSize();
   if (!reserved.ok() && reserved.code() != ErrorCode::kNoSpace) {
     return parts.health.Fatal(reserved);
   }
   std::vector<uint32_t>& spare = before.absent;
-  if (!reserved.ok()) {
+  if (reserved.ok()) {
+    std::erase_if(spare, [&](uint32_t block) { return std::ranges::binary_search(absent, block); });
+  } else {
     ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
     if (!row) {
       chunk.Reset();
       RETURN_IF_ERROR(parts.files.Remove(chunk.id()));
       return reserved;
     }
-    spare.insert(spare.end(), absent.begin(), absent.end());
   }
   RETURN_IF_ERROR(EraseBlocks(parts, chunk, std::move(spare)));
   return reserved;
 }
 
-Status FillWithZeros(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
-  static const uint32_t zero_crc = Crc32c(std::span(kZeroBytes).first(kBlockSize));
-  RETURN_IF_ERROR(AdmitBlocks(parts, chunk, write.offset, write.fill_bytes, write.ordered));
-  RETURN_IF_ERROR(BeginChange(parts, chunk));
-  const uint32_t end = (write.offset + write.fill_bytes) / kBlockSize;
-  BlockEdits edits(chunk);
-  ASSIGN_OR_RETURN(const SortedBlocks blocks, SortBlocks(edits, write.offset / kBlockSize, end));
-  if (!blocks.absent.empty()) RETURN_IF_ERROR(Reserve(parts, chunk, blocks.absent, end));
-  for (const uint32_t block : blocks.absent) RETURN_IF_ERROR(edits.Set(block, zero_crc));
-  if (write.fill == FillKind::kZero) {
-    RETURN_IF_ERROR(WriteExtents(parts, chunk, ZerosOver(blocks.present)));
-    for (const uint32_t block : blocks.present) RETURN_IF_ERROR(edits.Set(block, zero_crc));
+// What a fill does to each block that it changes.
+struct FillPlan {
+  std::vector<uint32_t> added;    // They become present, as zeros.
+  std::vector<uint32_t> zeroed;   // They are overwritten with zeros.
+  std::vector<uint32_t> cleared;  // They stop being present.
+};
+
+// A hole must not uncover a block of a lower layer, and an allocation must not hide one.
+Result<FillPlan> PlanFill(Chunk& chunk, const ChunkWrite& write) {
+  BlockEdits rows(chunk);
+  ASSIGN_OR_RETURN(const SortedBlocks blocks,
+                   SortBlocks(rows, write.offset / kBlockSize,
+                              (write.offset + write.fill_bytes) / kBlockSize));
+  FillPlan plan;
+  for (const uint32_t block : blocks.absent) {
+    const bool is_hole = write.fill == FillKind::kHole;
+    if (write.fill == FillKind::kZero || is_hole == write.IsShownBelow(block)) {
+      plan.added.push_back(block);
+    }
   }
-  return CommitChange(parts, chunk, RowAfter(write), edits);
+  if (write.fill == FillKind::kAllocate) return plan;
+  for (const uint32_t block : blocks.present) {
+    const bool stays = write.fill == FillKind::kZero || write.IsShownBelow(block);
+    (stays ? plan.zeroed : plan.cleared).push_back(block);
+  }
+  return plan;
+}
+
+Status AdmitFill(StoreParts& parts, Chunk& chunk, const ChunkWrite& write, const FillPlan& plan) {
+  if (!write.below.empty()) return parts.room.Admit(plan.added.size() * kBlockSize, write.ordered);
+  if (write.fill == FillKind::kHole) return OkStatus();
+  return AdmitBlocks(parts, chunk, write.offset, write.fill_bytes, write.ordered);
 }
 
 // In the order of cuts: blocks stop being present before their bytes go, and those are gone from
 // the disk before anything else may lie there.
-Status MakeHole(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
-  RETURN_IF_ERROR(BeginChange(parts, chunk));
-  // A chunk without blocks is not an absent one (rule C10), and has a file as any other.
-  RETURN_IF_ERROR(OpenToChange(parts, chunk));
-  BlockEdits edits(chunk);
-  ASSIGN_OR_RETURN(SortedBlocks blocks, SortBlocks(edits, write.offset / kBlockSize,
-                                       (write.offset + write.fill_bytes) / kBlockSize));
-  for (const uint32_t block : blocks.present) RETURN_IF_ERROR(edits.Clear(block));
-  RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), edits));
-  if (blocks.present.empty()) return OkStatus();
-  RETURN_IF_ERROR(EraseBlocks(parts, chunk, std::move(blocks.present)));
+Status EraseCleared(StoreParts& parts, Chunk& chunk, PgId group, std::vector<uint32_t> blocks) {
+  if (blocks.empty()) return OkStatus();
+  RETURN_IF_ERROR(EraseBlocks(parts, chunk, std::move(blocks)));
   // Once more: a sync between row and erasure does not count.
-  parts.unsealed.NoteChange(chunk.id(), write.group, parts.clock.Now());
+  parts.unsealed.NoteChange(chunk.id(), group, parts.clock.Now());
   return SyncBytes(parts, chunk);
 }
 
@@ -122,8 +132,23 @@ Status CheckFill(const ChunkWrite& write) {
 
 Status FillChunk(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
   RETURN_IF_ERROR(MeetFile(parts, chunk, write));
-  return write.fill == FillKind::kHole ? MakeHole(parts, chunk, write)
-                                   : FillWithZeros(parts, chunk, write);
+  static const uint32_t zero_crc = Crc32c(std::span(kZeroBytes).first(kBlockSize));
+  ASSIGN_OR_RETURN(FillPlan plan, PlanFill(chunk, write));
+  RETURN_IF_ERROR(AdmitFill(parts, chunk, write, plan));
+  RETURN_IF_ERROR(BeginChange(parts, chunk));
+  if (!plan.added.empty()) {
+    RETURN_IF_ERROR(Reserve(parts, chunk, plan.added, plan.added.back() + 1));
+  } else if (write.fill == FillKind::kHole || !write.below.empty()) {
+    // A chunk without blocks is not an absent one (rule C10), and has a file as any other.
+    RETURN_IF_ERROR(OpenToChange(parts, chunk));
+  }
+  BlockEdits edits(chunk);
+  for (const uint32_t block : plan.added) RETURN_IF_ERROR(edits.Set(block, zero_crc));
+  for (const uint32_t block : plan.zeroed) RETURN_IF_ERROR(edits.Set(block, zero_crc));
+  for (const uint32_t block : plan.cleared) RETURN_IF_ERROR(edits.Clear(block));
+  RETURN_IF_ERROR(WriteExtents(parts, chunk, ZerosOver(plan.zeroed)));
+  RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), edits));
+  return EraseCleared(parts, chunk, write.group, std::move(plan.cleared));
 }
 
 }  // namespace cairn

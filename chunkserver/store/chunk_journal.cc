@@ -91,6 +91,17 @@ Result<std::vector<uint32_t>> UpdateJournalRows(StoreParts& parts, Chunk& chunk,
   return removed;
 }
 
+Status SecureNewBlocks(StoreParts& parts, Chunk& chunk, std::span<const uint32_t> blocks) {
+  if (blocks.empty()) return OkStatus();
+  if (parts.index->has_journal() && blocks.size() <= JournaledBlocks::kMaxPendingPerChunk &&
+      parts.journal.row_count() + blocks.size() <= kMaxJournalRows) {
+    parts.journal.ExpectRows(chunk.id(), blocks);
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(SyncFileAndEntry(parts, chunk));
+  return TrimJournal(parts, chunk, UINT64_MAX);  // That makes room for the next writes.
+}
+
 Status TrimJournal(StoreParts& parts, Chunk& chunk, uint64_t change) {
   const std::vector<uint32_t> blocks = parts.journal.TakeUpTo(chunk.id(), change);
   if (blocks.empty()) return OkStatus();

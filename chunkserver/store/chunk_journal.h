@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
@@ -24,6 +25,11 @@ Result<bool> JournalChunk(StoreParts& parts, Chunk& chunk);
 // rows it removes. REQUIRES: the file has the new bytes.
 Result<std::vector<uint32_t>> UpdateJournalRows(StoreParts& parts, Chunk& chunk, BlockEdits& edits,
                                                 IndexBatch& batch);
+
+// Makes sure that the CRCs of these new blocks do not outlive their bytes in a power cut. They
+// would be adopted as zeros, in place of what a lower layer has on disk. Few blocks get rows with
+// the next CommitChange, and for more the file is synced. REQUIRES: the file has the new bytes.
+Status SecureNewBlocks(StoreParts& parts, Chunk& chunk, std::span<const uint32_t> blocks);
 
 // Removes the rows of the blocks that are on disk in the file, which has all up to `change`.
 Status TrimJournal(StoreParts& parts, Chunk& chunk, uint64_t change);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include "chunkserver/store/chunk_cut.h"
@@ -161,6 +163,35 @@ Result<std::optional<ChunkBlocks>> BlocksOf(StoreParts& parts, Chunk& chunk) {
     if (block < blocks.suspect.size()) blocks.suspect[block] = true;
   }
   return std::optional<ChunkBlocks>(std::move(blocks));
+}
+
+Result<ChunkPresencePtr> PresenceOf(StoreParts& parts, Chunk& chunk) {
+  ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk.Row());
+  auto presence = std::make_shared<ChunkPresence>();
+  if (!row) return presence;
+  presence->exists = true;
+  presence->version = row->version;
+  presence->stamp = row->stamp;
+  presence->chunk_size = row->chunk_size;
+  std::vector<uint64_t>& rows = presence->rows;
+  const uint32_t row_count = row->chunk_size / kBlockSize / kBlocksPerRow;
+  if (row->sealed) {
+    const auto add = [&](uint32_t row_number, const CrcRow& crcs) {
+      if (row_number >= row_count) return OkStatus();
+      rows.resize(row_number + 1);
+      rows.back() = crcs.present;
+      return OkStatus();
+    };
+    RETURN_IF_ERROR(parts.index->View().VisitCrcs(chunk.id(), 0, add));
+    return presence;
+  }
+  // A scan of the index would step over every recent write of these rows.
+  for (uint32_t found = 0; found < row->present_blocks && rows.size() < row_count;) {
+    ASSIGN_OR_RETURN(const CrcRow crcs, chunk.Crcs(static_cast<uint32_t>(rows.size())));
+    rows.push_back(crcs.present);
+    found += static_cast<uint32_t>(std::popcount(crcs.present));
+  }
+  return presence;
 }
 
 }  // namespace cairn

@@ -25,5 +25,6 @@ Result<BlockCheck> CheckBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, 
 
 Result<std::optional<ChunkInfo>> InfoOf(const IndexView& view, ChunkId id);
 Result<std::optional<ChunkBlocks>> BlocksOf(StoreParts& parts, Chunk& chunk);
+Result<ChunkPresencePtr> PresenceOf(StoreParts& parts, Chunk& chunk);
 
 }  // namespace cairn

@@ -11,6 +11,7 @@
 #include "chunkserver/store/chunk_writer.h"
 #include "chunkserver/store/file_sweep.h"
 #include "chunkserver/store/overruled_chunks.h"
+#include "chunkserver/store/presence_cache.h"
 #include "chunkserver/store/salvage.h"
 #include "chunkserver/store/set_aside.h"
 #include "chunkserver/store/store_parts.h"
@@ -128,6 +129,17 @@ class LocalChunkStore final : public ChunkStore {
     absl::ReaderMutexLock lock(&chunk->mu);
     return Noted(BlocksOf(parts_, *chunk));
   }
+  Result<ChunkPresencePtr> LoadPresence(ChunkId id) override {
+    RETURN_IF_ERROR(parts_.health.Check());
+    if (ChunkPresencePtr kept = presence_.Find(id)) return kept;
+    const std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
+    absl::ReaderMutexLock lock(&chunk->mu);
+    ASSIGN_OR_RETURN(ChunkPresencePtr loaded, Noted(PresenceOf(parts_, *chunk)));
+    return presence_.Add(id, std::move(loaded));
+  }
+  ChunkPresencePtr GetPresence(ChunkId id) override {
+    return parts_.health.Check().ok() ? presence_.Find(id) : nullptr;
+  }
   Result<SharedChunk> Share(ChunkId id, const FileState& file) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
@@ -204,6 +216,7 @@ class LocalChunkStore final : public ChunkStore {
     std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
     absl::WriterMutexLock lock(&chunk->mu);
     const ChunkChange under_way(parts_.changes, id);
+    presence_.Forget(id);
     return parts_.health.Note(change(*chunk));
   }
   // Tries once more if there was no room and files that nobody needs could be deleted.
@@ -228,6 +241,7 @@ class LocalChunkStore final : public ChunkStore {
   Result<BlockCheck> CheckLocked(Chunk& chunk, uint32_t first_block, uint32_t count, bool settle);
 
   StoreParts parts_;
+  PresenceCache presence_;
 };
 
 // Cuts that the chunk missed are shown, not made: what a reader says of the file may be false.

@@ -3,6 +3,7 @@
 // Layout and crash behaviour: chunkserver/store/README.md, docs/formats/chunk_store.md.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -10,6 +11,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "chunkserver/store/chunk_changes.h"
@@ -61,8 +63,14 @@ struct ChunkWrite {
   // A primary has given it its version: it is refused only when the last of the room, which the
   // index needs, would go (rule C7).
   bool ordered = false;
+  std::string_view below{};  // as in WriteChunkRequest
 
   uint64_t length() const { return fill == FillKind::kNone ? data.size() : fill_bytes; }
+  // Returns whether a lower layer shows the block. REQUIRES: the write touches it.
+  bool IsShownBelow(uint32_t block) const {
+    const size_t bit = block - offset / kBlockSize;
+    return bit / 8 < below.size() && (static_cast<uint8_t>(below[bit / 8]) >> bit % 8 & 1) != 0;
+  }
 };
 
 // What a primary leaves free when it admits writes. Ordered writes may use three quarters of it.
@@ -105,6 +113,18 @@ struct ChunkBlocks {
   std::vector<bool>
       suspect;  // same size: the bytes do not match the CRC, found after an unclean stop
 };
+
+// Which blocks a chunk has. The store makes a new one after each change of the chunk.
+struct ChunkPresence {
+  bool exists = false;
+  ChunkVersion version;
+  uint64_t stamp = 0;
+  uint32_t chunk_size = 0;
+  std::vector<uint64_t> rows;  // A bit for each block, as in CrcRow. It may end early.
+  // The caller notes here that another member lacks the chunk too. The store ignores it.
+  mutable std::atomic<bool> is_confirmed{false};
+};
+using ChunkPresencePtr = std::shared_ptr<const ChunkPresence>;
 
 // A chunk that somebody else on this host reads by himself.
 struct SharedChunk {
@@ -254,6 +274,10 @@ class ChunkStore {
   // The groups that have chunks here, in no order.
   virtual std::vector<PgId> StoredGroups() { return {}; }
   virtual Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) = 0;
+  // Never returns null. The answer is kept in memory until the chunk changes.
+  virtual Result<ChunkPresencePtr> LoadPresence(ChunkId id) = 0;
+  // Returns that answer if it is still kept, and else null. It waits for nothing.
+  virtual ChunkPresencePtr GetPresence(ChunkId /*id*/) { return nullptr; }
   // The chunk's file as it is, for a reader who checks the blocks himself: what he reads is right
   // as long as no change begins. Does not wait: kBusy when the chunk is being changed, missed a cut
   // or has suspect blocks. kChunkMissing; kStaleGeneration as for Read; kNotSupported: files of

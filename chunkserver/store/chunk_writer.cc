@@ -4,6 +4,7 @@
 
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_cut.h"
+#include "chunkserver/store/chunk_journal.h"
 #include "chunkserver/store/write_plan.h"
 #include "common/crc32c.h"
 
@@ -43,6 +44,19 @@ Result<bool> IsAnyPresent(Chunk& chunk, const std::vector<uint32_t>& blocks) {
     if (crc) return true;
   }
   return false;
+}
+
+// Returns the blocks that begin to hide those of a lower layer.
+Result<std::vector<uint32_t>> NewlyHiding(Chunk& chunk, const ChunkWrite& write) {
+  std::vector<uint32_t> blocks;
+  if (write.below.empty()) return blocks;
+  BlockEdits rows(chunk);
+  const uint64_t end = write.offset + write.data.size();
+  for (uint32_t block = write.offset / kBlockSize; uint64_t{block} * kBlockSize < end; ++block) {
+    ASSIGN_OR_RETURN(const std::optional<uint32_t> crc, rows.OldCrc(block));
+    if (!crc && write.IsShownBelow(block)) blocks.push_back(block);
+  }
+  return blocks;
 }
 
 ChunkRow RowOfInstall(const BlockInstall& install) {
@@ -110,7 +124,9 @@ Status WriteChunk(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
   RETURN_IF_ERROR(BeginChange(parts, chunk));
   WritePlan plan(parts, chunk);
   RETURN_IF_ERROR(plan.Build(write.offset, write.data, write.crcs));
+  ASSIGN_OR_RETURN(const std::vector<uint32_t> hiding, NewlyHiding(chunk, write));
   RETURN_IF_ERROR(WriteExtents(parts, chunk, plan.extents()));
+  RETURN_IF_ERROR(SecureNewBlocks(parts, chunk, hiding));
 
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), plan.edits(), /*only_writes=*/true));
   parts.adopted_blocks += plan.adopted();

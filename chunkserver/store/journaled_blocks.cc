@@ -39,6 +39,15 @@ void JournaledBlocks::NoteRowsWritten(ChunkId id) {
   entry.pending.clear();
 }
 
+void JournaledBlocks::ExpectRows(ChunkId id, std::span<const uint32_t> blocks) {
+  absl::MutexLock lock(&mu_);
+  Entry& entry = chunks_[id];
+  for (const uint32_t block : blocks) {
+    entry.pending.erase(block);
+    if (entry.rows.try_emplace(block, UINT64_MAX).second) ++row_count_;
+  }
+}
+
 void JournaledBlocks::NoteRowsRemoved(ChunkId id, std::span<const uint32_t> blocks) {
   absl::MutexLock lock(&mu_);
   for (const uint32_t block : blocks) row_count_ -= chunks_[id].rows.erase(block);

@@ -30,6 +30,8 @@ class JournaledBlocks {
   void NoteOtherChange(ChunkId id, std::span<const uint32_t> blocks, uint64_t change);
   // The pending blocks have got their rows.
   void NoteRowsWritten(ChunkId id);
+  // The change that is under way is about to give these blocks rows.
+  void ExpectRows(ChunkId id, std::span<const uint32_t> blocks);
   void NoteRowsRemoved(ChunkId id, std::span<const uint32_t> blocks);
   // Forgets the blocks that were last changed by `change` or earlier. Returns those with a row.
   std::vector<uint32_t> TakeUpTo(ChunkId id, uint64_t change);

@@ -42,7 +42,12 @@ Result<LocalConnectionPtr> LocalConnection::Connect(const std::string& socket_pa
 Result<LocalConnection::Opened> LocalConnection::Ask(const v1::ChunkAddress& chunk) {
   v1::OpenChunkRequest request;
   request.set_wanted_server(server_.value);
+  request.set_knows_layers(true);
   *request.mutable_chunk() = chunk;
+  // The server would end the connection. Only the token of a file with many bases is so long.
+  if (request.ByteSizeLong() > kMaxLocalRequestBytes) {
+    return Fail(ErrorCode::kNotSupported, "the question is too long");
+  }
   if (!request_mu_.TryLock()) return Fail(ErrorCode::kCancelled, "another thread is asking");
   const auto ask = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(request_mu_) -> Result<Opened> {
     ASSIGN_OR_RETURN(Packet packet, Exchange(request));

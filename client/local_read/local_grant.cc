@@ -40,7 +40,8 @@ Result<LocalGrantPtr> LocalGrant::Make(LocalConnectionPtr connection,
   std::shared_ptr<LocalGrant> grant(new LocalGrant());
   grant->connection_ = std::move(connection);
   grant->file_ = std::move(opened.file);
-  grant->id_ = {InodeId(requested.inode()), requested.index()};
+  const uint64_t stored_under = answer.layer() != 0 ? answer.layer() : requested.inode();
+  grant->id_ = {InodeId(stored_under), requested.index()};
   grant->group_ = PgId(requested.group());
   grant->epoch_ = requested.epoch();
   grant->generation_ = requested.generation();

@@ -4,7 +4,6 @@
 #include <limits>
 
 namespace cairn {
-namespace {
 
 bool MayServeAnyGroup(const MapSnapshot& map, ServerId server) {
   return std::ranges::any_of(map.GroupsOfDisk(server), [&](PgId id) {
@@ -12,8 +11,6 @@ bool MayServeAnyGroup(const MapSnapshot& map, ServerId server) {
     return member != nullptr && member->state() != v1::MEMBER_SYNCING;
   });
 }
-
-}  // namespace
 
 uint64_t PassedFences(const MapSnapshot& map, const ServerRegistry& registry) {
   uint64_t passed = std::numeric_limits<uint64_t>::max();

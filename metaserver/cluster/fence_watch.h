@@ -9,6 +9,9 @@
 
 namespace cairn {
 
+// Returns whether the disk is an active or a leaving member of a group.
+bool MayServeAnyGroup(const MapSnapshot& map, ServerId server);
+
 // All up to this one. Every server has said so, as the process it is now, or has been silent for so
 // long that its lease has surely run out: it hears of the fences before it gets another. Asked of
 // soft state only, so a new leader learns it anew from heartbeats. A hung disk that serves in no

@@ -44,7 +44,7 @@ Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* 
   // A process that has served the old cluster still holds its map, fences and token keys.
   if (comes_over && !request.first_of_process()) {
     return Status(ErrorCode::kWrongCluster,
-                  "the cluster was restored from a snapshot: start this chunkserver again, in the "
+                  "the cluster was restored from a backup: start this chunkserver again, in the "
                   "version of the metaservers, and it joins with its data");
   }
   if (id == 0 || (record != nullptr && record->id() == id)) return OkStatus();

@@ -243,6 +243,7 @@ Result<v1::HeartbeatResponse> Membership::Heartbeat(const v1::HeartbeatRequest& 
   // the fence (rule L1).
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> admission, admission_.Get());
   admission->Tell(request, response);
+  if (eras_ != nullptr) eras_->Hear(request, response);
   response.set_provisional(now->restore.phase() == v1::RestoreState::WAITING);
   const WallTime wall = clock_.WallNow();
   response.mutable_time()->set_seconds(wall.seconds);

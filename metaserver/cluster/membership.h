@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "metaserver/cluster/disk_guard.h"
+#include "metaserver/cluster/era_watch.h"
 #include "metaserver/cluster/member_reports.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
@@ -31,6 +32,8 @@ class Membership {
   Membership(ReplicatedState& state, MapCache& maps, ServerRegistry& registry, const Clock& clock,
              std::function<void()> wake_monitor, Reach reach, AdmissionCache& admission);
 
+  // Heartbeats go through `eras` from now on. Call it before the servers start.
+  void SetEras(EraWatch* eras) { eras_ = eras; }
   // This metaserver is about to lead.
   void BeginTerm();
   MetadataGuard& metadata_guard() { return metadata_guard_; }
@@ -76,6 +79,7 @@ class Membership {
   const std::function<void()> wake_monitor_;
   const Reach reach_;
   AdmissionCache& admission_;
+  EraWatch* eras_ = nullptr;
   MetadataGuard metadata_guard_;
   DiskGuard disk_guard_;
   absl::Mutex mu_;

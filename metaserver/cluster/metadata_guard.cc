@@ -111,7 +111,7 @@ Status MetadataGuard::Tick() {
     if (!newer_disk_.empty() && clock_.Now() - newer_disk_heard_ > kNewerDiskMemory) {
       LOG_WARN("no newer disk is heard any more, the metaservers serve again");
       // No heartbeat was taken, so the disks get time to return. Until now they had to count as
-      // gone, or no fence would have passed and no snapshot could have been saved.
+      // gone, or no fence would have passed and no backup could have been saved.
       registry_.RenewPatience();
       SetNewerDisk("");
     }

@@ -313,6 +313,7 @@ void ServerRegistry::Tell(ServerId server, v1::HeartbeatResponse& response) cons
   for (const ServerId ailing : ailing_) response.add_ailing(ailing.value);
   slow_.Tell(server, clock_.Now(), response);
   response.set_has_room_elsewhere(room_elsewhere_.contains(server));
+  response.set_frees_room(room_in_trash_.has_value());
   const Entry* entry = Find(server);
   if (entry == nullptr || !entry->counters.has_usage) return;
   response.set_usage_pause_ms(static_cast<uint32_t>(entries_.size()) * kUsagePauseMsPerDisk);
@@ -516,6 +517,16 @@ v1::Rebalance ServerRegistry::rebalance() const {
 void ServerRegistry::SetRoomElsewhere(std::set<ServerId> disks) {
   absl::MutexLock lock(&mu_);
   room_elsewhere_ = std::move(disks);
+}
+
+void ServerRegistry::SetRoomInTrash(std::optional<uint64_t> bytes) {
+  absl::MutexLock lock(&mu_);
+  room_in_trash_ = bytes;
+}
+
+uint64_t ServerRegistry::RoomInTrash() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return room_in_trash_.value_or(0);
 }
 
 bool ServerRegistry::HasRoomElsewhere(ServerId disk) const {

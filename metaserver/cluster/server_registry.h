@@ -156,6 +156,10 @@ class ServerRegistry {
   // The nearly full disks whose groups could do without them, as of the last plan.
   void SetRoomElsewhere(std::set<ServerId> disks);
   bool HasRoomElsewhere(ServerId disk) const;
+  // The trash will give so many bytes of the disks back when they are needed. While it is set, no
+  // disk refuses a write for good (rule S8). Restart() leaves it alone.
+  void SetRoomInTrash(std::optional<uint64_t> bytes);
+  uint64_t RoomInTrash() const;
 
   CopyTally& copy_tally() { return copy_tally_; }
 
@@ -218,6 +222,7 @@ class ServerRegistry {
   uint64_t look_count_ ABSL_GUARDED_BY(mu_) = 0;
   v1::Rebalance rebalance_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> room_elsewhere_ ABSL_GUARDED_BY(mu_);
+  std::optional<uint64_t> room_in_trash_ ABSL_GUARDED_BY(mu_);
   SlowDisks slow_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -79,8 +79,8 @@ std::string PlaceOf(const v1::Endpoint& frames) {
 std::string OutdatedMetadataText(const std::string& disk) {
   return fmt::format(
       "{} has seen newer metadata than the metaservers have, so they serve nothing. Put their "
-      "newest directories back. If those are lost, run 'cairn meta snapshot save' and restore that "
-      "snapshot, which loses the newer files. If the metaservers are right and the disk has run "
+      "newest directories back. If those are lost, run 'cairn meta backup save' and restore that "
+      "backup, which loses the newer files. If the metaservers are right and the disk has run "
       "with a copy of them, stop its chunkserver",
       disk);
 }

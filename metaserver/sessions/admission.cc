@@ -13,6 +13,8 @@ Result<std::shared_ptr<const Admission>> LoadAdmission(const ReadView& view) {
   auto admission = std::make_shared<Admission>();
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   admission->last_fence = state.next_fence();
+  admission->era = state.books().era();
+  admission->sync_era = state.books().sync_era();
   ASSIGN_OR_RETURN(const auto keys, LoadRow<v1::TokenKeysRecord>(view, schema::TokenKeysKey()));
   if (keys) admission->keys.assign(keys->keys().begin(), keys->keys().end());
   RETURN_IF_ERROR(ScanRows<v1::Fence>(view, schema::kFencePrefix, schema::kFencePrefix,
@@ -43,6 +45,7 @@ const v1::TokenKey* Admission::FindKey(uint32_t id) const {
 
 void Admission::Tell(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response) const {
   response.set_last_fence(last_fence);
+  response.set_era(era);
   // Whoever knows more is not from this history: it gets everything.
   const uint64_t known = request.fences_known() > last_fence ? 0 : request.fences_known();
   const auto first =

@@ -1,5 +1,6 @@
-// What decides who may use chunkservers, as it is applied now: the keys that tokens are sealed with
-// and the sessions that are shut out. Parsed once per change instead of once per open or heartbeat.
+// What decides who may use chunkservers, as it is applied now: the keys that tokens are sealed
+// with, the sessions that are shut out, and the era. Parsed once per change instead of once per
+// open or heartbeat.
 #pragma once
 
 #include <atomic>
@@ -25,12 +26,14 @@ struct Admission {
   std::vector<v1::TokenKey> keys;  // oldest first
   std::vector<v1::Fence> fences;   // by sequence
   uint64_t last_fence = 0;         // ever made; 0: none
+  uint64_t era = 0;                // These two are as in Books.
+  uint64_t sync_era = 0;
 
   // What new tokens are sealed with: the newest key that every chunkserver with a lease has, or the
   // newest there is; nullptr: there is none.
   const v1::TokenKey* SealingKey(const WallTime& now) const;
   const v1::TokenKey* FindKey(uint32_t id) const;
-  // Fences, last fence and keys for a chunkserver that knows what it says in `request`.
+  // Fences, last fence, era and keys for a chunkserver that knows what it says in `request`.
   void Tell(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response) const;
 };
 

@@ -162,6 +162,23 @@ Status FakeChunkStore::Write(const ChunkWrite& write) {
   return OkStatus();
 }
 
+Result<ChunkPresencePtr> FakeChunkStore::LoadPresence(ChunkId id) {
+  absl::MutexLock lock(&mu_);
+  auto presence = std::make_shared<ChunkPresence>();
+  const auto found = chunks_.find(id);
+  if (found == chunks_.end()) return presence;
+  const ChunkInfo& info = found->second.info;
+  presence->exists = true;
+  presence->version = info.version;
+  presence->stamp = info.generation;
+  presence->chunk_size = info.chunk_size;
+  for (const auto& [number, block] : found->second.blocks) {
+    presence->rows.resize((number / kBlocksPerRow) + 1);
+    presence->rows.back() |= uint64_t{1} << number % kBlocksPerRow;
+  }
+  return presence;
+}
+
 Result<ChunkRead> FakeChunkStore::ReadBlocks(Chunk& chunk, uint32_t first, uint32_t count) {
   ChunkRead read;
   read.version = chunk.info.version;

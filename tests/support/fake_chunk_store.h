@@ -66,6 +66,7 @@ class FakeChunkStore final : public ChunkStore {
   // What was set aside is gone for good here.
   Result<bool> SetAside(ChunkId id, PgId group) override;
   Result<std::optional<ChunkInfo>> Info(ChunkId id) override;
+  Result<ChunkPresencePtr> LoadPresence(ChunkId id) override;
   Result<std::vector<ChunkInfo>> List(PgId group, std::optional<ChunkId> after,
                                       size_t limit) override;
   Result<std::vector<ChunkInfo>> ListUnsealed(PgId group, std::optional<ChunkId> after,
@@ -106,9 +107,11 @@ class FakeChunkStore final : public ChunkStore {
     const std::string zeros(kBlockSize, '\0');
     const uint32_t end = (write.offset + write.fill_bytes) / kBlockSize;
     for (uint32_t number = write.offset / kBlockSize; number < end; ++number) {
-      if (write.fill == FillKind::kHole) {
+      const bool is_below = write.IsShownBelow(number);
+      if (write.fill == FillKind::kHole && !is_below) {
         chunk.blocks.erase(number);
-      } else if (write.fill == FillKind::kZero || !chunk.blocks.contains(number)) {
+      } else if (write.fill != FillKind::kAllocate ||
+                 (!is_below && !chunk.blocks.contains(number))) {
         chunk.blocks[number] = {zeros, Crc32c(zeros.data(), zeros.size()), false};
       }
     }

@@ -53,6 +53,7 @@ ChunkWrite StoreWriteOf(const v1::WriteChunkRequest& request, const Payload& pay
   write.fill_bytes = request.length();
   write.session = SessionId(request.chunk().session());
   write.sequence = request.sequence();
+  write.below = request.below();
   return write;
 }
 

@@ -49,6 +49,8 @@ OwnSpace::Room OwnSpace::Ask() {
     const uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
     const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
     room_.available_bytes = std::min(by_bytes, by_inodes);
+    room_.fold_bytes =
+        space->available_bytes - std::min(space->available_bytes, AdmissionReserve(*space) / 2);
     room_.short_of_inodes = by_inodes < by_bytes;
     room_.copies_on_write = space->copies_on_write;
     room_.near_full = IsNearFull(space->total_bytes, room_.available_bytes) || HasFewInodes(*space);

@@ -22,9 +22,14 @@ class OwnSpace {
 
   // Zero means full.
   uint64_t available_bytes();
+  // A fold gives room back, so it may take half of the reserve too.
+  uint64_t fold_bytes() { return Ask().fold_bytes; }
   // Mounts that hear of it write through. They need not while the leader knows of room elsewhere.
   bool near_full();
   void SetHasRoomElsewhere(bool has_room) { has_room_elsewhere_ = has_room; }
+  // The trash has chunks, or they are being removed, so a full disk will have room again.
+  void SetFreesRoom(bool frees_room) { frees_room_ = frees_room; }
+  bool frees_room() const { return frees_room_; }
   // These two repeat the last answer. The first says that inodes bound the room, and not bytes.
   bool short_of_inodes();
   bool copies_on_write();
@@ -32,6 +37,7 @@ class OwnSpace {
  private:
   struct Room {
     uint64_t available_bytes = UINT64_MAX;
+    uint64_t fold_bytes = UINT64_MAX;
     bool near_full = false;
     bool short_of_inodes = false;
     bool copies_on_write = false;
@@ -41,6 +47,7 @@ class OwnSpace {
   ChunkStore& store_;
   SystemClock clock_;
   std::atomic<bool> has_room_elsewhere_{false};
+  std::atomic<bool> frees_room_{false};
   absl::Mutex mu_;
   BootTime asked_ ABSL_GUARDED_BY(mu_);
   Room room_ ABSL_GUARDED_BY(mu_);

@@ -93,6 +93,8 @@ class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
   bool WasTrimmedSince(uint64_t generation) const { return KnowsTrim(generation + 1); }
   // The file's generation when it was removed as a whole, or 0; confined to turns and holders.
   uint64_t removed_generation = 0;
+  // A caller that knows an earlier generation has missed a trim or a removal. Any thread may ask.
+  std::atomic<uint64_t> least_generation{0};
   // Returns whether a removal or a trim that a caller in this generation has missed explains why
   // the chunk is absent.
   bool WasRemovedFor(uint64_t generation) const {

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <optional>
 #include <utility>
 
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/read/layer_view.h"
 #include "chunkserver/store/chunk_cut.h"
 #include "common/crc32c.h"
 
@@ -28,6 +31,33 @@ std::vector<bool> ShownBlocks(const ChunkBlocks& blocks, const FileState& file) 
   return present;
 }
 
+// Each returns nothing if there is no such chunk.
+using BlockMap = std::optional<std::vector<bool>>;
+
+Result<BlockMap> MapChunk(ChunkStore& store, ChunkId id, const FileState& file) {
+  ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, store.Blocks(id));
+  return blocks ? BlockMap(ShownBlocks(*blocks, file)) : std::nullopt;
+}
+
+Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
+                           const LayerAccess& access) {
+  ASSIGN_OR_RETURN(const LayerView view, LayerView::Load(store, chunk, access));
+  if (!view.AnyExists()) return BlockMap();
+  std::vector<bool> shown(chunk.chunk_size() / kBlockSize);
+  std::map<ChunkId, BlockMap> maps;
+  for (const LayerRun& run : view.RunsOf(BlocksOf(0, chunk.chunk_size()))) {
+    if (run.layer == nullptr) continue;
+    BlockMap& map = maps[run.layer->id];
+    if (!map) {
+      ASSIGN_OR_RETURN(map, MapChunk(store, run.layer->id, run.layer->file));
+    }
+    if (!map) return Fail(OutdatedLayer(*run.layer));
+    const auto end = std::min<size_t>(run.blocks.end, map->size());
+    for (size_t block = run.blocks.first; block < end; ++block) shown[block] = (*map)[block];
+  }
+  return BlockMap(std::move(shown));
+}
+
 }  // namespace
 
 Status BlockMapPath::CheckPrimary(const MapCall& call) const {
@@ -40,42 +70,49 @@ Status BlockMapPath::CheckPrimary(const MapCall& call) const {
   return Status::Error(ErrorCode::kBusy, "an epoch of group {} has just begun", group);
 }
 
-void BlockMapPath::Map(const MapCall& call) {
+void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
   const PgId id(call.request().chunk().group());
   PlacementGroup* group = parts_.groups.Find(id);
   if (group == nullptr) return call.Fail(NotPrimaryAnyMore(id));
-  group->WhenServing(call.deadline(), [this, call](const Status& serving) {
-    serving.ok() ? MapWhenClear(call) : call.Fail(serving);
+  group->WhenServing(call.deadline(), [this, call, access](const Status& serving) {
+    serving.ok() ? MapWhenClear(call, access) : call.Fail(serving);
   });
 }
 
-void BlockMapPath::MapWhenClear(const MapCall& call) {
+void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access) {
   const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().chunk()));
+  const auto map = [this, call, access, gate] { MapNow(call, access, *gate); };
   const bool waits =
-      gate->WhenClear(kWholeChunk, call.deadline(), [this, call, gate](const Status& clear) {
+      gate->WhenClear(kWholeChunk, call.deadline(), [this, call, map](const Status& clear) {
         if (!clear.ok()) return call.Fail(clear);
-        parts_.disk.queue().Submit(DiskWork::kRead, [this, call, gate] { MapNow(call, *gate); });
+        parts_.disk.queue().Submit(DiskWork::kRead, map);
       });
   if (waits) {
     parts_.workers.urgent.RunAfter(call.deadline().Left(), [gate] { gate->ExpireWaiters(); });
   }
 }
 
-void BlockMapPath::MapNow(const MapCall& call, const ChunkGate& gate) {
+void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate) {
   if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
   const v1::ChunkAddress& chunk = call.request().chunk();
-  const Result<std::optional<ChunkBlocks>> blocks = parts_.disk.store().Blocks(IdOf(chunk));
-  if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call);
-  // The lease must have held while the store was asked (rule C1).
-  if (const Status primary = CheckPrimary(call); !primary.ok()) return call.Fail(primary);
-  if (!blocks.has_value()) {
-    parts_.disk.StopIfFailed(blocks.error());
-    return call.Fail(Status::Error(ErrorCode::kUnavailable, "{}", blocks.error().message()));
+  ChunkStore& store = parts_.disk.store();
+  const Result<BlockMap> map = access.is_layered() ? MapLayers(store, chunk, access)
+                                                   : MapChunk(store, IdOf(chunk), FileOf(chunk));
+  if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access);
+  // The lease must have held while the store was asked (rule C1), and the era (rule S3).
+  Status allowed = CheckPrimary(call);
+  if (allowed.ok() && access.bases != nullptr) allowed = parts_.eras.CheckEra(access.era);
+  if (!allowed.ok()) return call.Fail(allowed);
+  if (!map.has_value()) {
+    parts_.disk.StopIfFailed(map.error());
+    const ErrorCode code = map.error().code();
+    const bool is_old = code == ErrorCode::kTokenRefused || code == ErrorCode::kStaleGeneration;
+    return call.Fail(Status(is_old ? code : ErrorCode::kUnavailable, map.error().message()));
   }
   v1::MapChunkResponse response;
-  response.set_absent(!blocks->has_value());
-  if (blocks->has_value()) response.set_present(PackBits(ShownBlocks(**blocks, FileOf(chunk))));
+  response.set_absent(!map->has_value());
+  if (map->has_value()) response.set_present(PackBits(**map));
   call.Reply(response);
 }
 

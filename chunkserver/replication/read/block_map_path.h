@@ -14,12 +14,13 @@ class BlockMapPath {
  public:
   explicit BlockMapPath(const ReplicationParts& parts) : parts_(parts) {}
 
-  // REQUIRES: the request has passed the checks of service/request_checks.h.
-  void Map(const MapCall& call);
+  // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
+  // layer.
+  void Map(const MapCall& call, const LayerAccess& access = {});
 
  private:
-  void MapWhenClear(const MapCall& call);
-  void MapNow(const MapCall& call, const ChunkGate& gate);
+  void MapWhenClear(const MapCall& call, const LayerAccess& access);
+  void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate);
   Status CheckPrimary(const MapCall& call) const;
 
   const ReplicationParts& parts_;

@@ -5,6 +5,7 @@
 
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/read/absence_check.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -30,7 +31,18 @@ void ReplyWith(const ReadCall& call, ChunkRead read) {
   call.Reply(response, read.absent ? Payload() : std::move(read.data));
 }
 
+// Only the primary may take a chunk for absent (rules C8 and F4).
+bool HasEveryChunk(const Result<ChunkRead>& read, const std::optional<LayerView>& view) {
+  const auto exists = [](const LayerChunk& layer) { return layer.presence->exists; };
+  return read.has_value() && !read->absent &&
+         (!view || std::ranges::all_of(view->layers(), exists));
+}
+
 }  // namespace
+
+Status ReadPath::CheckEra(const Attempt& attempt) const {
+  return attempt.access.bases == nullptr ? OkStatus() : parts_.eras.CheckEra(attempt.access.era);
+}
 
 Result<Assignment> ReadPath::CheckActive(const ReadCall& call) const {
   const v1::ChunkAddress& chunk = call.request().chunk();
@@ -49,31 +61,32 @@ bool ReadPath::MayReadWithoutLease(const ReadCall& call) const {
 }
 
 // Nothing can be mended without a lease, so the reader is sent on to the next copy.
-void ReadPath::ReadWithoutLease(const ReadCall& call) {
-  parts_.disk.queue().Submit(DiskWork::kRead, [this, call] {
+void ReadPath::ReadWithoutLease(const Attempt& attempt) {
+  parts_.disk.queue().Submit(DiskWork::kRead, [this, attempt] {
+    const ReadCall& call = attempt.call;
     if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
-    const v1::ReadChunkRequest& request = call.request();
-    Result<ChunkRead> read = parts_.disk.store().Read(
-        IdOf(request.chunk()), FileOf(request.chunk()), request.offset(), request.length());
+    Finding finding = *Look(attempt, LayerView::Wait::kForDisk);
+    Result<ChunkRead>& read = finding.blocks.read;
     parts_.disk.StopIfFailed(read);
-    if (read && !read->absent && MayReadWithoutLease(call))
+    if (HasEveryChunk(read, finding.view) && MayReadWithoutLease(call) && CheckEra(attempt).ok()) {
       return ReplyWith(call, *std::move(read));
+    }
     if (!read && read.error().code() == ErrorCode::kStaleGeneration) return call.Fail(read.error());
     call.Fail(Status::Error(ErrorCode::kUnavailable, "chunk {} cannot be read without a lease",
-                            IdOf(request.chunk())));
+                            IdOf(call.request().chunk())));
   });
 }
 
-void ReadPath::Read(const ReadCall& call) {
+void ReadPath::Read(const ReadCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
-  if (MayReadWithoutLease(call)) return ReadWithoutLease(call);
+  if (MayReadWithoutLease(call)) return ReadWithoutLease({call, access});
   const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
-  if (assignment->role == OwnRole::kReplica) return ReadBlocks({call, nullptr});
+  if (assignment->role == OwnRole::kReplica) return ReadBlocks({call, access});
   PlacementGroup& group = parts_.groups.Of(*assignment->row);
-  group.WhenServing(call.deadline(), [this, call](const Status& serving) {
+  group.WhenServing(call.deadline(), [this, call, access](const Status& serving) {
     if (!serving.ok()) return call.Fail(serving);
-    AwaitWrites({call, parts_.disk.GateOf(IdOf(call.request().chunk()))});
+    AwaitWrites({call, access, parts_.disk.GateOf(IdOf(call.request().chunk()))});
   });
 }
 
@@ -90,52 +103,93 @@ void ReadPath::AwaitWrites(const Attempt& attempt) {
   }
 }
 
-void ReadPath::ReadBlocks(const Attempt& attempt) {
+std::optional<ReadPath::Finding> ReadPath::Look(const Attempt& attempt, LayerView::Wait wait) {
   const v1::ReadChunkRequest& request = attempt.call.request();
-  if (std::optional<ChunkRead> cached = parts_.disk.store().ReadCached(
-          IdOf(request.chunk()), FileOf(request.chunk()), request.offset(), request.length())) {
+  const ChunkId id = IdOf(request.chunk());
+  const BlockRange range = RangeOf(attempt.call);
+  ChunkStore& store = parts_.disk.store();
+  if (attempt.access.is_layered()) {
+    auto view = LayerView::Load(store, request.chunk(), attempt.access, wait);
+    if (!view.has_value()) return std::nullopt;
+    if (!view->has_value()) return Finding{{Fail(view->error()), id, range}};
+    std::optional<FoundBlocks> blocks = (*view)->Read(store, range, wait);
+    if (!blocks.has_value()) return std::nullopt;
+    return Finding{*std::move(blocks), **std::move(view)};
+  }
+  const FileState file = FileOf(request.chunk());
+  if (wait == LayerView::Wait::kForDisk) {
+    return Finding{{store.Read(id, file, request.offset(), request.length()), id, range}};
+  }
+  std::optional<ChunkRead> cached = store.ReadCached(id, file, request.offset(), request.length());
+  if (!cached.has_value()) return std::nullopt;
+  return Finding{{*std::move(cached)}};
+}
+
+void ReadPath::ReadBlocks(const Attempt& attempt) {
+  if (std::optional<Finding> cached = Look(attempt, LayerView::Wait::kNever)) {
     return OnRead(attempt, *std::move(cached));
   }
   parts_.disk.queue().Submit(DiskWork::kRead, [this, attempt] {
     if (const Status wanted = CheckStillWanted(attempt.call); !wanted.ok()) {
       return attempt.call.Fail(wanted);
     }
-    const v1::ReadChunkRequest& queued = attempt.call.request();
-    OnRead(attempt, parts_.disk.store().Read(IdOf(queued.chunk()), FileOf(queued.chunk()),
-                                             queued.offset(), queued.length()));
+    OnRead(attempt, *Look(attempt, LayerView::Wait::kForDisk));
   });
 }
 
-void ReadPath::OnRead(const Attempt& attempt, Result<ChunkRead> read) {
+void ReadPath::OnRead(const Attempt& attempt, Finding finding) {
   const ReadCall& call = attempt.call;
+  Result<ChunkRead>& read = finding.blocks.read;
   // A write may have begun meanwhile: its bytes are not to be shown before it is finished.
   const bool clear = attempt.gate == nullptr || attempt.gate->IsClear(RangeOf(call)) ||
                      ReplicationBugIs(ReplicationBug::kReadBesideWrites);
   if (!clear) return AwaitWrites(attempt);
-  // And the lease must have held while the blocks were read (rule C1).
+  // And the lease must have held while the blocks were read (rule C1), and the era (rule S3).
   const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
   parts_.disk.StopIfFailed(read);
-  if (attempt.gate == nullptr) return OnReplicaRead(call, *assignment->row, std::move(read));
+  if (const Status era = CheckEra(attempt); !era.ok()) return call.Fail(era);
+  if (attempt.gate == nullptr) return OnReplicaRead(call, *assignment->row, std::move(finding));
   // The group hears of a new epoch a moment after the table, so the row is asked too (rule C3).
   if (!assignment->row->activated) {
     return call.Fail(Status::Error(ErrorCode::kBusy, "an epoch of group {} has just begun",
                                    assignment->row->id));
   }
+  if (finding.view && DoubtAbsence(attempt, *assignment->row, *finding.view)) return;
   if (!read.has_value()) {
-    if (IsDamage(read.error())) return Repair(attempt, /*missing=*/false);
+    if (IsDamage(read.error())) return Repair(attempt, std::move(finding.blocks));
     if (read.error().code() != ErrorCode::kDiskFailed) return call.Fail(read.error());
     return call.Fail(Status::Error(ErrorCode::kUnavailable, "{}", read.error().message()));
   }
   const bool is_hole =
       !call.request().must_exist() || ReplicationBugIs(ReplicationBug::kMissingIsHole);
-  if (read->absent && !is_hole) return Repair(attempt, /*missing=*/true);
+  if (read->absent && !is_hole) return Repair(attempt, std::nullopt);
   ReplyWith(call, *std::move(read));
 }
 
+bool ReadPath::DoubtAbsence(const Attempt& attempt, const GroupRow& row, const LayerView& view) {
+  if (view.layers().empty()) return false;
+  // The reader has missed a truncation, and would be shown what the chunk had replaced.
+  const LayerChunk& highest = view.layers().front();
+  if (!highest.presence->exists && highest.file.generation < attempt.gate->least_generation) {
+    attempt.call.Fail(OutdatedLayer(highest));
+    return true;
+  }
+  if (attempt.has_asked_members || !attempt.call.request().must_exist()) return false;
+  std::vector<LayerChunk> unconfirmed = FindUnconfirmed(view);
+  if (unconfirmed.empty()) return false;
+  Attempt next = attempt;
+  next.has_asked_members = true;
+  ConfirmAbsence(parts_, repair_, row, std::move(unconfirmed), [this, next](const Status& status) {
+    status.ok() ? AwaitWrites(next) : next.call.Fail(status);
+  });
+  return true;
+}
+
 // A replica leaves every doubt to the primary, and mends its own damage afterwards.
-void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Result<ChunkRead> read) {
-  if (read.has_value() && !read->absent) {
+void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Finding finding) {
+  Result<ChunkRead>& read = finding.blocks.read;
+  if (HasEveryChunk(read, finding.view)) {
     PlacementGroup& group = parts_.groups.Of(row);
     if (group.MayShow(row.epoch, read->version) ||
         ReplicationBugIs(ReplicationBug::kUncommittedRead)) {
@@ -145,32 +199,35 @@ void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Result<C
   }
   call.Fail(AskThePrimary(call));
   if (read.has_value() || !IsDamage(read.error()) || repairs_replica_.exchange(true)) return;
-  parts_.workers.urgent.Submit([this, call] {
-    const Status repaired = RepairNow(call, /*missing=*/false);
+  parts_.workers.urgent.Submit([this, call, damaged = std::move(finding.blocks)] {
+    const Status repaired = RepairNow(call, damaged);
     if (!repaired.ok()) LOG_DEBUG("a replica's blocks are not mended reason={}", repaired);
     repairs_replica_ = false;
   });
 }
 
-void ReadPath::Repair(const Attempt& attempt, bool missing) {
-  if (attempt.repairs >= kMostRepairs) {
+void ReadPath::Repair(const Attempt& attempt, std::optional<FoundBlocks> damaged) {
+  // Each run of a layered read is mended by itself.
+  const uint32_t runs = attempt.access.is_layered() ? RangeOf(attempt.call).count() : 1;
+  if (attempt.repairs >= kMostRepairs + static_cast<int>(runs) - 1) {
     return attempt.call.Fail(Status::Error(ErrorCode::kIoError,
                                            "chunk {} stays damaged after repair",
                                            IdOf(attempt.call.request().chunk())));
   }
-  parts_.workers.urgent.Submit([this, attempt, missing] {
-    const Status repaired = RepairNow(attempt.call, missing);
-    if (!repaired.ok()) return attempt.call.Fail(repaired);
-    AwaitWrites({attempt.call, attempt.gate, attempt.repairs + 1});
+  parts_.workers.urgent.Submit([this, next = attempt, damaged = std::move(damaged)]() mutable {
+    const Status repaired = RepairNow(next.call, damaged);
+    if (!repaired.ok()) return next.call.Fail(repaired);
+    ++next.repairs;
+    AwaitWrites(next);
   });
 }
 
-Status ReadPath::RepairNow(const ReadCall& call, bool missing) {
+Status ReadPath::RepairNow(const ReadCall& call, const std::optional<FoundBlocks>& damaged) {
   const v1::ChunkAddress& chunk = call.request().chunk();
   const PgId group(chunk.group());
   const Epoch epoch(chunk.epoch());
-  return missing ? repair_.RepairMissing(group, epoch, IdOf(chunk), chunk.generation())
-                 : repair_.RepairRange(group, epoch, IdOf(chunk), RangeOf(call));
+  if (!damaged) return repair_.RepairMissing(group, epoch, IdOf(chunk), chunk.generation());
+  return repair_.RepairRange(group, epoch, damaged->damaged_chunk, damaged->damaged_blocks);
 }
 
 }  // namespace cairn

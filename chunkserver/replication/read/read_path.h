@@ -3,9 +3,12 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
+#include <vector>
 
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/layer_view.h"
 
 namespace cairn {
 
@@ -16,27 +19,39 @@ class ReadPath {
  public:
   ReadPath(const ReplicationParts& parts, BlockRepair& repair) : parts_(parts), repair_(repair) {}
 
-  // REQUIRES: the request has passed the checks of service/request_checks.h.
-  void Read(const ReadCall& call);
+  // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
+  // layer.
+  void Read(const ReadCall& call, const LayerAccess& access = {});
 
  private:
   // `repairs` counts the attempts of this call that have ended in a repair.
   struct Attempt {
     ReadCall call;
-    ChunkGatePtr gate;  // It is null on a replica.
+    LayerAccess access;
+    ChunkGatePtr gate = nullptr;  // It is null on a replica.
     int repairs = 0;
+    bool has_asked_members = false;
+  };
+  struct Finding {
+    FoundBlocks blocks;
+    std::optional<LayerView> view = std::nullopt;  // of a layered file
   };
 
   Result<Assignment> CheckActive(const ReadCall& call) const;
+  Status CheckEra(const Attempt& attempt) const;
   bool MayReadWithoutLease(const ReadCall& call) const;
-  void ReadWithoutLease(const ReadCall& call);
+  void ReadWithoutLease(const Attempt& attempt);
   void AwaitWrites(const Attempt& attempt);
+  std::optional<Finding> Look(const Attempt& attempt, LayerView::Wait wait);
   // Reads from memory on this thread, or else in the disk's queue.
   void ReadBlocks(const Attempt& attempt);
-  void OnRead(const Attempt& attempt, Result<ChunkRead> read);
-  void OnReplicaRead(const ReadCall& call, const GroupRow& row, Result<ChunkRead> read);
-  void Repair(const Attempt& attempt, bool missing);
-  Status RepairNow(const ReadCall& call, bool missing);
+  void OnRead(const Attempt& attempt, Finding finding);
+  // Returns whether an absent chunk is in doubt, and the call is thereby dealt with.
+  bool DoubtAbsence(const Attempt& attempt, const GroupRow& row, const LayerView& view);
+  void OnReplicaRead(const ReadCall& call, const GroupRow& row, Finding finding);
+  // Without `damaged` it is the whole chunk that is missing.
+  void Repair(const Attempt& attempt, std::optional<FoundBlocks> damaged);
+  Status RepairNow(const ReadCall& call, const std::optional<FoundBlocks>& damaged);
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;

@@ -1,7 +1,8 @@
 #include "chunkserver/replication/write/copied_write.h"
 
-#include <memory>
 #include <utility>
+
+#include "chunkserver/replication/write/own_call.h"
 
 namespace cairn {
 namespace {
@@ -9,24 +10,6 @@ namespace {
 // The row of a group that is not this disk's comes with the next heartbeat, which is sent at once.
 constexpr Duration kSourceRowWait = std::chrono::seconds(1);
 constexpr Duration kSourceRowLook = std::chrono::milliseconds(3);
-
-// The client's call with other bytes.
-class CopiedCall final : public ServerCall {
- public:
-  CopiedCall(const WriteCall& call, Payload bytes) : call_(call), bytes_(std::move(bytes)) {}
-  std::string_view body() const override { return {}; }
-  const Payload& payload() const override { return bytes_; }
-  const PeerIdentity& peer() const override { return call_.peer(); }
-  Deadline deadline() const override { return call_.deadline(); }
-  void Reply(const google::protobuf::MessageLite& response, Payload) override {
-    call_.Reply(static_cast<const v1::WriteChunkResponse&>(response));
-  }
-  void Fail(const Status& status) override { call_.Fail(status); }
-
- private:
-  const WriteCall call_;
-  const Payload bytes_;
-};
 
 v1::ReadChunkRequest ReadOf(const v1::WriteChunkRequest& request, Epoch epoch) {
   v1::ReadChunkRequest read;
@@ -42,20 +25,20 @@ v1::ReadChunkRequest ReadOf(const v1::WriteChunkRequest& request, Epoch epoch) {
 Result<WriteCall> FilledWith(const WriteCall& call, const Result<RawReply>& reply) {
   RETURN_IF_ERROR(reply);
   ASSIGN_OR_RETURN(const auto read, reply->Parse<v1::ReadChunkResponse>());
-  auto request = std::make_shared<v1::WriteChunkRequest>(call.request());
-  request->clear_copy();
+  v1::WriteChunkRequest request = call.request();
+  request.clear_copy();
   if (read.absent()) {
-    request->set_fill(v1::WriteChunkRequest::FILL_HOLE);
-    return WriteCall(std::make_shared<CopiedCall>(call, Payload()), std::move(request));
+    request.set_fill(v1::WriteChunkRequest::FILL_HOLE);
+    return RewriteCall(call, std::move(request), {});
   }
-  if (reply->payload.size() != request->length()) {
+  if (reply->payload.size() != request.length()) {
     return Fail(ErrorCode::kCorruption, "{} bytes came instead of {}", reply->payload.size(),
-                request->length());
+                request.length());
   }
-  request->clear_length();
+  request.clear_length();
   // As the source computed them: the store checks them against the bytes.
-  *request->mutable_crcs() = read.crcs();
-  return WriteCall(std::make_shared<CopiedCall>(call, reply->payload), std::move(request));
+  *request.mutable_crcs() = read.crcs();
+  return RewriteCall(call, std::move(request), reply->payload);
 }
 
 bool KnowsSource(const GroupTable& table, const v1::ChunkAddress& source) {

@@ -1,5 +1,6 @@
 #include "chunkserver/replication/write/removal_path.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -33,6 +34,7 @@ class Outstanding {
 
 Status RemoveHere(OwnDisk& disk, PlacementGroup& group, ChunkGate& gate, ChunkId id,
                   const FileState& file, bool whole) {
+  gate.least_generation = std::max(gate.least_generation.load(), file.generation + (whole ? 1 : 0));
   const Status removed = disk.store().Remove(id, file, whole);
   disk.StopIfFailed(removed);
   RETURN_IF_ERROR(removed);

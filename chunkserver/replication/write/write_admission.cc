@@ -11,8 +11,13 @@ namespace {
 constexpr Duration kAskDeadline = std::chrono::seconds(2);
 
 // A full disk that has not warned the mounts is about to be passed by. They have buffered writes
-// without that warning, and must try them again instead of dropping them.
-Status RefusalOfFullDisk(ServerId server, bool warns_mounts) {
+// without that warning, and must try them again instead of dropping them. They also wait for the
+// room that the trash gives back (rule S8).
+Status RefusalOfFullDisk(ServerId server, bool warns_mounts, const OwnSpace& own) {
+  if (own.frees_room()) {
+    return Status::Error(ErrorCode::kUnavailable,
+                         "the disk of server {} is full until the trash has given way", server);
+  }
   if (warns_mounts) {
     return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
   }
@@ -47,7 +52,7 @@ Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkR
 
 // Members hold the same blocks, so what is present here has its room everywhere.
 bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range) {
-  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE) return false;
+  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE && request.below().empty()) return false;
   if (parts_.disk.space().copies_on_write()) return true;
   const Result<std::optional<ChunkBlocks>> blocks =
       parts_.disk.store().Blocks(IdOf(request.chunk()));
@@ -60,7 +65,8 @@ bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange 
 
 Status WriteAdmission::CheckRoom(const GroupRow& group) {
   if (parts_.disk.space().available_bytes() == 0) {
-    return RefusalOfFullDisk(parts_.table.self(), parts_.disk.space().near_full());
+    return RefusalOfFullDisk(parts_.table.self(), parts_.disk.space().near_full(),
+                             parts_.disk.space());
   }
   for (const ServerId server : group.Active(parts_.table.self())) {
     // The age comes first, or an answer that arrives in between would make an old report recent.
@@ -71,7 +77,7 @@ Status WriteAdmission::CheckRoom(const GroupRow& group) {
       if (!recent) {
         return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
       }
-      return RefusalOfFullDisk(server, parts_.peer_health.IsNearFull(server));
+      return RefusalOfFullDisk(server, parts_.peer_health.IsNearFull(server), parts_.disk.space());
     }
   }
   return OkStatus();

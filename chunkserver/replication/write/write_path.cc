@@ -5,7 +5,9 @@
 
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/write/copied_write.h"
+#include "chunkserver/replication/write/layered_write.h"
 
 namespace cairn {
 namespace {
@@ -40,11 +42,20 @@ OrderedWrite OrderedAt(const WriteCall& call, ChunkVersion version, bool is_bulk
 
 }  // namespace
 
-void WritePath::Write(const WriteCall& call) {
+void WritePath::Write(const WriteCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
-  if (call.request().has_copy()) {
-    return FetchCopied(parts_, call, [this](const WriteCall& fetched) { Write(fetched); });
-  }
+  if (!call.request().has_copy()) return Begin({call, access});
+  FetchCopied(parts_, call, [this, access](const WriteCall& fetched) { Begin({fetched, access}); });
+}
+
+void WritePath::WriteForFold(const WriteCall& call, uint64_t era) {
+  Attempt attempt{call, {}, /*is_fold=*/true};
+  attempt.access.era = era;
+  Begin(std::move(attempt));
+}
+
+void WritePath::Begin(Attempt attempt) {
+  const WriteCall call = attempt.call;
   const v1::ChunkAddress& chunk = call.request().chunk();
   const Result<Assignment> assignment =
       parts_.table.CheckLeaseAndEpoch(PgId(chunk.group()), Epoch(chunk.epoch()));
@@ -52,34 +63,74 @@ void WritePath::Write(const WriteCall& call) {
   const Status admitted = admission_.CheckSessionAndGroup(*assignment, call.request());
   if (!admitted.ok()) return call.Fail(admitted);
   PlacementGroup& group = parts_.groups.Of(*assignment->row);
-  group.WhenServing(call.deadline(), [this, call](const Status& serving) {
-    if (!serving.ok()) return call.Fail(serving);
-    const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().chunk()));
-    gate->Order([this, call, gate] { Turn(call, gate, 0); });
+  attempt.gate = parts_.disk.GateOf(IdOf(chunk));
+  group.WhenServing(call.deadline(), [this, attempt = std::move(attempt)](const Status& serving) {
+    if (!serving.ok()) return attempt.call.Fail(serving);
+    attempt.gate->Order([this, attempt] { Turn(attempt); });
   });
 }
 
-void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repairs) {
+void WritePath::OrderAgain(Attempt attempt) {
+  ++attempt.repairs;
+  attempt.gate->Order([this, attempt] { Turn(attempt); });
+}
+
+void WritePath::Turn(const Attempt& attempt) {
+  const WriteCall& call = attempt.call;
   const v1::ChunkAddress& chunk = call.request().chunk();
   const ChunkId id = IdOf(chunk);
   const Result<EpochOperation> operation =
       parts_.groups.BeginOperation(PgId(chunk.group()), Epoch(chunk.epoch()));
   if (!operation.has_value()) return call.Fail(operation.error());
-  PlacementGroup& group = operation->group;
-  const GroupRow& row = *operation->assignment.row;
   // Not even a retry is answered, because its row may have survived without its bytes.
-  if (parts_.disk.AwaitsOtherMember(row, id)) {
+  if (parts_.disk.AwaitsOtherMember(*operation->assignment.row, id)) {
     return call.Fail(
         Status::Error(ErrorCode::kUnavailable, "chunk {} waits for another member", id));
   }
-  if (AnswerRetry(call, *gate)) return;
-  const Status allowed = CheckMayOrder(call, operation->assignment, *gate);
+  if (AnswerRetry(attempt)) return;
+  if (attempt.access.is_layered()) return TurnOverBases(attempt, *operation);
+  Order(attempt, call, *operation);
+}
+
+// The top has all earlier writes by now, so of two writers of a block only the first completes it.
+void WritePath::TurnOverBases(const Attempt& attempt, const EpochOperation& operation) {
+  const WriteCall& call = attempt.call;
+  ChunkStore& store = parts_.disk.store();
+  const Result<LayerView> view = LayerView::Load(store, call.request().chunk(), attempt.access);
+  if (!view.has_value()) return Refuse(call, view.error());
+  std::vector<LayerChunk> unconfirmed = FindUnconfirmed(*view);
+  if (!unconfirmed.empty() && call.request().must_exist() && !attempt.has_asked_members) {
+    Attempt next = attempt;
+    next.has_asked_members = true;
+    return ConfirmAbsence(parts_, repair_, *operation.assignment.row, std::move(unconfirmed),
+                          [this, next](const Status& status) {
+                            if (!status.ok()) return next.call.Fail(status);
+                            next.gate->Order([this, next] { Turn(next); });
+                          });
+  }
+  const LayeredWrite write = WriteOverBases(store, *view, call);
+  if (write.call.has_value()) return Order(attempt, *write.call, operation);
+  const ErrorCode code = write.call.error().code();
+  const bool is_damaged = write.damaged_blocks.count() > 0 &&
+                          (code == ErrorCode::kCorruption || code == ErrorCode::kIoError);
+  // The first and the last block may each need a repair.
+  if (!is_damaged || attempt.repairs > kRepairTries) return Refuse(call, write.call.error());
+  Repair(attempt, write.damaged_chunk, write.damaged_blocks);
+}
+
+void WritePath::Order(const Attempt& attempt, const WriteCall& call,
+                      const EpochOperation& operation) {
+  const ChunkId id = IdOf(call.request().chunk());
+  const ChunkGatePtr& gate = attempt.gate;
+  PlacementGroup& group = operation.group;
+  const GroupRow& row = *operation.assignment.row;
+  const Status allowed = CheckMayOrder(attempt, call, operation.assignment);
   if (!allowed.ok()) return call.Fail(allowed);
-  if (parts_.disk.MustHealFirst(row, id))
-    return Heal(call, gate, operation->assignment.row, repairs);
+  if (parts_.disk.MustHealFirst(row, id)) return Heal(attempt, operation.assignment.row);
   const bool is_missing = call.request().must_exist() && parts_.disk.LacksChunk(id);
-  const bool is_new = is_missing && call.request().may_create() && repairs > 0;  // All lack it.
-  if (is_missing && !is_new) return FetchMissing(call, gate, repairs);
+  const bool is_new =
+      is_missing && call.request().may_create() && attempt.repairs > 0;  // All lack it.
+  if (is_missing && !is_new) return FetchMissing(attempt);
   const std::optional<ChunkVersion> version = group.NextVersion(row.epoch);
   if (!version.has_value()) {
     return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
@@ -91,16 +142,27 @@ void WritePath::Turn(const WriteCall& call, const ChunkGatePtr& gate, int repair
   write->AddCall(call);
   // This comes before the bytes change, so that no read takes them for settled (rule C8).
   gate->AddWrite(write);
-  if (const Status written = WriteHere(write->ordered()); !written.ok()) {
+  if (const Status written = WriteHere(write->ordered(), attempt.is_fold); !written.ok()) {
     write->Withdraw();
     group.CloseVersion(*version);
     gate->EndWrite(*write, /*done=*/false);
-    return OnOwnWriteFailed(call, gate, repairs, written);
+    const bool may_mend =
+        attempt.repairs < kRepairTries && MetDamagedBlock(written, call.request(), call.payload());
+    return may_mend ? Repair(attempt, id, RangeOf(call)) : Refuse(call, written);
   }
   // A mount that had missed a truncation may have made the chunk look lost.
   if (call.request().may_create()) parts_.disk.damage().RemoveBlocks(id, 0, 0);
-  gate->present_blocks = parts_.disk.store().PresentBlocks(id).value_or(0);
+  gate->present_blocks = CountBlocks(attempt);
   forwarder_.Forward({write, gate, &group});
+}
+
+uint32_t WritePath::CountBlocks(const Attempt& attempt) {
+  const v1::ChunkAddress& chunk = attempt.call.request().chunk();
+  if (attempt.access.is_layered()) {
+    const Result<LayerView> view = LayerView::Load(parts_.disk.store(), chunk, attempt.access);
+    if (view.has_value()) return view->CountShown();
+  }
+  return parts_.disk.store().PresentBlocks(IdOf(chunk)).value_or(0);
 }
 
 // A small write takes the way of a large one before it, because it must not overtake that.
@@ -110,7 +172,9 @@ bool WritePath::IsBulk(const WriteCall& call, const ChunkGate& gate) const {
   return !in_flight.empty() && in_flight.back()->ordered().is_bulk;
 }
 
-bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
+bool WritePath::AnswerRetry(const Attempt& attempt) {
+  const WriteCall& call = attempt.call;
+  ChunkGate& gate = *attempt.gate;
   const ChunkId id = IdOf(call.request().chunk());
   const WriteKey key = KeyOf(call);
   if (key.session.value == 0 || ReplicationBugIs(ReplicationBug::kRetryRunAgain)) return false;
@@ -133,25 +197,29 @@ bool WritePath::AnswerRetry(const WriteCall& call, ChunkGate& gate) {
   }
   const ChunkInfo now = info->value_or(ChunkInfo());
   const PgId group(call.request().chunk().group());
-  call.Reply(forwarder_.MakeAnswer(group, now.version, now.present_blocks));
+  const uint32_t blocks = attempt.access.is_layered() ? CountBlocks(attempt) : now.present_blocks;
+  call.Reply(forwarder_.MakeAnswer(group, now.version, blocks));
   return true;
 }
 
-Status WritePath::CheckMayOrder(const WriteCall& call, const Assignment& assignment,
-                                const ChunkGate& gate) {
+Status WritePath::CheckMayOrder(const Attempt& attempt, const WriteCall& call,
+                                const Assignment& assignment) {
   const v1::ChunkAddress& chunk = call.request().chunk();
   RETURN_IF_ERROR(CheckStillWanted(call));
+  RETURN_IF_ERROR(parts_.eras.CheckEra(attempt.access.era));
   // The store knows only of trims that found something to cut.
-  if (gate.WasTrimmedSince(chunk.generation())) {
+  if (attempt.gate->WasTrimmedSince(chunk.generation())) {
     return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was trimmed", IdOf(chunk));
   }
+  if (attempt.is_fold) return admission_.CheckSessionAndGroup(assignment, call.request());
   return admission_.Admit(assignment, call.request(), RangeOf(call));
 }
 
-Status WritePath::WriteHere(const OrderedWrite& write) {
+Status WritePath::WriteHere(const OrderedWrite& write, bool uses_reserve) {
   const std::vector<uint32_t> crcs = ToVector(write.request.crcs());
   ChunkWrite here = StoreWriteOf(write.request, write.data, crcs);
   here.version = write.version;
+  here.ordered = uses_reserve;
   Status status = parts_.disk.store().Write(here);
   parts_.disk.StopIfFailed(status);
   if (status.ok()) parts_.disk.NoteWritten();
@@ -159,11 +227,12 @@ Status WritePath::WriteHere(const OrderedWrite& write) {
 }
 
 // A write that started the chunk afresh would turn its other blocks into zeros (rule C10).
-void WritePath::FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, int repairs) {
-  parts_.workers.urgent.Submit([this, call, gate, repairs] {
+void WritePath::FetchMissing(const Attempt& attempt) {
+  parts_.workers.urgent.Submit([this, attempt] {
+    const WriteCall& call = attempt.call;
     const v1::ChunkAddress& chunk = call.request().chunk();
     const Status fetched =
-        repairs < kRepairTries
+        attempt.repairs < kRepairTries
             ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()), IdOf(chunk),
                                     chunk.generation(), call.request().may_create())
             : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
@@ -171,38 +240,34 @@ void WritePath::FetchMissing(const WriteCall& call, const ChunkGatePtr& gate, in
     if (fetched.code() == ErrorCode::kIoError) {
       return call.Fail(Status(ErrorCode::kChunkMissing, fetched.message()));
     }
-    if (!fetched.ok()) return call.Fail(fetched);
-    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+    fetched.ok() ? OrderAgain(attempt) : call.Fail(fetched);
   });
 }
 
 // This copy alone would keep what is left of a write that was refused (rule C6).
-void WritePath::Heal(const WriteCall& call, const ChunkGatePtr& gate, const GroupRowPtr& row,
-                     int repairs) {
-  parts_.workers.urgent.Submit([this, call, gate, row, repairs] {
-    const Status healed = repairs < kRepairTries
-                              ? repair_.HealTornChunk(*row, IdOf(call.request().chunk()))
+void WritePath::Heal(const Attempt& attempt, const GroupRowPtr& row) {
+  parts_.workers.urgent.Submit([this, attempt, row] {
+    const Status healed = attempt.repairs < kRepairTries
+                              ? repair_.HealTornChunk(*row, IdOf(attempt.call.request().chunk()))
                               : Status(ErrorCode::kUnavailable, "the chunk stays in doubt");
-    if (!healed.ok()) return call.Fail(healed);
-    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+    healed.ok() ? OrderAgain(attempt) : attempt.call.Fail(healed);
   });
 }
 
-void WritePath::OnOwnWriteFailed(const WriteCall& call, const ChunkGatePtr& gate, int repairs,
-                                 const Status& status) {
-  if (status.code() == ErrorCode::kDiskFailed) {
-    return call.Fail(Status::Error(ErrorCode::kUnavailable, "{}", status.message()));
-  }
-  if (repairs >= kRepairTries || !MetDamagedBlock(status, call.request(), call.payload())) {
-    return call.Fail(status);
-  }
-  parts_.workers.urgent.Submit([this, call, gate, repairs] {
-    const v1::ChunkAddress& chunk = call.request().chunk();
+void WritePath::Repair(const Attempt& attempt, ChunkId id, BlockRange range) {
+  parts_.workers.urgent.Submit([this, attempt, id, range] {
+    const v1::ChunkAddress& chunk = attempt.call.request().chunk();
     const Status repaired =
-        repair_.RepairRange(PgId(chunk.group()), Epoch(chunk.epoch()), IdOf(chunk), RangeOf(call));
-    if (!repaired.ok()) return call.Fail(repaired);
-    gate->Order([this, call, gate, repairs] { Turn(call, gate, repairs + 1); });
+        repair_.RepairRange(PgId(chunk.group()), Epoch(chunk.epoch()), id, range);
+    repaired.ok() ? OrderAgain(attempt) : attempt.call.Fail(repaired);
   });
+}
+
+// Another member will lead in place of a disk that has failed, so the mount is to ask again.
+void WritePath::Refuse(const WriteCall& call, const Status& status) {
+  parts_.disk.StopIfFailed(status);
+  const bool has_failed = status.code() == ErrorCode::kDiskFailed;
+  call.Fail(has_failed ? Status(ErrorCode::kUnavailable, status.message()) : status);
 }
 
 }  // namespace cairn

@@ -31,6 +31,25 @@ TEST_F(LocalGrantsTest, GivesTheFileItsChecksumsAndWhatIsPresent) {
   EXPECT_EQ(write(grant->file.get(), "x", 1), -1);
 }
 
+TEST_F(LocalGrantsTest, ATopWithANumberOfItsOwnIsWatchedUnderThatAndBasesAreLeftToFrames) {
+  constexpr ChunkId kTop{InodeId(30), 0};
+  Serve();
+  ASSERT_EQ(Write(0, Block('a'), kTop), ErrorCode::kOk);
+  v1::TokenClaims claims;
+  claims.set_generation(1);
+  claims.set_top(kTop.inode.value);
+  v1::ChunkAddress chunk = cluster_.Address(kChunk);
+  chunk.set_token(claims.SerializeAsString());
+  EXPECT_EQ(CodeAt(chunk), ErrorCode::kNotSupported);  // This client knows no layers.
+  ReadHere(0, kBlockSize, chunk);
+  EXPECT_EQ(ReadHere(0, kBlockSize, chunk), Block('a'));
+  ASSERT_EQ(Write(0, Block('b'), kTop), ErrorCode::kOk);
+  EXPECT_NE(ReadHere(0, kBlockSize, chunk), Block('a'));
+  claims.add_bases()->set_id(kChunk.inode.value);
+  chunk.set_token(claims.SerializeAsString());
+  EXPECT_THAT(grants_->Grant(chunk, /*knows_layers=*/true), StatusIs(ErrorCode::kNotSupported));
+}
+
 TEST_F(LocalGrantsTest, AChunkThatIsNotHereIsLeftToFrames) {
   Serve();
   EXPECT_EQ(Code(), ErrorCode::kChunkMissing);

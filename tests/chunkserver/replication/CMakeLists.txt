@@ -21,4 +21,5 @@ cairn_test(cairn_chunkreplication_test
           write/write_forwarder_test.cc write/write_path_test.cc write/chain_relay_test.cc
           disk/disk_queue_test.cc read/mark_exchange_test.cc recovery/backfill_order_test.cc
           core/copy_cost_test.cc core/copy_plan_test.cc recovery/chunk_copier_test.cc recovery/changed_chunks_test.cc
+          read/layer_view_test.cc write/era_sync_test.cc write/fold_path_test.cc write/layered_write_test.cc
   DEPS cairn_replication_cluster cairn_client)

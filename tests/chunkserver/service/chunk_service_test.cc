@@ -23,11 +23,11 @@ uint64_t Finished(ReplicationCluster& cluster, ServerId server) {
 // Says what it was asked and answers as it is told.
 class RecordingGate final : public AccessGate {
  public:
-  Result<SessionTicket> Admit(const v1::ChunkAddress& chunk, std::string_view token,
-                              uint32_t rights) override {
+  Result<TokenPermit> Admit(const v1::ChunkAddress& chunk, std::string_view token,
+                            uint32_t rights) override {
     asked.push_back(fmt::format("{}:{}:{}", chunk.index(), token, rights));
     if (!answer.ok()) return Fail(answer);
-    return SessionTicket();
+    return TokenPermit();
   }
   std::vector<std::string> asked;
   Status answer;

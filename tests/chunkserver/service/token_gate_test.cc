@@ -188,7 +188,7 @@ TEST_F(RuleL1TokenGate, WhatWasLetInHoldsTheFenceUp) {
   v1::ChunkAddress chunk;
   chunk.set_session(kMount);
   chunk.set_inode(kFile);
-  std::optional<SessionTicket> ticket = *gate_.Admit(chunk, Seal(Claims()), kTokenWrite);
+  std::optional<TokenPermit> ticket = *gate_.Admit(chunk, Seal(Claims()), kTokenWrite);
   ShutOut(kMount);
   EXPECT_EQ(fences_.Finished(), 0u);
   ticket.reset();

@@ -23,7 +23,8 @@ class ChunkFillTest : public StoreTest {
                           .fill_bytes = length,
                           .session = SessionId(5),
                           .sequence = version_,
-                          .ordered = ordered});
+                          .ordered = ordered,
+                          .below = below_});
   }
   uint64_t RoomTaken() const {
     struct stat attributes {};
@@ -31,6 +32,8 @@ class ChunkFillTest : public StoreTest {
     return static_cast<uint64_t>(attributes.st_blocks) * 512;
   }
   uint32_t Present() { return *store_->PresentBlocks(kChunk); }
+
+  std::string below_;
 };
 
 TEST_F(ChunkFillTest, ZerosTakeRoomOnDisk) {
@@ -38,6 +41,18 @@ TEST_F(ChunkFillTest, ZerosTakeRoomOnDisk) {
   EXPECT_EQ(Present(), 32u);
   EXPECT_EQ(RoomTaken(), 32u * kBlockSize);
   EXPECT_EQ(ReadText(0, 128 * kBlockSize), std::string(128 * kBlockSize, '\0'));
+}
+
+TEST_F(ChunkFillTest, OnlyBlocksThatHideALowerLayerTakeRoomInAHoleAndOnlyOthersAreAllocated) {
+  ASSERT_OK(Fill(0, size_t{2} * kBlockSize, 'a'));
+  below_ = "\x12";
+  ASSERT_OK(FillWith(FillKind::kHole, 0, 8 * kBlockSize));
+  EXPECT_THAT(store_->LoadPresence(kChunk).value()->rows, testing::ElementsAre(0x12));
+  EXPECT_EQ(RoomTaken(), 2u * kBlockSize);
+  EXPECT_EQ(ReadText(0, 8 * kBlockSize), std::string(size_t{8} * kBlockSize, '\0'));
+  below_ = "\x1e";
+  ASSERT_OK(FillWith(FillKind::kAllocate, 0, 6 * kBlockSize));
+  EXPECT_THAT(store_->LoadPresence(kChunk).value()->rows, testing::ElementsAre(0x33));
 }
 
 TEST_F(ChunkFillTest, AllocationLeavesWhatWasWritten) {

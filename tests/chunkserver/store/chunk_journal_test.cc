@@ -84,6 +84,27 @@ TEST_F(JournalTest, ASmallSyncIsOneFlushAndSurvivesTheLossOfTheFile) {
   EXPECT_EQ(CountRows(), 0u);
 }
 
+TEST_F(JournalTest, RuleS5ABlockThatHidesALowerOneNeverHasItsCrcWithoutItsBytes) {
+  const std::string below(kLargeBytes / kBlockSize, '\xff');
+  for (const size_t size_bytes : {size_t{kBlockSize}, kLargeBytes}) {
+    const std::vector<std::byte> data = Filled(size_bytes, 'a');
+    const std::vector<uint32_t> crcs = PieceCrcs(0, data);
+    ChunkWrite write;
+    write.id = {InodeId(size_bytes), 0};
+    write.group = kGroup;
+    write.data = data;
+    write.crcs = crcs;
+    write.below = below;
+    TakeFlushes();
+    ASSERT_OK(store_->Write(write));
+    EXPECT_EQ(TakeFlushes().empty(), size_bytes == kBlockSize);
+    LosePower();
+    const auto read = store_->Read(write.id, write.file, 0, static_cast<uint32_t>(size_bytes));
+    ASSERT_OK(read);
+    EXPECT_EQ(Text(read->data.bytes()), Text(data));
+  }
+}
+
 TEST_F(JournalTest, WritesThatNobodySyncsAreNotJournaled) {
   ASSERT_OK(Fill(0, 10, 'a'));
   EXPECT_EQ(CountRows(), 0u);

@@ -3,6 +3,7 @@ set(chunk_parts replaced_system.cc block_truth.cc chunk_client.cc chunk_damage.c
     chunk_plan.cc chunk_process.cc chunk_reaper.cc chunk_rules.cc chunk_seeds.cc chunk_simulation.cc fibers.cc
     damage_case.cc damaged_member.cc file_truth.cc map_keeper.cc map_reports.cc memory_rows.cc session_faults.cc
     session_keeper.cc slow_store.cc wires.cc ../seed_runner.cc ../../common/forgetful_files.cc
+    layer_keeper.cc layer_truth.cc
     short_members.cc ../../common/short_disk.cc ../../common/shortage_episode.cc ../../common/shortage_matrix.cc)
 add_library(chunk_simulated OBJECT ${chunk_parts})
 cairn_setup_target(chunk_simulated)
@@ -14,6 +15,8 @@ add_dependencies(ci_tests chunk_simulation_test)
 add_test(NAME chunk_simulation_test COMMAND chunk_simulation_test --gtest_filter=-*.NoCaseLosesAnything)
 set_tests_properties(chunk_simulation_test PROPERTIES LABELS ci TIMEOUT 300 PROCESSORS 2)
 target_compile_definitions(chunk_simulation_test PRIVATE CAIRN_CHUNK_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
+add_test(NAME chunk_layer_seeds COMMAND chunk_simulation --first 1000000 --seeds 1000 --threads 2)
+set_tests_properties(chunk_layer_seeds PROPERTIES LABELS full TIMEOUT 1800 PROCESSORS 2)
 add_test(NAME chunk_damage_matrix COMMAND chunk_simulation_test --gtest_filter=*.NoCaseLosesAnything)
 set_tests_properties(chunk_damage_matrix PROPERTIES LABELS full TIMEOUT 1800 PROCESSORS 2)
 add_test(NAME chunk_shortage_matrix COMMAND chunk_simulation_test --gtest_filter=ChunkShortageTest.Each*)

@@ -25,6 +25,8 @@ enum class ChunkBug {
   kTicketDropped,         // L1, C11: a fence is acknowledged while a write is still under way
   kReaperWaitsForNobody,  // C11: chunks go before a fence has passed
   kFencePassesEarly,      // L1, C11: a silent server is not waited for until its lease has run out
+  kPowerLossOverlooked,   // S4: a snapshot is shown although the power failed before the flush
+  kCrcOutlivesBytes,      // S5: a new block hides one below before its bytes are on disk
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -132,7 +132,7 @@ std::string ChunkClient::TokenFor(InodeId inode) {
   const auto found = tokens_.find(inode);
   if (found != tokens_.end()) return found->second;
   if (state_ != State::kServed) return {};
-  return tokens_[inode] = keeper_.sessions().Seal(session_, inode, truth_.file(inode).generation);
+  return tokens_[inode] = keeper_.sessions().Seal(session_, truth_.ClaimsOf(inode));
 }
 
 void ChunkClient::DoSomething(InodeId inode) {
@@ -147,6 +147,9 @@ void ChunkClient::DoSomething(InodeId inode) {
   }
   // These two are the metaserver's: it hears no zombie.
   if (state_ != State::kServed && what < limit + plan.removals) return;
+  const int first_write = limit + plan.removals + plan.syncs;
+  const bool writes = what >= first_write && what < first_write + plan.writes;
+  if (file.is_paused && (writes || what < limit)) return;
   if (what < limit) {
     const uint64_t sectors = random_.Below(uint64_t{8} * kBlocksInUse.size() + 1);
     const uint64_t start = random_.Chance(300) ? 0 : uint64_t{id.index} * kChunkBytes;
@@ -162,7 +165,11 @@ void ChunkClient::DoSomething(InodeId inode) {
   if (what < (limit += plan.syncs)) {
     Sync(id);
   } else if (what < limit + plan.writes) {
+    truth_.PrepareWrite(inode);
+    ++file.writers;
     is_over = Write(id);
+    --file.writers;
+    file.has_stray_write = file.has_stray_write || !is_over;
   } else {
     const size_t first = random_.Below(kBlocksInUse.size());
     const auto blocks = static_cast<uint32_t>(random_.Between(1, 3));
@@ -366,6 +373,8 @@ bool ChunkClient::Sync(ChunkId id) {
   request.add_chunks();
   request.add_oldest_write_epochs(0);
   const auto prepare = [&]() -> v1::ChunkAddress& {
+    // A sync is never refused for its era, and is to cover the layers of other writers too.
+    if (world_.plan.has_layers() && state_ == State::kServed) tokens_.erase(id.inode);
     const auto own = unsynced_.find(id);
     const uint64_t now = RowOf(truth_.GroupOf(id)).epoch();
     request.set_oldest_write_epochs(0, own == unsynced_.end() ? now : own->second.oldest.value);
@@ -381,6 +390,8 @@ void ChunkClient::NoteSynced(ChunkId id, Time begun, const Status& status) {
   if (!status.ok() && status.code() != ErrorCode::kIoError) return;
   const std::vector<AcknowledgedWrite> writes = std::move(unsynced_[id].writes);
   unsynced_.erase(id);
+  // A zombie cannot learn of new layers.
+  if (status.ok() && world_.plan.has_layers() && state_ != State::kServed) return;
   if (status.ok()) return truth_.Synced(id, begun, writes);
   world_.trace.Line([&] { return fmt::format("client {} is told: {}", session_, status); });
   if (!writes.empty() && truth_.WasLostSince(id, writes.front().from)) return;

@@ -16,6 +16,10 @@ std::optional<ChunkBlocks> BlocksOf(ChunkMachine& machine, ChunkId id) {
   return blocks.has_value() ? *std::move(blocks) : std::nullopt;
 }
 
+ChunkId OfFile(ChunkId stored) {
+  return {FileOfLayer(stored.inode), stored.index};
+}
+
 bool Has(const std::optional<ChunkBlocks>& blocks, uint32_t block) {
   return blocks.has_value() && block < blocks->present.size() && blocks->present[block];
 }
@@ -58,11 +62,12 @@ void ChunkDamage::Flip(ChunkMachine& machine, Random& random) {
   std::vector<std::pair<ChunkId, uint32_t>> places;
   for (const InodeId inode : truth_.Live()) {
     for (uint32_t index = 0; index < static_cast<uint32_t>(world_.plan.chunks); ++index) {
-      const ChunkId id{inode, index};
-      const auto blocks = BlocksOf(machine, id);
-      if (!blocks.has_value() || !blocks->info.sealed) continue;
-      for (const uint32_t block : kBlocksInUse) {
-        if (MayFlip(machine, id, block)) places.emplace_back(id, block);
+      for (const ChunkId id : truth_.StoredAs({inode, index})) {
+        const auto blocks = BlocksOf(machine, id);
+        if (!blocks.has_value() || !blocks->info.sealed) continue;
+        for (const uint32_t block : kBlocksInUse) {
+          if (MayFlip(machine, id, block)) places.emplace_back(id, block);
+        }
       }
     }
   }
@@ -89,8 +94,13 @@ void ChunkDamage::LoseChunks() {
       const v1::Member* primary = PrimaryOf(keeper_.group(truth_.GroupOf(id)));
       for (const auto& machine : machines_) {
         if (primary == nullptr || machine->server().value != primary->server()) continue;
-        if (!BlocksOf(*machine, id).has_value()) continue;
-        CAIRN_CHECK(machine->process()->store().Drop(id).ok());
+        // The lowest layer stays, so that a read could fall through to it.
+        std::vector<ChunkId> lost = truth_.StoredAs(id);
+        if (lost.size() > 1) lost.pop_back();
+        for (const ChunkId stored : lost) {
+          if (!BlocksOf(*machine, stored).has_value()) continue;
+          CAIRN_CHECK(machine->process()->store().Drop(stored).ok());
+        }
       }
     }
   }
@@ -108,7 +118,7 @@ bool ChunkDamage::IsMended(const Bad& bad) const {
 
 bool ChunkDamage::MayBeUnreadable(ChunkId id, Time from) const {
   const bool is_bad =
-      std::any_of(open_.begin(), open_.end(), [&](const Bad& bad) { return bad.chunk == id; });
+      std::ranges::any_of(open_, [&](const Bad& bad) { return OfFile(bad.chunk) == id; });
   const auto mended = mended_.find(id);
   const auto lacked = lacked_.find(truth_.GroupOf(id));
   return (is_bad || (mended != mended_.end() && mended->second >= from)) &&
@@ -124,7 +134,7 @@ void ChunkDamage::Look() {
   }
   std::erase_if(open_, [this](const Bad& bad) {
     if (!IsMended(bad)) return false;
-    mended_[bad.chunk] = world_.now();
+    mended_[OfFile(bad.chunk)] = world_.now();
     return true;
   });
   for (const auto& machine : machines_) {

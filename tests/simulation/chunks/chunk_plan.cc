@@ -14,6 +14,7 @@ constexpr uint64_t kSessionStream = 0xc42;
 constexpr uint64_t kDamageStream = 0xc43;
 constexpr uint64_t kDamagedMemberPlanStream = 0xc44;
 constexpr uint64_t kDataPathStream = 0xc45;
+constexpr uint64_t kLayerStream = 0xc46;
 
 void DrawFaults(ChunkPlan& plan, Random& random) {
   const std::array<Time, kChunkFaultKinds> usual = {12s, 15s, 25s, 20s, 40s, 15s,
@@ -68,6 +69,15 @@ void DrawFills(ChunkPlan& plan) {
   if (plan.seed % 8 == 1 || plan.seed % 8 == 7) plan.fills = 300;
 }
 
+// A damage case knows only the chunks of files without layers.
+void DrawLayers(ChunkPlan& plan, Random random) {
+  plan.snapshots = random.Between(Time(100ms), Time(1500ms));
+  plan.cluster_version = kMaxClusterVersion;
+  plan.fills = random.Chance(600) ? 250 : 0;
+  plan.removals = 0;
+  plan.damage.reset();
+}
+
 }  // namespace
 
 const char* FaultName(ChunkFault fault) {
@@ -103,6 +113,7 @@ ChunkPlan DrawPlan(uint64_t seed, Time length) {
     plan.damage = DrawDamageCase(member);
     plan.damage->sealed = plan.damage->sealed && plan.cold_after != Time(0);
   }
+  if (seed >= kFirstLayerSeed) DrawLayers(plan, Random(seed, kLayerStream));
   return plan;
 }
 
@@ -149,6 +160,7 @@ std::string ToString(const ChunkPlan& plan) {
     text += fmt::format(", {} / {} s", FaultName(static_cast<ChunkFault>(kind)),
                         plan.faults[kind] / 1s);
   }
+  if (plan.has_layers()) text += fmt::format(", layers / {} ms", plan.snapshots / 1ms);
   if (plan.damage.has_value()) text += ", then " + ToString(*plan.damage);
   return text;
 }

@@ -63,6 +63,8 @@ struct ChunkPlan {
   size_t min_bulk_bytes = 4096;  // writes from this size on go along a chain
   Time slow_members{};  // around so much between two times that a machine's link crawls; 0: never
   Time cold_after{};  // nobody writes to every second file any more, so that it is sealed; 0: never
+  Time snapshots{};   // around so much between two steps with layers; 0: there are none
+  bool has_layers() const { return snapshots != Time(0); }
 
   // It comes after `length`, when the other faults are over and the cluster has recovered.
   std::optional<DamageCase> damage;
@@ -73,6 +75,9 @@ struct ChunkPlan {
   std::array<Time, kChunkFaultKinds> faults{};
   Time between(ChunkFault fault) const { return faults[static_cast<size_t>(fault)]; }
 };
+
+// The seeds from here on have layers.
+inline constexpr uint64_t kFirstLayerSeed = 1'000'000;
 
 ChunkPlan DrawPlan(uint64_t seed, Time length);
 // Three servers, and no fault but `damage`.

@@ -183,6 +183,7 @@ std::optional<v1::HeartbeatRequest> ChunkProcess::Vitals() {
   FenceList& fences = replication_->parts().fences;
   vitals.set_fences_known(fences.known());
   vitals.set_fences_finished(fences.Finished());
+  replication_->era_sync().AddTo(vitals);
   vitals.set_token_key_known(gate_->key_known());
   const Time hung_for = world_.now() - hung_since_;
   if (Hangs() && hung_for >= 1s) vitals.set_hung_ms(static_cast<uint64_t>(hung_for / 1ms));
@@ -197,6 +198,7 @@ void ChunkProcess::Hang(Time length) {
 
 bool ChunkProcess::Heard(const v1::HeartbeatResponse& answer) {
   gate_->Hear(answer);
+  replication_->era_sync().Hear(answer);
   // A bug: it may serve, and hears later whom it must not.
   if (ChunkBugIs(ChunkBug::kFenceListLate) && world_.now() < opened_ + kListLateBy) return true;
   return replication_->parts().fences.Take(answer);

@@ -46,7 +46,9 @@ void ChunkReaper::Run() {
 
 bool ChunkReaper::Clear(const SimulatedFile& file, bool whole) {
   for (uint32_t index = 0; index < static_cast<uint32_t>(world_.plan.chunks); ++index) {
-    if (!ClearChunk(truth_.AddressOf({file.inode, index}), whole)) return false;
+    v1::ChunkAddress chunk = truth_.AddressOf({file.inode, index});
+    chunk.set_inode(file.top.value);
+    if (file.top != InodeId() && !ClearChunk(std::move(chunk), whole)) return false;
   }
   return true;
 }

@@ -71,6 +71,7 @@ void ChunkRules::Acknowledged(const v1::WriteChunkRequest& request, Time sent) {
   if (version == ChunkVersion{}) {
     return world_.violations.Add("C7", fmt::format("a write to {} nobody carried out", id));
   }
+  if (world_.plan.has_layers()) return;  // The request does not say which layer has it.
   // A primary that was paused answers late. All that counted meanwhile may have lost their power,
   // which is the same as an answer that was long on its way: the next fsync tells.
   if (truth_.WasLostSince(id, sent)) return;
@@ -129,8 +130,11 @@ void ChunkRules::CheckPrimaryLacksNothing(PgId group) {
     for (const uint32_t index : truth_.file(inode).runs) {
       const ChunkId id{inode, index};
       if (truth_.GroupOf(id) != group) continue;
-      const auto info = store->Info(id);
-      if (!info.has_value() || info->has_value()) continue;
+      const auto is_lacking = [store](ChunkId stored) {
+        const auto info = store->Info(stored);
+        return info.has_value() && !info->has_value();
+      };
+      if (!std::ranges::all_of(truth_.StoredAs(id), is_lacking)) continue;
       world_.violations.Add("C6", fmt::format("server {} leads group {} without chunk {}",
                                               primary.server(), group, id));
     }

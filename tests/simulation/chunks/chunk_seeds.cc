@@ -19,6 +19,8 @@ ChunkSeedTotals RunSeeds(
     totals.reads += result.reads;
     totals.replica_reads += result.replica_reads;
     totals.flips += result.flips;
+    totals.snapshots += result.snapshots;
+    totals.folds += result.folds;
     totals.damaged += result.damaged ? 1 : 0;
     totals.simulated_seconds += static_cast<double>(result.length.count()) / 1e9;
     told(seed, result);

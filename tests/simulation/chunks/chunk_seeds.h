@@ -16,6 +16,8 @@ struct ChunkSeedTotals {
   uint64_t reads = 0;
   uint64_t replica_reads = 0;
   uint64_t flips = 0;
+  uint64_t snapshots = 0;
+  uint64_t folds = 0;
   uint64_t damaged = 0;  // runs in which a member was damaged
   double simulated_seconds = 0;
 };

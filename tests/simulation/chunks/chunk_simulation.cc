@@ -20,6 +20,7 @@ ChunkSimulation::ChunkSimulation(const ChunkPlan& plan, bool printing)
       rules_(world_, truth_, keeper_, machines_),
       damage_(world_, truth_, keeper_, machines_),
       reaper_(world_, wires_, truth_, keeper_),
+      layers_(world_, wires_, truth_, keeper_, damage_),
       session_faults_(world_, truth_, keeper_, clients_) {
   world_.trace.Line([&] { return ToString(plan); });
   Found();
@@ -135,8 +136,9 @@ void ChunkSimulation::Settle() {
   session_faults_.End();
   wires_.Calm();
   for (const auto& client : clients_) client->Finish();
+  layers_.Finish();
   const auto all_done = [this] {
-    return std::all_of(clients_.begin(), clients_.end(), [](const auto& c) { return c->done(); });
+    return layers_.done() && std::ranges::all_of(clients_, [](const auto& c) { return c->done(); });
   };
   if (!RunUntilTrue(all_done, kCalmDown, "a client still waits")) return;
   // A dead disk may have the chunk of a block in doubt, and its group waits long for it.
@@ -157,6 +159,7 @@ void ChunkSimulation::Settle() {
   if (!RunUntilTrue(mended, kCalmDown, "a bad block is not mended") || !AwaitGoodBlocks()) return;
   if (world_.plan.seed % 6 == 3 && !LoseChunks()) return;
   clients_.front()->ReadEverything([] {});
+  layers_.ReadEverything();
   if (!RunUntilTrue(all_done, kCalmDown, "the last reads are not answered")) return;
   // Writes that were given up may still be on their way to members.
   if (!RunUntil(world_.now() + 5s)) return;
@@ -177,11 +180,12 @@ void ChunkSimulation::TakeDown() {
   faults_->End();
   session_faults_.End();
   reaper_.Stop();
+  layers_.Finish();
   for (const auto& client : clients_) client->Finish();
   wires_.Calm();
   for (const auto& machine : machines_) machine->Kill(true);
   const auto over = [this] {
-    bool all = reaper_.stopped();
+    bool all = reaper_.stopped() && layers_.done();
     for (const auto& client : clients_) all = all && client->done();
     for (const auto& machine : machines_) {
       machine->Kill(true);
@@ -202,6 +206,7 @@ ChunkRunResult ChunkSimulation::Run() {
   for (const auto& machine : machines_) machine->Start();
   for (const auto& client : clients_) client->Start();
   reaper_.Start();
+  layers_.Start();
   faults_->Start();
   damage_.Start();
   session_faults_.Start();
@@ -216,6 +221,8 @@ ChunkRunResult ChunkSimulation::Run() {
   result.reads = truth_.reads();
   result.replica_reads = truth_.replica_reads();
   result.flips = damage_.flips();
+  result.snapshots = layers_.snapshots();
+  result.folds = layers_.folds();
   result.damaged = damaged_.has_value() && damaged_->has_struck();
   for (const auto& [id, group] : keeper_.groups()) result.epochs += group.epoch();
   if (short_.has_value()) result.shortage = short_->End();

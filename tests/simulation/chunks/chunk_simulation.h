@@ -11,6 +11,7 @@
 #include "tests/simulation/chunks/chunk_faults.h"
 #include "tests/simulation/chunks/chunk_reaper.h"
 #include "tests/simulation/chunks/damaged_member.h"
+#include "tests/simulation/chunks/layer_keeper.h"
 #include "tests/simulation/chunks/session_faults.h"
 #include "tests/simulation/chunks/short_members.h"
 
@@ -25,6 +26,8 @@ struct ChunkRunResult {
   uint64_t replica_reads = 0;
   uint64_t epochs = 0;
   uint64_t flips = 0;
+  uint64_t snapshots = 0;
+  uint64_t folds = 0;
   bool damaged = false;  // The plan's damage case has found something to damage.
   shortage::Outcome shortage;
   std::optional<Violation> violation;
@@ -58,6 +61,7 @@ class ChunkSimulation {
   ChunkRules rules_;
   ChunkDamage damage_;
   ChunkReaper reaper_;
+  LayerKeeper layers_;
   SessionFaults::Clients clients_;
   SessionFaults session_faults_;
   std::unique_ptr<ChunkFaults> faults_;

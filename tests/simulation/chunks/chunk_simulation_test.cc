@@ -65,6 +65,19 @@ TEST_F(ChunkSimulationTest, AQuietClusterServesItsClients) {
   EXPECT_EQ(result.epochs, 1u);
 }
 
+TEST_F(ChunkSimulationTest, SnapshotsKeepTheirBytesThroughFolds) {
+  SeedRange range;
+  range.first = kFirstLayerSeed;
+  range.count = 4;
+  range.length = 30s;
+  range.threads = 2;
+  const ChunkSeedTotals totals = RunSeeds(range, [](uint64_t seed, const ChunkRunResult& result) {
+    EXPECT_FALSE(result.violation) << Describe(seed, result);
+  });
+  EXPECT_GT(totals.snapshots, 0u);
+  EXPECT_GT(totals.folds, 0u);
+}
+
 TEST_F(ChunkSimulationTest, NoSeedBreaksAPromise) {
   SeedRange range;
   range.first = FromEnvironment("CAIRN_SEED", 1);

@@ -29,7 +29,7 @@ std::optional<uint64_t> TagOfSector(std::string_view bytes) {
 
 InodeId FileTruth::MakeFile() {
   const InodeId inode(++last_inode_);
-  files_[inode].inode = inode;
+  files_[inode].inode = files_[inode].top = inode;
   return inode;
 }
 
@@ -61,7 +61,8 @@ v1::ChunkAddress FileTruth::AddressOf(ChunkId id) const {
 }
 
 v1::ChunkUse FileTruth::UseOf(ChunkId id) const {
-  const SimulatedFile& file = files_.at(id.inode);
+  const SimulatedFile& file = files_.at(FileOfLayer(id.inode));
+  if (id.inode != file.top) return UseOfFrozen(id);
   v1::ChunkUse use;
   if (file.reaped) return use;
   use.set_file_exists(true);
@@ -102,11 +103,13 @@ void FileTruth::Read(ChunkId id, uint32_t offset, uint32_t length, std::string_v
     if (tag.has_value()) wrong = At(id, sector).See(*tag, from, world_.now());
     if (!tag.has_value() && !At(id, sector).See(kAnyTag, from, world_.now())) continue;
     if (!wrong.has_value()) continue;
-    const bool may_be_bad =
-        flipped_.contains({id, sector / kSectorsPerBlock}) && was_lost(GroupOf(id));
-    if (!tag.has_value() && may_be_bad) continue;
+    if (!tag.has_value() && MayHoldGarbage(id, sector)) continue;
     world_.violations.Add("C8", fmt::format("chunk {} sector {}: {}", id, sector, *wrong));
   }
+}
+
+bool FileTruth::MayHoldGarbage(ChunkId id, uint32_t sector) const {
+  return flipped_.contains({id, sector / kSectorsPerBlock}) && was_lost(GroupOf(id));
 }
 
 bool FileTruth::WasLostSince(ChunkId id, Time when) const {
@@ -130,6 +133,7 @@ void FileTruth::Truncate(InodeId inode, uint64_t length) {
   file.cuts.emplace_back();
   file.cuts.back().set_generation(file.generation);
   file.cuts.back().set_length(length);
+  if (!file.layers.empty()) file.layers[0].length = std::min(file.layers[0].length, length);
   world_.trace.Line([&] {
     return fmt::format("file {} is cut to {} at generation {}", inode, length, file.generation);
   });
@@ -147,6 +151,7 @@ void FileTruth::Truncate(InodeId inode, uint64_t length) {
 }
 
 void FileTruth::Remove(InodeId inode, SessionId last_holder) {
+  if (world_.plan.has_layers()) return;  // LayerKeeper knows only files that stay.
   files_.at(inode).last_holder = last_holder;
   files_.at(inode).removed = true;
   MakeFile();

@@ -22,6 +22,25 @@ inline constexpr uint32_t kChunkBytes = kMinChunkSize;
 // Blocks in use: the first ones, and some on both sides of the end of the first CRC row.
 inline constexpr std::array<uint32_t, 10> kBlocksInUse = {0, 1, 2, 3, 4, 5, 62, 63, 64, 65};
 
+// The numbers of a file's layers differ by multiples of this, so all have its groups.
+inline constexpr uint64_t kLayerStep = 600'000;
+inline constexpr uint64_t kWholeLayer = UINT64_MAX;
+inline InodeId FileOfLayer(InodeId layer) {
+  return InodeId(layer.value % kLayerStep);
+}
+
+// A frozen layer.
+struct SimulatedLayer {
+  InodeId id;
+  uint64_t generation = 0;
+  std::vector<v1::Cut> cuts;
+  std::set<uint32_t> runs;        // They exist in this layer or below it.
+  uint64_t length = kWholeLayer;  // The layer or the file above shows so much of it.
+  size_t snapshot = 0;            // The number of the one that shows it, if any.
+
+  v1::BaseLayer AsBase() const;
+};
+
 struct SimulatedFile {
   InodeId inode;
   uint64_t generation = 1;
@@ -34,6 +53,11 @@ struct SimulatedFile {
   bool removed = false;
   SessionId last_holder{};  // let go of it when its name was gone already; or nobody
   bool reaped = false;      // and its chunks were, on all active members
+  InodeId top{};            // It is 0 from a freeze until the next write.
+  std::vector<SimulatedLayer> layers;  // The highest comes first.
+  bool is_paused = false;              // No write and no truncation begins.
+  int writers = 0;                     // So many clients wait for a write.
+  bool has_stray_write = false;        // One was given up, and may still reach the top.
 };
 
 struct AcknowledgedWrite {
@@ -49,8 +73,10 @@ class FileTruth {
  public:
   explicit FileTruth(ChunkWorld& world) : world_(world) {}
 
+  using Sectors = std::map<ChunkId, std::map<uint32_t, BlockTruth>>;
+
   InodeId MakeFile();
-  SimulatedFile& file(InodeId inode) { return files_.at(inode); }
+  SimulatedFile& file(InodeId inode) { return files_.at(FileOfLayer(inode)); }
   std::vector<InodeId> Live() const;
   const std::map<InodeId, SimulatedFile>& files() const { return files_; }
 
@@ -59,6 +85,20 @@ class FileTruth {
   v1::ChunkAddress AddressOf(ChunkId id) const;
 
   v1::ChunkUse UseOf(ChunkId id) const;
+
+  // These are in layer_truth.cc. The claims lack the session, the key and the era.
+  v1::TokenClaims ClaimsOf(InodeId inode) const;
+  std::optional<v1::TokenClaims> ClaimsOfSnapshot(InodeId inode, size_t number) const;
+  // Returns the ids of the chunk in all layers of its file, the highest first.
+  std::vector<ChunkId> StoredAs(ChunkId id) const;
+  Sectors SectorsOf(InodeId inode) const;
+  void PrepareWrite(InodeId inode);
+  void Freeze(InodeId inode);
+  // The layer at `depth` takes the one above it.
+  void BeginFold(InodeId inode, size_t depth);
+  void EndFold(InodeId inode, size_t depth);
+  void ForgetLayer(InodeId layer) { folded_.erase(layer); }
+  void Thaw(InodeId inode);
 
   // A write of [offset, offset + length) of the chunk, whole sectors, full of `tag`. Once more
   // before it is sent to another primary: only the chunk's last write is known to all, an earlier
@@ -83,7 +123,10 @@ class FileTruth {
   void EndSession(SessionId session);
   // A bit of a copy of the block flipped. If all power goes while the block is written over, a part
   // of what was there before may be back, and nobody can tell that it was bad.
-  void NoteFlip(ChunkId id, uint32_t block) { flipped_.insert({id, block}); }
+  void NoteFlip(ChunkId id, uint32_t block) {
+    flipped_.insert({{FileOfLayer(id.inode), id.index}, block});
+  }
+  bool MayHoldGarbage(ChunkId id, uint32_t sector) const;
   // All members of the group that counted lost their power.
   void Lose(PgId group);
   // A file of the chunk is damaged, and all copies have just lost their power.
@@ -102,6 +145,7 @@ class FileTruth {
 
  private:
   void Settle(ChunkId id, const AcknowledgedWrite& write, bool durable = false);
+  v1::ChunkUse UseOfFrozen(ChunkId id) const;
   BlockTruth& At(ChunkId id, uint32_t sector) { return sectors_[id][sector]; }
 
   ChunkWorld& world_;
@@ -111,7 +155,9 @@ class FileTruth {
   uint64_t replica_reads_ = 0;
   uint64_t writes_ = 0;
   std::map<InodeId, SimulatedFile> files_;
-  std::map<ChunkId, std::map<uint32_t, BlockTruth>> sectors_;
+  uint64_t last_layer_ = 0;
+  std::set<InodeId> folded_;  // Their chunks are yet to be removed.
+  Sectors sectors_;
   std::map<PgId, Time> lost_;  // when, the last time
   std::set<std::pair<ChunkId, uint32_t>> flipped_;
 };

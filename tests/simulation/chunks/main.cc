@@ -19,7 +19,7 @@ int Run(const SeedRange& range) {
   const std::chrono::duration<double> passed = std::chrono::steady_clock::now() - begin;
   std::printf(
       "%llu seeds from %llu: %llu failed, %llu writes acknowledged, %llu reads "
-      "(%llu from replicas), %llu flips, "
+      "(%llu from replicas), %llu flips, %llu snapshots, %llu folds, "
       "%llu damaged members, %.1f s; "
       "%.0f simulated seconds per second\n",
       static_cast<unsigned long long>(totals.runs), static_cast<unsigned long long>(range.first),
@@ -27,6 +27,8 @@ int Run(const SeedRange& range) {
       static_cast<unsigned long long>(totals.writes), static_cast<unsigned long long>(totals.reads),
       static_cast<unsigned long long>(totals.replica_reads),
       static_cast<unsigned long long>(totals.flips),
+      static_cast<unsigned long long>(totals.snapshots),
+      static_cast<unsigned long long>(totals.folds),
       static_cast<unsigned long long>(totals.damaged), passed.count(),
       totals.simulated_seconds / passed.count());
   return totals.failed == 0 ? 0 : 1;

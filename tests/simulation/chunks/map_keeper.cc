@@ -108,6 +108,8 @@ void MapKeeper::ChangeLeader() {
   ++leaders_;
   registry_.Restart();
   reports_ = {};
+  tally_ = {};
+  eras_ = {};
 }
 
 v1::ClusterMap MapKeeper::ChangesSince(uint64_t version) const {
@@ -170,6 +172,8 @@ void MapKeeper::Heartbeat(const HeartbeatCall& call) {
   for (const ServerId server : registry_.Ailing()) response.add_ailing(server.value);
   response.set_cluster_version(world_.plan.cluster_version);
   sessions_.Tell(call.request(), response);
+  tally_.Note(call.request());
+  response.set_sync_era(eras_.flush);
   call.Reply(response);
 }
 
@@ -186,6 +190,9 @@ ServerView MapKeeper::Seen(ServerId server) const {
 void MapKeeper::Look() {
   world_.scheduler.After(kLookEvery, [this] { Look(); });
   registry_.NoteLook();
+  if (eras_.passed < sessions_.era() || eras_.synced < sessions_.sync_era()) {
+    eras_ = tally_.Advance(eras_, sessions_.era(), sessions_.sync_era(), Snapshot(), registry_);
+  }
   const ServerViews views = [this](ServerId server) { return Seen(server); };
   std::vector<v1::PlacementGroup> updates;
   for (auto& [id, group] : groups_) {
@@ -207,6 +214,14 @@ void MapKeeper::Look() {
     for (const ServerId server : PlanShunning(Shape())) registry_.Shun(server, "its disk hangs");
   }
   if (world_.plan.seed % 2 == 0) Move();
+}
+
+MapSnapshot MapKeeper::Snapshot() const {
+  MapSnapshot map;
+  map.version = version_;
+  for (const auto& [id, record] : servers_) map.PutServer(record);
+  for (const auto& [id, group] : groups_) map.PutGroup(group);
+  return map;
 }
 
 ClusterShape MapKeeper::Shape() const {

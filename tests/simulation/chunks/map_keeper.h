@@ -11,6 +11,7 @@
 #include <string>
 
 #include "cairn/v1/cluster.pb.h"
+#include "metaserver/cluster/era_tally.h"
 #include "metaserver/cluster/member_reports.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/placement/plan_members.h"
@@ -42,6 +43,9 @@ class MapKeeper {
   bool IsQuiet(PgId id) const;
 
   SessionKeeper& sessions() { return sessions_; }
+  uint64_t map_version() const { return version_; }
+  const EraProgress& eras() const { return eras_; }
+  bool LostPowerSince(uint64_t version) { return tally_.NoteLosses(Snapshot()) > version; }
 
   // Another metaserver leads: it has the map, and has heard nobody.
   void ChangeLeader();
@@ -93,6 +97,7 @@ class MapKeeper {
   // The verdict is drawn, because it must be safe whichever server it hits.
   void ChooseSlowServer();
   ClusterShape Shape() const;
+  MapSnapshot Snapshot() const;
   void Look();
   std::optional<v1::PlacementGroup> FirstBack(const v1::PlacementGroup& group) const;
   bool Condemn(const std::vector<v1::PlacementGroup>& updates);
@@ -111,6 +116,8 @@ class MapKeeper {
   PortPtr port_;
   ServerRegistry registry_;
   MemberReports reports_;
+  EraTally tally_;
+  EraProgress eras_;
   uint64_t version_ = 1;
   uint64_t leaders_ = 0;
   std::map<ServerId, v1::ServerRecord> servers_;

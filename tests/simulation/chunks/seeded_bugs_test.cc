@@ -32,6 +32,8 @@ enum class Runs {
   kBackfills,    // members return all the time, while writes stall and files are cut
   kRepairs,      // disks are replaced and the power fails all the time, and little is written
   kSlowServers,  // servers are called slow, and there are spare ones
+  kLayers,       // snapshots and folds follow each other quickly, and bits flip in old layers
+  kLayersAndPower,  // the same without flips, and all power fails often
   kOlderDisk,    // after a power cut of all, the source's disk is an older image
   kOlderFullDisk,
   kUnreadableFile  // after a power cut of all, the source cannot read one of its files
@@ -135,7 +137,27 @@ ChunkPlan WithSlowServers(ChunkPlan plan) {
   return plan;
 }
 
+ChunkPlan PlanLayers(uint64_t seed, Runs runs) {
+  ChunkPlan plan = DrawPlan(kFirstLayerSeed + seed, 60s);
+  plan.faults = {};
+  plan.snapshots = 200ms;
+  plan.files = 2;
+  plan.think_time = 40ms;
+  plan.syncs = plan.loss = plan.long_delays = 0;
+  plan.cold_after = plan.session_ends = plan.slow_members = Time(0);
+  if (runs == Runs::kLayersAndPower) {
+    plan.faults[static_cast<size_t>(ChunkFault::kAllPowerLoss)] = 12s;
+  } else {
+    plan.cold_after = 8s;
+    plan.faults[static_cast<size_t>(ChunkFault::kBitFlip)] = 100ms;
+  }
+  return plan;
+}
+
 ChunkPlan PlanFor(const Bug& bug, uint64_t seed) {
+  if (bug.runs == Runs::kLayers || bug.runs == Runs::kLayersAndPower) {
+    return PlanLayers(seed, bug.runs);
+  }
   if (bug.runs == Runs::kOlderDisk || bug.runs == Runs::kOlderFullDisk) {
     const bool full = bug.runs == Runs::kOlderFullDisk;
     return PlanDamage(seed, {.kind = full ? DamageKind::kOlderFullDisk : DamageKind::kOlderDisk,
@@ -273,6 +295,19 @@ const Bug kBugs[] = {
     {"L1TicketDropped", ReplicationBug::kNone, ChunkBug::kTicketDropped, kBudget, Runs::kSessions},
     {"L1FencePassesEarly", ReplicationBug::kNone, ChunkBug::kFencePassesEarly, kBudget,
      Runs::kSessions},
+    {"S3OldEraServed", ReplicationBug::kOldEraServed, ChunkBug::kNone, kBudget, Runs::kLayers},
+    {"S4EraNotFlushed", ReplicationBug::kEraNotFlushed, ChunkBug::kNone, kBudget,
+     Runs::kLayersAndPower},
+    {"S4PowerLossOverlooked", ReplicationBug::kNone, ChunkBug::kPowerLossOverlooked, kBudget,
+     Runs::kLayersAndPower},
+    {"S5DamageFallsThrough", ReplicationBug::kDamageFallsThrough, ChunkBug::kNone, kBudget,
+     Runs::kLayers},
+    {"S5MissingFallsThrough", ReplicationBug::kMissingFallsThrough, ChunkBug::kNone, kBudget,
+     Runs::kLayers},
+    {"S5CrcOutlivesBytes", ReplicationBug::kNone, ChunkBug::kCrcOutlivesBytes, kBudget,
+     Runs::kLayersAndPower},
+    {"S6FoldNotSynced", ReplicationBug::kFoldNotSynced, ChunkBug::kNone, kBudget,
+     Runs::kLayersAndPower},
 };
 INSTANTIATE_TEST_SUITE_P(All, SeededChunkBugTest, ::testing::ValuesIn(kBugs),
                          [](const auto& bug) { return std::string(bug.param.name); });
@@ -315,6 +350,14 @@ TEST(NoSeededChunkBugTest, NothingIsFoundWhereDisksAreReplacedAllTheTime) {
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCalledSlow) {
   EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kSlowServers}, kBudget / 2));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereLayersAreFolded) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kLayers}, kBudget / 2));
+}
+
+TEST(NoSeededChunkBugTest, NothingIsFoundWhereLayersLosePower) {
+  EXPECT_FALSE(IsFound({.name = "no bug", .runs = Runs::kLayersAndPower}, kBudget));
 }
 
 TEST(NoSeededChunkBugTest, NothingIsFoundWhereServersAreCutOff) {

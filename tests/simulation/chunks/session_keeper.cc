@@ -51,15 +51,20 @@ void SessionKeeper::RotateLater() {
   });
 }
 
-std::string SessionKeeper::Seal(SessionId session, InodeId inode, uint64_t generation) const {
+uint64_t SessionKeeper::RaiseEra(bool with_sync) {
+  ++admission_.era;
+  if (with_sync) admission_.sync_era = admission_.era;
+  world_.trace.Line([&] { return fmt::format("era {} begins", admission_.era); });
+  return admission_.era;
+}
+
+std::string SessionKeeper::Seal(SessionId session, v1::TokenClaims claims) const {
   if (fences_.contains(session)) return {};
   const WallTime now = clock_.WallNow();
   const v1::TokenKey* key = admission_.SealingKey(now);
-  v1::TokenClaims claims;
   claims.set_session(session.value);
-  claims.set_inode(inode.value);
   claims.set_rights(kTokenRead | kTokenWrite);
-  claims.set_generation(generation);
+  claims.set_era(admission_.era);
   claims.set_key(key->id());
   claims.set_expires(now.seconds + kTokenSeconds);
   return SealToken(claims, key->secret());

@@ -32,8 +32,11 @@ class SessionKeeper {
   }
 
   SessionId Open() { return SessionId(++last_session_); }
-  // A token for reading and writing the file in this generation; empty: the session is shut out.
-  std::string Seal(SessionId session, InodeId inode, uint64_t generation) const;
+  // A token of the present era for reading and writing; empty: the session is shut out.
+  std::string Seal(SessionId session, v1::TokenClaims claims) const;
+  uint64_t era() const { return admission_.era; }
+  uint64_t sync_era() const { return admission_.sync_era; }
+  uint64_t RaiseEra(bool with_sync);
   // It fell silent, or has been told to go: shut out as soon as that is committed.
   void End(SessionId session) { ending_.try_emplace(session); }
 

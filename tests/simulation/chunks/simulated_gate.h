@@ -12,13 +12,13 @@ class SimulatedGate final : public AccessGate {
  public:
   explicit SimulatedGate(TokenGate& gate) : gate_(gate) {}
 
-  Result<SessionTicket> Admit(const v1::ChunkAddress& chunk, std::string_view token,
-                              uint32_t rights) override {
-    Result<SessionTicket> ticket = gate_.Admit(chunk, token, rights);
-    const bool is_fenced = !ticket.has_value() && ticket.error().code() == ErrorCode::kFenced;
-    if (is_fenced && ChunkBugIs(ChunkBug::kFenceIgnored)) return SessionTicket();
-    if (ticket.has_value() && ChunkBugIs(ChunkBug::kTicketDropped)) return SessionTicket();
-    return ticket;
+  Result<TokenPermit> Admit(const v1::ChunkAddress& chunk, std::string_view token,
+                            uint32_t rights) override {
+    Result<TokenPermit> permit = gate_.Admit(chunk, token, rights);
+    const bool is_fenced = !permit.has_value() && permit.error().code() == ErrorCode::kFenced;
+    if (is_fenced && ChunkBugIs(ChunkBug::kFenceIgnored)) return TokenPermit();
+    if (permit && ChunkBugIs(ChunkBug::kTicketDropped)) permit->ticket = SessionTicket();
+    return permit;
   }
 
  private:

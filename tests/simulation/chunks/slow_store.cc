@@ -39,7 +39,9 @@ Status SlowStore::Write(const ChunkWrite& write) {
   return Slowly(1, [&] {
     const shortage::ShortDisk* short_disk = disk_.short_disk();
     const bool may_end = short_disk != nullptr && !short_disk->has_ended();
-    Status status = below_.Write(write);
+    ChunkWrite made = write;
+    if (ChunkBugIs(ChunkBug::kCrcOutlivesBytes) && write.fill == FillKind::kNone) made.below = {};
+    Status status = below_.Write(made);
     // The write that ends a store may have its row, and the recovery then completes it.
     if (status.ok() || (may_end && short_disk->has_ended())) written_(write);
     return status;
@@ -101,6 +103,11 @@ Result<ChunkRead> SlowStore::FetchUnverified(ChunkId id, uint32_t first_block, u
 
 Result<std::optional<ChunkInfo>> SlowStore::Info(ChunkId id) {
   return Slowly(1, [&] { return below_.Info(id); });
+}
+
+Result<ChunkPresencePtr> SlowStore::LoadPresence(ChunkId id) {
+  if (ChunkPresencePtr kept = below_.GetPresence(id)) return kept;
+  return Slowly(1, [&] { return below_.LoadPresence(id); });
 }
 
 Result<std::vector<ChunkInfo>> SlowStore::List(PgId group, std::optional<ChunkId> after,

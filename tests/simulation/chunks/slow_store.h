@@ -57,6 +57,8 @@ class SlowStore final : public ChunkStore {
   GroupUsage Usage(PgId group) override { return below_.Usage(group); }
   std::vector<PgId> StoredGroups() override { return below_.StoredGroups(); }
   Result<std::optional<ChunkBlocks>> Blocks(ChunkId id) override;
+  Result<ChunkPresencePtr> LoadPresence(ChunkId id) override;
+  ChunkPresencePtr GetPresence(ChunkId id) override { return below_.GetPresence(id); }
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<BlockCheck> Check(ChunkId id, uint32_t first_block, uint32_t count) override;
   Status InstallBlocks(const BlockInstall& install) override;

@@ -56,6 +56,17 @@ TEST(RuleC7Admission, AFullMemberRefusesBeforeTheWriteIsOrderedAnywhere) {
   }));
 }
 
+TEST_F(WriteAdmissionTest, RuleS8AFullDiskRefusesNothingForGoodWhileTheTrashHasRoom) {
+  ServeByAll();
+  cluster_.store(kA).SetAvailable(1000);
+  OwnSpace& space = cluster_.replication(kA).parts().disk.space();
+  ASSERT_TRUE(Eventually([&] { return space.available_bytes() == 0; }));
+  space.SetFreesRoom(true);
+  EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kUnavailable);
+  space.SetFreesRoom(false);
+  EXPECT_EQ(WriteSecondBlock(cluster_), ErrorCode::kNoSpace);
+}
+
 TEST(RuleC7Admission, AnOldReportOfAFullDiskIsCheckedBeforeItRefusesAWrite) {
   for (const bool freed : {true, false}) {
     ReplicationCluster cluster;
