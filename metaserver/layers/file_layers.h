@@ -31,18 +31,22 @@ Result<bool> PrepareWrite(v1::InodeRecord& file, MetadataTransaction& txn);
 bool IsCold(const v1::FileMap& file, uint64_t synced_era);
 // The new or empty `target` comes to show the first `length` bytes of `source`, which must be cold.
 // The source is a live file, one in a snapshot, or a row that keeps its bytes by KeepBytes(). This
-// sets the size of the target, and the caller then adds or stores it.
+// sets the size and the layout of the target, and the caller then adds or stores it. It may change
+// the source's row. REQUIRES: the writers of a live source are recalled.
 Status ShareBytes(const v1::InodeRecord& source, uint64_t length, v1::InodeRecord& target,
                   MetadataTransaction& txn);
 
-// For a RowObserver. Returns a copy of `stored` whose bytes `user` keeps as they are. `next` is what
-// the file is about to become, and gives up its top layer for that.
+// For a RowObserver. Returns a copy of `stored` whose bytes `user` keeps as they are. `next` is
+// what the file is about to become, and gives up its top layer for that.
 Result<v1::InodeRecord> KeepBytes(const v1::InodeRecord& stored, v1::InodeRecord* next,
                                   const LayerUser& user, MetadataTransaction& txn);
 Status ReleaseBytes(const v1::InodeRecord& kept, const LayerUser& user, MetadataTransaction& txn);
 
-// Makes the top layer of a live file a frozen one, if it has chunks, and stores the file.
+// Makes the top layer of a live file a frozen one, if it has one, and stores the file.
+// REQUIRES: nobody has written bytes that are still to be committed.
 Status FreezeTopLayer(v1::InodeRecord& file, MetadataTransaction& txn);
+// Returns whether a living session has said that it writes. A recall does not end that.
+Result<bool> HasWriter(const ReadView& view, InodeId file);
 
 // The bookkeeper calls this last for each change of a regular file. It applies new cuts to the
 // base, and keeps the file among the users of that.

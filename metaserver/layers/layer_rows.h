@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cairn/v1/snapshot_records.pb.h"
@@ -26,16 +27,24 @@ struct LayerUser {
   enum class Kind : uint32_t { kLayer = 1, kFile = 2, kSnapshot = 3, kTrash = 4 };
   Kind kind = Kind::kFile;
   InodeId id;           // It is the layer above, or else the file.
-  uint64_t serial = 0;  // It tells the saved rows of one file apart.
+  uint64_t serial = 0;  // It tells the kept rows of one file apart. A saved row has its `until`.
 };
+
+inline constexpr std::string_view kLayerUserPrefix = "y";
+std::string LayerUserKey(InodeId layer, const LayerUser& user);
+// REQUIRES: the key is whole.
+std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key);
 
 Result<std::optional<v1::LayerRecord>> FindLayer(const ReadView& view, InodeId layer);
 // Returns kCorruption if there is none.
 Result<v1::LayerRecord> LoadLayer(const ReadView& view, InodeId layer);
 Result<std::vector<LayerUser>> FindLayerUsers(const ReadView& view, InodeId layer, size_t most);
 
-// Raises the row's version, and marks the layer for the collector if it is frozen.
+// Raises the row's version.
 void StoreLayer(InodeId layer, v1::LayerRecord& record, MetadataTransaction& txn);
+void MarkLayer(InodeId layer, MetadataTransaction& txn);
+// The next step with the layer has to wait until the tokens that exist now have ended.
+void AwaitTokens(v1::LayerRecord& record, const MetadataTransaction& txn);
 // These two do nothing for layer 0.
 Status AddLayerUser(InodeId layer, const LayerUser& user, MetadataTransaction& txn);
 Status RemoveLayerUser(InodeId layer, const LayerUser& user, MetadataTransaction& txn);

@@ -1,4 +1,5 @@
-// Tells what differs between two snapshots of a directory, at a cost that follows the changes. Pure.
+// Tells what differs between two snapshots of a directory, at a cost that follows the changes.
+// Pure.
 #pragma once
 
 #include <cstddef>
@@ -12,9 +13,9 @@
 namespace cairn {
 
 struct DiffPage {
-  const v1::SnapshotRecord& from;
-  const v1::SnapshotRecord* to = nullptr;  // Null stands for the tree as it is now.
-  const v1::Caller& caller;                // It is told only of names that it could list.
+  const v1::SnapshotRow& from;
+  const v1::SnapshotRow* to = nullptr;  // Null stands for the tree as it is now.
+  const v1::Caller& caller;             // It is told only of names that it could list.
   std::string_view cursor;
   size_t most_rows = 1000;  // The page ends when it has looked at about so many.
 };

@@ -1,5 +1,6 @@
-// Shows the inodes of snapshots beside the live ones, under the numbers of namespace/snapshot_ids.h.
-// So all that reads inodes, names and extended attributes works in a snapshot unchanged. Pure.
+// Shows the inodes of snapshots beside the live ones, under the numbers of
+// namespace/snapshot_ids.h. So all that reads inodes, names and extended attributes works in a
+// snapshot unchanged. Pure.
 #pragma once
 
 #include <functional>

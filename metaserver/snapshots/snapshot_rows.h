@@ -1,6 +1,6 @@
 // The rows of snapshots (decision 0050). Pure.
 //
-//   n <directory:8> <era:8>                 SnapshotRecord
+//   n <directory:8> <era:8>                 SnapshotRow
 //   m <slot:4>                              the key of that row
 //   O <directory:8> <era:8>                 empty: it is being taken or removed
 //   C <directory:8>                         SnapshotSchedule
@@ -33,15 +33,17 @@ std::string SavedRowKey(std::string_view key, uint64_t until);
 std::string SavedRowListPrefix(InodeId directory, uint64_t era);
 
 // These two return the oldest first, in any state.
-Result<std::vector<v1::SnapshotRecord>> FindSnapshots(const ReadView& view, InodeId directory);
-Result<std::vector<v1::SnapshotRecord>> FindUnsettledSnapshots(const ReadView& view, size_t most);
+Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory);
+Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view, size_t most);
+// Returns the era of the newest snapshot of the cover that is not being removed.
+Result<std::optional<uint64_t>> FindNewestSnapshot(const ReadView& view, const v1::Cover& cover);
 // Returns whether it is found in `.snapshots`.
-bool IsShown(const v1::SnapshotRecord& snapshot);
+bool IsShown(const v1::SnapshotRow& snapshot);
 // Returns kNotFound unless such a snapshot is shown.
-Result<v1::SnapshotRecord> LoadShownSnapshot(const ReadView& view, InodeId directory,
-                                             std::string_view name);
+Result<v1::SnapshotRow> LoadShownSnapshot(const ReadView& view, InodeId directory,
+                                          std::string_view name);
 // Returns the number that its top directory has.
-InodeId RootOf(const v1::SnapshotRecord& snapshot);
+InodeId RootOf(const v1::SnapshotRow& snapshot);
 
 // The message says what is wrong with the name.
 Status CheckSnapshotName(std::string_view name);
@@ -50,11 +52,12 @@ Status CheckSnapshotName(std::string_view name);
 // asks for a sync, and each snapshot has the era before that.
 //
 // TAKE fails with kBusy while a living session has a delegation in the tree or writes a file of it
-// (rule S2), and with kExists for a name that is taken. With the nonce of the snapshot that has the
-// name, it does nothing. FINISH and REMOVE change the directory, so its leases must be recalled.
+// that the command does not list as recalled (rule S2). A command takes one of a directory. It
+// fails with kExists for a name that is taken. With the nonce of the snapshot that has the name, it
+// does nothing. FINISH and REMOVE change the directory, so its leases must be recalled.
 Result<v1::Outcome> RunSnapshotCommand(const v1::Command& command, MetadataTransaction& txn);
 
-// Returns the delegated directories and the files with writers that keep TAKE from succeeding.
+// Returns the delegated directories and the files with writers that TAKE has to know of.
 Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId directory);
 // Returns whether the inode is the directory, or has a name below it.
 Result<bool> LiesInTree(const ReadView& view, InodeId inode, InodeId directory);

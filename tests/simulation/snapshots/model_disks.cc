@@ -1,0 +1,102 @@
+#include "tests/simulation/snapshots/model_disks.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace cairn::testing {
+namespace {
+
+bool HasChunk(const ChunkRuns& runs, uint32_t index) {
+  return std::ranges::any_of(runs, [index](const v1::ChunkRun& run) {
+    return run.first() <= index && index < EndOfRun(run);
+  });
+}
+
+InodeId TopOfToken(const v1::TokenClaims& token) {
+  return InodeId(token.has_top() ? token.top() : token.inode());
+}
+
+}  // namespace
+
+ModelDisks::Chunk ModelDisks::AfterCuts(Chunk chunk, uint64_t generation, const Cuts& cuts) {
+  for (const v1::Cut& cut : cuts) {
+    if (cut.generation() <= chunk.stamp) continue;
+    chunk.blocks.erase(chunk.blocks.lower_bound(cut.length()), chunk.blocks.end());
+  }
+  chunk.stamp = std::max(chunk.stamp, generation);
+  return chunk;
+}
+
+bool ModelDisks::AddLayer(const v1::BaseLayer& layer, uint32_t index, Blocks& shown) const {
+  const auto chunk = chunks_.find({InodeId(layer.id()), index});
+  if (chunk == chunks_.end()) return true;
+  if (chunk->second.stamp > layer.generation()) return false;
+  const Chunk cut = AfterCuts(chunk->second, layer.generation(), layer.cuts());
+  for (const auto& [offset, value] : cut.blocks) {
+    if (!layer.has_length() || offset < layer.length()) shown.emplace(offset, value);
+  }
+  return true;
+}
+
+std::optional<Blocks> ModelDisks::Read(const v1::TokenClaims& token, const v1::FileMap& file,
+                                       uint64_t size) const {
+  if (file.generation() > token.generation()) return std::nullopt;
+  if (!token.bases().empty() && token.era() < era) return std::nullopt;
+  std::vector<v1::BaseLayer> layers(1);
+  layers[0].set_id(TopOfToken(token).value);
+  layers[0].set_generation(file.generation());
+  *layers[0].mutable_cuts() = file.cuts();
+  layers.insert(layers.end(), token.bases().begin(), token.bases().end());
+  Blocks shown;
+  for (uint32_t index = 0; index < EndOfRuns(file.runs()); ++index) {
+    if (!HasChunk(file.runs(), index)) continue;
+    for (const v1::BaseLayer& layer : layers) {
+      if (!AddLayer(layer, index, shown)) return std::nullopt;
+    }
+  }
+  shown.erase(shown.lower_bound(size), shown.end());
+  return shown;
+}
+
+bool ModelDisks::Write(const v1::TokenClaims& token, const v1::FileMap& file, uint64_t offset,
+                       uint32_t value) {
+  if (token.era() < era || TopOfToken(token) == InodeId()) return false;
+  Chunk& chunk = chunks_[{TopOfToken(token), static_cast<uint32_t>(offset / kModelChunkSize)}];
+  if (chunk.stamp > file.generation()) return false;
+  chunk = AfterCuts(chunk, file.generation(), file.cuts());
+  chunk.blocks[offset] = value;
+  return true;
+}
+
+void ModelDisks::Trim(InodeId layer, const ChunkRuns& runs, uint64_t generation, const Cuts& cuts) {
+  for (auto at = chunks_.lower_bound({layer, 0});
+       at != chunks_.end() && at->first.inode == layer;) {
+    if (HasChunk(runs, at->first.index)) at->second = AfterCuts(at->second, generation, cuts);
+    at = at->second.blocks.empty() ? chunks_.erase(at) : std::next(at);
+  }
+}
+
+void ModelDisks::Remove(InodeId layer, const ChunkRuns& runs) {
+  std::erase_if(chunks_, [&](const auto& chunk) {
+    return chunk.first.inode == layer && HasChunk(runs, chunk.first.index);
+  });
+}
+
+void ModelDisks::Fold(InodeId id, const v1::LayerRecord& lower, InodeId upper_id,
+                      const v1::LayerRecord& upper, uint32_t index) {
+  const auto source = chunks_.find({upper_id, index});
+  if (!HasChunk(upper.runs(), index) || source == chunks_.end()) return;
+  const Blocks blocks = AfterCuts(source->second, upper.generation(), upper.cuts()).blocks;
+  if (blocks.empty()) return;
+  Chunk& target = chunks_[{id, index}];
+  target = AfterCuts(target, lower.generation(), lower.cuts());
+  for (const auto& [offset, value] : blocks) target.blocks[offset] = value;
+}
+
+size_t ModelDisks::CountBlocks() const {
+  size_t count = 0;
+  for (const auto& [id, chunk] : chunks_) count += chunk.blocks.size();
+  return count;
+}
+
+}  // namespace cairn::testing

@@ -1,0 +1,52 @@
+// What the chunkservers do with layers, reduced to a few numbered blocks in each chunk. The real
+// ones are simulated in ../chunks.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "cairn/v1/snapshot_records.pb.h"
+#include "common/ids.h"
+#include "namespace/runs.h"
+
+namespace cairn::testing {
+
+using Cuts = google::protobuf::RepeatedPtrField<v1::Cut>;
+// The value of each block that is not zeros, by its offset in the file.
+using Blocks = std::map<uint64_t, uint32_t>;
+
+inline constexpr uint32_t kModelChunkSize = kMinChunkSize;
+
+class ModelDisks {
+ public:
+  // Returns nothing if the token is refused. `file` is what the reader knows.
+  std::optional<Blocks> Read(const v1::TokenClaims& token, const v1::FileMap& file,
+                             uint64_t size) const;
+  bool Write(const v1::TokenClaims& token, const v1::FileMap& file, uint64_t offset,
+             uint32_t value);
+
+  void Trim(InodeId layer, const ChunkRuns& runs, uint64_t generation, const Cuts& cuts);
+  void Remove(InodeId layer, const ChunkRuns& runs);
+  // Copies one chunk.
+  void Fold(InodeId id, const v1::LayerRecord& lower, InodeId upper_id,
+            const v1::LayerRecord& upper, uint32_t index);
+
+  size_t CountBlocks() const;
+  size_t CountChunks() const { return chunks_.size(); }
+
+  uint64_t era = 0;  // All disks have heard of it.
+
+ private:
+  struct Chunk {
+    uint64_t stamp = 0;
+    Blocks blocks;
+  };
+  static Chunk AfterCuts(Chunk chunk, uint64_t generation, const Cuts& cuts);
+  // Adds the blocks that `shown` lacks. Returns false if the chunk is of a later generation.
+  bool AddLayer(const v1::BaseLayer& layer, uint32_t index, Blocks& shown) const;
+
+  std::map<ChunkId, Chunk> chunks_;
+};
+
+}  // namespace cairn::testing

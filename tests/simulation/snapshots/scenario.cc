@@ -1,0 +1,428 @@
+#include "tests/simulation/snapshots/scenario.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <set>
+
+#include "metaserver/layers/file_layers.h"
+#include "metaserver/snapshots/diff.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "namespace/operations/queries.h"
+#include "namespace/snapshot_ids.h"
+#include "tests/simulation/snapshots/world.h"
+
+namespace cairn::testing {
+namespace {
+
+constexpr int kOperations = 200;
+constexpr uint64_t kChunksOfFile = 3;
+constexpr uint64_t kBlocksOfChunk = 2;
+
+// Returns where a path of the older side lies on the newer one, or nothing if it has gone.
+std::optional<std::string> PathAfter(const std::string& path,
+                                     const std::vector<v1::Difference>& differences) {
+  const v1::Difference* nearest = nullptr;
+  for (const v1::Difference& difference : differences) {
+    if (difference.kind() == v1::CHANGE_REMOVED && difference.path() == path) return std::nullopt;
+    const std::string& from = difference.from();
+    if (from.empty() || (path != from && !path.starts_with(from + "/"))) continue;
+    if (nearest == nullptr || from.size() > nearest->from().size()) nearest = &difference;
+  }
+  return nearest == nullptr ? path : nearest->path() + path.substr(nearest->from().size());
+}
+
+// Does what a backup tool does. It tells nothing of how many names an inode has.
+bool LeadsTo(const Tree& before, const std::vector<v1::Difference>& differences, Tree after) {
+  Tree built;
+  for (const auto& [path, node] : before) {
+    if (const auto moved = PathAfter(path, differences)) built[*moved] = node;
+  }
+  for (const v1::Difference& difference : differences) {
+    const v1::ChangeKind kind = difference.kind();
+    if (kind == v1::CHANGE_REMOVED || kind == v1::CHANGE_RENAMED) continue;
+    if (!after.contains(difference.path())) return false;
+    const Blocks blocks = built[difference.path()].blocks;
+    built[difference.path()] = after[difference.path()];
+    if (kind == v1::CHANGE_CHANGED) built[difference.path()].blocks = blocks;
+  }
+  for (Tree* tree : {&built, &after}) {
+    for (auto& [path, node] : *tree) node.links = 0;
+  }
+  return built == after;
+}
+
+class SnapshotRun {
+ public:
+  explicit SnapshotRun(uint64_t seed) : world_(seed) {}
+
+  SnapshotReport Run() {
+    const int reclaims = world_.random.Between(1, 6);
+    for (int i = 0; i < kOperations && world_.violation.empty(); ++i) {
+      Operate();
+      for (int n = world_.random.Between(0, reclaims); n > 0; --n) world_.Reclaim();
+      if (world_.random.Chance(100)) world_.disks.era = world_.books().era();
+      CheckReaders();
+      if (i % 20 == 19) CheckAll();
+    }
+    if (world_.violation.empty()) CheckRoomComesBack();
+    return {world_.violation, world_.counts};
+  }
+
+ private:
+  struct Taken {
+    v1::SnapshotRow row;
+    Tree tree;
+  };
+  struct Name {
+    InodeId directory;
+    std::string name;
+    InodeId inode;
+  };
+  // It has opened a file of a snapshot, and keeps its token.
+  struct Reader {
+    uint32_t slot = 0;
+    v1::TokenClaims token;
+    v1::FileMap file;
+    Node node;
+  };
+
+  std::vector<Name> AllNames() const {
+    std::vector<Name> names;
+    for (const std::string& key : world_.rows.KeysOf(schema::kDentryPrefix)) {
+      const auto entry = LoadRow<v1::DentryRecord>(world_.rows, key).value();
+      if (!entry) continue;
+      names.push_back(
+          {InodeId(schema::KeyNumber(key.substr(1))), entry->name(), InodeId(entry->inode())});
+    }
+    return names;
+  }
+  // Returns the root if there is none.
+  InodeId AnyInode(bool is_directory) {
+    std::vector<InodeId> inodes;
+    if (is_directory) inodes.push_back(kRootInode);
+    for (const Name& name : AllNames()) {
+      if (world_.contents.contains(name.inode) != is_directory) inodes.push_back(name.inode);
+    }
+    return inodes.empty() ? kRootInode : world_.OneOf(inodes);
+  }
+  std::string AnyName() { return {static_cast<char>('a' + world_.random.Below(4))}; }
+  uint64_t AnyOffset() {
+    const uint64_t chunk = world_.random.Below(kChunksOfFile);
+    return chunk * kModelChunkSize + world_.random.Below(kBlocksOfChunk) * kBlockSize;
+  }
+  v1::RequestId NextId() {
+    v1::RequestId id;
+    id.set_session(SnapshotWorld::kSession);
+    id.set_sequence(++sequence_);
+    id.set_lowest_unanswered(sequence_);
+    return id;
+  }
+  bool Try(const v1::Command& command, const char* what) {
+    const bool succeeds = world_.Apply(command).code() == 0;
+    world_.counts[what] += succeeds ? 1 : 0;
+    return succeeds;
+  }
+
+  void Operate() {
+    const uint64_t choice = world_.random.Below(100);
+    if (choice < 8) return MakeDirectory();
+    if (choice < 16) return void(Create());
+    if (choice < 42) return Write(AnyInode(false));
+    if (choice < 49) return Truncate();
+    if (choice < 55) return ChangeAttributes();
+    if (choice < 76) return ChangeName();
+    if (choice < 81) return Clone();
+    if (choice < 89) return Take();
+    if (choice < 95) return Remove();
+    OpenInSnapshot();
+  }
+
+  void MakeDirectory() {
+    v1::Command command;
+    command.mutable_make_directory()->set_parent(AnyInode(true).value);
+    command.mutable_make_directory()->set_name(AnyName());
+    command.mutable_make_directory()->set_mode(0755);
+    Try(command, "directories");
+  }
+
+  InodeId Create() {
+    v1::Command command;
+    v1::CreateRequest& create = *command.mutable_create();
+    create.set_parent(AnyInode(true).value);
+    create.set_name(AnyName());
+    create.set_mode(0644);
+    create.set_flags(O_EXCL | O_RDONLY);
+    const v1::Outcome outcome = world_.Apply(command);
+    if (outcome.code() != 0) return {};
+    world_.contents[InodeId(outcome.inode())] = {};
+    return InodeId(outcome.inode());
+  }
+
+  // A snapshot may be tried while the write is not committed. It has to fail, or else to hold it.
+  void Write(InodeId inode) {
+    if (inode == kRootInode) return;
+    const uint64_t offset = AnyOffset();
+    v1::Command command;
+    *command.mutable_extend()->mutable_id() = NextId();
+    command.mutable_extend()->set_inode(inode.value);
+    v1::ChunkRun& run = *command.mutable_extend()->mutable_chunks();
+    run.set_first(static_cast<uint32_t>(offset / kModelChunkSize));
+    run.set_count(1);
+    v1::Command commit;
+    v1::CommitWriteRequest& written = *commit.mutable_commit_write();
+    *written.add_runs() = run;
+    world_.Apply(command);
+    command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::PREPARE_WRITE);
+    command.mutable_layer()->mutable_steps(0)->set_id(inode.value);
+    world_.Apply(command);
+
+    const v1::InodeRecord file = world_.Inode(inode);
+    const uint32_t value = ++last_value_;
+    world_.Require(world_.disks.Write(world_.TokenFor(file), EntryOf(file).file(), offset, value),
+                   "rule S3: a prepared file cannot be written");
+    world_.contents[inode][offset] = value;
+    if (world_.random.Chance(30)) Take();
+    *written.mutable_id() = NextId();
+    written.set_inode(inode.value);
+    written.set_end(offset + kBlockSize);
+    written.set_generation(file.file().generation());
+    written.mutable_modify_time()->set_seconds(1);
+    written.set_last(true);
+    world_.Require(Try(commit, "writes"), "a commit fails");
+  }
+
+  void Truncate() {
+    const InodeId inode = AnyInode(false);
+    const uint64_t size = AnyOffset();
+    v1::Command command;
+    command.mutable_set_attributes()->set_inode(inode.value);
+    command.mutable_set_attributes()->set_size(size);
+    if (!Try(command, "truncations")) return;
+    Blocks& blocks = world_.contents[inode];
+    blocks.erase(blocks.lower_bound(size), blocks.end());
+  }
+
+  void ChangeAttributes() {
+    const InodeId inode = AnyInode(world_.random.Chance(300));
+    v1::Command command;
+    if (world_.random.Chance(300)) {
+      command.mutable_set_attributes()->set_inode(inode.value);
+      command.mutable_set_attributes()->set_mode(0700 + world_.random.Between(0, 7));
+    } else {
+      command.mutable_set_xattr()->set_inode(inode.value);
+      command.mutable_set_xattr()->set_name(world_.random.Chance(500) ? "user.a" : "user.b");
+      command.mutable_set_xattr()->set_remove(world_.random.Chance(300));
+      if (!command.set_xattr().remove()) command.mutable_set_xattr()->set_value(AnyName());
+    }
+    Try(command, "attributes");
+  }
+
+  void Unlink(const Name& name) {
+    v1::Command command;
+    command.set_expected_victim(name.inode.value);
+    if (world_.contents.contains(name.inode)) {
+      command.mutable_unlink()->set_parent(name.directory.value);
+      command.mutable_unlink()->set_name(name.name);
+    } else {
+      command.mutable_remove_directory()->set_parent(name.directory.value);
+      command.mutable_remove_directory()->set_name(name.name);
+    }
+    Try(command, "removals");
+  }
+
+  void ChangeName() {
+    const std::vector<Name> names = AllNames();
+    if (names.empty()) return;
+    const Name& name = world_.OneOf(names);
+    if (world_.random.Chance(250)) return Unlink(name);
+    const InodeId directory = AnyInode(true);
+    const std::string new_name = AnyName();
+    v1::Command command;
+    if (world_.random.Chance(250)) {
+      command.mutable_link()->set_inode(name.inode.value);
+      command.mutable_link()->set_new_parent(directory.value);
+      command.mutable_link()->set_new_name(new_name);
+      return void(Try(command, "links"));
+    }
+    v1::RenameRequest& rename = *command.mutable_rename();
+    rename.set_parent(name.directory.value);
+    rename.set_name(name.name);
+    rename.set_new_parent(directory.value);
+    rename.set_new_name(new_name);
+    const auto victim = LoadEntry(world_.rows, directory, new_name);
+    if (victim) command.set_expected_victim(victim->inode());
+    if (victim && world_.random.Chance(500)) rename.set_flags(RENAME_EXCHANGE);
+    Try(command, "renames");
+  }
+
+  // Returns the number and the copy of a file in some snapshot.
+  std::optional<std::pair<InodeId, Node>> AnyPastFile() {
+    if (taken_.empty()) return std::nullopt;
+    const Taken& taken = world_.OneOf(taken_);
+    std::vector<Node> files;
+    for (const auto& [path, node] : taken.tree) {
+      if (S_ISREG(node.mode)) files.push_back(node);
+    }
+    if (files.empty()) return std::nullopt;
+    const Node& file = world_.OneOf(files);
+    return std::pair(InodeInSlot(taken.row.slot(), file.inode), file);
+  }
+
+  void Clone() {
+    InodeId source = AnyInode(false);
+    if (source == kRootInode) return;
+    Blocks blocks = world_.contents[source];
+    if (const auto past = AnyPastFile(); past && world_.random.Chance(400)) {
+      source = past->first;
+      blocks = past->second.blocks;
+    } else if (!IsCold(world_.Inode(source).file(), world_.disks.era)) {
+      v1::Command command;
+      command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::FREEZE);
+      command.mutable_layer()->mutable_steps(0)->set_id(source.value);
+      world_.disks.era = world_.Apply(command).era();
+    }
+    const InodeId inode = Create();
+    if (inode == InodeId()) return;
+    const v1::InodeRecord from = world_.Inode(source);
+    const uint64_t length = world_.random.Chance(200) ? AnyOffset() : from.attributes().size();
+    world_.Change([&](MetadataTransaction& txn) -> Status {
+      ASSIGN_OR_RETURN(v1::InodeRecord target, LoadInode(txn, inode));
+      RETURN_IF_ERROR(ShareBytes(from, length, target, txn));
+      txn.StoreInode(target);
+      return OkStatus();
+    });
+    blocks.erase(blocks.lower_bound(length), blocks.end());
+    world_.contents[inode] = blocks;
+    ++world_.counts["clones"];
+  }
+
+  static v1::Command CommandFor(v1::SnapshotCommand::Kind kind, uint64_t directory, uint64_t era) {
+    v1::Command command;
+    v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
+    step.set_kind(kind);
+    step.set_directory(directory);
+    step.set_era(era);
+    step.mutable_origin()->set_name(std::to_string(era));
+    return command;
+  }
+
+  void Take() {
+    const InodeId top = AnyInode(true);
+    const uint64_t era = world_.books().era();
+    if (!Try(CommandFor(v1::SnapshotCommand::TAKE, top.value, era), "snapshots")) return;
+    const Tree tree = world_.Expected(top);
+    world_.disks.era = era + 1;
+    world_.Apply(CommandFor(v1::SnapshotCommand::FINISH, top.value, era));
+    taken_.push_back({LoadShownSnapshot(world_.rows, top, std::to_string(era)).value(), tree});
+  }
+
+  void Remove() {
+    if (taken_.empty()) return;
+    const auto taken = taken_.begin() + static_cast<int>(world_.random.Below(taken_.size()));
+    const v1::SnapshotRow& row = taken->row;
+    world_.Apply(CommandFor(v1::SnapshotCommand::REMOVE, row.directory(), row.era()));
+    std::erase_if(readers_, [&](const Reader& reader) { return reader.slot == row.slot(); });
+    taken_.erase(taken);
+  }
+
+  void OpenInSnapshot() {
+    const auto past = AnyPastFile();
+    if (!past) return;
+    const v1::InodeRecord file = world_.Inode(past->first);
+    readers_.push_back(
+        {SlotOf(past->first), world_.TokenFor(file), EntryOf(file).file(), past->second});
+  }
+
+  // A token is either refused, or shows the right bytes. Its holder then gets a new one.
+  void CheckReaders() {
+    for (Reader& reader : readers_) {
+      const auto blocks = world_.disks.Read(reader.token, reader.file, reader.node.size);
+      world_.Require(!blocks || *blocks == reader.node.blocks,
+                     "rule S7: a token shows other bytes");
+      ++world_.counts[blocks ? "reads with a kept token" : "refused tokens"];
+      if (!blocks) reader.token = world_.TokenFor(world_.Inode(InodeId(reader.token.inode())));
+    }
+  }
+
+  void CheckAll() {
+    world_.Require(world_.Read(kRootInode) == world_.Expected(kRootInode),
+                   "rule S6: a live file has other bytes");
+    for (const Taken& taken : taken_) {
+      const InodeId top(taken.row.directory());
+      const InodeId listing(LoadEntry(world_.view, top, kSnapshotsName).value().inode());
+      const auto root = LoadEntry(world_.view, listing, taken.row.origin().name());
+      world_.Require(world_.Read(InodeId(root.value().inode())) == taken.tree,
+                     "rule S1: a snapshot has changed");
+      const auto newer = std::ranges::find_if(taken_, [&](const Taken& other) {
+        return other.row.directory() == top.value && other.row.era() > taken.row.era();
+      });
+      const bool is_live = newer == taken_.end() || world_.random.Chance(300);
+      CheckDiff(taken, is_live ? nullptr : &newer->row,
+                is_live ? world_.Expected(top) : newer->tree);
+    }
+  }
+
+  void CheckDiff(const Taken& from, const v1::SnapshotRow* to, const Tree& after) {
+    const v1::Caller root;
+    std::vector<v1::Difference> differences;
+    std::string cursor;
+    int pages = 0;
+    do {
+      const auto page = DiffSnapshots(world_.view, {from.row, to, root, cursor, 3});
+      if (!page) return world_.Require(false, "a diff fails: " + page.error().message());
+      differences.insert(differences.end(), page->differences().begin(), page->differences().end());
+      if (++pages > 1000) return world_.Require(false, "a diff does not end");
+      cursor = page->cursor();
+    } while (!cursor.empty());
+    world_.counts["differences"] += differences.size();
+    world_.Require(LeadsTo(from.tree, differences, after),
+                   "a diff does not lead to the newer side");
+  }
+
+  void Settle() {
+    int steps = 0;
+    while (world_.Reclaim() && world_.violation.empty()) {
+      world_.Require(++steps < 100'000, "rule S6: the collector does not come to rest");
+    }
+  }
+
+  void CheckRoomComesBack() {
+    while (!taken_.empty()) Remove();
+    Settle();
+    CheckAll();
+    size_t blocks = 0;
+    std::set<InodeId> seen;
+    for (const auto& [path, node] : world_.Expected(kRootInode)) {
+      if (seen.insert(node.inode).second) blocks += node.blocks.size();
+    }
+    const bool has_clones = !world_.rows.KeysOf(kLayerUserPrefix).empty();
+    world_.Require(has_clones || world_.disks.CountBlocks() == blocks, "room has not come back");
+    while (!AllNames().empty() && world_.violation.empty()) {
+      Unlink(world_.OneOf(AllNames()));
+      world_.Reclaim();
+      if (world_.random.Chance(300)) CheckAll();
+    }
+    Settle();
+    world_.Require(world_.disks.CountChunks() == 0, "chunks are left");
+    for (const char* kind : {"Y", "y", "z", "n", "m", "O", "h", "I"}) {
+      world_.Require(world_.rows.KeysOf(kind).empty(), std::string("rows are left: ") + kind);
+    }
+  }
+
+  SnapshotWorld world_;
+  std::vector<Taken> taken_;  // The oldest comes first.
+  std::vector<Reader> readers_;
+  uint64_t sequence_ = 0;
+  uint32_t last_value_ = 0;
+};
+
+}  // namespace
+
+SnapshotReport SimulateSnapshots(uint64_t seed) {
+  return SnapshotRun(seed).Run();
+}
+
+}  // namespace cairn::testing

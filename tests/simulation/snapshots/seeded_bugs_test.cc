@@ -1,0 +1,38 @@
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <string>
+
+#ifndef CAIRN_SEEDED_BUGS  // The linter reads this file without the build's flags.
+#define CAIRN_SEEDED_BUGS
+#endif
+#include "metaserver/snapshots/snapshot_bug.h"
+#include "tests/simulation/snapshots/scenario.h"
+
+namespace cairn::testing {
+namespace {
+
+// Returns the first violation.
+std::string SearchWith(SnapshotBug bug, uint64_t seeds) {
+  active_snapshot_bug = bug;
+  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+    std::string violation = SimulateSnapshots(seed).violation;
+    if (violation.empty()) continue;
+    std::printf("bug %d: seed %lu: %s\n", static_cast<int>(bug), seed, violation.c_str());
+    return violation;
+  }
+  return "";
+}
+
+TEST(SnapshotBugTest, EachIsFound) {
+  for (int bug = 1; bug <= static_cast<int>(SnapshotBug::kLast); ++bug) {
+    EXPECT_NE(SearchWith(static_cast<SnapshotBug>(bug), 500), "") << "bug " << bug;
+  }
+}
+
+TEST(SnapshotBugTest, TenThousandSeedsWithoutOneFindNothing) {
+  EXPECT_EQ(SearchWith(SnapshotBug::kNone, 10'000), "");
+}
+
+}  // namespace
+}  // namespace cairn::testing

@@ -1,0 +1,234 @@
+#include "tests/simulation/snapshots/world.h"
+
+#include <sys/stat.h>
+
+#include <utility>
+
+#include "common/cluster_version.h"
+#include "metaserver/books/bookkeeper.h"
+#include "metaserver/layers/file_layers.h"
+#include "metaserver/layers/layer_steps.h"
+#include "metaserver/operations/apply.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "namespace/operations/queries.h"
+#include "namespace/pools.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn::testing {
+
+Result<std::optional<std::string>> SortedRowView::Get(std::string_view key) const {
+  const auto row = rows_.find(key);
+  return row == rows_.end() ? std::optional<std::string>() : row->second;
+}
+
+Status SortedRowView::Scan(std::string_view prefix, std::string_view from,
+                           const PastView::Visit& visit) const {
+  auto row = rows_.lower_bound(std::max(from, prefix));
+  while (row != rows_.end() && row->first.starts_with(prefix) && visit(row->first, row->second)) {
+    ++row;
+  }
+  return OkStatus();
+}
+
+std::vector<std::string> SortedRowView::KeysOf(std::string_view prefix) const {
+  std::vector<std::string> keys;
+  for (auto row = rows_.lower_bound(prefix);
+       row != rows_.end() && row->first.starts_with(prefix);) {
+    keys.push_back(row++->first);
+  }
+  return keys;
+}
+
+void SortedRowView::Write(const RowChanges& changes) {
+  for (const auto& [key, value] : changes) {
+    rows_.erase(key);
+    if (value) rows_.emplace(key, *value);
+  }
+}
+
+SnapshotWorld::SnapshotWorld(uint64_t seed) : random(seed, 0) {
+  v1::Command command;
+  v1::FoundClusterCommand& found = *command.mutable_found_cluster();
+  found.set_cluster_id("simulated");
+  found.set_copies(1);
+  found.set_min_active(1);
+  found.set_chunk_size(kModelChunkSize);
+  found.set_root_mode(0755);
+  found.set_cluster_version(kMaxClusterVersion);
+  Require(Apply(command).code() == 0, "the cluster is not founded");
+  command.mutable_open_session()->set_client_id("mount");
+  command.mutable_open_session()->set_leases(true);
+  Require(Apply(command).session() == kSession, "no session is opened");
+  command.mutable_reserve_inodes()->set_count(1000);
+  next_inode_ = Apply(command).first_inode();
+  Change([](MetadataTransaction& txn) -> Status {
+    ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(kDefaultPool)));
+    if (!pool) return Status(ErrorCode::kNotFound, "there is no pool");
+    pool->set_group_count(1);
+    txn.Put(schema::PoolKey(kDefaultPool), *pool);
+    return OkStatus();
+  });
+}
+
+v1::Outcome SnapshotWorld::Apply(v1::Command command) {
+  command.mutable_time()->set_seconds(++seconds_);
+  if (next_inode_ != 0) command.set_new_inode(next_inode_);
+  MetadataTransaction txn = MetadataTransaction::Begin(rows).value();
+  v1::Outcome outcome = ApplyCommand(command, txn);
+  rows.Write(txn.Finish().value());
+  if (rows.Get(schema::InodeKey(InodeId(next_inode_))).value()) ++next_inode_;
+  Require(outcome.code() != static_cast<uint32_t>(ErrorCode::kCorruption),
+          "rule S7: " + outcome.message());
+  return outcome;
+}
+
+void SnapshotWorld::Change(const std::function<Status(MetadataTransaction&)>& change) {
+  const v1::Command command;
+  MetadataTransaction txn = MetadataTransaction::Begin(rows).value();
+  {
+    Bookkeeper bookkeeper(txn, command);
+    Status status = change(txn);
+    txn.EndChange(command.time());
+    if (status.ok()) status = bookkeeper.Finish(command.time());
+    Require(status.ok(), "rule S7: " + status.message());
+  }
+  rows.Write(txn.Finish().value());
+}
+
+v1::Books SnapshotWorld::books() const {
+  return LoadState(rows).value().books();
+}
+
+v1::InodeRecord SnapshotWorld::Inode(InodeId inode) const {
+  return LoadInode(view, inode).value_or(v1::InodeRecord());
+}
+
+v1::TokenClaims SnapshotWorld::TokenFor(const v1::InodeRecord& file) const {
+  v1::TokenClaims claims;
+  claims.set_inode(file.attributes().inode());
+  claims.set_generation(file.file().generation());
+  if (!DescribeLayers(view, InodeId(claims.inode()), file.file(), claims).ok()) claims.set_top(0);
+  return claims;
+}
+
+Node SnapshotWorld::NodeOf(InodeId inode, bool reads) {
+  const v1::InodeRecord record = Inode(inode);
+  const v1::Attributes& attributes = record.attributes();
+  Node node{LiveInodeOf(inode), attributes.mode(), attributes.links(), attributes.size(), {}, {}};
+  const std::string prefix = schema::XattrPrefix(inode);
+  const auto add = [&](std::string_view, const v1::XattrRecord& xattr) {
+    node.xattrs += xattr.name() + "=" + xattr.value();
+    return true;
+  };
+  Require(ScanRows<v1::XattrRecord>(view, prefix, prefix, add).ok(), "attributes do not parse");
+  if (!S_ISREG(node.mode)) return node;
+  const std::optional<Blocks> blocks =
+      reads ? disks.Read(TokenFor(record), EntryOf(record).file(), node.size) : contents[inode];
+  Require(blocks.has_value(), "rule S3: a new token is refused");
+  node.blocks = blocks.value_or(Blocks());
+  return node;
+}
+
+// It lists in small pages and looks each name up again, as a mount does.
+Tree SnapshotWorld::Walk(InodeId top, bool reads) {
+  Tree tree{{".", NodeOf(top, reads)}};
+  std::vector<std::pair<std::string, InodeId>> pending{{"", top}};
+  while (!pending.empty() && tree.size() < 1000) {
+    const auto [prefix, directory] = pending.back();
+    pending.pop_back();
+    v1::ReadDirectoryRequest request;
+    request.set_inode(directory.value);
+    request.set_limit(2);
+    for (bool ends = false; !ends;) {
+      const auto page = ListDirectory(view, request, /*may_read=*/true);
+      ends = !page || page->end();
+      if (!page) continue;
+      for (const v1::DirectoryEntry& entry : page->entries()) {
+        const auto found = LoadEntry(view, directory, entry.name());
+        Require(found && found->inode() == entry.inode(), "rule S1: a listed name is not found");
+        tree[prefix + entry.name()] = NodeOf(InodeId(entry.inode()), reads);
+        if (S_ISDIR(entry.mode())) pending.emplace_back(prefix + entry.name() + "/", entry.inode());
+        request.set_cookie(entry.cookie());
+      }
+    }
+  }
+  return tree;
+}
+
+void SnapshotWorld::Reap(InodeId inode, bool is_orphan) {
+  const v1::FileMap file = Inode(inode).file();
+  v1::Command command;
+  if (is_orphan) {
+    disks.Remove(TopLayerOf(inode, file), file.runs());
+    command.mutable_remove_orphan()->set_inode(inode.value);
+  } else {
+    const auto trim = LoadRow<v1::TrimRecord>(rows, schema::TrimKey(inode)).value();
+    if (!trim) return;
+    disks.Trim(TopLayerOf(inode, file), trim->runs(), file.generation(), file.cuts());
+    command.mutable_finish_trim()->set_inode(inode.value);
+    command.mutable_finish_trim()->set_generation(trim->generation());
+  }
+  Apply(command);
+}
+
+// A fold may be broken off at any chunk, as by a change of leader.
+void SnapshotWorld::StepLayer(InodeId layer) {
+  const Result<LayerPlan> plan = PlanLayerStep(rows, layer);
+  if (!plan) return Require(false, "rule S7: " + plan.error().message());
+  v1::Command command;
+  v1::LayerCommand::Step& step = *command.mutable_layer()->add_steps() = plan->step;
+  if (plan->after_era > books().era()) {
+    step.set_kind(v1::LayerCommand::RAISE_ERA);
+  } else if (plan->after_era > disks.era) {
+    disks.era = books().era();
+    return;
+  }
+  const v1::LayerRecord& record = plan->layer;
+  if (step.kind() == v1::LayerCommand::REMOVE || step.kind() == v1::LayerCommand::EMPTY) {
+    disks.Remove(layer, record.runs());
+  } else if (step.kind() == v1::LayerCommand::END_FOLD) {
+    for (uint32_t index = 0; index < EndOfRuns(plan->upper_layer.runs()); ++index) {
+      disks.Fold(layer, record, plan->upper, plan->upper_layer, index);
+      if (random.Chance(100)) return;
+    }
+    if (!record.cuts().empty())
+      disks.Trim(layer, record.runs(), record.generation(), record.cuts());
+  } else if (step.kind() == v1::LayerCommand::FREEZE) {
+    command.add_recalled(step.id());
+  }
+  if (random.Chance(100)) return;
+  ++counts[v1::LayerCommand::Kind_Name(step.kind())];
+  const v1::Outcome outcome = Apply(command);
+  Require(outcome.code() == 0, "rule S6: a planned step fails: " + outcome.message());
+}
+
+bool SnapshotWorld::Reclaim() {
+  std::vector<std::string> work;
+  for (const auto prefix : {schema::kOrphanPrefix, schema::kTrimPrefix, kLayerMarkPrefix}) {
+    for (std::string& key : rows.KeysOf(prefix)) work.push_back(std::move(key));
+  }
+  for (const v1::SnapshotRow& snapshot :
+       FindUnsettledSnapshots(rows, 100).value_or(std::vector<v1::SnapshotRow>())) {
+    if (snapshot.state() != v1::SnapshotRow::REMOVING) continue;
+    work.push_back(SnapshotKey(InodeId(snapshot.directory()), snapshot.era()));
+  }
+  if (work.empty()) return false;
+  const std::string_view key = OneOf(work);
+  const InodeId id(schema::KeyNumber(key.substr(1)));
+  if (key.starts_with(kLayerMarkPrefix)) {
+    StepLayer(id);
+  } else if (key.starts_with(kSnapshotPrefix)) {
+    v1::Command command;
+    v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
+    step.set_kind(v1::SnapshotCommand::COLLECT);
+    step.set_directory(id.value);
+    step.set_era(schema::KeyNumber(key.substr(1 + sizeof(uint64_t))));
+    Apply(command);
+  } else {
+    Reap(id, key.starts_with(schema::kOrphanPrefix));
+  }
+  return true;
+}
+
+}  // namespace cairn::testing
