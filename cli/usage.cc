@@ -57,12 +57,8 @@ std::string ExplainUnknown(const char* kind, const std::string& typed, const std
 }
 
 std::string ExplainUnknownVerb(const CommandNode& command, const std::string& typed) {
-  // Other systems use these words.
-  if (typed == "backup") return ExplainUnknown("verb", typed, "cairn meta snapshot", command);
+  // Other systems use this word.
   if (typed == "log") return ExplainUnknown("verb", typed, "cairn events", command);
-  if (typed == "snapshot" && command.words.size() == 1) {
-    return "Cairn has no snapshots of files; 'cairn meta snapshot' saves metadata only";
-  }
   // The word may be right and lack its group, as in `cairn drain`.
   for (const CommandNode* below : AllCommands(command)) {
     if (below == &command || below->name() != typed) continue;

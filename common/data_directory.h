@@ -109,7 +109,7 @@ class DataDirectory {
   // Locks out programs that do not support `cluster_version`. Never lowers the format. Durable on
   // return. kNotSupported: this program does not support that version.
   Status RaiseFormat(uint32_t cluster_version);
-  // Hands the directory over to a cluster that was restored from a snapshot of its own one. The
+  // Hands the directory over to a cluster that was restored from a backup of its own one. The
   // server id stays and the stamp goes. Durable on return. REQUIRES: it has an identity.
   Status ChangeCluster(const std::string& cluster_id);
   // The stores have been opened and, after an unclean boot, repaired: from now on what they write

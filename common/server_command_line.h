@@ -10,7 +10,7 @@ namespace cairn {
 struct ServerCommandLine {
   // Empty if the default file is meant.
   std::string config_file;
-  // A metaserver is to write a snapshot of this directory instead of serving, unless it is empty.
+  // A metaserver is to write a backup of this directory instead of serving, unless it is empty.
   std::string export_directory;
   // Set if the server must not start, because help, the version or an error was printed.
   std::optional<int> exit_code;

@@ -135,12 +135,12 @@ Result<ExportedDirectory> ExportedDirectory::Make(const std::string& directory,
 
 Status ExportedDirectory::Read(
     const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit) const {
-  if (::lseek(file_.get(), 0, SEEK_SET) != 0) return Status::FromErrno(errno, "the snapshot");
+  if (::lseek(file_.get(), 0, SEEK_SET) != 0) return Status::FromErrno(errno, "the backup");
   google::protobuf::io::FileInputStream in(file_.get());
   for (uint64_t position = 0;; ++position) {
     v1::SnapshotRecord record;
     if (!google::protobuf::util::ParseDelimitedFromZeroCopyStream(&record, &in, nullptr)) {
-      return Status(ErrorCode::kIoError, "the snapshot in $TMPDIR cannot be read back");
+      return Status(ErrorCode::kIoError, "the backup in $TMPDIR cannot be read back");
     }
     RETURN_IF_ERROR(visit(position, record));
     if (record.has_end()) return OkStatus();

@@ -1,4 +1,4 @@
-// The snapshot that the program cairn-metaserver makes from a stopped metaserver's directory.
+// The backup that the program cairn-metaserver makes from a stopped metaserver's directory.
 #pragma once
 
 #include <cstdint>

@@ -1,10 +1,10 @@
-// `cairn meta rebuild`: a restore whose snapshot is the directory of a stopped metaserver.
+// `cairn meta rebuild`: a restore whose backup is the directory of a stopped metaserver.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "cli/backup/backup_restore.h"
 #include "cli/backup/exported_directory.h"
-#include "cli/backup/snapshot_restore.h"
 #include "cli/output/progress_report.h"
 #include "cli/output/quantities.h"
 #include "cli/verb.h"
@@ -15,7 +15,7 @@
 namespace cairn {
 namespace {
 
-// Metaservers of older releases load the snapshot, but tell no former member of it.
+// Metaservers of older releases load the backup, but tell no former member of it.
 constexpr uint32_t kRebuildProgramVersion = 3;
 
 struct RebuildOptions {
@@ -138,7 +138,7 @@ Status Rebuild::Load(const MemberAnswer& best) {
   v1::LoadSnapshotRequest request;
   request.set_cluster_id(birth_.cluster_id);
   return source_.Read([&](uint64_t position, const v1::SnapshotRecord& record) {
-    // The header alone shows whether the metaservers hold this snapshot or another one.
+    // The header alone shows whether the metaservers hold this backup or another one.
     if (is_loaded && position > 0) return OkStatus();
     progress.Show({"loading the metadata", "records", position, source_.records()});
     return LoadRecord(client_, request, position, record);

@@ -35,7 +35,7 @@ v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refu
       fmt::format("its directory on {} is an older copy, and serves nothing. It is refilled as "
                   "soon as all its placement groups run on other copies; {} do not. If they have "
                   "no other copy, put the newer directory back, or accept the older data with "
-                  "'cairn meta snapshot save' and a restore",
+                  "'cairn meta backup save' and a restore",
                   refusal.where, CountGroupsThatNeed(map, server)));
 }
 

@@ -99,10 +99,10 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
                    std::vector<v1::HealthItem>& items) {
   if (map.restoring) {
     items.push_back(MakeHealthItem(
-        HealthCode::kRestorePending, "snapshot of cluster " + map.restore.source_cluster(),
+        HealthCode::kRestorePending, "backup of cluster " + map.restore.source_cluster(),
         map.restore.phase() == v1::RestoreState::LOADING
-            ? "it is not fully loaded; if 'cairn meta snapshot restore' has ended, run it again"
-            : "nothing is served before 'cairn meta snapshot confirm'"));
+            ? "it is not fully loaded; if 'cairn meta backup restore' has ended, run it again"
+            : "nothing is served before 'cairn meta backup confirm'"));
   }
   const LiveProcesses live = FindLiveProcesses(map, servers);
   DiagnoseHostNames(live, items);

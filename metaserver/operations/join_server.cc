@@ -63,7 +63,7 @@ Result<uint32_t> ChooseChunkserver(const v1::JoinServerCommand& join,
   return first ? ChunkserverOf(*first).value : named;
 }
 
-// A disk that was added after a snapshot keeps its id when it joins the restored cluster.
+// A disk that was added after a backup keeps its id when it joins the restored cluster.
 Result<uint32_t> ChooseServerId(const v1::JoinServerCommand& join, const MetadataTransaction& txn) {
   const uint32_t id = join.restored_id();
   if (id == 0) return txn.state().next_server();

@@ -10,7 +10,7 @@ uint32_t RequiredVersion(const v1::Command& command) {
 }
 
 Status CheckRequiredVersion(const v1::Command& command, const v1::StateRecord& state) {
-  // A restore begins before there is a cluster. `cairn meta snapshot restore` has sent
+  // A restore begins before there is a cluster. `cairn meta backup restore` has sent
   // PrepareUpgrade to every member by then, and the first record sets the version.
   if (state.cluster_id().empty() && command.has_restore()) return OkStatus();
   const uint32_t required = RequiredVersion(command);

@@ -1,4 +1,4 @@
-"""All metaservers are lost, and the cluster is restored from a snapshot that is out of date."""
+"""All metaservers are lost, and the cluster is restored from a backup that is out of date."""
 
 import errno
 import json
@@ -14,22 +14,22 @@ from repair_test import is_whole, server_id
 MIB = 1 << 20
 
 
-def snapshot(c, *words, code=0):
-    result = c.cairn("meta", "snapshot", *words, check=False)
+def backup(c, *words, code=0):
+    result = c.cairn("meta", "backup", *words, check=False)
     assert result.returncode == code, result
     return result
 
 
 def restore(c, file, *words, code=0):
     meta = ",".join(f"{c.frames[number]}/{c.grpc[number].split(':')[1]}" for number in c.grpc)
-    result = run(binaries() / "cairn", "meta", "snapshot", "restore", file, "--meta", meta,
+    result = run(binaries() / "cairn", "meta", "backup", "restore", file, "--meta", meta,
                  "--tls-dir", c.directory / "tls", *words, check=False)
     assert result.returncode == code, result
     return result
 
 
 def verify(*words):
-    return run(binaries() / "cairn", "meta", "snapshot", "verify", *words, check=False)
+    return run(binaries() / "cairn", "meta", "backup", "verify", *words, check=False)
 
 
 def swap_metaservers(c, keep_as, take=None):
@@ -116,15 +116,16 @@ def a_restore_lists_a_deleted_file_and_brings_back_the_rest():
         for name in ("kept", "deleted"):
             write_at(c.mount / name, 0, data)
         old, inode = c.status()["cluster_id"], (c.mount / "deleted").stat().st_ino
-        line = snapshot(c, "save", file).stdout
-        assert re.fullmatch(rf"{file}: snapshot of cluster {old} at [-\d]+ [:\d]+, 3 inodes, "
+        line = backup(c, "save", file).stdout
+        assert re.fullmatch(rf"{file}: backup of cluster {old} at [-\d]+ [:\d]+, 3 inodes, "
                             r"[.\d]+ \w+\n", line), line
         assert verify(file).stdout == line and file.stat().st_mode & 0o777 == 0o600
+        assert run(binaries() / "cairn", "meta", "snapshot", "verify", file).stdout == line
         (c.mount / "deleted").unlink()
         wait_until(lambda: not is_stored(c, inode), 30, "the chunk to be removed")
         run("umount", c.mount)
         assert "needs empty ones" in restore(c, file, code=6).stderr
-        assert "no restore waits" in snapshot(c, "confirm", code=3).stderr
+        assert "no restore waits" in backup(c, "confirm", code=3).stderr
         refuse_bad_files(c, file)
 
         swap_metaservers(c, "old")
@@ -136,17 +137,17 @@ def a_restore_lists_a_deleted_file_and_brings_back_the_rest():
                  "MISSING and TRUNCATED chunks read as EIO. CHANGED chunks hold later writes.\n"
                  "UNVERIFIED chunks may be outdated or incomplete.\n"
                  "files checked: 2; affected: 1; "
-                 "chunks of files that the snapshot does not have: 0\n")
-        checked = table + "next: cairn meta snapshot confirm --accept 1\n"
+                 "chunks of files that the backup does not have: 0\n")
+        checked = table + "next: cairn meta backup confirm --accept 1\n"
         assert new != old and printed == f"{line}loaded as cluster {new}\n{checked}", printed
-        assert snapshot(c, "check", code=7).stdout == checked
+        assert backup(c, "check", code=7).stdout == checked
         assert c.health_codes() == {"RESTORE_PENDING"}, c.health()
         for refused in (mount_again(c, check=False), c.cairn("fsck", "--repair", check=False)):
-            assert refused.returncode != 0 and "snapshot confirm" in refused.stderr, refused
-        assert "--accept 1" in snapshot(c, "confirm", code=6).stderr
-        assert snapshot(c, "confirm", "--accept", 1).stdout == table + (
+            assert refused.returncode != 0 and "backup confirm" in refused.stderr, refused
+        assert "--accept 1" in backup(c, "confirm", code=6).stderr
+        assert backup(c, "confirm", "--accept", 1).stdout == table + (
             "copies of chunks set aside for a day: 0\n"
-            "the cluster is in service; mount it again and save a new snapshot\n")
+            "the cluster is in service; mount it again and save a new backup\n")
         mount = mount_again(c)
         assert (mount / "kept").read_bytes() == data
         assert errno_of_reading(mount / "deleted") == errno.EIO
@@ -156,16 +157,16 @@ def refuse_bad_files(c, file):
     whole, bad = file.read_bytes(), c.root / "bad"
     for contents, words in ((whole[:-1], "cut short"), (whole + b"\n", "follows its end"),
                             (whole[:99] + bytes([whole[99] ^ 1]) + whole[100:], "damaged"),
-                            (b"", "not a snapshot"), (b"my notes\n", "not a snapshot")):
+                            (b"", "not a backup"), (b"my notes\n", "not a backup")):
         bad.write_bytes(contents)
         assert words in verify(bad).stderr and words in restore(c, bad, code=1).stderr, words
-    snapshot(c, "save", bad, code=6)
+    backup(c, "save", bad, code=6)
     assert bad.read_bytes() == b"my notes\n"
-    snapshot(c, "save", c.root, code=6)
-    snapshot(c, "save", c.root / "no/such/directory", code=3)
+    backup(c, "save", c.root, code=6)
+    backup(c, "save", c.root / "no/such/directory", code=3)
     assert [verify(*w).returncode for w in ([c.root / "none"], [c.root], [])] == [3, 2, 2]
     for words in (["save"], ["check", "--without", "x"], ["confirm", "--accept", "-1"]):
-        snapshot(c, *words, code=2)
+        backup(c, *words, code=2)
     restore(c, file, "--timeout", "soon", code=2)
 
 
@@ -184,7 +185,7 @@ def make_files(c):
 
 
 def move_on(c, files):
-    """What a cluster goes through after a snapshot. Answers the id of the disk that is removed."""
+    """What a cluster goes through after a backup. Answers the id of the disk that is removed."""
     inode = (c.mount / "deleted").stat().st_ino
     (c.mount / "deleted").unlink()
     os.truncate(c.mount / "truncated", 5000)
@@ -233,7 +234,7 @@ def assert_contents(mount, files):
 def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
     with hand_made_cluster(chunkservers=3, copies=2) as c:
         files, file = make_files(c), c.root / "saved"
-        saved = json.loads(snapshot(c, "save", file, "--json").stdout)
+        saved = json.loads(backup(c, "save", file, "--json").stdout)
         assert saved == json.loads(verify(file, "--json").stdout)
         assert int(saved["inodes"]) == len(files) + 1 and int(saved["bytes"]) > MIB, saved
         removed = move_on(c, files)
@@ -251,15 +252,15 @@ def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
         c.kill("meta", leader)
         c.start("meta", leader)
         wait_for_disks(c, 3)
-        assert f"joined: {removed} on" in snapshot(c, "confirm", code=6).stderr
-        report = json.loads(snapshot(c, "check", "--without", removed, "--json", code=7).stdout)
+        assert f"joined: {removed} on" in backup(c, "confirm", code=6).stderr
+        report = json.loads(backup(c, "check", "--without", removed, "--json", code=7).stdout)
         listed = {kind: {f["path"][1:] for f in report["affected_files"] if f[kind] != "0"}
                   for kind in ("missing", "truncated", "changed")}
         assert listed == {"missing": {"deleted", "truncated", "rewritten"},
                           "truncated": {"truncated", "rewritten"},
                           "changed": {n for n in files if n.startswith(("over", "app"))}}, listed
         assert stored(c) == before
-        done = json.loads(snapshot(c, "confirm", "--without", removed, "--json", "--accept",
+        done = json.loads(backup(c, "confirm", "--without", removed, "--json", "--accept",
                                    len(report["affected_files"])).stdout)
         assert done == report, done
         print(f"{len(report['affected_files'])} of {len(files)} files are listed, "
@@ -288,7 +289,7 @@ def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
 def the_old_metaservers_get_their_disks_back_only_before_the_confirmation():
     with hand_made_cluster(metaservers=1) as c:
         data, file = os.urandom(50000), c.root / "saved"
-        snapshot(c, "save", file)
+        backup(c, "save", file)
         write_at(c.mount / "later", 0, data)
         run("umount", c.mount)
         swap_metaservers(c, "old")
@@ -303,7 +304,7 @@ def the_old_metaservers_get_their_disks_back_only_before_the_confirmation():
         swap_metaservers(c, "old")
         restart_chunkservers(c, [1])
         restore(c, file)
-        snapshot(c, "confirm")
+        backup(c, "confirm")
         swap_metaservers(c, "restored", take="old")
         restart_chunkservers(c, [1])
         assert c.processes["chunk1"].wait(30) != 0

@@ -8,7 +8,7 @@ import shutil
 import signal
 
 from backup_test import (add_chunkserver, errno_of_reading, log_of, mount_again,
-                         restart_chunkservers, restore, snapshot, stored, swap_metaservers,
+                         restart_chunkservers, restore, backup, stored, swap_metaservers,
                          write_at)
 from hand_made import hand_made_cluster
 from harness import main, run, wait_until
@@ -131,11 +131,11 @@ def a_restore_is_the_way_past_the_guard():
         swap_metaservers(c, "lost", take="image")
         c.start("chunk", 1)
         await_event(c, "META_OUTDATED")
-        snapshot(c, "save", c.root / "saved")
+        backup(c, "save", c.root / "saved")
         swap_metaservers(c, "image")
         restart_chunkservers(c, [1])
         assert "affected: 3" in restore(c, c.root / "saved", code=7).stdout
-        snapshot(c, "confirm", "--accept", 3)
+        backup(c, "confirm", "--accept", 3)
         c.wait_healthy()
         assert_readable(c, files)
         mount = c.mounts[-1]

@@ -174,7 +174,7 @@ def a_survivor_that_is_behind_names_what_is_lost():
         refused = rebuild(c, source, "--accept", 3, code=6)
         assert "GROWN" in refused.stdout and "unknown files: 1" in refused.stdout, refused
         assert "--accept 4" in refused.stderr
-        assert "--accept 4" in c.cairn("meta", "snapshot", "confirm", check=False).stderr
+        assert "--accept 4" in c.cairn("meta", "backup", "confirm", check=False).stderr
         assert stored(c) == chunks
         rebuild(c, source, "--accept", 4)
         mount = mount_again(c)

@@ -191,7 +191,7 @@ def read_everything(cluster, victim, file, reports):
         if cluster.leader() != victim[1]:
             server = cluster.server_id(victim[1])
             cluster.cairn("meta", "transfer-leader", server, "--wait", check=False)
-        cluster.cairn("meta", "snapshot", "save", cluster.root / "snapshot", check=False)
+        cluster.cairn("meta", "backup", "save", cluster.root / "snapshot", check=False)
     settle(cluster, victim, reports)
 
 

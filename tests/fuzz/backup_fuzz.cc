@@ -1,7 +1,7 @@
-// The file that `cairn meta snapshot restore` reads.
+// The file that `cairn meta backup restore` reads.
 #include <sstream>
 
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_format.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/target.h"
 

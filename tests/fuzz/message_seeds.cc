@@ -1,7 +1,7 @@
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/local.pb.h"
 #include "chunkserver/replication/core/wire.h"
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_format.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
 #include "raft/raft_wire.h"

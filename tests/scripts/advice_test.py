@@ -18,7 +18,7 @@ ADVICE = re.compile(
 STORAGE = re.compile(r"disk|director|server|wipe", re.IGNORECASE)
 CERTIFICATES = re.compile(r"certificate|cairn tls|--ca-dir")
 # The first is for a chunkserver's disk, the second for a metaserver's, the third for a restore.
-COMMANDS = re.compile(r"--dry-run|cairn meta ls|cairn meta snapshot check")
+COMMANDS = re.compile(r"--dry-run|cairn meta ls|cairn meta backup check")
 TOTAL_LOSS = re.compile(r"deletes every file")
 # A link to one of these is as good as its command.
 PROCEDURES = {"replace-a-disk": "chunkservers.md", "give-up-the-last-copies": "chunkservers.md",

@@ -1,12 +1,12 @@
-// `cairn meta snapshot save` and `verify`.
+// `cairn meta backup save` and `verify`.
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "cli/backup/snapshot_file.h"
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_file.h"
+#include "cli/backup/backup_format.h"
 #include "cli/connection/admin_client.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
@@ -20,7 +20,7 @@ namespace {
 constexpr Duration kSaveRecordTime = std::chrono::seconds(30);
 constexpr Duration kShowWaitEvery = std::chrono::milliseconds(250);
 
-struct SnapshotFileOptions {
+struct BackupFileOptions {
   ClusterOptions cluster;
   std::string file;
 };
@@ -30,7 +30,7 @@ Status CheckSaveTarget(const std::string& path) {
   std::error_code ignored;
   const auto status = std::filesystem::symlink_status(path, ignored);
   if (path.empty() || path == "-") {
-    return Status(ErrorCode::kInvalidArgument, "give the name of a file to save the snapshot in");
+    return Status(ErrorCode::kInvalidArgument, "give the name of a file to save the backup in");
   }
   if (!std::filesystem::exists(status)) return OkStatus();
   if (std::filesystem::is_regular_file(status)) {
@@ -39,7 +39,7 @@ Status CheckSaveTarget(const std::string& path) {
     if (magic == kBackupMagic || std::filesystem::is_empty(path, ignored)) return OkStatus();
   }
   return Status::Error(ErrorCode::kNotEmpty,
-                       "{} exists and is not a snapshot file; choose another name", path);
+                       "{} exists and is not a backup file; choose another name", path);
 }
 
 // The first record comes when the leases of the chunkservers have run out. Returns false if the
@@ -57,8 +57,8 @@ bool AwaitLeases(Duration wait, const Interruption& interruption, ProgressReport
   return false;
 }
 
-Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& interruption,
-                         const Console& console, bool json) {
+Status FetchBackupInto(AdminClient& client, File& file, const Interruption& interruption,
+                       const Console& console, bool json) {
   const SystemClock clock;
   ProgressReport progress(console, clock, json);
   ProgressStep step{"saving", "rows"};
@@ -75,7 +75,7 @@ Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& in
     }
     const Status fetched = client.CallLeader("SaveSnapshot", request, response, deadline);
     if (fetched.code() == ErrorCode::kUnimplemented) {
-      return Status(fetched.code(), "the leading metaserver is too old to save a snapshot");
+      return Status(fetched.code(), "the leading metaserver is too old to save a backup");
     }
     RETURN_IF_ERROR(fetched);
     if (!response.has_record()) continue;
@@ -95,73 +95,72 @@ Status FetchSnapshotInto(AdminClient& client, File& file, const Interruption& in
 }
 
 // The file gets its name only after it has been synced and read back.
-Result<SnapshotSummary> SaveSnapshotVia(AdminClient& client, const std::string& temporary,
-                                        const SnapshotFileOptions& options,
-                                        const Console& console) {
+Result<BackupSummary> SaveBackupVia(AdminClient& client, const std::string& temporary,
+                                    const BackupFileOptions& options, const Console& console) {
   const std::string& path = options.file;
   const bool json = options.cluster.json;
   const Interruption interruption;
   FileSystem& files = PosixFiles();
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(temporary, OpenMode::kReadWrite));
-  RETURN_IF_ERROR(FetchSnapshotInto(client, *file, interruption, console, json));
-  ASSIGN_OR_RETURN(SnapshotSummary summary, VerifySnapshotFile(temporary, console, json));
+  RETURN_IF_ERROR(FetchBackupInto(client, *file, interruption, console, json));
+  ASSIGN_OR_RETURN(BackupSummary summary, VerifyBackupFile(temporary, console, json));
   RETURN_IF_ERROR(files.Rename(temporary, path));
   const std::string directory = std::filesystem::path(path).parent_path();
   RETURN_IF_ERROR(files.SyncDirectory(directory.empty() ? "." : directory));
   return summary;
 }
 
-void PrintSnapshot(const SnapshotFileOptions& options, const SnapshotSummary& summary,
-                   const Console& console) {
-  if (options.cluster.json) return PrintJson(SnapshotJson(options.file, summary), console);
-  console.out << DescribeSnapshot(options.file, summary) << "\n";
+void PrintBackup(const BackupFileOptions& options, const BackupSummary& summary,
+                 const Console& console) {
+  if (options.cluster.json) return PrintJson(BackupJson(options.file, summary), console);
+  console.out << DescribeBackup(options.file, summary) << "\n";
 }
 
-Result<ExitCode> SaveSnapshot(const SnapshotFileOptions& options, const Console& console) {
+Result<ExitCode> SaveBackup(const BackupFileOptions& options, const Console& console) {
   RETURN_IF_ERROR(CheckSaveTarget(options.file));
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   // mkstemp gives mode 0600, which suits a file with all names and the contents of small files.
   std::string temporary = options.file + ".partial-XXXXXX";
   const Descriptor created(::mkstemp(temporary.data()));
   if (!created.is_open()) return Fail(Status::FromErrno(errno, options.file));
-  const auto summary = SaveSnapshotVia(client, temporary, options, console);
+  const auto summary = SaveBackupVia(client, temporary, options, console);
   if (!summary) {
     ::unlink(temporary.c_str());
     return Fail(summary.error());
   }
-  PrintSnapshot(options, *summary, console);
+  PrintBackup(options, *summary, console);
   return ExitCode::kOk;
 }
 
-Result<ExitCode> VerifySnapshot(const SnapshotFileOptions& options, const Console& console) {
-  ASSIGN_OR_RETURN(const SnapshotSummary summary,
-                   VerifySnapshotFile(options.file, console, options.cluster.json));
-  PrintSnapshot(options, summary, console);
+Result<ExitCode> VerifyBackup(const BackupFileOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const BackupSummary summary,
+                   VerifyBackupFile(options.file, console, options.cluster.json));
+  PrintBackup(options, summary, console);
   return ExitCode::kOk;
 }
 
 }  // namespace
 
-void AddSnapshotSaveVerb(CLI::App& snapshot, Action& chosen) {
-  CLI::App& verb = *snapshot.add_subcommand(
+void AddBackupSaveVerb(CLI::App& backup, Action& chosen) {
+  CLI::App& verb = *backup.add_subcommand(
       "save", "Saves the metadata of a running cluster, as of one moment, to a file");
-  auto options = std::make_shared<SnapshotFileOptions>();
-  verb.add_option("file", options->file, "Where to save it; an older snapshot there is replaced")
+  auto options = std::make_shared<BackupFileOptions>();
+  verb.add_option("file", options->file, "Where to save it; an older backup there is replaced")
       ->required();
   AddClusterOptions(verb, options->cluster);
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return SaveSnapshot(*options, console); };
+    chosen = [options](const Console& console) { return SaveBackup(*options, console); };
   });
 }
 
-void AddSnapshotVerifyVerb(CLI::App& snapshot, Action& chosen) {
-  CLI::App& verb = *snapshot.add_subcommand(
-      "verify", "Checks a snapshot file against its checksums and describes it; needs no cluster");
-  auto options = std::make_shared<SnapshotFileOptions>();
-  verb.add_option("file", options->file, "The snapshot file")->required();
+void AddBackupVerifyVerb(CLI::App& backup, Action& chosen) {
+  CLI::App& verb = *backup.add_subcommand(
+      "verify", "Checks a backup file against its checksums and describes it; needs no cluster");
+  auto options = std::make_shared<BackupFileOptions>();
+  verb.add_option("file", options->file, "The backup file")->required();
   verb.add_flag("--json", options->cluster.json, "Answer in JSON");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return VerifySnapshot(*options, console); };
+    chosen = [options](const Console& console) { return VerifyBackup(*options, console); };
   });
 }
 

@@ -1,4 +1,4 @@
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_format.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 namespace cairn {
 namespace {
 
-// A snapshot with one block for each letter of `keys`.
+// A backup with one block for each letter of `keys`.
 std::string EncodeBackupOf(std::string_view keys, uint64_t claimed_rows) {
   BackupEncoder encoder;
   v1::SnapshotRecord record;

@@ -1,12 +1,12 @@
-// `cairn meta snapshot restore`, `check` and `confirm`.
-#include "cli/backup/snapshot_restore.h"
+// `cairn meta backup restore`, `check` and `confirm`.
+#include "cli/backup/backup_restore.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 
-#include "cli/backup/snapshot_file.h"
+#include "cli/backup/backup_file.h"
 #include "cli/output/progress_report.h"
 #include "cli/setup/cluster_birth.h"
 #include "cli/tls/certificates.h"
@@ -58,7 +58,7 @@ std::string AbsentDisksText(const v1::CheckRestoreResponse& report) {
   }
   return fmt::format(
       "these disks have not joined: {}; restart their chunkservers, or name those that are gone "
-      "for good with --without. 'cairn meta snapshot check' then lists the files that lose data; "
+      "for good with --without. 'cairn meta backup check' then lists the files that lose data; "
       "in a rebuild, run 'cairn meta rebuild' again instead",
       fmt::join(names, ", "));
 }
@@ -93,7 +93,7 @@ void PrintAffectedFiles(const v1::CheckRestoreResponse& report, const Console& c
         report.unknown_files());
   }
   console.out << fmt::format(
-      "files checked: {}; affected: {}; chunks of files that the snapshot does not have: {}\n",
+      "files checked: {}; affected: {}; chunks of files that the backup does not have: {}\n",
       report.files_checked(), report.affected_files_size(), report.orphan_chunks());
 }
 
@@ -133,12 +133,12 @@ Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_versi
     if (!status.cluster_id().empty()) {
       return Status::Error(ErrorCode::kWrongCluster,
                            "the metaserver at {} holds cluster {}; a restore needs empty ones. If "
-                           "the snapshot is loaded already, go on with 'cairn meta snapshot check'",
+                           "the backup is loaded already, go on with 'cairn meta backup check'",
                            address, status.cluster_id());
     }
     if (answer.says.max_cluster_version() < cluster_version) {
       return Status::Error(ErrorCode::kNotSupported,
-                           "the metaserver at {} is too old to restore this snapshot; upgrade it",
+                           "the metaserver at {} is too old to restore this backup; upgrade it",
                            address);
     }
     if (!answer.says.cluster_id().empty()) birth.cluster_id = answer.says.cluster_id();
@@ -194,11 +194,11 @@ namespace {
 void PrintRestoreReport(const v1::CheckRestoreResponse& report, const RestoreOptions& options,
                         const Console& console) {
   if (!report.absent_disks().empty()) {
-    console.out << AbsentDisksText(report) << "\nnext: cairn meta snapshot check\n";
+    console.out << AbsentDisksText(report) << "\nnext: cairn meta backup check\n";
     return;
   }
   PrintAffectedFiles(report, console);
-  console.out << "next: cairn meta snapshot confirm";
+  console.out << "next: cairn meta backup confirm";
   if (!options.without.empty()) {
     console.out << fmt::format(" --without {}", fmt::join(options.without, ","));
   }
@@ -206,37 +206,37 @@ void PrintRestoreReport(const v1::CheckRestoreResponse& report, const RestoreOpt
   console.out << "\n";
 }
 
-Status LoadSnapshotInto(AdminClient& client, const std::string& cluster_id,
-                        const RestoreOptions& options, uint64_t records, const Console& console) {
+Status LoadBackupInto(AdminClient& client, const std::string& cluster_id,
+                      const RestoreOptions& options, uint64_t records, const Console& console) {
   const SystemClock clock;
   ProgressReport progress(console, clock, options.cluster.json);
   v1::LoadSnapshotRequest request;
   request.set_cluster_id(cluster_id);
   const auto load = [&](uint64_t position, const v1::SnapshotRecord& record) {
-    progress.Show({"loading the snapshot", "records", position, records});
+    progress.Show({"loading the backup", "records", position, records});
     return LoadRecord(client, request, position, record);
   };
-  return internal::StatusOf(ReadSnapshotFile(options.file, load));
+  return internal::StatusOf(ReadBackupFile(options.file, load));
 }
 
-Result<ExitCode> RestoreSnapshot(const RestoreOptions& options, const Console& console) {
+Result<ExitCode> RestoreBackup(const RestoreOptions& options, const Console& console) {
   Birth birth;
   ASSIGN_OR_RETURN(birth.founders, ParseFounders(options.meta));
   // A damaged file is refused before any metaserver is touched.
-  ASSIGN_OR_RETURN(const SnapshotSummary summary,
-                   VerifySnapshotFile(options.file, console, options.cluster.json));
+  ASSIGN_OR_RETURN(const BackupSummary summary,
+                   VerifyBackupFile(options.file, console, options.cluster.json));
   ASSIGN_OR_RETURN(AdminClient client, OpenMetaservers(birth.founders, options));
   const uint32_t saved_version = summary.header.state().cluster_version();
   RETURN_IF_ERROR(AdoptForRestore(client, birth, std::max(saved_version, kRestoreClusterVersion)));
-  RETURN_IF_ERROR(LoadSnapshotInto(client, birth.cluster_id, options, summary.records, console));
+  RETURN_IF_ERROR(LoadBackupInto(client, birth.cluster_id, options, summary.records, console));
   if (!options.cluster.json) {
-    console.out << DescribeSnapshot(options.file, summary) << "\nloaded as cluster "
+    console.out << DescribeBackup(options.file, summary) << "\nloaded as cluster "
                 << birth.cluster_id << std::endl;
   }
   ASSIGN_OR_RETURN(const auto report, AwaitRestoredDisks(client, options, console));
   if (options.cluster.json) {
     PrintJson({{"cluster_id", birth.cluster_id},
-               {"snapshot", SnapshotJson(options.file, summary)},
+               {"snapshot", BackupJson(options.file, summary)},
                {"check", ToJson(report)}},
               console);
   } else {
@@ -263,7 +263,7 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
   if (report.absent_disks().empty()) {
     if (CountFilesToAccept(report) != options.accepted_files) {
       return Fail(ErrorCode::kNotEmpty,
-                  "affected files: {0}; read the list of 'cairn meta snapshot check', then "
+                  "affected files: {0}; read the list of 'cairn meta backup check', then "
                   "confirm with --accept {0}",
                   CountFilesToAccept(report));
     }
@@ -277,7 +277,7 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
   PrintAffectedFiles(report, console);
   console.out << fmt::format(
       "copies of chunks set aside for a day: {}\n"
-      "the cluster is in service; mount it again and save a new snapshot\n",
+      "the cluster is in service; mount it again and save a new backup\n",
       report.set_aside_copies());
   return ExitCode::kOk;
 }
@@ -291,12 +291,12 @@ void AddRestoreCheckOptions(CLI::App& verb, RestoreOptions& options) {
 
 }  // namespace
 
-void AddSnapshotRestoreVerb(CLI::App& snapshot, Action& chosen) {
-  CLI::App& verb = *snapshot.add_subcommand(
-      "restore", "Loads a snapshot into empty metaservers as a new cluster; changes no chunk");
+void AddBackupRestoreVerb(CLI::App& backup, Action& chosen) {
+  CLI::App& verb = *backup.add_subcommand(
+      "restore", "Loads a backup into empty metaservers as a new cluster; changes no chunk");
   auto options = std::make_shared<RestoreOptions>();
   options->cluster.tls_directory = "/etc/cairn/tls";
-  verb.add_option("file", options->file, "The snapshot file")->required();
+  verb.add_option("file", options->file, "The backup file")->required();
   verb.add_option("--meta", options->meta, "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...")
       ->required();
   verb.add_option("--timeout", options->wait_seconds, "Seconds to wait for the chunkservers")
@@ -307,12 +307,12 @@ void AddSnapshotRestoreVerb(CLI::App& snapshot, Action& chosen) {
       ->capture_default_str();
   verb.add_flag("--json", options->cluster.json, "Answer in JSON");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return RestoreSnapshot(*options, console); };
+    chosen = [options](const Console& console) { return RestoreBackup(*options, console); };
   });
 }
 
-void AddSnapshotCheckVerb(CLI::App& snapshot, Action& chosen) {
-  CLI::App& verb = *snapshot.add_subcommand(
+void AddBackupCheckVerb(CLI::App& backup, Action& chosen) {
+  CLI::App& verb = *backup.add_subcommand(
       "check", "After a restore, lists the files whose chunks are gone or have changed");
   auto options = std::make_shared<RestoreOptions>();
   AddRestoreCheckOptions(verb, *options);
@@ -321,8 +321,8 @@ void AddSnapshotCheckVerb(CLI::App& snapshot, Action& chosen) {
   });
 }
 
-void AddSnapshotConfirmVerb(CLI::App& snapshot, Action& chosen) {
-  CLI::App& verb = *snapshot.add_subcommand(
+void AddBackupConfirmVerb(CLI::App& backup, Action& chosen) {
+  CLI::App& verb = *backup.add_subcommand(
       "confirm", "Hands the disks over to a restored cluster for good and puts it into service");
   auto options = std::make_shared<RestoreOptions>();
   AddRestoreCheckOptions(verb, *options);

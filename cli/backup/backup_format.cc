@@ -1,4 +1,4 @@
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_format.h"
 
 #include <bit>
 #include <cstring>
@@ -43,7 +43,7 @@ Status BackupDecoder::ReadMagic() {
     return Status(ErrorCode::kUnimplemented, "it has a newer format; use a newer cairn");
   }
   return Status(ErrorCode::kCorruption,
-                "it is not a snapshot of metadata; if it is compressed, unpack it first");
+                "it is not a backup of metadata; if it is compressed, unpack it first");
 }
 
 bool BackupDecoder::TakeInOrder(const v1::SnapshotRecord& record, bool first) {

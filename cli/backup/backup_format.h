@@ -1,4 +1,4 @@
-// Encodes and decodes the file that `cairn meta snapshot save` writes
+// Encodes and decodes the file that `cairn meta backup save` writes
 // (docs/formats/metadata_backup.md). Both directions hold one record at a time.
 #pragma once
 

@@ -1,4 +1,4 @@
-#include "cli/backup/snapshot_file.h"
+#include "cli/backup/backup_file.h"
 
 #include <sys/stat.h>
 
@@ -7,14 +7,14 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "cli/backup/snapshot_format.h"
+#include "cli/backup/backup_format.h"
 #include "cli/output/progress_report.h"
 #include "cli/output/quantities.h"
 #include "common/printable.h"
 
 namespace cairn {
 
-Result<SnapshotSummary> ReadSnapshotFile(
+Result<BackupSummary> ReadBackupFile(
     const std::string& path,
     const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit) {
   struct stat status{};
@@ -25,7 +25,7 @@ Result<SnapshotSummary> ReadSnapshotFile(
   std::ifstream in(path, std::ios::binary);
   if (!in) return Fail(Status::FromErrno(errno, path));
   BackupDecoder decoder(in);
-  SnapshotSummary summary;
+  BackupSummary summary;
   summary.size_bytes = static_cast<uint64_t>(status.st_size);
   while (true) {
     const Result<v1::SnapshotRecord> record = decoder.Next();
@@ -39,28 +39,27 @@ Result<SnapshotSummary> ReadSnapshotFile(
   }
 }
 
-Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Console& console,
-                                           bool json) {
+Result<BackupSummary> VerifyBackupFile(const std::string& path, const Console& console, bool json) {
   const SystemClock clock;
   ProgressReport progress(console, clock, json);
   std::error_code ignored;  // Reading the file reports it.
   ProgressStep step{"verifying", "bytes", 0, std::filesystem::file_size(path, ignored)};
-  return ReadSnapshotFile(path, [&](uint64_t, const v1::SnapshotRecord& record) {
+  return ReadBackupFile(path, [&](uint64_t, const v1::SnapshotRecord& record) {
     step.done += record.ByteSizeLong();
     progress.Show(step);
     return OkStatus();
   });
 }
 
-std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary) {
+std::string DescribeBackup(const std::string& path, const BackupSummary& summary) {
   const v1::StateRecord& state = summary.header.state();
   const int64_t seconds = summary.header.time().seconds();
-  return fmt::format("{}: snapshot of cluster {} at {}, {}, {}", path,
-                     Printable(state.cluster_id()), LocalTime(seconds),
-                     CountText(state.inode_count(), "inode"), FormatBytes(summary.size_bytes));
+  return fmt::format("{}: backup of cluster {} at {}, {}, {}", path, Printable(state.cluster_id()),
+                     LocalTime(seconds), CountText(state.inode_count(), "inode"),
+                     FormatBytes(summary.size_bytes));
 }
 
-Json SnapshotJson(const std::string& path, const SnapshotSummary& summary) {
+Json BackupJson(const std::string& path, const BackupSummary& summary) {
   const v1::StateRecord& state = summary.header.state();
   return {{"file", Printable(path)},
           {"cluster_id", state.cluster_id()},

@@ -1,4 +1,4 @@
-// Reads a saved snapshot from its file, and describes it.
+// Reads a saved backup from its file, and describes it.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace cairn {
 
-struct SnapshotSummary {
+struct BackupSummary {
   v1::SnapshotHeader header;
   uint64_t records = 0;
   uint64_t rows = 0;
@@ -19,16 +19,15 @@ struct SnapshotSummary {
 };
 
 // Verifies the whole file. `visit`, if given, gets each verified record and its position.
-Result<SnapshotSummary> ReadSnapshotFile(
+Result<BackupSummary> ReadBackupFile(
     const std::string& path,
     const std::function<Status(uint64_t, const v1::SnapshotRecord&)>& visit = nullptr);
 
 // Verifies the whole file, and shows the progress.
-Result<SnapshotSummary> VerifySnapshotFile(const std::string& path, const Console& console,
-                                           bool json);
+Result<BackupSummary> VerifyBackupFile(const std::string& path, const Console& console, bool json);
 
 // One line, without its line feed.
-std::string DescribeSnapshot(const std::string& path, const SnapshotSummary& summary);
-Json SnapshotJson(const std::string& path, const SnapshotSummary& summary);
+std::string DescribeBackup(const std::string& path, const BackupSummary& summary);
+Json BackupJson(const std::string& path, const BackupSummary& summary);
 
 }  // namespace cairn
