@@ -35,6 +35,10 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
   }
   console.out << fmt::format("{}: inode {}, {}, {}\n", options.path, where.attributes().inode(),
                              FormatBytes(where.attributes().size()), LayoutText(where));
+  if (!where.layers().empty()) {
+    console.out << fmt::format("its chunks lie in these layers, the highest first: {}\n",
+                               fmt::join(where.layers(), ", "));
+  }
   Table table({"CHUNK", "GROUP", "EPOCH", "WRITTEN", "SERVERS"});
   for (const auto& chunk : where.chunks()) {
     std::string servers;

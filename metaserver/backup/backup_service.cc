@@ -65,8 +65,8 @@ Result<Page> BackupService::ServePage(std::map<std::string, Job<Source, Page>>& 
 
 Result<v1::SaveSnapshotResponse> BackupService::Save(const v1::SaveSnapshotRequest& request) {
   return ServePage(saves_, request.id(), request.position(), [&] {
-    return std::make_unique<SnapshotSource>(*parts_.state, *parts_.maps, *parts_.guard,
-                                            *parts_.clock, request.id());
+    return std::make_unique<BackupSource>(*parts_.state, *parts_.maps, *parts_.guard, *parts_.clock,
+                                          request.id());
   });
 }
 
@@ -91,7 +91,7 @@ Result<v1::LoadSnapshotResponse> BackupService::Load(const v1::LoadSnapshotReque
                 group.cluster_id);
   }
   if (request.record().header().state().cluster_version() > kMaxClusterVersion) {
-    return Fail(ErrorCode::kNotSupported, "the snapshot is of a newer release; upgrade first");
+    return Fail(ErrorCode::kNotSupported, "the backup is of a newer release; upgrade first");
   }
   v1::Command command;
   v1::RestoreCommand::Load& load = *command.mutable_restore()->mutable_load();

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "common/thread_pool.h"
+#include "metaserver/backup/backup_source.h"
 #include "metaserver/backup/restore_scan.h"
-#include "metaserver/backup/snapshot_source.h"
 #include "raft/core/membership.h"
 #include "rpc/dispatcher.h"
 
@@ -58,7 +58,7 @@ class BackupService {
 
   const BackupParts parts_;
   const std::function<Group()> group_;
-  std::map<std::string, Job<SnapshotSource, v1::SaveSnapshotResponse>> saves_;
+  std::map<std::string, Job<BackupSource, v1::SaveSnapshotResponse>> saves_;
   std::map<std::string, Job<RestoreScan, v1::CheckRestoreResponse>> scans_;
   std::atomic<bool> has_jobs_ = false;  // Without any, a tick does not wake the executor.
   ThreadPool executor_{"backup"};

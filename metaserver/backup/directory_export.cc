@@ -13,7 +13,7 @@
 
 #include "common/data_directory.h"
 #include "common/printable.h"
-#include "metaserver/backup/snapshot_source.h"
+#include "metaserver/backup/backup_source.h"
 #include "metaserver/group/metaserver_address.h"
 #include "metaserver/replicated_state.h"
 #include "namespace/rows/rows.h"
@@ -151,7 +151,7 @@ Status CompleteHeader(const ReadView& view, const IdentityFile& file, v1::Snapsh
   const v1::StateRecord& state = header.state();
   if (state.has_restore()) {
     return Status(ErrorCode::kInvalidArgument,
-                  "it holds a restore that has not been confirmed; begin again from the snapshot "
+                  "it holds a restore that has not been confirmed; begin again from the backup "
                   "or the directory that was restored");
   }
   if (state.cluster_id() != file.identity.cluster_id) {
@@ -165,12 +165,12 @@ Status CompleteHeader(const ReadView& view, const IdentityFile& file, v1::Snapsh
 }
 
 // No group gets an epoch, because the lost members may have let the disks write in any.
-Status ExportRows(std::unique_ptr<ReadView> view, const SnapshotSink& sink) {
+Status ExportRows(std::unique_ptr<ReadView> view, const BackupSink& sink) {
   ViewRows rows(std::move(view));
   v1::SnapshotRecord record;
   uint64_t row_count = 0;
   while (true) {
-    ASSIGN_OR_RETURN(*record.mutable_block(), ReadSnapshotBlock(rows, {}));
+    ASSIGN_OR_RETURN(*record.mutable_block(), ReadBackupBlock(rows, {}));
     if (record.block().rows().empty()) break;
     row_count += static_cast<uint64_t>(record.block().rows_size());
     RETURN_IF_ERROR(sink(record));
@@ -179,7 +179,7 @@ Status ExportRows(std::unique_ptr<ReadView> view, const SnapshotSink& sink) {
   return sink(record);
 }
 
-Status ExportCopy(const std::string& copy, const IdentityFile& file, const SnapshotSink& sink) {
+Status ExportCopy(const std::string& copy, const IdentityFile& file, const BackupSink& sink) {
   const SystemClock clock;
   StateMachine* machine = nullptr;
   const OpenLog without_log = [&](StateMachine& opened, LeadershipObserver&) {
@@ -200,15 +200,14 @@ Status ExportCopy(const std::string& copy, const IdentityFile& file, const Snaps
 }  // namespace
 
 Status ExportDirectory(const std::string& directory, const std::string& scratch,
-                       const SnapshotSink& sink) {
+                       const BackupSink& sink) {
   ASSIGN_OR_RETURN(const IdentityFile file, CopyStateAndLog(directory, scratch));
   Status status = ExportCopy(scratch, file, sink);
   if (status.ok()) return status;
   const bool damaged = status.code() == ErrorCode::kCorruption;
-  return Status::Error(
-      status.code(), "{} {}: {}{}", directory, damaged ? "is damaged" : "cannot be used",
-      status.message(),
-      damaged ? "; use another metaserver's directory, or restore a snapshot" : "");
+  return Status::Error(status.code(), "{} {}: {}{}", directory,
+                       damaged ? "is damaged" : "cannot be used", status.message(),
+                       damaged ? "; use another metaserver's directory, or restore a backup" : "");
 }
 
 Status ExportDirectoryTo(const std::string& directory, int descriptor) {
@@ -219,7 +218,7 @@ Status ExportDirectoryTo(const std::string& directory, int descriptor) {
   Status status = ExportDirectory(directory, scratch, [&](const v1::SnapshotRecord& record) {
     const bool written =
         google::protobuf::util::SerializeDelimitedToFileDescriptor(record, descriptor);
-    return written ? OkStatus() : Status::FromErrno(errno, "write the snapshot");
+    return written ? OkStatus() : Status::FromErrno(errno, "write the backup");
   });
   std::filesystem::remove_all(scratch, error);
   return status;

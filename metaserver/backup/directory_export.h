@@ -1,4 +1,4 @@
-// Makes a snapshot from the directory of a stopped metaserver (decision 0033). It is what
+// Makes a backup from the directory of a stopped metaserver (decision 0033). It is what
 // `cairn-metaserver --export` does for `cairn meta rebuild`.
 #pragma once
 
@@ -10,16 +10,16 @@
 
 namespace cairn {
 
-using SnapshotSink = std::function<Status(const v1::SnapshotRecord&)>;
+using BackupSink = std::function<Status(const v1::SnapshotRecord&)>;
 
-// Gives `sink` the records of a snapshot of the state and of the whole log, committed or not. The
+// Gives `sink` the records of a backup of the state and of the whole log, committed or not. The
 // same directory always gives the same records. It is only read: the work is done on a copy in
 // `scratch`, an empty directory that the caller removes. A damaged log is used as far as it is
 // sound, and the header says so.
 // kBusy: its metaserver runs. kInvalidArgument: it is not a metaserver's directory, or holds no
 // cluster in service. kWrongCluster: it is retired. kCorruption: its rows are damaged.
 Status ExportDirectory(const std::string& directory, const std::string& scratch,
-                       const SnapshotSink& sink);
+                       const BackupSink& sink);
 
 // The same with a scratch directory of its own in $TMPDIR. Each record is written to `descriptor`
 // behind its length, as protobuf's SerializeDelimitedToFileDescriptor does.

@@ -12,21 +12,21 @@
 namespace cairn {
 namespace {
 
-bool WasWrittenInSnapshot(const v1::FileMap& file, uint32_t index) {
+bool WasWrittenInBackup(const v1::FileMap& file, uint32_t index) {
   const auto run = std::partition_point(
       file.runs().begin(), file.runs().end(),
       [&](const v1::ChunkRun& each) { return uint64_t{each.first()} + each.count() <= index; });
   return run != file.runs().end() && run->first() <= index;
 }
 
-uint32_t BlocksInSnapshot(const v1::InodeRecord& file, uint32_t index) {
+uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index) {
   for (const v1::SparseChunk& sparse : file.file().sparse()) {
     if (sparse.index() == index) return sparse.blocks();
   }
   return BlocksInside(index, file.attributes().size(), file.file().layout().chunk_size());
 }
 
-bool WasCurrentInSnapshot(const v1::PlacementGroup& group, ServerId disk) {
+bool WasCurrentInBackup(const v1::PlacementGroup& group, ServerId disk) {
   return std::any_of(group.activated().begin(), group.activated().end(),
                      [&](const v1::Member& member) { return member.server() == disk.value; });
 }
@@ -40,7 +40,7 @@ auto FreshnessOf(const v1::StoredChunk& copy) {
 
 struct EqualCopies {
   std::set<ServerId> disks;
-  size_t current = 0;  // So many of the disks were active members when the snapshot was taken.
+  size_t current = 0;  // So many of the disks were active members when the backup was taken.
 };
 
 std::vector<ServerId> ChooseRestoredSources(const v1::PlacementGroup& saved,
@@ -71,13 +71,13 @@ ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& g
                         const ChunkCopies& copies) {
   using Kind = ChunkVerdict::Kind;
   const v1::StoredChunk* newest = &copies.begin()->second;
-  if (!WasWrittenInSnapshot(file.file(), newest->index())) return {Kind::kStray, {}};
+  if (!WasWrittenInBackup(file.file(), newest->index())) return {Kind::kStray, {}};
   for (const auto& [disk, copy] : copies) {
     if (FreshnessOf(copy) > FreshnessOf(*newest)) newest = &copy;
   }
   const v1::ChunkSummary& summary = newest->summary();
   const bool written = summary.version_epoch() >= group.epoch();
-  const bool complete = summary.present_blocks() >= BlocksInSnapshot(file, newest->index());
+  const bool complete = summary.present_blocks() >= BlocksInBackup(file, newest->index());
   if (summary.generation() > file.file().generation()) {
     // Every write after a cut leaves the new stamp, also on chunks that the cut did not touch.
     const bool reachable = summary.generation() - file.file().generation() < kRestoreGenerationStep;
@@ -88,7 +88,7 @@ ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& g
     if (FreshnessOf(copy) != FreshnessOf(*newest)) continue;
     EqualCopies& equal = by_digest[copy.summary().digest()];
     equal.disks.insert(disk);
-    equal.current += WasCurrentInSnapshot(group, disk) ? 1 : 0;
+    equal.current += WasCurrentInBackup(group, disk) ? 1 : 0;
   }
   const auto is_weaker = [](const auto& a, const auto& b) {
     return std::tuple(a.second.disks.size(), a.second.current) <
@@ -107,7 +107,7 @@ ChunkVerdict::Kind KindInRebuild(const v1::InodeRecord& file, const v1::Placemen
   if (verdict.kind != Kind::kChanged) return verdict.kind;
   const v1::ChunkSummary& kept = copies.at(*verdict.keepers.begin()).summary();
   if (kept.generation() > file.file().generation()) return Kind::kChanged;
-  const auto was_current = [&](ServerId disk) { return WasCurrentInSnapshot(group, disk); };
+  const auto was_current = [&](ServerId disk) { return WasCurrentInBackup(group, disk); };
   return std::ranges::any_of(verdict.keepers, was_current) ? Kind::kIntact : Kind::kUnverified;
 }
 
@@ -115,9 +115,9 @@ bool HasGrown(const v1::InodeRecord& file, const ChunkCopies& copies, const Chun
   return std::ranges::any_of(copies, [&](const auto& entry) {
     const auto& [disk, copy] = entry;
     if (copy.summary().generation() < file.file().generation()) return false;
-    if (!WasWrittenInSnapshot(file.file(), copy.index())) return true;
+    if (!WasWrittenInBackup(file.file(), copy.index())) return true;
     return verdict.keepers.contains(disk) &&
-           copy.summary().present_blocks() > BlocksInSnapshot(file, copy.index());
+           copy.summary().present_blocks() > BlocksInBackup(file, copy.index());
   });
 }
 

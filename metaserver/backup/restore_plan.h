@@ -17,7 +17,7 @@ using ChunkCopies = std::map<ServerId, v1::StoredChunk>;
 
 struct ChunkVerdict {
   enum class Kind {
-    kIntact,      // It holds what it held when the snapshot was taken.
+    kIntact,      // It holds what it held when the backup was taken.
     kChanged,     // It was written since.
     kUnverified,  // Nothing proves that the best copy is complete and was current.
     kTruncated,   // The file was cut since, so the chunk would show zeros or unrelated bytes.
@@ -27,11 +27,11 @@ struct ChunkVerdict {
   std::set<ServerId> keepers;  // Their copies are equal and stay; all others are set aside.
 };
 
-// `group` is the chunk's group as the snapshot has it. REQUIRES: there is a copy.
+// `group` is the chunk's group as the backup has it. REQUIRES: there is a copy.
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies);
 
-// The snapshot of a rebuild has no epochs, so every chunk may have been written since. That loses
+// The backup of a rebuild has no epochs, so every chunk may have been written since. That loses
 // nothing by itself. This returns what is to be reported instead of such a verdict.
 ChunkVerdict::Kind KindInRebuild(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                                  const ChunkCopies& copies, const ChunkVerdict& verdict);

@@ -1,12 +1,12 @@
 #include "metaserver/backup/restore_scan.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/reclaim/chunk_need.h"
 #include "metaserver/search/file_paths.h"
-#include "namespace/rows/scan_rows.h"
+#include "metaserver/search/layer_holders.h"
 
 namespace cairn {
 namespace {
@@ -14,7 +14,6 @@ namespace {
 constexpr int kRestoreStepsPerPage = 20000;
 constexpr int kRestoreFilesPerPage = 1000;
 constexpr uint64_t kSetAsidePerPage = 100;  // Each costs its disk several fsyncs.
-constexpr size_t kRestoreInodesAtOnce = 256;
 constexpr int kRestoredGroupsPerCommand = 1000;
 constexpr size_t kRestoreNamesSearched = 10'000'000;
 
@@ -77,48 +76,33 @@ Status RestoreScan::Begin() {
   RETURN_IF_ERROR(FindDisks());
   if (request_.confirm() && !page_.end()) RETURN_IF_ERROR(BeginConfirm());
   if (page_.end()) return OkStatus();
-  next_key_ = schema::kInodePrefix;
   inventory_ = std::make_unique<DiskInventory>(*parts_.inspector, disks_);
   ASSIGN_OR_RETURN(copies_, inventory_->FetchNext());
   return OkStatus();
 }
 
-Status RestoreScan::LoadFiles() {
-  const std::string from = std::exchange(next_key_, "");
-  return ScanRows<v1::InodeRecord>(*parts_.state->View(), schema::kInodePrefix, from,
-                                   [&](std::string_view key, v1::InodeRecord inode) {
-                                     if (files_.size() == kRestoreInodesAtOnce) {
-                                       next_key_ = key;
-                                       return false;
-                                     }
-                                     files_.push_back(std::move(inode));
-                                     return true;
-                                   });
-}
-
 Status RestoreScan::Step() {
-  if (files_.empty() && !next_key_.empty()) RETURN_IF_ERROR(LoadFiles());
-  if (files_.empty() && copies_.empty()) {
+  if (next_layer_ == layers_.size() && next_number_) {
+    layers_.clear();
+    next_layer_ = 0;
+    ASSIGN_OR_RETURN(next_number_,
+                     RestoredLayer::Load(*parts_.state->View(), *next_number_, layers_));
+  }
+  RestoredLayer* layer = next_layer_ < layers_.size() ? &layers_[next_layer_] : nullptr;
+  if (layer == nullptr && copies_.empty()) {
     page_.set_end(true);
     return OkStatus();
   }
-  const v1::InodeRecord& file =
-      files_.empty() ? v1::InodeRecord::default_instance() : files_.front();
-  const uint64_t inode = file.attributes().inode();
-  // A file without a name is about to be removed, so its chunks do not matter.
-  ASSIGN_OR_RETURN(const ChunkNeed need,
-                   FindChunkNeed(*parts_.state->View(), InodeId(inode), &file));
-  const bool matters = need == ChunkNeed::kFile;
-  if (!files_.empty() && (copies_.empty() || inode < copies_.begin()->second.inode())) {
-    if (matters) FinishFile(file);
-    files_.pop_front();
-    return OkStatus();
+  const InodeId stored(copies_.empty() ? 0 : copies_.begin()->second.inode());
+  if (layer != nullptr && (copies_.empty() || layer->number() < stored)) {
+    ++next_layer_;
+    return layer->matters() ? FinishLayer(*layer) : OkStatus();
   }
   NoteNumbers();
-  if (inode != copies_.begin()->second.inode()) {
+  if (layer == nullptr || layer->number() != stored) {
     CountOrphan();
-  } else if (matters) {
-    CompareWithFile(file);
+  } else if (layer->matters()) {
+    RETURN_IF_ERROR(CompareWithLayer(*layer));
   }
   ASSIGN_OR_RETURN(copies_, inventory_->FetchNext());
   return OkStatus();
@@ -142,58 +126,46 @@ void RestoreScan::CountOrphan() {
   }
 }
 
-void RestoreScan::CompareWithFile(const v1::InodeRecord& file) {
-  const v1::StoredChunk& chunk = copies_.begin()->second;
-  const v1::PlacementGroup* group = map_->FindGroup(PgId(chunk.group()));
-  if (group != nullptr && group->lost()) return;  // It stays lost, and counts as missing.
-  const ChunkVerdict verdict =
-      group == nullptr ? ChunkVerdict() : JudgeChunk(file, *group, copies_);
-  const bool rebuild = map_->restore.rebuild();
-  ++verdicts_[rebuild && group != nullptr ? KindInRebuild(file, *group, copies_, verdict)
-                                          : verdict.kind];
-  if (rebuild && HasGrown(file, copies_, verdict)) ++grown_chunks_;
-  tallies_[PgId(chunk.group())].Add(verdict.keepers);
-  const bool is_last =
-      chunk.index() >= file.attributes().size() / file.file().layout().chunk_size();
-  const bool may_be_longer =
-      verdict.kind != ChunkVerdict::Kind::kIntact && !verdict.keepers.empty();
-  needs_cut_ = needs_cut_ || (is_last && may_be_longer);
+Status RestoreScan::CompareWithLayer(RestoredLayer& layer) {
+  const PgId id(copies_.begin()->second.group());
+  const v1::PlacementGroup* group = map_->FindGroup(id);
+  if (group != nullptr && group->lost()) return OkStatus();  // It stays lost, and is missing.
+  ASSIGN_OR_RETURN(const ChunkVerdict verdict,
+                   layer.Judge(*parts_.state->View(), group, copies_, map_->restore.rebuild()));
+  tallies_[id].Add(verdict.keepers);
   for (const auto& [disk, copy] : copies_) {
-    if (verdict.keepers.contains(disk)) {
-      // A chunk cannot be read while its stamp is above the generation, which the cut raises.
-      needs_cut_ = needs_cut_ || copy.summary().generation() > file.file().generation();
-      continue;
-    }
+    if (verdict.keepers.contains(disk)) continue;
     *unusable_[disk].add_chunks() = copy;
     page_.set_set_aside_copies(page_.set_aside_copies() + 1);
   }
+  return OkStatus();
 }
 
-void RestoreScan::FinishFile(const v1::InodeRecord& file) {
-  using Kind = ChunkVerdict::Kind;
-  v1::RestoredFile result;
-  result.set_inode(file.attributes().inode());
-  for (const v1::ChunkRun& run : file.file().runs()) {
-    result.set_chunks(result.chunks() + run.count());
-  }
-  result.set_truncated(verdicts_[Kind::kTruncated]);
-  result.set_changed(verdicts_[Kind::kChanged]);
-  result.set_unverified(verdicts_[Kind::kUnverified]);
-  const uint64_t affected = result.chunks() - verdicts_[Kind::kIntact];
-  result.set_missing(affected - result.truncated() - result.changed() - result.unverified());
-  if (std::exchange(needs_cut_, false)) cuts_.mutable_reconcile()->add_cut_files(result.inode());
-  result.set_grown(std::exchange(grown_chunks_, 0));
-  if (affected + result.grown() > 0) *page_.add_affected_files() = std::move(result);
+// What is wrong with a frozen layer is told of each file, snapshot and trash that shows it.
+Status RestoreScan::FinishLayer(RestoredLayer& layer) {
   page_.set_files_checked(page_.files_checked() + 1);
-  verdicts_.clear();
+  const std::optional<v1::RestoredFile> result = layer.Finish(folded_, cuts_);
+  if (!result) return OkStatus();
+  const std::unique_ptr<ReadView> view = parts_.state->View();
+  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(*view, layer.number()));
+  if (holders.empty()) *page_.add_affected_files() = *result;
+  for (const LayerUser& holder : holders) {
+    v1::RestoredFile& file = *page_.add_affected_files() = *result;
+    file.set_inode(holder.id.value);
+    if (holder.kind != LayerUser::Kind::kFile) file.set_path(PathOfHolder(*view, holder));
+  }
+  return OkStatus();
 }
 
 void RestoreScan::NameFiles() {
-  std::vector<v1::ChunkFinding> findings;
-  for (const auto& file : page_.affected_files()) findings.emplace_back().set_inode(file.inode());
-  AddPaths(*parts_.state->View(), {}, findings, kRestoreNamesSearched);
-  auto finding = findings.begin();
-  for (auto& file : *page_.mutable_affected_files()) file.set_path((finding++)->path());
+  std::set<InodeId> inodes;
+  for (const auto& file : page_.affected_files()) {
+    if (file.path().empty()) inodes.emplace(file.inode());
+  }
+  const auto paths = FindPaths(*parts_.state->View(), inodes, kRestoreNamesSearched);
+  for (auto& file : *page_.mutable_affected_files()) {
+    if (file.path().empty()) file.set_path(paths.at(InodeId(file.inode())));
+  }
 }
 
 Status RestoreScan::ApplyPage() {

@@ -1,15 +1,16 @@
 // One comparison of the restored files with the chunks on the disks, a page at a time. Its memory
-// grows with the number of groups and disks, not with that of files or chunks.
+// grows with the number of groups, of disks and of files that were folded since the backup.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
-#include <string>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "cairn/v1/backup.pb.h"
 #include "metaserver/backup/disk_inventory.h"
+#include "metaserver/backup/restored_layer.h"
 #include "metaserver/cluster/metadata_guard.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/map/map_cache.h"
@@ -42,13 +43,12 @@ class RestoreScan {
  private:
   Status FindDisks();
   Status BeginConfirm();
-  Status LoadFiles();
-  // Takes one chunk or finishes one file.
+  // Takes one chunk or finishes one file or layer.
   Status Step();
   void NoteNumbers();
   void CountOrphan();
-  void CompareWithFile(const v1::InodeRecord& file);
-  void FinishFile(const v1::InodeRecord& file);
+  Status CompareWithLayer(RestoredLayer& layer);
+  Status FinishLayer(RestoredLayer& layer);
   void NameFiles();
   Status ApplyPage();
   Status Finish();
@@ -61,15 +61,13 @@ class RestoreScan {
   std::map<ServerId, v1::ServerRecord> disks_;
   std::unique_ptr<DiskInventory> inventory_;
   ChunkCopies copies_;  // of the next chunk
-  std::deque<v1::InodeRecord> files_;
-  std::string next_key_;  // of the inode after files_; empty at the end
+  std::vector<RestoredLayer> layers_;
+  size_t next_layer_ = 0;
+  std::optional<InodeId> next_number_ = InodeId();  // It follows those, and is unset at the end.
+  FoldedChunks folded_;
   std::map<PgId, GroupTally> tallies_;
   v1::RestoreCommand::Finish finish_;
   uint64_t last_orphan_ = 0;  // the inode of the last chunk that had no file
-  // These describe the first of files_.
-  std::map<ChunkVerdict::Kind, uint64_t> verdicts_;
-  uint64_t grown_chunks_ = 0;
-  bool needs_cut_ = false;
   // These describe the current page.
   v1::CheckRestoreResponse page_;
   std::map<ServerId, v1::SetAsideRequest> unusable_;

@@ -7,6 +7,7 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/books/feed_writer.h"
+#include "metaserver/layers/file_layers.h"
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/group_checks.h"
 #include "metaserver/operations/operations.h"
@@ -15,12 +16,15 @@
 #include "namespace/pools.h"
 #include "namespace/rows/row_kinds.h"
 #include "namespace/rows/scan_rows.h"
+#include "namespace/runs.h"
 
 namespace cairn {
 namespace {
 
-// Stands for the mounts of the old cluster that wrote after the snapshot. No session has this id.
+// Stands for the mounts of the old cluster that wrote after the backup. No session has this id.
 constexpr SessionId kOldClusterSession{UINT64_MAX};
+// The old cluster has gone through fewer eras than this since the backup.
+constexpr uint64_t kRestoreEraStep = uint64_t{1} << 32;
 
 void AddRestoreEvent(const char* code, std::string text, const v1::Time& time,
                      MetadataTransaction& txn) {
@@ -32,12 +36,12 @@ void AddRestoreEvent(const char* code, std::string text, const v1::Time& time,
   AddEvent(std::move(event), time, txn);
 }
 
-// The counters are the snapshot's; the position in the log and the metaservers are this group's.
-Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, const v1::Time& time,
-                          MetadataTransaction& txn) {
+// The counters are the backup's; the position in the log and the metaservers are this group's.
+Status LoadBackupHeader(const v1::RestoreCommand::Load& load, const v1::Time& time,
+                        MetadataTransaction& txn) {
   v1::StateRecord state = load.request().record().header().state();
   if (state.cluster_id().empty() || state.cluster_id() == load.request().cluster_id()) {
-    return Status(ErrorCode::kInvalidArgument, "a snapshot is restored under a new cluster id");
+    return Status(ErrorCode::kInvalidArgument, "a backup is restored under a new cluster id");
   }
   const v1::StateRecord& own = txn.state();
   v1::RestoreState& restore = *state.mutable_restore();
@@ -53,6 +57,8 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, const v1::Time& 
     RestartFeed(time, books);
     // The log begins anew, and the tokens of locks must go on rising (rule T6).
     books.set_token_floor(std::max(books.revision(), books.token_floor() + state.applied_index()));
+    // A cluster that has never kept bytes stays in era 0. A disk forgets the era when it starts.
+    if (books.era() != 0) books.set_era(books.era() + kRestoreEraStep);
   }
   state.clear_cluster_id();
   state.clear_newer_disk();
@@ -65,18 +71,25 @@ Status LoadSnapshotHeader(const v1::RestoreCommand::Load& load, const v1::Time& 
   return OkStatus();
 }
 
-Status LoadSnapshotRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn) {
+Status LoadBackupRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn) {
   const std::string& key = row.key();
   const bool bad_disk_row = key.starts_with('u') && row.value().size() != sizeof(uint64_t);
   // The readers of rows take numbers out of their keys without looking at the length.
   if (!IsWholeKey(key) || !FindRowKind(key)->is_in_backup || bad_disk_row) {
-    return Status(ErrorCode::kCorruption, "the snapshot holds a row that no metaserver saves");
+    return Status(ErrorCode::kCorruption, "the backup holds a row that no metaserver saves");
   }
   if (key.starts_with(schema::kInodePrefix)) {
     v1::InodeRecord inode;
     RETURN_IF_ERROR(ParseRow(key, row.value(), inode));
     if (IsRegularFile(inode) && !IsChunkSize(inode.file().layout().chunk_size())) {
-      return Status(ErrorCode::kCorruption, "the snapshot holds a file without a chunk size");
+      return Status(ErrorCode::kCorruption, "the backup holds a file without a chunk size");
+    }
+  }
+  if (key.starts_with(kLayerPrefix)) {
+    v1::LayerRecord layer;
+    RETURN_IF_ERROR(ParseRow(key, row.value(), layer));
+    if (layer.state() != v1::LayerRecord::TOP && !IsChunkSize(layer.layout().chunk_size())) {
+      return Status(ErrorCode::kCorruption, "the backup holds a layer without a chunk size");
     }
   }
   if (key.starts_with(schema::kServerPrefix)) {
@@ -92,23 +105,23 @@ Status LoadSnapshotRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& t
   return OkStatus();
 }
 
-Status EndSnapshotLoad(const v1::Command& command, MetadataTransaction& txn) {
+Status EndBackupLoad(const v1::Command& command, MetadataTransaction& txn) {
   RETURN_IF_ERROR(LoadDirectory(txn, kRootInode));
   v1::StateRecord& state = txn.mutable_state();
   state.set_cluster_id(command.restore().load().request().cluster_id());
   state.mutable_restore()->set_phase(v1::RestoreState::WAITING);
   AddRestoreEvent("RESTORE_LOADED",
-                  "loaded from a snapshot of cluster " + state.restore().source_cluster(),
+                  "loaded from a backup of cluster " + state.restore().source_cluster(),
                   command.time(), txn);
   return OkStatus();
 }
 
-Status LoadSnapshotRecord(const v1::Command& command, MetadataTransaction& txn) {
+Status LoadBackupRecord(const v1::Command& command, MetadataTransaction& txn) {
   const v1::LoadSnapshotRequest& request = command.restore().load().request();
   const v1::StateRecord& state = txn.state();
   if (state.has_restore() && state.restore().snapshot_id() != request.snapshot_id()) {
     return Status(ErrorCode::kWrongCluster,
-                  "these metaservers hold another snapshot: stop them, and start them on new "
+                  "these metaservers hold another backup: stop them, and start them on new "
                   "directories. Keep the present ones if that restore was confirmed: they then "
                   "hold the metadata of all files");
   }
@@ -120,14 +133,14 @@ Status LoadSnapshotRecord(const v1::Command& command, MetadataTransaction& txn) 
   }
   const v1::SnapshotRecord& record = request.record();
   if (request.position() > loaded || record.has_header() != (loaded == 0)) {
-    return Status::Error(ErrorCode::kInvalidArgument, "record {} of the snapshot is out of order",
+    return Status::Error(ErrorCode::kInvalidArgument, "record {} of the backup is out of order",
                          request.position());
   }
   if (record.has_header()) {
-    RETURN_IF_ERROR(LoadSnapshotHeader(command.restore().load(), command.time(), txn));
+    RETURN_IF_ERROR(LoadBackupHeader(command.restore().load(), command.time(), txn));
   }
-  for (const auto& row : record.block().rows()) RETURN_IF_ERROR(LoadSnapshotRow(row, txn));
-  if (record.has_end()) RETURN_IF_ERROR(EndSnapshotLoad(command, txn));
+  for (const auto& row : record.block().rows()) RETURN_IF_ERROR(LoadBackupRow(row, txn));
+  if (record.has_end()) RETURN_IF_ERROR(EndBackupLoad(command, txn));
   txn.mutable_state().mutable_restore()->set_records_loaded(loaded + 1);
   return OkStatus();
 }
@@ -145,6 +158,16 @@ Status BeginRestoreConfirm(const v1::RestoreCommand::BeginConfirm& begin,
   return OkStatus();
 }
 
+// The chunks of a frozen layer may have stamps of the old cluster too.
+Status RaiseRestoredLayer(InodeId id, const ChunkRuns& more, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(auto layer, FindLayer(txn, id));
+  if (!layer || layer->state() == v1::LayerRecord::TOP) return OkStatus();
+  layer->set_generation(layer->generation() + kRestoreGenerationStep);
+  AddRuns(*layer->mutable_runs(), more);
+  StoreLayer(id, *layer, txn);
+  return OkStatus();
+}
+
 // Bytes past the size are treated like those of a mount that died (rule L5). A cut that cannot be
 // recorded yet stays due, and is made before the file grows.
 Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
@@ -154,13 +177,18 @@ Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
   RETURN_IF_ERROR(AddExtender(id, kOldClusterSession, {}, txn));
   const Result<bool> cut = CutForTheGone(*inode, txn);
   if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
+  const InodeId top = TopLayerOf(id, inode->file());
   txn.StoreInode(*inode);
-  return OkStatus();
+  // A snapshot that holds the file has just frozen its top, with the generation from before.
+  return top == InodeId() ? OkStatus() : RaiseRestoredLayer(top, {}, txn);
 }
 
 Status ReconcileRestore(const v1::RestoreCommand::Reconcile& reconcile, MetadataTransaction& txn) {
   for (const uint64_t inode : reconcile.cut_files()) {
     RETURN_IF_ERROR(CutRestoredFile(InodeId(inode), txn));
+  }
+  for (const v1::RestoreCommand::GrownLayer& layer : reconcile.layers()) {
+    RETURN_IF_ERROR(RaiseRestoredLayer(InodeId(layer.id()), layer.runs(), txn));
   }
   for (v1::PlacementGroup group : reconcile.groups()) {
     if (!group.lost()) RETURN_IF_ERROR(CheckMembers(group, txn));
@@ -224,7 +252,7 @@ Status FinishRestore(const v1::Command& command, MetadataTransaction& txn) {
 
 Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
   const v1::RestoreCommand& step = command.restore();
-  if (step.has_load()) return LoadSnapshotRecord(command, txn);
+  if (step.has_load()) return LoadBackupRecord(command, txn);
   const v1::RestoreState::Phase phase = txn.state().restore().phase();
   if (step.has_begin_confirm() && phase != v1::RestoreState::LOADING) {
     return BeginRestoreConfirm(step.begin_confirm(), txn);
@@ -249,8 +277,8 @@ std::vector<std::string> ReplacedClusters(const v1::StateRecord& state) {
 
 Status RestoreNotConfirmed() {
   return Status(ErrorCode::kReadOnly,
-                "this cluster is being restored from a snapshot and serves nothing before 'cairn "
-                "meta snapshot confirm'");
+                "this cluster is being restored from a backup and serves nothing before 'cairn "
+                "meta backup confirm'");
 }
 
 bool RunsDuringRestore(const v1::Command& command) {

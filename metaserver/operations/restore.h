@@ -1,4 +1,4 @@
-// Which rows a snapshot holds, and which commands run while one is being restored. Pure.
+// Which rows a backup holds, and which commands run while one is being restored. Pure.
 #pragma once
 
 #include <string>

@@ -9,6 +9,7 @@
 #include "common/logging.h"
 #include "metaserver/operations/restore.h"
 #include "metaserver/reclaim/countdown.h"
+#include "metaserver/reclaim/layer_check.h"
 #include "metaserver/search/file_paths.h"
 #include "namespace/rows/rows.h"
 
@@ -102,6 +103,7 @@ struct ChunkCheck::Walk {
   std::set<ServerId> silent{};
   std::vector<v1::ChunkFinding> findings{};
   std::set<InodeId> cut_short{};
+  std::set<InodeId> broken_layers{};  // Their chunks may be needed, whatever their rows say.
   uint64_t chunks_seen = 0;
 
   // Enough was found about the one in the middle of which this is.
@@ -192,7 +194,7 @@ void ChunkCheck::AddDamaged(const ChunkRange& range, const Sight& sight, Walk& w
       const ChunkId id{InodeId(lost.inode()), lost.index()};
       const auto file = sight.files.find(id.inode);
       if (!range.Holds(id) || file == sight.files.end()) continue;
-      if (file->second.need != ChunkNeed::kFile) continue;
+      if (!IsLastingNeed(file->second.need)) continue;
       v1::ChunkFinding finding;
       finding.set_inode(id.inode.value);
       finding.set_index(id.index);
@@ -204,6 +206,19 @@ void ChunkCheck::AddDamaged(const ChunkRange& range, const Sight& sight, Walk& w
   }
 }
 
+Status ChunkCheck::AddBrokenLayers(const ChunkRange& range, Walk& walk) {
+  const InodeId first(range.after.inode.value + (range.after.index == UINT32_MAX ? 1 : 0));
+  ASSIGN_OR_RETURN(const std::set<InodeId> broken,
+                   FindBrokenLayers(*state_.View(), first, range.upto.inode));
+  for (const InodeId layer : broken) {
+    if (!walk.broken_layers.insert(layer).second) continue;
+    v1::ChunkFinding& finding = walk.findings.emplace_back();
+    finding.set_inode(layer.value);
+    finding.set_code("BROKEN");
+  }
+  return OkStatus();
+}
+
 // One chunk per frame, so that each answer says what became of which.
 void ChunkCheck::SetAside(const Walk& walk, const Sight& sight,
                           std::vector<v1::ChunkFinding>& findings) {
@@ -211,7 +226,8 @@ void ChunkCheck::SetAside(const Walk& walk, const Sight& sight,
   for (v1::ChunkFinding& finding : findings) {
     // An id that was never reserved means that these rows are older than the chunk.
     const bool was_reserved = finding.inode() < sight.next_inode;
-    if (walk.repair && finding.code() == "ORPHAN" && was_reserved) orphans.push_back(&finding);
+    if (!walk.repair || finding.code() != "ORPHAN" || !was_reserved) continue;
+    if (!walk.broken_layers.contains(InodeId(finding.inode()))) orphans.push_back(&finding);
   }
   for (size_t sent = 0; sent < orphans.size() && !sight.fresh_until.Passed();
        sent += kSentAtOnce) {
@@ -258,6 +274,7 @@ Status ChunkCheck::CheckRange(Walk& walk) {
   Trim(range, {}, listed.chunks);
   for (const auto& [server, chunks] : listed.chunks) walk.chunks_seen += chunks.size();
   AddDamaged(range, *sight, walk);
+  RETURN_IF_ERROR(AddBrokenLayers(range, walk));
   walk.after = range.upto;
   walk.cut_short.insert(first.cut_short.begin(), first.cut_short.end());
   if (first.suspicions.empty()) return OkStatus();

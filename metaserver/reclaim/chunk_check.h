@@ -66,6 +66,7 @@ class ChunkCheck {
   Status ConfirmLeads(const Walk& walk);
   std::map<ServerId, v1::ServerRecord> ServersToAsk(const MapSnapshot& map, Walk& walk) const;
   void AddDamaged(const ChunkRange& range, const Sight& sight, Walk& walk) const;
+  Status AddBrokenLayers(const ChunkRange& range, Walk& walk);
   void SetAside(const Walk& walk, const Sight& sight, std::vector<v1::ChunkFinding>& findings);
   ServerViews ViewsOf(const MapSnapshot& map) const;
 

@@ -1,6 +1,5 @@
 #include "metaserver/reclaim/chunk_lookup.h"
 
-#include <algorithm>
 #include <set>
 
 #include "cairn/v1/methods.pb.h"
@@ -10,12 +9,6 @@ namespace cairn {
 namespace {
 
 constexpr int kMostChunksLookedUp = 1000;
-
-bool ListsChunk(const FileChunks& file, uint32_t index) {
-  return std::any_of(file.runs.begin(), file.runs.end(), [index](const v1::ChunkRun& run) {
-    return index >= run.first() && index - run.first() < run.count();
-  });
-}
 
 }  // namespace
 
@@ -34,8 +27,9 @@ Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
     const auto file = files.find(InodeId(chunk.inode()));
     if (file == files.end() || file->second.need == ChunkNeed::kNobody) continue;
     use.set_file_exists(true);
-    use.set_listed(ListsChunk(file->second, chunk.index()));
-    use.set_unlinked(file->second.need != ChunkNeed::kFile);
+    use.set_listed(RunsHold(file->second.runs, chunk.index()) ||
+                   RunsHold(file->second.shared_runs, chunk.index()));
+    use.set_unlinked(!IsLastingNeed(file->second.need));
     use.set_generation(file->second.generation);
   }
   return response;

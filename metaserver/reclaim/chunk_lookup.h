@@ -1,5 +1,5 @@
-// Tells a chunkserver what the inodes say of some chunks. A primary asks before it takes a chunk
-// over that only some members have, or sets it aside (decision 0026).
+// Tells a chunkserver what inodes and layers say of some chunks. A primary asks before it takes a
+// chunk over that only some members have, or sets it aside (decision 0026).
 #pragma once
 
 #include "cairn/v1/cluster.pb.h"

@@ -61,6 +61,7 @@ GroupRange Comparing::GroupsOfFile(const FileChunks& file) const {
 }
 
 bool Comparing::Add(const ChunkSuspicion& suspicion, uint64_t bytes) {
+  if (found_.suspicions.contains(suspicion)) return true;
   size_t& count = counts_[{suspicion.id.inode, suspicion.kind}];
   if (count == kMostSuspicionsPerFile) {
     found_.cut_short.insert(suspicion.id.inode);
@@ -95,8 +96,16 @@ void Comparing::LookAtStored(ServerId server, const ListedChunk& chunk,
   const bool placed = file->second.need != ChunkNeed::kNobody && groups.count > 0 &&
                       LocateChunk(groups, seed, chunk.id.index) == chunk.group;
   const v1::PlacementGroup* group = map_.FindGroup(chunk.group);
-  if (placed && group != nullptr && FindMember(*group, server) != nullptr) return;
-  Add({Kind::kSurplus, chunk.id, server, chunk.group, 0, {}}, chunk.bytes);
+  if (!placed || group == nullptr || FindMember(*group, server) == nullptr) {
+    Add({Kind::kSurplus, chunk.id, server, chunk.group, 0, {}}, chunk.bytes);
+    return;
+  }
+  // No row says which of the layers has a shared chunk, but the members of a frozen one must agree.
+  const auto judged = judged_.find(chunk.group);
+  if (file->second.need != ChunkNeed::kLayer || judged == judged_.end()) return;
+  if (std::count(judged->second.begin(), judged->second.end(), server) == 0) return;
+  if (!RunsHold(file->second.shared_runs, chunk.id.index)) return;
+  LookForChunk(chunk.id, chunk.group, file->second.generation);
 }
 
 bool Comparing::IsStored(ServerId server, ChunkId id) const {
@@ -127,7 +136,7 @@ bool Comparing::LookForChunk(ChunkId id, PgId group, uint64_t generation) {
 
 void Comparing::LookForMissing(InodeId inode, const FileChunks& file) {
   const GroupRange groups = GroupsOfFile(file);
-  if (file.need != ChunkNeed::kFile || groups.count == 0) return;
+  if (!IsLastingNeed(file.need) || groups.count == 0) return;
   // Runs may claim billions of chunks. In as many steps as there are groups one is met that is
   // judged, so what is walked is stored or counts as a suspicion; unless none is.
   if (!MeetsJudged(groups)) return;
@@ -145,15 +154,6 @@ void Comparing::LookForMissing(InodeId inode, const FileChunks& file) {
 }
 
 }  // namespace
-
-Result<FileChunks> ChunksOf(const ReadView& view, InodeId inode, const v1::InodeRecord& record) {
-  FileChunks file;
-  ASSIGN_OR_RETURN(file.need, FindChunkNeed(view, inode, &record));
-  file.layout = record.file().layout();
-  file.generation = record.file().generation();
-  file.runs.assign(record.file().runs().begin(), record.file().runs().end());
-  return file;
-}
 
 ChunkComparison CompareChunks(const ChunkRange& range, const ServerListings& listings,
                               const std::map<InodeId, FileChunks>& files, const MapSnapshot& map,

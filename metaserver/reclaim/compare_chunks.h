@@ -37,15 +37,6 @@ struct ListedChunk {
 // All that a server stores in a range, in order of id.
 using ServerListings = std::map<ServerId, std::vector<ListedChunk>>;
 
-// What a row says of a file, as far as its chunks go.
-struct FileChunks {
-  ChunkNeed need = ChunkNeed::kNobody;
-  v1::Layout layout;
-  uint64_t generation = 0;
-  std::vector<v1::ChunkRun> runs;
-};
-Result<FileChunks> ChunksOf(const ReadView& view, InodeId inode, const v1::InodeRecord& record);
-
 struct ChunkSuspicion {
   enum class Kind {
     kOrphan,   // there is no such file
@@ -69,8 +60,8 @@ struct ChunkComparison {
 };
 
 // Servers that are not in `listings` were not asked or did not answer: nothing is said of them.
-// REQUIRES: `files` holds every inode of the range that exists, and `listings` was taken before
-// that was read.
+// REQUIRES: `files` holds every inode and layer of the range that may have chunks, and `listings`
+// was taken before that was read.
 ChunkComparison CompareChunks(const ChunkRange& range, const ServerListings& listings,
                               const std::map<InodeId, FileChunks>& files, const MapSnapshot& map,
                               const ServerViews& views);

@@ -1,4 +1,4 @@
-// The rows of the files whose chunks are compared.
+// The rows of the files and layers whose chunks are compared.
 #pragma once
 
 #include <map>
@@ -17,12 +17,12 @@ struct FileLimits {
   size_t runs = 1000000;
 };
 
-// Every inode of the range that exists. Shortens the range, to the end of an inode, if it holds
-// more than the limits; one inode is always read.
+// Every number of the range that may have chunks (FindChunksOf). Shortens the range, to the end of
+// a number, if it holds more than the limits; one number is always read.
 Result<std::map<InodeId, FileChunks>> LoadFiles(const ReadView& view, ChunkRange& range,
                                                 const FileLimits& limits = {});
 
-// Those of `inodes` that exist.
+// Those of `inodes` that may have chunks.
 Result<std::map<InodeId, FileChunks>> LoadFiles(const ReadView& view,
                                                 const std::set<InodeId>& inodes);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "metaserver/layers/file_layers.h"
 #include "metaserver/reclaim/chunk_need.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -100,7 +101,10 @@ void ReapScan::AddChunks(Collecting& collecting, ReapItem item, const v1::FileMa
   item.done_before = goes_on ? progress->second.chunks_done : 0;
   item.complete = true;
   uint64_t to_skip = item.done_before;
+  // Frozen layers are left to the collector, whoever has written them (rule S7).
+  const InodeId top = TopLayerOf(item.inode, file);
   for (const v1::ChunkRun& run : runs) {
+    if (top == InodeId()) break;
     const uint64_t skipped = std::min<uint64_t>(to_skip, run.count());
     to_skip -= skipped;
     for (uint64_t i = skipped; i < run.count(); ++i) {
@@ -109,7 +113,7 @@ void ReapScan::AddChunks(Collecting& collecting, ReapItem item, const v1::FileMa
         break;
       }
       v1::ChunkAddress& chunk = item.chunks.emplace_back();
-      chunk.set_inode(item.inode.value);
+      chunk.set_inode(top.value);
       chunk.set_index(static_cast<uint32_t>(run.first() + i));
       chunk.set_chunk_size(file.layout().chunk_size());
       chunk.set_generation(file.generation());

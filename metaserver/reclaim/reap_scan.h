@@ -13,21 +13,11 @@
 #include "cairn/v1/records.pb.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "metaserver/reclaim/removal_round.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/runs.h"
 
 namespace cairn {
-
-// Some chunks of one inode that are to go.
-struct ReapItem {
-  InodeId inode;
-  bool whole = false;       // an orphan: chunks go altogether; else a trim: only what the cuts drop
-  uint64_t generation = 0;  // of the orphan's file, or of the trim row
-  v1::Layout layout;
-  std::vector<v1::ChunkAddress> chunks;  // group and epoch are left to the one who sends
-  uint64_t done_before = 0;              // chunks of this inode that are dealt with already
-  bool complete = false;                 // no chunks come after these
-};
 
 // Confined to one thread.
 class ReapScan {

@@ -3,9 +3,9 @@
 // is tried again later.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -28,7 +28,8 @@ class Reaper {
          const Clock& clock);
   ~Reaper();  // Stop()s
 
-  void Start();
+  // The thread of a leader calls `before_round`, so that others need not wake to look for work.
+  void Start(std::function<void()> before_round = nullptr);
   // Waits for the frames under way, at most their deadline.
   void Stop();
   // The state has changed, so there may be something to remove. Does not block.
@@ -41,16 +42,7 @@ class Reaper {
   Duration PauseAfter(size_t moved) const;
 
  private:
-  struct Round;
-  bool GroupIsQuiet(const v1::PlacementGroup& group, const MapSnapshot& map) const;
-  Result<std::set<PgId>> Address(ReapItem& item, const MapSnapshot& map) const;
-  void AddToRequests(const ReapItem& item, size_t item_number, const MapSnapshot& map,
-                     Round& round) const;
-  void SendAll(const MapSnapshot& map, Round& round);
-  Status CheckUnchanged(const std::set<PgId>& groups, const MapSnapshot& before,
-                        const MapSnapshot& after) const;
-  Result<size_t> Settle(std::vector<ReapItem>& items, const MapSnapshot& before,
-                        const Round& round);
+  size_t Settle(std::vector<ReapItem>& items, const std::vector<Status>& statuses);
   void Finish(const std::vector<ReapItem>& items);
   void Defer(const ReapItem& item, const Status& why);
 

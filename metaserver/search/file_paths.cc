@@ -1,11 +1,13 @@
 #include "metaserver/search/file_paths.h"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "common/printable.h"
+#include "metaserver/search/layer_holders.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
@@ -78,12 +80,22 @@ std::string PathFinder::PathOf(InodeId file) const {
   return std::string(kLost) + path;
 }
 
+// Returns nullopt if the number is not that of a layer.
+std::optional<std::string> PathOfLayer(const ReadView& view, InodeId number) {
+  if (!FindLayer(view, number).value_or(std::nullopt)) return std::nullopt;
+  const auto holders = FindLayerHolders(view, number).value_or(std::vector<LayerUser>());
+  if (holders.empty()) return "";
+  const std::string path = PathOfHolder(view, holders.front());
+  return holders.size() == 1 ? path : path + " (shared with snapshots, clones or the trash)";
+}
+
 }  // namespace
 
-std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes) {
+std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes,
+                                         size_t most_entries) {
   std::set<InodeId> wanted = inodes;
   wanted.erase(kRootInode);
-  PathFinder finder(view, kMostEntriesSearched);
+  PathFinder finder(view, most_entries);
   finder.Search(std::move(wanted));
   std::map<InodeId, std::string> paths;
   for (const InodeId inode : inodes) {
@@ -96,15 +108,21 @@ void AddPaths(const ReadView& view, const std::set<InodeId>& cut_short,
               std::vector<v1::ChunkFinding>& findings, size_t most_entries) {
   std::set<InodeId> wanted;
   std::map<InodeId, v1::ChunkFinding*> last;
+  std::map<InodeId, std::string> layers;
   for (v1::ChunkFinding& finding : findings) {
     const InodeId inode(finding.inode());
-    if (finding.code() != "ORPHAN") wanted.insert(inode);
+    if (finding.code() != "ORPHAN" && !wanted.contains(inode) && !layers.contains(inode)) {
+      const std::optional<std::string> path = PathOfLayer(view, inode);
+      if (path) layers[inode] = *path;
+      if (!path) wanted.insert(inode);
+    }
     last[inode] = &finding;
   }
   PathFinder finder(view, most_entries);
   finder.Search(std::move(wanted));
   for (v1::ChunkFinding& finding : findings) {
-    finding.set_path(finder.PathOf(InodeId(finding.inode())));
+    const InodeId inode(finding.inode());
+    finding.set_path(layers.contains(inode) ? layers.at(inode) : finder.PathOf(inode));
   }
   for (const InodeId inode : cut_short) {
     const auto found = last.find(inode);

@@ -19,11 +19,12 @@ inline constexpr size_t kMostPathBytes = 255;
 // Fills in the paths of findings about files that exist: absolute; "..." in front of what was found
 // of one that is too long or too deep, or whose directories were not found; empty when the file was
 // not. Bytes that are not printable ASCII or UTF-8 become '?'. Of `cut_short` the last finding says
-// that there are more.
+// that there are more. A finding about a layer gets the path of something that shows it.
 void AddPaths(const ReadView& view, const std::set<InodeId>& cut_short,
               std::vector<v1::ChunkFinding>& findings, size_t most_entries = kMostEntriesSearched);
 
 // Returns the paths of inodes in the same form.
-std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes);
+std::map<InodeId, std::string> FindPaths(const ReadView& view, const std::set<InodeId>& inodes,
+                                         size_t most_entries = kMostEntriesSearched);
 
 }  // namespace cairn

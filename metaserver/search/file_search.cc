@@ -10,8 +10,10 @@
 
 #include "common/printable.h"
 #include "metaserver/operations/restore.h"
+#include "metaserver/search/layer_holders.h"
 #include "namespace/locate.h"
 #include "namespace/pools.h"
+#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -52,27 +54,37 @@ void AddRunRisks(const v1::InodeRecord& inode, const v1::ChunkRun& run, GroupRan
   }
 }
 
-void AddDamageRisks(InodeId id, const v1::InodeRecord& inode, const DataRisks& risks,
-                    FileRisks& file) {
+// No row says whether a higher layer hides the damaged block, so it counts.
+Status AddDamageRisks(const ReadView& view, const v1::InodeRecord& inode, const DataRisks& risks,
+                      InodeId id, FileRisks& file) {
+  if (risks.chunks.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<InodeId> layers, FindLayersOfFile(view, id, inode.file()));
+  std::map<uint32_t, v1::Risk> damaged;
+  for (const InodeId layer : layers) {
+    for (auto chunk = risks.chunks.lower_bound({layer, 0});
+         chunk != risks.chunks.end() && chunk->first.inode == layer; ++chunk) {
+      damaged[chunk->first.index] = chunk->second;
+    }
+  }
   const uint64_t size = inode.attributes().size();
   const uint64_t chunk_size = inode.file().layout().chunk_size();
-  for (auto chunk = risks.chunks.lower_bound({id, 0});
-       chunk != risks.chunks.end() && chunk->first.inode == id; ++chunk) {
-    const uint64_t offset = chunk->first.index * chunk_size;
-    if (offset < size) file.Add({chunk->second, 0}, std::min(chunk_size, size - offset));
+  for (const auto& [index, risk] : damaged) {
+    const uint64_t offset = index * chunk_size;
+    if (offset < size) file.Add({risk, 0}, std::min(chunk_size, size - offset));
   }
+  return OkStatus();
 }
 
-FileRisks RisksOfFile(InodeId id, const v1::InodeRecord& inode, const MapSnapshot& map,
-                      const DataRisks& risks) {
+Result<FileRisks> RisksOfFile(const ReadView& view, InodeId id, const v1::InodeRecord& inode,
+                              const MapSnapshot& map, const DataRisks& risks) {
   const v1::Layout& layout = inode.file().layout();
   const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
-  if (pool == nullptr || layout.chunk_size() == 0) return {};
+  if (pool == nullptr || layout.chunk_size() == 0) return FileRisks();
   FileRisks file{.bytes = {}, .layout_copies = pool->copies(), .copies = pool->copies()};
   for (const v1::ChunkRun& run : inode.file().runs()) {
     AddRunRisks(inode, run, GroupsOf(*pool, layout.generation()), risks, file);
   }
-  AddDamageRisks(id, inode, risks, file);
+  RETURN_IF_ERROR(AddDamageRisks(view, inode, risks, id, file));
   return file;
 }
 
@@ -106,7 +118,12 @@ class SearchPage final : public TreeVisitor {
     if (risks_.empty() && !lists_layouts_) {
       search_.clear_stack();
     } else {
-      RETURN_IF_ERROR(WalkTree(view_, max_entries, *search_.mutable_stack(), *this));
+      const bool is_of_root = search_.stack(0).directory() == kRootInode.value;
+      if (search_.next_layer() == 0) {
+        RETURN_IF_ERROR(WalkTree(view_, max_entries, *search_.mutable_stack(), *this));
+      }
+      const bool has_walked = search_.stack().empty() || search_.next_layer() != 0;
+      if (has_walked && is_of_root && !risks_.empty()) RETURN_IF_ERROR(SearchKept(max_entries));
     }
     StoreFound();
     *page_.mutable_search() = std::move(search_);
@@ -117,14 +134,8 @@ class SearchPage final : public TreeVisitor {
     search_.set_entries_seen(search_.entries_seen() + 1);
     if (!S_ISREG(entry.mode())) return OkStatus();
     ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view_, InodeId(entry.inode())));
-    const FileRisks file = RisksOfFile(InodeId(entry.inode()), inode, map_, risks_);
-    lookups_ += file.lookups;
-    for (const auto& [risk, bytes] : file.bytes) Count(entry, bytes, found_[risk]);
-    const bool has_poorer_layout = file.lookups > 0 && file.copies < page_.prescribed_copies();
-    if ((lists_ && !file.bytes.empty()) || (lists_layouts_ && has_poorer_layout)) {
-      List(entry, inode.attributes().size(), file);
-    }
-    return OkStatus();
+    return Examine(InodeId(entry.inode()), inode, lists_layouts_,
+                   [&] { return PathBelowTop(search_.stack(), entry.name()); });
   }
 
   // One user's deep tree must not keep the files of the others from being named.
@@ -159,17 +170,60 @@ class SearchPage final : public TreeVisitor {
     }
   }
 
-  void Count(const v1::DentryRecord& entry, uint64_t bytes, v1::FilesAtRisk& files) const {
-    files.set_files(files.files() + 1);
-    files.set_bytes(files.bytes() + bytes);
-    if (files.paths_size() >= kPathsPerRisk) return;
-    files.add_paths(PathBelowTop(search_.stack(), entry.name()));
+  Status Examine(InodeId id, const v1::InodeRecord& inode, bool lists_layout,
+                 const std::function<std::string()>& path) {
+    ASSIGN_OR_RETURN(const FileRisks file, RisksOfFile(view_, id, inode, map_, risks_));
+    lookups_ += file.lookups;
+    for (const auto& [risk, bytes] : file.bytes) {
+      v1::FilesAtRisk& files = found_[risk];
+      files.set_files(files.files() + 1);
+      files.set_bytes(files.bytes() + bytes);
+      if (files.paths_size() < kPathsPerRisk) files.add_paths(path());
+    }
+    const bool has_poorer_layout = file.lookups > 0 && file.copies < page_.prescribed_copies();
+    if ((lists_ && !file.bytes.empty()) || (lists_layout && has_poorer_layout)) {
+      List(id, path(), inode.attributes().size(), file);
+    }
+    return OkStatus();
   }
 
-  void List(const v1::DentryRecord& entry, uint64_t size, const FileRisks& risks) {
+  // No name leads to the files that snapshots and the trash keep, but each is the user of a layer.
+  // The root stays on the stack until they are done, so that the caller goes on asking.
+  Status SearchKept(int max_entries) {
+    InodeId last(search_.next_layer());
+    search_.clear_next_layer();
+    search_.clear_stack();
+    Status status;
+    const auto visit = [&](std::string_view key, std::string_view) {
+      if (!IsWholeKey(key)) return true;
+      const auto [layer, user] = ParseLayerUserKey(key);
+      if (std::exchange(last, layer) != layer && (max_entries <= 0 || IsFull())) {
+        search_.set_next_layer(layer.value);
+        search_.add_stack()->set_directory(kRootInode.value);
+        return false;
+      }
+      --max_entries;
+      status = ExamineKept(user);
+      return status.ok();
+    };
+    const std::string from = LayerUserKey(last, {LayerUser::Kind(), InodeId()});
+    RETURN_IF_ERROR(view_.Scan(kLayerUserPrefix, from, visit));
+    return status;
+  }
+
+  Status ExamineKept(const LayerUser& user) {
+    if (user.kind != LayerUser::Kind::kSnapshot && user.kind != LayerUser::Kind::kTrash) {
+      return OkStatus();
+    }
+    ASSIGN_OR_RETURN(const std::optional<v1::InodeRecord> row, FindHoldingRow(view_, user));
+    if (!row) return OkStatus();
+    return Examine(user.id, *row, false, [&] { return PathOfHolder(view_, user); });
+  }
+
+  void List(InodeId id, const std::string& path, uint64_t size, const FileRisks& risks) {
     v1::ShortFile& file = *page_.add_files();
-    file.set_inode(entry.inode());
-    file.set_path(PathBelowTop(search_.stack(), entry.name()));
+    file.set_inode(id.value);
+    file.set_path(path);
     file.set_size(size);
     file.set_copies(risks.copies);
     file.set_layout_copies(risks.layout_copies);

@@ -1,7 +1,8 @@
 // Finds the files whose chunks are at risk, a page at a time. Pure.
 //
 // No row leads from a placement group to its files, so the search walks the tree and computes the
-// groups of each file. Files without chunks, which live in the metadata, are never at risk.
+// groups of each file. Files without chunks, which live in the metadata, are never at risk. A
+// search of the root also finds the files that only snapshots and the trash keep.
 #pragma once
 
 #include "cairn/v1/monitoring.pb.h"

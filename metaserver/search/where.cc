@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "metaserver/search/layer_holders.h"
 #include "namespace/locate.h"
 #include "namespace/operations/inline_data.h"
 #include "namespace/pools.h"
@@ -75,6 +76,10 @@ Result<v1::WhereResponse> FindWhere(const v1::WhereRequest& request, const ReadV
   }
   if (!S_ISREG(record->attributes().mode())) return response;
   if (!IsInline(*record)) AddChunks(*record, map, response);
+  if (record->file().has_layers() && !record->file().runs().empty()) {
+    ASSIGN_OR_RETURN(const auto layers, FindLayersOfFile(view, inode, record->file()));
+    for (const InodeId layer : layers) response.add_layers(layer.value);
+  }
   for (const auto& [id, server] : map.servers) {
     *response.add_servers() = MapSnapshot::AddressOf(server);
   }

@@ -65,7 +65,7 @@ TEST_F(BackupTest, LoadingCanBeRepeatedButNotMixedOrSkipped) {
   EXPECT_THAT(LoadRecord(2), StatusIs(ErrorCode::kInvalidArgument));
   EXPECT_THAT(LoadRecord(1, "another"), StatusIs(ErrorCode::kWrongCluster));
   Found(3);
-  EXPECT_FALSE(state_.IsBorn()) << "no cluster is founded over half a snapshot";
+  EXPECT_FALSE(state_.IsBorn()) << "no cluster is founded over half a backup";
   for (size_t i = 0; i < records_.size(); ++i) EXPECT_THAT(LoadRecord(i), IsOk());
   EXPECT_TRUE(state_.IsBorn());
 }

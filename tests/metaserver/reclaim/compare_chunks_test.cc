@@ -46,7 +46,7 @@ class CompareChunksTest : public testing::Test {
     file.layout.set_pool(1);
     file.layout.set_seed(inode);
     file.generation = 5;
-    if (chunks > 0) file.runs.emplace_back().set_count(chunks);
+    if (chunks > 0) file.runs.Add()->set_count(chunks);
     return file;
   }
   PgId GroupOf(ChunkId id) const {
@@ -228,7 +228,8 @@ TEST_F(CompareChunksTest, OfARowTheChunksAreTaken) {
   record.mutable_attributes()->set_links(1);
   record.mutable_file()->set_generation(7);
   record.mutable_file()->add_runs()->set_first(3);
-  const FileChunks file = ChunksOf(*MakeMemoryStore()->View(), InodeId(7), record).value();
+  const FileChunks file = FindChunksOf(*MakeMemoryStore()->View(), InodeId(7), &record, nullptr)
+                              ->value_or(FileChunks());
   EXPECT_EQ(file.need, ChunkNeed::kFile);
   EXPECT_EQ(file.generation, 7u);
   ASSERT_THAT(file.runs, SizeIs(1));

@@ -1,6 +1,6 @@
-// Produces the records of one snapshot from one view of the rows.
+// Produces the records of one backup from one view of the rows.
 //
-// A restore has to know which chunks were written after the snapshot. Every group is therefore
+// A restore has to know which chunks were written after the backup. Every group is therefore
 // moved to a new epoch first, and the view is taken once no server can write in an older one. The
 // saved group rows carry that epoch: a chunk of an older epoch has not been written since.
 #pragma once
@@ -19,16 +19,15 @@
 
 namespace cairn {
 
-// Returns the next rows that belong in a snapshot, and none at the end. A group is saved with its
+// Returns the next rows that belong in a backup, and none at the end. A group is saved with its
 // value in `epochs`, or else with 0, which says that it may have been written in any epoch.
-Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
-                                            const std::map<PgId, uint64_t>& epochs);
+Result<v1::SnapshotBlock> ReadBackupBlock(RowSource& rows, const std::map<PgId, uint64_t>& epochs);
 
 // Thread-compatible. Everything given to it must outlive it.
-class SnapshotSource {
+class BackupSource {
  public:
-  SnapshotSource(ReplicatedState& state, MapCache& maps, const MetadataGuard& guard,
-                 const Clock& clock, std::string id)
+  BackupSource(ReplicatedState& state, MapCache& maps, const MetadataGuard& guard,
+               const Clock& clock, std::string id)
       : state_(state), maps_(maps), guard_(guard), clock_(clock), id_(std::move(id)) {}
 
   // Advances the epochs; blocks on the log. kReadOnly: the cluster is being restored.

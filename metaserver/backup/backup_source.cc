@@ -1,4 +1,4 @@
-#include "metaserver/backup/snapshot_source.h"
+#include "metaserver/backup/backup_source.h"
 
 #include <chrono>
 #include <vector>
@@ -16,15 +16,15 @@ namespace {
 
 constexpr int kEpochsPerCommand = 1000;
 // A block becomes one log entry at a restore, and has to leave room for the largest row.
-constexpr size_t kSnapshotBlockBytes = size_t{512} << 10;
+constexpr size_t kBackupBlockBytes = size_t{512} << 10;
 
 }  // namespace
 
-Status SnapshotSource::Begin() {
+Status BackupSource::Begin() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return RestoreNotConfirmed();
   if (map->cluster_id.empty()) return Status(ErrorCode::kNotFound, "there is no cluster to save");
-  // The disks may have been written in any epoch of outdated rows. Without epochs in the snapshot,
+  // The disks may have been written in any epoch of outdated rows. Without epochs in the backup,
   // a restore takes no chunk for unchanged.
   if (!map->newer_disk.empty() || !guard_.CheckCurrent().ok()) return OkStatus();
   std::vector<v1::Command> commands(1);
@@ -48,7 +48,7 @@ Status SnapshotSource::Begin() {
 
 // The rows may be outdated although no newer disk runs now. This is decided after the wait for the
 // leases, in which a new leader has heard the disks.
-Status SnapshotSource::DropUnconfirmedEpochs() {
+Status BackupSource::DropUnconfirmedEpochs() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   size_t dropped = 0;
   for (const auto& [id, group] : map->groups) {
@@ -61,7 +61,7 @@ Status SnapshotSource::DropUnconfirmedEpochs() {
   return OkStatus();
 }
 
-Status SnapshotSource::ReadHeader(v1::SnapshotHeader& header) {
+Status BackupSource::ReadHeader(v1::SnapshotHeader& header) {
   const Term term = state_.ServingTerm();
   std::unique_ptr<ReadView> view = state_.View();
   if (term == Term() || !state_.LeaseHolds(term)) {
@@ -75,10 +75,9 @@ Status SnapshotSource::ReadHeader(v1::SnapshotHeader& header) {
   return OkStatus();
 }
 
-Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
-                                            const std::map<PgId, uint64_t>& epochs) {
+Result<v1::SnapshotBlock> ReadBackupBlock(RowSource& rows, const std::map<PgId, uint64_t>& epochs) {
   v1::SnapshotBlock block;
-  for (size_t size_bytes = 0; size_bytes < kSnapshotBlockBytes;) {
+  for (size_t size_bytes = 0; size_bytes < kBackupBlockBytes;) {
     v1::SnapshotBlock::Row row;
     ASSIGN_OR_RETURN(const bool found, rows.Next(*row.mutable_key(), *row.mutable_value()));
     if (!found) break;
@@ -101,7 +100,7 @@ Result<v1::SnapshotBlock> ReadSnapshotBlock(RowSource& rows,
   return block;
 }
 
-Result<v1::SaveSnapshotResponse> SnapshotSource::Next() {
+Result<v1::SaveSnapshotResponse> BackupSource::Next() {
   v1::SaveSnapshotResponse response;
   const auto wait = std::chrono::ceil<std::chrono::milliseconds>(leases_end_ - clock_.Now());
   if (wait.count() > 0) {
@@ -113,7 +112,7 @@ Result<v1::SaveSnapshotResponse> SnapshotSource::Next() {
     RETURN_IF_ERROR(ReadHeader(*record.mutable_header()));
     return response;
   }
-  ASSIGN_OR_RETURN(*record.mutable_block(), ReadSnapshotBlock(*rows_, epochs_));
+  ASSIGN_OR_RETURN(*record.mutable_block(), ReadBackupBlock(*rows_, epochs_));
   row_count_ += static_cast<uint64_t>(record.block().rows_size());
   if (record.block().rows().empty()) record.set_end(row_count_);
   return response;

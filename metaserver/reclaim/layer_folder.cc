@@ -1,0 +1,157 @@
+#include "metaserver/reclaim/layer_folder.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "common/logging.h"
+#include "metaserver/cluster/outcome.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMostFoldsKnown = 1000;
+// Chunks differ in what they cost by a factor of thousands, so frames follow the time they take.
+constexpr int kMostFoldsPerFrame = 32;
+constexpr Duration kGoodFoldTime = std::chrono::milliseconds(250);
+constexpr Duration kFoldFrameTime = std::chrono::seconds(30);
+constexpr Duration kLongestFoldRest = std::chrono::seconds(5);
+constexpr Duration kFoldRetry = std::chrono::seconds(1);
+constexpr int kMostFoldRetryDoublings = 6;
+constexpr Duration kFolderSleep = std::chrono::hours(24 * 365);
+
+// Such an error may come from one chunk, and would then fail every frame that has it.
+bool IsLastingFoldError(const Status& status) {
+  return status.code() == ErrorCode::kIoError || status.code() == ErrorCode::kCorruption ||
+         status.code() == ErrorCode::kNoSpace || status.code() == ErrorCode::kInvalidArgument;
+}
+
+}  // namespace
+
+LayerFold FoldOfPlan(const LayerPlan& plan) {
+  LayerFold fold = MakeLayerFold(InodeId(plan.step.id()), plan.layer);
+  if (plan.upper == InodeId()) return fold;
+  v1::BaseLayer& upper = *fold.fold.mutable_upper();
+  upper.set_id(plan.upper.value);
+  upper.set_generation(plan.upper_layer.generation());
+  *upper.mutable_cuts() = plan.upper_layer.cuts();
+  fold.runs = plan.upper_layer.runs();
+  if (plan.layer.below() == 0) fold.must_exist = plan.upper_layer.required();
+  return fold;
+}
+
+void LayerFolder::Start() {
+  thread_.Start("layer-folder", kFolderSleep,
+                [this] { thread_.SetPeriod(RunOnce().value_or(kFolderSleep)); });
+}
+
+void LayerFolder::Add(InodeId layer, uint64_t version) {
+  absl::MutexLock lock(&mu_);
+  if (added_.size() < kMostFoldsKnown) added_[layer] = version;
+  if (is_asleep_) thread_.Wake();
+}
+
+void LayerFolder::TakeAdded() {
+  absl::MutexLock lock(&mu_);
+  is_asleep_ = false;
+  for (const auto& [layer, version] : std::exchange(added_, {})) {
+    const auto known = work_.find(layer);
+    if (known != work_.end() && known->second.version == version) continue;
+    // Folds that keep failing must not shut the others out.
+    if (known == work_.end() && work_.size() >= kMostFoldsKnown + failing_) continue;
+    work_[layer] = {version, 0, 0, {}};
+  }
+}
+
+std::optional<Duration> LayerFolder::RunOnce() {
+  TakeAdded();
+  if (!state_.Serves()) work_.clear();
+  const BootTime began = clock_.Now();
+  has_worked_ = false;
+  const Status status = work_.empty() ? OkStatus() : RunRound();
+  if (!status.ok()) LOG_WARN("layers could not be folded reason=\"{}\"", status);
+  failing_ = static_cast<size_t>(
+      std::ranges::count_if(work_, [](const auto& entry) { return entry.second.failures > 0; }));
+  if (has_worked_ && status.ok()) return std::min(clock_.Now() - began, kLongestFoldRest);
+  absl::MutexLock lock(&mu_);
+  is_asleep_ = work_.empty() && added_.empty();
+  return is_asleep_ ? std::nullopt : std::optional(kFoldRetry);
+}
+
+// A layer that has failed gets a round to itself.
+std::vector<LayerFolder::Share> LayerFolder::FillRound(const ReadView& view, FoldRound& round) {
+  std::vector<Share> shares;
+  const BootTime now = clock_.Now();
+  for (size_t left = work_.size(); left > 0 && !work_.empty() && !round.is_full(); --left) {
+    auto next = work_.upper_bound(last_layer_);
+    if (next == work_.end()) next = work_.begin();
+    const auto [layer, work] = *next;
+    const bool is_due = work.not_before <= now;
+    if (is_due && work.failures > 0 && !shares.empty()) break;
+    last_layer_ = layer;
+    if (!is_due) continue;
+    const Result<LayerPlan> plan = PlanLayerStep(view, layer);
+    if (!plan || plan->step.kind() != v1::LayerCommand::END_FOLD ||
+        plan->step.version() != work.version) {
+      work_.erase(layer);
+      continue;
+    }
+    const auto rest = round.Add(FoldOfPlan(*plan), work.next_chunk, layer.value);
+    if (rest) {
+      shares.push_back({plan->step, *rest});
+    } else {
+      PutOff(layer, rest.error());
+    }
+    if (work.failures > 0) break;
+  }
+  return shares;
+}
+
+Status LayerFolder::RunRound() {
+  const std::unique_ptr<ReadView> view = state_.View();
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
+  v1::FoldChunksRequest head;
+  head.set_era(state.books().era());
+  FoldRound round(*map, std::move(head), chunks_per_frame_);
+  const std::vector<Share> shares = FillRound(*view, round);
+  if (shares.empty()) return OkStatus();
+  has_worked_ = true;
+  const BootTime began = clock_.Now();
+  const FoldRound::Answer answer = round.Send(call_, Deadline::After(kFoldFrameTime));
+  if (clock_.Now() - began > kGoodFoldTime) {
+    chunks_per_frame_ = std::max(1, chunks_per_frame_ / 2);
+  } else if (round.is_full()) {
+    chunks_per_frame_ = std::min(kMostFoldsPerFrame, chunks_per_frame_ * 2);
+  }
+  v1::Command command;
+  for (const Share& share : shares) {
+    const InodeId layer(share.step.id());
+    if (const auto failed = answer.failures.find(layer.value); failed != answer.failures.end()) {
+      PutOff(layer, failed->second);
+    } else if (share.next_chunk) {
+      work_[layer] = {share.step.version(), *share.next_chunk, 0, {}};
+    } else {
+      *command.mutable_layer()->add_steps() = share.step;
+      work_.erase(layer);
+    }
+  }
+  if (!command.has_layer()) return OkStatus();
+  const Status ended = StatusOfOutcome(state_.ProposeAndWait(std::move(command)));
+  return ended.code() == ErrorCode::kBusy ? OkStatus() : ended;
+}
+
+void LayerFolder::PutOff(InodeId layer, const Status& why) {
+  // The disk knows an era that has begun meanwhile, and the next round names that one.
+  if (why.code() == ErrorCode::kTokenRefused) return;
+  Work& work = work_[layer];
+  if (IsLastingFoldError(why) && work.failures++ == 1) {
+    LOG_WARN("a layer cannot be folded, and keeps its room layer={} reason=\"{}\"", layer, why);
+  }
+  LOG_DEBUG("fold put off layer={} reason=\"{}\"", layer, why);
+  const int doublings = std::min(work.failures, kMostFoldRetryDoublings);
+  work.not_before = clock_.Now() + kFoldRetry * (1 << doublings);
+}
+
+}  // namespace cairn

@@ -1,0 +1,70 @@
+// Carries out the folds that the collector has begun, and ends them (rule S6). It has a thread of
+// its own, so that no removal waits for a fold, and it rests for as long as it has worked.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "common/periodic_thread.h"
+#include "metaserver/layers/layer_steps.h"
+#include "metaserver/reclaim/fold_round.h"
+
+namespace cairn {
+
+// Returns the chunks that the plan's END_FOLD has to fold.
+LayerFold FoldOfPlan(const LayerPlan& plan);
+
+// Thread-safe, except RunOnce(). Its parts must outlive it.
+class LayerFolder {
+ public:
+  LayerFolder(ReplicatedState& state, MapCache& maps, FoldCall call, const Clock& clock)
+      : state_(state), maps_(maps), call_(std::move(call)), clock_(clock) {}
+
+  void Start();
+  void Stop() { thread_.Stop(); }
+
+  // The layer's next step is END_FOLD, nothing keeps that waiting, and it is trimmed. A folder that
+  // has enough to do ignores this, so the caller repeats it.
+  void Add(InodeId layer, uint64_t version);
+
+  // Sends one frame to each primary. Returns when to run again, or nullopt if there is no work.
+  std::optional<Duration> RunOnce();
+
+ private:
+  struct Work {
+    uint64_t version = 0;
+    uint64_t next_chunk = 0;
+    int failures = 0;  // So many tries in a row have failed.
+    BootTime not_before;
+  };
+  // A layer's part in a round.
+  struct Share {
+    v1::LayerCommand::Step step;
+    std::optional<uint64_t> next_chunk;
+  };
+
+  void TakeAdded();
+  Status RunRound();
+  std::vector<Share> FillRound(const ReadView& view, FoldRound& round);
+  void PutOff(InodeId layer, const Status& why);
+
+  ReplicatedState& state_;
+  MapCache& maps_;
+  const FoldCall call_;
+  const Clock& clock_;
+  absl::Mutex mu_;
+  std::map<InodeId, uint64_t> added_ ABSL_GUARDED_BY(mu_);
+  bool is_asleep_ ABSL_GUARDED_BY(mu_) = true;
+  std::map<InodeId, Work> work_;
+  size_t failing_ = 0;  // So many of those have failed.
+  InodeId last_layer_;  // The next round begins after this one.
+  int chunks_per_frame_ = 1;
+  bool has_worked_ = false;  // It tells of the last round.
+  PeriodicThread thread_;
+};
+
+}  // namespace cairn
