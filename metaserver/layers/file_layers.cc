@@ -191,7 +191,7 @@ Status ShareBytes(const v1::InodeRecord& source, uint64_t length, v1::InodeRecor
   v1::FileMap& file = *target.mutable_file();
   length = std::min(length, source.attributes().size());
   txn.ChangeSize(target, length);
-  if (from.runs().empty()) {
+  if (from.runs().empty() || length == 0) {
     if (!file.has_layout()) *file.mutable_layout() = from.layout();
     file.set_inline_data(from.inline_data().substr(0, length));
     return OkStatus();
@@ -210,11 +210,10 @@ Status ShareBytes(const v1::InodeRecord& source, uint64_t length, v1::InodeRecor
   txn.Erase(schema::TrimKey(NumberOfFile(target)));
   file.set_generation(generation);
   *file.mutable_layers() = layers;
-  if (length < source.attributes().size()) {
-    const uint32_t chunk_size = file.layout().chunk_size();
-    CutRuns(*file.mutable_runs(), (length + chunk_size - 1) / chunk_size);
-    CutSparse(length, file);
-  }
+  // The source may list chunks beyond its size, for which fallocate(2) has taken room.
+  const uint32_t chunk_size = file.layout().chunk_size();
+  CutRuns(*file.mutable_runs(), (length + chunk_size - 1) / chunk_size);
+  CutSparse(length, file);
   return OkStatus();
 }
 

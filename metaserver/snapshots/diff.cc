@@ -3,8 +3,9 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <limits>
+#include <iterator>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -16,8 +17,7 @@ namespace cairn {
 namespace {
 
 constexpr size_t kMostDiffBytes = 1U << 20;
-constexpr size_t kListedEraOffset = 1 + sizeof(uint64_t);
-constexpr size_t kListedKeyOffset = kListedEraOffset + sizeof(uint64_t);
+constexpr size_t kListedKeysAtOnce = 256;
 // Passing over a name that has not changed costs about this part of telling one.
 constexpr size_t kNamesPassedPerRow = 64;
 
@@ -58,31 +58,41 @@ class Differ {
   }
 
  private:
-  Result<std::optional<std::string>> NextListedKey() {
-    const std::string first = SavedRowListPrefix(top_, page_.from.era());
-    const uint64_t end =
-        page_.to == nullptr ? std::numeric_limits<uint64_t>::max() : page_.to->era();
-    std::optional<std::string> saved_key;
-    const auto take = [&](std::string_view key, std::string_view) {
-      if (schema::KeyNumber(key.substr(kListedEraOffset)) >= end) return false;
-      cursor_.set_listed(std::string(key).append(1, '\0'));
-      saved_key = key.substr(kListedKeyOffset);
-      return false;
-    };
-    RETURN_IF_ERROR(
-        view_.Scan(first.substr(0, kListedEraOffset), std::max(first, cursor_.listed()), take));
-    return saved_key;
+  // The lists are merged by key, because the removal of a snapshot moves rows from one to another
+  // between two pages.
+  Status FindListedKeys() {
+    ASSIGN_OR_RETURN(const std::vector<v1::SnapshotRow> snapshots, FindSnapshots(view_, top_));
+    for (const v1::SnapshotRow& snapshot : snapshots) {
+      if (snapshot.era() < page_.from.era()) continue;
+      if (page_.to != nullptr && snapshot.era() >= page_.to->era()) break;
+      const std::string prefix = SavedRowListPrefix(top_, snapshot.era());
+      const auto add = [&](std::string_view key, std::string_view) {
+        const auto added = listed_.emplace(key.substr(prefix.size())).first;
+        if (listed_.size() <= kListedKeysAtOnce) return true;
+        const bool is_last = std::next(added) == listed_.end();
+        listed_.erase(std::prev(listed_.end()));
+        return !is_last;
+      };
+      RETURN_IF_ERROR(view_.Scan(prefix, prefix + cursor_.listed(), add));
+    }
+    return OkStatus();
   }
 
-  // Rows that the older side does not hold are steps between the two. One that it holds may be
-  // listed again, if it has left the tree and come back.
+  Result<std::optional<std::string>> NextListedKey() {
+    if (listed_.empty()) RETURN_IF_ERROR(FindListedKeys());
+    if (listed_.empty()) return std::nullopt;
+    std::string key = std::move(listed_.extract(listed_.begin()).value());
+    cursor_.set_listed(key + '\0');
+    return key;
+  }
+
+  // Rows that the older side does not hold are steps between the two.
   Status Compare(const std::string& saved_key) {
     ASSIGN_OR_RETURN(const auto row, LoadRow<v1::SavedRow>(view_, saved_key));
     if (!row) return OkStatus();
-    const uint64_t listed_era = schema::KeyNumber(cursor_.listed().substr(kListedEraOffset));
     const bool is_held = std::ranges::any_of(row->covers(), [&](const v1::Cover& cover) {
       return cover.directory() == top_.value && cover.first_era() <= page_.from.era() &&
-             listed_era < cover.end_era();
+             page_.from.era() < cover.end_era();
     });
     if (!is_held) return OkStatus();
     const InodeId owner(schema::KeyNumber(saved_key.substr(2)));
@@ -244,6 +254,7 @@ class Differ {
   TreeSide before_;
   TreeSide after_;
   v1::DiffCursor cursor_;
+  std::set<std::string> listed_;  // These keys of saved rows come next.
   v1::DiffSnapshotsResponse response_;
   size_t rows_ = 0;
   size_t bytes_ = 0;

@@ -65,6 +65,7 @@ class SnapshotRun {
       for (int n = world_.random.Between(0, reclaims); n > 0; --n) world_.Reclaim();
       if (world_.random.Chance(100)) world_.disks.era = world_.books().era();
       CheckReaders();
+      CheckLiveReaders();
       if (i % 20 == 19) CheckAll();
     }
     if (world_.violation.empty()) CheckRoomComesBack();
@@ -187,6 +188,10 @@ class SnapshotRun {
     if (world_.random.Chance(30)) Take();
     *written.mutable_id() = NextId();
     written.set_inode(inode.value);
+    if (world_.random.Chance(100)) {
+      // It has also taken room beyond its end.
+      written.mutable_runs(0)->set_count(2);
+    }
     written.set_end(offset + kBlockSize);
     written.set_generation(file.file().generation());
     written.mutable_modify_time()->set_seconds(1);
@@ -294,6 +299,9 @@ class SnapshotRun {
       txn.StoreInode(target);
       return OkStatus();
     });
+    world_.Require(
+        EndOfRuns(world_.Inode(inode).file().runs()) * kModelChunkSize < length + kModelChunkSize,
+        "rule S5: a clone lists a chunk that no layer shows");
     blocks.erase(blocks.lower_bound(length), blocks.end());
     world_.contents[inode] = blocks;
     ++world_.counts["clones"];
@@ -347,6 +355,19 @@ class SnapshotRun {
     }
   }
 
+  // These readers hear of each change of the file, and keep their tokens as long as they can.
+  void CheckLiveReaders() {
+    for (const auto& [inode, blocks] : world_.contents) {
+      const v1::InodeRecord file = world_.Inode(inode);
+      if (file.attributes().links() == 0) continue;
+      const auto token = live_tokens_.try_emplace(inode, world_.TokenFor(file)).first;
+      const auto read =
+          world_.disks.Read(token->second, EntryOf(file).file(), file.attributes().size());
+      world_.Require(!read || *read == blocks, "rule S3: a kept token shows other bytes");
+      if (!read) live_tokens_.erase(token);
+    }
+  }
+
   void CheckAll() {
     world_.Require(world_.Read(kRootInode) == world_.Expected(kRootInode),
                    "rule S6: a live file has other bytes");
@@ -376,6 +397,7 @@ class SnapshotRun {
       differences.insert(differences.end(), page->differences().begin(), page->differences().end());
       if (++pages > 1000) return world_.Require(false, "a diff does not end");
       cursor = page->cursor();
+      world_.Reclaim();  // It may remove a snapshot between the two sides.
     } while (!cursor.empty());
     world_.counts["differences"] += differences.size();
     world_.Require(LeadsTo(from.tree, differences, after),
@@ -415,6 +437,7 @@ class SnapshotRun {
   SnapshotWorld world_;
   std::vector<Taken> taken_;  // The oldest comes first.
   std::vector<Reader> readers_;
+  std::map<InodeId, v1::TokenClaims> live_tokens_;
   uint64_t sequence_ = 0;
   uint32_t last_value_ = 0;
 };

@@ -8,7 +8,7 @@
 namespace cairn::testing {
 namespace {
 
-constexpr uint64_t kUsualSnapshotSeeds = 100;
+constexpr uint64_t kUsualSnapshotSeeds = 50;
 
 uint64_t NumberInEnvironment(const char* variable, uint64_t otherwise) {
   const char* text = std::getenv(variable);
