@@ -171,6 +171,7 @@ std::vector<ChunkInfo> ChunkRules::FilledChunks(PgId group, ChunkStore& store) c
   auto list = store.List(group, std::nullopt, 10000);
   CAIRN_CHECK(list.has_value());
   std::erase_if(*list, [&](const ChunkInfo& info) {
+    if (truth_.IsHalfDone(info.id.inode)) return true;
     const auto blocks = store.Blocks(info.id);
     CAIRN_CHECK(blocks.has_value() && blocks->has_value());
     const std::vector<bool>& present = (*blocks)->present;
@@ -191,8 +192,7 @@ void ChunkRules::CheckEqual(PgId group) {
       chunks = list;
       CheckVersions(group, *store);
       for (const ChunkInfo& info : chunks) {
-        const SimulatedFile& file = truth_.file(info.id.inode);
-        if (!file.reaped) continue;
+        if (truth_.UseOf(info.id).file_exists()) continue;
         world_.violations.Add("C9", fmt::format("chunk {} was removed and is there", info.id));
       }
       continue;

@@ -99,6 +99,8 @@ class FileTruth {
   void EndFold(InodeId inode, size_t depth);
   void ForgetLayer(InodeId layer) { folded_.erase(layer); }
   void Thaw(InodeId inode);
+  // Returns whether a trim or the removal of the layer may have reached only some members.
+  bool IsHalfDone(InodeId layer) const;
 
   // A write of [offset, offset + length) of the chunk, whole sectors, full of `tag`. Once more
   // before it is sent to another primary: only the chunk's last write is known to all, an earlier

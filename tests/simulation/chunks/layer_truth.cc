@@ -70,6 +70,12 @@ v1::ChunkUse FileTruth::UseOfFrozen(ChunkId id) const {
   return use;
 }
 
+bool FileTruth::IsHalfDone(InodeId layer) const {
+  const auto has_cuts = [&](const auto& each) { return each.id == layer && !each.cuts.empty(); };
+  return folded_.contains(layer) ||
+         std::ranges::any_of(files_.at(FileOfLayer(layer)).layers, has_cuts);
+}
+
 void FileTruth::PrepareWrite(InodeId inode) {
   SimulatedFile& file = files_.at(inode);
   if (file.top != InodeId()) return;
@@ -84,6 +90,8 @@ void FileTruth::Freeze(InodeId inode) {
   world_.trace.Line([&] { return fmt::format("layer {} is frozen", file.top); });
   file.layers.insert(file.layers.begin(), {file.top, file.generation, file.cuts, file.runs});
   file.top = InodeId();
+  // An old token would name the layer as the top, and go by the cuts of the request.
+  if (!file.cuts.empty()) ++file.generation;
   file.cuts.clear();
 }
 

@@ -143,6 +143,7 @@ ChunkPlan PlanLayers(uint64_t seed, Runs runs) {
   plan.snapshots = 200ms;
   plan.files = 2;
   plan.think_time = 40ms;
+  plan.writes = 500;
   plan.syncs = plan.loss = plan.long_delays = 0;
   plan.cold_after = plan.session_ends = plan.slow_members = Time(0);
   if (runs == Runs::kLayersAndPower) {

@@ -104,7 +104,7 @@ void SessionKeeper::Fence(SessionId session) {
 
 bool SessionKeeper::HasPassed(uint64_t fence) const {
   MapSnapshot map;
-  map.groups = groups_;
+  for (const auto& [id, group] : groups_) map.PutGroup(group);
   for (const auto& [id, server] : servers_) {
     // A bug: who is silent for a second is not waited for, whatever leases it has.
     const bool is_overlooked = ChunkBugIs(ChunkBug::kFencePassesEarly) &&
