@@ -152,7 +152,11 @@ Status RestoreScan::FinishLayer(RestoredLayer& layer) {
   for (const LayerUser& holder : holders) {
     v1::RestoredFile& file = *page_.add_affected_files() = *result;
     file.set_inode(holder.id.value);
-    if (holder.kind != LayerUser::Kind::kFile) file.set_path(PathOfHolder(*view, holder));
+    if (holder.kind != LayerUser::Kind::kFile) {
+      file.set_path(PathOfHolder(*view, holder));
+    } else if (layer.is_frozen()) {
+      files_over_changes_.insert(holder.id);
+    }
   }
   return OkStatus();
 }
@@ -185,6 +189,11 @@ Status RestoreScan::Finish() {
   }
   const std::map<ServerId, v1::ServerRecord> disks(now->servers.begin(), now->servers.end());
   v1::RestoreCommand step;
+  for (const InodeId file : files_over_changes_) {
+    step.mutable_reconcile()->add_cut_files(file.value);
+    if (step.reconcile().cut_files_size() < kRestoreFilesPerPage) continue;
+    RETURN_IF_ERROR(Propose(std::exchange(step, {})));
+  }
   for (const auto& [id, group] : map_->groups) {
     *step.mutable_reconcile()->add_groups() =
         PlanRestoredGroup(group, tallies_[id], map_->CopiesOf(group), disks);

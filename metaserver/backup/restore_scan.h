@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -65,6 +66,8 @@ class RestoreScan {
   size_t next_layer_ = 0;
   std::optional<InodeId> next_number_ = InodeId();  // It follows those, and is unset at the end.
   FoldedChunks folded_;
+  // A frozen layer may have bytes past their sizes now. They are cut when their tops are judged.
+  std::set<InodeId> files_over_changes_;
   std::map<PgId, GroupTally> tallies_;
   v1::RestoreCommand::Finish finish_;
   uint64_t last_orphan_ = 0;  // the inode of the last chunk that had no file

@@ -91,8 +91,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
                                           const ChunkCopies& copies, bool is_rebuild) {
   using Kind = ChunkVerdict::Kind;
   const uint32_t index = copies.begin()->second.index();
-  const bool is_frozen = writer_ == InodeId();
-  if (is_frozen && group != nullptr && !RunsHold(file_.file().runs(), index)) {
+  if (is_frozen() && group != nullptr && !RunsHold(file_.file().runs(), index)) {
     // A fold has brought it down, and a file above would lose it for nothing.
     ASSIGN_OR_RETURN(const bool is_wanted, IsWantedAbove(view, index));
     if (is_wanted) {
@@ -106,10 +105,10 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
                                              : verdict.kind];
   if (verdict.kind != Kind::kStray) AddRun(found_, index, uint64_t{index} + 1);
   const bool has_known_blocks = !has_base_ || verdict.kind == Kind::kStray;
-  if (is_rebuild && !is_frozen && has_known_blocks && HasGrown(file_, copies, verdict)) {
+  if (is_rebuild && !is_frozen() && has_known_blocks && HasGrown(file_, copies, verdict)) {
     ++grown_chunks_;
   }
-  const bool is_last = !is_frozen && index >= size_bytes_ / chunks_.layout.chunk_size();
+  const bool is_last = !is_frozen() && index >= size_bytes_ / chunks_.layout.chunk_size();
   needs_cut_ |= is_last && verdict.kind != Kind::kIntact && !verdict.keepers.empty();
   for (const ServerId disk : verdict.keepers) {
     // A chunk cannot be read while its stamp is above the generation, which the cut raises.
@@ -121,7 +120,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
 std::optional<v1::RestoredFile> RestoredLayer::Finish(FoldedChunks& folded,
                                                       v1::RestoreCommand& command) {
   using Kind = ChunkVerdict::Kind;
-  if (writer_ != InodeId()) {
+  if (!is_frozen()) {
     if (needs_cut_) command.mutable_reconcile()->add_cut_files(writer_.value);
   } else if (needs_cut_ || !taken_from_above_.empty()) {
     v1::RestoreCommand::GrownLayer& grown = *command.mutable_reconcile()->add_layers();

@@ -27,6 +27,7 @@ class RestoredLayer {
                                              std::vector<RestoredLayer>& layers);
 
   InodeId number() const { return number_; }
+  bool is_frozen() const { return writer_ == InodeId(); }
   // The chunks of what is about to be removed do not matter.
   bool matters() const { return IsLastingNeed(chunks_.need); }
 

@@ -94,7 +94,9 @@ Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, cons
 
 std::string PathOfHolder(const ReadView& view, const LayerUser& user) {
   if (user.kind == LayerUser::Kind::kTrash) {
-    return ClimbToRoot(view, user.id, /*is_trashed=*/true) + " (in the trash)";
+    const std::string path = ClimbToRoot(view, user.id, /*is_trashed=*/true);
+    // A file that was open at its removal has come here without its name.
+    return (path == "..." ? fmt::format("... inode {}", user.id) : path) + " (in the trash)";
   }
   if (user.kind != LayerUser::Kind::kSnapshot) return ClimbToRoot(view, user.id, false);
   const InodeId shown = NumberInShownSnapshot(view, user);

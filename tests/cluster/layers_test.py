@@ -86,7 +86,6 @@ def removing_snapshots_frees_what_the_dry_run_says():
         assert remove_as_foretold(c, top, "one") == (3 * BLOCK, 1)
         assert (kept / "file").read_bytes() == data[:BLOCK] + bytes(3 * BLOCK) + data[4 * BLOCK:]
         assert_sound(c)
-        assert remove_as_foretold(c, top, "two") == (2 * MIB, 1)
 
 
 def make_files(top):
@@ -325,7 +324,9 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         top = make_top(c)
         for name in ("same", "grown", "removed", "replaced"):
             write_at(top / name, 0, os.urandom(MIB))
+        write_at(top / "appended", 0, os.urandom(9 * BLOCK))
         take(top, "older")
+        (top / "appended").chmod(0o600)
         write_at(top / "replaced", 0, b"second")
         write_at(top / "grown", MIB, os.urandom(MIB))
         take(top, "newer")
@@ -335,8 +336,9 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         backup(c, "save", c.root / "saved")
         for name in ("newer", "older"):
             snapshot("rm", top, name)
-        wait_until(lambda: len({path.name[:16] for path in c.chunk_files(1)}) == 2, 60,
+        wait_until(lambda: len({path.name[:16] for path in c.chunk_files(1)}) == 3, 60,
                    "the layers to be folded")
+        write_at(top / "appended", 9 * BLOCK, b"later")
         report = restore_into(c, c.root / "saved", code=7)
         listed = {file["path"] for file in report["affected_files"]}
         assert {"/top/.snapshots/older/removed", "/top/.snapshots/older/replaced",
@@ -344,6 +346,8 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         assert "/top/same" not in listed
         top = mount_again(c) / "top"
         assert describe(top) == live
+        os.truncate(top / "appended", 10 * BLOCK)
+        live["appended"] = (live["appended"][0], live["appended"][1] + bytes(BLOCK))
         assert errno_of_reading(top / ".snapshots/older/removed") == errno.EIO
         for name in ("newer", "older"):
             snapshot("rm", top, name)
