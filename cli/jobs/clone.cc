@@ -1,0 +1,46 @@
+// `cairn clone` (docs/operations/clones.md).
+#include <memory>
+#include <string>
+
+#include "cli/jobs/job_wait.h"
+#include "common/hash.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+struct CloneOptions {
+  std::string source;
+  std::string target;
+  JobOptions job;
+};
+
+Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& console) {
+  v1::CloneRequest request;
+  request.set_source(options.source);
+  request.set_target(options.target);
+  request.set_shown_source(ShownPath(options.source));
+  request.set_shown_target(ShownPath(options.target));
+  request.set_nonce(RandomBits());
+  if (FindLocalFile(request.shown_target())) {
+    return Fail(ErrorCode::kExists, "{} exists; name the clone itself, and not its directory",
+                Printable(options.target));
+  }
+  ASSIGN_OR_RETURN(const MountCaller mount, OpenAboveBoth(request));
+  return RunCloneRequest(mount, request, options.job, console);
+}
+
+}  // namespace
+
+void AddCloneVerb(CLI::App& app, Action& chosen) {
+  CLI::App& verb = *app.add_subcommand("clone", "Copies a file or a tree without moving its data");
+  auto options = std::make_shared<CloneOptions>();
+  verb.add_option("source", options->source, "A file or a directory below a mount")->required();
+  verb.add_option("target", options->target, "A new name on the same mount")->required();
+  AddJobOptions(verb, options->job);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunCloneVerb(*options, console); };
+  });
+}
+
+}  // namespace cairn

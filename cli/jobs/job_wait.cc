@@ -1,0 +1,132 @@
+#include "cli/jobs/job_wait.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "cli/coordination/transaction_paths.h"
+#include "cli/jobs/job_text.h"
+#include "cli/output/interruption.h"
+#include "cli/output/progress_line.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr Duration kFirstJobPoll = std::chrono::milliseconds(10);
+constexpr Duration kLongestJobPoll = std::chrono::milliseconds(250);
+constexpr Duration kQuietStartOfJob = std::chrono::seconds(1);
+constexpr Duration kLongestJobStandstill = std::chrono::minutes(10);
+
+Status JobGoesOn(ErrorCode code, const std::string& cause, uint64_t id) {
+  return Status::Error(code, "{}; job {} goes on, see 'cairn job ls' and 'cairn job cancel {}'",
+                       cause, id, id);
+}
+
+Result<v1::TreeJobInfo> FetchJob(const MountCaller& mount, uint64_t id) {
+  v1::ListTreeJobsRequest request;
+  request.set_job(id);
+  v1::ListTreeJobsResponse response;
+  const Status called = mount.Call(v1::FILES_LIST_TREE_JOBS, request, response);
+  if (!called.ok()) return Fail(JobGoesOn(called.code(), called.message(), id));
+  if (!response.jobs().empty()) return response.jobs(0);
+  return Fail(ErrorCode::kOutcomeUnknown, "job {} has ended, and is no longer listed", id);
+}
+
+Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
+                const Console& console) {
+  const Interruption interruption;
+  const Console progress{console.err, console.err};
+  ProgressLine line(progress, SystemClock(), console.err_is_terminal);
+  const Deadline quiet = Deadline::After(kQuietStartOfJob);
+  Deadline standstill = Deadline::After(kLongestJobStandstill);
+  Duration pause = kFirstJobPoll;
+  while (!job.has_ended() && (!no_wait || job.state() == v1::TreeJobRecord::WAITING)) {
+    if (quiet.Passed()) line.Show(fmt::format("job {}: {}", job.id(), JobProgressText(job)));
+    if (interruption.Rest(pause)) return JobGoesOn(ErrorCode::kCancelled, "interrupted", job.id());
+    pause = std::min(pause + pause / 2, kLongestJobPoll);
+    const uint64_t done_inodes = job.done_inodes();
+    ASSIGN_OR_RETURN(job, FetchJob(mount, job.id()));
+    if (job.done_inodes() != done_inodes) standstill = Deadline::After(kLongestJobStandstill);
+    if (standstill.Passed()) {
+      return JobGoesOn(ErrorCode::kDeadlineExceeded, "nothing has moved for 10 minutes", job.id());
+    }
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+void AddJobOptions(CLI::App& verb, JobOptions& options) {
+  verb.add_flag("--no-wait", options.no_wait, "End as soon as the job has begun");
+  verb.add_flag("--json", options.json, "Answer in JSON");
+}
+
+std::string ShownPath(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path whole = std::filesystem::absolute(path, error).lexically_normal();
+  if (error) return path;
+  return (whole.has_filename() ? whole : whole.parent_path()).string();
+}
+
+Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request) {
+  std::string& source = *request.mutable_source();
+  std::string& target = *request.mutable_target();
+  if (target.empty()) return Fail(ErrorCode::kInvalidArgument, "the target is empty");
+  const std::string directory = std::filesystem::path(ShownPath(target)).parent_path().string();
+  ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(source));
+  struct stat from{};
+  struct stat to{};
+  if (::lstat(source.c_str(), &from) != 0) return Fail(Status::FromErrno(errno, Printable(source)));
+  if (::stat(directory.c_str(), &to) != 0) {
+    return Fail(Status::FromErrno(errno, Printable(directory)));
+  }
+  if (from.st_dev != to.st_dev) {
+    return Fail(ErrorCode::kCrossDevice, "{} and {} lie on different mounts: use one, or 'cp -a'",
+                Printable(source), Printable(directory));
+  }
+  // The source may be the top of the mount, so it is named by way of an entry that it could have.
+  if (S_ISDIR(file.mode)) source += "/_";
+  ASSIGN_OR_RETURN(const std::filesystem::path top, CommonDirectoryOf({&source, &target}));
+  if (S_ISDIR(file.mode)) source.pop_back();
+  return MountCaller::OpenDirectory(top.string());
+}
+
+Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneRequest& request,
+                                 const JobOptions& options, const Console& console) {
+  v1::TreeJobInfo job;
+  const Status started = mount.Change(v1::FILES_CLONE, request, job);
+  if (started.ok()) return FollowJob(mount, std::move(job), options, console);
+  return Fail(started.code(), "cannot make {}: {}", Printable(request.shown_target()),
+              CauseOfJob(started.code(), started.message()));
+}
+
+Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo job, const JobOptions& options,
+                           const Console& console) {
+  RETURN_IF_ERROR(AwaitJob(mount, options.no_wait, job, console));
+  if (job.code() != 0) {
+    const auto code = static_cast<ErrorCode>(job.code());
+    return Fail(code, "job {} has not made {}: {}", job.id(), Printable(job.target()),
+                CauseOfJob(code, job.message()));
+  }
+  if (options.json) {
+    PrintJson(JobJson(job), console);
+  } else if (!job.has_ended()) {
+    console.out << fmt::format("Job {} makes {}. 'cairn job ls' shows how far it is.\n", job.id(),
+                               Printable(job.target()));
+  } else {
+    console.out << fmt::format("{} {} ({}).\n",
+                               job.kind() == v1::TreeJobOrder::CLONE ? "Cloned to" : "Restored",
+                               Printable(job.target()), JobProgressText(job));
+    if (!job.kept_name().empty()) {
+      console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
+    }
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace cairn

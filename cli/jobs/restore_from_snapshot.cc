@@ -1,0 +1,187 @@
+// `cairn snapshot restore` (docs/operations/clones.md).
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cairn/v1/snapshots.pb.h"
+#include "cli/jobs/job_wait.h"
+#include "common/descriptor.h"
+#include "common/hash.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMostAclBytes = 64u << 10;
+
+struct SnapshotRestoreOptions {
+  std::string path;
+  std::string name;
+  std::optional<std::string> to;
+  bool replace = false;
+  JobOptions job;
+};
+
+struct PlaceInSnapshot {
+  std::filesystem::path directory;  // It has the snapshot.
+  std::filesystem::path snapshot;   // These two are relative to it.
+  std::filesystem::path rest;
+};
+
+// A symbolic link at the end may itself be what is to come back, so only a slash follows it.
+Result<std::filesystem::path> ResolveRestoredPath(const std::string& typed) {
+  std::error_code error;
+  const std::filesystem::path path = ShownPath(
+      typed.ends_with('/') ? std::filesystem::weakly_canonical(typed, error).string() : typed);
+  const std::filesystem::path parent = std::filesystem::weakly_canonical(path.parent_path(), error);
+  if (error) return Fail(Status::FromErrno(error.value(), Printable(typed)));
+  return parent / path.filename();
+}
+
+Result<bool> HasSnapshot(const std::filesystem::path& directory, const std::string& name) {
+  const Result<LocalFile> listing = FindLocalFile((directory / ".snapshots").string());
+  if (!listing) return false;
+  if (listing->inode >= kFirstInodeInSnapshots) {
+    return FindLocalFile((directory / ".snapshots" / name).string()).has_value();
+  }
+  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(directory.string()));
+  v1::ListSnapshotsResponse list;
+  RETURN_IF_ERROR(mount.Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list));
+  for (const v1::SnapshotInfo& snapshot : list.snapshots()) {
+    if (snapshot.name() != name) continue;
+    return Fail(ErrorCode::kExists, "a real entry .snapshots hides the snapshots of {}: rename it",
+                Printable(directory.string()));
+  }
+  return false;
+}
+
+// The nearest directory with a snapshot of that name counts.
+Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
+                                            const std::string& name) {
+  if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos) {
+    return Fail(ErrorCode::kInvalidArgument, "'{}' is no name of a snapshot", Printable(name));
+  }
+  PlaceInSnapshot place{path, std::filesystem::path(".snapshots") / name, {}};
+  while (true) {
+    const Result<LocalFile> directory = FindLocalFile(place.directory.string());
+    if (!directory && directory.error().code() == ErrorCode::kUnavailable) {
+      return Fail(directory.error());
+    }
+    if (directory && S_ISDIR(directory->mode)) {
+      ASSIGN_OR_RETURN(const bool has_it, HasSnapshot(place.directory, name));
+      if (has_it && place.directory != path) place.rest = path.lexically_relative(place.directory);
+      if (has_it) return place;
+    }
+    if (!place.directory.has_relative_path()) break;
+    place.directory = place.directory.parent_path();
+  }
+  return Fail(ErrorCode::kNotFound, "neither {} nor a directory above it has a snapshot {}",
+              Printable(path.string()), Printable(name));
+}
+
+// An ACL that the new directory has inherited goes, if the old one had none.
+bool CopyAcls(const std::filesystem::path& from, int to) {
+  std::string acl(kMostAclBytes, '\0');
+  for (const char* name : {"system.posix_acl_access", "system.posix_acl_default"}) {
+    const ssize_t size = ::lgetxattr(from.c_str(), name, acl.data(), acl.size());
+    if (size < 0 && errno != ENODATA && errno != EOPNOTSUPP) return false;
+    if (size < 0) {
+      (void)::fremovexattr(to, name);
+    } else if (::fsetxattr(to, name, acl.data(), static_cast<size_t>(size), 0) != 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// They get the modes and ACLs that they had, and from root also the owners.
+Status MakeMissingParents(const PlaceInSnapshot& place) {
+  std::filesystem::path now = place.directory;
+  std::filesystem::path then = place.directory / place.snapshot;
+  for (const std::filesystem::path& name : place.rest.parent_path()) {
+    now /= name;
+    then /= name;
+    struct stat was{};
+    if (::lstat(now.c_str(), &was) == 0) continue;
+    if (::lstat(then.c_str(), &was) != 0 || ::mkdir(now.c_str(), S_IRWXU) != 0) {
+      return Status::FromErrno(errno, Printable(now.string()));
+    }
+    const Descriptor made(::open(now.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    // Others than root may be unable to give it away, and must be able to write it.
+    const bool is_given = made.is_open() && ::fchown(made.get(), was.st_uid, was.st_gid) == 0;
+    const mode_t mode = (was.st_mode & 07777) | (is_given && ::geteuid() == 0 ? 0 : S_IRWXU);
+    if (!CopyAcls(then, made.get()) || ::fchmod(made.get(), mode) != 0) {
+      return Status::FromErrno(errno, Printable(now.string()));
+    }
+  }
+  return OkStatus();
+}
+
+Result<MountCaller> OpenForRestore(const SnapshotRestoreOptions& options,
+                                   const PlaceInSnapshot& place, v1::CloneRequest& request) {
+  if (options.to) {
+    request.set_source(request.shown_source());
+    request.set_target(*options.to);
+    return OpenAboveBoth(request);
+  }
+  request.set_source((place.snapshot / place.rest).string());
+  request.set_target(place.rest.string());
+  RETURN_IF_ERROR(MakeMissingParents(place));
+  return MountCaller::OpenDirectory(place.directory.string());
+}
+
+Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
+                                        const Console& console) {
+  if (options.path.empty() || (options.to && options.to->empty())) {
+    return Fail(ErrorCode::kInvalidArgument, "a path is empty");
+  }
+  ASSIGN_OR_RETURN(const std::filesystem::path path, ResolveRestoredPath(options.path));
+  ASSIGN_OR_RETURN(const PlaceInSnapshot place, FindPlaceInSnapshot(path, options.name));
+  v1::CloneRequest request;
+  request.set_is_restore(true);
+  request.set_replaces(options.replace);
+  request.set_nonce(RandomBits());
+  request.set_shown_source(ShownPath((place.directory / place.snapshot / place.rest).string()));
+  request.set_shown_target(options.to ? ShownPath(*options.to) : path.string());
+  if (const auto source = FindLocalFile(request.shown_source()); !source) {
+    if (source.error().code() != ErrorCode::kNotFound) return Fail(source.error());
+    return Fail(ErrorCode::kNotFound, "the snapshot {} of {} has no {}", Printable(options.name),
+                Printable(place.directory.string()), Printable(place.rest.string()));
+  }
+  if (!options.replace && FindLocalFile(request.shown_target())) {
+    return Fail(ErrorCode::kExists,
+                "{} exists: restore it to another place with --to PATH, or in its place with "
+                "--replace, which keeps what is there under another name",
+                Printable(request.shown_target()));
+  }
+  ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));
+  return RunCloneRequest(mount, request, options.job, console);
+}
+
+}  // namespace
+
+void AddRestoreFromSnapshotVerb(CLI::App& snapshot, Action& chosen) {
+  CLI::App& verb =
+      *snapshot.add_subcommand("restore", "Brings a file or a tree back from a snapshot");
+  auto options = std::make_shared<SnapshotRestoreOptions>();
+  verb.add_option("path", options->path, "The snapshot's directory, or what is or was below it")
+      ->required();
+  verb.add_option("name", options->name, "The snapshot")->required();
+  AddTextOption(verb, "--to", options->to, "Put it here, on the same mount")->type_name("PATH");
+  verb.add_flag("--replace", options->replace, "Give what is there another name");
+  AddJobOptions(verb, options->job);
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) {
+      return RunRestoreFromSnapshot(*options, console);
+    };
+  });
+}
+
+}  // namespace cairn

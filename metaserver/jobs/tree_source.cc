@@ -1,0 +1,96 @@
+#include "metaserver/jobs/tree_source.h"
+
+#include <utility>
+
+#include "metaserver/snapshots/past_view.h"
+#include "metaserver/trash/trash_source.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMostSourcePageBytes = 1u << 20;
+
+// It reads an inode and all below it, in a snapshot or live. A place is the number of a directory.
+class InodeSource final : public TreeSource {
+ public:
+  InodeSource(const ReadView& view, InodeId top) : view_(view), top_(top) {}
+
+  Result<SourceEntry> Top() override {
+    RETURN_IF_ERROR(CheckStillThere());
+    return Load(top_);
+  }
+
+  Result<SourcePage> List(std::string_view place, std::string_view cursor, size_t most) override {
+    RETURN_IF_ERROR(CheckStillThere());
+    const std::string prefix = schema::DentryPrefix(InodeId(schema::KeyNumber(place)));
+    std::vector<std::pair<std::string, v1::DentryRecord>> names;
+    const auto add = [&](std::string_view key, v1::DentryRecord name) {
+      names.emplace_back(key.substr(prefix.size()), std::move(name));
+      return names.size() <= most;
+    };
+    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, prefix, prefix + std::string(cursor), add));
+    SourcePage page;
+    size_t bytes = 0;
+    for (auto& [key, name] : names) {
+      if (page.entries.size() == most || bytes > kMostSourcePageBytes) {
+        page.next = std::move(key);
+        break;
+      }
+      ASSIGN_OR_RETURN(SourceEntry entry, Load(InodeId(name.inode())));
+      entry.name = name.name();
+      entry.next = std::move(key);
+      entry.next.push_back('\0');
+      bytes += BytesOf(entry);
+      page.entries.push_back(std::move(entry));
+    }
+    return page;
+  }
+
+ private:
+  // The directories of a removed snapshot would pass for empty ones.
+  Status CheckStillThere() {
+    if (is_there_) return OkStatus();
+    ASSIGN_OR_RETURN(const auto row, view_.Get(schema::InodeKey(top_)));
+    is_there_ = row.has_value();
+    if (is_there_) return OkStatus();
+    return {ErrorCode::kStaleHandle,
+            IsInSnapshot(top_) ? "the snapshot was removed" : "the source was removed"};
+  }
+
+  Result<SourceEntry> Load(InodeId inode) const {
+    SourceEntry entry;
+    ASSIGN_OR_RETURN(entry.inode, LoadInode(view_, inode));
+    if (IsDirectory(entry.inode)) entry.place = schema::NumberValue(inode.value);
+    if (entry.inode.attributes().xattrs() == 0) return entry;
+    const auto add = [&](std::string_view, v1::XattrRecord xattr) {
+      entry.xattrs.push_back(std::move(xattr));
+      return true;
+    };
+    const std::string prefix = schema::XattrPrefix(inode);
+    RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view_, prefix, prefix, add));
+    return entry;
+  }
+
+  const PastView view_;
+  const InodeId top_;
+  bool is_there_ = false;
+};
+
+}  // namespace
+
+size_t BytesOf(const SourceEntry& entry) {
+  size_t bytes = entry.inode.ByteSizeLong();
+  for (const v1::XattrRecord& xattr : entry.xattrs) bytes += xattr.ByteSizeLong();
+  return bytes;
+}
+
+Result<std::unique_ptr<TreeSource>> OpenTreeSource(const v1::TreeJobRecord& job,
+                                                   const ReadView& view) {
+  if (job.order().has_inode()) return std::make_unique<InodeSource>(view, InodeId(job.source()));
+  if (job.order().has_trash()) return OpenTrashSource(job.order(), view);
+  return Fail(ErrorCode::kInvalidArgument, "job {} has no source", job.id());
+}
+
+}  // namespace cairn

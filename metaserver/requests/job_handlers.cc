@@ -1,0 +1,194 @@
+// The requests that start a clone, and those that list and cancel jobs.
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "metaserver/books/bookkeeper.h"
+#include "metaserver/jobs/tree_job_info.h"
+#include "metaserver/jobs/tree_job_rows.h"
+#include "metaserver/jobs/tree_job_runner.h"
+#include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "namespace/names.h"
+#include "namespace/snapshot_ids.h"
+#include "permissions/access.h"
+
+namespace cairn {
+namespace {
+
+using CloneCall = PendingRequest<v1::CloneRequest, v1::TreeJobInfo>;
+
+constexpr size_t kMostClonePathBytes = 4096;
+constexpr int64_t kSecondsThatEndedJobsShow = 24 * 3600;
+constexpr int kMostJobsListed = 64;
+
+struct ClonePlace {
+  InodeId directory;  // It is 0 for the directory of the request itself.
+  std::string name;
+  std::optional<v1::InodeRecord> inode;
+};
+
+// Every inode on the way is added to `passed`.
+Result<ClonePlace> FollowClonePath(const ReadView& view, const v1::CloneRequest& request,
+                                   std::string_view path, std::vector<InodeId>& passed) {
+  if (path.size() > kMostClonePathBytes || path.starts_with('/')) {
+    return Fail(ErrorCode::kInvalidArgument, "a path is too long, or is not relative");
+  }
+  ClonePlace place;
+  ASSIGN_OR_RETURN(place.inode, LoadInode(view, InodeId(request.inode())));
+  for (const std::string_view name : NamesOnPath(path)) {
+    RETURN_IF_ERROR(CheckName(name));
+    if (!place.inode || !IsDirectory(*place.inode)) {
+      return Fail(place.inode ? ErrorCode::kNotDirectory : ErrorCode::kNotFound,
+                  "there is no directory {}", Printable(place.name));
+    }
+    RETURN_IF_ERROR(CheckAccess(place.inode->attributes(), request.caller(), kMayExecute));
+    place = {InodeId(place.inode->attributes().inode()), std::string(name), std::nullopt};
+    ASSIGN_OR_RETURN(const auto entry, FindEntry(view, place.directory, name));
+    if (!entry) continue;
+    if (std::ranges::count(request.barriers(), entry->inode()) > 0) {
+      return Fail(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
+    }
+    ASSIGN_OR_RETURN(place.inode, LoadInode(view, passed.emplace_back(entry->inode())));
+  }
+  return place;
+}
+
+// What another mount covers for the caller must be neither copied nor moved.
+Status CheckNoMountBelow(const ReadView& view, const v1::CloneRequest& request,
+                         const ClonePlace& place) {
+  if (!place.inode || !IsDirectory(*place.inode)) return OkStatus();
+  const InodeId top(place.inode->attributes().inode());
+  for (const uint64_t barrier : request.barriers()) {
+    const InodeId covered = InodeInSlot(SlotOf(top), LiveInodeOf(InodeId(barrier)));
+    ASSIGN_OR_RETURN(const bool is_below, LiesInTree(view, covered, top));
+    if (!is_below || covered == top) continue;
+    return Status::Error(ErrorCode::kCrossDevice, "another mount lies below {}",
+                         place.name.empty() ? "the directory" : Printable(place.name));
+  }
+  return OkStatus();
+}
+
+// A directory with snapshots stays where it is, because they could not follow a new one.
+Status SetCloneTarget(const ClonePlace& target, v1::TreeJobOrder& order) {
+  const InodeId old(target.inode ? target.inode->attributes().inode() : 0);
+  if (IsInSnapshot(target.directory) || IsInSnapshot(old)) {
+    return {ErrorCode::kReadOnly, "the target lies in a snapshot"};
+  }
+  const bool has_name = target.directory != InodeId();
+  if (!has_name && !order.replaces()) return {ErrorCode::kExists, "the target exists"};
+  const bool has_snapshots = target.inode && target.inode->attributes().snapshots() > 0;
+  const bool stays = order.replaces() && (!has_name || has_snapshots);
+  order.set_directory(stays ? old.value : target.directory.value);
+  if (!stays) order.set_name(target.name);
+  return OkStatus();
+}
+
+Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneRequest& request,
+                                      std::vector<InodeId>& passed) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  RETURN_IF_ERROR(CheckHasSums(state));
+  ASSIGN_OR_RETURN(const auto source, FollowClonePath(view, request, request.source(), passed));
+  ASSIGN_OR_RETURN(const auto target, FollowClonePath(view, request, request.target(), passed));
+  if (!source.inode) return Fail(ErrorCode::kNotFound, "there is no {}", Printable(source.name));
+  const v1::Attributes& attributes = source.inode->attributes();
+  const InodeId inode(attributes.inode());
+  if (SlotOf(inode) == kListingSlot) {
+    return Fail(ErrorCode::kInvalidArgument, "name one of the snapshots in {}", kSnapshotsName);
+  }
+  if (request.is_restore() ? !IsInSnapshot(inode) : request.replaces()) {
+    return Fail(ErrorCode::kInvalidArgument, "the source lies in no snapshot");
+  }
+  RETURN_IF_ERROR(CheckNoMountBelow(view, request, source));
+  if (request.replaces()) RETURN_IF_ERROR(CheckNoMountBelow(view, request, target));
+  v1::TreeJobOrder order;
+  order.set_kind(request.is_restore() ? v1::TreeJobOrder::SNAPSHOT_RESTORE
+                                      : v1::TreeJobOrder::CLONE);
+  *order.mutable_caller() = request.caller();
+  order.set_nonce(request.nonce());
+  order.set_inode(inode.value);
+  order.set_replaces(request.replaces());
+  order.set_keeps_owners(request.is_restore() && IsOwner(attributes, request.caller()));
+  order.set_shown_source(request.shown_source().substr(0, kMostClonePathBytes));
+  order.set_shown_target(request.shown_target().substr(0, kMostClonePathBytes));
+  if (order.shown_source().empty()) order.set_shown_source(request.source());
+  if (order.shown_target().empty()) order.set_shown_target(request.target());
+  RETURN_IF_ERROR(SetCloneTarget(target, order));
+  return order;
+}
+
+uint64_t ExportSerialOf(const Principal& principal) {
+  return principal.export_rule() == nullptr ? 0 : principal.export_rule()->serial();
+}
+
+template <typename Call>
+TreeJobRunner::Done ReplyWithJob(const HandlerParts& parts, const Call& call) {
+  return [&parts, call](const Result<v1::TreeJobRecord>& job) {
+    job ? call.Reply(DescribeTreeJob(*job, parts.state.Now())) : call.Fail(job.error());
+  };
+}
+
+void HandleClone(const HandlerParts& parts, const CloneCall& call) {
+  if (call.IsOverdue()) return call.Fail({ErrorCode::kDeadlineExceeded, "the paths keep changing"});
+  std::vector<InodeId> passed{InodeId(call.request().inode())};
+  Result<v1::TreeJobOrder> order = OrderOfClone(*parts.state.View(), call.request(), passed);
+  const auto again = [&parts, call] { HandleClone(parts, call); };
+  if (parts.leases.DeferIfDelegated(SessionId(), passed, again)) return;
+  if (!order) return call.Fail(order.error());
+  order->set_export_serial(ExportSerialOf(call.principal()));
+  parts.tree_jobs.StartJob(*std::move(order), ReplyWithJob(parts, call));
+}
+
+bool SeesTreeJob(const Principal& principal, const v1::Caller& caller,
+                 const v1::TreeJobRecord& job) {
+  const uint64_t serial = ExportSerialOf(principal);
+  if (serial != 0 && serial != job.order().export_serial()) return false;
+  return IsRoot(caller) || caller.uid() == job.order().caller().uid();
+}
+
+void HandleListTreeJobs(
+    const HandlerParts& parts,
+    const PendingRequest<v1::ListTreeJobsRequest, v1::ListTreeJobsResponse>& call) {
+  const v1::ListTreeJobsRequest& request = call.request();
+  const Result<std::vector<v1::TreeJobRecord>> jobs = FindTreeJobs(*parts.state.View());
+  if (!jobs) return call.Fail(jobs.error());
+  const v1::Time now = parts.state.Now();
+  v1::ListTreeJobsResponse response;
+  for (const v1::TreeJobRecord& job : *jobs) {
+    const bool is_past =
+        job.state() == v1::TreeJobRecord::ENDED &&
+        (job.is_instant() || now.seconds() - job.ended().seconds() > kSecondsThatEndedJobsShow);
+    const bool is_asked =
+        request.job() == 0 ? job.id() > request.after() && !is_past : job.id() == request.job();
+    if (!is_asked || !SeesTreeJob(call.principal(), request.caller(), job)) continue;
+    response.set_has_more(response.jobs_size() == kMostJobsListed);
+    if (response.has_more()) break;
+    *response.add_jobs() = DescribeTreeJob(job, now);
+  }
+  call.Reply(response);
+}
+
+void HandleCancelTreeJob(const HandlerParts& parts,
+                         const PendingRequest<v1::CancelTreeJobRequest, v1::TreeJobInfo>& call) {
+  const uint64_t id = call.request().job();
+  const Result<v1::TreeJobRecord> job = LoadTreeJob(*parts.state.View(), id);
+  if (!job) return call.Fail(job.error());
+  if (!SeesTreeJob(call.principal(), call.request().caller(), *job)) {
+    return call.Fail(Status::Error(ErrorCode::kNotFound, "there is no job {}", id));
+  }
+  parts.tree_jobs.Cancel(id, ReplyWithJob(parts, call));
+}
+
+}  // namespace
+
+void RegisterJobHandlers(RequestPipeline& pipeline) {
+  pipeline.Serve(v1::FILES_CLONE, Effect::kWrite, HandleClone);
+  pipeline.Serve(v1::FILES_LIST_TREE_JOBS, Effect::kQuery, HandleListTreeJobs);
+  pipeline.Serve(v1::FILES_CANCEL_TREE_JOB, Effect::kWrite, HandleCancelTreeJob);
+}
+
+}  // namespace cairn
