@@ -2,7 +2,7 @@
 {"META_UNBORN", "error", "This metaserver belongs to no cluster yet.", "For a new cluster, run 'cairn cluster init' once. If there was a cluster, look for its data directories first."},
 {"META_CONFLICT", "error", "The metaservers have committed different changes.", "Keep all directories, and see old images and clones. Manual: operations/metaservers.md#old-images-and-clones"},
 {"META_OUTDATED", "error", "The metaservers run on older images, so all requests wait.", "Put the newest directories back, or restore. Manual: operations/metaservers.md#when-the-metadata-is-outdated"},
-{"META_NO_QUORUM", "error", "Too few metaservers answer, so all requests wait.", "Start the others. Waiting requests go on by themselves. If a majority is lost for good, or all addresses have changed, keep the directories that are left: 'cairn meta rebuild' makes a new group from one of them. Without any, restore a snapshot. Manual: operations/rebuild.md, operations/backup.md"},
+{"META_NO_QUORUM", "error", "Too few metaservers answer, so all requests wait.", "Start the others. Waiting requests go on by themselves. If a majority is lost for good, or all addresses have changed, keep the directories that are left: 'cairn meta rebuild' makes a new group from one of them. Without any, restore a backup. Manual: operations/rebuild.md, operations/backup.md"},
 {"META_NO_LEADER", "error", "No metaserver leads, so all requests wait.", "Wait for the election. If the problem stays, check the network between the metaservers and their logs. If all their addresses have changed, rebuild the group. Manual: limits.md#failure-detection, operations/rebuild.md"},
 {"RESTORE_PENDING", "error", "A restore waits to be confirmed.", "Finish the restore or the rebuild. Manual: operations/backup.md, operations/rebuild.md"},
 {"LOST", "error", "Some data cannot be read.", "Bring back the servers that the text names, also disks that are marked failed. 'cairn copies --only unreadable' lists the files. Restore those that are damaged or given up. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/files_at_risk.md"},
@@ -37,3 +37,4 @@
 {"WRITES_LOST", "warning", "", "'cairn events' and the mount's log name the files. Write them again. The item goes by itself. Manual: operations/mounting.md#lost-writes"},
 {"QUOTA_NEARLY_FULL", "warning", "", "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"},
 {"QUOTA_FULL", "warning", "", "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"},
+{"SNAPSHOT_MISSED", "warning", "", "Remove the cause. The schedule tries again by itself. Manual: operations/snapshots.md"},

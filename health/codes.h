@@ -42,6 +42,7 @@ enum class HealthCode {
   kWritesLost,
   kQuotaNearlyFull,
   kQuotaFull,
+  kSnapshotMissed,
 };
 
 }  // namespace cairn

@@ -30,6 +30,16 @@ cairn_library(cairn_metadata
           transactions/coordination.cc transactions/expirer.cc transactions/lives.cc transactions/name_steps.cc
           transactions/request_check.cc transactions/transact.cc transactions/transaction_run.cc
           transactions/transactor.cc
+          jobs/hidden_tree.cc jobs/inode_copier.cc jobs/job_target.cc jobs/tree_job_info.cc jobs/tree_job_rows.cc
+          jobs/tree_job_runner.cc jobs/tree_job_steps.cc jobs/tree_source.cc requests/job_handlers.cc
+          layers/file_layers.cc layers/layer_rows.cc layers/layer_steps.cc snapshots/diff.cc snapshots/row_history.cc
+          snapshots/past_view.cc snapshots/snapshot_rows.cc snapshots/snapshot_steps.cc snapshots/tree_side.cc
+          access/snapshot_rights.cc layers/clone_file.cc layers/cold_files.cc requests/clone_handlers.cc
+          requests/snapshot_handlers.cc requests/token_handlers.cc requests/write_gate.cc sessions/lease_snapshots.cc
+          snapshots/retention.cc snapshots/schedules.cc snapshots/snapshot_taker.cc snapshots/snapshots.cc
+          snapshots/task_loop.cc snapshots/writer_pauses.cc
+          trash/trash_entries.cc trash/trash_handlers.cc trash/trash_keeper.cc trash/trash_purger.cc
+          trash/trash_reader.cc trash/trash_rows.cc trash/trash_source.cc trash/trash_steps.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
 # Cluster: membership, placement, administration.
@@ -38,7 +48,8 @@ cairn_library(cairn_metacluster
           ailing/wait_times.cc cluster/damaged_disks.cc cluster/disk_guard.cc cluster/fence_watch.cc
           cluster/group_activation.cc cluster/join_check.cc cluster/member_monitor.cc cluster/member_reports.cc
           cluster/membership.cc cluster/metadata_guard.cc cluster/move_monitor.cc cluster/release.cc
-          cluster/server_registry.cc cluster/stamp_check.cc diagnosis/ailing_health.cc diagnosis/certificate_health.cc
+          cluster/server_registry.cc cluster/stamp_check.cc cluster/era_tally.cc cluster/era_watch.cc
+          diagnosis/ailing_health.cc diagnosis/certificate_health.cc
           diagnosis/disk_status.cc diagnosis/fault_health.cc diagnosis/health.cc diagnosis/mount_health.cc
           diagnosis/setup_health.cc diagnosis/timeline.cc group/metaserver_address.cc group/metaserver_findings.cc
           group/metaserver_group.cc group/metaserver_versions.cc group/successor_watch.cc locks/lock_listing.cc
@@ -54,12 +65,15 @@ cairn_library(cairn_metacluster
           service/cluster_birth.cc service/cluster_service.cc service/export_admin.cc service/layout_admin.cc
           service/leader_call.cc service/lock_admin.cc service/server_admin.cc service/service_gate.cc
           service/upgrade_admin.cc reclaim/chunk_need.cc books/books_admin.cc quotas/quota_admin.cc
-          quotas/room_census.cc
+          reclaim/fold_round.cc reclaim/freeze_queue.cc reclaim/layer_check.cc reclaim/layer_collector.cc
+          reclaim/layer_folder.cc reclaim/removal_meter.cc reclaim/removal_plan.cc reclaim/removal_round.cc
+          search/layer_holders.cc
+          quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc
   DEPS cairn_metadata cairn_health absl::strings)
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc
-          backup/snapshot_source.cc backup/directory_export.cc
+          backup/backup_source.cc backup/directory_export.cc backup/restored_layer.cc
   DEPS cairn_metacluster)
 # The view of the whole cluster. The page is built in from dashboard/dist, so that no build needs Node.js.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/dashboard/dist/*)

@@ -14,6 +14,7 @@
 #include "metaserver/operations/apply.h"
 #include "metaserver/operations/replies.h"
 #include "metaserver/operations/required_version.h"
+#include "metaserver/snapshots/past_view.h"
 #include "metaserver/state_marks.h"
 #include "metaserver/store/cached_view.h"
 #include "metaserver/store/kv_store.h"
@@ -56,6 +57,25 @@ bool ChangesServer(const RowChanges& changes) {
   return first != changes.end() && first->first.starts_with(schema::kServerPrefix);
 }
 
+// Whoever reads the state also finds the inodes of snapshots.
+class StateView final : public ReadView {
+ public:
+  StateView(std::unique_ptr<ReadView> rows, std::function<void(const Status&)> failed)
+      : live_(std::move(rows), std::move(failed)) {}
+
+  Result<std::optional<std::string>> Get(std::string_view key) const override {
+    return past_.Get(key);
+  }
+  Status Scan(std::string_view prefix, std::string_view from,
+              const PastView::Visit& visit) const override {
+    return past_.Scan(prefix, from, visit);
+  }
+
+ private:
+  const ToldView live_;
+  const PastView past_{live_};
+};
+
 class AppliedState final : public ReplicatedState, public StateMachine, public LeadershipObserver {
  public:
   AppliedState(std::unique_ptr<StateHome> home, const Clock& clock,
@@ -78,7 +98,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   void Propose(v1::Command command, std::function<void(Result<v1::Outcome>)> done) override;
   v1::Time Now() override;
   std::unique_ptr<ReadView> View() override {
-    return std::make_unique<ToldView>(Store()->View(), [this](auto& why) { GiveUpLeading(why); });
+    return std::make_unique<StateView>(Store()->View(), [this](auto& why) { GiveUpLeading(why); });
   }
   void OnMapChanged(MapObserver observer) override { map_changed_ = std::move(observer); }
   void OnBatchApplied(std::function<void()> observer) override {
@@ -254,6 +274,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
   Result<MetadataTransaction> txn = MetadataTransaction::Begin(cached);
   StopIfBroken(txn ? OkStatus() : txn.error());
   const uint64_t map_version = txn->state().map_version();
+  const uint64_t era = txn->state().books().era();
   size_t count = 0;
   const std::string metaservers = txn->state().metaservers();
   for (const LogEntry& entry : entries) {
@@ -266,6 +287,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
   const LogEntry& last = entries[count - 1];
   txn->SetEntry(last.term, last.index);
   const bool map_changed = txn->state().map_version() != map_version;
+  admission_touched_ = admission_touched_ || txn->state().books().era() != era;
   born_ = !txn->state().cluster_id().empty();
   cluster_version_ = ClusterVersionFrom(txn->state().cluster_version());
   const Result<RowChanges> changes = txn->Finish();

@@ -33,7 +33,7 @@ class ReplicatedState {
   // What a command proposed now would be stamped with: no earlier than any before it, whoever led.
   virtual v1::Time Now() = 0;
 
-  // What is applied now. Cheap.
+  // What is applied now, through a PastView. Cheap.
   virtual std::unique_ptr<ReadView> View() = 0;
 
   // Told the rows of each batch that changes the cluster map (pools, groups, servers), before views
@@ -45,8 +45,8 @@ class ReplicatedState {
   // Told after each applied batch, when views show it, likewise.
   virtual void OnBatchApplied(std::function<void()> observer) { (void)observer; }
 
-  // Told before (false) and after (true) views begin to show a batch that changed token keys or
-  // fences, likewise.
+  // Told before (false) and after (true) views begin to show a batch that changed token keys,
+  // fences or the era, likewise.
   virtual void OnAdmissionChange(std::function<void(bool shown)> observer) { (void)observer; }
 
   // Each subscriber is told of each command as it is applied, on the applying thread and before any

@@ -27,17 +27,20 @@
 #include "metaserver/ballast.h"
 #include "metaserver/books/books_admin.h"
 #include "metaserver/books/change_feed.h"
+#include "metaserver/cluster/era_watch.h"
 #include "metaserver/cluster/fence_watch.h"
 #include "metaserver/cluster/group_activation.h"
 #include "metaserver/cluster/member_monitor.h"
 #include "metaserver/cluster/membership.h"
 #include "metaserver/cluster/move_monitor.h"
+#include "metaserver/cluster/server_channel.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/dashboard/dashboard.h"
 #include "metaserver/diagnosis/timeline.h"
 #include "metaserver/group/metaserver_address.h"
 #include "metaserver/group/metaserver_group.h"
 #include "metaserver/group/successor_watch.h"
+#include "metaserver/jobs/tree_job_runner.h"
 #include "metaserver/locks/lock_release.h"
 #include "metaserver/map/cluster_resources.h"
 #include "metaserver/map/map_cache.h"
@@ -47,7 +50,9 @@
 #include "metaserver/reclaim/chunk_inspector.h"
 #include "metaserver/reclaim/chunk_lookup.h"
 #include "metaserver/reclaim/chunk_remover.h"
+#include "metaserver/reclaim/layer_collector.h"
 #include "metaserver/reclaim/reaper.h"
+#include "metaserver/reclaim/removal_meter.h"
 #include "metaserver/repair/repair_watch.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/requests/metadata_service.h"
@@ -65,8 +70,11 @@
 #include "metaserver/service_report.h"
 #include "metaserver/session_ticker.h"
 #include "metaserver/sessions/admission.h"
+#include "metaserver/snapshots/snapshots.h"
 #include "metaserver/store/found_damage.h"
 #include "metaserver/transactions/coordination.h"
+#include "metaserver/trash/full_disks.h"
+#include "metaserver/trash/trash_purger.h"
 #include "monitoring/diagnostics.h"
 #include "monitoring/metered_dispatcher.h"
 #include "raft/frame_transport.h"
@@ -131,7 +139,9 @@ class RunningMetaserver final : public Metaserver {
   Status OpenDisk(const MetaserverConfig& config);
   Status OpenState(const MetaserverConfig& config);
   void MakePlacement();
+  void MakeAdmission();
   void MakeServices();
+  void MakeReclaimers();
   void MakeBooks();
   void AskLeaderForRevision(const std::function<void(const Result<uint64_t>&)>& done);
   void AskLeaderForIndex(const Freshness::Done& done);
@@ -177,6 +187,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<GroupActivation> activation_;
   std::unique_ptr<RepairWatch> repairs_;
   std::unique_ptr<AdmissionCache> admission_;
+  std::unique_ptr<EraWatch> eras_;
   std::unique_ptr<TokenIssuer> tokens_;
   std::unique_ptr<SessionTable> sessions_;
   std::unique_ptr<Notices> notices_;
@@ -185,6 +196,8 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<LockRelease> lock_release_;
   std::unique_ptr<SessionTicker> ticker_;
   std::unique_ptr<ChunkRemover> remover_;
+  std::unique_ptr<LayerCollector> collector_;
+  std::unique_ptr<DiskRemovalMeter> removal_meter_;
   std::unique_ptr<Reaper> reaper_;
   std::unique_ptr<ChunkInspector> inspector_;
   std::unique_ptr<ChunkCheck> check_;
@@ -192,6 +205,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<FileCensus> census_;
   std::unique_ptr<RoomCensus> room_;
   std::unique_ptr<BooksAdmin> books_;
+  std::unique_ptr<TrashPurger> trash_;
   std::unique_ptr<MetaserverGroup> group_;
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<OverviewService> overviews_;
@@ -250,13 +264,16 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   }
   TakePart();
   moves_->Start();
+  eras_->Start();
   monitor_->Start([this] { moves_->Consider(); });
-  reaper_->Start();
+  collector_->Start();
+  reaper_->Start([this] { collector_->LookForWork(); });
   checks_->Start();
   census_->Start();
   repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
     backups_->Tick();
     books_->Tick();
+    trash_->Tick();
     metadata_->coordination().freshness().Tick();
     GuardMetadata();
     (void)timeline.Tick(directory_->identity().server).ok();  // The next tick tries again.
@@ -264,6 +281,8 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   });
   ticker_->Start();
   metadata_->coordination().Start();
+  metadata_->tree_jobs().Start();
+  metadata_->snapshots().loop().Start();
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
            directory_->has_identity() ? directory_->identity().cluster_id : "(not founded)",
@@ -386,8 +405,7 @@ void RunningMetaserver::MakePlacement() {
   repairs_ = std::make_unique<RepairWatch>(*state_, *maps_, *registry_, clock_);
 }
 
-void RunningMetaserver::MakeServices() {
-  MakePlacement();
+void RunningMetaserver::MakeAdmission() {
   admission_ = std::make_unique<AdmissionCache>(*state_);
   tokens_ = std::make_unique<TokenIssuer>(*state_, *admission_, clock_);
   membership_ = std::make_unique<Membership>(
@@ -396,6 +414,17 @@ void RunningMetaserver::MakeServices() {
         remover_->Remove(server, {}, Deadline::After(kReach), std::move(done));
       },
       *admission_);
+  const auto prompt = [this](const v1::ServerRecord& disk, Deadline deadline) {
+    ChannelTo(*channels_, disk)
+        ->CallAsync(v1::CHUNK_PROMPT, v1::PromptRequest(), {}, deadline, [](const auto&) {});
+  };
+  eras_ = std::make_unique<EraWatch>(*state_, *maps_, *registry_, *admission_, prompt);
+  membership_->SetEras(eras_.get());
+}
+
+void RunningMetaserver::MakeServices() {
+  MakePlacement();
+  MakeAdmission();
   sessions_ = std::make_unique<SessionTable>(clock_);
   notices_ = std::make_unique<Notices>(clock_);
   leases_ = std::make_unique<LeaseTable>(clock_, *notices_, kMostLeases,
@@ -413,8 +442,7 @@ void RunningMetaserver::MakeServices() {
   ticker_ = std::make_unique<SessionTicker>(
       SessionTicker::Parts{&metadata_->keeper(), notices_.get(), leases_.get(), tokens_.get(),
                            lock_release_.get(), &membership_->metadata_guard(), passed_fences});
-  remover_ = MakeChunkRemover(*channels_);
-  reaper_ = std::make_unique<Reaper>(*state_, *maps_, *registry_, *remover_, clock_);
+  MakeReclaimers();
   inspector_ = MakeChunkInspector(*channels_);
   check_ = std::make_unique<ChunkCheck>(*state_, *maps_, *registry_, *inspector_);
   checks_ = std::make_unique<CheckChunksService>(*check_);
@@ -447,9 +475,31 @@ void RunningMetaserver::MakeServices() {
   RegisterRaftService(services_, *node_, [this] { return directory_->identity().cluster_id; });
 }
 
+void RunningMetaserver::MakeReclaimers() {
+  remover_ = MakeChunkRemover(*channels_);
+  reaper_ = std::make_unique<Reaper>(*state_, *maps_, *registry_, *remover_, clock_);
+  const auto propose_quietly = [this](std::vector<InodeId> files, v1::Command command, auto done) {
+    metadata_->snapshots().cold_files().ProposeQuietly(std::move(files), std::move(command),
+                                                       std::move(done));
+  };
+  collector_ = std::make_unique<LayerCollector>(
+      LayerCollectorParts{*state_, RemovalParts{*maps_, *registry_, *remover_}, *eras_,
+                          MakeFoldCall(*channels_), propose_quietly, clock_});
+  removal_meter_ = std::make_unique<DiskRemovalMeter>(*state_, *maps_, MakeFoldCall(*channels_));
+  metadata_->snapshots().SetEras(eras_.get());
+  metadata_->snapshots().SetRemovalMeter(removal_meter_.get());
+}
+
 void RunningMetaserver::MakeBooks() {
   books_ = std::make_unique<BooksAdmin>(*state_);
   books_->Register(services_);
+  const auto excess_bytes = [this]() -> uint64_t {
+    const auto map = maps_->Get();
+    return map ? FindExcessBytes(**map, *registry_) : 0;
+  };
+  trash_ = std::make_unique<TrashPurger>(TrashPurger::Parts{
+      *state_, clock_, excess_bytes, [this] { return reserve_->Writable(); },
+      [this](std::optional<uint64_t> bytes) { registry_->SetRoomInTrash(bytes); }});
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
@@ -500,7 +550,8 @@ AdminServiceParts RunningMetaserver::AdminParts() {
           [this](SessionId id) { return sessions_->Silence(id); },
           [this](SessionId id) { return leases_->LeasesOf(id); },
           [this] { return sessions_->Troubles(); }, tls_.get(),
-          [this] { return sessions_->Certificates(); }, census_.get(), room_.get()};
+          [this] { return sessions_->Certificates(); }, census_.get(), room_.get(),
+          [this] { return metadata_->snapshots().schedules().Troubles(); }};
 }
 
 void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
@@ -531,8 +582,10 @@ void RunningMetaserver::Observe() {
     ticker_->NoteChange();
     reaper_->NoteChange();
   });
-  state_->OnAdmissionChange(
-      [this](bool shown) { shown ? admission_->EndChange() : admission_->BeginChange(); });
+  state_->OnAdmissionChange([this](bool shown) {
+    shown ? admission_->EndChange() : admission_->BeginChange();
+    if (shown && state_->Serves()) eras_->NoteChange();
+  });
   // What an earlier term's leader knew of sessions and chunkservers is old (rule M8).
   state_->OnLeadership([this](Term term) {
     if (term != Term()) {
@@ -542,8 +595,11 @@ void RunningMetaserver::Observe() {
       membership_->BeginTerm();
     }
     metadata_->keeper().OnLeadership(term);
+    metadata_->snapshots().NoteLeadership(term);
     metadata_->coordination().NoteLeadership();
+    metadata_->tree_jobs().NoteLeadership(term);
     monitor_->NoteLeadership();
+    eras_->NoteChange();
     ticker_->NoteChange();
     reaper_->NoteChange();
   });
@@ -643,14 +699,18 @@ Status RunningMetaserver::StopServing() {
   if (node_ != nullptr) node_->Refuse();
   http_.reset();
   successor_watch_.Stop();
+  if (eras_ != nullptr) eras_->Stop();
   if (diagnostics_ != nullptr) diagnostics_->Stop();
   if (overviews_ != nullptr) overviews_->Stop();
   if (checks_ != nullptr) checks_->Stop();
   if (census_ != nullptr) census_->Stop();
+  if (removal_meter_ != nullptr) removal_meter_->Stop();
   if (backups_ != nullptr) backups_->Stop();
   if (books_ != nullptr) books_->Stop();
   if (metadata_ != nullptr) metadata_->feed().Stop();
   if (metadata_ != nullptr) metadata_->coordination().Stop();
+  if (metadata_ != nullptr) metadata_->tree_jobs().Stop();
+  if (metadata_ != nullptr) metadata_->snapshots().loop().Stop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);
     grpc_->Stop();
@@ -659,6 +719,7 @@ Status RunningMetaserver::StopServing() {
   reporters_.Stop();
   if (ticker_ != nullptr) ticker_->Stop();
   if (reaper_ != nullptr) reaper_->Stop();
+  if (collector_ != nullptr) collector_->Stop();
   if (repairs_ != nullptr) repairs_->Stop();
   if (monitor_ != nullptr) monitor_->Stop();
   if (moves_ != nullptr) moves_->Stop();

@@ -33,6 +33,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_FETCH_MAP:        return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_FIND_LEADER:      return {kMounts | kLocalUsers, kAnyServer};
     case v1::METADATA_RENEW_TOKENS:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_CLONE_FILE:       return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_EXTEND:           return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_LISTEN:           return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_LOCK:             return {kMounts | kLocalUsers, kLeader};
@@ -54,7 +55,19 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::FILES_GET_QUOTAS:          return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_TRANSACT:            return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_GET_QUEUE:           return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_CREATE_SNAPSHOT:     return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LIST_SNAPSHOTS:      return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_REMOVE_SNAPSHOT:     return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_DIFF_SNAPSHOTS:      return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_SCHEDULE_SNAPSHOTS:  return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_CLONE:               return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LIST_TREE_JOBS:      return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_CANCEL_TREE_JOB:     return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_LOCATE:              return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LIST_TRASH:           return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_RESTORE_TRASH:        return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_EMPTY_TRASH:          return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_SET_TRASH:            return {kMounts | kLocalUsers, kLeader};
 
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};
     case v1::CHUNK_SYNC:                return {kMounts, kAnyServer};
@@ -65,6 +78,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CHUNK_REMOVE:              return {kServers, kAnyServer};
     case v1::CHUNK_LIST_STORED:         return {kMetaservers, kAnyServer};
     case v1::CHUNK_SET_ASIDE:           return {kMetaservers, kAnyServer};
+    case v1::CHUNK_FOLD:                return {kMetaservers, kAnyServer};
+    case v1::CHUNK_PROMPT:              return {kMetaservers, kAnyServer};
     case v1::CHUNK_REPLICATE:           return {kChunkservers, kAnyServer};
     case v1::CHUNK_SYNC_REPLICA:        return {kChunkservers, kAnyServer};
     case v1::CHUNK_LIST_CHUNKS:         return {kChunkservers, kAnyServer};

@@ -77,10 +77,50 @@ COVERED_BY = {
     "client/unleased/unleased_opens.cc": "tests/cluster/frozen_test.py",
     "client/metadata/transactions.cc": "tests/cluster/transaction_test.py",
     "fuse_client/call_operations.cc": "tests/cluster/transaction_test.py",
+    **dict.fromkeys(
+        ["cli/trash/trash_pages.cc", "cli/trash/trash_restore.cc", "cli/trash/trash_verbs.cc",
+         "metaserver/trash/full_disks.cc", "metaserver/trash/trash_handlers.cc"],
+        "tests/cluster/trash_test.py"),
+    # The simulation compares all that these do with full copies.
+    **dict.fromkeys(
+        ["metaserver/layers/file_layers.cc", "metaserver/layers/layer_rows.cc",
+         "metaserver/layers/layer_steps.cc", "metaserver/snapshots/diff.cc",
+         "metaserver/snapshots/row_history.cc", "metaserver/snapshots/past_view.cc",
+         "metaserver/snapshots/snapshot_rows.cc", "metaserver/snapshots/snapshot_steps.cc",
+         "metaserver/snapshots/tree_side.cc"],
+        "tests/simulation/snapshots/simulation_test.cc"),
+    "metaserver/jobs/tree_job_runner.cc": "tests/cluster/job_test.py",
+    "metaserver/requests/job_handlers.cc": "tests/cluster/job_test.py",
     # Small pieces of a mechanism whose test drives it whole.
+    **dict.fromkeys(
+        ["metaserver/trash/trash_entries.cc", "metaserver/trash/trash_rows.cc",
+         "metaserver/trash/trash_steps.cc"], "tests/metaserver/trash/trash_keeper_test.cc"),
+    "metaserver/access/snapshot_rights.cc": "tests/metaserver/requests/snapshot_handlers_test.cc",
+    "metaserver/diagnosis/schedule_health.cc": "tests/metaserver/snapshots/schedules_test.cc",
+    "metaserver/layers/clone_file.cc": "tests/metaserver/requests/clone_handlers_test.cc",
+    "metaserver/layers/cold_files.cc": "tests/metaserver/requests/clone_handlers_test.cc",
+    "metaserver/requests/write_gate.cc": "tests/metaserver/snapshots/snapshot_taker_test.cc",
+    "metaserver/sessions/lease_snapshots.cc": "tests/metaserver/snapshots/snapshot_taker_test.cc",
+    "metaserver/snapshots/retention.cc": "tests/metaserver/snapshots/schedules_test.cc",
+    "metaserver/snapshots/snapshots.cc": "tests/metaserver/snapshots/snapshot_taker_test.cc",
+    "metaserver/snapshots/task_loop.cc": "tests/metaserver/snapshots/schedules_test.cc",
+    "metaserver/snapshots/writer_pauses.cc": "tests/metaserver/snapshots/snapshot_taker_test.cc",
+    "metaserver/jobs/hidden_tree.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
+    "metaserver/jobs/inode_copier.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
+    "metaserver/jobs/job_target.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
+    "metaserver/jobs/tree_job_info.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
+    "metaserver/jobs/tree_job_rows.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
+    "metaserver/jobs/tree_source.cc": "tests/metaserver/jobs/tree_job_steps_test.cc",
     "metaserver/placement/move_plan.cc": "tests/metaserver/placement/plan_moves_test.cc",
     "metaserver/placement/rebalance_progress.cc": "tests/metaserver/placement/plan_balance_test.cc",
     "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
+    "chunkserver/replication/core/layer_access.cc":
+        "tests/chunkserver/replication/read/layer_view_test.cc",
+    "chunkserver/replication/read/absence_check.cc":
+        "tests/chunkserver/replication/read/layer_view_test.cc",
+    "chunkserver/replication/map/era_list.cc":
+        "tests/chunkserver/replication/write/era_sync_test.cc",
+    "metaserver/cluster/era_tally.cc": "tests/metaserver/cluster/era_watch_test.cc",
     "chunkserver/replication/disk/own_disk.cc":
         "tests/chunkserver/replication/write/write_path_test.cc",
     "chunkserver/replication/disk/own_space.cc":
@@ -167,8 +207,15 @@ COVERED_BY = {
     "health/metaserver_health.cc": "tests/cli/metaservers/metaserver_health_test.cc",
     "health/metaserver_view.cc": "tests/cli/metaservers/group_view_test.cc",
     "metaserver/backup/disk_inventory.cc": "tests/metaserver/backup/backup_service_test.cc",
+    "metaserver/backup/restored_layer.cc": "tests/cluster/layers_test.py",
+    "metaserver/reclaim/fold_round.cc": "tests/metaserver/reclaim/layer_collector_test.cc",
+    "metaserver/reclaim/freeze_queue.cc": "tests/metaserver/reclaim/layer_collector_test.cc",
+    "metaserver/reclaim/layer_folder.cc": "tests/metaserver/reclaim/layer_collector_test.cc",
+    "metaserver/reclaim/removal_plan.cc": "tests/metaserver/reclaim/removal_meter_test.cc",
+    "metaserver/reclaim/removal_round.cc": "tests/metaserver/reclaim/reaper_test.cc",
+    "metaserver/search/layer_holders.cc": "tests/metaserver/reclaim/layer_check_test.cc",
     "metaserver/backup/restore_scan.cc": "tests/metaserver/backup/backup_service_test.cc",
-    "metaserver/backup/snapshot_source.cc": "tests/metaserver/backup/backup_service_test.cc",
+    "metaserver/backup/backup_source.cc": "tests/metaserver/backup/backup_service_test.cc",
     "metaserver/operations/command_table.cc":
         "tests/metaserver/operations/required_version_test.cc",
     "metaserver/operations/commit_changes.cc":

@@ -249,6 +249,22 @@ Status Authorizer::CheckWriter(const Principal& principal, SessionId session, In
                        session, inode);
 }
 
+Status Authorizer::CheckReader(const Principal& principal, SessionId session, InodeId inode,
+                               std::string_view token) const {
+  if (HasDeferredRights(principal, session, inode)) return OkStatus();
+  const std::optional<v1::TokenClaims> claims = tokens_.ClaimsOf(token, session);
+  if (claims && claims->inode() == inode.value && (claims->rights() & kTokenRead) != 0) {
+    if (sessions_.MayHold(session, inode)) return OkStatus();
+    // An export's mount reports only later what it has opened under its lease.
+    const std::unique_ptr<ReadView> view = state_.View();
+    ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(*view, inode));
+    ASSIGN_OR_RETURN(const bool reaches, Reaches(*view, principal, file));
+    if (reaches && principal.May(file.attributes(), kMayRead)) return OkStatus();
+  }
+  return Status::Error(ErrorCode::kPermission, "session {} has not opened inode {} for reading",
+                       session, inode);
+}
+
 // A truncation ends the rights itself.
 Status Authorizer::CheckLends(const Principal& principal, InodeId inode, uint32_t flags) const {
   const bool is_harmless = (flags & O_ACCMODE) == O_RDONLY || (flags & O_TRUNC) != 0;
@@ -274,6 +290,11 @@ Status Authorizer::Restrict(const Principal& principal, v1::OpenRequest& request
 
 Status Authorizer::Restrict(const Principal& principal, v1::SetAttributesRequest& request) {
   if (principal.is_local_user()) request.set_by_open_handle(false);
+  return OkStatus();
+}
+
+Status Authorizer::Restrict(const Principal& principal, v1::CloneFileRequest& request) {
+  if (!KeepsSetId(principal.confinement())) request.set_clear_set_id(true);
   return OkStatus();
 }
 

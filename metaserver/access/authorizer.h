@@ -63,6 +63,9 @@ class Authorizer {
   // Returns kPermission unless the session has opened the file for writing.
   Status CheckWriter(const Principal& principal, SessionId session, InodeId inode,
                      std::string_view token) const;
+  // Returns kPermission unless a confined session may read the bytes of the file.
+  Status CheckReader(const Principal& principal, SessionId session, InodeId inode,
+                     std::string_view token) const;
   // Returns kPermission if an ordinary user would write a program that runs with another's rights.
   // Chunkservers take such bytes, and no commit needs to follow that would end the rights.
   Status CheckLends(const Principal& principal, InodeId inode, uint32_t flags) const;
@@ -85,6 +88,7 @@ class Authorizer {
   static Status Restrict(const Principal& principal, v1::CreateRequest& request);
   static Status Restrict(const Principal& principal, v1::OpenRequest& request);
   static Status Restrict(const Principal& principal, v1::SetAttributesRequest& request);
+  static Status Restrict(const Principal& principal, v1::CloneFileRequest& request);
   Status Restrict(const Principal& principal, v1::CommitChangesRequest& request) const;
   Status Restrict(const Principal& principal, v1::CommitWriteRequest& request) const;
   Status Restrict(const Principal& principal, v1::RenameRequest& request) const;

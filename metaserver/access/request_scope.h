@@ -33,7 +33,8 @@ struct RequestScope {
   std::optional<InodeId> inode;
   std::vector<InodeId> directories;
   bool writes = false;
-  bool reads_past = false;  // `inode` may be gone, and the handler looks where it was.
+  bool only_reports_reading = false;  // All that it writes is an access time.
+  bool reads_past = false;            // `inode` may be gone, and the handler looks where it was.
   // The mount says that these rights to `inode` were checked when it was opened.
   uint32_t vouched_rights = 0;
   // It is set if the request publishes written bytes, and points into the request.
@@ -68,7 +69,11 @@ inline void AddParticulars(const v1::ExtendRequest& request, RequestScope& scope
   scope.write_token = request.token();
 }
 inline void AddParticulars(const v1::CommitWriteRequest& request, RequestScope& scope) {
-  if (!TellsOnlyOfReading(request)) scope.write_token = request.token();
+  scope.only_reports_reading = TellsOnlyOfReading(request);
+  if (!scope.only_reports_reading) scope.write_token = request.token();
+}
+inline void AddParticulars(const v1::CloneFileRequest& request, RequestScope& scope) {
+  scope.write_token = request.token();
 }
 inline void AddParticulars(const v1::PeekRequest&, RequestScope& scope) {
   scope.reads_past = true;
@@ -84,6 +89,8 @@ RequestScope ScopeOf(const Request& request, Effect effect) {
   scope.session = SessionIn(request);
   scope.needs_session = effect != Effect::kQuery && effect != Effect::kOpensSession;
   scope.writes = effect == Effect::kWrite;
+  // The changes of the service Files come without a session.
+  if constexpr (requires { request.path(); }) scope.needs_session = false;
   if constexpr (requires { request.inode(); }) scope.inode = InodeId(request.inode());
   for (const NamedEntry& entry : TargetsIn(request).entries) {
     scope.directories.push_back(entry.directory);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "metaserver/layers/file_layers.h"
 #include "rpc/chunk_token.h"
 
 namespace cairn {
@@ -42,14 +43,26 @@ std::string TokenIssuer::Seal(v1::TokenClaims claims) {
   return SealToken(claims, key->secret());
 }
 
+// The file is read anew, because it and its layers must come from one view.
+Status TokenIssuer::AddLayers(v1::TokenClaims& claims) {
+  const InodeId inode(claims.inode());
+  const std::unique_ptr<ReadView> view = state_.View();
+  ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*view, inode));
+  claims.set_generation(record.file().generation());
+  return DescribeLayers(*view, inode, record.file(), claims);
+}
+
 std::string TokenIssuer::Issue(SessionId session, InodeId inode, uint32_t rights,
-                               uint64_t generation) {
+                               const v1::FileMap& file) {
   if (session.value == 0) return {};
   v1::TokenClaims claims;
   claims.set_session(session.value);
   claims.set_inode(inode.value);
   claims.set_rights(rights);
-  claims.set_generation(generation);
+  claims.set_generation(file.generation());
+  claims.set_era(file.write_era());
+  // A view gives every file of a snapshot layers.
+  if (file.has_layers() && !AddLayers(claims).ok()) return {};
   return Seal(std::move(claims));
 }
 

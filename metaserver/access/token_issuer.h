@@ -22,8 +22,9 @@ class TokenIssuer {
   TokenIssuer(ReplicatedState& state, AdmissionCache& admission, const Clock& clock)
       : state_(state), admission_(admission), clock_(clock) {}
 
-  // `generation`: of the file as it is now. Empty: there is no key yet, or no session.
-  std::string Issue(SessionId session, InodeId inode, uint32_t rights, uint64_t generation);
+  // It reads rows only if the file has layers. Empty: there is no key yet, or no session, or those
+  // rows have gone.
+  std::string Issue(SessionId session, InodeId inode, uint32_t rights, const v1::FileMap& file);
   // What a token says that was made here for `session`; nullopt: it was not, or its key is gone.
   // Tokens that have run out count too.
   std::optional<v1::TokenClaims> ClaimsOf(std::string_view token, SessionId session);
@@ -34,6 +35,7 @@ class TokenIssuer {
 
  private:
   std::string Seal(v1::TokenClaims claims);
+  Status AddLayers(v1::TokenClaims& claims);
 
   ReplicatedState& state_;
   AdmissionCache& admission_;

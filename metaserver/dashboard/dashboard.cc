@@ -13,6 +13,7 @@
 #include "metaserver/dashboard/group_health.h"
 #include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_census.h"
+#include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 #include "rpc/json.h"
@@ -271,6 +272,10 @@ Probes Dashboard::MakeProbes() {
     if (!HearsAnotherLeader(overview->group())) AddMembers(*overview);
     if (parts_.paths_shown == 0) HideRoomPaths(*overview);
     AddMetaserverMetrics(*overview, scrape);
+    const Result<v1::StateRecord> state = LoadState(*parts_.state->View());
+    if (!state || !overview->led()) return;
+    scrape.AddGauge("cairn_snapshots", "Snapshots, with those that are being taken or removed.",
+                    static_cast<double>(state->books().snapshot_count()));
   };
   return {collect, [this] { return CheckReady(); }};
 }

@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <set>
 
-#include "metaserver/access/export_scope.h"
+#include "metaserver/books/name_rows.h"
 #include "namespace/operations/operations.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn {
 namespace {
@@ -27,23 +28,6 @@ Status AddTopsAbove(const ReadView& view, InodeId directory, std::set<InodeId>& 
   return OkStatus();
 }
 
-// The row of a file with very many names lists only some of their directories.
-Result<std::vector<InodeId>> FindAllParents(const ReadView& view, const v1::InodeRecord& file) {
-  std::vector<InodeId> parents{InodeId(file.parent())};
-  for (const uint64_t parent : file.other_parents()) parents.emplace_back(parent);
-  if (LinkCache::ListsAllParents(file)) return parents;
-  const InodeId inode(file.attributes().inode());
-  const std::string prefix = schema::NamePrefix(inode);
-  for (InodeId from(1); from != InodeId();) {
-    const std::string first = schema::NameKey(inode, std::exchange(from, InodeId()), "");
-    RETURN_IF_ERROR(view.Scan(prefix, first, [&](std::string_view key, std::string_view) {
-      from.value = parents.emplace_back(schema::KeyNumber(key.substr(prefix.size()))).value + 1;
-      return false;
-    }));
-  }
-  return parents;
-}
-
 bool HasFrozenTrees(const ReadView& view) {
   const Result<v1::StateRecord> state = LoadState(view);
   return !state || state->books().frozen_count() > 0;
@@ -59,7 +43,7 @@ Status CheckInNoFrozenTree(const ReadView& view, const v1::InodeRecord& inode) {
 bool IsChangeByUser(const v1::Command& command) {
   if (command.has_transact()) return !command.transact().is_expiry();
   if (command.has_end_extend() || command.has_release_orphan()) return false;
-  return command.has_set_layout() ||
+  return command.has_set_layout() || command.has_clone_file() ||
          VisitMountOperation(command, [](const Operation&, const auto&) {});
 }
 
@@ -83,7 +67,10 @@ Status CheckInodeChange(const InodeChange& change, const ChangeSet& changes, con
 
 Result<std::vector<InodeId>> FindFrozenTops(const ReadView& view, const v1::InodeRecord& inode) {
   std::vector<InodeId> tops;
-  if (inode.attributes().links() == 0) return tops;
+  // A snapshot of a frozen tree can still be removed.
+  if (inode.attributes().links() == 0 || IsInSnapshot(InodeId(inode.attributes().inode()))) {
+    return tops;
+  }
   std::vector<InodeId> directories{InodeId(inode.attributes().inode())};
   if (!IsDirectory(inode)) {
     ASSIGN_OR_RETURN(directories, FindAllParents(view, inode));

@@ -2,8 +2,13 @@
 
 #include <algorithm>
 
+#include "metaserver/jobs/tree_job_steps.h"
+#include "metaserver/layers/clone_file.h"
+#include "metaserver/layers/layer_steps.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/operations/required_version.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/trash_steps.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/commands.h"
 
@@ -31,6 +36,14 @@ RoomNeeded RoomFor(const v1::TransactCommand& transact) {
   };
   return std::ranges::all_of(transact.request().steps(), frees_room) ? RoomNeeded::kNone
                                                                      : RoomNeeded::kAddsRows;
+}
+
+RoomNeeded RoomFor(const v1::SnapshotCommand& snapshot) {
+  const auto adds_rows = [](const v1::SnapshotCommand::Step& step) {
+    return step.kind() == v1::SnapshotCommand::TAKE || step.has_schedule();
+  };
+  return std::ranges::any_of(snapshot.steps(), adds_rows) ? RoomNeeded::kAddsRows
+                                                          : RoomNeeded::kNone;
 }
 
 uint32_t VersionFor(const v1::JoinServerCommand& join) {
@@ -74,6 +87,14 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kKeepBooks:         return {{KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books())}};
     case C::kTransact:          return {{Transact, kBooksClusterVersion, RoomFor(c.transact())},
                                         &c.transact().request().id()};
+    case C::kSnapshot:          return {{RunSnapshotCommand, kBooksClusterVersion,
+                                         RoomFor(c.snapshot())}};
+    case C::kTreeJob:           return {{RunTreeJobCommand, kBooksClusterVersion,
+                                         AddsInodes(c.tree_job()) ? kAddsRows : kNone}};
+    case C::kCloneFile:         return {{CloneFile, kBooksClusterVersion, kAddsRows},
+                                        &c.clone_file().request().id()};
+    case C::kTrash:             return {{RunTrashCommand, kBooksClusterVersion,
+                                         c.trash().has_set() ? kChangesRows : kNone}};
     case C::kCommitAccessTimes: return {{RunAccessTimes, kSmallFilesClusterVersion, kChangesRows},
                                         &c.commit_access_times().id()};
 
@@ -87,6 +108,7 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kCloseSession:      return {{CloseSession, 1, kNone}};
     case C::kCancelLock:        return {{CancelLock, 1, kNone}, &c.cancel_lock().id()};
     case C::kBreakLock:         return {{BreakLock, 1, kNone}};
+    case C::kLayer:             return {{RunLayerCommand, kBooksClusterVersion, kNone}};
     case C::kRemoveOrphan:      return {{RemoveOrphan, 1, kNone}};
     case C::kFinishTrim:        return {{FinishTrim, 1, kNone}};
     case C::kRemoveServer:      return {{RemoveServer, 1, kNone}};
@@ -129,11 +151,14 @@ CommandTraits TraitsOf(const v1::Command& command) {
     traits.operation = operation;
     if constexpr (requires { request.id(); }) traits.request_id = &request.id();
   };
-  return VisitMountOperation(command, take) ? traits : TraitsOfServerCommand(command);
+  if (!VisitMountOperation(command, take)) return TraitsOfServerCommand(command);
+  if (command.has_extend()) traits.operation.run = ExtendAndPrepare;
+  return traits;
 }
 
 std::vector<InodeId> InodesChangedBy(const v1::Command& command) {
   if (command.has_set_layout()) return {InodeId(command.set_layout().inode())};
+  if (command.trash().has_set()) return {InodeId(command.trash().set().directory())};
   const CommandTargets targets = TargetsOf(command);
   std::vector<InodeId> inodes;
   for (const NamedEntry& entry : targets.entries) inodes.push_back(entry.directory);

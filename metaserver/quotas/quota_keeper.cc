@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "metaserver/jobs/tree_job_steps.h"
 #include "metaserver/quotas/standing.h"
 #include "namespace/operations/new_entry.h"
 
@@ -15,6 +16,8 @@ namespace {
 // No program has been told yet that such a command has succeeded.
 bool MayRefuseForQuota(const v1::Command& command) {
   if (command.has_transact()) return !command.transact().is_expiry();
+  if (command.has_tree_job()) return AddsInodes(command.tree_job());
+  if (command.has_clone_file()) return true;
   const v1::SetAttributesRequest& set = command.set_attributes();
   return MakesInode(command) || command.has_link() || command.has_rename() || set.has_uid() ||
          set.has_gid();
@@ -74,6 +77,7 @@ void QuotaKeeper::FollowDirectory(InodeId directory, InodeId from,
 // A file counts at one of its names, and the removal of that one cannot be refused. So a name under
 // another quota would be a way around that quota.
 void QuotaKeeper::CheckFurtherName(const ChangeSet& changes, InodeId inode, InodeId parent) {
+  if (command_.has_tree_job()) return;  // All names of its files end up below one directory.
   const auto added = std::ranges::find(changes.added_names, inode, &NameChange::inode);
   if (added == changes.added_names.end()) return;
   const auto removed = std::ranges::find(changes.removed_names, inode, &NameChange::inode);

@@ -159,6 +159,9 @@ void HideRoomPaths(v1::Overview& overview) {
            item.code() == HealthCodeName(HealthCode::kQuotaNearlyFull);
   };
   items.erase(std::remove_if(items.begin(), items.end(), is_of_quota), items.end());
+  for (v1::HealthItem& item : items) {
+    if (item.code() == HealthCodeName(HealthCode::kSnapshotMissed)) item.set_subject("a schedule");
+  }
   for (v1::QueueStatus& queue : *overview.mutable_queues()) queue.clear_path();
   if (!overview.has_room()) return;
   v1::RoomUse& room = *overview.mutable_room();

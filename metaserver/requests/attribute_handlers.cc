@@ -1,6 +1,7 @@
 // The requests about the attributes of one inode, and about access times.
 #include <fcntl.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "metaserver/requests/pipeline.h"
@@ -75,7 +76,13 @@ void HandleCommitAccessTimes(
     return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} access times, at most {}",
                                    call.request().accesses_size(), kMaxAccessTimes));
   }
-  parts.proposer.Propose(CommandOf(call.request()), [call](const auto& outcome) {
+  v1::Command command = CommandOf(call.request());
+  auto& accesses = *command.mutable_commit_access_times()->mutable_accesses();
+  const auto is_past = [](const auto& access) { return IsInSnapshot(InodeId(access.inode())); };
+  const auto first_past = std::remove_if(accesses.begin(), accesses.end(), is_past);
+  if (first_past == accesses.begin() && !accesses.empty()) return call.Reply({});
+  accesses.erase(first_past, accesses.end());
+  parts.proposer.Propose(std::move(command), [call](const auto& outcome) {
     outcome ? call.Reply({}) : call.Fail(outcome.error());
   });
 }

@@ -19,6 +19,7 @@
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -305,8 +306,11 @@ bool DelegationGrants::MayDelegate(const Asker& asker) const {
 
 bool DelegationGrants::MayHaveDirectory(const ReadView& view, const Principal& principal,
                                         InodeId directory) const {
+  if (IsInSnapshot(directory) || gate_.BarsDelegation(view, directory)) return false;
   const Result<v1::InodeRecord> record = LoadDirectory(view, directory);
-  return record && principal.May(record->attributes(), kMayRead | kMayWrite | kMayExecute) &&
+  // A delegate would not find `.snapshots`.
+  return record && record->attributes().snapshots() == 0 &&
+         principal.May(record->attributes(), kMayRead | kMayWrite | kMayExecute) &&
          (CheckNotFrozen(view, *record).ok() ||
           CoordinationBugIs(CoordinationBug::kFrozenIsDelegated)) &&
          authorizer_.Reaches(view, principal, *record).value_or(false);

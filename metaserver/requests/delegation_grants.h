@@ -11,6 +11,7 @@
 #include "metaserver/access/authorizer.h"
 #include "metaserver/quotas/quota_watch.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/requests/write_gate.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/session_table.h"
 
@@ -26,12 +27,13 @@ class DelegationGrants {
   };
 
   DelegationGrants(ReplicatedState& state, SessionTable& sessions, LeaseTable& leases,
-                   const Authorizer& authorizer, QuotaWatch& quotas)
+                   const Authorizer& authorizer, QuotaWatch& quotas, const WriteGate& gate)
       : state_(state),
         sessions_(sessions),
         leases_(leases),
         authorizer_(authorizer),
-        quotas_(quotas) {}
+        quotas_(quotas),
+        gate_(gate) {}
 
   // Returns whether the cluster's version, its room and the rules that the mount knows allow a
   // delegation.
@@ -66,6 +68,7 @@ class DelegationGrants {
   LeaseTable& leases_;
   const Authorizer& authorizer_;
   QuotaWatch& quotas_;
+  const WriteGate& gate_;
 };
 
 // What a new leader must take as delegated.

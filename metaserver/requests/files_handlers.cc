@@ -6,6 +6,7 @@
 #include "metaserver/books/usage.h"
 #include "metaserver/quotas/quota_status.h"
 #include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -14,6 +15,9 @@ namespace {
 void HandleReadChanges(
     const HandlerParts& parts,
     const PendingRequest<v1::ReadChangesRequest, v1::ReadChangesResponse>& call) {
+  if (IsInSnapshot(InodeId(call.request().inode()))) {
+    return call.Fail({ErrorCode::kNotSupported, "a snapshot has no changes to watch"});
+  }
   FeedScope scope{.is_vouched = !call.principal().is_local_user()};
   if (const v1::Export* rule = call.principal().export_rule()) scope.top = InodeId(rule->inode());
   const auto reply = [&parts, call](const Result<v1::ReadChangesResponse>& changes) {
@@ -27,8 +31,29 @@ void HandleReadChanges(
   parts.feed.Read(call.request(), scope, reply);
 }
 
+// A snapshot keeps only the sums that its top had. So that has no parts.
+Result<v1::GetUsageResponse> ReadUsageOfSnapshot(const ReadView& view,
+                                                 const v1::GetUsageRequest& request) {
+  const InodeId inode(request.inode());
+  ASSIGN_OR_RETURN(const v1::InodeRecord top, LoadDirectory(view, inode));
+  RETURN_IF_ERROR(CheckAccess(top.attributes(), request.caller(), kMayRead | kMayExecute));
+  const bool has_owners = request.parts() != v1::GetUsageRequest::NONE &&
+                          request.parts() != v1::GetUsageRequest::SUBDIRECTORIES;
+  if (SlotOf(InodeId(top.parent())) != kListingSlot || has_owners) {
+    return Fail(ErrorCode::kNotSupported, "only the total of a whole snapshot is known");
+  }
+  ASSIGN_OR_RETURN(const v1::SnapshotRow snapshot,
+                   LoadShownSnapshot(view, LiveInodeOf(inode), top.name()));
+  v1::GetUsageResponse response;
+  *response.mutable_total() = snapshot.sums();
+  return response;
+}
+
 void HandleGetUsage(const HandlerParts& parts,
                     const PendingRequest<v1::GetUsageRequest, v1::GetUsageResponse>& call) {
+  if (IsInSnapshot(InodeId(call.request().inode()))) {
+    return call.Finish(ReadUsageOfSnapshot(*parts.state.View(), call.request()));
+  }
   const bool sees_all = !call.principal().is_confined() && IsRoot(call.request().caller());
   const auto answer = [&parts, call, sees_all] {
     call.Finish(ReadUsage(*parts.state.View(), call.request(), sees_all));

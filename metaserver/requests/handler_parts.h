@@ -16,6 +16,8 @@ namespace cairn {
 
 class ChangeFeed;
 class Coordination;
+class Snapshots;
+class TreeJobRunner;
 
 struct HandlerParts {
   ReplicatedState& state;
@@ -36,6 +38,8 @@ struct HandlerParts {
   LossReports& loss_reports;
   ChangeFeed& feed;
   Coordination& coordination;
+  Snapshots& snapshots;
+  TreeJobRunner& tree_jobs;
 };
 
 }  // namespace cairn

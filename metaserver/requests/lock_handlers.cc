@@ -87,6 +87,14 @@ Status CheckMayLock(const HandlerParts& parts, const Call& call) {
                        inode);
 }
 
+// Nobody locks a file of a snapshot exclusively, so a shared lock needs no row.
+Result<v1::LockResponse> LockInSnapshot(const v1::LockRequest& request) {
+  if (request.type() == v1::LOCK_EXCLUSIVE) return Fail(SnapshotIsReadOnly());
+  v1::LockResponse response;
+  response.set_granted(true);
+  return response;
+}
+
 template <typename Request>
 void ProposeLockCommand(const HandlerParts& parts,
                         const PendingRequest<Request, v1::LockResponse>& call) {
@@ -97,6 +105,8 @@ void ProposeLockCommand(const HandlerParts& parts,
 
 void HandleLock(const HandlerParts& parts, const LockCall& call) {
   if (const Status may = CheckMayLock(parts, call); !may.ok()) return call.Fail(may);
+  if (IsInSnapshot(InodeId(call.request().inode())))
+    return call.Finish(LockInSnapshot(call.request()));
   const Result<LockStanding> standing = StandingOf(*parts.state.View(), call.request());
   if (!standing) return call.Fail(standing.error());
   if (!standing->answer) return ProposeLockCommand(parts, call);

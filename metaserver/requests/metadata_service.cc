@@ -1,7 +1,9 @@
 #include "metaserver/requests/metadata_service.h"
 
 #include "metaserver/books/change_feed.h"
+#include "metaserver/jobs/tree_job_runner.h"
 #include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/snapshots.h"
 #include "metaserver/transactions/coordination.h"
 
 namespace cairn {
@@ -17,26 +19,36 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
       tokens_(sessions, authorizer_, issuer),
       orphans_(state, sessions, leases, proposer_, replies_),
       keeper_(state, sessions, notices, leases, follower_, proposer_),
-      grants_(state, sessions, leases, authorizer_, quotas_),
+      grants_(state, sessions, leases, authorizer_, quotas_, proposer_.gate()),
       batches_(state, leases, authorizer_),
       feed_(std::make_unique<ChangeFeed>(state)),
       coordination_(std::make_unique<Coordination>(
           Transactor::Parts{state, sessions, leases, proposer_, orphans_})),
-      parts_{state,       sessions, notices,   leases,        space,   groups,
-             authorizer_, quotas_,  proposer_, replies_,      tokens_, orphans_,
-             keeper_,     grants_,  batches_,  loss_reports_, *feed_,  *coordination_} {}
+      snapshots_(
+          std::make_unique<Snapshots>(state, sessions.clock(), notices, leases, proposer_, space)),
+      tree_jobs_(std::make_unique<TreeJobRunner>(
+          TreeJobRunner::Parts{state, leases, proposer_, snapshots_->taker(),
+                               snapshots_->cold_files(), sessions.clock()})),
+      parts_{state,         sessions,    notices,        leases,      space,
+             groups,        authorizer_, quotas_,        proposer_,   replies_,
+             tokens_,       orphans_,    keeper_,        grants_,     batches_,
+             loss_reports_, *feed_,      *coordination_, *snapshots_, *tree_jobs_} {}
 
 MetadataService::~MetadataService() {
   feed_->Stop();
   coordination_->Stop();
+  tree_jobs_->Stop();
+  snapshots_->loop().Stop();
 }
 
 void MetadataService::Register(Dispatcher& dispatcher) const {
   RequestPipeline pipeline(dispatcher, parts_);
   RegisterAttributeHandlers(pipeline);
+  RegisterCloneHandlers(pipeline);
   RegisterClusterHandlers(pipeline);
   RegisterDelegationHandlers(pipeline);
   RegisterFilesHandlers(pipeline);
+  RegisterJobHandlers(pipeline);
   RegisterLockHandlers(pipeline);
   RegisterLookupHandlers(pipeline);
   RegisterNameHandlers(pipeline);
@@ -45,7 +57,10 @@ void MetadataService::Register(Dispatcher& dispatcher) const {
   RegisterQuotaHandlers(pipeline);
   RegisterRemovalHandlers(pipeline);
   RegisterSessionHandlers(pipeline);
+  RegisterSnapshotHandlers(pipeline);
+  RegisterTokenHandlers(pipeline);
   RegisterTransactionHandlers(pipeline);
+  RegisterTrashHandlers(pipeline);
   RegisterWriteHandlers(pipeline);
   RegisterXattrHandlers(pipeline);
 }

@@ -23,6 +23,8 @@ class MetadataService {
   Proposer& proposer() { return proposer_; }
   ChangeFeed& feed() { return *feed_; }
   Coordination& coordination() { return *coordination_; }
+  Snapshots& snapshots() { return *snapshots_; }
+  TreeJobRunner& tree_jobs() { return *tree_jobs_; }
 
  private:
   ChangeFollower follower_;
@@ -38,6 +40,8 @@ class MetadataService {
   LossReports loss_reports_;
   const std::unique_ptr<ChangeFeed> feed_;
   const std::unique_ptr<Coordination> coordination_;
+  const std::unique_ptr<Snapshots> snapshots_;
+  const std::unique_ptr<TreeJobRunner> tree_jobs_;
   const HandlerParts parts_;
 };
 

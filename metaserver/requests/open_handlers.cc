@@ -1,4 +1,4 @@
-// The requests that open a file, keep its token valid, and close it.
+// The requests that open a file and close it.
 #include <fcntl.h>
 
 #include <atomic>
@@ -194,23 +194,6 @@ void HandleCreate(const HandlerParts& parts, const CreateCall& call) {
   CreateOrOpen(parts, call, kMostCreateTries);
 }
 
-// ---- Tokens ----
-
-void HandleRenewTokens(
-    const HandlerParts& parts,
-    const PendingRequest<v1::RenewTokensRequest, v1::RenewTokensResponse>& call) {
-  if (call.request().tokens_size() > kMostTokens) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} tokens, at most {}",
-                                   call.request().tokens_size(), kMostTokens));
-  }
-  v1::RenewTokensResponse response;
-  const std::unique_ptr<ReadView> view = parts.state.View();
-  for (const std::string& token : call.request().tokens()) {
-    response.add_tokens(parts.tokens.Renew(*view, call.principal(), call.session(), token));
-  }
-  call.Reply(response);
-}
-
 // ---- Close ----
 
 // Closes the files that were not opened again after the first `opens`. It replies when all orphans
@@ -291,7 +274,6 @@ void HandleClose(const HandlerParts& parts, const CloseCall& call) {
 void RegisterOpenHandlers(RequestPipeline& pipeline) {
   pipeline.Serve(v1::METADATA_CREATE, Effect::kWrite, HandleCreate);
   pipeline.Serve(v1::METADATA_OPEN, Effect::kSession, HandleOpen);
-  pipeline.Serve(v1::METADATA_RENEW_TOKENS, Effect::kSession, HandleRenewTokens);
   pipeline.Serve(v1::METADATA_CLOSE, Effect::kSession, HandleClose);
 }
 

@@ -8,16 +8,23 @@
 #include <vector>
 
 #include "common/printable.h"
+#include "metaserver/access/snapshot_rights.h"
 #include "metaserver/requests/handler_parts.h"
 #include "metaserver/requests/pending_request.h"
 #include "namespace/operations/commands.h"
 #include "namespace/rows/find_inode.h"
+#include "namespace/snapshot_ids.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
 
 namespace v1 {
+class CreateSnapshotRequest;
+class DiffSnapshotsRequest;
+class ListSnapshotsRequest;
 class ReadChangesRequest;
+class RemoveSnapshotRequest;
+class ScheduleSnapshotsRequest;
 }  // namespace v1
 
 // A follower may lag, so its word that something is missing or forbidden becomes kUnavailable.
@@ -80,6 +87,14 @@ class RequestPipeline {
                   std::is_same_v<Request, v1::TakeAllowancesRequest>) {
       return {};
     }
+    // These recall by themselves, in a way that ends no session.
+    if constexpr (std::is_same_v<Request, v1::CreateSnapshotRequest> ||
+                  std::is_same_v<Request, v1::DiffSnapshotsRequest> ||
+                  std::is_same_v<Request, v1::ListSnapshotsRequest> ||
+                  std::is_same_v<Request, v1::RemoveSnapshotRequest> ||
+                  std::is_same_v<Request, v1::ScheduleSnapshotsRequest>) {
+      return {};
+    }
     return InodesNamedBy(view, TargetsIn(request));
   }
   static std::vector<InodeId> InodesReadBy(const ReadView& view,
@@ -132,6 +147,10 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
   if (!principal) return call->Fail(FinalOnlyOnLeader(parts.state, principal.error()));
   const Result<SessionId> session = Hear(parts.sessions, *principal, effect, SessionIn(request));
   if (!session) return call->Fail(session.error());
+  if (NamesSnapshot(TargetsIn(request))) {
+    const Status allowed = CheckUseOfSnapshot(*parts.state.View(), ScopeOf(request, effect));
+    if (!allowed.ok()) return call->Fail(allowed);
+  }
 
   // No other session may have a delegation of what the request reads (rule L12).
   if (parts.leases.CountDelegations(/*except=*/*session) > 0) {
@@ -145,9 +164,11 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
 
 // Each family of requests has a file of handlers.
 void RegisterAttributeHandlers(RequestPipeline& pipeline);
+void RegisterCloneHandlers(RequestPipeline& pipeline);
 void RegisterClusterHandlers(RequestPipeline& pipeline);
 void RegisterDelegationHandlers(RequestPipeline& pipeline);
 void RegisterFilesHandlers(RequestPipeline& pipeline);
+void RegisterJobHandlers(RequestPipeline& pipeline);
 void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);
 void RegisterNameHandlers(RequestPipeline& pipeline);
@@ -156,7 +177,10 @@ void RegisterPeekHandlers(RequestPipeline& pipeline);
 void RegisterQuotaHandlers(RequestPipeline& pipeline);
 void RegisterRemovalHandlers(RequestPipeline& pipeline);
 void RegisterSessionHandlers(RequestPipeline& pipeline);
+void RegisterSnapshotHandlers(RequestPipeline& pipeline);
+void RegisterTokenHandlers(RequestPipeline& pipeline);
 void RegisterTransactionHandlers(RequestPipeline& pipeline);
+void RegisterTrashHandlers(RequestPipeline& pipeline);
 void RegisterWriteHandlers(RequestPipeline& pipeline);
 void RegisterXattrHandlers(RequestPipeline& pipeline);
 

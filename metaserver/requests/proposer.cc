@@ -17,18 +17,27 @@ void Proposer::RecallAndPropose(SessionId session, v1::Command command, Done don
 }
 
 void Proposer::Propose(v1::Command command, Done done, LeaseTable::Change change) {
+  WriteGate::Passage passage = gate_.Enter(command);
+  if (passage.held_by) {
+    return gate_.Await(*passage.held_by,
+                       [this, command = std::move(command), done = std::move(done),
+                        change = std::move(change)]() mutable {
+                         Propose(std::move(command), std::move(done), std::move(change));
+                       });
+  }
   const v1::RequestId* id = TraitsOf(command).request_id;
   const SessionId session(id == nullptr ? 0 : id->session());
-  state_.Propose(std::move(command), [this, session, done = std::move(done),
-                                      change = std::move(change)](Result<v1::Outcome> outcome) {
-    if (outcome) TellWoken(*outcome);
-    if (outcome && outcome->has_quotas()) quotas_.Follow(session, *outcome);
-    if (outcome && outcome->code() != 0) {
-      const auto code = static_cast<ErrorCode>(outcome->code());
-      outcome = Fail(quotas_.Translate(session, Status(code, outcome->message())));
-    }
-    done(outcome);
-  });
+  state_.Propose(std::move(command),
+                 [this, session, done = std::move(done), ticket = std::move(passage.ticket),
+                  change = std::move(change)](Result<v1::Outcome> outcome) {
+                   if (outcome) TellWoken(*outcome);
+                   if (outcome && outcome->has_quotas()) quotas_.Follow(session, *outcome);
+                   if (outcome && outcome->code() != 0) {
+                     const auto code = static_cast<ErrorCode>(outcome->code());
+                     outcome = Fail(quotas_.Translate(session, Status(code, outcome->message())));
+                   }
+                   done(outcome);
+                 });
 }
 
 // Views show the grant by now, because a session that is told asks again at once.

@@ -5,6 +5,7 @@
 
 #include "metaserver/quotas/quota_watch.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/requests/write_gate.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/notices.h"
 
@@ -17,23 +18,27 @@ class Proposer {
   using Done = std::function<void(const Result<v1::Outcome>&)>;
 
   Proposer(ReplicatedState& state, Notices& notices, LeaseTable& leases, QuotaWatch& quotas)
-      : state_(state), notices_(notices), leases_(leases), quotas_(quotas) {}
+      : state_(state), notices_(notices), leases_(leases), quotas_(quotas), gate_(state) {}
 
   // Proposes when no other session has a lease on the inodes that the command names. None gets one
   // until `done` has returned.
   void RecallAndPropose(SessionId session, v1::Command command, Done done);
   // Proposes a command that needs no recall, or for which `change` keeps the other sessions away.
+  // It may first wait at the gate.
   void Propose(v1::Command command, Done done, LeaseTable::Change change = nullptr);
 
   // Tells the sessions whose requests for locks wait no longer because of a command. Propose() does
   // so for its own.
   void TellWoken(const v1::Outcome& outcome);
 
+  WriteGate& gate() { return gate_; }
+
  private:
   ReplicatedState& state_;
   Notices& notices_;
   LeaseTable& leases_;
   QuotaWatch& quotas_;
+  WriteGate gate_;
 };
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 // The requests that take a name away: unlink, rmdir and rename. They find their inodes by name, so
 // they look again after the recall.
+#include <algorithm>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -78,6 +79,8 @@ void RecallForRemoval(const HandlerParts& parts, SessionId session, v1::Command 
   const RemovalTargets targets = FindTargets(*parts.state.View(), command);
   std::vector<InodeId> changed = targets.others;
   changed.push_back(targets.victim);
+  // A view finds `.snapshots`, and an operation would not.
+  if (std::ranges::any_of(changed, IsInSnapshot)) return done(Fail(SnapshotIsReadOnly()));
   parts.leases.BeginRemoval(
       session, std::move(changed),
       [=, &parts, command = std::move(command)](LeaseTable::Change change) mutable {

@@ -10,6 +10,12 @@
 #include "rpc/chunk_token.h"
 
 namespace cairn {
+namespace {
+
+// A listing has a token for each file, and one with very many layers is long.
+constexpr size_t kLongestUnaskedToken = 1024;
+
+}  // namespace
 
 // The rights that the file lends may have changed since the open was checked.
 Result<v1::EntryResponse> TokenGrants::WithToken(const Principal& principal, SessionId session,
@@ -18,7 +24,7 @@ Result<v1::EntryResponse> TokenGrants::WithToken(const Principal& principal, Ses
   const InodeId inode(entry->attributes().inode());
   RETURN_IF_ERROR(authorizer_.CheckLends(principal, inode, flags & O_ACCMODE));
   if ((TokenRights(flags) & kTokenWrite) != 0) sessions_.NoteOpenForWriting(session, inode);
-  entry->set_token(issuer_.Issue(session, inode, TokenRights(flags), entry->file().generation()));
+  entry->set_token(issuer_.Issue(session, inode, TokenRights(flags), entry->file()));
   return entry;
 }
 
@@ -28,8 +34,8 @@ void TokenGrants::AddReadToken(const Principal& principal, SessionId session,
   const bool opens = !principal.is_local_user() && entry.lease() != v1::LEASE_NONE &&
                      entry.file().has_layout() && attributes.links() > 0;
   if (!opens || !CheckAccess(attributes, reader, kMayRead).ok()) return;
-  entry.set_token(
-      issuer_.Issue(session, InodeId(attributes.inode()), kTokenRead, entry.file().generation()));
+  entry.set_token(issuer_.Issue(session, InodeId(attributes.inode()), kTokenRead, entry.file()));
+  if (entry.token().size() > kLongestUnaskedToken) entry.clear_token();
 }
 
 // The token stands for the checks of an open. They are not repeated, because what was opened keeps
@@ -57,18 +63,38 @@ Status TokenGrants::RegisterOpened(const Principal& principal, const v1::CloseRe
 }
 
 // What was opened keeps its rights until it is closed, whatever becomes of the mode bits.
+bool TokenGrants::MayRenew(const Principal& principal, SessionId session,
+                           const v1::TokenClaims& claims) const {
+  const InodeId inode(claims.inode());
+  if (!sessions_.MayHold(session, inode)) return false;
+  return (claims.rights() & kTokenWrite) == 0 ||
+         (!sessions_.IsOnlyReported(session, inode) &&
+          authorizer_.CheckLends(principal, inode, O_WRONLY).ok());
+}
+
 std::string TokenGrants::Renew(const ReadView& view, const Principal& principal, SessionId session,
                                const std::string& token) {
   const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(token, session);
-  if (!claims) return {};
+  if (!claims || !MayRenew(principal, session, *claims)) return {};
   const InodeId inode(claims->inode());
-  if (!sessions_.MayHold(session, inode)) return {};
   const Result<v1::InodeRecord> file = LoadInode(view, inode);
   if (!file) return {};
-  const bool writes = (claims->rights() & kTokenWrite) != 0;
-  if (writes && sessions_.IsOnlyReported(session, inode)) return {};
-  if (writes && !authorizer_.CheckLends(principal, inode, O_WRONLY).ok()) return {};
-  return issuer_.Issue(session, inode, claims->rights(), file->file().generation());
+  return issuer_.Issue(session, inode, claims->rights(), file->file());
+}
+
+void TokenGrants::RefreshWriteToken(const Principal& principal, SessionId session,
+                                    const std::string& token, v1::EntryResponse& entry) {
+  const v1::FileMap& file = entry.file();
+  if (file.write_era() == 0) return;
+  const InodeId inode(entry.attributes().inode());
+  const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(token, session);
+  if (!claims || claims->inode() != inode.value || (claims->rights() & kTokenWrite) == 0) return;
+  const bool is_current = claims->era() == file.write_era() &&
+                          claims->generation() == file.generation() &&
+                          (!claims->has_top() || claims->top() != 0);
+  if (!is_current && MayRenew(principal, session, *claims)) {
+    entry.set_token(issuer_.Issue(session, inode, claims->rights(), file));
+  }
 }
 
 std::string TokenGrants::IssueDeferred(const ReadView& view, const Principal& principal,
@@ -76,7 +102,7 @@ std::string TokenGrants::IssueDeferred(const ReadView& view, const Principal& pr
   const Result<v1::InodeRecord> file = LoadRegularFile(view, inode);
   if (!file || !authorizer_.HasDeferredRights(principal, session, inode)) return {};
   if (!authorizer_.CheckLends(principal, inode, O_RDWR).ok()) return {};
-  return issuer_.Issue(session, inode, TokenRights(O_RDWR), file->file().generation());
+  return issuer_.Issue(session, inode, TokenRights(O_RDWR), file->file());
 }
 
 }  // namespace cairn

@@ -26,6 +26,9 @@ class TokenGrants {
   // `reader` may read it and the entry has all that an open needs.
   void AddReadToken(const Principal& principal, SessionId session, const v1::Caller& reader,
                     v1::EntryResponse& entry);
+  // Adds a token in place of the writer's `token`, if that cannot write the file as it is now.
+  void RefreshWriteToken(const Principal& principal, SessionId session, const std::string& token,
+                         v1::EntryResponse& entry);
   // Registers the files that the session has opened with such tokens.
   Status RegisterOpened(const Principal& principal, const v1::CloseRequest& request);
 
@@ -37,13 +40,15 @@ class TokenGrants {
   // Returns a token to read the file. REQUIRES: the session is the principal's, and that may.
   std::string IssueForReading(SessionId session, const v1::EntryResponse& file) {
     return issuer_.Issue(session, InodeId(file.attributes().inode()), TokenRights(O_RDONLY),
-                         file.file().generation());
+                         file.file());
   }
   // Returns the token of a file that the session has opened under a delegation.
   std::string IssueDeferred(const ReadView& view, const Principal& principal, SessionId session,
                             InodeId inode);
 
  private:
+  bool MayRenew(const Principal& principal, SessionId session, const v1::TokenClaims& claims) const;
+
   SessionTable& sessions_;
   const Authorizer& authorizer_;
   TokenIssuer& issuer_;

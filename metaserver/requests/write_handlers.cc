@@ -51,6 +51,9 @@ void FinishExtend(const HandlerParts& parts, const ExtendCall& call,
   Result<v1::EntryResponse> entry =
       parts.replies.LeasedEntry(call.session(), InodeId(call.request().inode()));
   if (entry && range) *entry->mutable_range() = *range;
+  if (entry)
+    parts.tokens.RefreshWriteToken(call.principal(), call.session(), call.request().token(),
+                                   *entry);
   call.Finish(entry);
 }
 
@@ -115,6 +118,8 @@ void HandleCommitWrite(const HandlerParts& parts,
   const v1::CommitWriteRequest& request = call.request();
   const SessionId session = call.session();
   const InodeId inode(request.inode());
+  // A snapshot keeps no access times, and the pipeline has refused all else.
+  if (IsInSnapshot(inode)) return call.Finish(parts.replies.LeasedEntry(session, inode));
   v1::Command command = CommandOf(request);
   command.mutable_commit_write()->set_shared(parts.leases.Shares(session, inode));
   const auto reply = [=, &parts](const Result<v1::Outcome>& outcome) {

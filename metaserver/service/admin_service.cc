@@ -10,6 +10,7 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/diagnosis/disk_status.h"
 #include "metaserver/diagnosis/health.h"
+#include "metaserver/diagnosis/schedule_health.h"
 #include "metaserver/locks/lock_listing.h"
 #include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_census.h"
@@ -62,6 +63,8 @@ Status AdminService::AddRows(const ReadView& view, v1::GetStatusResponse& respon
   if (!state) return OkStatus();
   response.set_inodes(state->inode_count());
   response.set_file_bytes(state->file_bytes());
+  const v1::TrashSums& trash = state->books().trash().sums();
+  if (trash.entries() > 0) *response.mutable_trash() = trash;
   response.mutable_metaserver()->set_term(state->applied_term());
   response.mutable_metaserver()->set_applied_index(state->applied_index());
   ASSIGN_OR_RETURN(const auto repair, LoadRow<v1::RepairRecord>(view, schema::RepairKey()));
@@ -144,6 +147,10 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
     *response.add_items() = std::move(item);
   }
   for (v1::HealthItem& item : JudgeQuotas()) *response.add_items() = std::move(item);
+  if (parts_.schedule_troubles) {
+    auto items = DiagnoseSchedules(*parts_.state->View(), parts_.schedule_troubles());
+    for (v1::HealthItem& item : items) *response.add_items() = std::move(item);
+  }
   if (!parts_.troubles) return response;
   for (v1::HealthItem& item : DiagnoseMounts(*parts_.state->View(), parts_.troubles())) {
     *response.add_items() = std::move(item);

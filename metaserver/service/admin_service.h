@@ -3,6 +3,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "cairn/v1/admin.pb.h"
@@ -42,6 +44,8 @@ struct AdminServiceParts {
   std::function<MountCertificates()> mount_certificates = nullptr;
   FileCensus* census = nullptr;  // null: health names no files
   RoomCensus* room = nullptr;    // null: quotas are not judged
+  // Why schedules of snapshots have failed, by their directories.
+  std::function<std::map<InodeId, std::string>()> schedule_troubles = nullptr;
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

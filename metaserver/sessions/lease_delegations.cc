@@ -71,7 +71,7 @@ v1::LeaseMode LeaseTable::TryDelegate(SessionId session, InodeId inode) {
   const auto delegation = delegations_.find(session);
   const bool is_ending = delegation != delegations_.end() && delegation->second.recall != 0;
   if (is_ending || !sessions_.contains(session) || StrangersMatterTo(session) ||
-      IsUsedByOthers(session, inode)) {
+      IsUsedByOthers(session, inode) || undelegable_.contains(inode)) {
     return v1::LEASE_NONE;
   }
   return PutDelegated(session, inode).mode;
@@ -109,12 +109,12 @@ size_t LeaseTable::CountDelegations(SessionId except) const {
 }
 
 void LeaseTable::RecallDelegation(SessionId holder, InodeId wanted, std::function<void()> ended,
-                                  Ready& ready) {
+                                  Ready& ready, bool is_patient) {
   Delegation& delegation = delegations_.at(holder);
   if (ended) delegation.waiters.push_back(std::move(ended));
+  if (!is_patient && !std::exchange(delegation.is_urgent, true)) delegation.recalled = clock_.Now();
   if (delegation.recall != 0) return;
   delegation.recall = ++last_recall_;
-  delegation.recalled = clock_.Now();
   v1::Recall recall;
   recall.set_number(delegation.recall);
   recall.set_inode(wanted.value);
@@ -198,7 +198,7 @@ void LeaseTable::EndDelegation(SessionId session, Ready& ready) {
 // A mount needs only the log to return a delegation, so one that listens gets no more time.
 void LeaseTable::FindSilentDelegates(std::vector<SessionId>& to_shut_out) {
   for (const auto& [session, delegation] : delegations_) {
-    if (delegation.recall == 0 || shut_out_.contains(session)) continue;
+    if (!delegation.is_urgent || shut_out_.contains(session)) continue;
     const std::optional<Duration> gone = notices_.GoneFor(session);
     const bool dead = gone && *gone >= timing::kRecallClosed;
     if (!dead && clock_.Now() - delegation.recalled < timing::kRecall) continue;

@@ -255,7 +255,9 @@ std::vector<SessionId> LeaseTable::Tick() {
       const auto found = objects_.find(question.inode);
       const bool writes = found != objects_.end() && IsWriter(found->second, question.holder);
       const bool awaited =
-          question.told || (found != objects_.end() && !found->second.queue.empty());
+          question.told ||
+          (found != objects_.end() &&
+           !std::ranges::all_of(found->second.queue, &Operation::is_patient));
       const bool listens = silent && *silent < timing::kMountLeaseEnded;
       const Duration patience = listens ? kSettling : timing::kRecall;
       if (!writes && (dead || (silent && *silent >= timing::kMountLeaseEnded))) {

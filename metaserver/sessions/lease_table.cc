@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "namespace/snapshot_ids.h"
+
 namespace cairn {
 
 void LeaseTable::Run(const Ready& ready) {
@@ -68,6 +70,7 @@ void LeaseTable::Abandon() {
   for (const OperationPointer& operation : waiting) Through(operation, left_over_);
   ++reign_;  // what began before ends nothing from now on
   asked_.clear();
+  in_snapshots_.clear();
   for (const auto& [number, question] : std::exchange(questions_, {})) {
     if (question.told) left_over_.push_back([told = question.told] { told(v1::RecallAnswer()); });
   }
@@ -225,13 +228,14 @@ void LeaseTable::Wake(InodeId inode, Ready& ready) {
     if (found == objects_.end()) return;
     Object& object = found->second;
     if (object.queue.empty()) {
-      if (object.holders.empty() && object.changers.empty()) objects_.erase(found);
-      return;
+      if (!object.holders.empty() || !object.changers.empty()) return;
+      if (IsInSnapshot(inode)) in_snapshots_.erase(inode);
+      return objects_.erase(found);
     }
     const OperationPointer operation = object.queue.front();
     if (const Holder* delegate = FindDelegate(inode, operation->session)) {
       delegations_.at(delegate->session).blocked.insert(inode);
-      return RecallDelegation(delegate->session, inode, nullptr, ready);
+      return RecallDelegation(delegate->session, inode, nullptr, ready, operation->is_patient);
     }
     if (!MayBegin(*operation, object)) {
       if (operation->range) return RecallForRange(*operation, object, ready);
@@ -340,6 +344,7 @@ void LeaseTable::Put(SessionId session, InodeId inode, v1::LeaseMode mode) {
   } else {
     object.holders.push_back({session, mode, v1::LEASE_WRITE, leases.insert(leases.end(), inode)});
     ++lease_count_;
+    if (IsInSnapshot(inode)) in_snapshots_.insert(inode);
   }
 }
 

@@ -168,6 +168,22 @@ class LeaseTable {
   // REQUIRES: views show all changes of the session.
   void EndDelegation(SessionId session);
 
+  // Snapshots and clones (decision 0050). No session is shut out for one of these recalls, unless
+  // an ordinary change comes to wait for the same inode or delegation.
+
+  // As BeginChange, for session 0.
+  void BeginPatientChange(std::vector<InodeId> inodes, std::function<void(Change)> go);
+  // Recalls the write leases and the delegations of the inodes, and those of `delegates`. Returns
+  // the sessions that still have one. Asking again recalls nothing twice.
+  std::set<SessionId> AskToSettle(const std::vector<InodeId>& inodes,
+                                  std::set<SessionId> delegates);
+  // Recalls some more of the leases on the inodes of a snapshot. Returns false once none is left.
+  bool RecallSlot(uint32_t slot);
+  // The files are not delegated anew while the result exists.
+  std::shared_ptr<void> BarDelegation(const std::vector<InodeId>& files);
+  // Returns whether the session has the write lease or a range, also if that is being recalled.
+  bool Writes(SessionId session, InodeId inode) const;
+
  private:
   using Leases = std::list<InodeId>;  // of one session, those it asked for longest ago first
   struct Holder {
@@ -183,6 +199,7 @@ class LeaseTable {
     bool alone = false;           // it begins when no other is under way, and lets none begin
     bool flushes = false;         // it brings out what the session has written
     bool removes = false;         // It was begun by BeginRemoval.
+    bool is_patient = false;      // It was begun by BeginPatientChange.
     size_t begun = 0;             // of the inodes
     // BeginWritingRange sets these two. `*shares` is decided when the operation begins.
     std::optional<v1::WriteRange> range{};
@@ -210,6 +227,7 @@ class LeaseTable {
     uint64_t number = 0;
     uint64_t recall = 0;  // It is 0 until the delegation is recalled.
     BootTime recalled{};
+    bool is_urgent = false;  // Its holder is shut out if it does not return it in time.
     std::vector<std::function<void()>> waiters;
     std::set<InodeId> blocked;  // Changes wait in the queues of these inodes.
   };
@@ -252,8 +270,8 @@ class LeaseTable {
   bool IsUsedByOthers(SessionId session, InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Holder& PutDelegated(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RestoreDelegation(SessionId session, InodeId inode) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void RecallDelegation(SessionId holder, InodeId wanted, std::function<void()> ended, Ready& ready)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecallDelegation(SessionId holder, InodeId wanted, std::function<void()> ended, Ready& ready,
+                        bool is_patient = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndDelegation(SessionId session, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FindSilentDelegates(std::vector<SessionId>& to_shut_out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -282,7 +300,9 @@ class LeaseTable {
   const size_t most_leases_;  // of one session
   const size_t room_;
   mutable absl::Mutex mu_;
+  std::multiset<InodeId> undelegable_ ABSL_GUARDED_BY(mu_);  // It outlives whatever waits.
   absl::flat_hash_map<InodeId, Object> objects_ ABSL_GUARDED_BY(mu_);
+  std::set<InodeId> in_snapshots_ ABSL_GUARDED_BY(mu_);  // These are among `objects_`.
   // Who may have leases, and on what.
   absl::flat_hash_map<SessionId, Leases> sessions_ ABSL_GUARDED_BY(mu_);
   size_t lease_count_ ABSL_GUARDED_BY(mu_) = 0;  // It counts the holders of all objects.

@@ -185,7 +185,7 @@ groups:
         labels: {code: META_NO_QUORUM, severity: critical}
         annotations:
           summary: "Fewer than a majority of the metaservers answer."
-          description: "Start the others. Waiting requests go on by themselves. If a majority is lost for good, or all addresses have changed, keep the directories that are left: 'cairn meta rebuild' makes a new group from one of them. Without any, restore a snapshot. Manual: operations/rebuild.md, operations/backup.md"
+          description: "Start the others. Waiting requests go on by themselves. If a majority is lost for good, or all addresses have changed, keep the directories that are left: 'cairn meta rebuild' makes a new group from one of them. Without any, restore a backup. Manual: operations/rebuild.md, operations/backup.md"
       - alert: CairnMetaOutdated
         expr: max by (job) (cairn_health_items{code="META_OUTDATED"}) > 0
         for: 1m
@@ -256,6 +256,13 @@ groups:
         annotations:
           summary: "Disk {{ $labels.disk }} on {{ $labels.host }} is slow ({{ $labels.measure }}): it reaches {{ $value | humanizePercentage }} of the speed of its peers."
           description: "Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers"
+      - alert: CairnSnapshotMissed
+        expr: max by (job) (cairn_health_items{code="SNAPSHOT_MISSED"}) > 0
+        for: 5m
+        labels: {code: SNAPSHOT_MISSED, severity: warning}
+        annotations:
+          summary: "A schedule takes no snapshots."
+          description: "Remove the cause. The schedule tries again by itself. Manual: operations/snapshots.md"
       - alert: CairnUnderReplicated
         expr: max by (job) (cairn_health_items{code="UNDER_REPLICATED"}) > 0
         for: 15m

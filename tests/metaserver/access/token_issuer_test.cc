@@ -20,7 +20,7 @@ class TokenIssuerTest : public ServiceTest {
 };
 
 TEST_F(TokenIssuerTest, WithoutAKeyThereIsNoToken) {
-  EXPECT_TRUE(tokens_->Issue(kSession, kFile, kTokenRead, 0).empty());
+  EXPECT_TRUE(tokens_->Issue(kSession, kFile, kTokenRead, {}).empty());
 }
 
 TEST_F(TokenIssuerTest, AKeyIsMadeOnceAnHour) {
@@ -47,7 +47,9 @@ TEST_F(TokenIssuerTest, OneThatDoesNotServeMakesNone) {
 
 TEST_F(TokenIssuerTest, ATokenNamesSessionFileRightsAndItsEnd) {
   tokens_->RotateIfDue();
-  const v1::TokenClaims claims = ClaimsOf(tokens_->Issue(kSession, kFile, kTokenWrite, 7));
+  v1::FileMap file;
+  file.set_generation(7);
+  const v1::TokenClaims claims = ClaimsOf(tokens_->Issue(kSession, kFile, kTokenWrite, file));
   EXPECT_EQ(claims.key(), 1u);
   EXPECT_EQ(claims.session(), kSession.value);
   EXPECT_EQ(claims.inode(), kFile.value);
@@ -58,16 +60,16 @@ TEST_F(TokenIssuerTest, ATokenNamesSessionFileRightsAndItsEnd) {
 
 TEST_F(TokenIssuerTest, NobodyWithoutASessionGetsOne) {
   tokens_->RotateIfDue();
-  EXPECT_TRUE(tokens_->Issue(SessionId(0), kFile, kTokenRead, 0).empty());
+  EXPECT_TRUE(tokens_->Issue(SessionId(0), kFile, kTokenRead, {}).empty());
 }
 
 TEST_F(TokenIssuerTest, TheNextKeyIsUsedOnceEveryChunkserverHasIt) {
   tokens_->RotateIfDue();
   clock_.Advance(kTokenKeyLife);
   tokens_->RotateIfDue();
-  EXPECT_EQ(ClaimsOf(tokens_->Issue(kSession, kFile, 1, 0)).key(), 1u);
+  EXPECT_EQ(ClaimsOf(tokens_->Issue(kSession, kFile, 1, {})).key(), 1u);
   clock_.Advance(kTokenKeySpread + std::chrono::seconds(1));
-  EXPECT_EQ(ClaimsOf(tokens_->Issue(kSession, kFile, 1, 0)).key(), 2u);
+  EXPECT_EQ(ClaimsOf(tokens_->Issue(kSession, kFile, 1, {})).key(), 2u);
 }
 
 TEST_F(TokenIssuerTest, ATokenOutlivesTheKeysThatFollowIt) {
@@ -76,7 +78,7 @@ TEST_F(TokenIssuerTest, ATokenOutlivesTheKeysThatFollowIt) {
   tokens_->RotateIfDue();
   // The last moment in which the first key is used, and the end of that token.
   clock_.Advance(kTokenKeySpread);
-  const std::string token = tokens_->Issue(kSession, kFile, 1, 0);
+  const std::string token = tokens_->Issue(kSession, kFile, 1, {});
   ASSERT_EQ(ClaimsOf(token).key(), 1u);
   for (Duration passed{}; passed < kTokenLife; passed += std::chrono::minutes(1)) {
     clock_.Advance(std::chrono::minutes(1));

@@ -7,3 +7,7 @@ cairn_test(cairn_metadata_service_test
           ../access/principal_test.cc ../access/reach_test.cc ../access/token_issuer_test.cc
           ../sessions/change_follower_test.cc
   DEPS cairn_metadata)
+cairn_test(cairn_snapshot_service_test
+  SOURCES clone_handlers_test.cc service_test.cc snapshot_handlers_test.cc token_handlers_test.cc
+          ../snapshots/schedules_test.cc ../snapshots/snapshot_taker_test.cc
+  DEPS cairn_metacluster)

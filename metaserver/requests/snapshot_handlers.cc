@@ -1,0 +1,217 @@
+// The requests that take, list, compare, remove and schedule snapshots (decision 0050).
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "cairn/v1/snapshots.pb.h"
+#include "common/printable.h"
+#include "metaserver/books/bookkeeper.h"
+#include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/diff.h"
+#include "metaserver/snapshots/retention.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/snapshots/snapshots.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn {
+namespace {
+
+using CreateSnapshotCall = PendingRequest<v1::CreateSnapshotRequest, v1::SnapshotInfo>;
+using RemoveSnapshotCall = PendingRequest<v1::RemoveSnapshotRequest, v1::RemoveSnapshotResponse>;
+using DiffCall = PendingRequest<v1::DiffSnapshotsRequest, v1::DiffSnapshotsResponse>;
+using ScheduleCall = PendingRequest<v1::ScheduleSnapshotsRequest, v1::ScheduleSnapshotsResponse>;
+
+// Each snapshot makes every disk of the cluster flush.
+constexpr uint64_t kLeastSecondsOfUsers = 60;
+
+// The caller needs `rights` to the directory.
+template <typename Request>
+Status CheckSnapshotRequest(const ReadView& view, const Request& request, uint32_t rights) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  RETURN_IF_ERROR(CheckHasSums(state));
+  const InodeId id(request.inode());
+  ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, id));
+  if (IsInSnapshot(id)) {
+    return {ErrorCode::kInvalidArgument, "a directory in .snapshots has no snapshots of its own"};
+  }
+  return rights == 0 ? OkStatus() : CheckAccess(directory.attributes(), request.caller(), rights);
+}
+
+// A removal passes the pipeline as a query, because its dry run is one.
+Status CheckExportIsWritable(const Principal& principal) {
+  const v1::Export* rule = principal.export_rule();
+  if (rule == nullptr || !rule->read_only()) return OkStatus();
+  return Status::Error(ErrorCode::kReadOnly, "the export of \"{}\" is read-only", rule->name());
+}
+
+v1::SnapshotInfo DescribeSnapshot(const v1::SnapshotRow& snapshot) {
+  v1::SnapshotInfo info;
+  info.set_name(snapshot.origin().name());
+  *info.mutable_time() = snapshot.time();
+  info.set_uid(snapshot.origin().uid());
+  info.set_is_scheduled(snapshot.origin().maker() == v1::SnapshotOrigin::SCHEDULE);
+  *info.mutable_sums() = snapshot.sums();
+  info.set_revision(snapshot.revision());
+  return info;
+}
+
+Status CheckCreateSnapshot(const ReadView& view, const CreateSnapshotCall& call) {
+  const v1::CreateSnapshotRequest& request = call.request();
+  RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
+  if (request.has_name()) RETURN_IF_ERROR(CheckSnapshotName(request.name()));
+  return CheckMayTakeSnapshot(view, InodeId(request.inode()), request.caller().uid(),
+                              call.principal().export_rule() != nullptr);
+}
+
+void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& call) {
+  const Status may = CheckCreateSnapshot(*parts.state.View(), call);
+  if (!may.ok()) return call.Fail(may);
+  v1::SnapshotOrigin origin;
+  origin.set_name(call.request().name());
+  origin.set_uid(call.request().caller().uid());
+  origin.set_nonce(call.request().nonce());
+  parts.snapshots.taker().Take(
+      InodeId(call.request().inode()), std::move(origin),
+      [call](const Result<v1::SnapshotRow>& taken) { call.Finish(taken.map(DescribeSnapshot)); });
+}
+
+Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
+                                                const v1::ListSnapshotsRequest& request) {
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  RETURN_IF_ERROR(CheckSnapshotRequest(*view, request, kMayRead));
+  const InodeId directory(request.inode());
+  ASSIGN_OR_RETURN(const std::vector<v1::SnapshotRow> snapshots, FindSnapshots(*view, directory));
+  v1::ListSnapshotsResponse response;
+  for (const v1::SnapshotRow& snapshot : snapshots) {
+    if (IsShown(snapshot)) *response.add_snapshots() = DescribeSnapshot(snapshot);
+    if (snapshot.state() == v1::SnapshotRow::REMOVING)
+      response.set_removing(response.removing() + 1);
+  }
+  ASSIGN_OR_RETURN(auto schedule, LoadRow<v1::SnapshotSchedule>(*view, ScheduleKey(directory)));
+  if (!schedule) return response;
+  *response.mutable_schedule() = *std::move(schedule);
+  response.set_schedule_trouble(parts.snapshots.schedules().Troubles()[directory]);
+  return response;
+}
+
+void HandleListSnapshots(
+    const HandlerParts& parts,
+    const PendingRequest<v1::ListSnapshotsRequest, v1::ListSnapshotsResponse>& call) {
+  call.Finish(ListSnapshots(parts, call.request()));
+}
+
+Result<v1::SnapshotRow> FindSnapshotToRemove(const ReadView& view, const RemoveSnapshotCall& call) {
+  const v1::RemoveSnapshotRequest& request = call.request();
+  if (!request.dry_run()) RETURN_IF_ERROR(CheckExportIsWritable(call.principal()));
+  RETURN_IF_ERROR(CheckSnapshotRequest(view, request, kMayExecute));
+  RETURN_IF_ERROR(CheckSnapshotName(request.name()));
+  ASSIGN_OR_RETURN(v1::SnapshotRow snapshot,
+                   LoadShownSnapshot(view, InodeId(request.inode()), request.name()));
+  const uint32_t taker = snapshot.origin().uid();
+  if (IsRoot(request.caller()) || request.caller().uid() == taker) return snapshot;
+  return Fail(ErrorCode::kPermission, "user {} has taken {}, and only that user or root removes it",
+              taker, Printable(request.name()));
+}
+
+void HandleRemoveSnapshot(const HandlerParts& parts, const RemoveSnapshotCall& call) {
+  const Result<v1::SnapshotRow> snapshot = FindSnapshotToRemove(*parts.state.View(), call);
+  if (!snapshot) return call.Fail(snapshot.error());
+  if (!call.request().dry_run()) {
+    return parts.snapshots.taker().Remove(*snapshot, [call](const Status& removed) {
+      removed.ok() ? call.Reply({}) : call.Fail(removed);
+    });
+  }
+  RemovalMeter* meter = parts.snapshots.removal_meter();
+  if (meter == nullptr) return call.Fail({ErrorCode::kNotSupported, "no disk can be asked"});
+  meter->Measure(*snapshot, call.request().cursor(),
+                 [call](const auto& page) { call.Finish(page); });
+}
+
+Result<v1::SnapshotRow> LoadOlderSide(const ReadView& view,
+                                      const v1::DiffSnapshotsRequest& request) {
+  RETURN_IF_ERROR(CheckSnapshotRequest(view, request, kMayRead | kMayExecute));
+  return LoadShownSnapshot(view, InodeId(request.inode()), request.from());
+}
+
+Result<v1::DiffSnapshotsResponse> ReadDiffPage(const ReadView& view,
+                                               const v1::DiffSnapshotsRequest& request) {
+  ASSIGN_OR_RETURN(const v1::SnapshotRow from, LoadOlderSide(view, request));
+  DiffPage page{from, nullptr, request.caller(), request.cursor()};
+  if (!request.has_to()) return DiffSnapshots(view, page);
+  ASSIGN_OR_RETURN(const v1::SnapshotRow to,
+                   LoadShownSnapshot(view, InodeId(request.inode()), request.to()));
+  page.to = &to;
+  return DiffSnapshots(view, page);
+}
+
+// The live tree is to show every call that had returned before the first page was asked for.
+void HandleDiffSnapshots(const HandlerParts& parts, const DiffCall& call) {
+  const v1::DiffSnapshotsRequest& request = call.request();
+  if (request.has_to() || !request.cursor().empty()) {
+    return call.Finish(ReadDiffPage(*parts.state.View(), request));
+  }
+  const Result<v1::SnapshotRow> from = LoadOlderSide(*parts.state.View(), request);
+  if (!from) return call.Fail(from.error());
+  PauseWriters(parts.snapshots.parts(), {InodeId(request.inode())}, kPausePatience,
+               [&parts, call](Result<QuietScope> quiet) {
+                 if (!quiet) return call.Fail(quiet.error());
+                 const std::unique_ptr<ReadView> view = parts.state.View();
+                 *quiet = {};
+                 call.Finish(ReadDiffPage(*view, call.request()));
+               });
+}
+
+// Another retention would prune the snapshots of the one before.
+Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
+  const v1::ScheduleSnapshotsRequest& request = call.request();
+  const InodeId directory(request.inode());
+  const uint32_t uid = request.caller().uid();
+  RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
+  ASSIGN_OR_RETURN(const auto before, LoadRow<v1::SnapshotSchedule>(view, ScheduleKey(directory)));
+  if (before && uid != 0 && uid != before->uid()) {
+    return Status::Error(ErrorCode::kPermission,
+                         "user {} has set the schedule, and only that user or root changes it",
+                         before->uid());
+  }
+  if (before && !request.has_schedule()) return OkStatus();
+  const bool is_of_export = call.principal().export_rule() != nullptr;
+  RETURN_IF_ERROR(CheckMayTakeSnapshot(view, directory, uid, is_of_export));
+  if (!request.has_schedule()) return OkStatus();
+  RETURN_IF_ERROR(CheckSchedule(request.schedule()));
+  if ((uid == 0 && !is_of_export) || request.schedule().every_seconds() >= kLeastSecondsOfUsers) {
+    return OkStatus();
+  }
+  return {ErrorCode::kPermission, "only root schedules snapshots less than a minute apart"};
+}
+
+void HandleScheduleSnapshots(const HandlerParts& parts, const ScheduleCall& call) {
+  const Status may = CheckScheduleRequest(*parts.state.View(), call);
+  if (!may.ok()) return call.Fail(may);
+  const v1::ScheduleSnapshotsRequest& request = call.request();
+  v1::Command command;
+  v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
+  step.set_kind(v1::SnapshotCommand::SCHEDULE);
+  step.set_directory(request.inode());
+  if (request.has_schedule()) {
+    *step.mutable_schedule() = request.schedule();
+    step.mutable_schedule()->set_uid(request.caller().uid());
+    step.DiscardUnknownFields();  // A later release would apply them otherwise (rule M7).
+  }
+  parts.proposer.Propose(std::move(command), [&parts, call](const Result<v1::Outcome>& outcome) {
+    if (!outcome) return call.Fail(outcome.error());
+    parts.snapshots.schedules().NoteChange(InodeId(call.request().inode()));
+    call.Reply({});
+  });
+}
+
+}  // namespace
+
+void RegisterSnapshotHandlers(RequestPipeline& pipeline) {
+  pipeline.Serve(v1::FILES_CREATE_SNAPSHOT, Effect::kWrite, HandleCreateSnapshot);
+  pipeline.Serve(v1::FILES_LIST_SNAPSHOTS, Effect::kQuery, HandleListSnapshots);
+  pipeline.Serve(v1::FILES_REMOVE_SNAPSHOT, Effect::kQuery, HandleRemoveSnapshot);
+  pipeline.Serve(v1::FILES_DIFF_SNAPSHOTS, Effect::kQuery, HandleDiffSnapshots);
+  pipeline.Serve(v1::FILES_SCHEDULE_SNAPSHOTS, Effect::kWrite, HandleScheduleSnapshots);
+}
+
+}  // namespace cairn

@@ -1,0 +1,34 @@
+// What the leader's side of snapshots works with. The class Snapshots owns or outlives all of it.
+#pragma once
+
+#include "metaserver/layers/eras.h"
+#include "metaserver/requests/cluster_view.h"
+#include "metaserver/requests/proposer.h"
+#include "metaserver/snapshots/task_loop.h"
+
+namespace cairn {
+
+struct SnapshotParts {
+  // Returns 0 unless this metaserver leads and is not stopping.
+  Term LeadingTerm() const { return loop.IsStopped() ? Term() : state.ServingTerm(); }
+  // Recalls and pauses count only in the term in which they were made.
+  Status CheckLeadsIn(Term term) const {
+    if (term != Term() && term == LeadingTerm()) return OkStatus();
+    return {ErrorCode::kUnavailable, "this metaserver has ceased to lead"};
+  }
+  Status CheckHasEras() const {
+    if (eras != nullptr) return OkStatus();
+    return {ErrorCode::kNotSupported, "this metaserver knows no disks"};
+  }
+
+  ReplicatedState& state;
+  const Clock& clock;
+  Notices& notices;
+  LeaseTable& leases;
+  Proposer& proposer;
+  const ClusterSpace& space;
+  TaskLoop& loop;
+  Eras* eras = nullptr;
+};
+
+}  // namespace cairn
