@@ -72,8 +72,22 @@ queue create {mount}/jobs
 queue put {mount}/jobs hello
 queue ls {mount}/jobs
 queue work {mount}/jobs --once true
+snapshot create {mount}/set one
+snapshot schedule {mount}/jobs --every 1h --keep 24h,7d
+snapshot ls {mount}/set
+put {mount}/set/more hello
+snapshot diff {mount}/set one
+snapshot restore {mount}/set one --to {mount}/restored
+clone {mount}/file {mount}/clone
+job ls --mount {mount} ~
+snapshot rm {mount}/set one --dry-run
 freeze {mount}/set --notice 1h
 thaw {mount}/set --no-wait
+trash set {mount} --keep 1d
+put {mount}/clone replaced
+trash ls {mount}
+trash restore {mount}/clone --to {mount}/back
+trash empty {mount} --older 1h
 upgrade check
 upgrade finalize
 meta ls
@@ -97,8 +111,8 @@ session evict {session}
 dev add meta
 meta add {new_frames} --grpc {new_grpc} ~
 meta transfer-leader --wait ~
-meta snapshot save {root}/snapshot ~
-meta snapshot verify {root}/snapshot
+meta backup save {root}/snapshot ~
+meta backup verify {root}/snapshot
 meta remove 1 ~
 dev pause meta 1
 dev resume meta 1
@@ -110,17 +124,18 @@ dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 """.strip().splitlines()
 
 # These succeed only during a restore (backup_test.py, rebuild_test.py) or in a build with fault
-# injection, or they need a place of their own (monitoring_test.py, shortage_test.py), or their
-# output is that of another command (lock_run_test.py).
+# injection, or they need a place of their own (monitoring_test.py, shortage_test.py, job_test.py),
+# or their output is that of another command (lock_run_test.py).
 NOT_ON_THE_TOUR = [
-    "meta snapshot restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
+    "meta backup restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
     "meta rebuild {root}/stopped --meta {meta} --tls-dir {dev}/tls",
-    "meta snapshot check",
-    "meta snapshot confirm",
+    "meta backup check",
+    "meta backup confirm",
     "dev fault chunk 1 clear",
     "disk readmit {dev}/chunk1",
     "lock run {mount}/file true",
     "register {mount}/service address true",
+    "job cancel 1 --mount {mount}",
     "bench {root} --seconds 1",
     "debug bundle {root}/bundle.tar.gz",
 ]
@@ -259,7 +274,7 @@ def every_verb_tells_of_no_permission_and_of_a_cluster_that_is_away():
     with cluster(meta=1, chunkservers=1, copies=1) as made, \
             cluster(meta=1, chunkservers=1, copies=1, mounts=0) as other:
         values = prepare(made)
-        made.cairn("meta", "snapshot", "save", made.root / "snapshot")
+        made.cairn("meta", "backup", "save", made.root / "snapshot")
         expect_cluster_verbs_to_fail(made, values, other.directory / "tls", 4)
         # Paths stay on the mount that works; a mount without servers has tests of its own.
         other.down()
