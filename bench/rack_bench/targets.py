@@ -73,6 +73,7 @@ class Cairn(Target):
         hosts = rack.servers[:chunkservers]
         for host in hosts:
             self.start_chunkserver(host)
+        os.environ.setdefault("CAIRN_TRASH", "off")  # What a workload removes must not be repaired.
         wait_until(lambda: run(*rack.enter("s1"), cairn, "cluster", "init", "--meta",
                                self._metaservers(), "--tls-dir", rack.root / "s1/tls"),
                    30, "the cluster to be founded")

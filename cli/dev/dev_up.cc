@@ -3,6 +3,7 @@
 #include "cli/dev/clients.h"
 #include "cli/dev/server_files.h"
 #include "cli/dev/servers.h"
+#include "cli/trash/trash_option.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -95,6 +96,7 @@ void AddDevUpVerb(CLI::App& dev, Action& chosen) {
   verb.add_option("--copies", options->flags.copies, "Copies of each chunk (default 3)");
   verb.add_option("--min-active", options->flags.min_active,
                   "Active copies below which writes are refused");
+  AddTrashOption(verb, options->flags.trash_seconds);
   verb.add_option("--mount", options->mounts, "Mount it there, now and at each later up")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);

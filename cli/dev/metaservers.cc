@@ -19,6 +19,7 @@ Birth BirthOf(const DevCluster& cluster) {
   birth.cluster_id = shape.cluster_id;
   birth.copies = static_cast<uint32_t>(shape.copies);
   birth.min_active = static_cast<uint32_t>(shape.min_active);
+  birth.trash_seconds = shape.trash_seconds;
   birth.verb_options = DirOption(cluster.directory(), LookupEnvironment::OfProcess());
   for (int number = 1; number <= shape.founders; ++number) {
     v1::MetaserverMember& founder = birth.founders.emplace_back();

@@ -106,6 +106,7 @@ Result<Shape> NewShape(const ShapeFlags& flags) {
   shape.disks = flags.disks.value_or(1);
   shape.copies = flags.copies.value_or(3);
   shape.min_active = flags.min_active.value_or(0);
+  shape.trash_seconds = flags.trash_seconds;
   RETURN_IF_ERROR(CheckShape(shape, flags));
   shape.cluster_id = RandomHex(kClusterIdBytes);
   const auto meta = static_cast<size_t>(shape.meta);

@@ -36,6 +36,7 @@ struct Shape {
   // By the name of the server. A cluster made by release 0.1 has none until its next `dev up`.
   std::map<std::string, uint16_t> http_ports;
   std::vector<std::string> mounts;           // [0] is served by client 1
+  std::optional<uint32_t> trash_seconds;     // It serves the birth, and is not kept in the file.
 };
 
 // What `dev up` was asked for; what was not said keeps its value.
@@ -45,6 +46,7 @@ struct ShapeFlags {
   std::optional<int> disks;
   std::optional<int> copies;
   std::optional<int> min_active;
+  std::optional<uint32_t> trash_seconds = std::nullopt;
 };
 
 // A new shape with a fresh cluster id and free ports. kInvalidArgument names the flag at fault.

@@ -37,6 +37,11 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
   }
   table.Add(SpaceRow("total", "-", SumSpace(status)));
   table.Print(console);
+  if (!status.has_trash()) return;
+  const v1::TrashSums& trash = status.trash();
+  console.out << fmt::format("The trash has {} with {}. Of CHUNKS, {} go when room is needed.\n",
+                             CountText(trash.entries(), "entry", "entries"),
+                             FormatBytes(trash.bytes()), FormatBytes(trash.disk_bytes()));
 }
 
 Json SpaceFields(const SpaceSum& space) {
@@ -54,6 +59,9 @@ Json SpaceJson(const v1::GetStatusResponse& status) {
   }
   Json space = SpaceFields(SumSpace(status));
   space["disks"] = disks;
+  space["trash"] = {{"entries", std::to_string(status.trash().entries())},
+                    {"bytes", std::to_string(status.trash().bytes())},
+                    {"stored_bytes", std::to_string(status.trash().disk_bytes())}};
   return space;
 }
 
@@ -76,7 +84,7 @@ void AddDfVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb = *app.add_subcommand("df", "Size, use and free room of all disks");
   verb.footer(
       "CHUNKS counts every copy. OTHER is all else that takes room on the disk's file system.\n"
-      "df(1) on a mount tells how many more bytes of files fit.");
+      "df(1) on a mount tells how many more bytes of files fit, and counts the trash as free.");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   AddHumanReadableFlag(verb);

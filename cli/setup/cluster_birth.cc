@@ -183,6 +183,7 @@ Status Found(AdminClient& client, const Birth& birth, Deadline deadline) {
   request.set_min_active(birth.min_active);
   request.set_root_uid(::geteuid());
   request.set_root_gid(::getegid());
+  if (birth.trash_seconds) request.set_trash_seconds(*birth.trash_seconds);
   v1::FoundClusterResponse response;
   return client.CallLeader("FoundCluster", request, response, deadline);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct Birth {
   // With ids from 1 on and both addresses.
   std::vector<v1::MetaserverMember> founders;
   std::string verb_options;  // what verbs have to be told to mean it: " --dir D"; mostly nothing
+  std::optional<uint32_t> trash_seconds = std::nullopt;  // Unset: the metaservers' default.
 };
 
 // What is to be done next.

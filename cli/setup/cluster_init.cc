@@ -6,6 +6,7 @@
 #include "cli/output/progress_line.h"
 #include "cli/setup/cluster_birth.h"
 #include "cli/tls/certificates.h"
+#include "cli/trash/trash_option.h"
 #include "cli/verb.h"
 #include "common/hash.h"
 
@@ -17,6 +18,7 @@ constexpr Duration kFoundTime = std::chrono::seconds(20);
 constexpr Duration kQuietBirthTime = std::chrono::seconds(3);
 
 struct InitOptions {
+  std::optional<uint32_t> trash_seconds;
   std::string meta;
   std::string tls_directory = "/etc/cairn/tls";
   std::string cluster_id;
@@ -129,6 +131,7 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(birth.founders, ParseFounders(options.meta));
   birth.cluster_id = options.cluster_id.empty() ? RandomHex(16) : options.cluster_id;
   birth.copies = options.copies;
+  birth.trash_seconds = options.trash_seconds;
   const ClusterAccess access = AccessTo(birth, options);
   ASSIGN_OR_RETURN(AdminClient client, AdminClient::Open(access));
   const Status born = GiveBirth(client, birth, Deadline::After(kFoundTime), console);
@@ -156,6 +159,7 @@ void AddClusterInitVerb(CLI::App& cluster, Action& chosen) {
   verb.add_option("--copies", options->copies, "Copies of each chunk")
       ->check(CLI::Range(1, 16))
       ->capture_default_str();
+  AddTrashOption(verb, options->trash_seconds);
   verb.add_option("--id", options->cluster_id, "Its id; to repeat an init whose answer was lost");
   verb.add_option("--tls-dir", options->tls_directory, "Holds ca.crt, admin.crt and admin.key")
       ->capture_default_str();

@@ -171,6 +171,7 @@ export interface Overview {
     sessions: Session[],
     repair?: Repair,
     rebalance?: Rebalance,
+    trash?: {entries: Int64, bytes: Int64},
   };
   health: HealthItem[];
   headline?: string;

@@ -149,8 +149,10 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) con
   const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
   Prefer(disks, 1, is_there);
   Prefer(disks, copies, [](const PlacementTarget& disk) { return !disk.draining; });
-  const Space space = {RoomForFiles(disks, copies, &PlacementTarget::total_bytes),
-                       RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
+  Space space = {RoomForFiles(disks, copies, &PlacementTarget::total_bytes),
+                 RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
+  const uint64_t used = space.total_bytes - std::min(space.total_bytes, space.available_bytes);
+  space.available_bytes += std::min(used, registry_.RoomInTrash() / copies);
   return {space, has_full_disk, 0};
 }
 

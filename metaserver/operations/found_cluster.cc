@@ -68,6 +68,9 @@ Result<v1::Outcome> FoundCluster(const v1::Command& command, MetadataTransaction
     state.set_cluster_version(found.cluster_version());
   }
   if (found.cluster_version() >= kBooksClusterVersion) state.mutable_books()->set_has_names(true);
+  if (state.has_books() && found.trash_seconds() != 0) {
+    state.mutable_books()->mutable_trash()->set_root_seconds(found.trash_seconds());
+  }
   state.set_next_inode(kRootInode.value + 1);
   state.set_next_server(1);
   state.set_next_session(1);

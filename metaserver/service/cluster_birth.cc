@@ -5,8 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/trash/trash_rows.h"
+#include "metaserver/trash/trash_steps.h"
 #include "namespace/pools.h"
 
 namespace cairn {
@@ -34,7 +37,7 @@ Status CheckBirth(const v1::FoundClusterRequest& request) {
     return Status::Error(ErrorCode::kInvalidArgument, "min_active {} is more than {} copies",
                          request.min_active(), request.copies());
   }
-  return OkStatus();
+  return CheckRetention(request.trash_seconds());
 }
 
 v1::Command MakeBirthCommand(const v1::FoundClusterRequest& request,
@@ -79,6 +82,10 @@ void FoundAtVersion(const BirthParts& parts, const v1::FoundClusterRequest& requ
     v1::Command command = MakeBirthCommand(request, parts.members());
     command.set_only_in_term(term->value);
     command.mutable_found_cluster()->set_cluster_version(version);
+    if (version >= kBooksClusterVersion) {
+      command.mutable_found_cluster()->set_trash_seconds(
+          request.has_trash_seconds() ? request.trash_seconds() : kDefaultTrashSeconds);
+    }
     ProposeBirth(parts, std::move(command), done);
   });
 }

@@ -16,9 +16,12 @@ Result<v1::Outcome> RemoveDirectory(const v1::Command& command, MetadataTransact
   RETURN_IF_ERROR(CheckSticky(parent.attributes(), victim.attributes(), request.caller()));
   if (!IsDirectory(victim)) return Fail(ErrorCode::kNotDirectory, "inode {}", entry.inode());
   ASSIGN_OR_RETURN(const bool empty, IsEmptyDirectory(txn, InodeId(entry.inode())));
-  if (!empty) return Fail(ErrorCode::kNotEmpty, "directory {}", entry.inode());
+  if (!empty || victim.attributes().snapshots() > 0) {
+    return Fail(ErrorCode::kNotEmpty, "directory {}", entry.inode());
+  }
 
   txn.RemoveEntry(parent_id, request.name(), InodeId(entry.inode()));
+  txn.NoteRemoval(request.caller().uid(), parent);
   txn.RemoveInode(victim);
   parent.mutable_attributes()->set_links(parent.attributes().links() - 1);  // the victim's ".."
   MarkModified(parent, command.time());

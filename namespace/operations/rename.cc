@@ -109,7 +109,9 @@ Status CheckTarget(const Move& move, const MetadataTransaction& txn) {
     return Status::Error(ErrorCode::kIsDirectory, "a file over directory {}", target);
   }
   ASSIGN_OR_RETURN(const bool empty, IsEmptyDirectory(txn, InodeId(target)));
-  if (!empty) return Status::Error(ErrorCode::kNotEmpty, "directory {}", target);
+  if (!empty || move.target->attributes().snapshots() > 0) {
+    return Status::Error(ErrorCode::kNotEmpty, "directory {}", target);
+  }
   return OkStatus();
 }
 
@@ -162,6 +164,7 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
   if (move.target) {
     outcome.set_inode(move.target->attributes().inode());
     txn.RemoveEntry(InodeId(request.new_parent()), request.new_name(), InodeId(outcome.inode()));
+    txn.NoteRemoval(request.caller().uid(), move.to_parent());
     if (IsDirectory(*move.target)) {
       AddLinks(move.to_parent(), -1);
       txn.RemoveInode(*move.target);

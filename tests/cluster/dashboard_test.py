@@ -203,6 +203,15 @@ def a_queue_shows_its_depth_and_age_and_its_name_as_text():
             picture(page, "queues")
 
 
+def the_page_shows_what_the_trash_holds():
+    with cluster(meta=1, trash="1d") as made, open_page() as page:
+        store(made.mount / "file", MEBIBYTE)
+        (made.mount / "file").unlink()
+        page.do("open", origins(made)["meta1"])
+        page.wait_for("#trash", "1.0 MiB")
+        assert page.text("#trash + .note") == "1 entry"
+
+
 def the_room_for_files_is_that_of_df():
     with cluster(chunkservers=4, disks=2) as made, open_page() as page:
         def agrees_with_df():
@@ -393,6 +402,7 @@ if __name__ == "__main__":
          a_dead_disk_has_one_name_one_state_and_what_it_held,
          a_queue_shows_its_depth_and_age_and_its_name_as_text,
          the_room_for_files_is_that_of_df,
+         the_page_shows_what_the_trash_holds,
          a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
          the_page_shows_a_dead_chunkserver_and_its_repair,
          the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is,

@@ -19,6 +19,9 @@ import time
 import tomllib
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
+# Many tests wait for room or rows to return after a removal, so a cluster has no trash unless its
+# test asks for one. CAIRN_TRASH=1d runs any test with it.
+os.environ.setdefault("CAIRN_TRASH", "off")
 
 
 def binaries():
@@ -82,7 +85,7 @@ class Cluster:
     many mounts as said."""
 
     def __init__(self, root, chunkservers=3, copies=3, mounts=1, min_active=None, meta=3,
-                 disks=1):
+                 disks=1, trash=None):
         self.root = pathlib.Path(root)
         self.directory = self.root / "dev"
         self.mounts = [self.root / f"mnt{i + 1}" for i in range(mounts)]
@@ -90,6 +93,8 @@ class Cluster:
         self.loops = []
         if disks != 1:
             self.shape += ["--disks", disks]
+        if trash is not None:
+            self.shape += ["--trash", trash]
         if min_active is not None:
             self.shape += ["--min-active", min_active]
         for mount in self.mounts:

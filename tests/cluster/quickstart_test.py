@@ -11,6 +11,7 @@ from harness import SOURCE, binaries, main, run
 def a_stranger_gets_a_mounted_file_system():
     root = pathlib.Path(tempfile.mkdtemp(prefix="cairn-"))
     directory = root / "quickstart"
+    del os.environ["CAIRN_TRASH"]
     try:
         for _ in range(2):
             said = run(SOURCE / "scripts/quickstart.sh", directory, timeout=3000).stdout
@@ -19,6 +20,8 @@ def a_stranger_gets_a_mounted_file_system():
         (directory / "mnt" / "mine").write_text("here")
         run(binaries() / "cairn", "dev", "kill", "chunk", 2, "--dir", directory)
         assert (directory / "mnt" / "mine").read_text() == "here"
+        (directory / "mnt" / "mine").unlink()
+        run(binaries() / "cairn", "trash", "restore", directory / "mnt" / "mine")
     finally:
         run(binaries() / "cairn", "dev", "down", "--wipe", "--dir", directory, check=False)
         shutil.rmtree(root, ignore_errors=True)

@@ -48,7 +48,8 @@ def assert_not_finalized(cluster, old):
         assert refused.returncode == 1 and "cairn upgrade finalize" in refused.stderr, refused
     if old < 3:
         path = cluster.mount / "too-early"
-        for words in (["put", path, "x"], ["lock", "run", path, "true"]):
+        for words in (["put", path, "x"], ["lock", "run", path, "true"],
+                      ["trash", "set", cluster.mount, "--keep", "1d"]):
             refused = run(NEW / "cairn", *words, check=False)
             assert refused.returncode == 1 and "cairn upgrade finalize" in refused.stderr, refused
     for words in ([], ["check", "now"], ["finalize", "--force"]):
@@ -92,6 +93,16 @@ def assert_counts_once(cluster):
     assert "sums" not in json.loads(cluster.cairn("fsck", "--json").stdout)
 
 
+def assert_trash_is_off_until_it_is_set(cluster):
+    assert "is not kept" in run(NEW / "cairn", "trash", "ls", cluster.mount).stdout
+    run(NEW / "cairn", "trash", "set", cluster.mount, "--keep", "1d")
+    path = cluster.mount / "stored/two-copies/file"
+    before = path.read_bytes()
+    run("rm", "-r", path.parent)
+    run(NEW / "cairn", "trash", "restore", path.parent)
+    assert path.read_bytes() == before
+
+
 def every_stored_cluster_opens_whole_and_can_be_finalized():
     assert RELEASES
     for release in RELEASES:
@@ -102,6 +113,7 @@ def every_stored_cluster_opens_whole_and_can_be_finalized():
             assert_absent_server_blocks(cluster, version_of(release))
             assert_finalizes_once(cluster, version_of(release))
             assert_counts_once(cluster)
+            assert_trash_is_off_until_it_is_set(cluster)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,90 @@
+#include "cli/trash/trash_text.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include "cli/files/change_text.h"
+#include "cli/files/owner_names.h"
+#include "cli/output/output.h"
+#include "cli/output/quantities.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr int64_t kLongestTrashRetentionDays = 3650;
+constexpr char kTrashColumns[] = "{:<8}  {:<19}  {:<19}  {:<8}  {:>10}  {}\n";
+
+std::string LocalTimeOfMs(uint64_t time_ms) {
+  return LocalTime(static_cast<int64_t>(time_ms / 1000));
+}
+
+}  // namespace
+
+Result<uint32_t> ParseTrashRetention(std::string_view text) {
+  if (text == "off") return 0;
+  const Result<std::chrono::seconds> time = ParseDuration(text);
+  if (!time) {
+    return Fail(ErrorCode::kInvalidArgument, "'{}' is no retention: 30m, 12h, 7d or off",
+                Printable(text));
+  }
+  if (time->count() == 0) {
+    return Fail(ErrorCode::kInvalidArgument, "'{}' would keep nothing: say 'off' if you mean that",
+                text);
+  }
+  if (*time > std::chrono::days(kLongestTrashRetentionDays)) {
+    return Fail(ErrorCode::kInvalidArgument, "the trash keeps nothing for more than {} days",
+                kLongestTrashRetentionDays);
+  }
+  return static_cast<uint32_t>(time->count());
+}
+
+std::string TrashRetentionText(uint32_t seconds) {
+  if (seconds == 0) return "off";
+  for (const auto& [length, unit] : {std::pair(86400u, 'd'), {3600u, 'h'}, {60u, 'm'}}) {
+    if (seconds % length == 0) return fmt::format("{}{}", seconds / length, unit);
+  }
+  return fmt::format("{}s", seconds);
+}
+
+Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms) {
+  if (const Result<std::chrono::seconds> ago = ParseDuration(text)) {
+    return now_ms - std::min(now_ms / 1000, static_cast<uint64_t>(ago->count())) * 1000;
+  }
+  for (const char* form : {"%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d"}) {
+    std::tm parts{};
+    parts.tm_isdst = -1;
+    const char* end = ::strptime(text.c_str(), form, &parts);
+    if (end == nullptr || *end != '\0') continue;
+    return static_cast<uint64_t>(std::max<std::time_t>(std::mktime(&parts), 0)) * 1000;
+  }
+  return Fail(ErrorCode::kInvalidArgument,
+              "'{}' is neither a duration such as 2h, nor a time such as '2026-11-26 12:30'",
+              Printable(text));
+}
+
+std::string TrashHeaderLine() {
+  return fmt::format(kTrashColumns, "ID", "REMOVED", "EXPIRES", "BY", "SIZE", "PATH");
+}
+
+std::string TrashItemLine(const v1::TrashItem& item, const std::string& path) {
+  return fmt::format(kTrashColumns, item.id(), LocalTimeOfMs(item.removed_ms()),
+                     LocalTimeOfMs(item.expires_ms()), OwnerName(item.remover(), /*is_user=*/true),
+                     S_ISREG(item.mode()) ? FormatBytes(item.size()) : "-",
+                     QuotedPath(S_ISDIR(item.mode()) ? path + "/" : path));
+}
+
+std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path) {
+  std::string line = fmt::format(R"({{"id":"{}")", item.id());
+  AppendJsonPath("path", path, line);
+  return line + fmt::format(R"(,"type":"{}","size":"{}","uid":{},"remover":{},"removed":{},)"
+                            R"("expires":{},"may_restore":{}}})"
+                            "\n",
+                            FileTypeName(item.mode()), item.size(), item.uid(), item.remover(),
+                            item.removed_ms() / 1000, item.expires_ms() / 1000, item.may_restore());
+}
+
+}  // namespace cairn

@@ -1,0 +1,28 @@
+// Retentions, times and entries of the trash, as people write and read them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cairn/v1/trash.pb.h"
+#include "common/status.h"
+
+namespace cairn {
+
+// Takes a duration, or "off" for 0 seconds.
+Result<uint32_t> ParseTrashRetention(std::string_view text);
+// "7d", "90m", "off".
+std::string TrashRetentionText(uint32_t seconds);
+
+// Takes a duration before `now_ms`, or a local time such as "2026-11-26 12:30". Returns
+// milliseconds since 1970.
+Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms);
+
+// A long list is printed page by page, so its columns have fixed widths. Each ends with a line
+// feed.
+std::string TrashHeaderLine();
+std::string TrashItemLine(const v1::TrashItem& item, const std::string& path);
+std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path);
+
+}  // namespace cairn

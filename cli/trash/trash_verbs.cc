@@ -1,0 +1,148 @@
+// `cairn trash ls`, `empty` and `set` (docs/operations/trash.md).
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "cli/output/progress_report.h"
+#include "cli/output/quantities.h"
+#include "cli/trash/trash_pages.h"
+#include "cli/trash/trash_text.h"
+#include "cli/verb.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+struct TrashOptions {
+  std::string directory = ".";
+  bool recursive = false;
+  std::optional<std::string> older;
+  std::string keep;
+  bool json = false;
+};
+
+std::string RetentionSentence(const std::string& directory, uint32_t seconds) {
+  if (seconds == 0)
+    return fmt::format("What is removed from {} is not kept.", Printable(directory));
+  return fmt::format("What is removed from {} is kept for {}.", Printable(directory),
+                     TrashRetentionText(seconds));
+}
+
+Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory));
+  v1::ListTrashRequest request;
+  request.set_below(place.below);
+  if (options.recursive) request.set_depth(v1::ListTrashRequest::TREE);
+  bool has_any = false;
+  const auto print = [&](const v1::ListTrashResponse& page) {
+    for (const v1::TrashItem& item : page.items()) {
+      if (!std::exchange(has_any, true) && !options.json) console.out << TrashHeaderLine();
+      const std::string path = PathOfTrashItem(options.directory, item.path());
+      console.out << (options.json ? TrashItemJsonLine(item, path) : TrashItemLine(item, path));
+    }
+    if (!page.cursor().empty() || options.json) return console.out.good();
+    if (!has_any) console.out << "The trash has nothing here.\n";
+    if (page.is_suspended()) {
+      console.err << "cairn: nothing is kept now, because the leader's disk is nearly full\n";
+    } else if (place.below.empty() && (!has_any || page.keep_seconds() == 0)) {
+      console.out << RetentionSentence(options.directory, page.keep_seconds()) << "\n";
+    }
+    return true;
+  };
+  RETURN_IF_ERROR(FetchTrashPages(place.mount, request, print));
+  return ExitCode::kOk;
+}
+
+// The entry of a directory goes in the pass after those inside it.
+Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& console) {
+  v1::EmptyTrashRequest request;
+  if (options.older) {
+    ASSIGN_OR_RETURN(const std::chrono::seconds older, ParseDuration(*options.older));
+    request.set_older_seconds(static_cast<uint64_t>(older.count()));
+  }
+  ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory));
+  request.set_below(place.below);
+  const SystemClock clock;
+  ProgressReport progress(console, clock, options.json);
+  uint64_t removed = 0;
+  uint64_t refused = 0;
+  for (uint64_t before = UINT64_MAX; removed != before && (before == UINT64_MAX || refused > 0);) {
+    before = removed;
+    refused = 0;
+    do {
+      v1::EmptyTrashResponse page;
+      RETURN_IF_ERROR(place.mount.Change(v1::FILES_EMPTY_TRASH, request, page));
+      removed += page.entries();
+      refused += page.refused();
+      request.set_cursor(page.cursor());
+      progress.Show({"emptying", "entries", removed});
+    } while (!request.cursor().empty());
+  }
+  progress.Clear();
+  if (options.json) {
+    PrintJson({{"removed", std::to_string(removed)}, {"refused", std::to_string(refused)}},
+              console);
+    return ExitCode::kOk;
+  }
+  console.out << fmt::format("Removed {} from the trash.\n",
+                             CountText(removed, "entry", "entries"));
+  if (refused > 0) {
+    console.out << fmt::format("Left {} that others own and have removed, or that hold such.\n",
+                               CountText(refused, "entry", "entries"));
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunTrashSet(const TrashOptions& options, const Console& console) {
+  v1::SetTrashRequest request;
+  if (options.keep != "inherit") {
+    ASSIGN_OR_RETURN(const uint32_t seconds, ParseTrashRetention(options.keep));
+    request.set_seconds(seconds);
+  }
+  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options.directory));
+  v1::SetTrashResponse response;
+  RETURN_IF_ERROR(mount.Change(v1::FILES_SET_TRASH, request, response));
+  if (options.json) {
+    PrintJson({{"keep_seconds", response.keep_seconds()}}, console);
+  } else {
+    console.out << RetentionSentence(options.directory, response.keep_seconds()) << "\n";
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddTrashVerbs(CLI::App& app, Action& chosen) {
+  CLI::App& group = *app.add_subcommand("trash", "What was removed, and is still kept");
+  group.require_subcommand(1);
+  auto options = std::make_shared<TrashOptions>();
+  const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
+    CLI::App& verb = *group.add_subcommand(name, help);
+    verb.callback([&chosen, options, run] {
+      chosen = [options, run](const Console& console) { return run(*options, console); };
+    });
+    return verb;
+  };
+  CLI::App& list = add("ls", "List what was removed from a directory", RunTrashLs);
+  AddTrashRestoreVerb(group, chosen);
+  CLI::App& empty = add("empty", "Remove for good what the trash has of a tree", RunTrashEmpty);
+  CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);
+  for (CLI::App* verb : {&list, &empty}) {
+    verb->add_option("directory", options->directory, "It lies below a mount, or did so")
+        ->capture_default_str();
+  }
+  list.add_flag("-r,--recursive", options->recursive, "Also from all directories below it");
+  list.add_flag("--json", options->json, "A line of JSON for each entry");
+  AddTextOption(empty, "--older", options->older, "Only what was removed so long ago: 12h, 3d")
+      ->type_name("TIME");
+  set.add_option("directory", options->directory, "A directory below a mount")->required();
+  set.add_option("--keep", options->keep, "12h, 7d, off, or inherit")
+      ->required()
+      ->type_name("TIME");
+  set.footer(
+      "It holds for later removals, also in all directories below that have no own setting.");
+  for (CLI::App* verb : {&empty, &set}) verb->add_flag("--json", options->json, "Answer in JSON");
+}
+
+}  // namespace cairn

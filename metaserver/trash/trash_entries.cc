@@ -1,0 +1,206 @@
+#include "metaserver/trash/trash_entries.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "metaserver/layers/file_layers.h"
+#include "metaserver/transactions/timers.h"
+#include "namespace/rows/scan_rows.h"
+
+namespace cairn {
+namespace {
+
+// So many users can empty a directory at once, and have their removals told apart.
+constexpr int kMostBurstsOfDirectory = 4;
+
+LayerUser TrashAsUser(const v1::InodeRecord& file) {
+  return {LayerUser::Kind::kTrash, InodeId(file.attributes().inode())};
+}
+
+// Something else keeps the lower layers too, or all of them if a snapshot has just taken the top.
+uint64_t DiskBytesOnlyInTrash(const v1::InodeRecord& stored, const v1::InodeRecord* next,
+                              const ReadView& view) {
+  if (stored.file().runs().empty() || next == nullptr || next->file().layers().base() != 0)
+    return 0;
+  const auto pool = LoadRow<v1::Pool>(view, schema::PoolKey(PoolId(stored.file().layout().pool())));
+  return pool && *pool ? SummaryOf(stored).allocated_bytes * (*pool)->copies() : 0;
+}
+
+void ReleaseTrashedInode(const v1::TrashedInode& kept, MetadataTransaction& txn) {
+  v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
+  sums.set_bytes(sums.bytes() - SummaryOf(kept.inode()).allocated_bytes);
+  sums.set_disk_bytes(sums.disk_bytes() - kept.disk_bytes());
+  // A damaged row of a layer must not keep entries from going. fsck finds it.
+  (void)ReleaseBytes(kept.inode(), TrashAsUser(kept.inode()), txn).ok();
+}
+
+void DropEntryOfInode(InodeId inode, MetadataTransaction& txn) {
+  std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, inode);
+  if (!kept) return;
+  kept->set_entries(kept->entries() - 1);
+  if (kept->entries() > 0) return txn.Put(TrashedInodeKey(inode), *kept);
+  txn.Erase(TrashedInodeKey(inode));
+  if (kept->has_inode()) return ReleaseTrashedInode(*kept, txn);
+  v1::TrashBooks& trash = TrashBooksOf(txn);
+  trash.set_awaited(trash.awaited() - 1);
+}
+
+// It leaves the rows of the name and of its directory to the caller.
+void ReleaseTrashEntry(const v1::TrashEntry& entry, MetadataTransaction& txn) {
+  v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
+  sums.set_entries(sums.entries() - 1);
+  std::string key = TrashQueueKey(entry);
+  const auto queued = LoadRow<v1::QueuedTrash>(txn, key).value_or(std::nullopt);
+  EraseQueuedTrash(entry.is_large(), std::move(key), txn);
+  if (queued && queued->has_kept()) return ReleaseTrashedInode(queued->kept(), txn);
+  DropEntryOfInode(InodeId(entry.inode()), txn);
+  if (S_ISDIR(entry.mode())) AbandonTrashOf(InodeId(entry.inode()), txn);
+}
+
+// Returns the id that it has given to the row.
+uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queued,
+                    MetadataTransaction& txn) {
+  v1::TrashBooks& trash = TrashBooksOf(txn);
+  trash.set_last_entry(trash.last_entry() + 1);
+  v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
+  queue.set_first_due_ms(queue.rows() == 0 ? due_ms : std::min(due_ms, queue.first_due_ms()));
+  queue.set_rows(queue.rows() + 1);
+  txn.Put(TrashQueueKey(is_large, due_ms, trash.last_entry()), queued);
+  return trash.last_entry();
+}
+
+// A directory's entry stands for all the time that it took to empty it. Of one name only the newest
+// entry is restored, so `former` counts no longer.
+void AddToBurst(const v1::TrashEntry& entry, const v1::TrashEntry* former, const WallTime& modified,
+                v1::TrashedDirectory& directory) {
+  v1::TrashedDirectory::Burst burst;
+  if (const auto* under_way = FindBurst(directory, entry.remover(), entry.began_ms())) {
+    burst = *under_way;
+  } else {
+    burst.set_remover(entry.remover());
+    burst.set_began_ms(entry.began_ms());
+    burst.mutable_modify_time()->set_seconds(modified.seconds);
+    burst.mutable_modify_time()->set_nanoseconds(modified.nanoseconds);
+  }
+  if (former != nullptr && former->remover() == entry.remover() &&
+      former->removed_ms() >= burst.began_ms()) {
+    burst.set_names(burst.names() - std::min(burst.names(), 1 + former->names_inside()));
+  }
+  burst.set_names(burst.names() + 1 + entry.names_inside());
+  burst.set_began_ms(std::min(burst.began_ms(), entry.began_ms()));
+  burst.set_last_ms(entry.removed_ms());
+  auto& bursts = *directory.mutable_bursts();
+  const auto last =
+      std::ranges::find(bursts, entry.remover(), &v1::TrashedDirectory::Burst::remover);
+  if (last != bursts.end()) bursts.erase(last);
+  if (bursts.size() == kMostBurstsOfDirectory) bursts.erase(bursts.begin());
+  *bursts.Add() = std::move(burst);
+}
+
+}  // namespace
+
+uint64_t SetTrashClock(const v1::Time& now, MetadataTransaction& txn) {
+  v1::TrashBooks& trash = TrashBooksOf(txn);
+  trash.set_clock_ms(ReadTrashClock(trash, now));
+  trash.set_seen_ms(MillisecondsAfter(now));
+  return trash.clock_ms();
+}
+
+void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::TrashedInode& kept,
+                      MetadataTransaction& txn) {
+  if (stored.attributes().xattrs() > 0) {
+    const std::string prefix = schema::XattrPrefix(InodeId(stored.attributes().inode()));
+    const auto add = [&](std::string_view, v1::XattrRecord row) {
+      *kept.add_xattrs() = std::move(row);
+      return static_cast<uint32_t>(kept.xattrs_size()) < stored.attributes().xattrs();
+    };
+    if (!ScanRows<v1::XattrRecord>(txn, prefix, prefix, add).ok()) return;
+  }
+  const uint64_t disk_bytes = DiskBytesOnlyInTrash(stored, next, txn);
+  Result<v1::InodeRecord> record = KeepBytes(stored, next, TrashAsUser(stored), txn);
+  if (!record) return;
+  *kept.mutable_inode() = *std::move(record);
+  kept.set_disk_bytes(disk_bytes);
+  v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
+  sums.set_bytes(sums.bytes() + SummaryOf(kept.inode()).allocated_bytes);
+  sums.set_disk_bytes(sums.disk_bytes() + disk_bytes);
+}
+
+void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
+                   const WallTime& directory_modified, MetadataTransaction& txn) {
+  const InodeId parent(queued.directory());
+  entry.set_id(QueueTrash(entry.is_large(), entry.due_ms(), queued, txn));
+  v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
+  sums.set_entries(sums.entries() + 1);
+
+  v1::TrashedName name = FindTrashedName(txn, parent, queued.name());
+  auto& entries = *name.mutable_entries();
+  v1::TrashedDirectory directory =
+      FindTrashedDirectory(txn, parent).value_or(v1::TrashedDirectory());
+  AddToBurst(entry, entries.empty() ? nullptr : &*entries.rbegin(), directory_modified, directory);
+  directory.set_last_due_ms(std::max(directory.last_due_ms(), entry.due_ms()));
+  if (entries.size() < kMostTrashEntriesOfName) {
+    directory.set_entries(directory.entries() + 1);
+  } else {
+    ReleaseTrashEntry(entries[0], txn);
+    entries.erase(entries.begin());
+  }
+  *entries.Add() = std::move(entry);
+  txn.Put(TrashedNameKey(parent, queued.name()), name);
+  txn.Put(TrashedDirectoryKey(parent), directory);
+}
+
+void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
+                     MetadataTransaction& txn) {
+  v1::TrashedName row = FindTrashedName(txn, directory, name);
+  auto& entries = *row.mutable_entries();
+  const auto entry = std::ranges::find(entries, id, &v1::TrashEntry::id);
+  if (entry == entries.end()) return;
+  ReleaseTrashEntry(*entry, txn);
+  entries.erase(entry);
+  std::string key = TrashedNameKey(directory, name);
+  entries.empty() ? txn.Erase(std::move(key)) : txn.Put(std::move(key), row);
+
+  std::optional<v1::TrashedDirectory> counts = FindTrashedDirectory(txn, directory);
+  if (!counts || counts->entries() <= 1) return txn.Erase(TrashedDirectoryKey(directory));
+  counts->set_entries(counts->entries() - 1);
+  txn.Put(TrashedDirectoryKey(directory), *counts);
+}
+
+void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id,
+                    MetadataTransaction& txn) {
+  const v1::TrashedName row = FindTrashedName(txn, directory, name);
+  const auto entry = std::ranges::find(row.entries(), id, &v1::TrashEntry::id);
+  if (entry == row.entries().end()) return;
+  if (S_ISDIR(entry->mode()) && FindTrashedDirectory(txn, InodeId(entry->inode()))) return;
+  EraseTrashEntry(directory, name, id, txn);
+}
+
+void AbandonTrashOf(InodeId directory, MetadataTransaction& txn) {
+  if (!FindTrashedDirectory(txn, directory)) return;
+  v1::QueuedTrash remainder;
+  remainder.set_directory(directory.value);
+  remainder.set_is_remainder(true);
+  QueueTrash(/*is_large=*/false, TrashBooksOf(txn).clock_ms(), remainder, txn);
+}
+
+void EraseQueuedTrash(bool is_large, std::string key, MetadataTransaction& txn) {
+  if (!txn.Get(key).value_or(std::nullopt)) return;
+  txn.Erase(std::move(key));
+  v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
+  queue.set_rows(queue.rows() - 1);
+}
+
+const v1::TrashedDirectory::Burst* FindBurst(const v1::TrashedDirectory& directory,
+                                             uint32_t remover, uint64_t time_ms) {
+  for (const v1::TrashedDirectory::Burst& burst : directory.bursts()) {
+    if (burst.remover() != remover) continue;
+    return time_ms <= burst.last_ms() + kLongestRemovalPauseMs ? &burst : nullptr;
+  }
+  return nullptr;
+}
+
+}  // namespace cairn

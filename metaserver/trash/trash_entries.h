@@ -1,0 +1,47 @@
+// Adds and erases the entries of the trash, and keeps its other rows and its sums in step. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "metaserver/trash/trash_rows.h"
+#include "namespace/rows/transaction.h"
+
+namespace cairn {
+
+inline v1::TrashBooks& TrashBooksOf(MetadataTransaction& txn) {
+  return *txn.mutable_state().mutable_books()->mutable_trash();
+}
+inline v1::TrashBooks::Queue& TrashQueueOf(bool is_large, MetadataTransaction& txn) {
+  return is_large ? *TrashBooksOf(txn).mutable_large() : *TrashBooksOf(txn).mutable_small();
+}
+
+// Returns what the trash's clock shows afterwards.
+uint64_t SetTrashClock(const v1::Time& now, MetadataTransaction& txn);
+
+// Fills `kept` with an inode that is about to go, and keeps its bytes. The other arguments are
+// those of RowObserver. `kept` stays without an inode if a row that this needs is damaged.
+void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::TrashedInode& kept,
+                      MetadataTransaction& txn);
+
+// Gives the entry its id, and drops the oldest one if the name has too many. `queued` says where
+// it lies. The caller counts it in the inode's row, unless `queued` has the inode.
+void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
+                   const WallTime& directory_modified, MetadataTransaction& txn);
+// Does nothing if there is no such entry. Those inside a directory follow in later purges.
+void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
+                     MetadataTransaction& txn);
+// The same, but the entry of a directory stays while there are any inside it.
+void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id,
+                    MetadataTransaction& txn);
+// Makes the entries of a directory due that nobody can reach any more.
+void AbandonTrashOf(InodeId directory, MetadataTransaction& txn);
+// Does nothing if there is no such row.
+void EraseQueuedTrash(bool is_large, std::string key, MetadataTransaction& txn);
+
+// Returns what the user has removed from the directory up to that time, without a long pause.
+const v1::TrashedDirectory::Burst* FindBurst(const v1::TrashedDirectory& directory,
+                                             uint32_t remover, uint64_t time_ms);
+
+}  // namespace cairn

@@ -1,0 +1,137 @@
+// The requests of the service Files that list, restore and empty the trash, and set a retention.
+#include <memory>
+#include <utility>
+
+#include "metaserver/jobs/tree_job_info.h"
+#include "metaserver/jobs/tree_job_rows.h"
+#include "metaserver/jobs/tree_job_runner.h"
+#include "metaserver/layers/eras.h"
+#include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/snapshots.h"
+#include "metaserver/trash/trash_reader.h"
+#include "metaserver/trash/trash_source.h"
+#include "metaserver/trash/trash_steps.h"
+
+namespace cairn {
+namespace {
+
+using RestoreTrashCall = PendingRequest<v1::RestoreTrashRequest, v1::TreeJobInfo>;
+
+constexpr Duration kEraOfRestoreSyncsWithin = std::chrono::seconds(20);
+
+Status CheckServesTrash(const ReadView& view) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  return CheckHasTrash(state);
+}
+
+void HandleListTrash(const HandlerParts& parts,
+                     const PendingRequest<v1::ListTrashRequest, v1::ListTrashResponse>& call) {
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  if (const Status serves = CheckServesTrash(*view); !serves.ok()) return call.Fail(serves);
+  call.Finish(TrashReader(*view, call.request()).List(call.request(), parts.state.Now()));
+}
+
+void HandleEmptyTrash(const HandlerParts& parts,
+                      const PendingRequest<v1::EmptyTrashRequest, v1::EmptyTrashResponse>& call) {
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  if (const Status serves = CheckServesTrash(*view); !serves.ok()) return call.Fail(serves);
+  v1::Command command;
+  v1::TrashCommand::Erase& erase = *command.mutable_trash()->mutable_erase();
+  const Result<v1::EmptyTrashResponse> page =
+      TrashReader(*view, call.request()).PlanEmptying(call.request(), parts.state.Now(), erase);
+  if (!page || erase.entries().empty()) return call.Finish(page);
+  parts.proposer.Propose(std::move(command), [call, page = *page](const auto& outcome) {
+    if (!outcome) return call.Fail(outcome.error());
+    v1::EmptyTrashResponse response = page;
+    response.set_entries(outcome->purged().entries());
+    call.Reply(response);
+  });
+}
+
+void HandleSetTrash(const HandlerParts& parts,
+                    const PendingRequest<v1::SetTrashRequest, v1::SetTrashResponse>& call) {
+  const v1::SetTrashRequest& request = call.request();
+  if (const Status serves = CheckServesTrash(*parts.state.View()); !serves.ok()) {
+    return call.Fail(serves);
+  }
+  v1::Command command;
+  v1::TrashCommand::Set& set = *command.mutable_trash()->mutable_set();
+  *set.mutable_caller() = request.caller();
+  set.set_directory(request.inode());
+  if (request.has_seconds()) set.set_seconds(request.seconds());
+  command.DiscardUnknownFields();
+  parts.proposer.RecallAndPropose(
+      SessionId(), std::move(command), [&parts, call](const auto& done) {
+        if (!done) return call.Fail(done.error());
+        const std::unique_ptr<ReadView> view = parts.state.View();
+        const Result<v1::StateRecord> state = LoadState(*view);
+        if (!state) return call.Fail(state.error());
+        v1::SetTrashResponse response;
+        response.set_keep_seconds(
+            FindRetention(*view, state->books().trash(), InodeId(call.request().inode())));
+        call.Reply(response);
+      });
+}
+
+// Returns the job that an earlier try has started. Its entry may have left the trash since.
+std::optional<v1::TreeJobRecord> FindEarlierRestore(const ReadView& view,
+                                                    const v1::RestoreTrashRequest& request) {
+  if (request.nonce() == 0) return std::nullopt;
+  for (v1::TreeJobRecord& job : FindTreeJobs(view).value_or(std::vector<v1::TreeJobRecord>())) {
+    const v1::TreeJobOrder& order = job.order();
+    if (order.nonce() == request.nonce() && order.caller().uid() == request.caller().uid()) {
+      return std::move(job);
+    }
+  }
+  return std::nullopt;
+}
+
+void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, bool has_new_era);
+
+void SyncEraForRestore(const HandlerParts& parts, const RestoreTrashCall& call) {
+  v1::Command command;
+  command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
+  command.mutable_layer()->set_with_sync(true);
+  parts.proposer.Propose(std::move(command), [&parts, call](const Result<v1::Outcome>& outcome) {
+    if (!outcome) return call.Fail(outcome.error());
+    parts.snapshots.parts().eras->Await(
+        Eras::Stage::kSynced, outcome->era(), Deadline::After(kEraOfRestoreSyncsWithin),
+        [&parts, call](const Status& synced) {
+          synced.ok() ? RestoreFromTrash(parts, call, /*has_new_era=*/true) : call.Fail(synced);
+        });
+  });
+}
+
+void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, bool has_new_era) {
+  const auto answer = [&parts, call](const Result<v1::TreeJobRecord>& job) {
+    job ? call.Reply(DescribeTreeJob(*job, parts.state.Now())) : call.Fail(job.error());
+  };
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  if (const auto earlier = FindEarlierRestore(*view, call.request())) return answer(*earlier);
+  Result<TrashRestorePlan> plan = PlanTrashRestore(
+      *view, call.request(), parts.snapshots.parts().eras->Reached(Eras::Stage::kSynced));
+  if (!plan) return call.Fail(plan.error());
+  if (plan->needs_era && !has_new_era) return SyncEraForRestore(parts, call);
+  if (const v1::Export* rule = call.principal().export_rule()) {
+    plan->order.set_export_serial(rule->serial());
+  }
+  parts.tree_jobs.StartJob(std::move(plan->order), answer);
+}
+
+void HandleRestoreTrash(const HandlerParts& parts, const RestoreTrashCall& call) {
+  Status serves = CheckServesTrash(*parts.state.View());
+  if (parts.snapshots.parts().eras == nullptr)
+    serves = {ErrorCode::kNotSupported, "there are no disks"};
+  serves.ok() ? RestoreFromTrash(parts, call, /*has_new_era=*/false) : call.Fail(serves);
+}
+
+}  // namespace
+
+void RegisterTrashHandlers(RequestPipeline& pipeline) {
+  pipeline.Serve(v1::FILES_LIST_TRASH, Effect::kQuery, HandleListTrash);
+  pipeline.Serve(v1::FILES_RESTORE_TRASH, Effect::kWrite, HandleRestoreTrash);
+  pipeline.Serve(v1::FILES_EMPTY_TRASH, Effect::kWrite, HandleEmptyTrash);
+  pipeline.Serve(v1::FILES_SET_TRASH, Effect::kWrite, HandleSetTrash);
+}
+
+}  // namespace cairn

@@ -1,0 +1,170 @@
+#include "metaserver/trash/trash_purger.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/disk_room.h"
+#include "metaserver/layers/layer_rows.h"
+#include "metaserver/trash/trash_rows.h"
+#include "metaserver/trash/trash_steps.h"
+
+namespace cairn {
+namespace {
+
+// The disks tell their room within this time after chunks have gone.
+constexpr Duration kDisksTellRoomWithin = std::chrono::milliseconds(1500);
+// Released bytes count as free for so long when the leader decides whether more has to go,
+constexpr Duration kReleaseCountsFor = std::chrono::seconds(10);
+// and writers to full disks wait for them at most so long.
+constexpr Duration kReleaseIsAwaitedFor = std::chrono::seconds(60);
+// The store gives room back only when it compacts its tables.
+constexpr Duration kPauseForCompaction = std::chrono::seconds(5);
+constexpr Duration kPauseBetweenTrashEvents = std::chrono::minutes(10);
+// The trash's clock is set so often that it loses no time.
+constexpr uint64_t kSetTrashClockAfterMs = kLongestTrashClockStepMs * 2 / 3;
+
+bool IsTrashDue(const v1::TrashBooks& trash, uint64_t clock_ms) {
+  const auto is_due = [&](const v1::TrashBooks::Queue& queue) {
+    return queue.rows() > 0 && queue.first_due_ms() <= clock_ms;
+  };
+  return is_due(trash.small()) || is_due(trash.large());
+}
+
+bool HasMarkedLayers(const ReadView& view) {
+  bool has_any = false;
+  const auto note = [&](std::string_view, std::string_view) {
+    has_any = true;
+    return false;
+  };
+  return !view.Scan(kLayerMarkPrefix, kLayerMarkPrefix, note).ok() || has_any;
+}
+
+bool RemovesAllocatedBytes(const ChangeSet& changes) {
+  return changes.removal && std::ranges::any_of(changes.inodes, [](const InodeChange& change) {
+           return change.before && change.before->allocated_bytes > 0;
+         });
+}
+
+}  // namespace
+
+TrashPurger::TrashPurger(Parts parts) : parts_(std::move(parts)) {
+  parts_.state.Subscribe([this](const auto& applied) { Follow(applied); });
+}
+
+// A full disk should hear of a removal with its next heartbeat, and not wait for the next tick.
+void TrashPurger::Follow(const ReplicatedState::AppliedCommand& applied) {
+  const v1::TrashSums& purged = applied.outcome.purged();
+  const bool is_first =
+      awaits_large_ && std::ranges::any_of(applied.changes, RemovesAllocatedBytes);
+  if (!is_first && purged.bytes() == 0) return;
+  absl::MutexLock lock(&mu_);
+  released_bytes_ += purged.disk_bytes();
+  last_release_ = last_busy_ = parts_.clock.Now();
+  if (awaits_large_.exchange(false)) parts_.tell_room(0);
+}
+
+// The bytes count as free a tick later, when no disk would refuse a write for good any more.
+void TrashPurger::TellRoom(const ReadView& view, const v1::TrashBooks& trash) {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = parts_.clock.Now();
+  if (last_release_ && HasMarkedLayers(view)) last_busy_ = now;
+  if (last_release_ &&
+      (now - last_busy_ > kDisksTellRoomWithin || now - *last_release_ > kReleaseIsAwaitedFor)) {
+    last_release_.reset();
+  }
+  if (!last_release_ || now - *last_release_ > kReleaseCountsFor) released_bytes_ = 0;
+  const bool has_room = trash.large().rows() > 0 || last_release_.has_value();
+  const uint64_t bytes = has_told_room_ ? trash.sums().disk_bytes() + released_bytes_ : 0;
+  parts_.tell_room(has_room ? std::optional(bytes) : std::nullopt);
+  has_told_room_ = has_room;
+  awaits_large_ = !has_room && IsTrashInUse(trash);
+}
+
+void TrashPurger::Tick() {
+  const std::unique_ptr<ReadView> view = parts_.state.View();
+  const Result<v1::StateRecord> state = LoadState(*view);
+  if (!state || !state->books().has_trash()) return;
+  TellRoom(*view, state->books().trash());
+  if (!parts_.state.Serves() || state->has_restore() || is_purging_) return;
+  std::optional<v1::TrashCommand::Purge> purge = Plan(state->books().trash());
+  if (purge && !is_purging_.exchange(true)) Propose(*std::move(purge));
+}
+
+void TrashPurger::PlanForDisks(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
+  if (trash.large().rows() == 0) return;
+  const uint64_t excess = parts_.excess_bytes();
+  if (excess <= released_bytes_) return;
+  purge.set_disk_bytes(excess - released_bytes_);
+  purge.set_event("a disk is more than 85 % full, so the oldest large files leave the trash early");
+}
+
+// With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve
+// it drops all and keeps nothing more, so that removals free room.
+void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
+  const DiskSpace room = parts_.metadata_room();
+  const uint64_t reserve = MetadataReserveOf(room.total_bytes);
+  if (room.available_bytes >= reserve) {
+    if (trash.is_suspended()) purge.set_suspend(false);
+    return;
+  }
+  const uint64_t entries = trash.sums().entries();
+  if (room.available_bytes < reserve / 2) {
+    if (!trash.is_suspended() && IsTrashInUse(trash)) purge.set_suspend(true);
+    purge.set_entries(entries);
+  } else if (parts_.clock.Now() >= next_for_metadata_) {
+    next_for_metadata_ = parts_.clock.Now() + kPauseForCompaction;
+    purge.set_entries(std::min<uint64_t>(entries, std::max(entries / 10, kTrashEntriesPerPurge)));
+  }
+  if (purge.suspend()) {
+    next_event_ = BootTime();
+    purge.set_event("the leader's disk is nearly full, so the trash is emptied and keeps nothing");
+  } else if (purge.entries() > 0) {
+    purge.set_event("the leader's disk is filling up, so the oldest entries leave the trash early");
+  }
+}
+
+std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& trash) {
+  v1::TrashCommand::Purge purge;
+  absl::MutexLock lock(&mu_);
+  PlanForDisks(trash, purge);
+  PlanForMetadata(trash, purge);
+  const bool gives_way = !purge.event().empty();
+  const BootTime now = parts_.clock.Now();
+  if (now < next_event_) purge.clear_event();
+  if (!purge.event().empty()) next_event_ = now + kPauseBetweenTrashEvents;
+
+  const v1::Time time = parts_.state.Now();
+  const uint64_t clock_ms = ReadTrashClock(trash, time);
+  // The trash's clock would stand still until the leader's had caught up with a wrong time.
+  const bool went_back = static_cast<int64_t>(trash.seen_ms() / 1000) > time.seconds();
+  const bool sets_clock = trash.sums().entries() > 0 &&
+                          (went_back || clock_ms - trash.clock_ms() >= kSetTrashClockAfterMs);
+  const bool is_needed =
+      gives_way || purge.has_suspend() || sets_clock || IsTrashDue(trash, clock_ms);
+  return is_needed ? std::optional(std::move(purge)) : std::nullopt;
+}
+
+void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
+  v1::Command command;
+  *command.mutable_trash()->mutable_purge() = purge;
+  const auto go_on = [this, last = std::move(purge)](const Result<v1::Outcome>& outcome) {
+    const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
+    if (!outcome || !state || outcome->purged().entries() == 0) {
+      is_purging_ = false;  // The next tick looks again.
+      return;
+    }
+    const v1::TrashSums& purged = outcome->purged();
+    v1::TrashCommand::Purge next;
+    next.set_entries(last.entries() - std::min(last.entries(), purged.entries()));
+    next.set_disk_bytes(last.disk_bytes() - std::min(last.disk_bytes(), purged.disk_bytes()));
+    const v1::TrashBooks& trash = state->books().trash();
+    const bool has_more = (next.entries() > 0 && trash.sums().entries() > 0) ||
+                          (next.disk_bytes() > 0 && trash.large().rows() > 0) ||
+                          IsTrashDue(trash, trash.clock_ms());
+    has_more ? Propose(std::move(next)) : void(is_purging_ = false);
+  };
+  parts_.state.Propose(std::move(command), go_on);
+}
+
+}  // namespace cairn

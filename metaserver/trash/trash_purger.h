@@ -1,0 +1,58 @@
+// Purges the trash on the leader: what is due, and what has to give way (rule S8).
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "metaserver/replicated_state.h"
+
+namespace cairn {
+
+// It has no thread. Thread-safe, and must outlive the proposals of its state.
+class TrashPurger {
+ public:
+  struct Parts {
+    ReplicatedState& state;
+    const Clock& clock;
+    // Returns how many bytes the disks together have to free, so that none is too full.
+    std::function<uint64_t()> excess_bytes;
+    std::function<DiskSpace()> metadata_room;  // It is as DiskReserve::Writable() tells it.
+    // It is told how many bytes of the disks count as free, or nothing if no room is to come.
+    std::function<void(std::optional<uint64_t>)> tell_room;
+  };
+
+  explicit TrashPurger(Parts parts);
+
+  // Every metaserver calls it each second, so that a new leader knows at once of the room to come.
+  void Tick();
+
+ private:
+  void Follow(const ReplicatedState::AppliedCommand& applied);
+  void TellRoom(const ReadView& view, const v1::TrashBooks& trash);
+  // Returns nothing if there is nothing to do.
+  std::optional<v1::TrashCommand::Purge> Plan(const v1::TrashBooks& trash);
+  void PlanForDisks(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Proposes one purge after another, until the order is carried out.
+  void Propose(v1::TrashCommand::Purge purge);
+
+  const Parts parts_;
+  std::atomic<bool> is_purging_{false};
+  std::atomic<bool> awaits_large_{false};  // The trash is on, and the disks expect no room from it.
+  absl::Mutex mu_;
+  // The chunks of these bytes are still being removed, or the disks have not said so yet.
+  uint64_t released_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<BootTime> last_release_ ABSL_GUARDED_BY(mu_);
+  BootTime last_busy_ ABSL_GUARDED_BY(mu_){};  // The collector of layers had work then.
+  bool has_told_room_ ABSL_GUARDED_BY(mu_) = false;
+  BootTime next_for_metadata_ ABSL_GUARDED_BY(mu_){};
+  BootTime next_event_ ABSL_GUARDED_BY(mu_){};
+};
+
+}  // namespace cairn

@@ -1,0 +1,254 @@
+#include "metaserver/trash/trash_reader.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/printable.h"
+#include "metaserver/layers/file_layers.h"
+#include "metaserver/transactions/request_check.h"
+#include "metaserver/transactions/timers.h"
+#include "namespace/names.h"
+#include "permissions/access.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kTrashRowsPerPage = 1000;
+// A long path counts as several rows, so that a page stays small.
+constexpr size_t kTrashPathBytesPerRow = 128;
+// What lies deeper is not listed, but is restored with its tree.
+constexpr size_t kLongestTrashPath = 16u << 10;
+constexpr size_t kLongestTrashRequestPath = 4096;
+// Each name of a path may have meant ten directories, and only the newest of all are followed.
+constexpr size_t kMostDirectoriesOfPath = 20;
+
+std::string TrashCursor(InodeId directory, std::string_view from) {
+  return schema::NumberValue(directory.value).append(from);
+}
+
+}  // namespace
+
+std::pair<std::string_view, std::string_view> SplitOffLastName(std::string_view path) {
+  const size_t slash = path.rfind('/');
+  if (slash == std::string_view::npos) return {"", path};
+  return {path.substr(0, std::max<size_t>(slash, 1)), path.substr(slash + 1)};
+}
+
+bool TrashReader::MayList(const Directory& directory) const {
+  return CheckAccess(directory.attributes, caller_, kMayRead | kMayExecute).ok();
+}
+
+// ---- Paths ----
+
+Result<std::vector<TrashReader::Directory>> TrashReader::FindDirectories(
+    std::string_view path) const {
+  if (path.size() > kLongestTrashRequestPath) {
+    return Fail(ErrorCode::kNameTooLong, "the path is too long");
+  }
+  if (path.starts_with('/')) return Fail(ErrorCode::kInvalidArgument, "the path is not relative");
+  ASSIGN_OR_RETURN(const v1::InodeRecord base, LoadDirectory(view_, base_));
+  std::vector<Directory> found{{base_, base.attributes(), true}};
+  for (const std::string_view name : NamesOnPath(path)) {
+    RETURN_IF_ERROR(CheckName(name));
+    std::vector<Directory> next;
+    Status refusal = Status::Error(ErrorCode::kNotFound,
+                                   "there is no directory {}, nor a removed one", Printable(name));
+    for (const Directory& parent : found) {
+      if (next.size() >= kMostDirectoriesOfPath) break;
+      if (Status added = AddDirectories(parent, name, next); !added.ok()) refusal = added;
+    }
+    if (next.empty()) return Fail(std::move(refusal));
+    found = std::move(next);
+  }
+  return found;
+}
+
+Status TrashReader::AddDirectories(const Directory& parent, std::string_view name,
+                                   std::vector<Directory>& found) const {
+  if (!CheckAccess(parent.attributes, caller_, kMayExecute).ok()) {
+    return Status::Error(ErrorCode::kAccessDenied, "the directory above {} may not be searched",
+                         Printable(name));
+  }
+  ASSIGN_OR_RETURN(const auto live, FindEntry(view_, parent.inode, name));
+  if (live && std::ranges::count(barriers_, live->inode()) > 0) {
+    return Status::Error(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
+  }
+  if (live && S_ISDIR(live->mode())) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view_, InodeId(live->inode())));
+    found.push_back({InodeId(live->inode()), record.attributes(), true});
+  }
+  if (!MayList(parent)) return OkStatus();
+  const v1::TrashedName row = FindTrashedName(view_, parent.inode, name);
+  for (auto entry = row.entries().rbegin(); entry != row.entries().rend(); ++entry) {
+    const InodeId inode(entry->inode());
+    const auto kept = S_ISDIR(entry->mode()) ? FindTrashedInode(view_, inode) : std::nullopt;
+    if (kept) found.push_back({inode, kept->inode().attributes(), false});
+  }
+  return OkStatus();
+}
+
+Result<TrashReader::Directory> TrashReader::FindTop(std::string_view path) {
+  ASSIGN_OR_RETURN(std::vector<Directory> found, FindDirectories(path));
+  const Directory& top = found.front();
+  if (!MayList(top)) return Fail(ErrorCode::kAccessDenied, "the directory may not be listed");
+  places_ = {{top.inode, Place{"", top.is_live}}};
+  return top;
+}
+
+// It climbs to a directory that is known, so it finds only what lies below the top.
+const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
+  struct Step {
+    InodeId inode;
+    std::string name;
+    bool is_live = false;
+  };
+  std::vector<Step> way;
+  InodeId at = directory;
+  while (places_.try_emplace(at).second) {
+    ++work_;
+    Result<v1::InodeRecord> record = LoadDirectory(view_, at);
+    const bool is_live = record.has_value();
+    if (!is_live) record = FindTrashedInode(view_, at).value_or(v1::TrashedInode()).inode();
+    const bool is_open = IsDirectory(*record) && MayList({at, record->attributes()}) &&
+                         std::ranges::count(barriers_, at.value) == 0;
+    if (!is_open) return nullptr;
+    way.push_back({at, record->name(), is_live});
+    at = InodeId(record->parent());
+  }
+  const std::optional<Place>* place = &places_[at];
+  for (auto step = way.rbegin(); step != way.rend(); ++step) {
+    if (!place->has_value() || (*place)->path.size() > kLongestTrashPath) return nullptr;
+    std::string path = (*place)->path + step->name + "/";
+    place = &(places_[step->inode] = Place{std::move(path), step->is_live});
+  }
+  return place->has_value() ? &**place : nullptr;
+}
+
+// ---- Pages ----
+
+// No row leads from a tree to its entries, so this looks at each directory that has any.
+Result<std::string> TrashReader::Walk(const Scope& scope, std::string_view cursor,
+                                      const Visit& visit) {
+  if (!cursor.empty() && cursor.size() < sizeof(uint64_t)) {
+    return Fail(ErrorCode::kInvalidArgument, "that is no cursor of the trash");
+  }
+  const InodeId first(cursor.empty() ? 0 : schema::KeyNumber(cursor));
+  const std::string_view from = cursor.substr(std::min(cursor.size(), sizeof(uint64_t)));
+  if (scope.depth == v1::ListTrashRequest::DIRECTORY) {
+    return WalkNames(scope, scope.top, from, visit);
+  }
+  std::vector<InodeId> directories;
+  const auto add = [&](std::string_view key, std::string_view) {
+    directories.emplace_back(schema::KeyNumber(key.substr(1)));
+    return directories.size() <= kTrashRowsPerPage;
+  };
+  RETURN_IF_ERROR(view_.Scan(kTrashedDirectoryPrefix, TrashedDirectoryKey(first), add));
+  for (const InodeId directory : directories) {
+    if (work_ >= kTrashRowsPerPage && directory != directories.front()) {
+      return TrashCursor(directory, "");
+    }
+    ++work_;
+    ASSIGN_OR_RETURN(std::string next,
+                     WalkNames(scope, directory, directory == first ? from : "", visit));
+    if (!next.empty()) return next;
+  }
+  return std::string();
+}
+
+Result<std::string> TrashReader::WalkNames(const Scope& scope, InodeId directory,
+                                           std::string_view from, const Visit& visit) {
+  const Place* place = FindPlace(directory);
+  if (place == nullptr) return std::string();
+  if (scope.depth == v1::ListTrashRequest::LIVE_TREE && !place->is_live) return std::string();
+  if (!scope.name.empty() && directory == scope.top) {
+    visit(directory, *place,
+          {std::string(scope.name), FindTrashedName(view_, directory, scope.name)});
+    return std::string();
+  }
+  if (!scope.name.empty() && !place->path.starts_with(std::string(scope.name) + "/")) {
+    return std::string();
+  }
+  // The last name is only the cursor, so each page has at least one.
+  const size_t most = 2 + kTrashRowsPerPage - std::min(work_, kTrashRowsPerPage);
+  ASSIGN_OR_RETURN(const auto names, FindTrashedNames(view_, directory, from, most));
+  for (const NameInTrash& name : names) {
+    if (work_ >= kTrashRowsPerPage && &name != names.data()) {
+      return TrashCursor(directory, name.name);
+    }
+    visit(directory, *place, name);
+    const size_t weight = 1 + (place->path.size() + name.name.size()) / kTrashPathBytesPerRow;
+    work_ += weight * static_cast<size_t>(std::max(name.row.entries_size(), 1));
+  }
+  return std::string();
+}
+
+v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::string_view name,
+                                    const v1::TrashEntry& entry) const {
+  v1::TrashItem item;
+  item.set_id(entry.id());
+  item.set_path(place.path + std::string(name));
+  item.set_mode(entry.mode());
+  item.set_uid(entry.uid());
+  item.set_size(entry.size());
+  item.set_remover(entry.remover());
+  item.set_removed_ms(entry.removed_ms());
+  item.set_began_ms(entry.began_ms());
+  item.set_may_restore(MayRestore(entry, caller_));
+  item.set_is_taken(place.is_live && FindEntry(view_, directory, name).value_or(std::nullopt));
+  return item;
+}
+
+Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& request,
+                                                const v1::Time& now) {
+  if (!request.name().empty()) RETURN_IF_ERROR(CheckName(request.name()));
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view_));
+  ASSIGN_OR_RETURN(const Directory top, FindTop(request.below()));
+  const v1::TrashBooks& trash = state.books().trash();
+  const uint64_t clock_ms = ReadTrashClock(trash, now);
+  v1::ListTrashResponse response;
+  response.set_keep_seconds(top.is_live ? FindRetention(view_, trash, top.inode) : 0);
+  response.set_is_suspended(trash.is_suspended());
+  if (request.only_written() && trash.awaited() == 0) return response;
+  const auto add = [&](InodeId directory, const Place& place, const NameInTrash& name) {
+    for (auto entry = name.row.entries().rbegin(); entry != name.row.entries().rend(); ++entry) {
+      if (request.only_written() && !HasWriter(view_, InodeId(entry->inode())).value_or(false)) {
+        continue;
+      }
+      v1::TrashItem& item = *response.add_items() = Describe(directory, place, name.name, *entry);
+      item.set_expires_ms(MillisecondsAfter(now) + std::max(entry->due_ms(), clock_ms) - clock_ms);
+    }
+  };
+  ASSIGN_OR_RETURN(*response.mutable_cursor(),
+                   Walk({top.inode, request.depth(), request.name()}, request.cursor(), add));
+  return response;
+}
+
+Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashRequest& request,
+                                                         const v1::Time& now,
+                                                         v1::TrashCommand::Erase& erase) {
+  ASSIGN_OR_RETURN(const Directory top, FindTop(request.below()));
+  const uint64_t now_ms = MillisecondsAfter(now);
+  v1::EmptyTrashResponse response;
+  const auto add = [&](InodeId directory, const Place&, const NameInTrash& name) {
+    for (const v1::TrashEntry& entry : name.row.entries()) {
+      const uint64_t age_ms = now_ms - std::min(now_ms, entry.removed_ms());
+      if (age_ms / 1000 < request.older_seconds()) continue;
+      if (!MayRestore(entry, caller_) ||
+          (S_ISDIR(entry.mode()) && FindTrashedDirectory(view_, InodeId(entry.inode())))) {
+        response.set_refused(response.refused() + 1);
+        continue;
+      }
+      v1::TrashCommand::Erase::Entry& going = *erase.add_entries();
+      going.set_directory(directory.value);
+      going.set_name(name.name);
+      going.set_id(entry.id());
+    }
+  };
+  ASSIGN_OR_RETURN(*response.mutable_cursor(),
+                   Walk({top.inode, v1::ListTrashRequest::TREE, ""}, request.cursor(), add));
+  return response;
+}
+
+}  // namespace cairn

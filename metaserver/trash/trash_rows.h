@@ -1,0 +1,69 @@
+// The rows of the trash, and its clock (decision 0052). One that does not parse counts as absent,
+// as in all of the books. Pure.
+//
+//   r <directory:8> <name>          TrashedName: the newest entries of a name
+//   V <large:1> <due:8> <entry:8>   QueuedTrash: the order in which entries go
+//   M <inode:8>                     TrashedInode, unless the row above has it
+//   K <directory:8>                 TrashedDirectory: it has entries
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cairn/v1/trash_records.pb.h"
+#include "common/ids.h"
+#include "common/status.h"
+#include "namespace/rows/read_view.h"
+
+namespace cairn {
+
+inline constexpr uint32_t kDefaultTrashSeconds = 24 * 3600;
+inline constexpr uint32_t kMostTrashSeconds = 3650 * kDefaultTrashSeconds;
+inline constexpr int kMostTrashEntriesOfName = 10;
+// Removals with no longer pause between them belong together.
+inline constexpr uint64_t kLongestRemovalPauseMs = 60'000;
+// The trash's clock advances by at most so much at once, however far the leader's has jumped.
+inline constexpr uint64_t kLongestTrashClockStepMs = uint64_t{15} * 60'000;
+
+inline constexpr std::string_view kTrashedDirectoryPrefix = "K";
+std::string TrashedNameKey(InodeId directory, std::string_view name);
+std::string TrashQueuePrefix(bool is_large);
+std::string TrashQueueKey(bool is_large, uint64_t due_ms, uint64_t entry);
+std::string TrashQueueKey(const v1::TrashEntry& entry);
+std::string TrashedInodeKey(InodeId inode);
+std::string TrashedDirectoryKey(InodeId directory);
+
+v1::TrashedName FindTrashedName(const ReadView& view, InodeId directory, std::string_view name);
+// It finds each directory, and each file that is a user of a layer.
+std::optional<v1::TrashedInode> FindTrashedInode(const ReadView& view, InodeId inode);
+std::optional<v1::TrashedDirectory> FindTrashedDirectory(const ReadView& view, InodeId directory);
+
+struct NameInTrash {
+  std::string name;
+  v1::TrashedName row;
+};
+// Returns the names in order, beginning at `from`.
+Result<std::vector<NameInTrash>> FindTrashedNames(const ReadView& view, InodeId directory,
+                                                  std::string_view from, size_t most);
+// Returns the `from` that goes on behind a name.
+inline std::string AfterTrashedName(std::string_view name) {
+  return std::string(name) + '\0';
+}
+
+// Returns what the trash's clock shows when the leader's shows `now`.
+uint64_t ReadTrashClock(const v1::TrashBooks& trash, const v1::Time& now);
+
+// Returns whether some directory may have a retention.
+inline bool IsTrashInUse(const v1::TrashBooks& trash) {
+  return trash.root_seconds() != 0 || trash.rule_count() != 0;
+}
+// Returns the retention of a live directory in seconds. It climbs only if one but the root has any.
+uint32_t FindRetention(const ReadView& view, const v1::TrashBooks& trash, InodeId directory);
+
+// Root, the owner and the remover may restore an entry, and remove it.
+bool MayRestore(const v1::TrashEntry& entry, const v1::Caller& caller);
+
+}  // namespace cairn

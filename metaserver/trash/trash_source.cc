@@ -1,0 +1,334 @@
+#include "metaserver/trash/trash_source.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/printable.h"
+#include "metaserver/layers/file_layers.h"
+#include "metaserver/trash/trash_entries.h"
+#include "metaserver/trash/trash_reader.h"
+#include "namespace/names.h"
+#include "namespace/rows/scan_rows.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kTrashNamesErasedAtOnce = 500;
+constexpr size_t kTrashNamesScannedAtOnce = 32;
+// A page ends early when its small files and attributes are so large.
+constexpr size_t kTrashBytesPerSourcePage = 4u << 20;
+
+struct InodeToRestore {
+  v1::TrashedInode kept;
+  bool is_live = false;  // The file is open or has other names, so the restore makes a copy of it.
+};
+
+Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashEntry& entry) {
+  const InodeId inode(entry.inode());
+  if (!entry.is_large() && !S_ISDIR(entry.mode())) {
+    ASSIGN_OR_RETURN(auto queued, LoadRow<v1::QueuedTrash>(view, TrashQueueKey(entry)));
+    if (queued && queued->has_kept()) return InodeToRestore{std::move(*queued->mutable_kept())};
+  }
+  InodeToRestore found{FindTrashedInode(view, inode).value_or(v1::TrashedInode())};
+  if (found.kept.has_inode()) return found;
+  ASSIGN_OR_RETURN(auto live, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  if (!live || live->is_released()) {
+    return Fail(ErrorCode::kCorruption, "the trash has lost inode {}", inode);
+  }
+  found.is_live = true;
+  *found.kept.mutable_inode() = *std::move(live);
+  if (found.kept.inode().attributes().xattrs() == 0) return found;
+  const std::string prefix = schema::XattrPrefix(inode);
+  RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view, prefix, prefix, [&](auto, v1::XattrRecord row) {
+    *found.kept.add_xattrs() = std::move(row);
+    return true;
+  }));
+  return found;
+}
+
+bool IsAtRest(const ReadView& view, const InodeToRestore& file, uint64_t synced_era) {
+  const v1::InodeRecord& inode = file.kept.inode();
+  if (file.is_live && HasWriter(view, InodeId(inode.attributes().inode())).value_or(true)) {
+    return false;
+  }
+  return inode.file().runs().empty() || IsCold(inode.file(), synced_era);
+}
+
+class TrashSource final : public TreeSource {
+ public:
+  TrashSource(const ReadView& view, v1::TreeJobOrder order, v1::TrashSelection selection)
+      : view_(view), order_(std::move(order)), selection_(std::move(selection)) {
+    const v1::TrashedName row = FindTrashedName(view_, directory(), selection_.name());
+    const auto top = std::ranges::find(row.entries(), selection_.entry(), &v1::TrashEntry::id);
+    if (top != row.entries().end()) top_ = *top;
+  }
+
+  Result<SourceEntry> Top() override;
+  Result<SourcePage> List(std::string_view place, std::string_view cursor, size_t most) override;
+  Result<bool> AfterAppearing(std::string& cursor, MetadataTransaction& txn) override;
+
+ private:
+  struct Position {
+    InodeId directory;
+    std::string from;
+  };
+
+  InodeId directory() const { return InodeId(selection_.directory()); }
+  bool is_merge() const { return selection_.name().empty(); }
+  Status CheckTopIsThere() const;
+  const v1::TrashEntry* Choose(InodeId parent, const v1::TrashedName& row) const;
+  bool WasRestored(InodeId parent, std::string_view name, const v1::TrashEntry& entry) const;
+  // Returns false when the directory has no more names.
+  Result<bool> EraseSome(Position& at, size_t& left, MetadataTransaction& txn) const;
+
+  const ReadView& view_;
+  const v1::TreeJobOrder order_;
+  const v1::TrashSelection selection_;
+  std::optional<v1::TrashEntry> top_;
+};
+
+SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept) {
+  SourceEntry entry;
+  entry.name = std::move(name);
+  entry.inode = std::move(*kept.mutable_inode());
+  entry.xattrs.assign(kept.xattrs().begin(), kept.xattrs().end());
+  entry.place = schema::NumberValue(entry.inode.attributes().inode());
+  if (!IsDirectory(entry.inode)) {
+    entry.inode.mutable_attributes()->set_links(std::max(kept.entries(), 1u));
+  }
+  return entry;
+}
+
+Status TrashSource::CheckTopIsThere() const {
+  if (is_merge() || top_) return OkStatus();
+  return {ErrorCode::kNotFound, "the entry has left the trash meanwhile"};
+}
+
+Result<SourceEntry> TrashSource::Top() {
+  RETURN_IF_ERROR(CheckTopIsThere());
+  if (!top_) {
+    v1::TrashedInode live;
+    ASSIGN_OR_RETURN(*live.mutable_inode(), LoadDirectory(view_, directory()));
+    return SourceEntryOf("", std::move(live));
+  }
+  ASSIGN_OR_RETURN(InodeToRestore found, LoadInodeToRestore(view_, *top_));
+  if (!IsAtRest(view_, found, selection_.synced_era())) {
+    return Fail(ErrorCode::kTextBusy, "a program is still writing the file");
+  }
+  return SourceEntryOf("", std::move(found.kept));
+}
+
+// Whoever may restore a directory also gets what its remover has removed inside it.
+const v1::TrashEntry* TrashSource::Choose(InodeId parent, const v1::TrashedName& row) const {
+  for (auto entry = row.entries().rbegin(); entry != row.entries().rend(); ++entry) {
+    if (entry->id() > selection_.last_entry() || entry->removed_ms() < selection_.since_ms() ||
+        (selection_.has_remover() && entry->remover() != selection_.remover())) {
+      continue;
+    }
+    const bool went_with_top = top_ ? entry->remover() == top_->remover()
+                                    : selection_.has_remover() && parent != directory();
+    if (went_with_top || MayRestore(*entry, order_.caller())) return &*entry;
+  }
+  return nullptr;
+}
+
+Result<SourcePage> TrashSource::List(std::string_view place, std::string_view cursor, size_t most) {
+  RETURN_IF_ERROR(CheckTopIsThere());
+  const InodeId parent(schema::KeyNumber(place));
+  ASSIGN_OR_RETURN(auto names, FindTrashedNames(view_, parent, cursor, most));
+  SourcePage page;
+  size_t bytes = 0;
+  for (NameInTrash& name : names) {
+    if (bytes > kTrashBytesPerSourcePage) return page;
+    page.next = AfterTrashedName(name.name);
+    const v1::TrashEntry* entry = Choose(parent, name.row);
+    if (entry == nullptr) continue;
+    if (parent == directory()) {
+      ASSIGN_OR_RETURN(const auto taken, FindEntry(view_, InodeId(order_.directory()), name.name));
+      if (taken) continue;
+    }
+    ASSIGN_OR_RETURN(InodeToRestore found, LoadInodeToRestore(view_, *entry));
+    if (!IsAtRest(view_, found, selection_.synced_era())) continue;
+    bytes += found.kept.ByteSizeLong();
+    page.entries.push_back(SourceEntryOf(std::move(name.name), std::move(found.kept)));
+    page.entries.back().next = page.next;
+  }
+  if (names.size() < most) page.next.clear();
+  return page;
+}
+
+// In doubt the entry stays. A merge has left out the names that were taken.
+bool TrashSource::WasRestored(InodeId parent, std::string_view name,
+                              const v1::TrashEntry& entry) const {
+  const Result<InodeToRestore> found = LoadInodeToRestore(view_, entry);
+  if (!found || found->is_live) return false;
+  // Even a small file that is not cold may have had a writer when the job came to it.
+  const v1::InodeRecord& inode = found->kept.inode();
+  if (IsRegularFile(inode) && !IsCold(inode.file(), selection_.synced_era())) return false;
+  if (!is_merge() || parent != directory()) return true;
+  const Result<v1::DentryRecord> now = LoadEntry(view_, InodeId(order_.directory()), name);
+  if (!now || now->inode() < selection_.first_inode()) return false;
+  const Result<v1::InodeRecord> made = LoadInode(view_, InodeId(now->inode()));
+  const v1::Time& modified = found->kept.inode().attributes().modify_time();
+  return made && made->attributes().modify_time().seconds() == modified.seconds() &&
+         made->attributes().modify_time().nanoseconds() == modified.nanoseconds();
+}
+
+Result<bool> TrashSource::EraseSome(Position& at, size_t& left, MetadataTransaction& txn) const {
+  ASSIGN_OR_RETURN(const auto names,
+                   FindTrashedNames(txn, at.directory, at.from, kTrashNamesScannedAtOnce));
+  for (const NameInTrash& name : names) {
+    left -= std::min<size_t>(left, 1);
+    at.from = AfterTrashedName(name.name);
+    const v1::TrashEntry* entry = Choose(at.directory, name.row);
+    if (entry == nullptr || !WasRestored(at.directory, name.name, *entry)) continue;
+    if (S_ISDIR(entry->mode()) && FindTrashedDirectory(txn, InodeId(entry->inode()))) {
+      at = {InodeId(entry->inode()), ""};
+      return true;
+    }
+    EraseTrashEntry(at.directory, name.name, entry->id(), txn);
+  }
+  return names.size() == kTrashNamesScannedAtOnce;
+}
+
+// It walks the tree once more. A directory's row leads back to its entry, so it needs no stack.
+Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransaction& txn) {
+  if (!CheckTopIsThere().ok()) return true;
+  if (top_ && !S_ISDIR(top_->mode())) {
+    EraseTrashEntry(directory(), selection_.name(), top_->id(), txn);
+    return true;
+  }
+  const InodeId top = top_ ? InodeId(top_->inode()) : directory();
+  Position at{top, ""};
+  if (!cursor.empty()) at = {InodeId(schema::KeyNumber(cursor)), cursor.substr(sizeof(uint64_t))};
+  for (size_t left = kTrashNamesErasedAtOnce; left > 0; left -= std::min<size_t>(left, 1)) {
+    ASSIGN_OR_RETURN(const bool goes_on, EraseSome(at, left, txn));
+    if (goes_on) continue;
+    const std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, at.directory);
+    if (!kept || (at.directory == top && is_merge())) return true;
+    const InodeId parent(kept->inode().parent());
+    const std::string& name = kept->inode().name();
+    const v1::TrashedName row = FindTrashedName(txn, parent, name);
+    const auto entry = std::ranges::find(row.entries(), at.directory.value, &v1::TrashEntry::inode);
+    if (entry != row.entries().end()) EraseTrashLeaf(parent, name, entry->id(), txn);
+    if (at.directory == top) return true;
+    at = {parent, AfterTrashedName(name)};
+  }
+  cursor = schema::NumberValue(at.directory.value) + at.from;
+  return false;
+}
+
+// ---- Planning ----
+
+struct FoundTrashEntry {
+  InodeId directory;
+  v1::TrashEntry entry;
+};
+
+Result<FoundTrashEntry> FindEntryToRestore(const ReadView& view, const TrashReader& reader,
+                                           const v1::RestoreTrashRequest& request) {
+  const auto [above, name] = SplitOffLastName(request.source());
+  RETURN_IF_ERROR(CheckName(name));
+  ASSIGN_OR_RETURN(auto directories, reader.FindDirectories(above));
+  std::erase_if(directories, [&](const auto& directory) { return !reader.MayList(directory); });
+  if (directories.empty()) return Fail(ErrorCode::kAccessDenied, "its directory may not be listed");
+  FoundTrashEntry newest;
+  for (const TrashReader::Directory& directory : directories) {
+    const v1::TrashedName row = FindTrashedName(view, directory.inode, name);
+    for (const v1::TrashEntry& entry : row.entries()) {
+      const bool is_meant = request.id() == 0 || request.id() == entry.id();
+      if (is_meant && entry.id() > newest.entry.id()) newest = {directory.inode, entry};
+    }
+  }
+  if (newest.entry.id() == 0) {
+    return Fail(ErrorCode::kNotFound, "the trash has no {}{}",
+                request.id() == 0 ? "" : "such entry of ", Printable(name));
+  }
+  if (MayRestore(newest.entry, request.caller())) return newest;
+  return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
+}
+
+Result<TrashReader::Directory> FindLiveDirectory(const TrashReader& reader, std::string_view path) {
+  ASSIGN_OR_RETURN(std::vector<TrashReader::Directory> found, reader.FindDirectories(path));
+  if (found.front().is_live) return std::move(found.front());
+  return Fail(ErrorCode::kNoData, "the directory {} was removed too", Printable(path));
+}
+
+Status PlanTrashMerge(const TrashReader& reader, const v1::RestoreTrashRequest& request,
+                      v1::TrashSelection& selection, TrashRestorePlan& plan) {
+  ASSIGN_OR_RETURN(const auto source, FindLiveDirectory(reader, request.source()));
+  if (!reader.MayList(source)) return {ErrorCode::kAccessDenied, "the directory may not be listed"};
+  ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, request.target()));
+  selection.set_directory(source.inode.value);
+  selection.set_since_ms(request.since_ms());
+  if (request.has_remover()) selection.set_remover(request.remover());
+  plan.order.set_directory(target.inode.value);
+  plan.needs_era = !request.follows_merge();
+  return OkStatus();
+}
+
+Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
+                      const v1::RestoreTrashRequest& request, v1::TrashSelection& selection,
+                      TrashRestorePlan& plan) {
+  ASSIGN_OR_RETURN(const FoundTrashEntry found, FindEntryToRestore(view, reader, request));
+  const v1::TrashEntry& entry = found.entry;
+  selection.set_directory(found.directory.value);
+  selection.set_name(std::string(SplitOffLastName(request.source()).second));
+  selection.set_entry(entry.id());
+  selection.set_since_ms(request.has_since_ms() ? request.since_ms() : entry.began_ms());
+  if (!request.has_since_ms()) selection.set_remover(entry.remover());
+
+  const auto [above, name] = SplitOffLastName(request.target());
+  RETURN_IF_ERROR(CheckName(name));
+  ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, above));
+  plan.order.set_directory(target.inode.value);
+  plan.order.set_name(std::string(name));
+  plan.order.set_guessed_inodes(1 + entry.names_inside());
+  ASSIGN_OR_RETURN(const InodeToRestore top, LoadInodeToRestore(view, entry));
+  ASSIGN_OR_RETURN(const auto taken, FindEntry(view, target.inode, name));
+  plan.needs_era =
+      !taken && (S_ISDIR(entry.mode()) || !IsAtRest(view, top, selection.synced_era()));
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
+                                          const v1::RestoreTrashRequest& request,
+                                          uint64_t synced_era) {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  v1::TrashSelection selection;
+  selection.set_last_entry(state.books().trash().last_entry());
+  selection.set_synced_era(synced_era);
+  selection.set_first_inode(state.next_inode());
+  TrashRestorePlan plan;
+  const TrashReader reader(view, request);
+  RETURN_IF_ERROR(request.is_merge() ? PlanTrashMerge(reader, request, selection, plan)
+                                     : PlanTrashEntry(view, reader, request, selection, plan));
+  // A new leader may not know yet of the era that an earlier merge has had synced.
+  if (request.is_merge() && synced_era < state.books().sync_era()) plan.needs_era = true;
+  v1::TreeJobOrder& order = plan.order;
+  order.set_kind(v1::TreeJobOrder::TRASH_RESTORE);
+  *order.mutable_caller() = request.caller();
+  order.set_nonce(request.nonce());
+  order.set_trash(selection.SerializeAsString());
+  order.set_keeps_owners(true);
+  order.set_shown_source(request.shown_source());
+  order.set_shown_target(request.shown_target());
+  return plan;
+}
+
+Result<std::unique_ptr<TreeSource>> OpenTrashSource(const v1::TreeJobOrder& order,
+                                                    const ReadView& view) {
+  v1::TrashSelection selection;
+  if (!selection.ParseFromString(order.trash())) {
+    return Fail(ErrorCode::kCorruption, "the job does not say what it restores");
+  }
+  return std::unique_ptr<TreeSource>(std::make_unique<TrashSource>(view, order, selection));
+}
+
+}  // namespace cairn

@@ -1,0 +1,106 @@
+#include "metaserver/trash/trash_purger.h"
+
+#include <fcntl.h>
+#include <gtest/gtest.h>
+
+#include "common/disk_room.h"
+#include "tests/common/require.h"
+#include "tests/support/memory_metaserver.h"
+
+namespace cairn::testing {
+namespace {
+
+class TrashPurgerTest : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kDiskBytes = uint64_t{100} << 30;
+
+  static v1::FoundClusterCommand Founding() {
+    v1::FoundClusterCommand found;
+    found.set_cluster_version(3);
+    found.set_trash_seconds(3600);
+    return found;
+  }
+  void MakeAndRemove(const std::string& name, uint64_t bytes = 0) {
+    v1::Command command;
+    command.mutable_create()->set_parent(kRootInode.value);
+    command.mutable_create()->set_name(name);
+    command.mutable_create()->set_flags(O_RDWR);
+    const uint64_t inode = ValueOf(leader_.state().ProposeAndWait(command)).inode();
+    if (bytes > 0) {
+      command.mutable_commit_write()->set_inode(inode);
+      command.mutable_commit_write()->set_end(bytes);
+      command.mutable_commit_write()->add_runs()->set_count(1);
+      CAIRN_REQUIRE(ValueOf(leader_.state().ProposeAndWait(command)).code() == 0);
+    }
+    command.mutable_unlink()->set_parent(kRootInode.value);
+    command.mutable_unlink()->set_name(name);
+    CAIRN_REQUIRE(ValueOf(leader_.state().ProposeAndWait(command)).code() == 0);
+  }
+  void TickAfter(Duration time) {
+    clock_.Advance(time);
+    purger_.Tick();
+  }
+  v1::StateRecord State() { return ValueOf(LoadState(*leader_.state().View())); }
+  uint64_t Entries() { return State().books().trash().sums().entries(); }
+
+  ManualClock clock_;
+  std::vector<LogEntry> log_;
+  uint64_t excess_bytes_ = 0;
+  uint64_t metadata_bytes_ = kDiskBytes;
+  std::optional<uint64_t> room_;
+  MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, Founding()};
+  TrashPurger purger_{{leader_.state(), clock_, [this] { return excess_bytes_; },
+                       [this] {
+                         DiskSpace space;
+                         space.total_bytes = kDiskBytes;
+                         space.available_bytes = metadata_bytes_;
+                         return space;
+                       },
+                       [this](std::optional<uint64_t> bytes) { room_ = bytes; }}};
+};
+
+TEST_F(TrashPurgerTest, OneTickPurgesAllThatIsDueAndAnEmptyTrashCostsNoLogEntry) {
+  for (const char* name : {"a", "b", "c"}) MakeAndRemove(name);
+  const size_t before = log_.size();
+  for (int minute = 1; minute < 60; ++minute) TickAfter(std::chrono::minutes(1));
+  EXPECT_EQ(Entries(), 3u);
+  EXPECT_EQ(log_.size(), before + 5);
+  TickAfter(std::chrono::seconds(61));
+  EXPECT_EQ(Entries(), 0u);
+  TickAfter(std::chrono::hours(1));
+  EXPECT_EQ(log_.size(), before + 6);
+}
+
+TEST_F(TrashPurgerTest, RuleS8FullDisksExpectRoomFromTheRemovalUntilTheChunksHaveGone) {
+  purger_.Tick();
+  EXPECT_FALSE(room_);
+  MakeAndRemove("first", 4096);
+  EXPECT_TRUE(room_);
+  MakeAndRemove("second", 4096);
+  excess_bytes_ = 4096;
+  for (int tick = 0; tick < 3; ++tick) TickAfter(std::chrono::seconds(1));
+  EXPECT_EQ(Entries(), 1u);
+  EXPECT_EQ(room_, 8192u);
+  TickAfter(std::chrono::seconds(10));
+  TickAfter(std::chrono::seconds(10));
+  EXPECT_EQ(Entries(), 0u);
+  EXPECT_TRUE(room_);
+  EXPECT_EQ(State().next_event(), 1u);
+  TickAfter(std::chrono::minutes(1));
+  EXPECT_FALSE(room_);
+}
+
+TEST_F(TrashPurgerTest, ALeaderNearItsReserveKeepsNothingUntilItHasRoomAgain) {
+  MakeAndRemove("before");
+  metadata_bytes_ = 0;
+  purger_.Tick();
+  MakeAndRemove("during");
+  EXPECT_EQ(Entries(), 0u);
+  metadata_bytes_ = kLargestMetadataReserve;
+  purger_.Tick();
+  MakeAndRemove("after");
+  EXPECT_EQ(Entries(), 1u);
+}
+
+}  // namespace
+}  // namespace cairn::testing
