@@ -1,8 +1,8 @@
 cairn_library(cairn_cli
   SOURCES
     app.cc command_tree.cc completion.cc help.cc manual.cc usage.cc version.cc
-    backup/snapshot_file.cc backup/snapshot_format.cc backup/snapshot_restore.cc
-    backup/snapshot_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
+    backup/backup_file.cc backup/backup_format.cc backup/backup_restore.cc
+    backup/backup_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
     chunkservers/disk_ls.cc chunkservers/disk_remove.cc chunkservers/disk_table.cc
     chunkservers/disk_target.cc chunkservers/disk_undrain.cc chunkservers/drain.cc
@@ -24,7 +24,11 @@ cairn_library(cairn_cli
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     files/change_text.cc files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
     files/watch_changes.cc files/owner_names.cc
+    jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc
+    snapshots/retention.cc snapshots/snapshot_verbs.cc
     quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
+    trash/last_removal.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
+    trash/trash_verbs.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
@@ -50,7 +54,7 @@ target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # sources that handle bulk data are optimised.
 cairn_cold_target(cairn_cli -O0)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set_source_files_properties(backup/snapshot_format.cc files/change_text.cc monitoring/bench_workloads.cc
+  set_source_files_properties(backup/backup_format.cc files/change_text.cc monitoring/bench_workloads.cc
                               PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

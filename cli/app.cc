@@ -68,7 +68,7 @@ void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
 
 // Scripts run these often, and declaring all other verbs would take most of their time.
 using FileVerb = std::pair<std::string_view, void (*)(CLI::App&, Action&)>;
-constexpr std::array<FileVerb, 14> kFileVerbs = {{
+constexpr std::array<FileVerb, 18> kFileVerbs = {{
     {"du", AddDuVerb},
     {"watch", AddWatchVerb},
     {"feed", AddFeedVerb},
@@ -83,6 +83,10 @@ constexpr std::array<FileVerb, 14> kFileVerbs = {{
     {"queue", AddQueueVerbs},
     {"freeze", AddFreezeVerb},
     {"thaw", AddThawVerb},
+    {"snapshot", AddSnapshotVerbs},
+    {"clone", AddCloneVerb},
+    {"job", AddJobVerbs},
+    {"trash", AddTrashVerbs},
 }};
 
 void AddVerbs(CLI::App& app, Action& chosen) {
@@ -119,13 +123,13 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddMetaTransferLeaderVerb(meta, chosen);
   AddMetaHashVerb(meta, chosen);
   AddMetaRebuildVerb(meta, chosen);
-  CLI::App& snapshot = *meta.add_subcommand("snapshot", "Backup and restore of the metadata");
-  snapshot.require_subcommand(1);
-  AddSnapshotSaveVerb(snapshot, chosen);
-  AddSnapshotVerifyVerb(snapshot, chosen);
-  AddSnapshotRestoreVerb(snapshot, chosen);
-  AddSnapshotCheckVerb(snapshot, chosen);
-  AddSnapshotConfirmVerb(snapshot, chosen);
+  CLI::App& backup = *meta.add_subcommand("backup", "Backup and restore of the metadata");
+  backup.alias("snapshot")->require_subcommand(1);  // Release 0.2 has that name for it.
+  AddBackupSaveVerb(backup, chosen);
+  AddBackupVerifyVerb(backup, chosen);
+  AddBackupRestoreVerb(backup, chosen);
+  AddBackupCheckVerb(backup, chosen);
+  AddBackupConfirmVerb(backup, chosen);
   CLI::App& layout = *app.add_subcommand("layout", "Copies and chunk size, per directory");
   layout.require_subcommand(1);
   AddLayoutSetVerb(layout, chosen);

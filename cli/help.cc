@@ -26,6 +26,7 @@ std::vector<VerbGroup> VerbGroups() {
           {"See how it is", {"status", "health", "events", "top", "df"}},
           {"Files and their copies",
            {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
+          {"Keep and bring back", {"snapshot", "clone", "job", "trash"}},
           {"Work together", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Check and repair", {"repair", "scrub", "fsck"}},

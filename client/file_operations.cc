@@ -59,7 +59,7 @@ Status LossOr(FileHandle& handle, Status status) {
 Result<FileOperations::Opened> FileOperations::Create(const Identity& who, InodeId parent,
                                                       std::string_view name, uint32_t mode,
                                                       int flags) {
-  RETURN_IF_ERROR(names_.CheckChange(name));
+  RETURN_IF_ERROR(names_.CheckChange(parent, name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const uint64_t round = mount_.session.opens().close_rounds();
   ASSIGN_OR_RETURN(auto reply,
@@ -82,6 +82,7 @@ Result<FileOperations::Opened> FileOperations::Create(const Identity& who, Inode
 
 Result<FileOperations::Opened> FileOperations::CreateUnnamed(const Identity& who, InodeId directory,
                                                              uint32_t mode, int flags) {
+  RETURN_IF_ERROR(CheckNotInSnapshot(directory));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   ASSIGN_OR_RETURN(auto reply, admitted.ChangeInAnySession<v1::EntryResponse>(
                                    v1::METADATA_CREATE,
@@ -91,6 +92,7 @@ Result<FileOperations::Opened> FileOperations::CreateUnnamed(const Identity& who
 
 Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId inode, int flags) {
   const bool changes = Writes(flags) || (flags & O_TRUNC) != 0;
+  if (changes) RETURN_IF_ERROR(CheckNotInSnapshot(inode));
   ASSIGN_OR_RETURN(MetadataClient metadata,
                    changes ? mount_.Admit(who) : Result<MetadataClient>(mount_.metadata));
   const SessionId current = changes ? metadata.admitted_under() : mount_.session.Current();

@@ -1,6 +1,7 @@
 // The parts that one open file has in each subsystem, and the handle of one open(2).
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -114,12 +115,16 @@ class FileHandle final : public OpenFile {
   Status TakeError() { return writer().TakeError(errors_seen_); }
   // Returns whether it has had such an error, taken or not.
   bool HasLostWrites() { return writer().HasErrorSince(errors_at_open_); }
+  // The last copy through this handle has cloned that file, unless this is 0.
+  InodeId cloned_from() const { return cloned_from_; }
+  void set_cloned_from(InodeId source) { cloned_from_ = source; }
 
  private:
   const FileStatePtr file_;
   const WriteErrors::Cursor errors_at_open_;
   WriteErrors::Cursor errors_seen_;
   ReadaheadPolicy readahead_;
+  std::atomic<InodeId> cloned_from_{};
 };
 
 }  // namespace cairn::client

@@ -26,6 +26,7 @@
 #include "common/hash.h"
 #include "common/host_memory.h"
 #include "common/logging.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn {
 
@@ -170,6 +171,7 @@ class Mount final : public MountedFileSystem {
     return metadata_operations_.ChangeInode(who, v1::METADATA_SET_XATTR, inode, std::move(request));
   }
   Result<FileSystemSpace> Space(InodeId inode) override {
+    if (IsInSnapshot(inode)) inode = InodeId();  // No quota counts a snapshot.
     if (peeked_.SurelyCovers(inode)) {
       if (const std::optional<FileSystemSpace> space = unleased_names_.Space(inode)) return *space;
     }
@@ -269,10 +271,11 @@ class Mount final : public MountedFileSystem {
     const std::optional<v1::Attributes> leased = cache_.FindAttributes(inode);
     return leased && leased->uid() == uid;
   }
-  void CallFiles(const Identity& who, InodeId inode, uint32_t method, std::string_view request,
-                 const FileCalls::Done& done) override {
-    FileCalls(*channels_, leader_, delegation_, options_.timeout)
-        .Call(static_cast<v1::Method>(method), ToCaller(who), inode, request, done);
+  void CallFiles(const Identity& who, const CallOrigin& origin, uint32_t method,
+                 std::string_view request, const FileCalls::Done& done) override {
+    const auto admit = [&] { return internal::StatusOf(parts_.Admit(who)); };
+    file_calls_.Call(*channels_, static_cast<v1::Method>(method), ToCaller(who), origin, request,
+                     admit, done);
   }
   Result<std::string> Transact(const Identity& who, const TransactionOrigin& origin,
                                std::string_view request) override {
@@ -386,6 +389,7 @@ class Mount final : public MountedFileSystem {
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, options_.timeout};
+  FileCalls file_calls_{leader_, delegation_, options_.timeout};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
   PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_,
@@ -532,9 +536,15 @@ Result<Entry> Mount::Shown(Result<Entry> entry) {
 }
 
 Result<Entry> Mount::Lookup(const Identity& who, InodeId parent, std::string_view name) {
-  return Shown(Either(
-      parent, [&] { return unleased_names_.Lookup(who, parent, name); },
-      [&] { return Noted(parent, name, metadata_operations_.Lookup(who, parent, name)); }));
+  const auto unleased = [&]() -> Result<Entry> {
+    Result<Entry> entry = unleased_names_.Lookup(who, parent, name);
+    if (name != kSnapshotsName || MayLag()) return entry;
+    if (entry && !IsInSnapshot(InodeId(entry->attributes.st_ino))) return entry;
+    return Fail(ErrorCode::kWouldBlock, "the snapshots of a frozen tree are not frozen");
+  };
+  return Shown(Either(parent, unleased, [&] {
+    return Noted(parent, name, metadata_operations_.Lookup(who, parent, name));
+  }));
 }
 
 Result<Entry> Mount::GetAttributes(InodeId inode) {
@@ -585,7 +595,7 @@ Result<Entry> Mount::SetAttributesThrough(const Identity& who, const FileHandle&
 }
 
 Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
-  if (file->session == kUnleased) return OkStatus();
+  if (file->session == kUnleased || IsInSnapshot(file->inode)) return OkStatus();
   RETURN_IF_ERROR(reopener_.Run(
       file, [&](FileHandle& handle) { return file_operations_.Fsync(handle, scope); }));
   return reopener_.CheckNothingLost(file);
@@ -643,6 +653,7 @@ Mount::~Mount() {
     if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
     EndSession();
   });
+  file_calls_.Stop();
   events_.Stop();
   recalls_.Stop();
   kernel_.Stop();

@@ -48,6 +48,7 @@ struct TransportOptions {
   std::shared_ptr<const TlsContext> tls;
   bool allow_unix = true;
   bool local_reads = true;  // This applies to chunkservers that are reached by a UNIX socket.
+  bool clones = true;       // A copy of a large file shares its chunks, so that no bytes travel.
   std::string rack;         // Reads prefer the copies in it.
   // So many threads read the replies with bulk data. If unset, that follows the host's cores.
   std::optional<size_t> io_threads;
@@ -126,6 +127,14 @@ struct TransactionOrigin {
   uint32_t pid = 0;
   bool may_change = false;
   std::vector<uint64_t> barriers{};  // No path may lead to these inodes.
+};
+
+// Where any other call of the service Files comes from.
+struct CallOrigin {
+  InodeId inode;
+  bool may_change = false;
+  // It returns the inodes to which no path of the request may lead.
+  std::function<Result<std::vector<uint64_t>>()> find_barriers;
 };
 
 // One open file. Released by MountedFileSystem::Release. It outlasts a session that ended because
@@ -284,7 +293,8 @@ class MountedFileSystem {
     uint64_t length = 0;
   };
   // Implements copy_file_range(2) and returns the number of bytes copied. The count is short at the
-  // end of the source or if the copy would take long. Whole blocks go from server to server.
+  // end of the source or if the copy would take long. Whole blocks go from server to server,
+  // unless the target can become a clone (docs/operations/snapshots.md).
   virtual Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                                      uint64_t offset) = 0;
   // Starts the flush for close(2). It reports an earlier flush error once to a writable handle, and
@@ -332,7 +342,7 @@ class MountedFileSystem {
   // Returns whether the mount knows, without asking, that the user owns the inode.
   virtual bool IsKnownOwner(uint32_t /*uid*/, InodeId /*inode*/) { return false; }
   // Makes a call of the service Files about the inode, as client/metadata/file_calls.h says.
-  virtual void CallFiles(const Identity& /*who*/, InodeId /*inode*/, uint32_t /*method*/,
+  virtual void CallFiles(const Identity& /*who*/, const CallOrigin& /*origin*/, uint32_t /*method*/,
                          std::string_view /*request*/,
                          const std::function<void(Result<std::string>)>& done) {
     done(Fail(ErrorCode::kUnimplemented, "this file system makes no calls"));

@@ -72,9 +72,17 @@ v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
 
 // ---- Lookups and attributes ----
 
-Status MetadataOperations::CheckChange(std::string_view name) const {
+Status MetadataOperations::CheckChange(InodeId parent, std::string_view name) const {
   RETURN_IF_ERROR(CheckName(name));
+  RETURN_IF_ERROR(CheckNotInSnapshot(parent));
   return mount_.CheckWritable();
+}
+
+Status MetadataOperations::CheckNotListing(const Identity& who, InodeId parent,
+                                           std::string_view name) {
+  if (name != kSnapshotsName) return OkStatus();
+  const Result<v1::EntryResponse> entry = FindEntry(who, parent, name);
+  return entry ? CheckNotInSnapshot(InodeId(entry->attributes().inode())) : OkStatus();
 }
 
 FileWriter::Reconciled MetadataOperations::Reconcile(v1::EntryResponse& response) const {
@@ -178,7 +186,11 @@ void MetadataOperations::NoteIfDirectory(const v1::EntryResponse& entry, InodeId
 
 Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, InodeId parent,
                                                         std::string_view name) {
-  if (const std::optional<DelegatedName> known = FindKnownName(parent, name)) {
+  const std::optional<DelegatedName> known = FindKnownName(parent, name);
+  // Where no real entry has this name, it stands for the directory's snapshots.
+  const bool is_listing = known && known->child == InodeId(0) && name == kSnapshotsName &&
+                          known->directory.snapshots() > 0;
+  if (known && !is_listing) {
     RETURN_IF_ERROR(cairn::CheckAccess(known->directory, ToCaller(who), kMayExecute));
     if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
     if (mount_.cache.VersionOf(known->child) == 0) PrefetchAround(who, parent, name);
@@ -266,6 +278,7 @@ Status MetadataOperations::CheckAccess(const Identity& who, InodeId inode, uint3
 
 Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId inode,
                                                   const AttributeChanges& change) {
+  RETURN_IF_ERROR(CheckNotInSnapshot(inode));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const FileStatePtr file = mount_.files.Find(inode);
   // The commit of earlier writes may clear these bits, so it goes first.
@@ -289,7 +302,7 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
     ASSIGN_OR_RETURN(response, admitted.Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES,
                                                                   std::move(request)));
     if (const FileStatePtr open = mount_.files.Find(inode)) {
-      open->writer().tokens().LearnAfterTruncate(response.token());
+      open->writer().tokens().LearnAfterChange(response.token());
       open->writer().LearnOwnChange(response);
       if (change.size) open->pages()->AwaitRaisedSize();
     }
@@ -323,7 +336,7 @@ Result<Entry> MetadataOperations::MakeEntry(const Identity& who, v1::Method meth
 
 Result<Entry> MetadataOperations::MakeNode(const Identity& who, InodeId parent,
                                            std::string_view name, uint32_t mode, uint64_t device) {
-  RETURN_IF_ERROR(CheckChange(name));
+  RETURN_IF_ERROR(CheckChange(parent, name));
   v1::MakeNodeRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
@@ -336,7 +349,7 @@ Result<Entry> MetadataOperations::MakeNode(const Identity& who, InodeId parent,
 
 Result<Entry> MetadataOperations::MakeDirectory(const Identity& who, InodeId parent,
                                                 std::string_view name, uint32_t mode) {
-  RETURN_IF_ERROR(CheckChange(name));
+  RETURN_IF_ERROR(CheckChange(parent, name));
   v1::MakeDirectoryRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
@@ -348,7 +361,7 @@ Result<Entry> MetadataOperations::MakeDirectory(const Identity& who, InodeId par
 
 Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId parent,
                                               std::string_view name, std::string_view target) {
-  RETURN_IF_ERROR(CheckChange(name));
+  RETURN_IF_ERROR(CheckChange(parent, name));
   v1::MakeSymlinkRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_parent(parent.value);
@@ -359,7 +372,8 @@ Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId paren
 
 Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, InodeId new_parent,
                                        std::string_view new_name) {
-  RETURN_IF_ERROR(CheckChange(new_name));
+  RETURN_IF_ERROR(CheckChange(new_parent, new_name));
+  if (IsInSnapshot(inode)) return Fail(ErrorCode::kCrossDevice, "it lies in a snapshot");
   const FileStatePtr file = mount_.files.Find(inode);
   const bool is_first_name = file != nullptr && file->writer().CommittedAttributes().links() == 0;
   if (is_first_name) RETURN_IF_ERROR(FlushIfQuotas(inode));
@@ -407,7 +421,7 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(MetadataClient& admitted,
 }
 
 Status MetadataOperations::Unlink(const Identity& who, InodeId parent, std::string_view name) {
-  RETURN_IF_ERROR(CheckChange(name));
+  RETURN_IF_ERROR(CheckChange(parent, name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   v1::UnlinkRequest request;
   *request.mutable_caller() = ToCaller(who);
@@ -421,7 +435,8 @@ Status MetadataOperations::Unlink(const Identity& who, InodeId parent, std::stri
 
 Status MetadataOperations::RemoveDirectory(const Identity& who, InodeId parent,
                                            std::string_view name) {
-  RETURN_IF_ERROR(CheckChange(name));
+  RETURN_IF_ERROR(CheckChange(parent, name));
+  RETURN_IF_ERROR(CheckNotListing(who, parent, name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   v1::RemoveDirectoryRequest request;
   *request.mutable_caller() = ToCaller(who);
@@ -507,7 +522,10 @@ void MetadataOperations::NoteMoved(const v1::RemovedResponse& moved, InodeId par
 Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::string_view name,
                                   InodeId new_parent, std::string_view new_name, uint32_t flags) {
   RETURN_IF_ERROR(CheckName(name));
-  RETURN_IF_ERROR(CheckChange(new_name));
+  RETURN_IF_ERROR(CheckChange(new_parent, new_name));
+  RETURN_IF_ERROR(CheckNotInSnapshot(parent));
+  RETURN_IF_ERROR(CheckNotListing(who, parent, name));
+  RETURN_IF_ERROR(CheckNotListing(who, new_parent, new_name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   if ((flags & (RENAME_NOREPLACE | RENAME_EXCHANGE)) == 0) {
     RETURN_IF_ERROR(FlushBeforeReplacing(who, parent, name, new_parent, new_name));

@@ -9,8 +9,14 @@
 
 #include "client/metadata/conversions.h"
 #include "client/mount_parts.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
+
+inline Status CheckNotInSnapshot(InodeId inode) {
+  if (!IsInSnapshot(inode)) return OkStatus();
+  return {ErrorCode::kReadOnly, "a snapshot cannot be changed"};
+}
 
 // Thread-safe.
 class MetadataOperations {
@@ -49,8 +55,8 @@ class MetadataOperations {
 
   // The calls on open files use these too.
 
-  // Checks, without a round trip, that the name is valid and the mount is writable.
-  Status CheckChange(std::string_view name) const;
+  // Checks, without a round trip, that the name is valid and that it may be changed here.
+  Status CheckChange(InodeId parent, std::string_view name) const;
   // With a `reader`, the reply may bring a token to open the file.
   Result<v1::EntryResponse> FetchAttributes(InodeId inode, const Identity* reader = nullptr);
   // Returns the entry as programs are to see it, with this mount's uncommitted changes on top.
@@ -64,6 +70,8 @@ class MetadataOperations {
   // Returns what the cache or the delegation knows of a name.
   std::optional<DelegatedName> FindKnownName(InodeId parent, std::string_view name) const;
   void NoteIfDirectory(const v1::EntryResponse& entry, InodeId parent, std::string_view name) const;
+  // Refuses to remove, move or replace the directory that lists snapshots.
+  Status CheckNotListing(const Identity& who, InodeId parent, std::string_view name);
   // These two try the cache first.
   Result<v1::EntryResponse> FindEntry(const Identity& who, InodeId parent, std::string_view name);
   Result<v1::EntryResponse> FindAttributes(InodeId inode, const Identity* reader = nullptr);
@@ -115,6 +123,7 @@ Status MetadataOperations::ChangeInode(const Identity& who, v1::Method method, I
                                        Request request) {
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
+  RETURN_IF_ERROR(CheckNotInSnapshot(inode));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const FileStatePtr file = mount_.files.Find(inode);
   if (file != nullptr && MustFollowWrites(request)) RETURN_IF_ERROR(file->Flush());

@@ -5,7 +5,11 @@
 
 #include <algorithm>
 
+#include "client/chunks/token_renewal.h"
+#include "common/backoff.h"
 #include "common/block_range.h"
+#include "common/cluster_version.h"
+#include "common/logging.h"
 
 namespace cairn::client {
 
@@ -16,6 +20,9 @@ constexpr uint64_t kMostCopiedAtOnce = 128u << 20;
 constexpr uint64_t kMostFilledAtOnce = 1u << 30;
 // An allocation of this size checks the free space first, so that it does not fill a disk in vain.
 constexpr uint64_t kMuchRoom = 256u << 20;
+// A clone may cost a flush of every disk, and a smaller file is copied as quickly.
+constexpr uint64_t kLeastCloned = 16u << 20;
+constexpr uint64_t kMostClonedAtOnce = (uint64_t{4} << 30) - kBlockSize;  // FUSE counts in 32 bits.
 
 Result<v1::WriteChunkRequest::Fill> FillOf(int mode) {
   switch (mode & ~FALLOC_FL_KEEP_SIZE) {
@@ -165,6 +172,74 @@ Result<uint64_t> RangeOperations::CopyBlocks(uint32_t uid, const Source& from, F
   return copied;
 }
 
+// A clone shows the source from its first byte on. cp(1) seeks over holes, so a copy may also begin
+// behind the end of the target, if the source has nothing in between.
+uint64_t RangeOperations::PlanClone(const Source& from, FileHandle& to, uint64_t offset) {
+  FileWriter& source = from.handle.writer();
+  const uint64_t size = source.Size();
+  const uint64_t done = to.writer().Size();
+  const bool may_clone = mount_.options.transport.clones && size >= kLeastCloned &&
+                         from.offset == offset && from.handle.inode != to.inode && done <= offset &&
+                         offset < size && (done == 0 || to.cloned_from() == from.handle.inode) &&
+                         mount_.session.cluster_version() >= kBooksClusterVersion;
+  if (!may_clone) return 0;
+  uint64_t end = offset + std::min({from.length, size - offset, kMostClonedAtOnce});
+  if (end < size) end = BlockStart(end);
+  if (end <= offset) return 0;
+  const auto is_hole = [&](uint64_t begin, uint64_t limit) {
+    const Result<uint64_t> data = holes_.NextData(source, begin);
+    return data ? *data >= limit : data.error().code() == ErrorCode::kBeyondEnd;
+  };
+  if (done < offset && !is_hole(done, offset)) return 0;
+  // A program that wants a few bytes of a large file must not keep all of its chunks.
+  if (done == 0 && end - offset < kLeastCloned && end < size && !is_hole(end, end + 1)) return 0;
+  return end;
+}
+
+Status RangeOperations::SendClone(uint32_t uid, FileWriter& source, FileWriter& target,
+                                  uint64_t length) {
+  const auto token_of = [this](FileWriter& file, TokenUse use) {
+    if (file.tokens().For(use) == kDeferredToken) {
+      RenewTokens(mount_.metadata, file, SystemClock().Now(),
+                  Deadline::After(mount_.options.timeout));
+    }
+    return file.tokens().For(use);
+  };
+  v1::CloneFileRequest request;
+  request.set_inode(target.id().value);
+  request.set_source(source.id().value);
+  request.set_length(length);
+  request.set_token(token_of(target, TokenUse::kWrite));
+  request.set_source_token(token_of(source, TokenUse::kRead));
+  request.set_clear_set_id(uid != 0);
+  ASSIGN_OR_RETURN(const v1::EntryResponse entry,
+                   mount_.metadata.Change<v1::EntryResponse>(v1::METADATA_CLONE_FILE,
+                                                             std::move(request), target.session()));
+  target.tokens().LearnAfterChange(entry.token());
+  target.LearnOwnChange(entry);
+  return OkStatus();
+}
+
+Result<uint64_t> RangeOperations::Clone(uint32_t uid, const Source& from, FileHandle& to,
+                                        uint64_t offset) {
+  const uint64_t length = PlanClone(from, to, offset);
+  to.set_cloned_from(InodeId());
+  if (length == 0) return 0;
+  FileWriter& source = from.handle.writer();
+  RETURN_IF_ERROR(source.Flush());
+  const Status cloned =
+      to.writer().WithWritesPaused([&] { return SendClone(uid, source, to.writer(), length); });
+  if (IsTransient(cloned.code()) || cloned.code() == ErrorCode::kIoError) return Fail(cloned);
+  if (!cloned
+           .ok()) {  // Nothing has changed, and the copy finds out whether the cause holds for it.
+    LOG_DEBUG("file not cloned inode={} cause=\"{}\"", source.id(), cloned);
+    return 0;
+  }
+  to.set_cloned_from(source.id());
+  files_.NoteRead(from.handle);
+  return length - offset;
+}
+
 // Copies one part: the bytes before the first whole block, the whole blocks, or the rest.
 Result<uint64_t> RangeOperations::CopyPart(uint32_t uid, Source from, FileHandle& to,
                                            uint64_t offset) {
@@ -186,6 +261,8 @@ Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, Fi
   RETURN_IF_ERROR(files_.PrepareRead(from.handle.file()));
   const uint64_t size = from.handle.writer().Size();
   if (from.offset >= size) return 0;
+  ASSIGN_OR_RETURN(const uint64_t cloned, Clone(uid, from, to, offset));
+  if (cloned > 0) return cloned;
   const uint64_t wanted = std::min({from.length, size - from.offset, kMostCopiedAtOnce});
   uint64_t copied = 0;
   while (copied < wanted) {

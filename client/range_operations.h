@@ -35,6 +35,11 @@ class RangeOperations {
   bool WriteBackPages(FileState& state, uint64_t known, uint64_t begin, uint64_t end);
   Result<uint64_t> SeekData(FileState& state, uint64_t offset);
   Result<uint64_t> SeekHole(FileState& state, uint64_t offset);
+  // Returns how long the target is to be as a clone of the source, or 0 if it is to be copied.
+  uint64_t PlanClone(const Source& from, FileHandle& to, uint64_t offset);
+  Status SendClone(uint32_t uid, FileWriter& source, FileWriter& target, uint64_t length);
+  // Has the target share the chunks of the source. Returns 0 if the bytes have to be copied.
+  Result<uint64_t> Clone(uint32_t uid, const Source& from, FileHandle& to, uint64_t offset);
   Result<uint64_t> CopyPart(uint32_t uid, Source from, FileHandle& to, uint64_t offset);
   // Copies at most one window by reading and writing it.
   Result<uint64_t> CopyThrough(uint32_t uid, const Source& from, FileHandle& to, uint64_t offset);

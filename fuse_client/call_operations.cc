@@ -64,16 +64,20 @@ Result<std::vector<uint64_t>> FindBarriers(const MountContext& context, const Id
   return barriers;
 }
 
+Result<std::vector<uint64_t>> BarriersOf(const MountContext& context, const Identity& who,
+                                         DescriptorCalls& calls) {
+  if (auto known = calls.barriers()) return *std::move(known);
+  ASSIGN_OR_RETURN(std::vector<uint64_t> barriers,
+                   FindBarriers(context, who, KernelLink::CallingThread()));
+  calls.set_barriers(barriers);
+  return barriers;
+}
+
 Result<std::string> RunTransaction(const MountContext& context, const Identity& who,
                                    InodeId directory, DescriptorCalls& calls,
                                    std::string_view bytes) {
   TransactionOrigin origin{directory, calls.owner(), KernelLink::CallingThread(), calls.may_change};
-  if (auto known = calls.barriers()) {
-    origin.barriers = *std::move(known);
-  } else {
-    ASSIGN_OR_RETURN(origin.barriers, FindBarriers(context, who, origin.pid));
-    calls.set_barriers(origin.barriers);
-  }
+  ASSIGN_OR_RETURN(origin.barriers, BarriersOf(context, who, calls));
   Result<std::string> response = context.files.Transact(who, origin, bytes);
   // The descriptor of a caller that was killed is released while its call goes on.
   if (calls.is_closed) context.files.EndTransactions(calls.owner());
@@ -115,7 +119,10 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   }
   const Result<InodeId> inode = FindInodeOfCall(context.files, who, directory, call);
   if (!inode) return done(Fail(inode.error()));
-  context.files.CallFiles(who, *inode, call.method, *whole, done);
+  const CallOrigin origin{.inode = *inode,
+                          .may_change = calls->may_change && call.name[0] == '\0',
+                          .find_barriers = [&] { return BarriersOf(context, who, *calls); }};
+  context.files.CallFiles(who, origin, call.method, *whole, done);
 }
 
 }  // namespace cairn::fuse

@@ -30,7 +30,7 @@ class DescriptorCalls {
   std::atomic<bool> may_change{false};
   std::atomic<bool> is_closed{false};
 
-  // They are found for the first transaction, and kept.
+  // They are found for the first call that has paths, and kept.
   std::optional<std::vector<uint64_t>> barriers() const;
   void set_barriers(std::vector<uint64_t> barriers);
 

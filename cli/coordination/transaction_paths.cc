@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/printable.h"
@@ -38,16 +39,7 @@ bool LiesAtOrBelow(const std::filesystem::path& path, const std::filesystem::pat
   return std::mismatch(top.begin(), top.end(), path.begin(), path.end()).first == top.end();
 }
 
-}  // namespace
-
-Result<std::filesystem::path> MovePathsBelowOneDirectory(v1::TransactRequest& request) {
-  std::vector<TypedPath> paths;
-  for (v1::Condition& each : *request.mutable_conditions()) paths.push_back({each.mutable_path()});
-  for (v1::Step& step : *request.mutable_steps()) {
-    paths.push_back({step.mutable_path(), step.is_sequential()});
-    if (!step.source().empty()) paths.push_back({step.mutable_source()});
-  }
-  if (paths.empty()) return Fail(ErrorCode::kInvalidArgument, "the transaction names no path");
+Result<std::filesystem::path> MoveBelowOneDirectory(std::vector<TypedPath> paths) {
   for (TypedPath& path : paths) RETURN_IF_ERROR(ResolveTypedPath(path));
   std::filesystem::path top = paths.front().parent;
   for (const TypedPath& path : paths) {
@@ -66,6 +58,26 @@ Result<std::filesystem::path> MovePathsBelowOneDirectory(v1::TransactRequest& re
       *path.field = (path.parent.lexically_relative(top) / path.name).string();
   }
   return top;
+}
+
+}  // namespace
+
+Result<std::filesystem::path> MovePathsBelowOneDirectory(v1::TransactRequest& request) {
+  std::vector<TypedPath> paths;
+  for (v1::Condition& each : *request.mutable_conditions()) paths.push_back({each.mutable_path()});
+  for (v1::Step& step : *request.mutable_steps()) {
+    paths.push_back({step.mutable_path(), step.is_sequential()});
+    if (!step.source().empty()) paths.push_back({step.mutable_source()});
+  }
+  if (paths.empty()) return Fail(ErrorCode::kInvalidArgument, "the transaction names no path");
+  return MoveBelowOneDirectory(std::move(paths));
+}
+
+Result<std::filesystem::path> CommonDirectoryOf(const std::vector<std::string*>& typed) {
+  std::vector<TypedPath> paths;
+  paths.reserve(typed.size());
+  for (std::string* path : typed) paths.push_back({path});
+  return MoveBelowOneDirectory(std::move(paths));
 }
 
 }  // namespace cairn

@@ -18,7 +18,6 @@
 #include "common/printable.h"
 
 namespace cairn {
-namespace {
 
 const char* FileTypeName(uint32_t mode) {
   if (S_ISREG(mode)) return "file";
@@ -51,8 +50,6 @@ void AppendJsonPath(std::string_view key, const std::string& path, std::string& 
   if (Json::parse(text, nullptr, /*allow_exceptions=*/false) == Json(path)) return;
   fmt::format_to(std::back_inserter(line), R"(,"{}_base64":"{}")", key, absl::Base64Escape(path));
 }
-
-}  // namespace
 
 std::string ChangeKindName(v1::ChangeKind kind) {
   constexpr std::string_view kPrefix = "CHANGE_";

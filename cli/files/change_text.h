@@ -10,6 +10,13 @@
 
 namespace cairn {
 
+// "file", "directory", "symlink" or "special".
+const char* FileTypeName(uint32_t mode);
+// Quotes the path as the shell's $'...' does, unless it is plain text.
+std::string QuotedPath(const std::string& path);
+// Appends a comma and one member of a JSON object, and another in Base64 if the path is not UTF-8.
+void AppendJsonPath(std::string_view key, const std::string& path, std::string& line);
+
 // "created", "written" and so on.
 std::string ChangeKindName(v1::ChangeKind kind);
 // kInvalidArgument lists the kinds.

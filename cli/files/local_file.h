@@ -11,6 +11,8 @@
 
 namespace cairn {
 
+inline constexpr uint64_t kFirstInodeInSnapshots = uint64_t{1} << 44;  // See decision 0050.
+
 struct LocalFile {
   uint64_t inode = 0;
   mode_t mode = 0;

@@ -12,6 +12,7 @@
 #include "cairn/v1/files.pb.h"
 #include "cli/connection/admin_client.h"
 #include "common/mount_request.h"
+#include "common/printable.h"
 
 namespace cairn {
 namespace {
@@ -27,6 +28,7 @@ Status OlderRelease(std::string_view what) {
 
 Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& file) {
   MountCaller caller;
+  caller.path_ = path;
   std::filesystem::path directory = path;
   if (!S_ISDIR(file.mode)) {
     caller.name_ = directory.filename().string();
@@ -35,6 +37,18 @@ Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& 
   caller.directory_ = Descriptor(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!caller.directory_.is_open()) return Fail(Status::FromErrno(errno, directory.string()));
   return caller;
+}
+
+Result<MountCaller> MountCaller::OpenDirectory(const std::string& path) {
+  // This never hangs, and with the slash it follows a symbolic link.
+  const Result<LocalFile> typed = FindLocalFile(path.empty() ? "" : path + "/");
+  if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
+  std::error_code error;
+  const std::string place = std::filesystem::canonical(path, error).string();
+  if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
+  ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(place));
+  RETURN_IF_ERROR(CheckDirectory(Printable(path), directory));
+  return Open(place, directory);
 }
 
 Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view request) const {
@@ -84,6 +98,12 @@ Status MountCaller::Call(v1::Method method, const google::protobuf::MessageLite&
                    Exchange(static_cast<uint32_t>(method), request.SerializeAsString()));
   if (response.ParseFromString(reply)) return OkStatus();
   return {ErrorCode::kCorruption, "the mount's reply does not parse"};
+}
+
+Status MountCaller::Change(v1::Method method, const google::protobuf::MessageLite& request,
+                           google::protobuf::MessageLite& response) const {
+  RETURN_IF_ERROR(AllowChanges(Printable(path_)));
+  return Call(method, request, response);
 }
 
 Status MountCaller::AllowChanges(const std::string& shown) const {

@@ -20,11 +20,16 @@ class MountCaller {
   // The calls are about `file`, which is at `path`. One that is no directory is named by its entry
   // in the directory above, so this user must be allowed to list that.
   static Result<MountCaller> Open(const std::string& path, const LocalFile& file);
+  // The calls are about this directory. Symbolic links are followed.
+  static Result<MountCaller> OpenDirectory(const std::string& path);
 
   // The mount fills in the caller and the inode. It returns within the mount's timeout.
   // kUnimplemented: the mount or the leader is of an older release.
   Status Call(v1::Method method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response) const;
+  // Makes a call that changes something. kOutcomeUnknown: it may have done so.
+  Status Change(v1::Method method, const google::protobuf::MessageLite& request,
+                google::protobuf::MessageLite& response) const;
   // Lets later calls change files. It fails in a read-only mount, with a message about `shown`.
   Status AllowChanges(const std::string& shown) const;
 
@@ -35,6 +40,7 @@ class MountCaller {
 
   Descriptor directory_;
   std::string name_;
+  std::string path_;
 };
 
 // Says what layout the file has and where its chunks are. It asks through the mount, unless the

@@ -7,6 +7,7 @@
 #include "common/backoff.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -119,6 +120,15 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
   if (file.tokens().For(use) == kDeferredToken) {
     RenewTokens(*metadata_, file, SystemClock().Now(), deadline);
   }
+  if (use == TokenUse::kRead && file.tokens().IsReadOutdated()) {
+    RenewTokens(*metadata_, file, SystemClock().Now(), Earlier(deadline, kLongestRefresh));
+    if (file.tokens().IsReadOutdated()) {
+      return Fail(ErrorCode::kTokenRefused, "inode {} has no token for its new layer", file.id());
+    }
+  }
+  if (IsInSnapshot(file.id()) && file.tokens().IsGone()) {
+    return Fail(ErrorCode::kStaleHandle, "the snapshot of inode {} was removed", file.id());
+  }
   Target target;
   target.address = file.AddressOf(index);
   target.address.set_inode(file.id().value);
@@ -142,7 +152,9 @@ void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
   if (code == ErrorCode::kUnknownSession) return metadata_->session().CheckSoon();
   // The next try of a fenced session fails with kIoError (rule L1).
   if (code == ErrorCode::kFenced) return metadata_->session().Lost(file.session());
-  if (code == ErrorCode::kTokenRefused) {
+  // Nothing in a snapshot is cut, but its chunks may have been moved or removed.
+  if (code == ErrorCode::kTokenRefused ||
+      (code == ErrorCode::kStaleGeneration && IsInSnapshot(file.id()))) {
     return RenewTokens(*metadata_, file, failure.began, deadline);
   }
   if (code == ErrorCode::kStaleGeneration) {
@@ -155,7 +167,7 @@ void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
 
 std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& range) const {
   std::vector<Copy> copies = map_->GetCopies(route);
-  balancer_.Rank(copies, range);
+  balancer_->Rank(copies, range);
   return copies;
 }
 
@@ -174,7 +186,7 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
   if (!is_bulk && copies.front().distance != Distance::kOwnHost)
     windows_.NoteSmallRead(clock_.Now());
   const bool queues_up = copies.size() > 1 && is_bulk;
-  const Duration timeout = kLongestRead + (queues_up ? balancer_.Backlog() : Duration::zero());
+  const Duration timeout = kLongestRead + (queues_up ? balancer_->Backlog() : Duration::zero());
   return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request), timeout,
                                       deadline);
 }
@@ -189,13 +201,15 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
       MakeReadRequest(std::move(target.address), offset, length, must_exist);
   const ReadRange range = RangeOf(request);
   const std::vector<Copy> copies = RankCopies(target.route, range);
-  std::optional<Payload> here =
-      local_->Read(copies.front().route, request.chunk(), range.offset, range.length);
-  if (here.has_value()) return *std::move(here);
+  if (file.tokens().MayReadLocally(request.chunk().generation())) {
+    std::optional<Payload> here =
+        local_->Read(copies.front().route, request.chunk(), range.offset, range.length);
+    if (here.has_value()) return *std::move(here);
+  }
   ASSIGN_OR_RETURN(const RawReply reply,
                    MakeRead(file, copies, std::move(request), deadline)->Run());
   Result<Payload> bytes = VerifyRead(range, must_exist, reply);
-  if (!bytes.has_value()) balancer_.PreferPrimary(target.route.group);
+  if (!bytes.has_value()) balancer_->PreferPrimary(target.route.group);
   return bytes;
 }
 
@@ -249,7 +263,7 @@ std::weak_ptr<HedgedRead> ChunkClient::Prefetch(ChunkFile& file, uint64_t offset
 
 bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
   const Result<Route> route = map_->Get(file.layout(), index);
-  if (!route.has_value()) return false;
+  if (!route.has_value() || !file.tokens().MayReadLocally()) return false;
   const ChunkId chunk{file.id(), index};
   return local_->WillRead(RankCopies(*route, {chunk}).front().route, chunk);
 }
@@ -404,7 +418,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void OnSuccess(const RawReply& reply) {
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
-    client_->balancer_.PreferPrimary(PgId(request_.chunk().group()));
+    client_->balancer_->PreferPrimary(PgId(request_.chunk().group()));
     Measure();
     if (request_.may_create() && !response.index_synced()) {
       // Finding the primary may block, which the thread that brings replies must not.
@@ -479,6 +493,9 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     const FailedTry failure{status, began_, SystemClock().Now()};
     client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
       self->client_->PrepareRetry(*self->file_, failure, self->deadline_);
+      if (self->write_.source != nullptr && failure.status.code() == ErrorCode::kTokenRefused) {
+        self->client_->PrepareRetry(*self->write_.source, failure, self->deadline_);
+      }
       self->Send();
     });
   }

@@ -22,6 +22,7 @@ class ChunkFile {
   // The session that opened the file. When it is lost, every call fails with kIoError.
   SessionId session() const { return session_; }
   FileTokens& tokens() { return tokens_; }
+  const FileTokens& tokens() const { return tokens_; }
   // Returns whether a write of the file waits for servers that are away (kept_writes.h).
   bool HasKeptWrites() const { return kept_writes_ > 0; }
   void CountKeptWrites(int change) { kept_writes_ += change; }

@@ -2,12 +2,28 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/metadata/delegation.h"
 #include "common/await.h"
+#include "rpc/chunk_token.h"
 
 namespace cairn::client {
+
+FileTokens::Traits FileTokens::TraitsOf(const std::string& token) {
+  const std::optional<UncheckedToken> parsed =
+      token.empty() ? std::nullopt : UncheckedToken::Parse(token);
+  if (!parsed) return {};
+  const v1::TokenClaims& claims = parsed->claims();
+  return {claims.generation(), claims.era(), !claims.bases().empty()};
+}
+
+void FileTokens::Review() {
+  read_ = TraitsOf(rights_.read.token);
+  write_ = rights_.write.token == rights_.read.token ? read_ : TraitsOf(rights_.write.token);
+  if (write_.era > 0) needed_generation_ = std::max(needed_generation_, write_.generation);
+}
 
 void FileTokens::Learn(const std::string& token, int open_flags, const v1::Caller& opener) {
   const int mode = open_flags & O_ACCMODE;
@@ -17,6 +33,7 @@ void FileTokens::Learn(const std::string& token, int open_flags, const v1::Calle
   };
   if (mode != O_WRONLY) learn(rights_.read);
   if (mode != O_RDONLY) learn(rights_.write);
+  Review();
 }
 
 void FileTokens::LearnDeferred(const std::string& token) {
@@ -24,18 +41,43 @@ void FileTokens::LearnDeferred(const std::string& token) {
   for (Right* right : {&rights_.read, &rights_.write}) {
     if (!token.empty() && right->token == kDeferredToken) right->token = token;
   }
+  Review();
 }
 
-void FileTokens::LearnAfterTruncate(const std::string& token) {
+void FileTokens::LearnAfterChange(const std::string& token) {
   absl::MutexLock lock(&mu_);
-  if (!token.empty() && rights_.write.wanted) rights_.write.token = token;
+  if (token.empty() || !rights_.write.wanted) return;
+  rights_.write.token = token;
+  Review();
 }
 
 std::string FileTokens::For(TokenUse use) const {
   absl::MutexLock lock(&mu_);
   if (use == TokenUse::kRead) return rights_.read.token;
   if (use == TokenUse::kWrite) return rights_.write.token;
-  return rights_.write.token.empty() ? rights_.read.token : rights_.write.token;
+  const bool is_read_newer =
+      std::pair(read_.generation, read_.era) > std::pair(write_.generation, write_.era);
+  return rights_.write.token.empty() || is_read_newer ? rights_.read.token : rights_.write.token;
+}
+
+void FileTokens::NoteLayeredGeneration(uint64_t generation) {
+  absl::MutexLock lock(&mu_);
+  needed_generation_ = std::max(needed_generation_, generation);
+}
+
+bool FileTokens::IsReadOutdated() const {
+  absl::MutexLock lock(&mu_);
+  return !rights_.read.token.empty() && read_.generation < needed_generation_;
+}
+
+bool FileTokens::MayReadLocally(std::optional<uint64_t> generation) const {
+  absl::MutexLock lock(&mu_);
+  return !read_.has_bases && generation.value_or(UINT64_MAX) >= needed_generation_;
+}
+
+bool FileTokens::IsGone() const {
+  absl::MutexLock lock(&mu_);
+  return rights_.is_gone;
 }
 
 v1::Caller FileTokens::Writer() const {
@@ -54,6 +96,7 @@ void FileTokens::Replace(TokenUse use, const std::string& old, const std::string
   absl::MutexLock lock(&mu_);
   Right& right = use == TokenUse::kRead ? rights_.read : rights_.write;
   if (right.token == old) right.token = renewed;
+  Review();
 }
 
 std::optional<FileTokens::Rights> FileTokens::BeginRenewal(BootTime refused_try,
@@ -69,6 +112,8 @@ void FileTokens::EndRenewal(Rights renewed) {
   absl::MutexLock lock(&mu_);
   if (!renewed.read.token.empty()) rights_.read = std::move(renewed.read);
   if (!renewed.write.token.empty()) rights_.write = std::move(renewed.write);
+  rights_.is_gone = renewed.is_gone;
+  Review();
   renewing_ = false;
   renewal_ended_ = SystemClock().Now();
 }

@@ -1,5 +1,5 @@
 // The tokens with which this mount uses the bytes of one file: one for reading and one for writing.
-// They are opaque here. Chunkservers verify them.
+// Chunkservers verify them. The mount only looks at how new they are, and whether they have bases.
 #pragma once
 
 #include <optional>
@@ -26,20 +26,28 @@ class FileTokens {
   struct Rights {
     Right read;
     Right write;
+    bool is_gone = false;  // The file was in a snapshot that is removed.
   };
 
   // Takes the token from the reply to an open(2) with these flags. It may be kDeferredToken.
   void Learn(const std::string& token, int open_flags, const v1::Caller& opener);
   // Takes a token with both rights in place of deferred ones.
   void LearnDeferred(const std::string& token);
-  // Takes the token from the reply to a truncate, if the file is open for writing.
-  void LearnAfterTruncate(const std::string& token);
+  // Takes the token from the reply to a change, if it has one and the file is open for writing.
+  void LearnAfterChange(const std::string& token);
   // Returns an empty string if there is no such token.
   std::string For(TokenUse use) const;
   // Returns the caller as whom the file was last opened for writing.
   v1::Caller Writer() const;
   // Returns whether a handle with these flags needs no further token.
   bool Cover(int open_flags) const;
+  // The file has this generation, which may have come with a new layer.
+  void NoteLayeredGeneration(uint64_t generation);
+  // Returns whether the read token may lack a layer that is known here, or was written (rule S3).
+  bool IsReadOutdated() const;
+  // Returns whether one chunk file has all that a read of this generation is to show.
+  bool MayReadLocally(std::optional<uint64_t> generation = std::nullopt) const;
+  bool IsGone() const;
 
   // Replaces the read or the write token, unless another one has replaced `old` meanwhile.
   void Replace(TokenUse use, const std::string& old, const std::string& renewed);
@@ -50,8 +58,22 @@ class FileTokens {
   void EndRenewal(Rights renewed);
 
  private:
+  struct Traits {
+    uint64_t generation = 0;
+    uint64_t era = 0;
+    bool has_bases = false;
+  };
+
+  static Traits TraitsOf(const std::string& token);
+  // This follows each change of the tokens.
+  void Review() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
   mutable absl::Mutex mu_;
   Rights rights_ ABSL_GUARDED_BY(mu_);
+  Traits read_ ABSL_GUARDED_BY(mu_);
+  Traits write_ ABSL_GUARDED_BY(mu_);
+  // No later generation is known. Those of era 0 do not count, because it has no layers.
+  uint64_t needed_generation_ ABSL_GUARDED_BY(mu_) = 0;
   bool renewing_ ABSL_GUARDED_BY(mu_) = false;
   BootTime renewal_ended_ ABSL_GUARDED_BY(mu_);
 };

@@ -9,6 +9,7 @@
 #include "cairn/v1/metadata.pb.h"
 #include "common/backoff.h"
 #include "common/logging.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -40,21 +41,21 @@ Result<std::vector<std::string>> AskForNew(MetadataClient& metadata, SessionId s
   return renewed;
 }
 
-std::string OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags,
-                      const FileTokens::Right& right, Deadline deadline) {
+Result<std::string> OpenAgain(MetadataClient& metadata, const ChunkFile& file, int flags,
+                              const FileTokens::Right& right, Deadline deadline) {
   v1::OpenRequest request;
   *request.mutable_caller() = right.opener;
   request.set_is_deferred(right.token == kDeferredToken);
   request.set_inode(file.id().value);
   request.set_flags(static_cast<uint32_t>(flags));
   // A closed file is synced too. The hold keeps a Close from crossing this Open, then sends one.
-  if (!metadata.session().opens().Begin(file.id(), deadline).ok()) return {};
+  RETURN_IF_ERROR(metadata.session().opens().Begin(file.id(), deadline));
   auto entry =
       metadata.ChangeKeepingId<v1::EntryResponse>(v1::METADATA_OPEN, request, file.session());
   metadata.session().Release(file.session(), file.id());
   if (entry.has_value()) return entry->token();
   LOG_DEBUG("file not opened again inode={} cause=\"{}\"", file.id(), entry.error());
-  return {};
+  return Fail(entry.error());
 }
 
 // Holds tokens of one session, and the file and use that each belongs to.
@@ -106,7 +107,12 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
   const bool lost = metadata.session().Current() != file.session();
   auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
     if (!right.wanted || lost) return;
-    right.token = token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
+    const Result<std::string> next =
+        token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
+    right.token = next.value_or("");
+    if (!next && next.error().code() == ErrorCode::kStaleHandle) {
+      tokens.is_gone = IsInSnapshot(file.id());
+    }
   };
   if (renewed) {  // Otherwise an open would wait for the metaservers beyond the deadline.
     renew(tokens.read, (*renewed)[0], O_RDONLY);

@@ -12,6 +12,7 @@
 #include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -124,6 +125,7 @@ std::optional<LocalReply> DelegationState::Run(v1::Command& command,
 
 std::optional<v1::DelegationRequest> DelegationState::RequestFor(const v1::Command& command,
                                                                  InodeId missing) {
+  if (IsInSnapshot(missing)) return std::nullopt;
   if (command.lock().type() != v1::LOCK_NONE) return RequestForLocks(missing);
   if (!ChangesNameOrAttributes(command)) return std::nullopt;
   const CommandTargets targets = TargetsOf(command);
@@ -222,6 +224,10 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
   }
   Drop(targets.inode);
   Drop(targets.closed);
+  if (command.has_clone_file()) {
+    Drop(InodeId(command.clone_file().request().inode()));
+    Drop(InodeId(command.clone_file().request().source()));
+  }
   if (OnlyUsesFile(command)) return dropped_through_;
   if (ChangesNameOrAttributes(command)) policy_.OnChange(clock_.Now());
   return DelegationBugIs(DelegationBug::kDirectChangeOvertakesQueue) ? 0 : queue_.newest();

@@ -6,6 +6,7 @@
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -41,7 +42,7 @@ bool IsAccessTimeDue(AccessTimeRule rule, const InodeTimes& times, const WallTim
 
 void AccessTimes::NoteRead(InodeId inode, InodeTimes times) {
   const WallTime now = metadata_.session().file_clock().Now();
-  if (!IsAccessTimeDue(rule_, times, now)) return;
+  if (IsInSnapshot(inode) || !IsAccessTimeDue(rule_, times, now)) return;
   {
     absl::MutexLock lock(&mu_);
     if (pending_.size() >= kMaxPending && !pending_.contains(inode)) return;

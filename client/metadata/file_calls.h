@@ -2,13 +2,17 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
+#include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "cairn/v1/methods.pb.h"
+#include "client/file_system.h"
 #include "client/metadata/delegation.h"
 #include "client/metadata/leader_channel.h"
+#include "common/thread_pool.h"
 
 namespace cairn::client {
 
@@ -18,27 +22,35 @@ class FileCalls {
   // It gets the serialized response, and may run on any thread.
   using Done = std::function<void(Result<std::string>)>;
 
-  FileCalls(ChannelPool& channels, LeaderChannel& leader, Delegation& delegation, Duration timeout)
-      : channels_(channels), leader_(leader), delegation_(delegation), timeout_(timeout) {}
+  FileCalls(LeaderChannel& leader, Delegation& delegation, Duration timeout)
+      : leader_(leader), delegation_(delegation), timeout_(timeout) {}
 
-  // The caller and the inode replace those of the serialized request. Returns kUnimplemented for a
-  // method of any other service.
+  // The caller, the inode and the barriers replace those of the serialized request. Returns
+  // kUnimplemented for a method of any other service.
   //
   // A call that waits for changes holds no thread. It is tried only once, so after kUnavailable the
   // program makes one that does not wait. Such a call finds the leader, and sees what this mount
   // has queued.
-  void Call(v1::Method method, const v1::Caller& caller, InodeId inode, std::string_view request,
-            const Done& done);
+  //
+  // A call that changes anything must pass `admit`. It waits on another thread than the caller's,
+  // because the leader may first need this mount to write back.
+  void Call(ChannelPool& channels, v1::Method method, const v1::Caller& caller,
+            const CallOrigin& origin, std::string_view request,
+            const std::function<Status()>& admit, const Done& done);
+  // Waits for the changes that are under way. Those that have not begun get no answer.
+  void Stop();
 
  private:
-  template <typename Request>
-  void Forward(v1::Method method, const v1::Caller& caller, InodeId inode, std::string_view bytes,
-               const Done& done);
+  using Message = google::protobuf::MessageLite;
 
-  ChannelPool& channels_;
+  Result<std::string> Read(v1::Method method, const Message& request);
+  Result<std::string> Change(v1::Method method, const Message& request, Deadline deadline);
+
   LeaderChannel& leader_;
   Delegation& delegation_;
   const Duration timeout_;
+  absl::Mutex mu_;
+  std::unique_ptr<ThreadPool> pool_ ABSL_GUARDED_BY(mu_);  // The first change starts it.
 };
 
 }  // namespace cairn::client

@@ -58,10 +58,9 @@ std::vector<Address> LeaderChannel::MemberAddresses() {
 
 LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
-                                          Deadline deadline) {
+                                          Deadline deadline, bool leader_is_slow) {
   RetryState retry;
   bool repeated = false;
-  bool leader_is_slow = false;
   bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {

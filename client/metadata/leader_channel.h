@@ -39,7 +39,14 @@ class LeaderChannel {
   };
   // Retries the same request until a leader gives a final reply, and backs off while there is no
   // leader. kDeadlineExceeded names the server that failed last and the cause.
-  Answer Call(v1::Method method, const google::protobuf::MessageLite& request, Deadline deadline);
+  Answer Call(v1::Method method, const google::protobuf::MessageLite& request, Deadline deadline) {
+    return Call(method, request, deadline, /*leader_is_slow=*/false);
+  }
+  // Does the same for a request that may take a leader seconds, and so is not resent as early.
+  Answer CallPatiently(v1::Method method, const google::protobuf::MessageLite& request,
+                       Deadline deadline) {
+    return Call(method, request, deadline, /*leader_is_slow=*/true);
+  }
 
   template <typename Response>
   Result<Response> Fetch(v1::Method method, const google::protobuf::MessageLite& request,
@@ -66,6 +73,8 @@ class LeaderChannel {
     Backoff backoff;
   };
 
+  Answer Call(v1::Method method, const google::protobuf::MessageLite& request, Deadline deadline,
+              bool leader_is_slow);
   ChannelPointer Current();
   Channel::Attempt Try(const ChannelPointer& channel, v1::Method method,
                        const google::protobuf::MessageLite& request, Deadline deadline);

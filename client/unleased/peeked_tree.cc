@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/backoff.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 namespace {
@@ -39,17 +40,19 @@ Status PeekedTree::CheckClusterServes() {
 
 bool PeekedTree::SurelyCovers(InodeId inode) {
   if (may_lag()) return true;
+  if (IsInSnapshot(inode)) return false;  // Snapshots of a frozen tree come and go all the same.
   const PeekedPtr cached = promises_.any() ? cache_.Find(inode) : nullptr;
   return cached != nullptr && cached->stamp.IsValid();
 }
 
 // While no leader renews the leases, an inode that has left the cache may still be frozen.
 bool PeekedTree::Covers(InodeId inode) {
-  return SurelyCovers(inode) ||
-         (promises_.any() && !parts_.leases.IsRenewed() && !parts_.is_open_under_lease(inode));
+  return SurelyCovers(inode) || (!IsInSnapshot(inode) && promises_.any() &&
+                                 !parts_.leases.IsRenewed() && !parts_.is_open_under_lease(inode));
 }
 
 bool PeekedTree::Enter(InodeId directory) {
+  if (IsInSnapshot(directory)) return false;
   if (SurelyCovers(directory) || SystemClock().Now() < enters_from_.load()) return false;
   has_entered_ = true;
   v1::PeekRequest request;
@@ -60,7 +63,7 @@ bool PeekedTree::Enter(InodeId directory) {
 }
 
 bool PeekedTree::ForgetIfThawed(InodeId inode) {
-  if (!has_entered_) return false;
+  if (!has_entered_ || IsInSnapshot(inode)) return false;
   const PeekedPtr cached = cache_.Find(inode);
   return cached != nullptr && !cached->stamp.IsValid() && cache_.Erase(inode);
 }

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "client/metadata/conversions.h"
-#include "client/write/stored_bytes.h"
 #include "namespace/names.h"
+#include "namespace/runs.h"
 #include "permissions/access.h"
 #include "permissions/xattr_rules.h"
 
@@ -25,7 +25,9 @@ Duration KernelTimeoutOf(const Stamp& stamp) {
 }
 
 struct stat StatOfPeeked(const v1::EntryResponse& entry) {
-  return ToStat(entry.attributes(), (AllocatedBytesOf(entry) + 511) / 512);
+  const uint64_t bytes =
+      entry.has_file() ? AllocatedBytes(entry.file(), entry.attributes().size()) : 0;
+  return ToStat(entry.attributes(), (bytes + 511) / 512);
 }
 
 v1::PeekRequest PeekAs(const Identity& who, InodeId inode) {

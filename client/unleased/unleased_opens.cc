@@ -210,13 +210,17 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
 
 // Without an answer of the chunkservers, all of the file counts as data.
 Result<uint64_t> UnleasedOpens::Seek(const OpenFilePtr& file, uint64_t offset, int whence) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version,
-                   FileOf(Handle::Of(file), /*is_cache_suspect=*/false));
   const HoleFinder holes(parts_.read.chunks, kLongestMapPeek);
-  Result<uint64_t> found =
-      whence == SEEK_DATA ? holes.NextData(*version, offset) : holes.NextHole(*version, offset);
-  if (found || found.error().code() == ErrorCode::kBeyondEnd) return found;
-  return whence == SEEK_DATA ? offset : version->Size();
+  for (bool was_refused = false;; was_refused = true) {
+    ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version,
+                     FileOf(Handle::Of(file), was_refused));
+    Result<uint64_t> found =
+        whence == SEEK_DATA ? holes.NextData(*version, offset) : holes.NextHole(*version, offset);
+    if (found || found.error().code() == ErrorCode::kBeyondEnd) return found;
+    if (was_refused || found.error().code() != ErrorCode::kTokenRefused) {
+      return whence == SEEK_DATA ? offset : version->Size();
+    }
+  }
 }
 
 std::vector<UnleasedOpens::HandlePtr> UnleasedOpens::HandlesOf(InodeId inode) {

@@ -431,7 +431,9 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
   request.set_inode(id().value);
   if (chunks) *request.mutable_chunks() = *chunks;
   request.set_token(tokens().For(TokenUse::kWrite));
-  return ChangeAsWriter(*context_.metadata, *this, v1::METADATA_EXTEND, request);
+  auto entry = ChangeAsWriter(*context_.metadata, *this, v1::METADATA_EXTEND, request);
+  if (entry) tokens().LearnAfterChange(entry->token());
+  return entry;
 }
 
 // ---- Sent and acknowledged ----

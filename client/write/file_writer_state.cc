@@ -191,6 +191,9 @@ void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   }
   const bool updated = contents_.Update(entry);
   if (updated) contents_outdated_ = false;
+  if (updated && (entry.file().has_layers() || entry.file().write_era() > 0)) {
+    tokens().NoteLayeredGeneration(entry.file().generation());
+  }
   if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {
     owner_.OnContentsChanged(0, UINT64_MAX);
   }

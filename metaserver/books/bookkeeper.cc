@@ -6,6 +6,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/frozen/frozen_trees.h"
+#include "metaserver/layers/file_layers.h"
 #include "metaserver/queues/jobs.h"
 #include "metaserver/transactions/lives.h"
 
@@ -30,6 +31,27 @@ Status NotKeptYet(const v1::StateRecord& state, std::string_view what, uint64_t 
 Bookkeeper::Bookkeeper(MetadataTransaction& txn, const v1::Command& command)
     : txn_(txn), command_(command), quotas_(txn, command) {
   txn.ObserveChanges([this](ChangeSet& changes) { Follow(changes); });
+  if (txn.state().has_books()) txn.ObserveRows(this);
+}
+
+Bookkeeper::~Bookkeeper() {
+  txn_.ObserveChanges(nullptr);
+  txn_.ObserveRows(nullptr);
+}
+
+void Bookkeeper::Keep(const Status& status) {
+  if (kept_.ok()) kept_ = status;
+}
+
+void Bookkeeper::BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRecord* next,
+                                    const FormerXattrs& xattrs) {
+  Keep(history_.BeforeInodeChanges(stored, next, xattrs));
+  trash_.BeforeInodeChanges(stored, next);
+  Keep(FollowLayers(stored, next, txn_));
+}
+
+void Bookkeeper::BeforeEntryGoes(InodeId directory, const std::string& key) {
+  Keep(history_.BeforeEntryGoes(directory, key));
 }
 
 void Bookkeeper::Follow(ChangeSet& changes) {
@@ -38,7 +60,7 @@ void Bookkeeper::Follow(ChangeSet& changes) {
   for (const InodeEvent& event : changes.events) directories_.Forget(event.inode);
   FollowNames(changes, txn_);
   for (const InodeChange& change : changes.inodes) sums_.Follow(change);
-  if (txn_.state().books().has_names()) feed_.Follow(changes);
+  if (txn_.state().books().has_names() && !changes.is_hidden) feed_.Follow(changes);
   quotas_.Follow(changes);
   FollowLives(changes, command_.time(), txn_);
   FollowJobs(changes, command_.time(), txn_);
@@ -47,6 +69,7 @@ void Bookkeeper::Follow(ChangeSet& changes) {
 
 Status Bookkeeper::Finish(const v1::Time& time) {
   RETURN_IF_ERROR(frozen_);
+  RETURN_IF_ERROR(kept_);
   RETURN_IF_ERROR(quotas_.Finish(sums_.Finish()));
   feed_.Finish(time);
   return OkStatus();

@@ -1,21 +1,23 @@
-// Keeps the names of inodes, the sums, the change feed, the quotas, the lives of files and the
-// queues in step with one command (rule M11).
+// Keeps the names of inodes, the sums, the change feed, the quotas, the lives of files, the queues,
+// the snapshots, the trash and the layers in step with one command (rule M11).
 #pragma once
 
 #include "metaserver/books/directory_table.h"
 #include "metaserver/books/feed_writer.h"
 #include "metaserver/books/sums.h"
 #include "metaserver/quotas/quota_keeper.h"
+#include "metaserver/snapshots/row_history.h"
+#include "metaserver/trash/trash_keeper.h"
 #include "namespace/rows/transaction.h"
 
 namespace cairn {
 
 // It observes the transaction while it exists, and does nothing in a cluster without books.
 // Thread-compatible.
-class Bookkeeper {
+class Bookkeeper final : private RowObserver {
  public:
   Bookkeeper(MetadataTransaction& txn, const v1::Command& command);
-  ~Bookkeeper() { txn_.ObserveChanges(nullptr); }
+  ~Bookkeeper() override;
   Bookkeeper(const Bookkeeper&) = delete;
   Bookkeeper& operator=(const Bookkeeper&) = delete;
 
@@ -26,10 +28,17 @@ class Bookkeeper {
 
  private:
   void Follow(ChangeSet& changes);
+  void BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRecord* next,
+                          const FormerXattrs& xattrs) override;
+  void BeforeEntryGoes(InodeId directory, const std::string& key) override;
+  void Keep(const Status& status);
 
   MetadataTransaction& txn_;
   const v1::Command& command_;
   Status frozen_;
+  Status kept_;  // The command must not take effect if what it replaces could not be kept.
+  RowHistory history_{txn_};
+  TrashKeeper trash_{txn_, command_};
   DirectoryTable directories_{txn_};
   SumKeeper sums_{txn_, directories_};
   FeedWriter feed_{txn_, directories_};

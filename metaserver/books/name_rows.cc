@@ -3,7 +3,9 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "metaserver/access/export_scope.h"
 #include "namespace/operations/parents.h"
 
 namespace cairn {
@@ -48,6 +50,23 @@ std::vector<InodeName> FindNameRows(const ReadView& view, InodeId inode, size_t 
   };
   (void)view.Scan(prefix, prefix, add).ok();  // A transaction remembers the error.
   return names;
+}
+
+// The row of a file with very many names lists only some of their directories.
+Result<std::vector<InodeId>> FindAllParents(const ReadView& view, const v1::InodeRecord& file) {
+  std::vector<InodeId> parents{InodeId(file.parent())};
+  for (const uint64_t parent : file.other_parents()) parents.emplace_back(parent);
+  if (LinkCache::ListsAllParents(file)) return parents;
+  const InodeId inode(file.attributes().inode());
+  const std::string prefix = schema::NamePrefix(inode);
+  for (InodeId from(1); from != InodeId();) {
+    const std::string first = schema::NameKey(inode, std::exchange(from, InodeId()), "");
+    RETURN_IF_ERROR(view.Scan(prefix, first, [&](std::string_view key, std::string_view) {
+      from.value = parents.emplace_back(schema::KeyNumber(key.substr(prefix.size()))).value + 1;
+      return false;
+    }));
+  }
+  return parents;
 }
 
 void FollowNames(ChangeSet& changes, MetadataTransaction& txn) {

@@ -18,6 +18,9 @@ struct InodeName {
 // Returns the first names that have rows. An error of the store ends the list.
 std::vector<InodeName> FindNameRows(const ReadView& view, InodeId inode, size_t most);
 
+// Returns the directories in which a file has a name. Some may be listed twice.
+Result<std::vector<InodeId>> FindAllParents(const ReadView& view, const v1::InodeRecord& file);
+
 // Adds and erases the rows of the names that have changed. A file with very many names may have
 // lost the last parent that its row knew. It gets one again, in `changes` too.
 void FollowNames(ChangeSet& changes, MetadataTransaction& txn);

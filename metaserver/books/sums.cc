@@ -102,7 +102,7 @@ void SumKeeper::MoveTree(InodeId directory, InodeId from, InodeId to) {
   std::string key = schema::TreeSumsKey(from, directory);
   const Amount stored = Load(key);
   txn_.Erase(std::move(key));
-  pending_.directories[from] += -stored;
+  if (from != InodeId()) pending_.directories[from] += -stored;  // The tree of a job has no parent.
   if (to == InodeId()) {
     pending_.directories.erase(directory);
     return;

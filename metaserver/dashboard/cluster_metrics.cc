@@ -138,6 +138,9 @@ void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
   const Gauges cluster(scrape);
   cluster.Add("cairn_inodes", "Files, directories and links.", status.inodes());
   cluster.Add("cairn_file_bytes", "The sum of the sizes of all files.", status.file_bytes());
+  cluster.Add("cairn_trash_entries", "Removed names that the trash keeps.",
+              status.trash().entries());
+  cluster.Add("cairn_trash_bytes", "What one copy of their files takes.", status.trash().bytes());
   cluster.Add("cairn_mounts", "Mounts that have a session.", status.sessions_size());
   AddDiskMetrics(status, scrape);
   AddRedundancyMetrics(overview, scrape);

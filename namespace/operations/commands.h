@@ -25,6 +25,11 @@ void PutInto(v1::Command& command, const Request& request) {
 inline void PutInto(v1::Command& command, const v1::OpenRequest& request) {
   *command.mutable_open_truncate()->mutable_request() = request;
 }
+inline void PutInto(v1::Command& command, const v1::CloneFileRequest& request) {
+  v1::CloneFileRequest& inside = *command.mutable_clone_file()->mutable_request() = request;
+  inside.clear_token();
+  inside.clear_source_token();
+}
 
 template <typename Request>
 v1::Command CommandOf(const Request& request) {

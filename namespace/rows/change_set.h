@@ -63,13 +63,21 @@ struct TimerChange {
   uint64_t due_ms = 0;
 };
 
+// A user has removed a name, and not only moved it.
+struct NameRemoval {
+  uint32_t uid = 0;
+  WallTime directory_modified;  // The directory had this time before.
+};
+
 struct ChangeSet {
   WallTime time;
+  bool is_hidden = false;  // Its names lie in a tree that a job builds, which nobody can see.
   // An inode is listed for each time that it was stored. A new access time alone does not count.
   absl::InlinedVector<InodeChange, 2> inodes;
   // A rename removes the old name and the one that it replaces, and adds the new one.
   absl::InlinedVector<NameChange, 1> removed_names;
   absl::InlinedVector<NameChange, 1> added_names;
+  std::optional<NameRemoval> removal;  // It is about the first of the removed names.
   absl::InlinedVector<FileUse, 2> uses;
   absl::InlinedVector<InodeEvent, 1> events;  // They are noted only while the books are kept.
   // These directories, pipes and devices are gone, but a program may still have one open.

@@ -58,6 +58,13 @@ constexpr RowKind kRowKinds[] = {
     {'I',      16,      true,  true,   MountCopy::kNone},     // saved row of a snapshot
     {'O',      16,      false, true,   MountCopy::kNone},     // snapshot being taken or removed
     {'C',      8,       false, true,   MountCopy::kNone},     // schedule
+    {'B',      8,       false, true,   MountCopy::kNone},     // tree job
+    {'G',      16,      false, true,   MountCopy::kNone},     // directory that a job has to fill
+    {'b',      16,      false, true,   MountCopy::kNone},     // copy of a file with several names
+    {'r',      8,       true,  true,   MountCopy::kNone},     // removed name
+    {'V',      17,      false, true,   MountCopy::kNone},     // its place in the order of purging
+    {'M',      8,       false, true,   MountCopy::kNone},     // removed inode
+    {'K',      8,       false, true,   MountCopy::kNone},     // directory with removed names
 };
 // clang-format on
 

@@ -83,10 +83,17 @@ class MetadataTransaction final : public ReadView {
     change_.uses.push_back({kind, session, inode});
   }
   void NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode);
+  void NoteHidden() { change_.is_hidden = true; }
+  void NoteRemoval(uint32_t uid, const v1::InodeRecord& directory) {
+    const v1::Time& time = directory.attributes().modify_time();
+    change_.removal = {uid, {time.seconds(), time.nanoseconds()}};
+  }
   void NoteLocks(InodeId inode) { change_.locked.push_back(inode); }
   void NoteTimer(v1::TimerKind kind, uint64_t due_ms) { change_.timers.push_back({kind, due_ms}); }
   void NoteReadyJob(InodeId queue) { change_.filled_queues.push_back(queue); }
 
+  // Returns what the operation under way has done so far.
+  const ChangeSet& change() const { return change_; }
   // An operation has succeeded, so its ChangeSet is complete. A batch of a mount has many.
   const ChangeSet& EndChange(const v1::Time& time);
   // The observer gets each ChangeSet when it ends, while the rows are as that change has left them.

@@ -1,7 +1,7 @@
 cairn_test(cli_test
   SOURCES
     app_test.cc fake_group.cc usage_test.cc
-    backup/snapshot_format_test.cc
+    backup/backup_format_test.cc
     chunkservers/disk_verbs_test.cc chunkservers/server_drain_test.cc
     chunkservers/readmit_test.cc chunkservers/server_verbs_test.cc
     connection/cluster_lookup_test.cc connection/survey_test.cc
@@ -15,9 +15,10 @@ cairn_test(cli_test
     mounts/umount_helper_test.cc
     output/output_test.cc output/progress_line_test.cc output/progress_report_test.cc
     output/quantities_test.cc output/verb_progress_test.cc
-    quotas/quota_limits_test.cc
+    quotas/quota_limits_test.cc snapshots/retention_test.cc
     repair/repair_text_test.cc repair/repair_verbs_test.cc repair/scrub_verbs_test.cc
     setup/cluster_birth_test.cc setup/cluster_init_test.cc setup/config_verbs_test.cc
     tls/certificates_test.cc tls/tls_verbs_test.cc
+    trash/last_removal_test.cc trash/trash_text_test.cc
   DEPS cairn_cli)
 target_link_libraries(cli_test PRIVATE OpenSSL::SSL)

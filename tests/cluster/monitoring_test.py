@@ -224,7 +224,7 @@ def an_interrupted_bundle_leaves_no_file():
 def progress_is_a_bar_only_if_standard_error_is_a_terminal():
     with cluster(meta=1, chunkservers=1, copies=1) as made:
         store(made.mount / "file", MEBIBYTE)  # With placement groups, a snapshot waits for leases.
-        save = [binaries() / "cairn", "meta", "snapshot", "save", made.root / "snapshot",
+        save = [binaries() / "cairn", "meta", "backup", "save", made.root / "snapshot",
                 "--dir", made.directory]
         screen, terminal = os.openpty()
         piped = subprocess.run(save, stdout=terminal, stderr=subprocess.PIPE, check=True).stderr

@@ -6,6 +6,7 @@
 
 import concurrent.futures
 import contextlib
+import os
 import shutil
 import sys
 import threading
@@ -15,6 +16,7 @@ from harness import main, wait_until
 from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
 from quota_race import PIECE, race
 from sample_tree import assert_tree, describe, make_tree, pattern, write
+from snapshot_test import read_anew, take
 
 RELEASE = next(release for release in RELEASES if release.name == sys.argv[1])
 OLD_VERSION = version_of(RELEASE)
@@ -200,6 +202,31 @@ def a_cluster_with_an_old_founder_begins_at_its_version():
         cluster.meta_hash()
 
 
+def an_old_mount_writes_through_snapshots_and_reads_them():
+    with mixed_cluster() as cluster:
+        cluster.write_files()
+        for server in SERVERS:
+            cluster.start(*server)
+        cluster.found()
+        cluster.wait_full()
+        old, new = cluster.mount_with(old_programs(RELEASE)), cluster.mount_with(NEW)
+        (old / "top").mkdir()
+        model, past = bytearray(), []
+        with open(old / "top/file", "w+b", buffering=0) as file:
+            for number in range(5):
+                for at in (len(model), 100):
+                    data = os.urandom(100_000)
+                    os.pwrite(file.fileno(), data, at)
+                    model[at:at + len(data)] = data
+                take(new / "top", str(number))
+                past.append(bytes(model))
+                os.fsync(file)
+                assert read_anew(file.fileno(), len(model), 0) == model
+        for mount in (old, new):
+            for number, contents in enumerate(past):
+                assert (mount / f"top/.snapshots/{number}/file").read_bytes() == contents
+
+
 if __name__ == "__main__":
     if not can_be_built(RELEASE):
         print(f"skipped: release {RELEASE.name} does not compile on this system")
@@ -209,4 +236,5 @@ if __name__ == "__main__":
     main(a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
          after_finalizing_old_servers_are_refused_and_old_clients_are_not,
          an_old_mount_passes_a_quota_by_at_most_its_buffer,
+         an_old_mount_writes_through_snapshots_and_reads_them,
          a_cluster_with_an_old_founder_begins_at_its_version)

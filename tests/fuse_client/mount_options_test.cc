@@ -69,6 +69,11 @@ TEST(MountOptionsTest, LocalReadsAreOnUnlessSwitchedOff) {
   EXPECT_FALSE(ParseMountArguments("m1", "no-local-reads")->mount.transport.local_reads);
 }
 
+TEST(MountOptionsTest, ClonesAreOnUnlessSwitchedOff) {
+  EXPECT_TRUE(ParseMountArguments("m1", "")->mount.transport.clones);
+  EXPECT_FALSE(ParseMountArguments("m1", "noclone")->mount.transport.clones);
+}
+
 TEST(MountOptionsTest, AccessTimesAreRelativeUnlessSaidOtherwise) {
   const auto rule = [](std::string_view options) {
     return ParseMountArguments("m1", options)->mount.access_times;

@@ -54,7 +54,7 @@ cairn_decoders(fuzz_local_reads
   SOURCES client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
           rpc/dial.cc rpc/packet.cc
   DEPS fuzz_rpc)
-cairn_decoders(fuzz_backup_format SOURCES cli/backup/snapshot_format.cc DEPS fuzz_common cairn_proto)
+cairn_decoders(fuzz_backup_format SOURCES cli/backup/backup_format.cc DEPS fuzz_common cairn_proto)
 cairn_decoders(fuzz_http SOURCES monitoring/http_message.cc DEPS fuzz_common absl::strings ${HTTP_PARSER_LIBRARY} PkgConfig::ZLIB)
 cairn_decoders(fuzz_mount_settings SOURCES fuse_client/mount_options.cc DEPS fuzz_rpc)
 

@@ -5,6 +5,7 @@ cairn_test(cairn_metacluster_test
           ${tests}/reclaim/chunk_lookup_test.cc ${tests}/reclaim/chunk_need_test.cc
           ${tests}/search/file_paths_test.cc ${tests}/reclaim/files_in_range_test.cc ${tests}/reclaim/stored_listings_test.cc
           ${tests}/service/check_chunks_test.cc ${tests}/map/cluster_resources_test.cc ${tests}/map/cluster_shape_test.cc
+          ${tests}/cluster/era_watch_test.cc
           ${tests}/cluster/fake_state.cc ${tests}/cluster/fence_watch_test.cc ${tests}/cluster/group_activation_test.cc
           ${tests}/repair/repair_forecast_test.cc ${tests}/repair/repair_state_test.cc
           ${tests}/repair/repair_watch_test.cc
@@ -49,6 +50,11 @@ cairn_test(cairn_ailing_test
 cairn_test(cairn_risks_test
   SOURCES ${tests}/search/data_risks_test.cc ${tests}/cluster/fake_state.cc ${tests}/search/file_census_test.cc
           ${tests}/search/file_search_test.cc
+  DEPS cairn_metacluster)
+# How the room of layers comes back, and what the checks make of them.
+cairn_test(cairn_layer_reclaim_test
+  SOURCES ${tests}/cluster/fake_state.cc ${tests}/reclaim/layer_check_test.cc ${tests}/reclaim/layer_collector_test.cc
+          ${tests}/reclaim/removal_meter_test.cc
   DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test

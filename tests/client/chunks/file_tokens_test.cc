@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 
+#include "rpc/chunk_token.h"
+
 namespace cairn::client {
 namespace {
 
@@ -41,6 +43,31 @@ TEST(FileTokens, ASyncGoesByWhicheverThereIs) {
   EXPECT_EQ(tokens.For(TokenUse::kSync), "r");
   tokens.Learn("w", O_WRONLY, User(1));
   EXPECT_EQ(tokens.For(TokenUse::kSync), "w");
+}
+
+std::string TokenOfEra(uint64_t era, uint64_t generation, bool has_base) {
+  v1::TokenClaims claims;
+  claims.set_era(era);
+  claims.set_generation(generation);
+  if (has_base) claims.add_bases()->set_id(7);
+  return SealToken(claims, std::string(kTokenKeyBytes, 'k'));
+}
+
+TEST(FileTokens, RuleS3AReadWaitsForATokenThatHasTheLayerOfTheLastWrite) {
+  FileTokens tokens;
+  const std::string first = TokenOfEra(0, 1, /*has_base=*/false);
+  tokens.Learn(first, O_RDWR, User(1));
+  tokens.LearnAfterChange(TokenOfEra(0, 2, /*has_base=*/false));
+  EXPECT_FALSE(tokens.IsReadOutdated());
+  EXPECT_TRUE(tokens.MayReadLocally(2));
+  tokens.LearnAfterChange(TokenOfEra(1, 3, /*has_base=*/true));
+  EXPECT_TRUE(tokens.IsReadOutdated());
+  EXPECT_FALSE(tokens.MayReadLocally(2));
+  const std::string renewed = TokenOfEra(2, 3, /*has_base=*/true);
+  tokens.Replace(TokenUse::kRead, first, renewed);
+  EXPECT_FALSE(tokens.IsReadOutdated());
+  EXPECT_FALSE(tokens.MayReadLocally(3));
+  EXPECT_EQ(tokens.For(TokenUse::kSync), renewed);
 }
 
 }  // namespace

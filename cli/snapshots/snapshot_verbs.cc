@@ -1,0 +1,267 @@
+// `cairn snapshot create`, `ls`, `rm`, `diff` and `schedule` (docs/operations/snapshots.md).
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "absl/strings/escaping.h"
+#include "cairn/v1/snapshots.pb.h"
+#include "cli/files/change_text.h"
+#include "cli/files/mount_caller.h"
+#include "cli/files/owner_names.h"
+#include "cli/output/quantities.h"
+#include "cli/snapshots/retention.h"
+#include "cli/verb.h"
+#include "common/hash.h"
+
+namespace cairn {
+namespace {
+
+struct TreeSnapshotOptions {
+  std::string directory;
+  std::optional<std::string> name;
+  std::optional<std::string> newer;
+  std::optional<std::string> every;
+  std::optional<std::string> keep;
+  bool dry_run = false;
+  bool off = false;
+  bool json = false;
+};
+
+Status AboutDirectory(const TreeSnapshotOptions& options, const Status& status) {
+  if (status.ok()) return status;
+  return Status::Error(status.code(), "{}: {}", QuotedPath(options.directory), status.message());
+}
+
+Json JsonWithName(const std::string& name) {
+  Json object = {{"name", name}};
+  if (Json::parse(JsonText(name), nullptr, /*allow_exceptions=*/false) != Json(name)) {
+    object["name_base64"] = absl::Base64Escape(name);
+  }
+  return object;
+}
+
+Json JsonOfSnapshot(const v1::SnapshotInfo& snapshot) {
+  Json object = JsonWithName(snapshot.name());
+  object["time"] = snapshot.time().seconds();
+  object["uid"] = snapshot.uid();
+  object["scheduled"] = snapshot.is_scheduled();
+  object["bytes"] = std::to_string(snapshot.sums().bytes());
+  object["files"] = std::to_string(snapshot.sums().files());
+  object["directories"] = std::to_string(snapshot.sums().directories());
+  object["revision"] = std::to_string(snapshot.revision());
+  return object;
+}
+
+Json JsonOfSchedule(const v1::ListSnapshotsResponse& list) {
+  if (!list.has_schedule()) return nullptr;
+  return {{"every_seconds", list.schedule().every_seconds()},
+          {"keep", RetentionText(list.schedule())},
+          {"trouble", list.schedule_trouble()}};
+}
+
+void PrintSnapshotSchedule(const v1::ListSnapshotsResponse& list, const Console& console) {
+  console.out << fmt::format("A snapshot is taken every {}, and {} are kept.\n",
+                             SnapshotIntervalText(list.schedule().every_seconds()),
+                             RetentionText(list.schedule()));
+  if (list.schedule_trouble().empty()) return;
+  console.out << Paint(console, Colour::kWarning, "The last try failed: " + list.schedule_trouble())
+              << "\n";
+}
+
+Result<ExitCode> RunSnapshotCreate(const TreeSnapshotOptions& options, const MountCaller& mount,
+                                   const Console& console) {
+  v1::CreateSnapshotRequest request;
+  if (options.name) request.set_name(*options.name);
+  request.set_nonce(RandomBits() | 1);
+  v1::SnapshotInfo taken;
+  RETURN_IF_ERROR(AboutDirectory(options, mount.Change(v1::FILES_CREATE_SNAPSHOT, request, taken)));
+  const auto listing = std::filesystem::path(options.directory) / ".snapshots";
+  if (const Result<LocalFile> found = FindLocalFile(listing.string());
+      found && found->inode < kFirstInodeInSnapshots) {
+    console.err << fmt::format("cairn: the real entry {} hides the snapshots: rename it\n",
+                               QuotedPath(listing.string()));
+  }
+  if (options.json) {
+    PrintJson(JsonOfSnapshot(taken), console);
+  } else {
+    console.out << QuotedPath((listing / taken.name()).string()) << "\n";
+  }
+  return ExitCode::kOk;
+}
+
+Result<v1::ListSnapshotsResponse> FetchSnapshotList(const TreeSnapshotOptions& options,
+                                                    const MountCaller& mount) {
+  v1::ListSnapshotsResponse list;
+  RETURN_IF_ERROR(AboutDirectory(
+      options, mount.Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list)));
+  return list;
+}
+
+Result<ExitCode> RunSnapshotLs(const TreeSnapshotOptions& options, const MountCaller& mount,
+                               const Console& console) {
+  ASSIGN_OR_RETURN(const v1::ListSnapshotsResponse list, FetchSnapshotList(options, mount));
+  if (options.json) {
+    Json snapshots = Json::array();
+    for (const v1::SnapshotInfo& each : list.snapshots()) snapshots.push_back(JsonOfSnapshot(each));
+    PrintJson({{"snapshots", snapshots},
+               {"schedule", JsonOfSchedule(list)},
+               {"removing", list.removing()}},
+              console);
+    return ExitCode::kOk;
+  }
+  Table table({"NAME", "TAKEN", "BY", "SIZE", "FILES"});
+  for (const v1::SnapshotInfo& each : list.snapshots()) {
+    table.Add({QuotedPath(each.name()), LocalTime(each.time().seconds()),
+               each.is_scheduled() ? "schedule" : OwnerName(each.uid(), /*is_user=*/true),
+               FormatBytes(each.sums().bytes()), std::to_string(each.sums().files())});
+  }
+  if (table.empty()) console.out << QuotedPath(options.directory) << " has no snapshots.\n";
+  if (!table.empty()) table.Print(console);
+  if (list.has_schedule()) PrintSnapshotSchedule(list, console);
+  if (list.removing() > 0) {
+    console.out << fmt::format("The room of {} is still being freed.\n",
+                               CountText(list.removing(), "removed snapshot"));
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCaller& mount,
+                               const Console& console) {
+  v1::RemoveSnapshotRequest request;
+  request.set_name(options.name.value_or(""));
+  request.set_dry_run(options.dry_run);
+  uint64_t bytes = 0;
+  uint64_t files = 0;
+  do {
+    v1::RemoveSnapshotResponse page;
+    RETURN_IF_ERROR(AboutDirectory(
+        options, options.dry_run ? mount.Call(v1::FILES_REMOVE_SNAPSHOT, request, page)
+                                 : mount.Change(v1::FILES_REMOVE_SNAPSHOT, request, page)));
+    bytes += page.freed_bytes();
+    files += page.freed_files();
+    request.set_cursor(page.cursor());
+  } while (options.dry_run && !request.cursor().empty());
+  if (options.json) {
+    Json answer = JsonWithName(request.name());
+    answer["removed"] = !options.dry_run;
+    if (options.dry_run) answer["freed_bytes"] = std::to_string(bytes);
+    if (options.dry_run) answer["freed_files"] = std::to_string(files);
+    PrintJson(answer, console);
+  } else if (options.dry_run) {
+    console.out << fmt::format("Removing {} would free {} on each copy, and {}.\n",
+                               QuotedPath(request.name()), FormatBytes(bytes),
+                               CountText(files, "file"));
+  } else {
+    console.out << fmt::format("{} is removed. Its room comes back in the background.\n",
+                               QuotedPath(request.name()));
+  }
+  return ExitCode::kOk;
+}
+
+std::string DifferenceLine(const v1::Difference& difference, bool json) {
+  const std::string kind = ChangeKindName(difference.kind());
+  if (json) {
+    std::string line = fmt::format(R"({{"kind":"{}")", kind);
+    AppendJsonPath("path", difference.path(), line);
+    if (!difference.from().empty()) AppendJsonPath("from", difference.from(), line);
+    return line + fmt::format(R"(,"type":"{}","size":"{}"}})", FileTypeName(difference.mode()),
+                              difference.size());
+  }
+  const auto shown = [&](const std::string& path) {
+    return QuotedPath((path.empty() ? "." : path) + (S_ISDIR(difference.mode()) ? "/" : ""));
+  };
+  const std::string from = difference.from().empty() ? "" : shown(difference.from()) + " -> ";
+  return kind + " " + from + shown(difference.path());
+}
+
+Result<ExitCode> RunSnapshotDiff(const TreeSnapshotOptions& options, const MountCaller& mount,
+                                 const Console& console) {
+  v1::DiffSnapshotsRequest request;
+  request.set_from(options.name.value_or(""));
+  if (options.newer) request.set_to(*options.newer);
+  do {
+    v1::DiffSnapshotsResponse page;
+    RETURN_IF_ERROR(AboutDirectory(options, mount.Call(v1::FILES_DIFF_SNAPSHOTS, request, page)));
+    std::string lines;
+    for (const v1::Difference& difference : page.differences()) {
+      lines += DifferenceLine(difference, options.json) + "\n";
+    }
+    if (!(console.out << lines).flush()) return Fail(ErrorCode::kIoError, "the output has failed");
+    request.set_cursor(page.cursor());
+  } while (!request.cursor().empty());
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> RunSnapshotSchedule(const TreeSnapshotOptions& options, const MountCaller& mount,
+                                     const Console& console) {
+  v1::ScheduleSnapshotsRequest request;
+  if (options.every) {
+    ASSIGN_OR_RETURN(*request.mutable_schedule(), ParseRetention(options.keep.value_or("")));
+    ASSIGN_OR_RETURN(const uint64_t seconds, ParseSnapshotInterval(*options.every));
+    request.mutable_schedule()->set_every_seconds(seconds);
+  }
+  if (options.every || options.off) {
+    v1::ScheduleSnapshotsResponse response;
+    RETURN_IF_ERROR(
+        AboutDirectory(options, mount.Change(v1::FILES_SCHEDULE_SNAPSHOTS, request, response)));
+  }
+  ASSIGN_OR_RETURN(const v1::ListSnapshotsResponse list, FetchSnapshotList(options, mount));
+  if (options.json) {
+    PrintJson({{"schedule", JsonOfSchedule(list)}}, console);
+  } else if (list.has_schedule()) {
+    PrintSnapshotSchedule(list, console);
+  } else {
+    console.out << QuotedPath(options.directory) << " has no schedule.\n";
+  }
+  return ExitCode::kOk;
+}
+
+void AddScheduleOptions(CLI::App& verb, TreeSnapshotOptions& options) {
+  CLI::Option* every = AddTextOption(verb, "--every", options.every, "How often: 15m, 1h, 1d");
+  CLI::Option* keep = AddTextOption(verb, "--keep", options.keep, "Which ones stay: 24h,7d,4w");
+  every->needs(keep);
+  keep->needs(every);
+  verb.add_flag("--off", options.off, "End the schedule; its snapshots stay")
+      ->excludes(every)
+      ->excludes(keep);
+  verb.footer(
+      "24h,7d,4w keeps the newest snapshot of each of the last 24 hours, 7 days and 4 weeks that\n"
+      "have one. The units are s, m, h, d, w and y. Snapshots that were taken by hand always "
+      "stay.");
+}
+
+}  // namespace
+
+void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
+  CLI::App& group = *app.add_subcommand("snapshot", "Keeps a directory as it is at one moment");
+  group.require_subcommand(1);
+  auto options = std::make_shared<TreeSnapshotOptions>();
+  const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
+    CLI::App& verb = *group.add_subcommand(name, help);
+    verb.add_option("directory", options->directory, "A directory below a mount")->required();
+    verb.add_flag("--json", options->json, "Answer in JSON");
+    verb.callback([&chosen, options, run] {
+      chosen = [options, run](const Console& console) -> Result<ExitCode> {
+        ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options->directory));
+        return run(*options, mount, console);
+      };
+    });
+    return verb;
+  };
+  CLI::App& create = add("create", "Take one, and print where it is read", RunSnapshotCreate);
+  AddTextOption(create, "name", options->name, "Its name (default: the time)");
+  add("ls", "List the snapshots of a directory", RunSnapshotLs);
+  CLI::App& remove = add("rm", "Remove one, and free what only it keeps", RunSnapshotRm);
+  AddTextOption(remove, "name", options->name, "Its name")->required();
+  remove.add_flag("--dry-run", options->dry_run, "Only say how much room that would free");
+  CLI::App& diff = add("diff", "List what has changed since one", RunSnapshotDiff);
+  AddTextOption(diff, "older", options->name, "The name of a snapshot")->required();
+  AddTextOption(diff, "newer", options->newer, "A later one (default: the directory as it is)");
+  AddScheduleOptions(add("schedule", "Show or set when they are taken", RunSnapshotSchedule),
+                     *options);
+  AddRestoreFromSnapshotVerb(group, chosen);
+}
+
+}  // namespace cairn
