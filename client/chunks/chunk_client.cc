@@ -155,7 +155,7 @@ void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
 
 std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& range) const {
   std::vector<Copy> copies = map_->GetCopies(route);
-  balancer_.Rank(copies, range);
+  balancer_->Rank(copies, range);
   return copies;
 }
 
@@ -174,7 +174,7 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
   if (!is_bulk && copies.front().distance != Distance::kOwnHost)
     windows_.NoteSmallRead(clock_.Now());
   const bool queues_up = copies.size() > 1 && is_bulk;
-  const Duration timeout = kLongestRead + (queues_up ? balancer_.Backlog() : Duration::zero());
+  const Duration timeout = kLongestRead + (queues_up ? balancer_->Backlog() : Duration::zero());
   return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request), timeout,
                                       deadline);
 }
@@ -195,7 +195,7 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
   ASSIGN_OR_RETURN(const RawReply reply,
                    MakeRead(file, copies, std::move(request), deadline)->Run());
   Result<Payload> bytes = VerifyRead(range, must_exist, reply);
-  if (!bytes.has_value()) balancer_.PreferPrimary(target.route.group);
+  if (!bytes.has_value()) balancer_->PreferPrimary(target.route.group);
   return bytes;
 }
 
@@ -404,7 +404,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void OnSuccess(const RawReply& reply) {
     const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
     if (response.near_full()) client_->near_full_->HeardOfDisk();
-    client_->balancer_.PreferPrimary(PgId(request_.chunk().group()));
+    client_->balancer_->PreferPrimary(PgId(request_.chunk().group()));
     Measure();
     if (request_.may_create() && !response.index_synced()) {
       // Finding the primary may block, which the thread that brings replies must not.

@@ -116,7 +116,7 @@ class ChunkClient {
   // Returns the window of the chunk's primary. It takes only leaf locks.
   WriteWindow WindowOf(const v1::Layout& layout, uint32_t index, bool is_new_chunk) const;
 
-  ReadBalancer& balancer() { return balancer_; }
+  ReadBalancer& balancer() { return *balancer_; }
   KeptWrites& kept() { return kept_; }
   // Returns whether writes are kept for the group of that chunk.
   bool IsAway(const ChunkFile& file, uint32_t index) const;
@@ -165,8 +165,9 @@ class ChunkClient {
   LocalReads* const local_;
   std::atomic<uint64_t> next_sequence_;
   KeptWrites kept_{pool_};
-  SystemClock clock_;
-  ReadBalancer balancer_{clock_};
+  // A read that has lost its race may be answered when this client is gone.
+  static inline const SystemClock clock_{};
+  const std::shared_ptr<ReadBalancer> balancer_ = std::make_shared<ReadBalancer>(clock_);
   WriteWindows windows_;
 };
 

@@ -25,10 +25,13 @@ ReadRange RangeOf(const v1::ReadChunkRequest& request) {
   return {chunk, request.offset(), request.length()};
 }
 
-HedgedRead::HedgedRead(ChannelPool& channels, ReadBalancer& balancer,
+HedgedRead::HedgedRead(ChannelPool& channels, std::shared_ptr<ReadBalancer> balancer,
                        const std::vector<Copy>& copies, v1::ReadChunkRequest request,
                        Duration timeout, Deadline deadline)
-    : balancer_(balancer), request_(std::move(request)), timeout_(timeout), deadline_(deadline) {
+    : balancer_(std::move(balancer)),
+      request_(std::move(request)),
+      timeout_(timeout),
+      deadline_(deadline) {
   const Traffic traffic = TrafficOf(request_.length());
   attempts_.reserve(copies.size());
   for (const Copy& copy : copies) {
@@ -87,7 +90,7 @@ std::optional<size_t> HedgedRead::BeginNext(bool prefer_primary) {
   }
   if (!next) return std::nullopt;
   Attempt& attempt = attempts_[*next];
-  attempt.call = balancer_.Begin(attempt.copy, RangeOf(request_));
+  attempt.call = balancer_->Begin(attempt.copy, RangeOf(request_));
   attempt.state = Attempt::State::kPending;
   return next;
 }
@@ -95,7 +98,7 @@ std::optional<size_t> HedgedRead::BeginNext(bool prefer_primary) {
 Duration HedgedRead::Patience() const {
   Duration longest{0};
   for (const Attempt& attempt : attempts_) {
-    if (attempt.is_pending()) longest = std::max(longest, balancer_.Patience(attempt.call));
+    if (attempt.is_pending()) longest = std::max(longest, balancer_->Patience(attempt.call));
   }
   return longest;
 }
@@ -119,14 +122,14 @@ void HedgedRead::OnReply(size_t attempt, Result<RawReply> reply) {
   absl::ReleasableMutexLock lock(&mu_);
   Attempt& ended = attempts_[attempt];
   ended.state = Attempt::State::kEnded;
-  balancer_.End(ended.call, OutcomeOfReply(reply));
+  balancer_->End(ended.call, OutcomeOfReply(reply));
   if (result_) return;
   std::optional<size_t> next;
   if (reply.has_value()) {
     for (const Attempt& other : attempts_) {
       const bool was_overtaken = other.is_pending() && other.call.sent < ended.call.sent &&
-                                 balancer_.Patience(other.call) == Duration::zero();
-      if (was_overtaken) balancer_.NoteOvertaken(other.call);
+                                 balancer_->Patience(other.call) == Duration::zero();
+      if (was_overtaken) balancer_->NoteOvertaken(other.call);
     }
     result_ = std::move(reply);
   } else {
@@ -143,7 +146,7 @@ std::optional<size_t> HedgedRead::OnFailure(const Copy& copy, const Status& stat
   const ErrorCode code = status.code();
   const bool is_silent = IsSilence(code);
   if (copy.is_primary) primary_error_ = status;
-  if (!copy.is_primary && !is_silent) balancer_.PreferPrimary(copy.route.group);
+  if (!copy.is_primary && !is_silent) balancer_->PreferPrimary(copy.route.group);
   if (code == ErrorCode::kStaleEpoch || code == ErrorCode::kCancelled ||
       (copy.is_primary && !is_silent)) {
     result_ = Fail(status);

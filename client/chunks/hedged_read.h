@@ -26,8 +26,9 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
 
   // `copies` are ranked, and one of them is the primary. Each gets `timeout` for its answer,
   // but no time beyond the deadline.
-  HedgedRead(ChannelPool& channels, ReadBalancer& balancer, const std::vector<Copy>& copies,
-             v1::ReadChunkRequest request, Duration timeout, Deadline deadline);
+  HedgedRead(ChannelPool& channels, std::shared_ptr<ReadBalancer> balancer,
+             const std::vector<Copy>& copies, v1::ReadChunkRequest request, Duration timeout,
+             Deadline deadline);
 
   // Reads on this thread, so that a timely answer wakes no other.
   Result<RawReply> Run();
@@ -59,7 +60,7 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
   std::optional<size_t> OnFailure(const Copy& copy, const Status& status)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  ReadBalancer& balancer_;
+  const std::shared_ptr<ReadBalancer> balancer_;
   const v1::ReadChunkRequest request_;
   const Duration timeout_;
   const Deadline deadline_;

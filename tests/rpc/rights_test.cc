@@ -41,8 +41,9 @@ TEST(RightsTest, LocalUsersReachOnlyTheNamespaceOfAMetaserver) {
 TEST(RightsTest, RuleM6OnlyTheLeaderAnswersMountsAndChunkservers) {
   for (const char* service : {"METADATA_", "CLUSTER_"}) {
     for (const v1::Method method : MethodsCalled(service)) {
+      // A Peek tells how old its answer is (rule F3).
       EXPECT_EQ(TraitsOf(method).served_by == MethodTraits::ServedBy::kLeader,
-                method != v1::METADATA_FIND_LEADER)
+                method != v1::METADATA_FIND_LEADER && method != v1::METADATA_PEEK)
           << v1::Method_Name(method);
     }
   }

@@ -52,7 +52,7 @@ class HedgedReadTest : public ::testing::Test {
     v1::ReadChunkRequest request;
     request.set_length(4096);
     std::vector<Copy> copies = copies_;
-    balancer_.Rank(copies, RangeOf(request));
+    balancer_->Rank(copies, RangeOf(request));
     return std::make_shared<HedgedRead>(channels_, balancer_, copies, request, kTimeout,
                                         Deadline::After(kTimeout));
   }
@@ -68,7 +68,7 @@ class HedgedReadTest : public ::testing::Test {
   }
 
   ManualClock clock_;
-  ReadBalancer balancer_{clock_};
+  std::shared_ptr<ReadBalancer> balancer_ = std::make_shared<ReadBalancer>(clock_);
   absl::Mutex mu_;
   std::string asked_ ABSL_GUARDED_BY(mu_);
   std::array<Dispatcher, 3> dispatchers_;
