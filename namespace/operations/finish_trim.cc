@@ -18,8 +18,8 @@ Result<v1::Outcome> FinishTrim(const v1::Command& command, MetadataTransaction& 
   if (trim->generation() == generation) txn.Erase(schema::TrimKey(inode));
   const uint64_t forgotten = record.forgotten_generation();
   FinishCuts(generation, record);
-  // A layer that was frozen before its trim still has the bytes, and a token from before then relies
-  // on the cuts that mounts name. A new generation ends that token (rule S3).
+  // A layer that was frozen before its trim still has the bytes, and a token from before then
+  // relies on the cuts that mounts name. A new generation ends that token (rule S3).
   v1::FileMap& file = *record.mutable_file();
   if (record.forgotten_generation() != forgotten && file.has_layers() && file.layers().top() == 0) {
     file.set_generation(file.generation() + 1);

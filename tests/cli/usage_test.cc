@@ -44,8 +44,7 @@ TEST_F(UsageTest, TheHelpNamesValuesAndDefaultsInPlainWords) {
   EXPECT_THAT(out_.str(), testing::HasSubstr("Usage: cairn pool set --min-active NUMBER [OPTION]"));
 }
 
-TEST_F(UsageTest, ASnapshotOfFilesIsNotPromised) {
-}
+TEST_F(UsageTest, ASnapshotOfFilesIsNotPromised) {}
 
 TEST_F(UsageTest, DfTakesTheFlagForUnitsAndNotForHelp) {
   AddServer(1);
