@@ -10,9 +10,10 @@ PresenceCache::Shard& PresenceCache::ShardOf(ChunkId id) {
   return shards_[MixBits(MixBits(id.inode.value) + id.index) % kShards];
 }
 
-ChunkPresencePtr PresenceCache::Keep(Shard& shard, ChunkId id, ChunkPresencePtr presence) const {
+ChunkPresencePtr PresenceCache::Keep(Shard& shard, ChunkId id,
+                                     const ChunkPresencePtr& presence) const {
   if (2 * shard.recent.size() >= shard_capacity_) shard.older = std::exchange(shard.recent, {});
-  return shard.recent.try_emplace(id, std::move(presence)).first->second;
+  return shard.recent.try_emplace(id, presence).first->second;
 }
 
 ChunkPresencePtr PresenceCache::Find(ChunkId id) {
@@ -20,14 +21,14 @@ ChunkPresencePtr PresenceCache::Find(ChunkId id) {
   absl::MutexLock lock(&shard.mu);
   if (const auto found = shard.recent.find(id); found != shard.recent.end()) return found->second;
   auto older = shard.older.extract(id);
-  return older.empty() ? nullptr : Keep(shard, id, std::move(older.mapped()));
+  return older.empty() ? nullptr : Keep(shard, id, older.mapped());
 }
 
 ChunkPresencePtr PresenceCache::Add(ChunkId id, ChunkPresencePtr presence) {
   is_used_ = true;
   Shard& shard = ShardOf(id);
   absl::MutexLock lock(&shard.mu);
-  return Keep(shard, id, std::move(presence));
+  return Keep(shard, id, presence);
 }
 
 void PresenceCache::Forget(ChunkId id) {

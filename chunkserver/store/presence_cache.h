@@ -39,7 +39,7 @@ class PresenceCache {
   static constexpr size_t kShards = 16;
 
   Shard& ShardOf(ChunkId id);
-  ChunkPresencePtr Keep(Shard& shard, ChunkId id, ChunkPresencePtr presence) const
+  ChunkPresencePtr Keep(Shard& shard, ChunkId id, const ChunkPresencePtr& presence) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard.mu);
 
   const size_t shard_capacity_;

@@ -99,8 +99,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
       AddRun(taken_from_above_, index, uint64_t{index} + 1);
     }
   }
-  const ChunkVerdict verdict =
-      group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
+  ChunkVerdict verdict = group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
   ++verdicts_[is_rebuild && group != nullptr ? KindInRebuild(file_, *group, copies, verdict)
                                              : verdict.kind];
   if (verdict.kind != Kind::kStray) AddRun(found_, index, uint64_t{index} + 1);

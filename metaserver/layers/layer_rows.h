@@ -24,7 +24,7 @@ std::string LayerMarkKey(InodeId layer);
 
 struct LayerUser {
   // The numbers are stored.
-  enum class Kind : uint32_t { kLayer = 1, kFile = 2, kSnapshot = 3, kTrash = 4 };
+  enum class Kind : uint32_t { kNone = 0, kLayer = 1, kFile = 2, kSnapshot = 3, kTrash = 4 };
   Kind kind = Kind::kFile;
   InodeId id;           // It is the layer above, or else the file.
   uint64_t serial = 0;  // It tells the kept rows of one file apart. A saved row has its `until`.

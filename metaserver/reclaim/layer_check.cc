@@ -18,7 +18,7 @@ class LayerCheck {
       : view_(view), first_(first), last_(last) {}
 
   Result<std::set<InodeId>> Run() && {
-    const std::string users_from = LayerUserKey(first_, {LayerUser::Kind(), InodeId()});
+    const std::string users_from = LayerUserKey(first_, {LayerUser::Kind::kNone, InodeId()});
     RETURN_IF_ERROR(Check(users_from, [this](InodeId, std::string_view key, std::string_view) {
       return IsUserSound(key);
     }));

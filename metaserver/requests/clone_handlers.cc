@@ -12,13 +12,13 @@
 namespace cairn {
 namespace {
 
-using CloneCall = PendingRequest<v1::CloneFileRequest, v1::EntryResponse>;
+using CloneFileCall = PendingRequest<v1::CloneFileRequest, v1::EntryResponse>;
 
 // A source of this size is always worth a new era.
 constexpr uint64_t kWorthAnEraBytes = uint64_t{1} << 30;
 
 // The command checks the files again, but a refusal from here disturbs no mount and no disk.
-Status CheckWorthCloning(const HandlerParts& parts, const CloneCall& call) {
+Status CheckWorthCloning(const HandlerParts& parts, const CloneFileCall& call) {
   const v1::CloneFileRequest& request = call.request();
   const InodeId id(request.inode());
   const std::unique_ptr<ReadView> view = parts.state.View();
@@ -41,12 +41,12 @@ Status CheckWorthCloning(const HandlerParts& parts, const CloneCall& call) {
   return MustBeCopied("the source is small, and may not be on disk yet");
 }
 
-void FinishClone(const HandlerParts& parts, const CloneCall& call,
+void FinishClone(const HandlerParts& parts, const CloneFileCall& call,
                  const Result<v1::EntryResponse>& result) {
   parts.snapshots.clone_tries().Finish(call.request().id(), result);
 }
 
-void ProposeClone(const HandlerParts& parts, const CloneCall& call, v1::Command command,
+void ProposeClone(const HandlerParts& parts, const CloneFileCall& call, v1::Command command,
                   LeaseTable::Change change) {
   const auto reply = [&parts, call](const Result<v1::Outcome>& outcome) {
     if (!outcome) return FinishClone(parts, call, Fail(outcome.error()));
@@ -55,7 +55,7 @@ void ProposeClone(const HandlerParts& parts, const CloneCall& call, v1::Command 
   parts.proposer.Propose(std::move(command), reply, std::move(change));
 }
 
-void BeginClone(const HandlerParts& parts, const CloneCall& call) {
+void BeginClone(const HandlerParts& parts, const CloneFileCall& call) {
   const v1::CloneFileRequest& request = call.request();
   v1::Command command = CommandOf(request);
   command.DiscardUnknownFields();  // A later release would apply them otherwise (rule M7).
@@ -78,7 +78,7 @@ void BeginClone(const HandlerParts& parts, const CloneCall& call) {
                                     call.session());
 }
 
-void HandleCloneFile(const HandlerParts& parts, const CloneCall& call) {
+void HandleCloneFile(const HandlerParts& parts, const CloneFileCall& call) {
   const v1::CloneFileRequest& request = call.request();
   const SessionId session = call.session();
   const InodeId target(request.inode());

@@ -23,7 +23,7 @@ namespace {
 using CloneCall = PendingRequest<v1::CloneRequest, v1::TreeJobInfo>;
 
 constexpr size_t kMostClonePathBytes = 4096;
-constexpr int64_t kSecondsThatEndedJobsShow = 24 * 3600;
+constexpr int64_t kSecondsThatEndedJobsShow = int64_t{24} * 3600;
 constexpr int kMostJobsListed = 64;
 
 struct ClonePlace {

@@ -206,7 +206,7 @@ class SearchPage final : public TreeVisitor {
       status = ExamineKept(user);
       return status.ok();
     };
-    const std::string from = LayerUserKey(last, {LayerUser::Kind(), InodeId()});
+    const std::string from = LayerUserKey(last, {LayerUser::Kind::kNone, InodeId()});
     RETURN_IF_ERROR(view_.Scan(kLayerUserPrefix, from, visit));
     return status;
   }

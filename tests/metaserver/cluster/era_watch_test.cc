@@ -62,7 +62,7 @@ TEST_F(EraWatchTest, RuleS4DisksFlushOnlyWhenTheEraHasPassedEverywhere) {
   EXPECT_EQ(Say(1, 1, 0), 1u);
   EXPECT_FALSE(told_);
   AllSay(1, 1);
-  EXPECT_THAT(told_, testing::Optional(IsOk()));
+  EXPECT_THAT(told_, ::testing::Optional(IsOk()));
 }
 
 TEST_F(EraWatchTest, LaterErasDoNotStarveAFlush) {
@@ -76,7 +76,7 @@ TEST_F(EraWatchTest, RuleS3ASilentDiskIsNamedAndWaitedForUntilItsLeaseHasRunOut)
   Kill(3);
   for (uint32_t disk = 1; disk <= 2; ++disk) Say(disk, 1, 1);
   Await(Duration::zero());
-  EXPECT_THAT(told_.value().message(), testing::HasSubstr("disk 3"));
+  EXPECT_THAT(told_.value().message(), ::testing::HasSubstr("disk 3"));
   Pass(timing::kMemberRemoved + 1s);
   state_.lease_holds = false;
   watch_->Tick();
@@ -106,7 +106,7 @@ TEST_F(EraWatchTest, AWaitEndsWithTheLeadership) {
   Await();
   state_.serving_term = Term();
   watch_->Tick();
-  EXPECT_THAT(told_, testing::Optional(StatusIs(ErrorCode::kNotLeader)));
+  EXPECT_THAT(told_, ::testing::Optional(StatusIs(ErrorCode::kNotLeader)));
 }
 
 }  // namespace
