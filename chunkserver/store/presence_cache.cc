@@ -24,7 +24,7 @@ ChunkPresencePtr PresenceCache::Find(ChunkId id) {
   return older.empty() ? nullptr : Keep(shard, id, older.mapped());
 }
 
-ChunkPresencePtr PresenceCache::Add(ChunkId id, ChunkPresencePtr presence) {
+ChunkPresencePtr PresenceCache::Add(ChunkId id, const ChunkPresencePtr& presence) {
   is_used_ = true;
   Shard& shard = ShardOf(id);
   absl::MutexLock lock(&shard.mu);

@@ -24,7 +24,7 @@ class PresenceCache {
   // Returns null if nothing is kept.
   ChunkPresencePtr Find(ChunkId id);
   // Returns what is kept afterwards. REQUIRES: the chunk's lock is held, shared at least.
-  ChunkPresencePtr Add(ChunkId id, ChunkPresencePtr presence);
+  ChunkPresencePtr Add(ChunkId id, const ChunkPresencePtr& presence);
   // It takes no lock on a disk without layers. REQUIRES: the chunk's lock is held exclusively.
   void Forget(ChunkId id);
 
