@@ -373,9 +373,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     done_(status, ack);
   }
 
-  // A write retries by itself at first, and is parked once its group is known to be away.
+  // A write retries by itself at first, and is parked once its group is known to be away. That of
+  // an abandoned file is dropped then, and no sooner, because the trash may bring the file back.
   void OnOutage(const Status& status) {
-    if (IsAbandoned()) return Cancel();
+    if (IsAbandoned() && kept_in_) return Cancel();
     outage_ = status;
     deadline_ = Deadline::After(patience_);
     if (!first_failed_try_) first_failed_try_ = began_;
@@ -385,6 +386,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     const PgId group = client_->map_->GetGroup(file_->layout(), index);
     const bool known = kept.IsAway(group);
     if (known || SystemClock().Now() - *first_failed_try_ >= kAwayAfter) {
+      if (IsAbandoned()) return Cancel();
       kept_in_ = group;
       file_->CountKeptWrites(1);
       kept.Begin(group, status);

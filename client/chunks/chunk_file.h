@@ -26,7 +26,7 @@ class ChunkFile {
   // Returns whether a write of the file waits for servers that are away (kept_writes.h).
   bool HasKeptWrites() const { return kept_writes_ > 0; }
   void CountKeptWrites(int change) { kept_writes_ += change; }
-  // Nobody can open an abandoned file again, so its writes do not wait for such servers.
+  // An abandoned file has neither a name nor a handle, so its writes do not wait for such servers.
   bool abandoned() const { return abandoned_; }
   void set_abandoned(bool abandoned) { abandoned_ = abandoned; }
 

@@ -44,7 +44,8 @@ cairn_decoders(fuzz_raft_wire
   DEPS fuzz_raft cairn_proto)
 cairn_decoders(fuzz_chunkserver
   SOURCES chunkserver/replication/map/fence_list.cc chunkserver/replication/map/group_table.cc
-          chunkserver/replication/core/group_row.cc chunkserver/replication/core/wire.cc
+          chunkserver/replication/core/group_row.cc chunkserver/replication/core/layer_access.cc
+          chunkserver/replication/core/wire.cc
           chunkserver/service/request_checks.cc chunkserver/service/token_gate.cc chunkserver/store/chunk_format.cc
   DEPS fuzz_rpc)
 cairn_decoders(fuzz_host_config SOURCES common/config_keys.cc rpc/host_config.cc DEPS fuzz_rpc)
