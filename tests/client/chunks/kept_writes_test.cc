@@ -169,6 +169,17 @@ TEST_F(KeptWritesTest, ARemovedFileGivesUpItsBytesAndThatIsNoLoss) {
   ExpectNoLoss();
 }
 
+TEST_F(KeptWritesTest, ARemovedFileOutlastsOneRefusalSoThatTheTrashHasItsBytes) {
+  cluster_.script().Add(
+      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "soon"), false, false, 1});
+  OpenFilePtr file = Create("a");
+  RequireOk(Write(file, 0, Pattern(kFileBytes)));
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "a").ok());
+  mount_->Release(std::move(file));
+  EXPECT_TRUE(Within(kPatience, [&] { return !cluster_.metadata().IsOpen(inode_); }));
+  EXPECT_TRUE(cluster_.chunks().Bytes(inode_.value, 0).starts_with(Pattern(kFileBytes)));
+}
+
 TEST_F(KeptWritesTest, ALostSessionDropsKeptBytesAndReportsThem) {
   TakeAway(v1::CHUNK_WRITE);
   for (int i = 0; i < 30; ++i) WriteAndClose(std::to_string(i));
