@@ -40,7 +40,7 @@ cairn_cluster_test(snapshot_quick ci SCRIPT snapshot CASES a_snapshot_has_what_w
 cairn_cluster_test(snapshot_load full)
 cairn_cluster_test(clone full)
 cairn_cluster_test(clone_quick ci SCRIPT clone CASES a_copy_takes_no_room_and_goes_its_own_way)
-set_tests_properties(cluster_snapshot_load cluster_clone PROPERTIES TIMEOUT 5400)
+set_tests_properties(cluster_snapshot_load cluster_clone PROPERTIES TIMEOUT 2400)
 cairn_cluster_test(layers full)
 cairn_cluster_test(layer_speed full)
 cairn_cluster_test(layers_quick ci SCRIPT layers CASES removing_snapshots_frees_what_the_dry_run_says)

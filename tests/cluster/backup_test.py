@@ -261,7 +261,7 @@ def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
                           "changed": {n for n in files if n.startswith(("over", "app"))}}, listed
         assert stored(c) == before
         done = json.loads(backup(c, "confirm", "--without", removed, "--json", "--accept",
-                                  len(report["affected_files"])).stdout)
+                                 len(report["affected_files"])).stdout)
         assert done == report, done
         print(f"{len(report['affected_files'])} of {len(files)} files are listed, "
               f"{report['set_aside_copies']} copies are set aside")

@@ -6,6 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "metaserver/jobs/tree_job_rows.h"
+#include "metaserver/layers/layer_rows.h"
+#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/trash_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -21,6 +25,7 @@ std::vector<std::string> KeysOfAnInode() {
 
 std::vector<std::string> KeysOfNoInode() {
   const SessionId session(7);
+  const std::string saved = SavedRowKey(schema::InodeKey(kOwner), 1);
   return {schema::StateKey(),
           schema::SessionKey(session),
           schema::ReplyKey(session, 1),
@@ -49,7 +54,23 @@ std::vector<std::string> KeysOfNoInode() {
           schema::QueueKey(kOwner),
           schema::JobKey(kOwner),
           schema::ReadyJobKey(kOwner, 1),
-          schema::FreezeKey(kOwner)};
+          schema::FreezeKey(kOwner),
+          LayerKey(kOwner),
+          LayerUserKey(kOwner, {LayerUser::Kind::kFile, kOwner}),
+          LayerMarkKey(kOwner),
+          SnapshotKey(kOwner, 1),
+          SnapshotSlotKey(1),
+          UnsettledSnapshotKey(kOwner, 1),
+          ScheduleKey(kOwner),
+          saved,
+          SavedRowListPrefix(kOwner, 1) + saved,
+          TreeJobKey(1),
+          UnfilledDirectoryKey(1, 1),
+          LinkedCopyKey(1, kOwner),
+          TrashedNameKey(kOwner, "name"),
+          TrashQueueKey(/*is_large=*/true, 1, 1),
+          TrashedInodeKey(kOwner),
+          TrashedDirectoryKey(kOwner)};
 }
 
 TEST(RowKindsTest, TheTableAndTheKeysAgree) {
