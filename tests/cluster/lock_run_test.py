@@ -187,7 +187,7 @@ def no_acknowledged_update_is_lost_under_pauses_and_evictions():
     # An update reads the whole file, and replaces it by a copy with one more line. If it finds the
     # trap in between, it pauses its own mount.
     update = """cd "$0/mnt$1"; old=$(cat list)
-        if [ -e "$0/trap" ]; then mv "$0/trap" "$0/sprung.$1"; kill -STOP $2; fi
+        if [ -e "$0/trap" ]; then kill -STOP $2; mv "$0/trap" "$0/sprung.$1"; fi
         printf '%s\\n' "$old" $3 >new.$3; mv new.$3 list"""
     acknowledged, failures, done = [], [], threading.Event()
     numbers = itertools.count(1)
