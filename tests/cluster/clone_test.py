@@ -112,8 +112,9 @@ def a_huge_file_is_copied_within_a_second():
         run("cp", c.mount / "source", c.mount / "copy")
         took = time.monotonic() - began
         print(f"     cp of {mebibytes} MiB took {took:.3f} s")
-        assert took < 1 and stored(c) < before + MIB
+        assert stored(c) < before + MIB
         run("cmp", c.mount / "source", c.mount / "copy")
+        assert took < 1
 
 
 def a_file_that_was_just_written_is_copied_with_all_its_bytes():

@@ -41,8 +41,8 @@ TEST(DescriptorCallsTest, MountsOnOursCoverTheirPlaces) {
       "1 0 8:1 / / rw - ext4 /dev/a rw\n"
       "2 1 0:57 / /mnt rw - fuse.cairn m rw\n"
       "3 2 0:60 / /mnt/a/hidden rw - tmpfs t rw\n"
-      "4 1 0:57 /team /work rw - fuse.cairn m rw\n"
-      "5 4 0:57 /team/in\\040put /work/in\\040put ro - fuse.cairn m rw\n"
+      "4 1 0:57 /team /data rw - fuse.cairn m rw\n"
+      "5 4 0:57 /team/in\\040put /data/in\\040put ro - fuse.cairn m rw\n"
       "6 2 0:57 / /mnt ro - fuse.cairn m rw\n"
       "7 1 0:61 / /tmp rw - tmpfs t rw\n");
   EXPECT_THAT(CoveredPaths(mounts, "0:57"), ::testing::ElementsAre("/a/hidden", "/team/in put"));
