@@ -123,7 +123,7 @@ def a_tree_that_is_being_written_is_not_frozen_and_the_manual_is_true():
             run(CAIRN, "freeze", finished)
         manual = (SOURCE / "docs/operations/frozen.md").read_text()
         for block in re.findall(r"```sh\n(.*?)```", manual, re.S):
-            script = block.replace("/mnt/cairn", str(c.mount)).replace("10m", "1s")
+            script = block.replace("/mnt/cairn", str(c.mount)).replace("30s", "1s")
             run("sh", "-ec", 'cairn() { "$0" "$@"; }\n' + script, CAIRN)
         assert is_writable(top)
 
