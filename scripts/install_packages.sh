@@ -16,14 +16,14 @@ unit="libgtest-dev libgmock-dev"
 # Debian 12 and 13 both have these versions of LLVM. clang-tidy 22 takes a quarter of the time of
 # 19, but Debian 12 has it only in its security suite.
 ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
-  flake8 mypy shellcheck
+  flake8 mypy shellcheck python3-grpcio python3-protobuf
   acl attr e2fsprogs git iproute2 libcap2-bin mount openssl procps sqlite3 strace
   ansible-core ansible-lint fish man-db mandoc zsh"
 # Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the
 # builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
 full="dbench fio make nftables postgresql rsync libbenchmark-dev libcpp-httplib-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
-  btrfs-progs xfsprogs python3-grpcio python3-protobuf python3-etcd3 etcd-server
+  btrfs-progs xfsprogs python3-etcd3 etcd-server
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 # tests/old_kernel takes this kernel. Only Debian has it, and only for x86.
 if grep -qx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ]; then
