@@ -13,6 +13,7 @@ from repair_test import server_id
 
 SMALL = {"meta": 1, "chunkservers": 1, "copies": 1}
 AS_USER = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
+TAKE_A_TEXT = [("put",), ("register",), ("txn",), ("queue", "put")]
 
 
 def cairn(*words, before=(), **options):
@@ -216,7 +217,9 @@ def the_help_has_groups_and_plain_words():
     assert len(verbs_below(())) > 30
     for verb in all_commands():
         text = help_of(verb)
-        assert not re.search(r"\bU?INT\b|TEXT|Needs:|REQUIRED|[Bb]irth|Its frames", text), text
+        assert not re.search(r"\bU?INT\b|Needs:|REQUIRED|[Bb]irth|Its frames", text), text
+        # The parser calls the value of an option TEXT if nobody has given it a name.
+        assert not re.search(r"-[\w-]+ TEXT" if verb in TAKE_A_TEXT else "TEXT", text), text
 
 
 def a_layout_reaches_subdirectories_only_when_asked():
