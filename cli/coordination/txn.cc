@@ -131,8 +131,10 @@ Result<ExitCode> RunTxnVerb(const TxnOptions& options, const Console& console) {
                                                  ? TransactionCaller::Open(*options.directory)
                                                  : TransactionCaller::OpenAbove(request));
   // A name that survives a power cut must not stand for bytes that did not.
-  const auto has_source = [](const v1::Step& step) { return !step.source().empty(); };
-  if (!options.no_sync && std::ranges::any_of(request.steps(), has_source)) {
+  const auto names_old_bytes = [](const v1::Step& step) {
+    return !step.source().empty() || step.kind() == v1::Step::SYMLINK;
+  };
+  if (!options.no_sync && std::ranges::any_of(request.steps(), names_old_bytes)) {
     RETURN_IF_ERROR(caller.Sync());
   }
   ASSIGN_OR_RETURN(const v1::TransactResponse response, caller.Transact(request));

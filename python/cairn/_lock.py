@@ -7,9 +7,8 @@ import os
 import struct
 
 from ._errors import LockLost
-from ._mount import LOCK_TOKEN_REQUEST, SYNC_ATTRIBUTE, Directory, Path, explain
+from ._mount import LOCK_TOKEN_REQUEST, Directory, Path, explain
 
-_SYNC_ANSWER = struct.Struct("3Q1000s")
 _MOST_TOKEN_REQUESTS = 30  # Each waits two seconds for a leader.
 
 
@@ -43,12 +42,12 @@ class Lock:
         try:
             if kind is None:
                 try:
-                    self._sync()
+                    self._directory.sync()
                 finally:
                     self.check()
             else:
                 with contextlib.suppress(OSError):
-                    self._sync()
+                    self._directory.sync()
         finally:
             self._close()
 
@@ -84,13 +83,6 @@ class Lock:
             with contextlib.suppress(TimeoutError):
                 return self._request_token()
         return self._request_token()
-
-    def _sync(self) -> None:
-        answer = os.getxattr(self._directory.fileno(), SYNC_ATTRIBUTE)
-        unfinished, lost_files, halted, cause = _SYNC_ANSWER.unpack_from(answer)
-        if unfinished or lost_files or halted:
-            why = cause.split(b"\0")[0].decode(errors="replace")
-            raise OSError(errno.EIO, f"not all writes are on disk: {why}", self.path)
 
     def _close(self) -> None:
         descriptor, self._descriptor = self._descriptor, -1

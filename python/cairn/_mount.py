@@ -8,7 +8,7 @@ import threading
 import time
 from typing import Any
 
-from ._errors import OutcomeUnknown, error_of_code
+from ._errors import OutcomeUnknown, Unavailable, error_of_code
 from ._messages import Method
 from ._wire import Message, decode, encode
 
@@ -24,6 +24,7 @@ PART_BYTES = 16000
 LONGEST_WAIT_SECONDS = 15.0
 PAUSE_AFTER_LOST_WAIT_SECONDS = 0.1
 
+_SYNC_ANSWER = struct.Struct("3Q1000s")
 _LIBC = ctypes.CDLL(None, use_errno=True)
 _CallBytes = ctypes.c_char * (HEADER.size + PART_BYTES)
 
@@ -84,6 +85,19 @@ class Directory:
             # The mount tries a waiting call once. For any other it looks for the leader.
             time.sleep(PAUSE_AFTER_LOST_WAIT_SECONDS)
             return self.call(method, request)
+
+    def sync(self) -> None:
+        """Brings all writes of the mount to disk, as `cairn sync` does."""
+        descriptor = self.fileno()
+        try:
+            answer = os.getxattr(descriptor, SYNC_ATTRIBUTE)
+        except OSError as error:
+            raise explain(error, self.path) from None
+        unfinished, lost_files, halted, cause = _SYNC_ANSWER.unpack_from(answer)
+        why = cause.split(b"\0")[0].decode(errors="replace") or "the mount needs `cairn resume`"
+        if unfinished or lost_files or halted:
+            kind = Unavailable if unfinished else OSError
+            raise kind(errno.EIO, f"not all writes are on disk: {why}", self.path)
 
     def _call_aside(self, method: Method, request: Message) -> Message:
         """Only a fatal signal ends the ioctl, so the thread that handles signals stays outside."""

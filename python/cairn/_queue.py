@@ -41,7 +41,7 @@ class Job:
         self.attempts: int = taken["attempts"]  # This one is included.
         self._place = os.path.join(queue._place, self.name)
         # Its steps take effect with the acknowledgement, and so exactly once.
-        self.result = Transaction(queue._base)
+        self.result = Transaction(queue._base, sync=False)  # The acknowledgement syncs.
 
     def __enter__(self) -> "Job":
         return self
@@ -94,17 +94,19 @@ class Job:
         if take_next:
             self.result._step("TAKE", self._queue._place)
         try:
-            return self._queue._run(self.result)
+            return self._queue._run(self.result, self._queue._syncs)
         except ConditionFailed as failure:
             raise (self._lost() if failure.index == own else failure) from None
 
 
 class Queue:
     """It stands for one worker, which has one job at a time. The paths of a job's `result` are
-    relative to `base`, which is the queue or a directory above it on the same mount."""
+    relative to `base`, which is the queue or a directory above it on the same mount. With `sync`,
+    the mount's writes are brought to disk before a job is acknowledged."""
 
-    def __init__(self, path: Path, *, base: Path | None = None) -> None:
+    def __init__(self, path: Path, *, base: Path | None = None, sync: bool = True) -> None:
         self.path = os.fspath(path)
+        self._syncs = sync
         self._directory = Directory(path)
         self._base = Directory(path if base is None else base)  # It owns the job's lock.
         self._place = os.path.relpath(os.path.realpath(path), os.path.realpath(self._base.path))
@@ -114,13 +116,13 @@ class Queue:
 
     @classmethod
     def create(cls, path: Path, *, attempts: int | None = None, timeout: int | None = None,
-               delay: float | None = None, base: Path | None = None) -> "Queue":
+               delay: float | None = None, base: Path | None = None, sync: bool = True) -> "Queue":
         """Makes a queue of a new or empty directory, or changes the settings of one. A worker has
         `timeout` seconds for a job, and one that has failed comes again after `delay` seconds."""
         settings = {"attempts": checked(attempts, 1, "attempts"),
                     "timeout_seconds": checked(timeout, 1, "timeout"),
                     "delay_ms": None if delay is None else checked(round(1000 * delay), 0, "ms")}
-        queue = cls(path, base=base)
+        queue = cls(path, base=base, sync=sync)
         with contextlib.suppress(FileExistsError):
             os.mkdir(path)
         transaction(path)._step("MAKE_QUEUE", "", queue=settings).commit()
@@ -149,19 +151,26 @@ class Queue:
             return self.put_all([data])[0]
         if "/" in name or name.startswith("."):
             raise OSError(errno.EINVAL, "a job's name has no slash, and no dot in front", name)
+        self.status()
         Transaction(self._directory).if_absent(name).put(name, data).commit()
         return name
 
     def put_all(self, jobs: Iterable[bytes | str]) -> list[str]:
-        """Puts 128 jobs in each transaction, and returns their names."""
+        """Puts 128 jobs in each transaction, and returns their names. After an exception those of
+        the earlier transactions stay, and its note says how many they are."""
         self.status()  # In a directory that is no queue, nobody would ever take them.
         names: list[str] = []
         left = iter(jobs)
-        while batch := list(itertools.islice(left, MOST_STEPS)):
-            change = Transaction(self._directory)
-            for data in batch:
-                change.put("", data, sequential=True)
-            names += [result.name for result in change.commit()]
+        try:
+            while batch := list(itertools.islice(left, MOST_STEPS)):
+                change = Transaction(self._directory)
+                for data in batch:
+                    change.put("", data, sequential=True)
+                names += [result.name for result in change.commit()]
+        except BaseException as error:
+            if names:
+                error.add_note(f"{len(names)} jobs were put before that")
+            raise
         return names
 
     def take(self, wait: float = math.inf, *, acknowledge: Job | None = None) -> Job | None:
@@ -190,11 +199,13 @@ class Queue:
     def status(self) -> QueueStatus:
         return QueueStatus(**self._directory.call(FILES_GET_QUEUE, {}))
 
-    def _run(self, change: Transaction) -> Message:
+    def _run(self, change: Transaction, syncs: bool = False) -> Message:
         """Returns the result of the last step. After a failure the descriptor may own a job of
         which nobody knows, so it is closed."""
         self._job = None
         try:
+            if syncs:
+                self._base.sync()
             return change._run()[-1]
         except BaseException:
             self.close()

@@ -13,6 +13,7 @@ from ._wire import Message
 
 MOST_STEPS = 128
 MOST_STEP_BYTES = 4096
+_NAMING_STEPS = {STEP_KINDS[kind] for kind in ("SYMLINK", "LINK", "RENAME", "EXCHANGE")}
 _FAILURES = ["does not exist", "exists", "has another tag", "is not locked with this token"]
 
 
@@ -41,8 +42,9 @@ class Transaction:
     """Its paths are relative to its directory, have no "..", and follow no symbolic link. As a
     context manager it commits at the end of the block, unless that raises an exception."""
 
-    def __init__(self, directory: Directory) -> None:
+    def __init__(self, directory: Directory, sync: bool = True) -> None:
         self._directory = directory
+        self._syncs = sync
         self._conditions: list[Message] = []
         self._steps: list[Message] = []
         self.results: list[Result] = []  # After the commit there is one for each step.
@@ -101,7 +103,9 @@ class Transaction:
 
     def commit(self) -> list[Result]:
         """Raises ConditionFailed or OSError if nothing was changed, and OutcomeUnknown if nobody
-        can say. The transaction is empty afterwards."""
+        can say. The transaction is empty afterwards in each case, so a retry builds it anew."""
+        if not self._conditions and not self._steps:
+            raise ValueError("the transaction has no condition and no step: a commit empties it")
         self.results = [Result(each.get("tag", b"").decode(), os.fsdecode(each.get("name", b"")))
                         for each in self._run()]
         return self.results
@@ -120,6 +124,9 @@ class Transaction:
         kinds = {step["kind"] for step in steps}
         if kinds & {STEP_KINDS["PUT"], STEP_KINDS["MKDIR"]}:
             request["umask"] = _umask()
+        # A name that survives a power cut must not stand for bytes that did not.
+        if self._syncs and kinds & _NAMING_STEPS:
+            self._directory.sync()
         with contextlib.ExitStack() as staged:
             for step in steps:
                 if step["kind"] == STEP_KINDS["PUT"] and len(step["data"]) > MOST_STEP_BYTES:
@@ -160,6 +167,7 @@ def _discard(path: Path, directory: int) -> None:
         os.unlink(path, dir_fd=directory)
 
 
-def transaction(directory: Path) -> Transaction:
-    """Begins a transaction on the files below a directory of a mount."""
-    return Transaction(Directory(directory))
+def transaction(directory: Path, *, sync: bool = True) -> Transaction:
+    """Begins a transaction on the files below a directory of a mount. With `sync`, the mount's
+    writes are brought to disk before a commit that moves or links something."""
+    return Transaction(Directory(directory), sync)

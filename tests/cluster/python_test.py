@@ -10,9 +10,10 @@ import signal
 import subprocess
 import tempfile
 
-from harness import SOURCE, binaries, cluster, main, run, wait_until
+from harness import SOURCE, binaries, cluster, is_running, main, run, wait_until
 from metaservers import members
 from python_module import cairn, running_python
+from transaction_test import started
 
 LARGE = os.urandom(100_000)
 CLEANUP = contextlib.ExitStack()
@@ -72,6 +73,49 @@ def a_transaction_publishes_all_or_nothing():
     assert sorted(os.listdir(there)) == ["a", "b", "current", "d", "v1"]
 
 
+def a_second_commit_does_not_pass_for_a_retry():
+    here, _ = places("retry")
+    change = cairn.transaction(here).remove("missing")
+    raised(FileNotFoundError, change.commit)
+    assert "no condition and no step" in str(raised(ValueError, change.commit))
+
+
+def what_is_published_outlasts_the_mount_that_has_written_it():
+    c, (here, there) = shared_cluster(), places("durable")
+
+    def rename_its_directory():
+        return cairn.transaction(there).rename("stage", "v1").commit
+
+    def acknowledge_its_job():
+        queue = cairn.Queue.create(there / "jobs")
+        queue.put("job")
+        return queue.take().acknowledge
+
+    def switch_a_link_by_the_verb():
+        waiting = CLEANUP.enter_context(started("txn", "-C", there, "--file", "-"))
+        steps = [{"kind": "symlink", "path": "current", "target": "stage"}]
+        return lambda: waiting.communicate(json.dumps({"steps": steps}))
+
+    for prepare, name in ((rename_its_directory, "v1/a"), (acknowledge_its_job, "stage/b"),
+                          (switch_a_link_by_the_verb, "current/c")):
+        (there / "stage").mkdir(exist_ok=True)
+        publish, mount = prepare(), c.pid("client2")
+        # No program starts while the file is open, because that would flush it.
+        with contextlib.suppress(OSError), open(there / "stage" / name[-1], "wb", 0) as part:
+            part.write(LARGE)
+            publish()
+            os.kill(mount, signal.SIGKILL)
+        wait_until(lambda: not is_running(mount), 10, "the mount to end")
+        c.start("client", 2)
+        assert (here / name).read_bytes() == LARGE, name
+
+
+def a_failure_tells_how_many_jobs_were_put_before_it():
+    queue = cairn.Queue.create(places("partly")[0])
+    error = raised(TypeError, queue.put_all, ["job"] * 130 + [None])
+    assert error.__notes__ == ["128 jobs were put before that"] and queue.status().ready == 128
+
+
 def long_requests_and_replies_travel_in_parts():
     here, there = places("parts")
     wanted = {str(number): os.urandom(4096) for number in range(128)}
@@ -96,6 +140,7 @@ def bad_input_is_refused_with_its_cause():
     raised(ValueError, cairn.watch, here, only=["writen"])
     raised(ValueError, cairn.watch, here, cursor=here / "cursor")
     assert "queue" in str(raised(OSError, cairn.Queue(here).put, "job"))
+    assert "queue" in str(raised(OSError, cairn.Queue(here).put, "job", name="named"))
     assert not os.listdir(here)
     with tempfile.TemporaryDirectory() as local:
         assert "Not in a Cairn" in str(raised(OSError, cairn.put, f"{local}/a", ""))
@@ -270,6 +315,9 @@ if __name__ == "__main__":
     with contextlib.closing(CLEANUP):
         main(a_swap_wins_once_with_small_and_large_contents,
              a_transaction_publishes_all_or_nothing,
+             a_second_commit_does_not_pass_for_a_retry,
+             what_is_published_outlasts_the_mount_that_has_written_it,
+             a_failure_tells_how_many_jobs_were_put_before_it,
              long_requests_and_replies_travel_in_parts,
              bad_input_is_refused_with_its_cause,
              a_lock_excludes_and_its_loss_is_told,
