@@ -68,8 +68,12 @@ Result<bool> TransactionCaller::IsLocked(const std::string& path, uint64_t token
   v1::TransactRequest request;
   *request.add_conditions() = ConditionAt(v1::Condition::LOCKED, path);
   request.mutable_conditions(0)->set_token(token);
-  ASSIGN_OR_RETURN(const v1::TransactResponse response, Transact(std::move(request)));
-  return response.has_succeeded();
+  const Result<v1::TransactResponse> response = Transact(std::move(request));
+  if (response) return response->has_succeeded();
+  // The outcome of a mere question is unknown only if the mount has died, and its locks go with it.
+  const ErrorCode code = response.error().code();
+  if (code == ErrorCode::kNotFound || code == ErrorCode::kOutcomeUnknown) return false;
+  return Fail(response.error());
 }
 
 Result<bool> TransactionCaller::RemoveLocked(const std::string& path, const v1::StepResult& locked,

@@ -28,6 +28,7 @@ class TransactionCaller {
   Result<v1::TransactResponse> Transact(v1::TransactRequest request);
   // Runs one step without conditions.
   Result<v1::StepResult> Run(const v1::Step& step);
+  // Returns false also if the directory or the mount is gone.
   Result<bool> IsLocked(const std::string& path, uint64_t token);
   // Removes a file that this descriptor has locked, ends the lock, and runs the steps of `more`,
   // all at once. Returns false and does nothing if the lock is lost.

@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import signal
 import statistics
 import threading
@@ -102,11 +103,28 @@ def a_registration_passes_to_the_next_and_comes_back(c):
         assert third.wait() == 11 and not any(map(is_running, pids))
 
 
+def a_registration_is_lost_with_its_directory_and_with_its_mount(c):
+    def remove_directory():
+        shutil.rmtree(c.mount / "members")
+
+    for lose in (remove_directory, lambda: c.kill("client", 2)):
+        (c.mount / "members").mkdir()
+        with started("register", c.mounts[1] / "members/a", "text") as alone, \
+                started("register", c.mounts[1] / "members/b", "text", "--", *FAMILY) as guarded:
+            assert alone.stdout.readline().endswith("/members/a\n")
+            pids = family_of(guarded)
+            with stopped(alone.pid), stopped(guarded.pid):
+                lose()
+            assert alone.wait(10) != 0 and "was lost" in alone.stderr.read()
+            assert guarded.wait(10) == 11 and not any(map(is_running, pids))
+
+
 def commands_run_only_while_they_hold_their_lock():
     with cluster(mounts=2, **SMALL) as c:
         the_command_gets_its_words_its_token_and_its_signals(c)
         a_registration_passes_to_the_next_and_comes_back(c)
         a_lost_lock_ends_the_command_and_all_its_descendants(c)
+        a_registration_is_lost_with_its_directory_and_with_its_mount(c)
 
 
 def a_command_is_killed_when_its_mount_stands_still():
