@@ -16,7 +16,7 @@ namespace {
 
 using Job = v1::JobRecord;
 
-constexpr uint64_t kLongestJobDelayMs = 3'600'000;
+constexpr uint64_t kLongestDoubledDelayMs = 3'600'000;
 
 v1::TimerKind TimerOfJob(const Job& job) {
   const bool has_worker = job.state() == Job::TAKEN || job.state() == Job::WRITING;
@@ -143,9 +143,11 @@ void FailAttempt(InodeId inode, Job job, const v1::Time& now, MetadataTransactio
       FindQueue(txn, InodeId(job.queue())).value_or(v1::QueueRecord()).settings();
   if (job.attempts() >= settings.attempts()) return GiveJobUp(inode, std::move(job), now, txn);
   if (settings.delay_ms() == 0) return OfferJob(inode, std::move(job), now, txn);
-  const uint64_t delay_ms = uint64_t{settings.delay_ms()} << std::min(job.attempts() - 1, 24u);
+  const uint64_t first_ms = settings.delay_ms();
+  const uint64_t doubled_ms = first_ms << std::min(job.attempts() - 1, 24u);
+  const uint64_t delay_ms = std::max(first_ms, std::min(doubled_ms, kLongestDoubledDelayMs));
   job.set_state(Job::DELAYED);
-  job.set_due_ms(MillisecondsAfter(now) + std::min(delay_ms, kLongestJobDelayMs));
+  job.set_due_ms(MillisecondsAfter(now) + delay_ms);
   job.clear_lock_index();
   SetJob(inode, std::move(job), now, txn);
 }

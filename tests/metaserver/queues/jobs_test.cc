@@ -113,6 +113,16 @@ TEST_F(JobsTest, RuleT5AJobThatFailsWaitsLongerEachTimeAndDiesAfterFiveAttempts)
   EXPECT_EQ(Take().attempts(), 1u);
 }
 
+TEST_F(JobsTest, ADelayOfMoreThanAnHourIsKept) {
+  v1::Step slow = Do(v1::Step::MAKE_QUEUE, "q");
+  slow.mutable_queue()->set_delay_ms(7'200'000);
+  Run({slow, Put("q/a")});
+  const uint64_t inode = Take().inode();
+  Run({Release(inode)});
+  const v1::JobRecord job = FindJob(*group_->View(), InodeId(inode)).value_or(v1::JobRecord());
+  EXPECT_EQ(job.due_ms() - job.since_ms(), 7'200'000u);
+}
+
 TEST_F(JobsTest, RuleT6AWorkerThatHangsLosesItsJobUnlessItExtends) {
   Run({Put("q/a")});
   const v1::StepResult hung = Take(2);
