@@ -25,8 +25,9 @@ cairn_library(cairn_metadata
           books/sum_check.cc books/sums.cc books/usage.cc operations/keep_books.cc requests/files_handlers.cc
           operations/change_allowances.cc operations/set_quota.cc quotas/quota_keeper.cc quotas/quota_status.cc
           quotas/quota_watch.cc quotas/standing.cc requests/quota_handlers.cc
-          frozen/freeze_steps.cc frozen/freshness.cc frozen/frozen_trees.cc queues/job_waiters.cc queues/jobs.cc
-          queues/queue_status.cc queues/queue_steps.cc requests/peek_handlers.cc requests/transaction_handlers.cc
+          frozen/freeze_steps.cc frozen/freshness.cc frozen/frozen_trees.cc frozen/leader_query.cc
+          queues/job_waiters.cc queues/jobs.cc queues/queue_status.cc queues/queue_steps.cc
+          requests/peek_handlers.cc requests/transaction_handlers.cc
           transactions/coordination.cc transactions/expirer.cc transactions/lives.cc transactions/name_steps.cc
           transactions/request_check.cc transactions/transact.cc transactions/transaction_run.cc
           transactions/transactor.cc

@@ -37,6 +37,7 @@
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/dashboard/dashboard.h"
 #include "metaserver/diagnosis/timeline.h"
+#include "metaserver/frozen/leader_query.h"
 #include "metaserver/group/metaserver_address.h"
 #include "metaserver/group/metaserver_group.h"
 #include "metaserver/group/successor_watch.h"
@@ -144,7 +145,6 @@ class RunningMetaserver final : public Metaserver {
   void MakeReclaimers();
   void MakeBooks();
   void AskLeaderForRevision(const std::function<void(const Result<uint64_t>&)>& done);
-  void AskLeaderForIndex(const Freshness::Done& done);
   std::shared_ptr<Channel> ChannelToOtherLeader();
   AdminServiceParts AdminParts();
   void MakeMonitoring(const MetaserverConfig& config);
@@ -503,8 +503,9 @@ void RunningMetaserver::MakeBooks() {
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
-  metadata_->coordination().freshness().SetLeaderQuery(
-      [this](const auto& done) { AskLeaderForIndex(done); });
+  metadata_->coordination().freshness().SetLeaderQuery(MakeLeaderQuery(
+      *state_, [this] { return membership_->metadata_guard().CheckServesMounts(); },
+      [this] { return ChannelToOtherLeader(); }));
 }
 
 // Returns null if no other metaserver is known to lead.
@@ -515,20 +516,6 @@ std::shared_ptr<Channel> RunningMetaserver::ChannelToOtherLeader() {
     return channels_->Get(ChooseAddress(member.address().frames()));
   }
   return nullptr;
-}
-
-void RunningMetaserver::AskLeaderForIndex(const Freshness::Done& done) {
-  if (state_->Serves()) {
-    const Status serves = membership_->metadata_guard().CheckServesMounts();
-    return done(serves.ok() ? ConfirmOwnIndex(*state_) : Fail(serves));
-  }
-  const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
-  if (leader == nullptr) return done(Fail(ErrorCode::kNotLeader, "no metaserver leads"));
-  leader->CallAsync(v1::METADATA_CONFIRM, v1::ConfirmRequest(), {}, Deadline::After(kReach),
-                    [done](const Result<RawReply>& reply) {
-                      if (!reply) return done(Fail(reply.error()));
-                      done(reply->Parse<v1::ConfirmResponse>().map(&v1::ConfirmResponse::index));
-                    });
 }
 
 void RunningMetaserver::AskLeaderForRevision(
