@@ -25,10 +25,17 @@ void Core::SendAppend(ServerId id, Progress& peer, std::vector<LogEntry> entries
   messages_.push_back(std::move(message));
 }
 
+// A second message to a near peer would only wait for the write of the first, and cost both sides
+// system calls. To one that is far, or far behind, it saves a round trip.
+bool Core::IsWindowOpen(const Progress& peer, Time now) const {
+  if (peer.in_flight.empty()) return true;
+  if (peer.probing || peer.in_flight.size() >= options_.max_inflight_appends) return false;
+  return now >= peer.near_until || peer.in_flight.back().is_full;
+}
+
 // Entries are sent as long as the window is open; what comes meanwhile goes together in the next.
 void Core::SendEntries(ServerId id, Progress& peer, Time now) {
-  const size_t window = peer.probing ? 1 : options_.max_inflight_appends;
-  while (!peer.snapshot && peer.next <= log_.last_index() && peer.in_flight.size() < window) {
+  while (!peer.snapshot && peer.next <= log_.last_index() && IsWindowOpen(peer, now)) {
     if (peer.next < log_.first_index() || !log_.TermAt(LogIndex(peer.next.value - 1))) {
       return BeginSnapshot(peer, now);
     }
@@ -39,7 +46,7 @@ void Core::SendEntries(ServerId id, Progress& peer, Time now) {
     Leader& leader = std::get<Leader>(role_);
     leader.sent = std::max(leader.sent, last);
     SendAppend(id, peer, *std::move(entries), now);
-    peer.in_flight.push_back({last, now});
+    peer.in_flight.push_back({last, now, last < log_.last_index()});
     if (peer.probing) return;
     peer.next = LogIndex(last.value + 1);
   }

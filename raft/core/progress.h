@@ -30,9 +30,11 @@ struct Progress {
   LogIndex next{1};  // the next entry to send
   Time confirmed{};  // when a message was sent that it has answered (lease)
   Time heard{};      // when it last answered (check-quorum)
+  Time near_until{};
   struct Flight {
     LogIndex last;
     Time sent_at;
+    bool is_full;  // It had no room for all entries that waited.
   };
   std::deque<Flight> in_flight;  // messages with entries, oldest first
   std::optional<SnapshotTransfer> snapshot;

@@ -42,6 +42,8 @@ struct CoreOptions {
   size_t max_inflight_appends = 4;         // messages with entries on their way to one peer
   size_t max_unapplied_bytes = 64u << 20;  // of proposals; above it they are refused
   size_t max_cached_bytes = 16u << 20;     // of entries on disk and applied, kept in memory
+  // A peer is near for `election_max` after it has answered a message in less than this time.
+  Time near_round_trip = std::chrono::milliseconds(2);
 };
 
 enum class RoleKind { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -275,6 +277,7 @@ class Core {
 
   // leading.cc
   void OnAppendReply(const Message& message, const AppendReply& reply, Time now);
+  bool IsWindowOpen(const Progress& peer, Time now) const;
   void SendEntries(ServerId id, Progress& peer, Time now);
   void SendAppend(ServerId id, Progress& peer, std::vector<LogEntry> entries, Time now);
   void SendHeartbeat(ServerId id, Progress& peer, Time now);

@@ -15,6 +15,8 @@ void Core::NoteAnswer(Progress& peer, Time sent_at, Time now) {
   const bool late = SeededBugIs(SeededBug::kStaleLeaseRead);
   peer.confirmed = std::max(peer.confirmed, late ? now : sent_at);
   peer.heard = std::max(peer.heard, now);
+  const Time round_trip = std::max(now - sent_at, Time(0));  // A stamp may be ahead of the clock.
+  if (round_trip < options_.near_round_trip) peer.near_until = now + options_.election_max;
 }
 
 // The time that a quorum, this leader included, has reached.

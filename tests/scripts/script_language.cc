@@ -104,6 +104,7 @@ Status ScriptLanguage::MakeCluster(const Words& words) {
   };
   options.core.max_append_bytes = number("append", options.core.max_append_bytes);
   options.core.max_inflight_appends = number("inflight", options.core.max_inflight_appends);
+  options.core.near_round_trip = std::chrono::milliseconds(number("near", 0));
   options.core.max_unapplied_bytes = number("unapplied", options.core.max_unapplied_bytes);
   options.core.first_term_choices = number("terms", 1);
   options.piece_bytes = number("piece", options.piece_bytes);
