@@ -85,6 +85,7 @@ class GrpcServerImpl final : public GrpcServer {
     grpc::ServerBuilder builder;
     // Else a second server takes the same port in silence and gets every other call.
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+    builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);  // Nobody can ask for its counts.
     builder.SetMaxReceiveMessageSize(kMaxGrpcMessageSize);
     builder.SetMaxSendMessageSize(kMaxGrpcMessageSize);
     builder.AddListeningPort(options_.listen.ToString(), credentials_, &port_);

@@ -7,6 +7,7 @@
 
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/replies.h"
+#include "metaserver/store/cached_view.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/request_check.h"
 
@@ -40,7 +41,8 @@ void Transactor::Run(v1::TransactCommand transact, std::function<bool()> is_want
 
 Result<v1::Outcome> Transactor::Try(Pending& pending, Footprint& footprint) const {
   const std::unique_ptr<ReadView> view = parts_.state.View();
-  ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*view));
+  const CachedView cached(*view);
+  ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(cached));
   *pending.command.mutable_time() = parts_.state.Now();
   // A step may depend on what the books make of an earlier one, as a job does on its file. That is
   // rare, so only a try that follows a refusal pays for them.
