@@ -152,22 +152,36 @@ def measure_cost(before: pathlib.Path, rounds: int) -> None:
 
 
 @contextlib.contextmanager
-def etcd_leader(root: pathlib.Path) -> Iterator[Any]:
-    """Yields a client of the leader of three members."""
+def etcd_leader(root: pathlib.Path, has_tls: bool = False) -> Iterator[Any]:
+    """Yields a client of the leader of three members. With TLS the members and their clients share
+    one certificate, `etcd.crt` with `etcd.key` in `root`."""
     ports = free_ports(6)
-    urls = [f"http://127.0.0.1:{port}" for port in ports]
+    scheme = "https" if has_tls else "http"
+    urls = [f"{scheme}://127.0.0.1:{port}" for port in ports]
     members = ",".join(f"m{number}={urls[3 + number]}" for number in range(3))
-    with processes([["etcd", f"--name=m{number}", f"--data-dir={root}/etcd{number}",
+    certificate, key = f"{root}/etcd.crt", f"{root}/etcd.key"
+    options, files = [], []
+    if has_tls:
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+            "-nodes", "-subj", "/CN=etcd", "-addext", "subjectAltName=IP:127.0.0.1",
+            "-out", certificate, "-keyout", key)
+        files = [certificate, key, certificate]
+        options = [f"--{side}{option}" for side in ("", "peer-")
+                   for option in (f"cert-file={certificate}", f"key-file={key}",
+                                  f"trusted-ca-file={certificate}", "client-cert-auth")]
+    with processes([["etcd", f"--name=m{number}", f"--data-dir={root}/etcd-{scheme}{number}",
                      f"--listen-client-urls={urls[number]}", "--logger=zap", "--log-level=error",
-                     f"--advertise-client-urls={urls[number]}",
+                     f"--advertise-client-urls={urls[number]}", *options,
                      f"--listen-peer-urls={urls[3 + number]}", f"--initial-cluster={members}",
                      f"--initial-advertise-peer-urls={urls[3 + number]}"] for number in range(3)]):
         def find_leader() -> str | None:
             with contextlib.suppress(etcd3.Etcd3Exception, AttributeError):
-                return str(etcd3.client("127.0.0.1", ports[0]).status().leader.client_urls[0])
+                client = etcd3.client("127.0.0.1", ports[0], *files)
+                return str(client.status().leader.client_urls[0])
             return None
 
-        yield etcd3.client("127.0.0.1", wait_until(find_leader, 30, "etcd").rsplit(":", 1)[1])
+        yield etcd3.client("127.0.0.1", wait_until(find_leader, 30, "etcd").rsplit(":", 1)[1],
+                           *files)
 
 
 def measure_latency(made: Cluster) -> None:

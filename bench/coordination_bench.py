@@ -4,8 +4,9 @@ python3-grpcio, python3-protobuf, python3-etcd3 and etcd-server.
 
   bench/coordination_bench.py [--rounds 5] [--seconds 2] [--jobs 2000] [--backlog 1000000]
 
-The rounds alternate between the two. Each client is a Python process with a gRPC connection to the
-leader, which for Cairn has TLS and for etcd has none. Each client swaps a file or key of its own.
+The rounds alternate between them. Each client is a Python process with a gRPC connection to the
+leader, and swaps a file or key of its own. Cairn always has TLS, between its servers too. So there
+are two clusters of etcd: one is set up in the same way, and the other has no TLS at all.
 """
 
 import argparse
@@ -36,6 +37,8 @@ WORKERS = 16
 BATCH = 128
 DATA = b"x" * 64
 PATIENCE_SECONDS = 120
+ETCDS = ("etcd with TLS", "etcd without TLS")
+SYSTEMS = ("cairn", *ETCDS)
 
 
 class Servers(NamedTuple):
@@ -43,7 +46,8 @@ class Servers(NamedTuple):
     tls: pathlib.Path
     mount: pathlib.Path
     stubs: pathlib.Path
-    etcd: str
+    etcd: dict[str, str]
+    etcd_tls: pathlib.Path
 
 
 class CairnClient:
@@ -139,8 +143,11 @@ def is_unchanged(key: bytes, revision: int) -> Any:
 
 
 class EtcdClient:
-    def __init__(self, servers: Servers) -> None:
-        channel = grpc.insecure_channel(servers.etcd)
+    def __init__(self, servers: Servers, system: str) -> None:
+        scheme, address = servers.etcd[system].split("://")
+        keys = [(servers.etcd_tls / f"etcd.{kind}").read_bytes() for kind in ("crt", "key", "crt")]
+        channel = (grpc.secure_channel(address, grpc.ssl_channel_credentials(*keys))
+                   if scheme == "https" else grpc.insecure_channel(address))
         self.keys, self.leases = etcdrpc.KVStub(channel), etcdrpc.LeaseStub(channel)
 
     def transact(self, compare: list[Any], *steps: Any) -> Any:
@@ -198,7 +205,8 @@ def share(servers: Servers, start: Any) -> None:
 
 @functools.cache
 def client_of(system: str) -> CairnClient | EtcdClient:
-    return CairnClient(SHARED["servers"]) if system == "cairn" else EtcdClient(SHARED["servers"])
+    servers = SHARED["servers"]
+    return CairnClient(servers) if system == "cairn" else EtcdClient(servers, system)
 
 
 def run_client(system: str, method: str, arguments: tuple[Any, ...],
@@ -238,23 +246,27 @@ def interleave(title: str, rounds: int, cases: dict[str, Callable[[], float]]) -
     return {name: statistics.median(values) for name, values in rates.items()}
 
 
+def compare(rates: dict[str, float], goal: str) -> None:
+    for etcd in ETCDS:
+        print(f"  cairn / {etcd}: {rates['cairn'] / rates[etcd]:.2f} (goal: {goal})", flush=True)
+
+
 def measure(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
     for name in (b"swaps", b"jobs", b"backlog"):
         rate(pool, 1, "cairn", "make", name, name != b"swaps")
-    for system in ("cairn", "etcd"):
+    for system in SYSTEMS:
         rate(pool, WORKERS, system, "swaps", 0.2)  # It makes the connections.
     for clients, goal in ((1, "0.8"), (WORKERS, "more than 1")):
         swaps = interleave(f"swaps, clients: {clients}", words.rounds, {
             system: functools.partial(rate, pool, clients, system, "swaps", words.seconds)
-            for system in ("cairn", "etcd")})
-        print(f"  cairn / etcd: {swaps['cairn'] / swaps['etcd']:.2f} (goal: {goal})")
+            for system in SYSTEMS})
+        compare(swaps, goal)
     jobs = functools.partial(job_rate, pool, words.jobs)
     short = interleave(f"jobs, workers: {WORKERS}", words.rounds, {
-        "cairn": lambda: jobs("cairn", "work", b"jobs"),
-        "etcd": lambda: jobs("etcd", "work", b"jobs"),
+        **{system: functools.partial(jobs, system, "work", b"jobs") for system in SYSTEMS},
         "cairn, take and acknowledge apart": lambda: jobs("cairn", "work", b"jobs", False),
         "cairn, the module on a mount": lambda: jobs("cairn", "work_on_mount", b"jobs")})
-    print(f"  cairn / etcd: {short['cairn'] / short['etcd']:.2f} (goal: more than 1, and 1,000)")
+    compare(short, "more than 1, and 1,000 a second")
     if words.backlog == 0:
         return
     puts = rate(pool, 2, "cairn", "fill", b"backlog", words.backlog // 2)
@@ -274,12 +286,15 @@ def main() -> None:
     parser.add_argument("--backlog", type=int, default=1_000_000)
     words = parser.parse_args()
     context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.
-    with cluster() as made, etcd_leader(made.root) as etcd:
+    with cluster() as made, etcd_leader(made.root, has_tls=True) as secure, \
+            etcd_leader(made.root) as plain:
         run("protoc", f"-I{SOURCE}/proto", f"--python_out={made.root}",
             *SOURCE.glob("proto/cairn/v1/*.proto"))
         leader = next(each for each in made.meta_ls()["members"] if each["role"] == "leader")
-        servers = Servers(leader["grpc"], made.directory / "tls", made.mount, made.root,
-                          etcd.status().leader.client_urls[0].removeprefix("http://"))
+        urls = {system: etcd.status().leader.client_urls[0]
+                for system, etcd in zip(ETCDS, (secure, plain))}
+        servers = Servers(leader["grpc"], made.directory / "tls", made.mount, made.root, urls,
+                          made.root)
         with context.Pool(WORKERS, share, (servers, context.Barrier(WORKERS))) as pool:
             measure(pool, words)
 
