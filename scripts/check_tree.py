@@ -185,6 +185,7 @@ COVERED_BY = {
     "metaserver/quotas/standing.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
     "metaserver/frozen/freeze_steps.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
     "metaserver/frozen/freshness.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
+    "metaserver/frozen/leader_query.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
     "metaserver/requests/peek_handlers.cc": "tests/metaserver/frozen/frozen_trees_test.cc",
     "metaserver/queues/job_waiters.cc": "tests/metaserver/queues/jobs_test.cc",
     "metaserver/queues/queue_status.cc": "tests/metaserver/queues/jobs_test.cc",

@@ -1,6 +1,7 @@
 // Freezing and thawing, and the reads that take no leases.
 #include "metaserver/frozen/frozen_trees.h"
 
+#include "metaserver/frozen/leader_query.h"
 #include "tests/metaserver/transactions/transaction_test.h"
 
 namespace cairn::testing {
@@ -195,6 +196,20 @@ TEST_F(FrozenTreesTest, RuleF3TheAgeOfAFollowerCountsFromTheLastWordThatItHasRea
   EXPECT_EQ(fresh.quiet_ms(), 0u);
   request.set_min_index(fresh.index() + 1);
   EXPECT_EQ(CodeOf(Peek(request)), Code::kUnavailable);
+}
+
+TEST_F(FrozenTreesTest, RuleF3OnlyALeaderThatServesMountsVouchesForItsOwnIndex) {
+  const auto ask = [](ReplicatedState& state, const Status& serves) {
+    Result<uint64_t> index = 0;
+    const Freshness::LeaderQuery query =
+        MakeLeaderQuery(state, [&] { return serves; }, [] { return std::shared_ptr<Channel>(); });
+    query([&](const Result<uint64_t>& answer) { index = answer; });
+    return index;
+  };
+  ReplicatedState& leader = *group_->leader().state;
+  EXPECT_EQ(ask(leader, OkStatus()).value(), LoadState(*group_->View())->applied_index());
+  EXPECT_EQ(CodeOf(ask(leader, {Code::kUnavailable, "it is held back"})), Code::kUnavailable);
+  EXPECT_EQ(CodeOf(ask(*group_->follower().state, OkStatus())), Code::kNotLeader);
 }
 
 }  // namespace
