@@ -21,6 +21,8 @@ from metaservers import wait_whole
 from snapshot_test import BLOCK, listed, seeded, snapshot, take
 
 SLOTS = 8
+# So many take about as long as a kill and the start that follows it.
+SNAPSHOTS_PER_KILL = 10
 
 
 def idle_files_cost_nothing():
@@ -185,7 +187,7 @@ def kill_and_start(c, generator, victim):
     c.start(victim, number)
 
 
-def relay_round(c, generator, name, victim, most):
+def relay_round(c, generator, name, victim):
     """Returns how many snapshots it has checked. What a killed mount had buffered is lost when its
     session ends, so no snapshot is begun after that kill."""
     relay, top, steps = Relay([mount / name for mount in c.mounts]), c.mount / name, {}
@@ -193,7 +195,7 @@ def relay_round(c, generator, name, victim, most):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         fault = pool.submit(kill_and_start, c, generator, victim)
         try:
-            for number in range(most):
+            for number in range(SNAPSHOTS_PER_KILL):
                 if victim == "mount" and fault.done():
                     break
                 before = relay.done
@@ -220,12 +222,12 @@ def relay_round(c, generator, name, victim, most):
 
 
 def each_snapshot_shows_a_prefix_while_processes_are_killed():
-    generator, left = seeded(), int(os.environ.get("CAIRN_SNAPSHOTS", 1000))
-    most = max(3, left // 30)
+    generator, wanted, checked = seeded(), int(os.environ.get("CAIRN_SNAPSHOTS", 1000)), 0
     with cluster(mounts=3) as c:
         for number, victim in enumerate(itertools.cycle(["meta", "chunk", "mount"])):
-            left -= relay_round(c, generator, f"round{number}", victim, most)
-            if left <= 0:
+            checked += relay_round(c, generator, f"round{number}", victim)
+            print(f"     {checked} of {wanted} snapshots, {number + 1} kills", flush=True)
+            if checked >= wanted:
                 break
             assert number < 300, "hardly any snapshot succeeds"
         assert "all is well" in c.cairn("fsck").stdout

@@ -88,6 +88,7 @@ class SnapshotRun {
     v1::TokenClaims token;
     v1::FileMap file;
     Node node;
+    bool is_removed = false;  // Its snapshot has gone, so it gets no new token.
   };
 
   std::vector<Name> AllNames() const {
@@ -332,7 +333,13 @@ class SnapshotRun {
     const auto taken = taken_.begin() + static_cast<int>(world_.random.Below(taken_.size()));
     const v1::SnapshotRow& row = taken->row;
     world_.Apply(CommandFor(v1::SnapshotCommand::REMOVE, row.directory(), row.era()));
-    std::erase_if(readers_, [&](const Reader& reader) { return reader.slot == row.slot(); });
+    for (Reader& reader : readers_) reader.is_removed |= reader.slot == row.slot();
+    // A file that was never saved has only its live layers, which are free to change from now on.
+    // The recall of the removal stops its readers, and this world has no recalls.
+    std::erase_if(readers_, [&](const Reader& reader) {
+      const v1::InodeRecord live = world_.Inode(reader.node.inode);
+      return reader.slot == row.slot() && live.has_attributes() && live.born() <= row.era();
+    });
     taken_.erase(taken);
   }
 
@@ -344,14 +351,16 @@ class SnapshotRun {
         {SlotOf(past->first), world_.TokenFor(file), EntryOf(file).file(), past->second});
   }
 
-  // A token is either refused, or shows the right bytes. Its holder then gets a new one.
+  // A token is either refused, or shows the right bytes. Its holder then asks for a new one.
   void CheckReaders() {
-    for (Reader& reader : readers_) {
+    for (auto at = readers_.begin(); at != readers_.end();) {
+      Reader& reader = *at;
       const auto blocks = world_.disks.Read(reader.token, reader.file, reader.node.size);
       world_.Require(!blocks || *blocks == reader.node.blocks,
                      "rule S7: a token shows other bytes");
       ++world_.counts[blocks ? "reads with a kept token" : "refused tokens"];
       if (!blocks) reader.token = world_.TokenFor(world_.Inode(InodeId(reader.token.inode())));
+      at = !blocks && reader.is_removed ? readers_.erase(at) : std::next(at);
     }
   }
 
