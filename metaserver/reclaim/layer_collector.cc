@@ -10,6 +10,7 @@
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "namespace/rows/row_kinds.h"
 
 namespace cairn {
 namespace {
@@ -62,6 +63,37 @@ Result<bool> IsWantedBelow(const ReadView& view, const LayerPlan& plan) {
   return lower.step.kind() != v1::LayerCommand::REST;
 }
 
+// These steps would hurt a user that the layer's row does not count.
+bool TrustsCountOfUsers(v1::LayerCommand::Kind kind) {
+  return kind == v1::LayerCommand::REMOVE || kind == v1::LayerCommand::BEGIN_FOLD ||
+         kind == v1::LayerCommand::SPLICE || kind == v1::LayerCommand::THAW;
+}
+
+// Takes a second look at the users of layers, in one view and in ascending order. A scan steps over
+// the tombstones of all layers up to the next one in use, so it is not repeated for those.
+class UserRowCheck {
+ public:
+  Status Check(const ReadView& view, InodeId layer, uint64_t counted) {
+    if (layer < next_in_use_) return OkStatus();
+    uint64_t found = 0;
+    InodeId next(UINT64_MAX);
+    const auto count = [&](std::string_view key, std::string_view) {
+      if (!IsWholeKey(key)) return true;
+      next = ParseLayerUserKey(key).first;
+      return next == layer && ++found <= counted;
+    };
+    const std::string first = LayerUserKey(layer, {LayerUser::Kind::kNone, InodeId()});
+    RETURN_IF_ERROR(view.Scan(kLayerUserPrefix, first, count));
+    next_in_use_ = next;
+    if (found <= counted) return OkStatus();
+    return Status::Error(ErrorCode::kCorruption, "layer {} counts {} users, and has more", layer,
+                         counted);
+  }
+
+ private:
+  InodeId next_in_use_;
+};
+
 }  // namespace
 
 struct LayerCollector::Round {
@@ -72,6 +104,7 @@ struct LayerCollector::Round {
   uint64_t era = 0;
   uint64_t passed_era = 0;
   uint64_t passed_fences = 0;
+  UserRowCheck user_rows;
 
   uint64_t wanted_era = 0;
   v1::LayerCommand steps;
@@ -210,6 +243,9 @@ Status LayerCollector::Visit(InodeId layer, Round& round) {
     round.wanted_era = std::max(round.wanted_era, plan.after_era);
     round.is_due_soon = true;
     return OkStatus();
+  }
+  if (TrustsCountOfUsers(plan.step.kind())) {
+    RETURN_IF_ERROR(round.user_rows.Check(*round.view, layer, plan.layer.users()));
   }
   switch (plan.step.kind()) {
     case v1::LayerCommand::REMOVE:

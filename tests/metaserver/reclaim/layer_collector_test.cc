@@ -71,6 +71,25 @@ TEST_F(LayerCollectorTest, RuleS7ARowStaysWhileADiskFailsOrItCannotBeRead) {
   EXPECT_FALSE(removed_.contains(100));
 }
 
+TEST_F(LayerCollectorTest, RuleS7ALayerWhoseCountOfUsersIsTooLowIsLeftAlone) {
+  for (const uint64_t id : {100U, 101U, 102U, 104U, 105U}) MakeLayer(id, 1);
+  MakeFile(200, 1, 101);
+  MakeLayer(103, 1, 102);  // It would be folded into what a snapshot shows.
+  SaveFile(201, 102, 1, 1);
+  SaveFile(201, 103, 2, 2);
+  MakeFile(202, 1, 104);  // It would get for its top what a clone shows.
+  MakeFile(203, 1, 104);
+  for (const uint64_t id : {101U, 102U, 104U}) {
+    ChangeLayer(id, [](v1::LayerRecord& layer) { layer.set_users(layer.users() - 1); });
+  }
+  EXPECT_TRUE(Collect(10s));
+  EXPECT_THAT(removed_, ElementsAre(::testing::Key(100), ::testing::Key(105)));
+  EXPECT_THAT(folded_, IsEmpty());
+  EXPECT_TRUE(HasLayer(101));
+  ASSERT_TRUE(HasLayer(104));
+  EXPECT_EQ(Layer(104).state(), v1::LayerRecord::FROZEN);
+}
+
 TEST_F(LayerCollectorTest, AHugeLayerLetsOthersGoFirst) {
   MakeLayer(100, 2500);
   MakeLayer(101, 1);
