@@ -31,11 +31,19 @@ std::optional<RowTruth> RowOf(const std::optional<ChunkInfo>& info) {
 }
 
 void ChunkTruth::Change(ChunkState next) {
+  for (uint32_t block = 0; block < kSpanBlocks; ++block) {
+    if (next.blocks[block] == nullptr) hiding_[block] = false;
+  }
   states_.push_back(std::move(next));
 }
 
 void ChunkTruth::Touch(uint32_t block) {
   touched_[block] = changing_[block] = true;
+}
+
+// A block that was touched may come back as it was before it became absent.
+void ChunkTruth::Hide(uint32_t block) {
+  hiding_[block] = !touched_[block];
 }
 
 void ChunkTruth::Pass(uint32_t block, const Block& bytes) {
@@ -102,6 +110,7 @@ void ChunkTruth::BeginAgain(const FoundChunk& found) {
   states_ = {ChunkState{.row = RowOf(found.info), .blocks = found.blocks}};
   Confirm();
   touched_ = found.suspect;
+  hiding_.fill(false);
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
     if (!found.suspect[block]) passed_[block].clear();
   }
@@ -171,7 +180,7 @@ bool ChunkTruth::MayHold(uint32_t block, size_t oldest, size_t at, std::string_v
     if (is_of(state.blocks[block])) return true;
     was_anything |= state.blocks[block] == nullptr || state.blocks[block]->empty();
   }
-  if (!was_anything) return false;
+  if (!was_anything || hiding_[block]) return false;
   if (sector.find_first_not_of('\0') == std::string_view::npos) return true;
   return std::any_of(passed_[block].begin(), passed_[block].end(), is_of);
 }

@@ -50,6 +50,9 @@ class ChunkTruth {
   // said before a call is true also if the power goes during it.
   void Change(ChunkState next);
   void Touch(uint32_t block);
+  // The next write makes the block hide one of a lower layer. It may be lost or be torn by a later
+  // write, but the zeros from before must never show in it (rule S5). Call it before Touch.
+  void Hide(uint32_t block);
   // These bytes may lie there for a moment, though no state has them.
   void Pass(uint32_t block, const Block& bytes);
   void TouchAll();
@@ -83,6 +86,7 @@ class ChunkTruth {
   std::array<std::vector<Block>, kSpanBlocks> passed_;  // since the last sync; see Pass
   size_t confirmed_ = 0;                                // index in `states_`
   std::array<bool, kSpanBlocks> changing_{};            // touched since Confirm
+  std::array<bool, kSpanBlocks> hiding_{};              // present since Hide
   // What the CRC of a suspect block stands for. A later loss of power may leave just that there.
   Blocks expected_;
 };

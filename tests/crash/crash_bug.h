@@ -13,6 +13,7 @@ enum class CrashBug {
   kLogRotatedUnsynced,  // M2: a write-ahead log has a successor before it is on disk
   kRowsOutOfOrder,      // M2: an unsynced batch is left out, later ones are there
   kStaleJournalRow,     // a block is written again, and its journal row keeps the old bytes
+  kHidingNotSecured,    // S5: a block over one of a lower layer is written like any other
 };
 
 }  // namespace cairn::crash

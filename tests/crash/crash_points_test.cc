@@ -79,7 +79,8 @@ INSTANTIATE_TEST_SUITE_P(
                       Bug{"IndexNotSynced", CrashBug::kIndexNotSynced},
                       Bug{"LogRotatedUnsynced", CrashBug::kLogRotatedUnsynced},
                       Bug{"RowsOutOfOrder", CrashBug::kRowsOutOfOrder},
-                      Bug{"StaleJournalRow", CrashBug::kStaleJournalRow}),
+                      Bug{"StaleJournalRow", CrashBug::kStaleJournalRow},
+                      Bug{"HidingNotSecured", CrashBug::kHidingNotSecured}),
     [](const ::testing::TestParamInfo<Bug>& bug) { return std::string(bug.param.name); });
 
 }  // namespace

@@ -41,6 +41,21 @@ std::string CheckSums(const ChunkBlocks& blocks) {
   return {};
 }
 
+// The store keeps this in memory for the readers of layers, who take any other block from below.
+std::string CheckPresence(ChunkStore& store, ChunkId id, const std::optional<ChunkBlocks>& blocks) {
+  const Result<ChunkPresencePtr> presence = store.LoadPresence(id);
+  if (!presence.has_value()) return "the presence does not read: " + presence.error().ToString();
+  if ((*presence)->exists != blocks.has_value()) return "S5: the presence is of another chunk";
+  const std::vector<uint64_t>& rows = (*presence)->rows;
+  for (uint32_t block = 0; blocks && block < kSpanBlocks; ++block) {
+    const uint32_t row = block / kBlocksPerRow;
+    const bool is_told = row < rows.size() && (rows[row] >> block % kBlocksPerRow & 1) != 0;
+    if (is_told == (block < blocks->present.size() && blocks->present[block])) continue;
+    return fmt::format("S5: the presence is wrong about block {}", block);
+  }
+  return {};
+}
+
 // Fills in one block that the rows call present.
 void FindBlock(ChunkStore& store, ChunkId id, uint32_t block, FoundChunk& found) {
   const Result<ChunkRead> read = store.FetchBlocks(id, block, 1);
@@ -104,9 +119,10 @@ FoundChunk FindChunk(ChunkStore& store, ChunkId id) {
     found.broken = "the rows do not read: " + blocks.error().ToString();
     return found;
   }
+  found.broken = CheckPresence(store, id, *blocks);
   if (!*blocks) return found;
   found.info = (*blocks)->info;
-  found.broken = CheckSums(**blocks);
+  if (found.broken.empty()) found.broken = CheckSums(**blocks);
   const auto count = static_cast<uint32_t>(std::min<size_t>(kSpanBlocks, (*blocks)->crcs.size()));
   for (uint32_t block = 0; block < count && found.broken.empty(); ++block) {
     if (!(*blocks)->present[block]) continue;

@@ -71,11 +71,12 @@ Plan DrawPlan(uint64_t seed) {
   plan.steps = 80 + static_cast<int>(random() % 80);
   plan.journal_from_step = random() % 4 == 0 ? static_cast<int>(random() % 200) : 0;
   plan.fault_records = random() % 4 != 0;
+  plan.has_lower_layer = seed % 2 == 1;
   return plan;
 }
 
 Workload::Workload(const Plan& plan, CrashBug bug)
-    : plan_(plan), machine_(bug, plan.ballast_bytes), random_(~plan.seed) {
+    : plan_(plan), bug_(bug), machine_(bug, plan.ballast_bytes), random_(~plan.seed) {
   for (uint32_t file = 0; file < kFiles; ++file) {
     const InodeId inode(kFirstInode + file);
     files_[inode] = {.chunk_size = kMinChunkSize, .generation = 1, .cuts = {}};
@@ -106,6 +107,17 @@ RowTruth Workload::NextRow(ChunkId id) {
           .stamp = FileOf(id).generation,
           .session = SessionId(7 + counter_ % 3),
           .sequence = counter_};
+}
+
+std::string Workload::BitsBelow(uint64_t offset, uint64_t size_bytes) const {
+  std::string bits;
+  const uint64_t first = offset / kBlockSize;
+  for (uint64_t bit = 0; (first + bit) * kBlockSize < offset + size_bytes; ++bit) {
+    if (!IsShownBelow(first + bit)) continue;
+    bits.resize(bit / 8 + 1);
+    bits.back() = static_cast<char>(bits.back() | 1 << bit % 8);
+  }
+  return bits;
 }
 
 void Workload::ForeseeCut(ChunkId id) {
@@ -154,6 +166,8 @@ Status Workload::Write() {
   if (Below(3) == 0) offset = offset / kBlockSize * kBlockSize;
   if (Below(3) == 0) size = std::max<uint64_t>(1, size / kBlockSize) * kBlockSize;
   size = std::min(size, kSpanBytes - offset);
+  // So many new blocks get no journal rows, and their file is synced instead.
+  if (plan_.has_lower_layer && Below(16) == 0) return WriteAt(id, 0, RandomText(kSpanBytes));
   return WriteAt(id, static_cast<uint32_t>(offset), RandomText(size));
 }
 
@@ -165,8 +179,9 @@ Status Workload::WriteAt(ChunkId id, uint32_t offset, const std::string& bytes) 
   next.row = NextRow(id);
   Merge(offset, bytes, next.blocks);
   const uint64_t end = offset + bytes.size();
-  for (uint64_t block = offset / kBlockSize; block * kBlockSize < end; ++block) {
-    truth.Touch(static_cast<uint32_t>(block));
+  for (uint32_t block = offset / kBlockSize; uint64_t{block} * kBlockSize < end; ++block) {
+    if (IsShownBelow(block) && truth.now().blocks[block] == nullptr) truth.Hide(block);
+    truth.Touch(block);
   }
   const RowTruth row = *next.row;
   truth.Change(std::move(next));
@@ -181,6 +196,8 @@ Status Workload::WriteAt(ChunkId id, uint32_t offset, const std::string& bytes) 
   write.crcs = crcs;
   write.session = row.session;
   write.sequence = row.sequence;
+  const std::string below = BitsBelow(offset, bytes.size());
+  if (bug_ != CrashBug::kHidingNotSecured) write.below = below;
   return Expect(machine_.store().Write(write), "write");
 }
 
@@ -198,10 +215,10 @@ Status Workload::FillBlocks() {
   const RowTruth row = *next.row;
   for (uint32_t block = first; block < end; ++block) {
     Block& bytes = next.blocks[block];
-    if (fill == FillKind::kAllocate && bytes != nullptr) continue;
+    if (fill == FillKind::kAllocate && (bytes != nullptr || IsShownBelow(block))) continue;
     truth.Touch(block);
-    bytes = fill == FillKind::kHole ? nullptr
-                                : std::make_shared<const std::string>(kBlockSize, '\0');
+    const bool is_hole = fill == FillKind::kHole && !IsShownBelow(block);
+    bytes = is_hole ? nullptr : std::make_shared<const std::string>(kBlockSize, '\0');
   }
   truth.Change(std::move(next));
   ChunkWrite write;
@@ -214,6 +231,8 @@ Status Workload::FillBlocks() {
   write.fill_bytes = (end - first) * kBlockSize;
   write.session = row.session;
   write.sequence = row.sequence;
+  const std::string below = BitsBelow(write.offset, write.fill_bytes);
+  write.below = below;
   return Expect(machine_.store().Write(write), "fill");
 }
 

@@ -20,6 +20,7 @@ struct Plan {
   int steps = 0;
   int journal_from_step = 0;  // The store is of format 2 until then.
   bool fault_records = false;  // They come with the journal.
+  bool has_lower_layer = false;  // It shows most blocks of every chunk (rule S5).
   bool trace = false;
 };
 Plan DrawPlan(uint64_t seed);
@@ -87,6 +88,9 @@ class Workload {
   void ForeseeCut(ChunkId id);
   void ForeseeRemoval(ChunkId id);
   RowTruth NextRow(ChunkId id);
+  bool IsShownBelow(uint64_t block) const { return plan_.has_lower_layer && block % 8 != 5; }
+  // Returns what a primary tells the store of the lower layer under these bytes.
+  std::string BitsBelow(uint64_t offset, uint64_t size_bytes) const;
   // An error of the store is a broken promise unless the power is gone.
   Status Expect(const Status& status, const char* what);
   void Confirm();
@@ -103,6 +107,7 @@ class Workload {
   void Trace(std::string_view what, ChunkId id = {}) const;
 
   const Plan plan_;
+  const CrashBug bug_;
   StoreMachine machine_;
   std::mt19937_64 random_;
   std::map<InodeId, FileState> files_;
