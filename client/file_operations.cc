@@ -347,7 +347,10 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   RETURN_IF_ERROR(writeback ? file.WithWritebackLease(std::cref(write), bytes)
                   : append  ? file.WithWriteLease(std::cref(write), bytes)
                             : file.WithRangeLease(std::cref(write), bytes));
-  if (!writeback) file.OnFilled(bytes);
+  if (!writeback) {
+    file.OnFilled(bytes);
+    mount_.kernel.OnWritten(file.pages(), data.size());
+  }
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
   if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);

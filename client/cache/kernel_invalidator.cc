@@ -281,6 +281,16 @@ void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
   });
 }
 
+void KernelInvalidator::OnWritten(const KernelPagesPtr& pages, uint64_t size_bytes) {
+  {
+    absl::MutexLock lock(&pages->mu_);
+    pages->written_bytes_ += size_bytes;
+    if (pages->may_be_mapped_ || pages->written_bytes_ < kMostWrittenBytesCached) return;
+    pages->written_bytes_ = 0;
+  }
+  OnPagesWithoutLease(pages);
+}
+
 void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
                                             absl::FunctionRef<uint64_t()> size) {
   uint64_t resizes = 0;

@@ -16,6 +16,9 @@
 
 namespace cairn::client {
 
+// The kernel drops so many pages in about a tenth of a second.
+inline constexpr uint64_t kMostWrittenBytesCached = uint64_t{1} << 30;
+
 // Whether the kernel's pages of one open file are current. Thread-safe. Its lock is a leaf.
 class KernelPages {
  public:
@@ -65,7 +68,8 @@ class KernelPages {
   uint64_t requested_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t done_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t resizes_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;  // The kernel's size covers so many.
+  uint64_t resizes_told_ ABSL_GUARDED_BY(mu_) = 0;   // The kernel's size covers so many.
+  uint64_t written_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // since OnWritten last had the pages dropped
   bool has_new_rights_ ABSL_GUARDED_BY(mu_) = false;
   int raising_ ABSL_GUARDED_BY(mu_) = 0;
   bool may_be_mapped_ ABSL_GUARDED_BY(mu_) = false;
@@ -121,6 +125,9 @@ class KernelInvalidator {
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
+  // A write(2) has left pages, which the kernel drops when it next sees the time of modification.
+  // So that no stat(2) waits for gigabytes of them, they go in the background as they add up.
+  void OnWritten(const KernelPagesPtr& pages, uint64_t size_bytes);
   // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.
   void BeforeGetAttributes(KernelPages& pages) { DropStalePages(pages); }
   // The reply to a lookup or getattr is about to be sent. If another mount has resized the file,

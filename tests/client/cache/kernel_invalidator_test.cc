@@ -169,6 +169,24 @@ TEST_F(KernelAttributesTest, AwaitRaisedSizeWaitsWhileASizeIsBeingRaised) {
   EXPECT_THAT(kernel_.Sizes(), ElementsAre(100));
 }
 
+TEST_F(KernelAttributesTest, PagesOfALongWriteGoBeforeAStatHasToWaitForAllOfThem) {
+  // Returns how often the pages were dropped, when the background has done its work.
+  const auto write = [&](const KernelPagesPtr& pages, uint64_t size_bytes) {
+    invalidator_.OnWritten(pages, size_bytes);
+    invalidator_.BeforeGetAttributes(*pages);
+    return kernel_.pages();
+  };
+  const auto mapped = std::make_shared<KernelPages>(kToldFile);
+  mapped->OnOpenForMapping();
+  EXPECT_EQ(write(mapped, kMostWrittenBytesCached), 0);
+  const auto streamed = std::make_shared<KernelPages>(kToldFile);
+  EXPECT_EQ(write(streamed, kMostWrittenBytesCached - 1), 0);
+  EXPECT_GT(write(streamed, 1), 0);
+  invalidator_.Stop();
+  const int drops = kernel_.pages();
+  EXPECT_EQ(write(streamed, kMostWrittenBytesCached - 1), drops);
+}
+
 }  // namespace
 
 }  // namespace cairn::client
