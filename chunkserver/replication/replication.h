@@ -72,7 +72,7 @@ class Replication {
   FsckPath fsck_{parts_};
   ReadPath reads_{parts_, repair_};
   MarkExchange marks_{parts_};
-  BlockMapPath block_maps_{parts_};
+  BlockMapPath block_maps_{parts_, repair_};
   WriteForwarder forwarder_{parts_};
   WritePath writes_{parts_, repair_, forwarder_};
   ReplicaWritePath replica_writes_{parts_, repair_};

@@ -27,11 +27,12 @@ constexpr size_t kMostDoomedFiles = 1024;
 class LocalChunkStore final : public ChunkStore {
  public:
   LocalChunkStore(const ChunkStoreOptions& options, std::unique_ptr<ChunkIndex> index)
-      : parts_(options, std::move(index)) {}
+      : parts_(options, std::move(index)), salvaged_(options) {}
 
   Status Prepare() { return parts_.health.Note(parts_.files.Prepare()); }
   Status Recover(bool clean_stop, Salvage& salvage) {
-    return parts_.health.Note(RecoverChunks(parts_, clean_stop, salvage));
+    RETURN_IF_ERROR(parts_.health.Note(RecoverChunks(parts_, clean_stop, salvage)));
+    return parts_.health.Note(salvaged_.Load());
   }
 
   Status Write(const ChunkWrite& write) override {
@@ -242,6 +243,7 @@ class LocalChunkStore final : public ChunkStore {
 
   StoreParts parts_;
   PresenceCache presence_;
+  SalvagedFiles salvaged_;
 };
 
 // Cuts that the chunk missed are shown, not made: what a reader says of the file may be false.
@@ -392,7 +394,11 @@ Result<SharedChunk> LocalChunkStore::Share(ChunkId id, const FileState& file) {
 Result<ChunkRead> LocalChunkStore::FetchLocked(Chunk& chunk, uint32_t first_block, uint32_t count,
                                                bool settle) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk.Row());
-  if (!row) return Fail(ErrorCode::kChunkMissing, "no chunk {} here", chunk.id());
+  if (!row) {
+    ASSIGN_OR_RETURN(const bool is_salvaged, salvaged_.Has(chunk.id()));
+    if (is_salvaged) return Fail(ErrorCode::kCorruption, "chunk {} has lost its rows", chunk.id());
+    return Fail(ErrorCode::kChunkMissing, "no chunk {} here", chunk.id());
+  }
   if (count == 0 || uint64_t{first_block} + count > row->chunk_size / kBlockSize) {
     return Fail(ErrorCode::kInvalidArgument, "blocks {} + {} of chunk {}", first_block, count,
                 chunk.id());

@@ -285,7 +285,7 @@ class ChunkStore {
   virtual Result<SharedChunk> Share(ChunkId id, const FileState& /*file*/) {
     return Fail(ErrorCode::kNotSupported, "chunk {} is not shared", id);
   }
-  // Whole blocks, verified; kCorruption if one is suspect or does not match, kChunkMissing.
+  // Verified blocks. kCorruption: one is bad, or only salvaged/ has the chunk. kChunkMissing.
   virtual Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) = 0;
   // What the data file holds there, unverified and with CRCs of these very bytes. kChunkMissing.
   virtual Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) {

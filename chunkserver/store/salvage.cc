@@ -39,12 +39,48 @@ Result<bool> HaveSameBytes(File& one, File& other) {
   return true;
 }
 
+std::string SalvageFolder(const ChunkStoreOptions& options) {
+  return options.directory + "/salvaged";
+}
+
 }  // namespace
+
+SalvagedFiles::SalvagedFiles(const ChunkStoreOptions& options)
+    : files_(*options.files), folder_(SalvageFolder(options)) {}
+
+Status SalvagedFiles::Load() {
+  if (!files_.Exists(folder_)) return OkStatus();
+  const Result<std::vector<std::string>> names = files_.List(folder_);
+  if (!names.has_value() && names.error().code() == ErrorCode::kNotFound) return OkStatus();
+  RETURN_IF_ERROR(names);
+  for (const std::string& name : *names) {
+    if (const std::optional<AsideFile> saved = ParseAsideFileName(name)) names_.push_back(*saved);
+  }
+  std::ranges::sort(names_, {}, &AsideFile::id);
+  return OkStatus();
+}
+
+std::vector<std::string> SalvagedFiles::PathsOf(ChunkId id) const {
+  std::vector<std::string> paths;
+  for (auto name = std::ranges::lower_bound(names_, id, {}, &AsideFile::id);
+       name != names_.end() && name->id == id; ++name) {
+    paths.push_back(folder_ + "/" + AsideFileName(*name));
+  }
+  return paths;
+}
+
+Result<bool> SalvagedFiles::Has(ChunkId id) const {
+  for (const std::string& path : PathsOf(id)) {
+    ASSIGN_OR_RETURN(const bool is_there, HasFile(files_, path));
+    if (is_there) return true;
+  }
+  return false;
+}
 
 Salvage::Salvage(const ChunkStoreOptions& options)
     : options_(options),
       files_(*options.files),
-      folder_(options.directory + "/salvaged"),
+      folder_(SalvageFolder(options)),
       marker_(folder_ + "/under-way") {}
 
 Status Salvage::Load() {
@@ -77,17 +113,9 @@ Result<std::string> Salvage::FreePath(ChunkId id) const {
 
 // A name proves nothing: its file may be of an earlier salvage, or a crash may have cut it short.
 Result<bool> Salvage::IsSaved(ChunkId id, File& file) {
-  if (!saved_paths_) {
-    ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.List(folder_));
-    saved_paths_.emplace();
-    for (const std::string& name : names) {
-      const std::optional<AsideFile> saved = ParseAsideFileName(name);
-      if (saved) saved_paths_->emplace(saved->id, folder_ + "/" + name);
-    }
-  }
-  const auto [first, end] = saved_paths_->equal_range(id);
-  for (auto path = first; path != end; ++path) {
-    ASSIGN_OR_RETURN(const std::unique_ptr<File> saved, files_.Open(path->second, OpenMode::kRead));
+  if (!saved_) RETURN_IF_ERROR(saved_.emplace(options_).Load());
+  for (const std::string& path : saved_->PathsOf(id)) {
+    ASSIGN_OR_RETURN(const std::unique_ptr<File> saved, files_.Open(path, OpenMode::kRead));
     ASSIGN_OR_RETURN(const bool is_same, HaveSameBytes(file, *saved));
     if (is_same) return true;
   }

@@ -3,13 +3,31 @@
 // deletes anything (decision 0025).
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "chunkserver/store/chunk_format.h"
 #include "chunkserver/store/chunk_store.h"
 
 namespace cairn {
+
+// The files that salvaged/ held at one moment. Thread-safe after Load().
+class SalvagedFiles {
+ public:
+  // `options.files` must outlive the object.
+  explicit SalvagedFiles(const ChunkStoreOptions& options);
+
+  Status Load();
+  std::vector<std::string> PathsOf(ChunkId id) const;
+  // It looks at the disk, because the operator may delete a file at any time.
+  Result<bool> Has(ChunkId id) const;
+
+ private:
+  FileSystem& files_;
+  const std::string folder_;
+  std::vector<AsideFile> names_;  // They are sorted by chunk.
+};
 
 // Lives for one start. Confined to one thread.
 class Salvage {
@@ -44,7 +62,7 @@ class Salvage {
   bool is_under_way_ = false;
   bool was_reported_ = false;
   size_t file_count_ = 0;
-  std::optional<std::multimap<ChunkId, std::string>> saved_paths_;  // listed when first needed
+  std::optional<SalvagedFiles> saved_;  // listed when first needed
 };
 
 }  // namespace cairn

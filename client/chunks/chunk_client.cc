@@ -54,6 +54,8 @@ v1::ReadChunkRequest MakeReadRequest(v1::ChunkAddress chunk, uint64_t offset, si
 }
 
 std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
+  // A chunk that was written and is missing is no hole. The read mends it, or fails (rule C10).
+  if (map.absent()) return std::vector<bool>(chunk_size / kBlockSize, true);
   std::vector<bool> present(std::min<size_t>(map.present().size() * 8, chunk_size / kBlockSize));
   for (size_t block = 0; block < present.size(); ++block) {
     const auto byte = static_cast<unsigned char>(map.present()[block / 8]);

@@ -4,6 +4,7 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "metaserver/reclaim/files_in_range.h"
+#include "rpc/chunk_use.h"
 
 namespace cairn {
 namespace {
@@ -27,10 +28,11 @@ Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
     const auto file = files.find(InodeId(chunk.inode()));
     if (file == files.end() || file->second.need == ChunkNeed::kNobody) continue;
     use.set_file_exists(true);
-    use.set_listed(RunsHold(file->second.runs, chunk.index()) ||
-                   RunsHold(file->second.shared_runs, chunk.index()));
+    const bool must_exist = RunsHold(file->second.runs, chunk.index());
+    use.set_listed(must_exist || RunsHold(file->second.shared_runs, chunk.index()));
     use.set_unlinked(!IsLastingNeed(file->second.need));
     use.set_generation(file->second.generation);
+    if (!must_exist) NoteMayLieBelow(use);
   }
   return response;
 }

@@ -4,6 +4,7 @@ CAIRN_CHUNKS sets how many chunks are overwritten, and CAIRN_FILES how many file
 case with full disks needs root.
 """
 
+import contextlib
 import errno
 import json
 import os
@@ -289,6 +290,104 @@ def damage_is_told_under_the_path_in_the_snapshot():
         wait_until(lambda: room(c) == (0, 0), 30, "the damaged chunk to go")
 
 
+def overwrite_and_damage_indexes(c, numbers, damaged):
+    """Returns the bytes of `file`. Those chunkservers forget its overwrite, and all of `plain`."""
+    top = make_top(c)
+    write_at(top / "file", 0, b"a" * 9 * BLOCK)
+    os.truncate(top / "file", 20 * BLOCK)
+    take(top, "one")
+    for step in (c.stop, c.start):  # A start begins a new log of the index.
+        for number in numbers:
+            step("chunk", number)
+    wait_whole(c, "the restarted groups")
+    write_at(top / "file", 8 * BLOCK, b"b" * 3 * BLOCK)
+    write_at(top / "plain", 0, b"c" * 9 * BLOCK)
+    for number in numbers:
+        c.stop("chunk", number)
+    for number in damaged:
+        for log in (c.directory / f"chunk{number}").rglob("index/*.log"):
+            os.truncate(log, 0)
+    for number in numbers:
+        c.start("chunk", number)
+    wait_whole(c, "the groups of the damaged disks")
+    return b"a" * 8 * BLOCK + b"b" * 3 * BLOCK + bytes(9 * BLOCK)
+
+
+def shows_a_hole_at(path, offset):
+    with open(path, "rb") as file:
+        try:
+            return os.lseek(file.fileno(), offset, os.SEEK_DATA) != offset
+        except OSError as problem:
+            assert problem.errno in (errno.ENXIO, errno.EIO), problem
+            return problem.errno == errno.ENXIO
+
+
+def an_overwrite_that_every_index_has_lost_is_an_error_and_not_the_older_bytes():
+    for numbers in ([1], [1, 2]):
+        with cluster(meta=1, chunkservers=len(numbers), copies=len(numbers)) as c:
+            overwrite_and_damage_indexes(c, numbers, damaged=numbers)
+            top, old = mount_again(c) / "top", b"a" * 9 * BLOCK + bytes(11 * BLOCK)
+            wrong = [f"bytes of {name}" for name in ("file", "plain")
+                     if errno_of_reading(top / name) != errno.EIO]
+            wrong += [f"hole in {name}" for name, block in (("file", 10), ("plain", 0))
+                      if shows_a_hole_at(top / name, block * BLOCK)]
+            assert not wrong, wrong
+            assert (top / ".snapshots/one/file").read_bytes() == old
+
+            def damaged_paths():
+                report = json.loads(c.cairn("fsck", "--json", check=False).stdout)
+                return {found["path"] for found in report["findings"] if found["code"] == "DAMAGED"}
+            wait_until(lambda: "/top/file" in damaged_paths(), 30, "fsck to name the file")
+            for path in list(c.directory.rglob("salvaged/*")):  # The operator accepts the loss.
+                path.unlink()
+            assert (top / "file").read_bytes() == old
+            wait_until(lambda: "/top/file" not in damaged_paths(), 30, "fsck to forget it")
+
+
+def one_damaged_index_costs_no_overwrite_and_its_salvaged_files_no_read():
+    with cluster(meta=1, chunkservers=2, copies=2) as c:
+        data = overwrite_and_damage_indexes(c, (1, 2), damaged=[1])
+        top = mount_again(c) / "top"
+        assert (top / "file").read_bytes() == data
+        # The new top gets no first chunk. Each disk in turn has salvaged a file of that name.
+        take(top, "two")
+        write_at(top / "file", MIB, b"d")
+        name = f"{max(path.name[:16] for path in c.chunk_files(2))}-00000000-1"
+        for number in (1, 2):
+            file = c.chunk_files(number)[0].parents[2] / "salvaged" / name
+            c.stop("chunk", number)
+            file.parent.mkdir(exist_ok=True)
+            file.write_bytes(b"never acknowledged")
+            c.start("chunk", number)
+            wait_whole(c, "the restarted disk")
+            assert (mount_again(c) / "top/file").read_bytes()[:len(data)] == data
+            file.unlink()
+
+
+def a_write_that_only_a_dead_primary_had_does_not_appear_when_that_returns():
+    with cluster(meta=1, chunkservers=2, copies=2, min_active=1) as c:
+        top, chunks = make_top(c), range(0, 16 * MIB, MIB)  # Each disk leads some of them.
+        for at in chunks:
+            write_at(top / "file", at, b"a" * 9 * BLOCK)
+        take(top, "one")
+        write_at(top / "file", 16 * MIB, b"b")
+        data, stored = (top / "file").read_bytes(), len(c.chunk_files(1))
+        with contextlib.suppress(OSError), open(top / "file", "r+b", buffering=0) as file:
+            c.pause("chunk", 2)
+            for at in chunks:
+                os.pwrite(file.fileno(), b"z" * BLOCK, at)
+            wait_until(lambda: len(c.chunk_files(1)) > stored + 1, 5, "writes on the primary")
+            for kind, number in (("client", 1), ("chunk", 1), ("chunk", 2)):
+                c.kill(kind, number)
+        c.start("chunk", 2)
+        top = mount_again(c) / "top"
+        assert (top / "file").read_bytes() == data
+        take(top, "two")
+        c.start("chunk", 1)
+        wait_whole(c, "the primary to catch up")
+        assert (mount_again(c) / "top/.snapshots/two/file").read_bytes() == data
+
+
 def restore_into(c, file, code):
     """Returns the report of a restore that is confirmed."""
     run("umount", c.mount)
@@ -380,6 +479,9 @@ if __name__ == "__main__":
          a_file_that_is_written_without_a_pause_gives_its_room_back,
          snapshots_outlast_flipped_bits_a_drain_and_the_loss_of_a_disk,
          damage_is_told_under_the_path_in_the_snapshot,
+         an_overwrite_that_every_index_has_lost_is_an_error_and_not_the_older_bytes,
+         one_damaged_index_costs_no_overwrite_and_its_salvaged_files_no_read,
+         a_write_that_only_a_dead_primary_had_does_not_appear_when_that_returns,
          a_restore_brings_snapshots_back_without_what_was_written_later,
          a_restore_names_what_was_folded_or_removed_since_the_backup,
          a_snapshot_can_be_removed_from_full_disks)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/read/layer_view.h"
 #include "chunkserver/store/chunk_cut.h"
 #include "common/crc32c.h"
@@ -40,8 +41,9 @@ Result<BlockMap> MapChunk(ChunkStore& store, ChunkId id, const FileState& file) 
 }
 
 Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
-                           const LayerAccess& access) {
-  ASSIGN_OR_RETURN(const LayerView view, LayerView::Load(store, chunk, access));
+                           const Result<LayerView>& loaded) {
+  RETURN_IF_ERROR(loaded);
+  const LayerView& view = *loaded;
   if (!view.AnyExists()) return BlockMap();
   std::vector<bool> shown(chunk.chunk_size() / kBlockSize);
   std::map<ChunkId, BlockMap> maps;
@@ -60,14 +62,14 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
 
 }  // namespace
 
-Status BlockMapPath::CheckPrimary(const MapCall& call) const {
+Result<Assignment> BlockMapPath::CheckPrimary(const MapCall& call) const {
   const v1::ChunkAddress& chunk = call.request().chunk();
   const PgId group(chunk.group());
   ASSIGN_OR_RETURN(const Assignment assignment,
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
-  if (assignment.row->activated) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "an epoch of group {} has just begun", group);
+  if (assignment.row->activated) return assignment;
+  return Fail(ErrorCode::kBusy, "an epoch of group {} has just begun", group);
 }
 
 void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
@@ -97,11 +99,14 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
   if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
   const v1::ChunkAddress& chunk = call.request().chunk();
   ChunkStore& store = parts_.disk.store();
-  const Result<BlockMap> map = access.is_layered() ? MapLayers(store, chunk, access)
+  const Result<LayerView> view =
+      access.is_layered() ? LayerView::Load(store, chunk, access) : LayerView();
+  const Result<BlockMap> map = access.is_layered() ? MapLayers(store, chunk, view)
                                                    : MapChunk(store, IdOf(chunk), FileOf(chunk));
   if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access);
   // The lease must have held while the store was asked (rule C1), and the era (rule S3).
-  Status allowed = CheckPrimary(call);
+  const Result<Assignment> assignment = CheckPrimary(call);
+  Status allowed = internal::StatusOf(assignment);
   if (allowed.ok() && access.bases != nullptr) allowed = parts_.eras.CheckEra(access.era);
   if (!allowed.ok()) return call.Fail(allowed);
   if (!map.has_value()) {
@@ -109,6 +114,13 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
     const ErrorCode code = map.error().code();
     const bool is_old = code == ErrorCode::kTokenRefused || code == ErrorCode::kStaleGeneration;
     return call.Fail(Status(is_old ? code : ErrorCode::kUnavailable, map.error().message()));
+  }
+  // The blocks of a chunk that this disk has lost must not pass for holes (rule S5).
+  if (std::vector<LayerChunk> unconfirmed = FindUnconfirmed(*view); !unconfirmed.empty()) {
+    return ConfirmAbsence(parts_, repair_, *assignment->row, std::move(unconfirmed),
+                          [this, call, access](const Status& status) {
+                            status.ok() ? MapWhenClear(call, access) : call.Fail(status);
+                          });
   }
   v1::MapChunkResponse response;
   response.set_absent(!map->has_value());

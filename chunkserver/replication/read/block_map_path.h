@@ -2,6 +2,7 @@
 // answers under the rules for a read of the whole chunk (rule C8).
 #pragma once
 
+#include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
 #include "rpc/dispatcher.h"
 
@@ -12,7 +13,8 @@ using MapCall = Call<v1::MapChunkRequest, v1::MapChunkResponse>;
 // Thread-safe.
 class BlockMapPath {
  public:
-  explicit BlockMapPath(const ReplicationParts& parts) : parts_(parts) {}
+  BlockMapPath(const ReplicationParts& parts, BlockRepair& repair)
+      : parts_(parts), repair_(repair) {}
 
   // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
   // layer.
@@ -21,9 +23,10 @@ class BlockMapPath {
  private:
   void MapWhenClear(const MapCall& call, const LayerAccess& access);
   void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate);
-  Status CheckPrimary(const MapCall& call) const;
+  Result<Assignment> CheckPrimary(const MapCall& call) const;
 
   const ReplicationParts& parts_;
+  BlockRepair& repair_;
 };
 
 }  // namespace cairn

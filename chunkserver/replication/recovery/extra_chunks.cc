@@ -4,7 +4,9 @@
 
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/replication/peers/chunk_sender.h"
+#include "chunkserver/replication/read/absence_check.h"
 #include "common/logging.h"
+#include "rpc/chunk_use.h"
 
 namespace cairn {
 
@@ -55,6 +57,12 @@ Status ExtraChunks::TakeOver(ChunkId id) {
     if (!parts_.disk.LacksChunk(id)) return OkStatus();
   }
   if (IsHalfCopy(InfoOf(member_.listing().at(id)))) return OkStatus();
+  // Over a lower layer, the chunk may hold nothing but a write that the group has gone on without.
+  ASSIGN_OR_RETURN(const auto required, parts_.reports.SelectChunks({&id, 1}, MustExist));
+  if (required.empty()) {
+    ASSIGN_OR_RETURN(const bool may_be_unwritten, MayBeUnwritten(parts_, row, id));
+    if (may_be_unwritten) return OkStatus();
+  }
   LOG_ERROR(
       "no active member has a listed chunk, taken from one that was away and may have missed "
       "writes chunk={} pg={} server={}",

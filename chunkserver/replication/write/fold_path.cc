@@ -7,6 +7,7 @@
 
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/write/own_call.h"
 
 namespace cairn {
@@ -122,8 +123,9 @@ Status FoldPath::Plan(Operation& operation) {
   // The upper chunk is about to go, so it counts as absent only if all members lack it (rule S5).
   const std::vector<LayerChunk> absent = here.Absent();
   for (const LayerChunk& layer : absent) {
-    RETURN_IF_ERROR(repair_.RepairMissing(row.id, row.epoch, layer.id, layer.file.generation,
-                                          /*may_be_new=*/true));
+    ASSIGN_OR_RETURN(const bool may_be_new, MayBeUnwritten(parts_, row, layer.id));
+    RETURN_IF_ERROR(
+        repair_.RepairMissing(row.id, row.epoch, layer.id, layer.file.generation, may_be_new));
   }
   ASSIGN_OR_RETURN(const LayerView both, LoadBoth(fold));
   const LayerChunk& lower = both.layers().back();

@@ -40,6 +40,12 @@ OrderedWrite OrderedAt(const WriteCall& call, ChunkVersion version, bool is_bulk
   return write;
 }
 
+// The mount may have missed a truncation, and this code makes it ask before it gives up.
+void FailForMissingChunk(const WriteCall& call, const Status& cause) {
+  const bool is_lost = cause.code() == ErrorCode::kIoError;
+  call.Fail(is_lost ? Status(ErrorCode::kChunkMissing, cause.message()) : cause);
+}
+
 }  // namespace
 
 void WritePath::Write(const WriteCall& call, const LayerAccess& access) {
@@ -104,7 +110,7 @@ void WritePath::TurnOverBases(const Attempt& attempt, const EpochOperation& oper
     next.has_asked_members = true;
     return ConfirmAbsence(parts_, repair_, *operation.assignment.row, std::move(unconfirmed),
                           [this, next](const Status& status) {
-                            if (!status.ok()) return next.call.Fail(status);
+                            if (!status.ok()) return FailForMissingChunk(next.call, status);
                             next.gate->Order([this, next] { Turn(next); });
                           });
   }
@@ -236,11 +242,7 @@ void WritePath::FetchMissing(const Attempt& attempt) {
             ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()), IdOf(chunk),
                                     chunk.generation(), call.request().may_create())
             : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
-    // The mount may have missed a truncation, and this code makes it ask before it gives up.
-    if (fetched.code() == ErrorCode::kIoError) {
-      return call.Fail(Status(ErrorCode::kChunkMissing, fetched.message()));
-    }
-    fetched.ok() ? OrderAgain(attempt) : call.Fail(fetched);
+    fetched.ok() ? OrderAgain(attempt) : FailForMissingChunk(call, fetched);
   });
 }
 

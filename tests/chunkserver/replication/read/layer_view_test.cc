@@ -69,6 +69,16 @@ TEST_F(RuleS5Read, AChunkThatThePrimaryHasLostIsFetchedAndOneThatAReplicaLacksIs
   EXPECT_EQ(Read(1), Block('b'));
 }
 
+TEST_F(RuleS5Read, TheBlocksOfAChunkThatThePrimaryHasLostAreNoHoles) {
+  Put(kLowest, 0, "a");
+  Put(kTop, 1, "c");
+  ASSERT_TRUE(cluster_.store(kA).Drop(kTop).ok());
+  v1::MapChunkRequest map;
+  *map.mutable_chunk() = Address();
+  const auto mapped = cluster_.Call(kA, v1::CHUNK_MAP, map)->Get()->Parse<v1::MapChunkResponse>();
+  EXPECT_THAT(UnpackBits(mapped->present(), 3), testing::ElementsAre(true, true, false));
+}
+
 TEST_F(RuleS5Read, AListedChunkThatNoLayerHasIsAnError) {
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kIoError));
 }

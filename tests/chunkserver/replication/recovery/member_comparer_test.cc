@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "rpc/chunk_use.h"
 #include "tests/chunkserver/replication/recovery_fixture.h"
 
 namespace cairn {
@@ -159,6 +160,21 @@ TEST_F(BackfillOfAnAbsentMember, ItsChunkIsSetAsideIfTheInodeDoesNotListIt) {
   LetCReturn();
   ExpectAllEndWith("");
   EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));
+}
+
+TEST_F(BackfillOfAnAbsentMember, RuleS3ItsChunkOverALowerLayerComesOnlyFromAnActiveMember) {
+  const ChunkId kept{InodeId(6), 0};
+  v1::ChunkUse use = UseOfChunk(true);
+  NoteMayLieBelow(use);
+  for (const ChunkId id : {kChunk, kept}) {
+    cluster_.SetUse(id, use);
+    Put(kC, "x", 5, 1, id);
+  }
+  Put(kB, "n", 6, 1, kept);
+  LetCReturn();
+  ExpectAllEndWith("");
+  EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));
+  EXPECT_EQ(cluster_.store(kA).Bytes(kept), Block('n'));
 }
 
 TEST_F(BackfillOfAnAbsentMember, TheChunkOfAFileThatIsBeingRemovedDoesNotComeBack) {
