@@ -17,6 +17,8 @@ namespace {
 using Job = v1::JobRecord;
 
 constexpr uint64_t kLongestDoubledDelayMs = 3'600'000;
+// It is long past, so the timer ends the worker's lock at once.
+constexpr uint64_t kDueOfRewrittenJob = 1;
 
 v1::TimerKind TimerOfJob(const Job& job) {
   const bool has_worker = job.state() == Job::TAKEN || job.state() == Job::WRITING;
@@ -122,6 +124,11 @@ void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, Metadata
       continue;
     }
     job->clear_writer();
+    if (job->state() == Job::TAKEN) {
+      job->set_due_ms(kDueOfRewrittenJob);
+      SetJob(use.inode, *job, now, txn);
+      continue;
+    }
     job->state() == Job::READY ? OfferJob(use.inode, *job, now, txn)
                                : txn.Put(schema::JobKey(use.inode), *job);
   }
@@ -171,6 +178,10 @@ std::optional<v1::QueueRecord> FindQueue(const ReadView& view, InodeId directory
 
 std::optional<v1::JobRecord> FindJob(const ReadView& view, InodeId inode) {
   return LoadRow<v1::JobRecord>(view, schema::JobKey(inode)).value_or(std::nullopt);
+}
+
+bool IsRewritten(const v1::JobRecord& job) {
+  return job.state() == Job::TAKEN && job.due_ms() == kDueOfRewrittenJob;
 }
 
 uint64_t CountJobs(const v1::QueueRecord& queue, v1::JobRecord::State state) {

@@ -15,6 +15,8 @@ inline constexpr std::string_view kDeadLetters = ".dead";
 // A row that does not parse counts as absent, as in all of the books.
 std::optional<v1::QueueRecord> FindQueue(const ReadView& view, InodeId directory);
 std::optional<v1::JobRecord> FindJob(const ReadView& view, InodeId inode);
+// Somebody has begun to write the job after it was taken. Its worker no longer has it.
+bool IsRewritten(const v1::JobRecord& job);
 uint64_t CountJobs(const v1::QueueRecord& queue, v1::JobRecord::State state);
 // Returns the ready job that is next, or 0.
 Result<InodeId> FindNextJob(const ReadView& view, InodeId directory, const v1::QueueRecord& queue);

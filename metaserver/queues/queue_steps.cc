@@ -159,7 +159,7 @@ Status RunExtend(TransactionRun& run, const v1::Step& step, v1::StepResult& resu
   ASSIGN_OR_RETURN(const PathPlace place, run.FindExisting(step.path()));
   ASSIGN_OR_RETURN(LockedFile locks, LockedFile::Load(place.inode, run.txn()));
   const std::optional<v1::JobRecord> job = FindJob(run.txn(), place.inode);
-  const bool is_taken = job && job->state() == v1::JobRecord::TAKEN;
+  const bool is_taken = job && job->state() == v1::JobRecord::TAKEN && !IsRewritten(*job);
   const v1::LockEntry* lock = is_taken ? FindFlock(locks.record(), job->lock_index()) : nullptr;
   if (!job || lock == nullptr || !SameOwner(*lock, run.OwnLock())) {
     return {ErrorCode::kNoLocks, "this worker does not have the job"};

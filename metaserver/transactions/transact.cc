@@ -6,6 +6,7 @@
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/locked_file.h"
 #include "metaserver/operations/operations.h"
+#include "metaserver/queues/jobs.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/request_check.h"
 #include "metaserver/transactions/steps.h"
@@ -52,6 +53,8 @@ std::string TagOf(const v1::Attributes& attributes, const v1::StateRecord& state
 
 // The locks of a session that is shut out stay in the row until its fence has passed (rule T6).
 Result<bool> IsLockHeld(const MetadataTransaction& txn, InodeId inode, uint64_t token) {
+  const std::optional<v1::JobRecord> job = FindJob(txn, inode);
+  if (job && IsRewritten(*job)) return false;
   ASSIGN_OR_RETURN(LockedFile locks, LockedFile::Load(inode, txn));
   for (const v1::LockEntry& lock : locks.record().held()) {
     const bool is_meant =

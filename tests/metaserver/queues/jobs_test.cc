@@ -155,6 +155,20 @@ TEST_F(JobsTest, RuleT5AJobIsNotReadyWhileItIsWrittenOrLocked) {
   EXPECT_EQ(Take().inode(), inode);
 }
 
+TEST_F(JobsTest, RuleT5AJobThatIsWrittenWhileItIsTakenComesAgain) {
+  Run({Put("q/a")});
+  const v1::StepResult old = Take();
+  ASSERT_EQ(BeginWriting(old.inode(), session_), Code::kOk);
+  EXPECT_EQ(Try({Do(v1::Step::EXTEND, "q/a")}), Code::kNoLocks);
+  ASSERT_FALSE(Acknowledge(old));
+  RunFor(3s);
+  EXPECT_EQ(Queue().writing(), 1u);
+  ASSERT_EQ(CommitWrite(old.inode(), session_, /*last=*/true), Code::kOk);
+  const v1::StepResult again = Take();
+  EXPECT_EQ(again.inode(), old.inode());
+  EXPECT_TRUE(Acknowledge(again));
+}
+
 TEST_F(JobsTest, RuleT5AJobWhoseWriterDiesIsADeadLetterAndReplacesNoOther) {
   for (const bool has_intent : {true, false}) {
     const uint64_t writer = OpenSession("writer");
