@@ -4,7 +4,6 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "metaserver/reclaim/files_in_range.h"
-#include "rpc/chunk_use.h"
 
 namespace cairn {
 namespace {
@@ -32,7 +31,7 @@ Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
     use.set_listed(must_exist || RunsHold(file->second.shared_runs, chunk.index()));
     use.set_unlinked(!IsLastingNeed(file->second.need));
     use.set_generation(file->second.generation);
-    if (!must_exist) NoteMayLieBelow(use);
+    use.set_may_lie_below(use.listed() && !must_exist);
   }
   return response;
 }

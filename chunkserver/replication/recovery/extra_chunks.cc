@@ -6,7 +6,6 @@
 #include "chunkserver/replication/peers/chunk_sender.h"
 #include "chunkserver/replication/read/absence_check.h"
 #include "common/logging.h"
-#include "rpc/chunk_use.h"
 
 namespace cairn {
 
@@ -58,7 +57,10 @@ Status ExtraChunks::TakeOver(ChunkId id) {
   }
   if (IsHalfCopy(InfoOf(member_.listing().at(id)))) return OkStatus();
   // Over a lower layer, the chunk may hold nothing but a write that the group has gone on without.
-  ASSIGN_OR_RETURN(const auto required, parts_.reports.SelectChunks({&id, 1}, MustExist));
+  const auto must_exist = [](const v1::ChunkUse& use) {
+    return use.listed() && !use.may_lie_below();
+  };
+  ASSIGN_OR_RETURN(const auto required, parts_.reports.SelectChunks({&id, 1}, must_exist));
   if (required.empty()) {
     ASSIGN_OR_RETURN(const bool may_be_unwritten, MayBeUnwritten(parts_, row, id));
     if (may_be_unwritten) return OkStatus();

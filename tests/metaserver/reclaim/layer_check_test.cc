@@ -9,7 +9,6 @@
 #include "metaserver/search/file_paths.h"
 #include "metaserver/search/file_search.h"
 #include "namespace/locate.h"
-#include "rpc/chunk_use.h"
 #include "tests/metaserver/reclaim/layer_fixture.h"
 
 namespace cairn {
@@ -91,8 +90,8 @@ TEST_F(LayerCheckTest, RecoveryKeepsTheChunksOfALayerWhoseFileIsGone) {
   request.add_chunks()->set_inode(101);
   const v1::LookUpChunksResponse response = LookUpChunks(*state_.View(), request).value();
   for (const v1::ChunkUse& use : response.uses()) EXPECT_TRUE(use.listed() && !use.unlinked());
-  EXPECT_TRUE(MustExist(response.uses(0)));
-  EXPECT_FALSE(MustExist(response.uses(1)));
+  EXPECT_FALSE(response.uses(0).may_lie_below());
+  EXPECT_TRUE(response.uses(1).may_lie_below());
 }
 
 TEST_F(LayerCheckTest, RuleS7TheReaperTouchesOnlyTheTopLayer) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "rpc/chunk_use.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 
 namespace cairn::simulation::chunks {
@@ -70,7 +69,7 @@ v1::ChunkUse FileTruth::UseOf(ChunkId id) const {
   use.set_listed(file.runs.contains(id.index));
   use.set_unlinked(file.removed);
   use.set_generation(file.generation);
-  if (!file.layers.empty()) NoteMayLieBelow(use);
+  use.set_may_lie_below(use.listed() && !file.layers.empty());
   return use;
 }
 

@@ -1,7 +1,6 @@
 // The part of FileTruth that deals with layers. It follows metaserver/layers.
 #include <algorithm>
 
-#include "rpc/chunk_use.h"
 #include "tests/simulation/chunks/file_truth.h"
 
 namespace cairn::simulation::chunks {
@@ -68,7 +67,7 @@ v1::ChunkUse FileTruth::UseOfFrozen(ChunkId id) const {
   if (layer == layers.end()) return use;
   use.set_listed(layer->runs.contains(id.index));
   use.set_generation(layer->generation);
-  if (layer + 1 != layers.end()) NoteMayLieBelow(use);
+  use.set_may_lie_below(use.listed() && layer + 1 != layers.end());
   return use;
 }
 

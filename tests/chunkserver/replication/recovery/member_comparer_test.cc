@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "rpc/chunk_use.h"
 #include "tests/chunkserver/replication/recovery_fixture.h"
 
 namespace cairn {
@@ -165,7 +164,7 @@ TEST_F(BackfillOfAnAbsentMember, ItsChunkIsSetAsideIfTheInodeDoesNotListIt) {
 TEST_F(BackfillOfAnAbsentMember, RuleS3ItsChunkOverALowerLayerComesOnlyFromAnActiveMember) {
   const ChunkId kept{InodeId(6), 0};
   v1::ChunkUse use = UseOfChunk(true);
-  NoteMayLieBelow(use);
+  use.set_may_lie_below(true);
   for (const ChunkId id : {kChunk, kept}) {
     cluster_.SetUse(id, use);
     Put(kC, "x", 5, 1, id);
