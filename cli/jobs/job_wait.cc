@@ -41,7 +41,8 @@ Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
                 const Console& console) {
   const Interruption interruption;
   const Console progress{console.err, console.err};
-  ProgressLine line(progress, SystemClock(), console.err_is_terminal);
+  const SystemClock clock;
+  ProgressLine line(progress, clock, console.err_is_terminal);
   const Deadline quiet = Deadline::After(kQuietStartOfJob);
   Deadline standstill = Deadline::After(kLongestJobStandstill);
   Duration pause = kFirstJobPoll;

@@ -100,7 +100,8 @@ class LockedKernel final : public KernelCache {
 
 TEST(LockedPagesTest, RuleL4ARecallDropsThePagesAroundThoseOfWaitingCalls) {
   LockedKernel kernel;
-  client::KernelInvalidator invalidator{SystemClock()};
+  const SystemClock clock;
+  client::KernelInvalidator invalidator{clock};
   invalidator.SetKernel(&kernel);
   const auto pages = std::make_shared<client::KernelPages>(InodeId(5));
   pages->OnOpenForMapping();
@@ -218,7 +219,8 @@ class CongestedFile final : public client::RecallableFile {
 
 TEST(CongestedPagesTest, RuleL4ARecallAsksForThemAgainWhenTheBufferIsEmpty) {
   const auto file = std::make_shared<CongestedFile>();
-  client::MetadataCache cache(SystemClock(), nullptr);
+  const SystemClock clock;
+  client::MetadataCache cache(clock, nullptr);
   absl::Notification answered;
   client::RecallHandler handler(&cache,
                                 {[&](InodeId) { return file; }, [](InodeId) { return false; },
