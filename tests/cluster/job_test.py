@@ -2,12 +2,13 @@
 
 CAIRN_JOB_INODES sets the size of the large tree."""
 
+import concurrent.futures
 import json
 import os
 import re
+import signal
 import stat
 import struct
-import threading
 import time
 
 from backup_test import backup, mount_again, restart_chunkservers, restore, swap_metaservers
@@ -38,6 +39,24 @@ def ended(mount, job):
                      and not one["is_cleaning"]), None)
     wait_until(find, 300, "the end of the job")
     return find()
+
+
+def await_middle(mount, job):
+    def has_built_some():
+        now = next(one for one in jobs(mount) if one["id"] == job["id"])
+        assert "ended" not in now, f"the job was too short: {now}"
+        return int(now["done_inodes"]) > 1
+    wait_until(has_built_some, 60, "the job to build")
+
+
+def kill_leader_during(c, leader, job):
+    """Returns the job when another leader has finished it."""
+    await_middle(c.mount, job)
+    os.kill(c.pid(f"meta{leader}"), signal.SIGKILL)
+    killed = time.time()
+    job = ended(c.mount, job)
+    assert job["state"] == "done" and int(job["ended"]) > killed, (job, killed)
+    return job
 
 
 def picture(top):
@@ -236,14 +255,14 @@ def a_job_outlives_its_leader_and_a_cancelled_one_leaves_nothing():
         source = make_large(c.mount / "source")
         before = inode_count(c)
         job = told("clone", source, c.mount / "copy", "--no-wait")
+        await_middle(c.mount, job)
         assert told("job", "cancel", job["id"], "--mount", c.mount)["state"] == "cancelled"
         assert ended(c.mount, job)["state"] == "cancelled" and not (c.mount / "copy").exists()
         wait_until(lambda: inode_count(c) == before, 30, "the inodes of the job to go")
 
-        job = told("clone", source, c.mount / "copy", "--no-wait")
         leader = c.leader()
-        c.kill("meta", leader)
-        assert ended(c.mount, job)["done_inodes"] == job["total_inodes"]
+        job = told("clone", source, c.mount / "copy", "--no-wait")
+        assert kill_leader_during(c, leader, job)["done_inodes"] == job["total_inodes"]
         c.start("meta", leader)
         assert_copy_of_large(c.mount / "copy", source)
         assert_sound(c)
@@ -256,17 +275,17 @@ def a_job_goes_on_after_a_restore_of_the_metadata():
         for name in (*"abcdefg", "copy"):  # They take turns, so that the last one lasts.
             job = told("clone", source, c.mount / name, "--no-wait")
         backup(c, "save", c.root / "saved")
-        is_in_the_middle = "ended" not in jobs(c.mount)[-1]
+        saved = time.time()
         run("umount", c.mount)
         swap_metaservers(c, "old")
         restart_chunkservers(c, c.chunks)
         restore(c, c.root / "saved")
         backup(c, "confirm")
         mount = mount_again(c)
-        assert ended(mount, job)["state"] == "done"
+        job = ended(mount, job)
+        assert job["state"] == "done" and int(job["ended"]) > saved, (job, saved)
         assert_copy_of_large(mount / "copy", mount / "source")
         assert_sound(c)
-        print(f"     the backup was {'in the middle of' if is_in_the_middle else 'after'} the job")
 
 
 def delays_of_changes(directory, goes_on):
@@ -290,14 +309,17 @@ def a_job_is_quick_and_lets_others_through():
         alone = INODES / (time.monotonic() - began)
         until = time.monotonic() + 3
         quiet = delays_of_changes(c.mount / "other", lambda: time.monotonic() < until)
-        clone = threading.Thread(target=told, args=("clone", source, c.mount / "beside"))
-        clone.start()
-        busy = delays_of_changes(c.mount / "other", clone.is_alive)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            clone = pool.submit(told, "clone", source, c.mount / "beside")
+            busy = delays_of_changes(c.mount / "other", lambda: not clone.done())
+        assert clone.result()["state"] == "done"
         beside = INODES / sum(busy)
         p99 = [1000 * delays[len(delays) * 99 // 100] for delays in (quiet, busy)]
         print(f"     {alone:.0f} inodes a second alone, and {beside:.0f} beside a mount whose "
               f"changes have a p99 of {p99[1]:.1f} ms instead of {p99[0]:.1f} ms")
-        assert (c.mount / "beside").exists() and p99[1] < 100 + 2 * p99[0]
+        assert alone > 10_000 and beside > 2_000
+        # A change may wait for a short step of 100 inodes, but not for half of a long one.
+        assert p99[1] < 2 * p99[0] + 500 * 1000 / alone
 
 
 if __name__ == "__main__":
