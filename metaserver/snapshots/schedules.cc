@@ -110,22 +110,23 @@ void Schedules::Run(const Round& round) {
   const Status may = CheckMayRun(round);
   if (may.code() == ErrorCode::kNotFound) return Drop(round.directory);
   ++running_;
-  if (!may.ok()) return End(round, may);
+  if (!may.ok()) return Prune(round, may);
   v1::SnapshotOrigin origin;
   origin.set_maker(v1::SnapshotOrigin::SCHEDULE);
   origin.set_uid(round.schedule.uid());
   taker_.Take(round.directory, origin, [this, round](const Result<v1::SnapshotRow>& taken) {
-    taken ? Prune(round) : End(round, taken.error());
+    Prune(round, internal::StatusOf(taken));
   });
 }
 
-void Schedules::Prune(const Round& round) {
+// A round that has taken nothing prunes too, because that may be what makes room for the next.
+void Schedules::Prune(const Round& round, const Status& taken) {
   const auto snapshots = FindSnapshots(*parts_.state.View(), round.directory);
   if (!snapshots || !IsCurrent(round)) return End(round, internal::StatusOf(snapshots));
   const std::vector<v1::SnapshotRow> pruned = ChooseToPrune(*snapshots, round.schedule);
-  if (pruned.empty()) return End(round, OkStatus());
-  taker_.Remove(pruned.front(), [this, round](const Status& removed) {
-    removed.ok() ? Prune(round) : End(round, removed);
+  if (pruned.empty()) return End(round, taken);
+  taker_.Remove(pruned.front(), [this, round, taken](const Status& removed) {
+    removed.ok() ? Prune(round, taken) : End(round, removed);
   });
 }
 

@@ -43,7 +43,7 @@ class Schedules {
   void RunWaiting();
   Status CheckMayRun(const Round& round) const;
   void Run(const Round& round);
-  void Prune(const Round& round);
+  void Prune(const Round& round, const Status& taken);
   void End(Round round, const Status& status);
   void Drop(InodeId directory);
   void SetTrouble(InodeId directory, const Status& status);

@@ -96,5 +96,18 @@ TEST_F(SchedulesTest, AFailedTryShowsInHealthAndIsRepeated) {
   EXPECT_EQ(List().schedule_trouble(), "");
 }
 
+TEST_F(SchedulesTest, OneThatCannotTakeASnapshotStillPrunes) {
+  ASSERT_EQ(Schedule(Keeping(3, 10)), Code::kOk);
+  PassSeconds(25);
+  ASSERT_EQ(List().snapshots_size(), 3);
+  const std::string newest = List().snapshots(2).name();
+  cluster_.available_bytes = 0;
+  ASSERT_EQ(Schedule(Keeping(1, 10)), Code::kOk);
+  PassSeconds(30);
+  ASSERT_EQ(List().snapshots_size(), 1);
+  EXPECT_EQ(List().snapshots(0).name(), newest);
+  EXPECT_EQ(List().schedule_trouble(), "the cluster is more than 95 % full");
+}
+
 }  // namespace
 }  // namespace cairn::testing
