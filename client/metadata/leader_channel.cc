@@ -12,6 +12,8 @@ namespace {
 constexpr Duration kLeaderSilenceTimeout = std::chrono::milliseconds(500);
 // A server gets this longer timeout if it is the only one, or has replied to a query meanwhile.
 constexpr Duration kLongestTry = std::chrono::seconds(5);
+// It outlasts the leader's wait for the disks, or the cause of that wait would never arrive.
+constexpr Duration kLongestPatientTry = std::chrono::seconds(25);
 // A server answers FindLeader at once, from memory.
 constexpr Duration kFindLeaderTimeout = std::chrono::milliseconds(200);
 // The backoff stays short because an election may end at any moment.
@@ -59,14 +61,16 @@ std::vector<Address> LeaderChannel::MemberAddresses() {
 LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
                                           Deadline deadline, bool leader_is_slow) {
+  const Duration longest_try = leader_is_slow ? kLongestPatientTry : kLongestTry;
   RetryState retry;
   bool repeated = false;
   bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {
     auto [reply, may_have_arrived] =
-        leader_is_slow ? Channel::Attempt{TrySlowLeader(channel, method, request, deadline)}
-                       : Try(channel, method, request, deadline);
+        leader_is_slow
+            ? Channel::Attempt{TrySlowLeader(channel, method, request, deadline, longest_try)}
+            : Try(channel, method, request, deadline);
     // A running mount waits for another leader or a renewed certificate, as it does in an outage.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && learned_) {
       reply = Fail(Status(ErrorCode::kUnavailable, reply.error().message()));
@@ -110,9 +114,9 @@ Channel::Attempt LeaderChannel::Try(const ChannelPointer& channel, v1::Method me
 
 Result<RawReply> LeaderChannel::TrySlowLeader(const ChannelPointer& channel, v1::Method method,
                                               const google::protobuf::MessageLite& request,
-                                              Deadline deadline) {
+                                              Deadline deadline, Duration longest) {
   auto answer = std::make_shared<SlowAnswer>();
-  channel->CallAsync(method, request, {}, Earlier(deadline, kLongestTry),
+  channel->CallAsync(method, request, {}, Earlier(deadline, longest),
                      [answer](Result<RawReply> reply) { answer->Set(std::move(reply)); });
   for (;;) {
     if (std::optional<Result<RawReply>> reply = answer->Await(kLeaderSilenceTimeout))

@@ -80,7 +80,8 @@ class LeaderChannel {
                        const google::protobuf::MessageLite& request, Deadline deadline);
   // Tries a server that is alive but slow. Waits until it replies or no longer leads.
   Result<RawReply> TrySlowLeader(const ChannelPointer& channel, v1::Method method,
-                                 const google::protobuf::MessageLite& request, Deadline deadline);
+                                 const google::protobuf::MessageLite& request, Deadline deadline,
+                                 Duration longest);
   // Returns the server to try after `failed`, and backs off while there is no leader. Returns null
   // if the deadline comes first.
   ChannelPointer Next(const ChannelPointer& failed, bool answered, RetryState& retry,

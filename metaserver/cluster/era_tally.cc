@@ -36,13 +36,16 @@ EraTally::Report EraTally::ReportOf(uint32_t server, uint64_t incarnation) const
 std::string EraTally::FindUnsyncedGroup(const MapSnapshot& map, uint64_t era) const {
   for (const auto& [id, group] : map.groups) {
     if (group.lost() || group.members().empty()) continue;
-    if (!IsActivated(group) || PrimaryOf(group) == nullptr) {
-      return fmt::format("group {} does not serve", id);
-    }
-    for (const v1::Member& member : group.members()) {
-      if (member.state() != v1::MEMBER_ACTIVE) continue;
-      if (ReportOf(member.server(), member.incarnation()).synced >= era) continue;
-      return fmt::format("disk {} has not flushed group {}", member.server(), id);
+    // The disks that answer have flushed by now, so such a member is away.
+    const auto is_missed = [&](const v1::Member& member) {
+      return member.state() == v1::MEMBER_ACTIVE &&
+             ReportOf(member.server(), member.incarnation()).synced < era;
+    };
+    if (!IsActivated(group) || PrimaryOf(group) == nullptr ||
+        std::ranges::any_of(group.members(), is_missed)) {
+      return fmt::format(
+          "placement group {} does not serve, and all must, whatever they hold: see 'cairn health'",
+          id);
     }
   }
   return {};

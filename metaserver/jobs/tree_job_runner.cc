@@ -59,6 +59,11 @@ Status TryTreeJobStep(v1::Command command, ReplicatedState& state) {
 
 }  // namespace
 
+Status AsFinalFailure(const Status& status) {
+  if (status.code() != ErrorCode::kDeadlineExceeded) return status;
+  return {ErrorCode::kIoError, status.message()};
+}
+
 TreeJobRunner::TreeJobRunner(const Parts& parts) : parts_(parts) {
   parts_.state.Subscribe([this](const ReplicatedState::AppliedCommand& applied) {
     if (applied.command.has_restore()) thread_.TickWithin(kLookForJobsAfter);
@@ -100,7 +105,7 @@ void TreeJobRunner::StartWithLiveFile(v1::Command start, const Proposer::Done& d
   if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
   start.set_only_in_term(term.value);
   const auto propose = [this, start, done](Result<ColdHold> hold) mutable {
-    if (!hold) return done(Fail(hold.error()));
+    if (!hold) return done(Fail(AsFinalFailure(hold.error())));
     start.mutable_tree_job()->set_synced_era(hold->synced_era);
     parts_.proposer.Propose(std::move(start), done, std::move(hold->change));
   };

@@ -19,6 +19,10 @@ namespace cairn {
 class ColdFiles;
 class SnapshotTaker;
 
+// Turns the end of a wait for the disks into an error that a mount passes on. With
+// kDeadlineExceeded it would ask again until its own timeout, and then blame the metaservers.
+Status AsFinalFailure(const Status& status);
+
 // Thread-safe. No call waits: each continues in `done`.
 class TreeJobRunner {
  public:

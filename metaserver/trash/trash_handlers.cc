@@ -94,11 +94,13 @@ void SyncEraForRestore(const HandlerParts& parts, const RestoreTrashCall& call) 
   command.mutable_layer()->set_with_sync(true);
   parts.proposer.Propose(std::move(command), [&parts, call](const Result<v1::Outcome>& outcome) {
     if (!outcome) return call.Fail(outcome.error());
-    parts.snapshots.parts().eras->Await(
-        Eras::Stage::kSynced, outcome->era(), Deadline::After(kEraOfRestoreSyncsWithin),
-        [&parts, call](const Status& synced) {
-          synced.ok() ? RestoreFromTrash(parts, call, /*has_new_era=*/true) : call.Fail(synced);
-        });
+    parts.snapshots.parts().eras->Await(Eras::Stage::kSynced, outcome->era(),
+                                        Deadline::After(kEraOfRestoreSyncsWithin),
+                                        [&parts, call](const Status& synced) {
+                                          if (!synced.ok())
+                                            return call.Fail(AsFinalFailure(synced));
+                                          RestoreFromTrash(parts, call, /*has_new_era=*/true);
+                                        });
   });
 }
 

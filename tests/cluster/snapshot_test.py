@@ -1,5 +1,6 @@
 """Snapshots as programs on real mounts see them (docs/operations/snapshots.md)."""
 
+import concurrent.futures
 import errno
 import fcntl
 import json
@@ -316,6 +317,27 @@ def a_silent_writer_is_named_and_keeps_its_session():
         assert {one["session"] for one in c.status()["sessions"]} == sessions
 
 
+def all_that_needs_a_flush_names_the_group_that_does_not_serve():
+    with cluster(meta=1, chunkservers=2, copies=1, trash="1d") as c:
+        top = c.mount / "top"
+        (top / "removed").mkdir(parents=True)
+        (top / "removed").rmdir()
+        (c.mount / "file").write_bytes(bytes(1 << 20))
+        run(CAIRN, "sync", c.mount)
+        c.kill("chunk", 2)
+        verbs = (("snapshot", "create", top), ("clone", top, c.mount / "tree"),
+                 ("clone", c.mount / "file", c.mount / "twin"),
+                 ("trash", "restore", top / "removed"))
+        with concurrent.futures.ThreadPoolExecutor(len(verbs)) as pool:
+            results = list(pool.map(lambda words: run(CAIRN, *words, check=False), verbs))
+        for result in results:
+            assert re.search(r"group \d+ does not serve.*cairn health", result.stderr), result
+            assert result.returncode == 1 and "may have succeeded" not in result.stderr, result
+        c.start("chunk", 2)
+        for words in verbs:
+            run(CAIRN, *words)
+
+
 def change_tree_at_random(generator, top):
     paths = [top / path for path in sorted(describe(top))]
     directories = [top] + [path for path in paths if path.is_dir() and not path.is_symlink()]
@@ -404,5 +426,6 @@ if __name__ == "__main__":
          an_open_file_of_a_removed_snapshot_becomes_stale, open_files_go_on_through_many_snapshots,
          frozen_trees_and_mounts_that_lag_read_snapshots_and_layers,
          a_silent_writer_is_named_and_keeps_its_session,
+         all_that_needs_a_flush_names_the_group_that_does_not_serve,
          applying_the_diff_to_the_older_snapshot_gives_the_newer,
          a_schedule_prunes_only_its_own_and_the_manual_is_true)
