@@ -1,25 +1,52 @@
 #include "metaserver/trash/full_disks.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "metaserver/map/cluster_shape.h"
+#include "metaserver/placement/failure_domains.h"
+#include "namespace/pools.h"
 
 namespace cairn {
+namespace {
+
+// Repairs need the first of these shares of the room, and writes the second of a disk.
+constexpr double kPercentForRepairs = 15;
+constexpr double kPercentForWrites = 1;
+
+// It asks for one percent more, so that not every write begins another round.
+double BytesToFree(double available, double percent, double whole) {
+  return available < whole * percent / 100 ? whole * (percent + 1) / 100 - available : 0;
+}
+
+}  // namespace
 
 uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry) {
-  uint64_t most_bytes = 0;
-  uint64_t disks = 0;
+  std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
-    const PlacementTarget disk = LookAtTarget(map, registry, record, WallTime());
+    PlacementTarget disk = LookAtTarget(map, registry, record, WallTime());
     if (disk.view.presence != ServerView::Presence::kAlive || disk.draining) continue;
-    ++disks;
-    const uint64_t percent = disk.total_bytes / 100;
-    // It frees one percent more, so that not every write begins another round.
-    if (disk.available_bytes < 15 * percent) {
-      most_bytes = std::max(most_bytes, 16 * percent - disk.available_bytes);
-    }
+    disks.push_back(std::move(disk));
   }
-  return disks == 0 ? 0 : std::min(most_bytes, UINT64_MAX / disks) * disks;
+  std::vector<DiskRoom> rooms;
+  std::vector<DiskRoom> free_rooms;
+  double of_fullest = 0;
+  for (const PlacementTarget& disk : disks) {
+    const auto available = static_cast<double>(disk.available_bytes);
+    rooms.push_back({&disk, available + static_cast<double>(disk.stored_bytes.value_or(0))});
+    free_rooms.push_back({&disk, available});
+    if (registry.HasRoomElsewhere(disk.id)) continue;
+    of_fullest = std::max(of_fullest, BytesToFree(available, kPercentForWrites,
+                                                  static_cast<double>(disk.total_bytes)));
+  }
+  const v1::Pool* pool = map.FindPool(kDefaultPool);
+  const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
+  const double of_files =
+      BytesToFree(FailureDomains(free_rooms).RoomForFiles(copies), kPercentForRepairs,
+                  FailureDomains(rooms).RoomForFiles(copies));
+  // The chunks of a file lie on any disk, so all have to free as much as the fullest one.
+  const double bytes = std::max(of_files * copies, of_fullest * static_cast<double>(disks.size()));
+  return static_cast<uint64_t>(std::min(bytes, 1.8e19));
 }
 
 }  // namespace cairn

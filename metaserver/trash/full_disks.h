@@ -8,8 +8,9 @@
 
 namespace cairn {
 
-// Returns 0 unless a disk is more than 85 % full. The chunks of a file lie on any disk, so all have
-// to free as much as the fullest one, and this is their sum.
+// Returns how many bytes the disks together have to free. That is 0 unless Cairn's chunks take more
+// than 85 % of the room that the cluster has for them (decision 0040), or a disk that writes cannot
+// pass by is more than 99 % full.
 uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry);
 
 }  // namespace cairn

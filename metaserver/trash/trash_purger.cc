@@ -91,12 +91,14 @@ void TrashPurger::Tick() {
   if (purge && !is_purging_.exchange(true)) Propose(*std::move(purge));
 }
 
+// A shortage counts when two ticks have seen it, because the planner needs a moment to find out
+// that writes can pass a full disk by.
 void TrashPurger::PlanForDisks(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
-  if (trash.large().rows() == 0) return;
-  const uint64_t excess = parts_.excess_bytes();
+  const uint64_t seen = trash.large().rows() == 0 ? 0 : parts_.excess_bytes();
+  const uint64_t excess = std::exchange(was_short_, seen > 0) ? seen : 0;
   if (excess <= released_bytes_) return;
   purge.set_disk_bytes(excess - released_bytes_);
-  purge.set_event("a disk is more than 85 % full, so the oldest large files leave the trash early");
+  purge.set_event("the disks are short of room, so the oldest large files leave the trash early");
 }
 
 // With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve

@@ -51,6 +51,7 @@ class TrashPurger {
   std::optional<BootTime> last_release_ ABSL_GUARDED_BY(mu_);
   BootTime last_busy_ ABSL_GUARDED_BY(mu_){};  // The collector of layers had work then.
   bool has_told_room_ ABSL_GUARDED_BY(mu_) = false;
+  bool was_short_ ABSL_GUARDED_BY(mu_) = false;
   BootTime next_for_metadata_ ABSL_GUARDED_BY(mu_){};
   BootTime next_event_ ABSL_GUARDED_BY(mu_){};
 };

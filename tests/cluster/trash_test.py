@@ -14,6 +14,7 @@ import export_test
 from books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from hand_made import hand_made_cluster
 from harness import SOURCE, cluster, main, run, wait_until
+from job_test import kill_leader_during
 from near_full_test import PIECE, filled_up, small_disk, write_until_full
 
 ENTRIES = int(os.environ.get("CAIRN_TRASH_ENTRIES", 100_000))
@@ -116,9 +117,9 @@ def a_large_tree_equals_the_original():
         run("rm", "-rf", top)
         assert len(listed(c.mount)) == len(before) == held(c)["entries"]
         began = time.monotonic()
+        leader = c.leader()
         job = json.loads(trash("restore", top, "--no-wait", "--json").stdout)
-        c.kill("meta", c.leader())
-        wait_until(top.exists, 600, f"the tree of {job}")
+        kill_leader_during(c, leader, job)
         print(f"     {len(before)} entries in {time.monotonic() - began:.1f} s, and a new leader")
         assert_equal_trees(describe(top), before)
         wait_until(lambda: not any(held(c).values()), 120, "the entries to leave the trash")
@@ -181,15 +182,57 @@ def fill_remove_fill_meets_no_enospc():
         fill(c.mount / "again", room // 2)
 
 
+def take_all_but(disk, percent):
+    """Another program leaves so much of the disk free."""
+    room = os.statvfs(disk)
+    with open(disk / "other", "ab") as file:
+        more = (room.f_bavail - room.f_blocks * percent // 100) * room.f_frsize
+        os.posix_fallocate(file.fileno(), file.tell(), more)
+
+
+def assert_large_files_stay(c, names):
+    """An entry that expires shows that the leader has looked at the disks for so long."""
+    trash("set", c.mount, "--keep", "5s")
+    (c.mount / "clock").touch()
+    (c.mount / "clock").unlink()
+    wait_until(lambda: "clock" not in listed(c.mount), 30, "an entry to expire")
+    assert listed(c.mount) == names
+
+
+def other_data_on_a_disk_costs_the_trash_only_what_writes_need():
+    with cluster(trash="1d", meta=1, chunkservers=4) as c:
+        c.give_disks(4000)
+        fill(c.mount / "big", 40)
+        (c.mount / "big").unlink()
+        for percent in (10, 0):
+            take_all_but(c.loops[0], percent)
+            assert_large_files_stay(c, ["big"])
+        fill(c.mount / "passes it by", 16)
+        assert listed(c.mount) == ["big"]
+    with cluster(trash="1d", **SMALL) as c:
+        c.give_disks(4000)
+        fill(c.mount / "big", 100)
+        (c.mount / "big").unlink()
+        take_all_but(c.loops[0], 10)
+        assert_large_files_stay(c, ["big"])
+        take_all_but(c.loops[0], 2)
+        fill(c.mount / "needs the room", 16)
+        assert not listed(c.mount)
+
+
 def a_full_metaserver_removes_and_keeps_nothing():
     with small_disk("600m"), cluster(trash="1d", **SMALL) as c:
         for name in ("before", "during"):
             (c.mount / name).write_text(name)
         (c.mount / "before").unlink()
         assert listed(c.mount) == ["before"]
+        run(CAIRN, "snapshot", "create", c.mount, "one")
         with filled_up(os.environ["CAIRN_TEST_ROOT"], c.pid("meta1")):
             wait_until(lambda: not listed(c.mount), 10, "the trash to give way")
             (c.mount / "during").unlink()
+            assert_fails(cairn("snapshot", "create", c.mount, "two"), 1, "metaserver's disk")
+            run(CAIRN, "snapshot", "rm", c.mount, "one")
+            trash("empty", c.mount)
             assert "nothing is kept now" in trash("ls", c.mount).stderr and not listed(c.mount)
         wait_until(lambda: not trash("ls", c.mount).stderr, 20, "the trash to keep again")
 
@@ -250,6 +293,8 @@ def a_restore_respects_a_quota_and_overwrites_nothing():
         (top / "tree").mkdir(parents=True)
         c.cairn("quota", "set", top, "--bytes", "3M")
         fill(top / "tree/first", 2)
+        # The groups are made with the first write. Until they serve, a removal would drop it.
+        run(CAIRN, "sync", c.mount)
         run("rm", "-r", top / "tree")
         fill(top / "second", 2)
         refused = cairn("trash", "restore", top / "tree")
@@ -357,6 +402,7 @@ def the_trash_outlasts_a_restore_of_the_metadata():
 if __name__ == "__main__":
     main(a_removed_tree_comes_back_and_the_manual_is_true, a_large_tree_equals_the_original,
          removing_costs_no_more_and_the_purge_outruns_it, fill_remove_fill_meets_no_enospc,
+         other_data_on_a_disk_costs_the_trash_only_what_writes_need,
          a_full_metaserver_removes_and_keeps_nothing, users_see_restore_and_empty_only_their_own,
          a_client_sees_only_its_export_and_gets_back_what_was_still_buffered,
          a_restore_respects_a_quota_and_overwrites_nothing,

@@ -90,6 +90,17 @@ TEST_F(TrashPurgerTest, RuleS8FullDisksExpectRoomFromTheRemovalUntilTheChunksHav
   EXPECT_FALSE(room_);
 }
 
+TEST_F(TrashPurgerTest, AShortageThatOnlyOneTickSeesCostsNothing) {
+  MakeAndRemove("large", 4096);
+  for (const uint64_t excess : {4096u, 0u, 4096u}) {
+    excess_bytes_ = excess;
+    TickAfter(std::chrono::seconds(1));
+  }
+  EXPECT_EQ(Entries(), 1u);
+  TickAfter(std::chrono::seconds(1));
+  EXPECT_EQ(Entries(), 0u);
+}
+
 TEST_F(TrashPurgerTest, ALeaderNearItsReserveKeepsNothingUntilItHasRoomAgain) {
   MakeAndRemove("before");
   metadata_bytes_ = 0;
