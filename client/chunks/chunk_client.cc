@@ -381,7 +381,11 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (IsAbandoned() && kept_in_) return Cancel();
     outage_ = status;
     deadline_ = Deadline::After(patience_);
-    if (!first_failed_try_) first_failed_try_ = began_;
+    if (!first_failed_try_) {
+      first_failed_try_ = began_;
+      // One failure proves no outage, however long the try has taken.
+      if (IsAbandoned()) return RetryAfter(backoff_.Next(), status);
+    }
     KeptWrites& kept = client_->kept_;
     if (kept_in_) return kept.Park(*kept_in_, shared_from_this(), status);
     const auto index = static_cast<uint32_t>(write_.offset / file_->chunk_size());

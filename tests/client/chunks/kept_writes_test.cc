@@ -171,13 +171,16 @@ TEST_F(KeptWritesTest, ARemovedFileGivesUpItsBytesAndThatIsNoLoss) {
 
 TEST_F(KeptWritesTest, ARemovedFileOutlastsOneRefusalSoThatTheTrashHasItsBytes) {
   cluster_.script().Add(
-      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "soon"), false, false, 1});
-  OpenFilePtr file = Create("a");
-  RequireOk(Write(file, 0, Pattern(kFileBytes)));
+      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "soon"), false, /*hold=*/true, 1});
+  WriteAndClose("a");
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  // The refusal comes later than an outage would be known, and when the file is abandoned.
+  OutlastTimeout();
   ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "a").ok());
-  mount_->Release(std::move(file));
+  cluster_.script().LetGo();
   EXPECT_TRUE(Within(kPatience, [&] { return !cluster_.metadata().IsOpen(inode_); }));
-  EXPECT_TRUE(cluster_.chunks().Bytes(inode_.value, 0).starts_with(Pattern(kFileBytes)));
+  EXPECT_EQ(cluster_.script().Count(v1::CHUNK_WRITE), 2U);
+  ExpectStored(inode_, Pattern(kFileBytes));
 }
 
 TEST_F(KeptWritesTest, ALostSessionDropsKeptBytesAndReportsThem) {
