@@ -183,7 +183,8 @@ Result<std::optional<Duration>> LayerCollector::RunOnce() {
   return std::optional<Duration>();
 }
 
-// A new era comes first, because the snapshot's row is what reminds a new leader of it.
+// A removed snapshot holds its rows until the first COLLECT, so that waits until the tokens of its
+// readers have ended (rule S7). A new leader begins the wait anew.
 Status LayerCollector::CollectSnapshots(const std::vector<v1::SnapshotRow>& removed, Round& round) {
   const auto known = std::exchange(eras_of_removals_, {});
   Status status;
@@ -194,7 +195,7 @@ Status LayerCollector::CollectSnapshots(const std::vector<v1::SnapshotRow>& remo
     eras_of_removals_[key] = era;
     round.is_due_soon = true;
     round.wanted_era = std::max(round.wanted_era, era);
-    if (era > round.era || collected == kSnapshotsCollectedPerRound) continue;
+    if (era > round.passed_era || collected == kSnapshotsCollectedPerRound) continue;
     v1::Command command;
     v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
     step.set_kind(v1::SnapshotCommand::COLLECT);

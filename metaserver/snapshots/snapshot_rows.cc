@@ -91,7 +91,7 @@ Result<std::optional<uint64_t>> FindNewestSnapshot(const ReadView& view, const v
   for (; !eras.empty(); eras.pop_back()) {
     ASSIGN_OR_RETURN(const auto row,
                      LoadRow<v1::SnapshotRow>(view, SnapshotKey(directory, eras.back())));
-    if (row && row->state() != v1::SnapshotRow::REMOVING) return eras.back();
+    if (row && row->cursor().empty()) return eras.back();
   }
   return std::nullopt;
 }

@@ -35,7 +35,8 @@ std::string SavedRowListPrefix(InodeId directory, uint64_t era);
 // These two return the oldest first, in any state.
 Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory);
 Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view, size_t most);
-// Returns the era of the newest snapshot of the cover that is not being removed.
+// Returns the era of the newest snapshot of the cover that holds rows. A removed one does so until
+// it has a cursor: from its first COLLECT, or from REMOVE if it was not shown.
 Result<std::optional<uint64_t>> FindNewestSnapshot(const ReadView& view, const v1::Cover& cover);
 // Returns whether it is found in `.snapshots`.
 bool IsShown(const v1::SnapshotRow& snapshot);
@@ -55,6 +56,7 @@ Status CheckSnapshotName(std::string_view name);
 // that the command does not list as recalled (rule S2). A command takes one of a directory. It
 // fails with kExists for a name that is taken. With the nonce of the snapshot that has the name, it
 // does nothing. FINISH and REMOVE change the directory, so its leases must be recalled.
+// COLLECT must wait until an era has passed that began after REMOVE (rule S7).
 Result<v1::Outcome> RunSnapshotCommand(const v1::Command& command, MetadataTransaction& txn);
 
 // Returns the delegated directories and the files with writers that TAKE has to know of.

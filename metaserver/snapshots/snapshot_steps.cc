@@ -117,6 +117,13 @@ Status ChangeSnapshotState(v1::SnapshotRow& snapshot, v1::SnapshotRow::State sta
   return OkStatus();
 }
 
+// A cursor says that the snapshot holds no rows any more. This one lies before all of its list.
+void StopHolding(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
+  if (!snapshot.cursor().empty()) return;
+  snapshot.set_cursor(std::string(1, '\0'));
+  txn.Put(SnapshotKey(InodeId(snapshot.directory()), snapshot.era()), snapshot);
+}
+
 // Lists the row under the next older snapshot that holds it, or else drops that cover.
 Status HandOverSavedRow(const v1::SnapshotRow& removed, const std::string& key,
                         MetadataTransaction& txn) {
@@ -146,6 +153,7 @@ Status HandOverSavedRow(const v1::SnapshotRow& removed, const std::string& key,
 
 // The cursor spares each step the tombstones of the earlier ones.
 Status CollectSnapshot(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
+  StopHolding(snapshot, txn);
   const InodeId top(snapshot.directory());
   const std::string prefix = SavedRowListPrefix(top, snapshot.era());
   std::vector<std::string> keys;
@@ -192,6 +200,8 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
       return ChangeSnapshotState(*snapshot, v1::SnapshotRow::READY, txn);
     case v1::SnapshotCommand::REMOVE:
       if (!snapshot || is_gone) return OkStatus();
+      // The tokens of one that was shown may name the top layers of live files (rule S7).
+      if (!IsShown(*snapshot)) StopHolding(*snapshot, txn);
       return ChangeSnapshotState(*snapshot, v1::SnapshotRow::REMOVING, txn);
     case v1::SnapshotCommand::COLLECT:
       return snapshot && is_gone ? CollectSnapshot(*snapshot, txn) : OkStatus();

@@ -292,7 +292,8 @@ void SnapshotTaker::Remove(const v1::SnapshotRow& snapshot, Removed done) {
   });
 }
 
-// A mount that keeps a lease beyond the deadline reads the snapshot only until its token ends.
+// A mount that keeps a lease beyond the deadline reads the snapshot only until its token ends. The
+// snapshot keeps its bytes for that long (rule S7).
 void SnapshotTaker::RecallSlot(uint32_t slot, Term term, BootTime deadline, Removed done) {
   if (!parts_.CheckLeadsIn(term).ok() || !parts_.leases.RecallSlot(slot) ||
       parts_.clock.Now() >= deadline) {

@@ -55,6 +55,16 @@ def read_anew(file, length, offset):
     return os.pread(file, length, offset)
 
 
+def is_stale(file, data):
+    """Until then, the file must show its data."""
+    try:
+        assert read_anew(file.fileno(), BLOCK, BLOCK) == data[BLOCK:2 * BLOCK], "other bytes"
+        return False
+    except OSError as error:
+        assert error.errno == errno.ESTALE, error
+        return True
+
+
 def assert_unchangeable(kept, live):
     for change in (lambda: (kept / "new").touch(), (kept / "new").mkdir, (kept / "small").unlink,
                    lambda: open(kept / "large", "r+b"), lambda: os.truncate(kept / "large", 0),
@@ -204,16 +214,30 @@ def an_open_file_of_a_removed_snapshot_becomes_stale():
             freed = json.loads(snapshot("rm", top, "one", "--dry-run", "--json").stdout)
             assert int(freed["freed_bytes"]) == len(data), freed
             snapshot("rm", top, "one")
+            wait_until(lambda: is_stale(file, data), 60, "ESTALE")
 
-            def is_stale():
-                try:
-                    assert read_anew(file.fileno(), BLOCK, BLOCK) == data[BLOCK:2 * BLOCK]
-                    return False
-                except OSError as error:
-                    assert error.errno == errno.ESTALE, error
-                    return True
 
-            wait_until(is_stale, 60, "ESTALE")
+def a_late_reader_of_a_removed_snapshot_never_gets_live_bytes():
+    """The file is unchanged until the removal, and no recall reaches a mount without leases."""
+    with cluster(**SMALL) as c:
+        top, lagging, data = c.mount / "top", c.root / "lagging", os.urandom(1 << 20)
+        top.mkdir()
+        (top / "file").write_bytes(data)
+        take(top, "one")
+        lagging.mkdir()
+        c.mounts.append(lagging)
+        c.cairn("mount", lagging, "-o", "consistency=bounded:10s")
+        # The collector begins an era for this removal, and then none for a while.
+        take(top, "two")
+        with open(lagging / "top/.snapshots/one/file", "rb") as late:
+            snapshot("rm", top, "two")
+            wait_until(lambda: not listed(top)["removing"], 60, "the first removal")
+            assert read_anew(late.fileno(), BLOCK, 0) == data[:BLOCK]
+            snapshot("rm", top, "one")
+            with open(top / "file", "r+b", buffering=0) as live:
+                live.write(os.urandom(len(data)))
+                os.fsync(live.fileno())
+            wait_until(lambda: is_stale(late, data), 60, "ESTALE")
 
 
 def open_files_go_on_through_many_snapshots():
@@ -424,6 +448,7 @@ if __name__ == "__main__":
          ordinary_tools_work_in_a_snapshot, bad_names_and_retentions_are_refused_with_their_cause,
          only_its_owner_on_a_writable_mount_takes_or_removes_one, a_real_entry_named_snapshots_wins,
          an_open_file_of_a_removed_snapshot_becomes_stale, open_files_go_on_through_many_snapshots,
+         a_late_reader_of_a_removed_snapshot_never_gets_live_bytes,
          frozen_trees_and_mounts_that_lag_read_snapshots_and_layers,
          a_silent_writer_is_named_and_keeps_its_session,
          all_that_needs_a_flush_names_the_group_that_does_not_serve,

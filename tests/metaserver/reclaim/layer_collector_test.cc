@@ -129,7 +129,7 @@ TEST_F(LayerCollectorTest, AnOverwrittenFileEndsWithoutLayers) {
   EXPECT_THAT(removed_, ElementsAre(::testing::Key(101)));
 }
 
-TEST_F(LayerCollectorTest, ARemovedSnapshotGoesAfterANewEraAndTakesItsLayersAlong) {
+TEST_F(LayerCollectorTest, ARemovedSnapshotGoesWhenANewEraHasPassedAndTakesItsLayersAlong) {
   v1::SnapshotRow snapshot = MakeSnapshot(1);
   snapshot.set_state(v1::SnapshotRow::REMOVING);
   state_.Put(SnapshotKey(kRootInode, 1), snapshot);
@@ -139,9 +139,12 @@ TEST_F(LayerCollectorTest, ARemovedSnapshotGoesAfterANewEraAndTakesItsLayersAlon
   state_.Put(schema::StateKey(), state);
   MakeLayer(100, 1);
   SaveFile(100, 100, 1, 1);
-  Collect(1ms);
+  eras_pass_ = false;
+  EXPECT_TRUE(Collect(10s));
   EXPECT_EQ(Era(), 11U);
   EXPECT_TRUE(state_.Has(SnapshotKey(kRootInode, 1)));
+  eras_pass_ = true;
+  passed_era_ = 11;
   EXPECT_FALSE(Collect(10s));
   EXPECT_FALSE(state_.Has(SnapshotKey(kRootInode, 1)) || HasLayer(100));
 }

@@ -63,6 +63,7 @@ class SnapshotRun {
     for (int i = 0; i < kOperations && world_.violation.empty(); ++i) {
       Operate();
       for (int n = world_.random.Between(0, reclaims); n > 0; --n) world_.Reclaim();
+      RepeatLastWrites();
       if (world_.random.Chance(100)) world_.disks.era = world_.books().era();
       CheckReaders();
       CheckLiveReaders();
@@ -89,6 +90,13 @@ class SnapshotRun {
     v1::FileMap file;
     Node node;
     bool is_removed = false;  // Its snapshot has gone, so it gets no new token.
+  };
+
+  struct Frame {
+    v1::TokenClaims token;
+    v1::FileMap file;
+    uint64_t offset = 0;
+    uint32_t value = 0;
   };
 
   std::vector<Name> AllNames() const {
@@ -182,10 +190,10 @@ class SnapshotRun {
     world_.Apply(command);
 
     const v1::InodeRecord file = world_.Inode(inode);
-    const uint32_t value = ++last_value_;
-    world_.Require(world_.disks.Write(world_.TokenFor(file), EntryOf(file).file(), offset, value),
-                   "rule S3: a prepared file cannot be written");
-    world_.contents[inode][offset] = value;
+    const Frame frame{world_.TokenFor(file), EntryOf(file).file(), offset, ++last_value_};
+    world_.Require(Send(frame), "rule S3: a prepared file cannot be written");
+    last_writes_[inode] = frame;
+    world_.contents[inode][offset] = frame.value;
     if (world_.random.Chance(30)) Take();
     *written.mutable_id() = NextId();
     written.set_inode(inode.value);
@@ -198,6 +206,20 @@ class SnapshotRun {
     written.mutable_modify_time()->set_seconds(1);
     written.set_last(true);
     world_.Require(Try(commit, "writes"), "a commit fails");
+  }
+
+  bool Send(const Frame& frame) {
+    return world_.disks.Write(frame.token, frame.file, frame.offset, frame.value);
+  }
+
+  // A late frame must not bring back a chunk of a layer that the collector has removed. This world
+  // has no fences, so the frames of a file end when it is cut or removed.
+  void RepeatLastWrites() {
+    std::erase_if(last_writes_, [&](const auto& last) {
+      const v1::InodeRecord file = world_.Inode(last.first);
+      return file.attributes().links() == 0 ||
+             file.file().generation() != last.second.file.generation() || !Send(last.second);
+    });
   }
 
   void Truncate() {
@@ -332,23 +354,26 @@ class SnapshotRun {
     if (taken_.empty()) return;
     const auto taken = taken_.begin() + static_cast<int>(world_.random.Below(taken_.size()));
     const v1::SnapshotRow& row = taken->row;
+    // A backup is reading all of its files, and hears of no recall.
+    std::vector<InodeId> live;
+    for (const auto& [path, node] : taken->tree) {
+      if (!S_ISREG(node.mode)) continue;
+      Open(InodeInSlot(row.slot(), node.inode), node);
+      if (world_.Inode(node.inode).attributes().links() > 0) live.push_back(node.inode);
+    }
     world_.Apply(CommandFor(v1::SnapshotCommand::REMOVE, row.directory(), row.era()));
     for (Reader& reader : readers_) reader.is_removed |= reader.slot == row.slot();
-    // A file that was never saved has only its live layers, which are free to change from now on.
-    // The recall of the removal stops its readers, and this world has no recalls.
-    std::erase_if(readers_, [&](const Reader& reader) {
-      const v1::InodeRecord live = world_.Inode(reader.node.inode);
-      return reader.slot == row.slot() && live.has_attributes() && live.born() <= row.era();
-    });
     taken_.erase(taken);
+    if (!live.empty() && world_.random.Chance(500)) Write(world_.OneOf(live));
+    CheckReaders();
   }
 
   void OpenInSnapshot() {
-    const auto past = AnyPastFile();
-    if (!past) return;
-    const v1::InodeRecord file = world_.Inode(past->first);
-    readers_.push_back(
-        {SlotOf(past->first), world_.TokenFor(file), EntryOf(file).file(), past->second});
+    if (const auto past = AnyPastFile()) Open(past->first, past->second);
+  }
+  void Open(InodeId inode, const Node& node) {
+    const v1::InodeRecord file = world_.Inode(inode);
+    readers_.push_back({SlotOf(inode), world_.TokenFor(file), EntryOf(file).file(), node});
   }
 
   // A token is either refused, or shows the right bytes. Its holder then asks for a new one.
@@ -447,6 +472,7 @@ class SnapshotRun {
   std::vector<Taken> taken_;  // The oldest comes first.
   std::vector<Reader> readers_;
   std::map<InodeId, v1::TokenClaims> live_tokens_;
+  std::map<InodeId, Frame> last_writes_;
   uint64_t sequence_ = 0;
   uint32_t last_value_ = 0;
 };

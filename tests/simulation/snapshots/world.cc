@@ -203,6 +203,25 @@ void SnapshotWorld::StepLayer(InodeId layer) {
   Require(outcome.code() == 0, "rule S6: a planned step fails: " + outcome.message());
 }
 
+// As the collector does, it waits until an era has passed that began after the removal.
+void SnapshotWorld::StepRemoval(InodeId directory, uint64_t era) {
+  const uint64_t after_era =
+      eras_of_removals_.try_emplace({directory, era}, books().era() + 1).first->second;
+  v1::Command command;
+  if (after_era > books().era()) {
+    command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
+  } else if (after_era > disks.era) {
+    disks.era = books().era();
+    return;
+  } else {
+    v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
+    step.set_kind(v1::SnapshotCommand::COLLECT);
+    step.set_directory(directory.value);
+    step.set_era(era);
+  }
+  Apply(command);
+}
+
 bool SnapshotWorld::Reclaim() {
   std::vector<std::string> work;
   for (const auto prefix : {schema::kOrphanPrefix, schema::kTrimPrefix, kLayerMarkPrefix}) {
@@ -219,12 +238,7 @@ bool SnapshotWorld::Reclaim() {
   if (key.starts_with(kLayerMarkPrefix)) {
     StepLayer(id);
   } else if (key.starts_with(kSnapshotPrefix)) {
-    v1::Command command;
-    v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
-    step.set_kind(v1::SnapshotCommand::COLLECT);
-    step.set_directory(id.value);
-    step.set_era(schema::KeyNumber(key.substr(1 + sizeof(uint64_t))));
-    Apply(command);
+    StepRemoval(id, schema::KeyNumber(key.substr(1 + sizeof(uint64_t))));
   } else {
     Reap(id, key.starts_with(schema::kOrphanPrefix));
   }

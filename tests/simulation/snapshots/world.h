@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cairn/v1/command.pb.h"
@@ -84,9 +85,11 @@ class SnapshotWorld {
   Node NodeOf(InodeId inode, bool reads);
   void Reap(InodeId inode, bool is_orphan);
   void StepLayer(InodeId layer);
+  void StepRemoval(InodeId directory, uint64_t era);
 
   int64_t seconds_ = 0;
   uint64_t next_inode_ = 0;
+  std::map<std::pair<InodeId, uint64_t>, uint64_t> eras_of_removals_;
 };
 
 }  // namespace cairn::testing
