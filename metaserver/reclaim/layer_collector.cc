@@ -69,9 +69,11 @@ bool TrustsCountOfUsers(v1::LayerCommand::Kind kind) {
          kind == v1::LayerCommand::SPLICE || kind == v1::LayerCommand::THAW;
 }
 
+}  // namespace
+
 // Takes a second look at the users of layers, in one view and in ascending order. A scan steps over
 // the tombstones of all layers up to the next one in use, so it is not repeated for those.
-class UserRowCheck {
+class LayerCollector::UserRowCheck {
  public:
   Status Check(const ReadView& view, InodeId layer, uint64_t counted) {
     if (layer < next_in_use_) return OkStatus();
@@ -93,8 +95,6 @@ class UserRowCheck {
  private:
   InodeId next_in_use_;
 };
-
-}  // namespace
 
 struct LayerCollector::Round {
   std::unique_ptr<ReadView> view;

@@ -54,6 +54,7 @@ class LayerCollector {
   LayerFolder& folder() { return folder_; }
 
  private:
+  class UserRowCheck;
   struct Round;
   // How far the removal or the trim of a layer has come.
   struct Progress {
