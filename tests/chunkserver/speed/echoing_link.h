@@ -56,9 +56,9 @@ class EchoingLink final : public Channel {
 
  private:
   struct LocalCall final : ServerCall {
-    LocalCall(const google::protobuf::MessageLite& request, Payload payload, PeerIdentity peer,
+    LocalCall(const google::protobuf::MessageLite& message, Payload payload, PeerIdentity peer,
               Deadline deadline)
-        : request(request.SerializeAsString()),
+        : request(message.SerializeAsString()),
           bytes(std::move(payload)),
           caller(std::move(peer)),
           end(deadline) {}
