@@ -1,8 +1,8 @@
 // The rows of snapshots (decision 0050). Pure.
 //
-//   n <directory:8> <era:8>                 SnapshotRow
+//   ~ <directory:8> <era:8>                 SnapshotRow
 //   m <slot:4>                              the key of that row
-//   O <directory:8> <era:8>                 empty: it is being taken or removed
+//   } <directory:8> <era:8>                 empty: it is being taken or removed
 //   C <directory:8>                         SnapshotSchedule
 //   h <key> 0x00 <until:8>                  SavedRow: the `i` or `d` row until that era began
 //   I <directory:8> <era:8> <key of that>   empty: no newer snapshot of the directory holds it
@@ -20,8 +20,10 @@ namespace cairn {
 
 inline constexpr size_t kMostSnapshotsOfDirectory = 1000;
 
-inline constexpr std::string_view kSnapshotPrefix = "n";
-inline constexpr std::string_view kUnsettledSnapshotPrefix = "O";
+// These two come after all other keys. They are often scanned to their end, and such a scan steps
+// over every tombstone up to the next row.
+inline constexpr std::string_view kSnapshotPrefix = "~";
+inline constexpr std::string_view kUnsettledSnapshotPrefix = "}";
 inline constexpr std::string_view kSchedulePrefix = "C";
 std::string SnapshotPrefix(InodeId directory);
 std::string SnapshotKey(InodeId directory, uint64_t era);

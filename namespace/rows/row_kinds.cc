@@ -52,11 +52,11 @@ constexpr RowKind kRowKinds[] = {
     {'Y',      8,       false, true,   MountCopy::kNone},     // layer
     {'y',      28,      false, true,   MountCopy::kNone},     // user of a layer
     {'z',      8,       false, true,   MountCopy::kNone},     // layer to look at
-    {'n',      16,      false, true,   MountCopy::kNone},     // snapshot
+    {'~',      16,      false, true,   MountCopy::kNone},     // snapshot
     {'m',      4,       false, true,   MountCopy::kNone},     // snapshot of a slot
     {'h',      9,       true,  true,   MountCopy::kNone},     // saved row
     {'I',      16,      true,  true,   MountCopy::kNone},     // saved row of a snapshot
-    {'O',      16,      false, true,   MountCopy::kNone},     // snapshot being taken or removed
+    {'}',      16,      false, true,   MountCopy::kNone},     // snapshot being taken or removed
     {'C',      8,       false, true,   MountCopy::kNone},     // schedule
     {'B',      8,       false, true,   MountCopy::kNone},     // tree job
     {'G',      16,      false, true,   MountCopy::kNone},     // directory that a job has to fill
