@@ -6,7 +6,7 @@ python3-grpcio, python3-protobuf, python3-etcd3 and etcd-server.
 
 The rounds alternate between them. Each client is a Python process with a gRPC connection to the
 leader, and swaps a file or key of its own. Cairn always has TLS, between its servers too. So there
-are two clusters of etcd: one is set up in the same way, and the other has no TLS at all.
+are two clusters of etcd for the swaps: one is set up in the same way, and one has no TLS at all.
 """
 
 import argparse
@@ -37,8 +37,9 @@ WORKERS = 16
 BATCH = 128
 DATA = b"x" * 64
 PATIENCE_SECONDS = 120
-ETCDS = ("etcd with TLS", "etcd without TLS")
-SYSTEMS = ("cairn", *ETCDS)
+SECURE_ETCD = "etcd with TLS"
+PLAIN_ETCD = "etcd without TLS"
+SYSTEMS = ("cairn", SECURE_ETCD, PLAIN_ETCD)
 
 
 class Servers(NamedTuple):
@@ -247,13 +248,12 @@ def interleave(title: str, rounds: int, cases: dict[str, Callable[[], float]]) -
 
 
 def compare(rates: dict[str, float], goal: str) -> None:
-    for etcd in ETCDS:
+    for etcd in filter(rates.__contains__, (SECURE_ETCD, PLAIN_ETCD)):
         print(f"  cairn / {etcd}: {rates['cairn'] / rates[etcd]:.2f} (goal: {goal})", flush=True)
 
 
-def measure(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
-    for name in (b"swaps", b"jobs", b"backlog"):
-        rate(pool, 1, "cairn", "make", name, name != b"swaps")
+def measure_swaps(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
+    rate(pool, 1, "cairn", "make", b"swaps", False)
     for system in SYSTEMS:
         rate(pool, WORKERS, system, "swaps", 0.2)  # It makes the connections.
     for clients, goal in ((1, "0.8"), (WORKERS, "more than 1")):
@@ -261,9 +261,15 @@ def measure(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
             system: functools.partial(rate, pool, clients, system, "swaps", words.seconds)
             for system in SYSTEMS})
         compare(swaps, goal)
+
+
+def measure_jobs(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
+    for name in (b"jobs", b"backlog"):
+        rate(pool, 1, "cairn", "make", name, True)
     jobs = functools.partial(job_rate, pool, words.jobs)
     short = interleave(f"jobs, workers: {WORKERS}", words.rounds, {
-        **{system: functools.partial(jobs, system, "work", b"jobs") for system in SYSTEMS},
+        "cairn": lambda: jobs("cairn", "work", b"jobs"),
+        PLAIN_ETCD: lambda: jobs(PLAIN_ETCD, "work", b"jobs"),
         "cairn, take and acknowledge apart": lambda: jobs("cairn", "work", b"jobs", False),
         "cairn, the module on a mount": lambda: jobs("cairn", "work_on_mount", b"jobs")})
     compare(short, "more than 1, and 1,000 a second")
@@ -286,17 +292,19 @@ def main() -> None:
     parser.add_argument("--backlog", type=int, default=1_000_000)
     words = parser.parse_args()
     context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.
-    with cluster() as made, etcd_leader(made.root, has_tls=True) as secure, \
-            etcd_leader(made.root) as plain:
+    with cluster() as made, etcd_leader(made.root) as plain, contextlib.ExitStack() as for_swaps:
+        secure = for_swaps.enter_context(etcd_leader(made.root, has_tls=True))
         run("protoc", f"-I{SOURCE}/proto", f"--python_out={made.root}",
             *SOURCE.glob("proto/cairn/v1/*.proto"))
         leader = next(each for each in made.meta_ls()["members"] if each["role"] == "leader")
         urls = {system: etcd.status().leader.client_urls[0]
-                for system, etcd in zip(ETCDS, (secure, plain))}
+                for system, etcd in ((SECURE_ETCD, secure), (PLAIN_ETCD, plain))}
         servers = Servers(leader["grpc"], made.directory / "tls", made.mount, made.root, urls,
                           made.root)
         with context.Pool(WORKERS, share, (servers, context.Barrier(WORKERS))) as pool:
-            measure(pool, words)
+            measure_swaps(pool, words)
+            for_swaps.close()  # Even an idle etcd takes some per cent of two cores.
+            measure_jobs(pool, words)
 
 
 if __name__ == "__main__":
