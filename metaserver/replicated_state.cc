@@ -166,6 +166,7 @@ class AppliedState final : public ReplicatedState, public StateMachine, public L
   std::function<void(Term)> leadership_;
   v1::Command command_;             // confined to the applying thread; kept for its memory
   bool admission_touched_ = false;  // likewise: by the batch that is being applied
+  RowCache rows_;                   // likewise: of the store as the last batch has left it
   std::atomic<bool> born_{false};
   // The map tells a new version before views do, and its readers then propose what needs it.
   std::atomic<uint32_t> cluster_version_{kFirstClusterVersion};
@@ -233,6 +234,7 @@ Status AppliedState::Adopt(std::shared_ptr<KvStore> store) {
   if (!state.metaservers().empty()) {
     ASSIGN_OR_RETURN(point.membership, raft::DecodeMembership(state.metaservers()));
   }
+  rows_.Clear();
   born_ = !state.cluster_id().empty();
   cluster_version_ = ClusterVersionFrom(state.cluster_version());
   absl::MutexLock lock(&mu_);
@@ -270,7 +272,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
                                 std::vector<std::string>& outcomes) {
   const std::shared_ptr<KvStore> store = Store();
   const std::unique_ptr<ReadView> view = store->View();
-  const CachedView cached(*view);
+  const CachedView cached(*view, rows_);
   Result<MetadataTransaction> txn = MetadataTransaction::Begin(cached);
   StopIfBroken(txn ? OkStatus() : txn.error());
   const uint64_t map_version = txn->state().map_version();
@@ -300,6 +302,7 @@ size_t AppliedState::ApplyBatch(std::span<const LogEntry> entries,
   const bool tells_admission = std::exchange(admission_touched_, false) && admission_change_;
   if (tells_admission) admission_change_(false);
   StopIfBroken(store->Write(*changes, /*sync=*/group_changed));
+  rows_.Follow(*changes);
   if (tells_admission) admission_change_(true);
   raft::SnapshotPoint point = Applied();
   point.index = last.index;

@@ -33,5 +33,19 @@ TEST(CachedViewTest, RowsAndTheirAbsenceAreReadOnceAndErrorsEachTime) {
   EXPECT_EQ(below.reads, 4);
 }
 
+TEST(CachedViewTest, ACacheFollowsChangesUntilItHasGrownLarge) {
+  const CountedReads below;
+  RowCache cache;
+  const CachedView view(below, cache);
+  EXPECT_EQ(view.Get("there").value(), "value");
+  cache.Follow({{"there", std::nullopt}, {"new", "row"}});
+  EXPECT_EQ(view.Get("there").value(), std::nullopt);
+  EXPECT_EQ(view.Get("new").value(), "row");
+  EXPECT_EQ(below.reads, 1);
+  cache.Follow({{"large", std::string(RowCache::kMostBytesKept, 'x')}, {"there", "value"}});
+  EXPECT_EQ(view.Get("there").value(), "value");
+  EXPECT_EQ(below.reads, 2);
+}
+
 }  // namespace
 }  // namespace cairn
