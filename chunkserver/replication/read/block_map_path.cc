@@ -65,7 +65,7 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
 Result<Assignment> BlockMapPath::CheckPrimary(const MapCall& call) const {
   const v1::ChunkAddress& chunk = call.request().chunk();
   const PgId group(chunk.group());
-  ASSIGN_OR_RETURN(const Assignment assignment,
+  ASSIGN_OR_RETURN(Assignment assignment,
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   if (assignment.row->activated) return assignment;
