@@ -13,7 +13,7 @@
 #include "chunkserver/local/local_page.h"
 #include "chunkserver/replication/replication.h"
 #include "common/clock.h"
-#include "namespace/quota_id.h"  // If it came later, g++ would take its kGroup for a shadow of ours.
+#include "namespace/quota_id.h"  // If it came later, g++ would see its kGroup shadow ours.
 #include "tests/chunkserver/replication/in_process_peers.h"
 #include "tests/support/fake_chunk_store.h"
 #include "tests/support/open_gate.h"
