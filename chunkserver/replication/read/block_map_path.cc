@@ -78,13 +78,14 @@ void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
   PlacementGroup* group = parts_.groups.Find(id);
   if (group == nullptr) return call.Fail(NotPrimaryAnyMore(id));
   group->WhenServing(call.deadline(), [this, call, access](const Status& serving) {
-    serving.ok() ? MapWhenClear(call, access) : call.Fail(serving);
+    serving.ok() ? MapWhenClear(call, access, /*has_asked_members=*/false) : call.Fail(serving);
   });
 }
 
-void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access) {
+void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access,
+                                bool has_asked_members) {
   const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().chunk()));
-  const auto map = [this, call, access, gate] { MapNow(call, access, *gate); };
+  const auto map = [=, this] { MapNow(call, access, *gate, has_asked_members); };
   const bool waits =
       gate->WhenClear(kWholeChunk, call.deadline(), [this, call, map](const Status& clear) {
         if (!clear.ok()) return call.Fail(clear);
@@ -95,7 +96,8 @@ void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access) 
   }
 }
 
-void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate) {
+void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate,
+                          bool has_asked_members) {
   if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
   const v1::ChunkAddress& chunk = call.request().chunk();
   ChunkStore& store = parts_.disk.store();
@@ -103,7 +105,7 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
       access.is_layered() ? LayerView::Load(store, chunk, access) : LayerView();
   const Result<BlockMap> map = access.is_layered() ? MapLayers(store, chunk, view)
                                                    : MapChunk(store, IdOf(chunk), FileOf(chunk));
-  if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access);
+  if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access, has_asked_members);
   // The lease must have held while the store was asked (rule C1), and the era (rule S3).
   const Result<Assignment> assignment = CheckPrimary(call);
   Status allowed = internal::StatusOf(assignment);
@@ -116,10 +118,12 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
     return call.Fail(Status(is_old ? code : ErrorCode::kUnavailable, map.error().message()));
   }
   // The blocks of a chunk that this disk has lost must not pass for holes (rule S5).
-  if (std::vector<LayerChunk> unconfirmed = FindUnconfirmed(*view); !unconfirmed.empty()) {
+  std::vector<LayerChunk> unconfirmed = FindUnconfirmed(*view);
+  if (!unconfirmed.empty() && !has_asked_members) {
     return ConfirmAbsence(parts_, repair_, *assignment->row, std::move(unconfirmed),
                           [this, call, access](const Status& status) {
-                            status.ok() ? MapWhenClear(call, access) : call.Fail(status);
+                            if (!status.ok()) return call.Fail(status);
+                            MapWhenClear(call, access, /*has_asked_members=*/true);
                           });
   }
   v1::MapChunkResponse response;

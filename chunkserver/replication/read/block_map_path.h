@@ -21,8 +21,9 @@ class BlockMapPath {
   void Map(const MapCall& call, const LayerAccess& access = {});
 
  private:
-  void MapWhenClear(const MapCall& call, const LayerAccess& access);
-  void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate);
+  void MapWhenClear(const MapCall& call, const LayerAccess& access, bool has_asked_members);
+  void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate,
+              bool has_asked_members);
   Result<Assignment> CheckPrimary(const MapCall& call) const;
 
   const ReplicationParts& parts_;
