@@ -63,7 +63,7 @@ class LayersTest : public testing::Test {
     v1::ReadChunkRequest request;
     *request.mutable_chunk() = Address();
     request.set_length(blocks * kBlockSize);
-    request.set_must_exist(true);
+    request.set_must_exist(is_listed_);
     const Result<RawReply> reply = cluster_.Call(at, v1::CHUNK_READ, request)->Get();
     if (!reply.has_value()) return Refusal(reply.error().code());
     EXPECT_THAT(reply->Parse<v1::ReadChunkResponse>()->crcs(),
@@ -81,6 +81,7 @@ class LayersTest : public testing::Test {
   ReplicationCluster cluster_;
   v1::TokenClaims claims_;
   uint64_t generation_ = 1;
+  bool is_listed_ = true;  // The reader knows that the chunk was written.
   uint64_t sequence_ = 0;
 };
 

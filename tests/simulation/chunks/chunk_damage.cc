@@ -97,6 +97,12 @@ void ChunkDamage::LoseChunks() {
         // The lowest layer stays, so that a read could fall through to it.
         std::vector<ChunkId> lost = truth_.StoredAs(id);
         if (lost.size() > 1) lost.pop_back();
+        // No read would fetch a chunk that a truncation hides.
+        const auto hides = [index](const auto& layer) { return layer.length <= uint64_t{index} * kChunkBytes; };
+        for (auto layer = std::ranges::find_if(file.layers, hides); layer != file.layers.end();
+             ++layer) {
+          std::erase(lost, ChunkId{layer->id, index});
+        }
         for (const ChunkId stored : lost) {
           if (!BlocksOf(*machine, stored).has_value()) continue;
           CAIRN_CHECK(machine->process()->store().Drop(stored).ok());

@@ -1,6 +1,7 @@
 #include "tests/simulation/chunks/chunk_rules.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace cairn::simulation::chunks {
 
@@ -197,11 +198,12 @@ void ChunkRules::CheckEqual(PgId group) {
       }
       continue;
     }
-    bool same = list.size() == chunks.size();
-    for (size_t i = 0; same && i < chunks.size(); ++i) same = list[i].id == chunks[i].id;
-    if (!same) {
-      world_.violations.Add("C6", fmt::format("group {}: server {} has {} chunks, the primary {}",
-                                              group, member.server(), list.size(), chunks.size()));
+    std::vector<ChunkInfo> unequal;
+    std::ranges::set_symmetric_difference(list, chunks, std::back_inserter(unequal), {},
+                                          &ChunkInfo::id, &ChunkInfo::id);
+    if (!unequal.empty()) {
+      world_.violations.Add("C6", fmt::format("only one of server {} and the primary has chunk {}",
+                                              member.server(), unequal.front().id));
       continue;
     }
     for (const ChunkInfo& info : chunks) {

@@ -69,6 +69,13 @@ TEST_F(RuleS5Read, AChunkThatThePrimaryHasLostIsFetchedAndOneThatAReplicaLacksIs
   EXPECT_EQ(Read(1), Block('b'));
 }
 
+TEST_F(RuleS5Read, ALostChunkIsFetchedAlsoIfItsWriterDiedBeforeItWasListed) {
+  is_listed_ = false;
+  Put(kMiddle, 0, "b");
+  ASSERT_TRUE(cluster_.store(kA).Drop(kMiddle).ok());
+  EXPECT_EQ(Read(1), Block('b'));
+}
+
 TEST_F(RuleS5Read, TheBlocksOfAChunkThatThePrimaryHasLostAreNoHoles) {
   Put(kLowest, 0, "a");
   Put(kTop, 1, "c");
