@@ -3,10 +3,12 @@
 python3-grpcio, python3-protobuf, python3-etcd3 and etcd-server.
 
   bench/coordination_bench.py [--rounds 5] [--seconds 2] [--jobs 2000] [--backlog 1000000]
+                              [--backlog-jobs 20000]
 
 The rounds alternate between them. Each client is a Python process with a gRPC connection to the
 leader, and swaps a file or key of its own. Cairn always has TLS, between its servers too. So there
 are two clusters of etcd for the swaps: one is set up in the same way, and one has no TLS at all.
+The backlog lies in a second cluster of Cairn, and its rounds are long enough to meet compactions.
 """
 
 import argparse
@@ -30,7 +32,7 @@ from etcd3 import etcdrpc
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/cluster"))
 from books_bench import etcd_leader  # noqa: E402
-from harness import SOURCE, cluster, run  # noqa: E402
+from harness import SOURCE, Cluster, cluster, run  # noqa: E402
 from python_module import cairn  # noqa: E402
 
 WORKERS = 16
@@ -39,25 +41,30 @@ DATA = b"x" * 64
 PATIENCE_SECONDS = 120
 SECURE_ETCD = "etcd with TLS"
 PLAIN_ETCD = "etcd without TLS"
+LOADED_CAIRN = "cairn with the backlog"
 SYSTEMS = ("cairn", SECURE_ETCD, PLAIN_ETCD)
 
 
-class Servers(NamedTuple):
-    cairn: str
+class CairnServers(NamedTuple):
+    leader: str
     tls: pathlib.Path
     mount: pathlib.Path
+
+
+class Servers(NamedTuple):
+    cairn: dict[str, CairnServers]
     stubs: pathlib.Path
     etcd: dict[str, str]
     etcd_tls: pathlib.Path
 
 
 class CairnClient:
-    def __init__(self, servers: Servers) -> None:
-        cairn.__path__.append(str(servers.stubs / "cairn"))
+    def __init__(self, servers: CairnServers, stubs: pathlib.Path) -> None:
+        cairn.__path__.append(str(stubs / "cairn"))
         self.messages = importlib.import_module("cairn.v1.transaction_pb2")
         self.metadata = importlib.import_module("cairn.v1.metadata_pb2")
         keys = [(servers.tls / name).read_bytes() for name in ("ca.crt", "admin.key", "admin.crt")]
-        self.channel = grpc.secure_channel(servers.cairn, grpc.ssl_channel_credentials(*keys),
+        self.channel = grpc.secure_channel(servers.leader, grpc.ssl_channel_credentials(*keys),
                                            [("grpc.ssl_target_name_override", "cairn")])
         self.stub = self.channel.unary_unary("/cairn.v1.Files/Transact",
                                              self.messages.TransactRequest.SerializeToString,
@@ -207,7 +214,9 @@ def share(servers: Servers, start: Any) -> None:
 @functools.cache
 def client_of(system: str) -> CairnClient | EtcdClient:
     servers = SHARED["servers"]
-    return CairnClient(servers) if system == "cairn" else EtcdClient(servers, system)
+    if system in servers.cairn:
+        return CairnClient(servers.cairn[system], servers.stubs)
+    return EtcdClient(servers, system)
 
 
 def run_client(system: str, method: str, arguments: tuple[Any, ...],
@@ -235,16 +244,17 @@ def job_rate(pool: multiprocessing.pool.Pool, jobs: int, system: str, method: st
     return rate(pool, WORKERS, system, method, queue, jobs // WORKERS, *more)
 
 
-def interleave(title: str, rounds: int, cases: dict[str, Callable[[], float]]) -> dict[str, float]:
+def interleave(title: str, rounds: int, cases: dict[str, Callable[[], float]],
+               average: Callable[[list[float]], float] = statistics.median) -> dict[str, float]:
     rates: dict[str, list[float]] = {name: [] for name in cases}
     for turn in range(rounds):
         for name in reversed(cases) if turn % 2 else cases:
             rates[name].append(cases[name]())
     print(title)
     for name, values in rates.items():
-        print(f"  {name}: {statistics.median(values):,.0f} a second "
+        print(f"  {name}: {average(values):,.0f} a second "
               f"({min(values):,.0f} to {max(values):,.0f})", flush=True)
-    return {name: statistics.median(values) for name, values in rates.items()}
+    return {name: average(values) for name, values in rates.items()}
 
 
 def compare(rates: dict[str, float], goal: str) -> None:
@@ -264,8 +274,7 @@ def measure_swaps(pool: multiprocessing.pool.Pool, words: argparse.Namespace) ->
 
 
 def measure_jobs(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
-    for name in (b"jobs", b"backlog"):
-        rate(pool, 1, "cairn", "make", name, True)
+    rate(pool, 1, "cairn", "make", b"jobs", True)
     jobs = functools.partial(job_rate, pool, words.jobs)
     short = interleave(f"jobs, workers: {WORKERS}", words.rounds, {
         "cairn": lambda: jobs("cairn", "work", b"jobs"),
@@ -273,15 +282,48 @@ def measure_jobs(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> 
         "cairn, take and acknowledge apart": lambda: jobs("cairn", "work", b"jobs", False),
         "cairn, the module on a mount": lambda: jobs("cairn", "work_on_mount", b"jobs")})
     compare(short, "more than 1, and 1,000 a second")
-    if words.backlog == 0:
-        return
-    puts = rate(pool, 2, "cairn", "fill", b"backlog", words.backlog // 2)
+
+
+def measure_backlog(pool: multiprocessing.pool.Pool, words: argparse.Namespace) -> None:
+    systems = "cairn", LOADED_CAIRN
+    for system in systems:
+        rate(pool, 1, system, "make", b"backlog", True)
+    puts = rate(pool, 2, LOADED_CAIRN, "fill", b"backlog", words.backlog // 2)
     print(f"puts, {BATCH} in a transaction: {puts:,.0f} a second", flush=True)
-    long = interleave(f"jobs, with a backlog of {words.backlog:,}", words.rounds, {
-        "that queue": lambda: jobs("cairn", "work", b"backlog"),
-        "a short one beside it": lambda: jobs("cairn", "work", b"jobs")})
-    print(f"  that queue / before the backlog: {long['that queue'] / short['cairn']:.2f} "
-          "(goal: 0.8)")
+    # A median would leave out the rounds that a compaction has slowed.
+    rates = interleave(f"all jobs in all time, backlog: {words.backlog:,}", words.rounds, {
+        system: functools.partial(job_rate, pool, words.backlog_jobs, system, "work", b"backlog")
+        for system in systems}, statistics.harmonic_mean)
+    print(f"  with / without: {rates[LOADED_CAIRN] / rates['cairn']:.2f} (goal: 0.8)")
+
+
+def servers_of(made: Cluster) -> CairnServers:
+    leader = next(each for each in made.meta_ls()["members"] if each["role"] == "leader")
+    return CairnServers(leader["grpc"], made.directory / "tls", made.mount)
+
+
+def start_clients(servers: Servers) -> multiprocessing.pool.Pool:
+    context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.
+    return context.Pool(WORKERS, share, (servers, context.Barrier(WORKERS)))
+
+
+def measure_beside_etcd(made: Cluster, words: argparse.Namespace) -> None:
+    with etcd_leader(made.root) as plain, contextlib.ExitStack() as for_swaps:
+        secure = for_swaps.enter_context(etcd_leader(made.root, has_tls=True))
+        urls = {system: etcd.status().leader.client_urls[0]
+                for system, etcd in ((SECURE_ETCD, secure), (PLAIN_ETCD, plain))}
+        servers = Servers({"cairn": servers_of(made)}, made.root, urls, made.root)
+        with start_clients(servers) as pool:
+            measure_swaps(pool, words)
+            for_swaps.close()  # Even an idle etcd takes some per cent of two cores.
+            measure_jobs(pool, words)
+
+
+def measure_beside_backlog(made: Cluster, words: argparse.Namespace) -> None:
+    with cluster() as loaded:
+        both = {"cairn": servers_of(made), LOADED_CAIRN: servers_of(loaded)}
+        with start_clients(Servers(both, made.root, {}, made.root)) as pool:
+            measure_backlog(pool, words)
 
 
 def main() -> None:
@@ -290,21 +332,14 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=2, help="of a round of swaps")
     parser.add_argument("--jobs", type=int, default=2000, help="of a round of jobs")
     parser.add_argument("--backlog", type=int, default=1_000_000)
+    parser.add_argument("--backlog-jobs", type=int, default=20_000, help="of a round with it")
     words = parser.parse_args()
-    context = multiprocessing.get_context("spawn")  # gRPC does not survive a fork.
-    with cluster() as made, etcd_leader(made.root) as plain, contextlib.ExitStack() as for_swaps:
-        secure = for_swaps.enter_context(etcd_leader(made.root, has_tls=True))
+    with cluster() as made:
         run("protoc", f"-I{SOURCE}/proto", f"--python_out={made.root}",
             *SOURCE.glob("proto/cairn/v1/*.proto"))
-        leader = next(each for each in made.meta_ls()["members"] if each["role"] == "leader")
-        urls = {system: etcd.status().leader.client_urls[0]
-                for system, etcd in ((SECURE_ETCD, secure), (PLAIN_ETCD, plain))}
-        servers = Servers(leader["grpc"], made.directory / "tls", made.mount, made.root, urls,
-                          made.root)
-        with context.Pool(WORKERS, share, (servers, context.Barrier(WORKERS))) as pool:
-            measure_swaps(pool, words)
-            for_swaps.close()  # Even an idle etcd takes some per cent of two cores.
-            measure_jobs(pool, words)
+        measure_beside_etcd(made, words)
+        if words.backlog > 0:
+            measure_beside_backlog(made, words)
 
 
 if __name__ == "__main__":

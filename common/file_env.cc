@@ -96,15 +96,11 @@ class Writer final : public leveldb::WritableFile {
 
   leveldb::Status Append(const leveldb::Slice& data) override {
     buffer_.append(data.data(), data.size());
-    return buffer_.size() < kBufferBytes ? leveldb::Status::OK() : Flush();
+    return buffer_.size() < kBufferBytes ? leveldb::Status::OK() : WriteBuffer();
   }
+  // LevelDB flushes a table after each block, although nobody reads it before it is synced.
   leveldb::Status Flush() override {
-    if (buffer_.empty()) return leveldb::Status::OK();
-    const std::string bytes = std::exchange(buffer_, {});
-    Status status = file_->Write(at_, std::as_bytes(std::span(bytes.data(), bytes.size())));
-    at_ += bytes.size();
-    if (at_ - written_out_ >= kWriteOutBytes) StartWriteOut();
-    return ToLevelDb(path_, status);
+    return path_.ends_with(".ldb") ? leveldb::Status::OK() : WriteBuffer();
   }
   leveldb::Status Sync() override {
     // A manifest that is on disk must not name files that are not.
@@ -112,15 +108,24 @@ class Writer final : public leveldb::WritableFile {
       Status status = files_.SyncDirectory(ParentPath(path_));
       if (!status.ok()) return ToLevelDb(path_, status);
     }
-    if (leveldb::Status status = Flush(); !status.ok()) return status;
+    if (leveldb::Status status = WriteBuffer(); !status.ok()) return status;
     if (pad_logs_ && path_.ends_with(".log")) {
       if (const Status padded = Pad(); !padded.ok()) return ToLevelDb(path_, padded);
     }
     return ToLevelDb(path_, file_->Sync());
   }
-  leveldb::Status Close() override { return Flush(); }
+  leveldb::Status Close() override { return WriteBuffer(); }
 
  private:
+  leveldb::Status WriteBuffer() {
+    if (buffer_.empty()) return leveldb::Status::OK();
+    const std::string bytes = std::exchange(buffer_, {});
+    Status status = file_->Write(at_, std::as_bytes(std::span(bytes.data(), bytes.size())));
+    at_ += bytes.size();
+    if (at_ - written_out_ >= kWriteOutBytes) StartWriteOut();
+    return ToLevelDb(path_, status);
+  }
+
   // The padding grows with the log. It would not pay if it lasted for only a few syncs.
   Status Pad() {
     const uint64_t step = at_ - std::exchange(synced_, at_);

@@ -98,6 +98,12 @@ uint64_t ReserveBeside(const std::string& directory) {
   return error ? 0 : MetadataReserveOf(space.capacity);
 }
 
+// Each full buffer holds rows of all kinds, so LevelDB rewrites tables all over a large state for
+// it, however small it is. Two buffers can exist at once, in memory and as logs in the reserve.
+size_t WriteBufferBytes(const LevelDbShare& share) {
+  return std::min(share.memory_bytes / 16, share.reserve_bytes / 4);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, bool unclean_boot) {
@@ -108,7 +114,9 @@ Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& dire
                                                          bool unclean_boot, FoundDamage* found,
                                                          FileEnv* files) {
   DurableLevelDbOptions options;
-  FitToShare(ShareOfHost(1, ReserveBeside(directory)), options);
+  const LevelDbShare share = ShareOfHost(1, ReserveBeside(directory));
+  FitToShare(share, options);
+  options.write_buffer_bytes = std::max(options.write_buffer_bytes, WriteBufferBytes(share));
   options.env = files;
   options.unclean_boot = unclean_boot;
   // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices

@@ -55,6 +55,17 @@ TEST_F(FileEnvTest, WhatIsAppendedIsThereAfterAFlushAndBeginsAnewWithANewFile) {
   EXPECT_EQ(Load("/db/a"), "xy");
 }
 
+TEST_F(FileEnvTest, TheBlocksOfATableAreWrittenTogether) {
+  const auto table = Create("/db/000007.ldb");
+  for (const char* block : {"one ", "two"}) {
+    ASSERT_TRUE(table->Append(block).ok());
+    ASSERT_TRUE(table->Flush().ok());
+  }
+  EXPECT_EQ(Load("/db/000007.ldb"), "");
+  ASSERT_TRUE(table->Sync().ok());
+  EXPECT_EQ(Load("/db/000007.ldb"), "one two");
+}
+
 TEST_F(FileEnvTest, AnAbsentFileIsToldFromABadDisk) {
   leveldb::SequentialFile* file = nullptr;
   EXPECT_TRUE(env_.NewSequentialFile("/db/none", &file).IsNotFound());
