@@ -95,8 +95,12 @@ class QueueWorker {
 
  private:
   // Returns false if the worker is to end at an empty queue, and this one is empty.
-  Result<bool> AwaitJob() const {
+  Result<bool> AwaitJob() {
     for (uint32_t wait_ms = 0;;) {
+      // Jobs are then taken by path, where another queue may be by now.
+      if (!queue_prefix_.empty()) {
+        ASSIGN_OR_RETURN(queue_, TransactionCaller::Open(owner_.directory() / queue_prefix_));
+      }
       const Result<v1::QueueStatus> queue = queue_.FetchQueue(wait_ms);
       if (!queue && wait_ms > 0 && IsTransient(queue.error().code())) {
         wait_ms = 0;  // The mount then looks for the leader, up to its timeout.

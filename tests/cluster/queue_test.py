@@ -100,6 +100,20 @@ def workers_on_two_mounts_do_each_job_once(c):
     assert all(each == sorted(each, key=int) for each in done)
 
 
+def a_worker_with_results_follows_a_queue_that_is_replaced(c):
+    here, _ = new_queue(c, "daily")
+    successor, _ = new_queue(c, "tomorrow")
+    (results := c.mount / "daily-results").mkdir()
+    for name in ("first", "left"):
+        (here / name).write_text(name)
+    wait_until(lambda: counts(here) == {"ready": 2}, 10, "the jobs to be ready")
+    replace = f"mv {here} {c.mount}/yesterday && mv {successor} {here}"
+    with started("queue", "work", here, "--results", results, "--until-empty", "--",
+                 "sh", "-c", replace) as worker:
+        worker.wait(30)
+    assert worker.returncode == 0 and "left" in os.listdir(c.mount / "yesterday")
+
+
 def the_verbs_do_what_they_say():
     with cluster(mounts=2, **SMALL) as c:
         the_manual_is_true(c)
@@ -107,6 +121,7 @@ def the_verbs_do_what_they_say():
         mistakes_are_named(c)
         a_job_comes_again_until_it_is_a_dead_letter(c)
         workers_on_two_mounts_do_each_job_once(c)
+        a_worker_with_results_follows_a_queue_that_is_replaced(c)
 
 
 def workers_outlast_a_dead_leader_and_an_eviction():
