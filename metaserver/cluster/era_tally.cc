@@ -41,12 +41,12 @@ std::string EraTally::FindUnsyncedGroup(const MapSnapshot& map, uint64_t era) co
       return member.state() == v1::MEMBER_ACTIVE &&
              ReportOf(member.server(), member.incarnation()).synced < era;
     };
-    if (!IsActivated(group) || PrimaryOf(group) == nullptr ||
-        std::ranges::any_of(group.members(), is_missed)) {
-      return fmt::format(
-          "placement group {} does not serve, and all must, whatever they hold: see 'cairn health'",
-          id);
-    }
+    const auto missed = std::ranges::find_if(group.members(), is_missed);
+    const bool is_waiting = missed != group.members().end();
+    if (!is_waiting && IsActivated(group) && PrimaryOf(group) != nullptr) continue;
+    return fmt::format(
+        "placement group {} does not serve{}, and all must, whatever they hold: see 'cairn health'",
+        id, is_waiting ? fmt::format(" while its disk {} is silent", missed->server()) : "");
   }
   return {};
 }
