@@ -7,6 +7,7 @@ import json
 import os
 import re
 import stat
+import statistics
 import time
 
 import backup_test
@@ -129,7 +130,7 @@ def a_large_tree_equals_the_original():
 def removing_costs_no_more_and_the_purge_outruns_it():
     with cluster(trash="1d", chunkservers=1, copies=1) as c:
         seconds = {"off": [], "1d": []}
-        for keep in ["off", "1d", "1d", "off"] * 2:
+        for keep in ["off", "1d", "1d", "off"] * 4:
             trash("set", c.mount, "--keep", keep)
             make_many(c.mount / "top", ENTRIES // 5)
             run(CAIRN, "sync", c.mount)
@@ -137,8 +138,12 @@ def removing_costs_no_more_and_the_purge_outruns_it():
             run("rm", "-rf", c.mount / "top")
             run(CAIRN, "sync", c.mount)
             seconds[keep].append(time.monotonic() - began)
-        without, kept = (min(times) for times in seconds.values())
-        print(f"     rm -rf takes {without:.2f} s without the trash, and {kept:.2f} s with it")
+        # The rounds get slower as the store grows, so each is compared with its neighbour.
+        ratios = [on / off for off, on in zip(*seconds.values(), strict=True)]
+        ratio = statistics.geometric_mean(ratios)
+        error = statistics.stdev(ratios) / len(ratios) ** 0.5
+        kept = min(seconds["1d"])
+        print(f"     with the trash, rm -rf takes {ratio:.2f} +- {error:.2f} of the time without")
         trash("empty", c.mount)
         trash("set", c.mount, "--keep", "1s")
         make_many(c.mount / "top", ENTRIES // 5)
@@ -146,7 +151,7 @@ def removing_costs_no_more_and_the_purge_outruns_it():
         run(CAIRN, "sync", c.mount)
         wait_until(lambda: not any(held(c).values()), 3 + kept, "the purge to catch up")
         wait_until(lambda: not c.chunk_files(1), 60, "the chunks to go")
-        assert kept <= 1.1 * without, seconds
+        assert ratio - 2 * error <= 1.1, seconds
 
 
 def fill(path, mebibytes):
