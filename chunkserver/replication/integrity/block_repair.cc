@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/replication/core/seeded_bug.h"
+#include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -268,8 +269,11 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
   std::set<ServerId> hung;
   const Copies copies = FindCopies(*assignment.row, id, true, hung);
   bool may_exist = copies.active_silent;
+  // A trim that is done here may still be on its way to the others, and will not come again.
+  const std::optional<FileState>& trim = held.gate().trim;
   for (const BlockSource& copy : copies.found) {
     if (copy.blocks.absent()) continue;
+    if (trim && EndAfterTrim(*trim, id, copy.blocks.summary().generation()) == 0) continue;
     may_be_new = false;
     const Status copied = CopyWhole(*assignment.row, copy);
     if (copied.ok()) {
@@ -277,7 +281,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
       parts_.disk.damage().Remove(id);
       // A backfill may have found no chunk here.
       parts_.groups.Of(*assignment.row).CompareAgain(id);
-      return copied;
+      return trim ? parts_.disk.store().Remove(id, *trim, /*whole=*/false) : copied;
     }
     may_exist = may_exist || copied.code() != ErrorCode::kCorruption;
   }

@@ -50,6 +50,24 @@ TEST_F(LayeredRead, AReaderThatHasMissedATruncationDoesNotSeeWhatTheTopHadReplac
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kStaleGeneration));
 }
 
+TEST_F(LayeredRead, AChunkIsNotFetchedBackFromAMemberThatATrimHasNotReachedYet) {
+  is_listed_ = false;
+  claims_.set_generation(generation_ = 2);
+  for (const uint64_t length : {kBlockSize, 0U}) {
+    claims_.set_top(kTop.inode.value + length);
+    const ChunkId top{InodeId(claims_.top()), 0};
+    Put(top, 0, "cc");
+    ASSERT_TRUE(cluster_.store(kA).Drop(top).ok());
+    v1::RemoveChunksRequest trim;
+    v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(top);
+    chunk.set_generation(2);
+    chunk.add_cuts()->set_generation(2);
+    chunk.mutable_cuts(0)->set_length(length);
+    ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
+    EXPECT_EQ(Read(2), length == 0 ? "" : Blocks("c."));
+  }
+}
+
 TEST_F(RuleS5Read, ADamagedBlockIsMendedOrFailsButNeverFallsThrough) {
   Put(kLowest, 0, "aa");
   Put(kMiddle, 0, "bb");
