@@ -98,7 +98,8 @@ void ChunkDamage::LoseChunks() {
         std::vector<ChunkId> lost = truth_.StoredAs(id);
         if (lost.size() > 1) lost.pop_back();
         // No read would fetch a chunk that a truncation hides.
-        const auto hides = [index](const auto& layer) { return layer.length <= uint64_t{index} * kChunkBytes; };
+        const uint64_t start = uint64_t{index} * kChunkBytes;
+        const auto hides = [start](const auto& layer) { return layer.length <= start; };
         for (auto layer = std::ranges::find_if(file.layers, hides); layer != file.layers.end();
              ++layer) {
           std::erase(lost, ChunkId{layer->id, index});
