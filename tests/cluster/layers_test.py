@@ -454,6 +454,10 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         assert_shown(c, {".": live})
 
 
+def inodes_with_chunks(c):
+    return {int(path.name.split("-")[0], 16) for path in c.chunk_files(1)}
+
+
 def a_snapshot_can_be_removed_from_full_disks():
     with cluster(**SMALL) as c:
         c.give_disks(256)
@@ -464,7 +468,10 @@ def a_snapshot_can_be_removed_from_full_disks():
         data = os.urandom(16 * MIB)
         write_at(top / "overwritten", 0, data)
         (top / "removed").unlink()
-        fill(top / "filler", random.Random(1))
+        owners = inodes_with_chunks(c)
+        owners |= {(top / "filler" / name).stat().st_ino
+                   for name in fill(top / "filler", random.Random(1))}
+        wait_until(lambda: inodes_with_chunks(c) <= owners, 30, "the files that did not fit to go")
         assert remove_as_foretold(c, top, "one", 90) == (32 * MIB, 2)
         wait_until(lambda: write_synced(top / "new", bytes(8 * MIB)), 30, "writes to go on")
         assert (mount_again(c) / "top/overwritten").read_bytes() == data
