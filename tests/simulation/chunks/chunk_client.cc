@@ -166,9 +166,9 @@ void ChunkClient::DoSomething(InodeId inode) {
     Sync(id);
   } else if (what < limit + plan.writes) {
     truth_.PrepareWrite(inode);
-    ++file.writers;
+    const auto write = file.writes.insert(file.generation);
     is_over = Write(id);
-    --file.writers;
+    file.writes.erase(write);
     file.has_stray_write = file.has_stray_write || !is_over;
   } else {
     const size_t first = random_.Below(kBlocksInUse.size());

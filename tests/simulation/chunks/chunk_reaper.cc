@@ -36,7 +36,11 @@ void ChunkReaper::Run() {
         continue;
       }
       const uint64_t generation = file.generation;
-      if (file.trimmed == generation || !Clear(file, false)) continue;
+      // A late write may fill its block with bytes of a base that were cut off. The metaserver
+      // remembers finished cuts for such writes (kMaxFinishedCuts), and here they stay unfinished.
+      const bool may_come_late =
+          !file.layers.empty() && !file.writes.empty() && *file.writes.begin() < generation;
+      if (file.trimmed == generation || !Clear(file, false) || may_come_late) continue;
       file.trimmed = generation;
       std::erase_if(file.cuts, [&](const v1::Cut& cut) { return cut.generation() <= generation; });
     }

@@ -56,7 +56,7 @@ struct SimulatedFile {
   InodeId top{};            // It is 0 from a freeze until the next write.
   std::vector<SimulatedLayer> layers;  // The highest comes first.
   bool is_paused = false;              // No write and no truncation begins.
-  int writers = 0;                     // So many clients wait for a write.
+  std::multiset<uint64_t> writes;      // The generation of each one that a client waits for.
   bool has_stray_write = false;        // One was given up, and may still reach the top.
 };
 

@@ -100,7 +100,7 @@ void LayerKeeper::Collect() {
 // era.
 bool LayerKeeper::Freeze(SimulatedFile& file, bool keeps_paused) {
   file.is_paused = true;
-  const bool is_quiet = Await([&] { return file.writers == 0; }, 3s);
+  const bool is_quiet = Await([&] { return file.writes.empty(); }, 3s);
   if (is_quiet) truth_.Freeze(file.inode);
   file.is_paused = is_quiet && (std::exchange(file.has_stray_write, false) || keeps_paused);
   return is_quiet;
