@@ -139,11 +139,10 @@ def removing_costs_no_more_and_the_purge_outruns_it():
             run(CAIRN, "sync", c.mount)
             seconds[keep].append(time.monotonic() - began)
         # The rounds get slower as the store grows, so each is compared with its neighbour.
-        ratios = [on / off for off, on in zip(*seconds.values(), strict=True)]
-        ratio = statistics.geometric_mean(ratios)
-        error = statistics.stdev(ratios) / len(ratios) ** 0.5
-        kept = min(seconds["1d"])
-        print(f"     with the trash, rm -rf takes {ratio:.2f} +- {error:.2f} of the time without")
+        ratios = sorted(on / off for off, on in zip(*seconds.values(), strict=True))
+        ratio, kept = statistics.median(ratios), min(seconds["1d"])
+        print(f"     with the trash, rm -rf takes {ratio:.2f} of the time without:",
+              *(f"{each:.2f}" for each in ratios))
         trash("empty", c.mount)
         trash("set", c.mount, "--keep", "1s")
         make_many(c.mount / "top", ENTRIES // 5)
@@ -151,7 +150,7 @@ def removing_costs_no_more_and_the_purge_outruns_it():
         run(CAIRN, "sync", c.mount)
         wait_until(lambda: not any(held(c).values()), 3 + kept, "the purge to catch up")
         wait_until(lambda: not c.chunk_files(1), 60, "the chunks to go")
-        assert ratio - 2 * error <= 1.1, seconds
+        assert ratio <= 1.1, seconds
 
 
 def fill(path, mebibytes):
