@@ -97,7 +97,7 @@ class QueueWorker {
   // Returns false if the worker is to end at an empty queue, and this one is empty.
   Result<bool> AwaitJob() {
     for (uint32_t wait_ms = 0;;) {
-      // Jobs are then taken by path, where another queue may be by now.
+      // With a prefix, jobs are taken by path, and another queue may have that path by now.
       if (!queue_prefix_.empty()) {
         ASSIGN_OR_RETURN(queue_, TransactionCaller::Open(owner_.directory() / queue_prefix_));
       }

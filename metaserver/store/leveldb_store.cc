@@ -98,8 +98,8 @@ uint64_t ReserveBeside(const std::string& directory) {
   return error ? 0 : MetadataReserveOf(space.capacity);
 }
 
-// Each full buffer holds rows of all kinds, so LevelDB rewrites tables all over a large state for
-// it, however small it is. Two buffers can exist at once, in memory and as logs in the reserve.
+// A full buffer has rows of all kinds, so even a small one makes LevelDB rewrite tables all over a
+// large state. Two buffers can exist at once, in memory and as logs in the reserve.
 size_t WriteBufferBytes(const LevelDbShare& share) {
   return std::min(share.memory_bytes / 16, share.reserve_bytes / 4);
 }

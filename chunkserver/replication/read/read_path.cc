@@ -175,8 +175,8 @@ bool ReadPath::DoubtAbsence(const Attempt& attempt, const GroupRow& row, const L
     attempt.call.Fail(OutdatedLayer(highest));
     return true;
   }
-  // A chunk that its file does not list may exist too, and what it has shown must stay (rule S3).
   if (attempt.has_asked_members) return false;
+  // They are asked also without `must_exist`, because a writer may die before it lists its chunk.
   std::vector<LayerChunk> unconfirmed = FindUnconfirmed(view);
   if (unconfirmed.empty()) return false;
   Attempt next = attempt;
