@@ -129,18 +129,20 @@ def a_large_tree_equals_the_original():
 
 def removing_costs_no_more_and_the_purge_outruns_it():
     with cluster(trash="1d", chunkservers=1, copies=1) as c:
+        # A machine's speed drifts within seconds, so short rounds follow each other closely.
+        rounds = list(enumerate(["off", "1d", "1d", "off"] * 12))
+        for number, _ in rounds:
+            make_many(c.mount / f"top{number}", ENTRIES // 25)
         seconds = {"off": [], "1d": []}
-        for keep in ["off", "1d", "1d", "off"] * 4:
-            trash("set", c.mount, "--keep", keep)
-            make_many(c.mount / "top", ENTRIES // 5)
+        for number, keep in rounds:
             run(CAIRN, "sync", c.mount)
+            trash("set", c.mount, "--keep", keep)
             began = time.monotonic()
-            run("rm", "-rf", c.mount / "top")
+            run("rm", "-rf", c.mount / f"top{number}")
             run(CAIRN, "sync", c.mount)
             seconds[keep].append(time.monotonic() - began)
-        # The rounds get slower as the store grows, so each is compared with its neighbour.
         ratios = sorted(on / off for off, on in zip(*seconds.values(), strict=True))
-        ratio, kept = statistics.median(ratios), min(seconds["1d"])
+        ratio, kept = statistics.median(ratios), 5 * min(seconds["1d"])
         print(f"     with the trash, rm -rf takes {ratio:.2f} of the time without:",
               *(f"{each:.2f}" for each in ratios))
         trash("empty", c.mount)
