@@ -15,12 +15,12 @@ namespace {
 constexpr Duration kTendEvery = std::chrono::milliseconds(200);
 constexpr Duration kTendRoomyDiskEvery = std::chrono::seconds(1);
 constexpr uint64_t kRoomyBytes = uint64_t{4} << 30;
-constexpr uint64_t kLargestBallast = 64u << 20;
-// The log needs 16 MiB at once, and the state as much while it is rearranged.
+// The log needs 16 MiB at once, and the state writes some more before the next look.
 constexpr uint64_t kLeastLeft = 32u << 20;
 
+// The store merges four write buffers at once, and each is up to a quarter of the reserve.
 uint64_t SizeFor(const DiskSpace& disk) {
-  return std::min(kLargestBallast, disk.total_bytes / 20);
+  return MetadataReserveOf(disk.total_bytes);
 }
 
 bool IsDiskFull(const DiskSpace& disk) {

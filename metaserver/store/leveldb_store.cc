@@ -99,7 +99,8 @@ uint64_t ReserveBeside(const std::string& directory) {
 }
 
 // A full buffer has rows of all kinds, so even a small one makes LevelDB rewrite tables all over a
-// large state. Two buffers can exist at once, in memory and as logs in the reserve.
+// large state. Two buffers can exist at once, and LevelDB merges the tables of four, for which the
+// reserve and the ballast each have room.
 size_t WriteBufferBytes(const LevelDbShare& share) {
   return std::min(share.memory_bytes / 16, share.reserve_bytes / 4);
 }

@@ -9,7 +9,7 @@ import pathlib
 import signal
 import tempfile
 
-from harness import cluster, main, run, wait_until
+from harness import binaries, cluster, main, run, wait_until
 
 PIECE = bytes(1 << 20)
 
@@ -104,6 +104,56 @@ def files_can_be_removed_while_the_metaservers_disk_is_full():
         (c.mount / "new").write_bytes(b"x")
 
 
+@contextlib.contextmanager
+def large_disk(left_mebibytes):
+    """A metaserver has its largest write buffers only on a disk of more than 5 GiB."""
+    with small_disk("6g"), cluster(meta=1, chunkservers=1, copies=1) as c:
+        disk = pathlib.Path(os.environ["CAIRN_TEST_ROOT"])
+        room = os.statvfs(disk)
+        run("fallocate", "-l", room.f_bavail * room.f_frsize - (left_mebibytes << 20),
+            disk / "other")
+        yield c, disk
+
+
+def make_large_rows(directory, numbers):
+    """Each file gets 600 kB of random values, which do not shrink in the tables of the store."""
+    for number in numbers:
+        (directory / str(number)).touch()
+        for key in range(10):
+            os.setxattr(directory / str(number), f"user.{key}", os.urandom(60_000))
+
+
+def a_metaserver_that_fills_a_large_disk_itself_goes_on_removing():
+    with large_disk(1100) as (c, _):
+        assert_no_room(make_large_rows, c.mount, itertools.count())
+        files = list(c.mount.iterdir())
+        assert len(files) * 600_000 > 256 << 20, "the store has not merged four full buffers"
+        for file in files:
+            file.unlink()
+        run(binaries() / "cairn", "sync", c.mount)
+        assert not os.listdir(c.mount)
+
+
+def the_ballast_has_room_for_the_store_to_merge_its_buffers():
+    """Each start writes the buffer as a table, and the fourth table makes LevelDB merge them."""
+    with large_disk(2000) as (c, disk):
+        for first in range(0, 400, 100):
+            if first > 0:
+                c.kill("meta", 1)
+                c.start("meta", 1)
+            make_large_rows(c.mount, range(first, first + 100))
+            run(binaries() / "cairn", "sync", c.mount)
+        with filled_up(disk, c.pid("meta1")):
+            c.kill("meta", 1)
+            c.start("meta", 1)
+            for file in list(c.mount.iterdir()):
+                file.unlink()
+                run(binaries() / "cairn", "sync", c.mount)
+            assert not os.listdir(c.mount)
+
+
 if __name__ == "__main__":
     main(the_write_that_finds_no_room_says_so,
-         files_can_be_removed_while_the_metaservers_disk_is_full)
+         files_can_be_removed_while_the_metaservers_disk_is_full,
+         a_metaserver_that_fills_a_large_disk_itself_goes_on_removing,
+         the_ballast_has_room_for_the_store_to_merge_its_buffers)

@@ -27,17 +27,17 @@ class BallastTest : public ::testing::Test {
 
 TEST_F(BallastTest, IsGivenUpWhenTheDiskIsFullAndComesBackWhenThereIsRoom) {
   TendWith(1000);
-  EXPECT_EQ(SizeMib(), 64u);
+  EXPECT_EQ(SizeMib(), 256u);
   TendWith(32);
   EXPECT_FALSE(ballast_.is_given_up());
   TendWith(31);
   EXPECT_TRUE(ballast_.is_given_up());
   EXPECT_EQ(SizeMib(), 0u);
-  TendWith(319);  // with the file again it would be less than the reserve
+  TendWith(767);  // The file takes twice its size for a moment, and the reserve must stay.
   EXPECT_TRUE(ballast_.is_given_up());
-  TendWith(320);
+  TendWith(768);
   EXPECT_FALSE(ballast_.is_given_up());
-  EXPECT_EQ(SizeMib(), 64u);
+  EXPECT_EQ(SizeMib(), 256u);
 }
 
 TEST_F(BallastTest, WithoutItADiskThatIsNotFullTakesWhatItTookBefore) {
@@ -53,7 +53,7 @@ TEST_F(BallastTest, IsKeptOverARestartOnADiskThatIsNearlyFull) {
   next.GiveWay();
   next.Tend();
   EXPECT_FALSE(next.is_given_up());
-  EXPECT_EQ(SizeMib(), 64u);
+  EXPECT_EQ(SizeMib(), 256u);
   disk_.LeaveBytes(0);
   next.GiveWay();
   EXPECT_EQ(SizeMib(), 0u);
