@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "chunkserver/replication/core/block_range.h"
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
@@ -206,8 +207,9 @@ Status BlockRepair::RepairRange(PgId group_id, Epoch epoch, ChunkId id, BlockRan
   return OkStatus();
 }
 
-Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy) {
-  const auto total = static_cast<uint32_t>(copy.blocks.crcs_size());
+Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy,
+                              const std::optional<FileState>& trim) {
+  auto total = static_cast<uint32_t>(copy.blocks.crcs_size());
   BlockInstall install;
   install.info = InfoOf(copy.blocks.summary());
   install.group = group.id;
@@ -217,8 +219,15 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy) {
     return Status::Error(ErrorCode::kUnavailable, "server {} lists {} blocks", copy.server, total);
   }
   const std::vector<bool> present = UnpackBits(copy.blocks.present(), total);
+  const uint64_t kept_bytes =
+      trim ? EndAfterTrim(*trim, install.info.id, install.info.generation) : kMaxChunkSize;
+  if (kept_bytes == 0) return OkStatus();
+  const auto first_cut = static_cast<int>(std::min<uint64_t>(kept_bytes / kBlockSize, total));
+  const bool is_cut = std::find(present.begin() + first_cut, present.end(), true) != present.end();
+  if (is_cut) total = BlocksOf(0, kept_bytes).end;
   std::vector<std::byte> data(size_t{total} * kBlockSize);
   std::vector<uint32_t> crcs = ToVector(copy.blocks.crcs());
+  crcs.resize(total);
   const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
   for (uint32_t first = 0; first < total;) {
     uint32_t end = first;
@@ -233,6 +242,11 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy) {
                               std::span(data).subspan(size_t{first} * kBlockSize, length)));
     first = end;
   }
+  if (is_cut) {
+    std::ranges::fill(std::span(data).subspan(kept_bytes), std::byte{0});
+    crcs.back() = Crc32c(std::span(data).last(kBlockSize));
+    install.info.generation = trim->generation;
+  }
   // At once: half a copy must not pass for the chunk, to a reader or after a crash.
   install.data = data;
   install.crcs = crcs;
@@ -243,12 +257,13 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy) {
              : installed;
 }
 
-Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from) {
+Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from,
+                                const std::optional<FileState>& trim) {
   auto blocks = parts_.peers.Call<v1::ListBlocksResponse>(
       from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::After(kPeerWait));
   RETURN_IF_ERROR(blocks);
   if (blocks->absent()) return OkStatus();
-  RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}));
+  RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}, trim));
   LOG_WARN("missing chunk copied from a member chunk={} pg={} server={}", id, group.id, from);
   parts_.disk.damage().Remove(id);
   return OkStatus();
@@ -275,13 +290,13 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
     if (copy.blocks.absent()) continue;
     if (trim && EndAfterTrim(*trim, id, copy.blocks.summary().generation()) == 0) continue;
     may_be_new = false;
-    const Status copied = CopyWhole(*assignment.row, copy);
+    const Status copied = CopyWhole(*assignment.row, copy, trim);
     if (copied.ok()) {
       LOG_WARN("missing chunk replaced by a copy chunk={} pg={}", id, group_id);
       parts_.disk.damage().Remove(id);
       // A backfill may have found no chunk here.
       parts_.groups.Of(*assignment.row).CompareAgain(id);
-      return trim ? parts_.disk.store().Remove(id, *trim, /*whole=*/false) : copied;
+      return copied;
     }
     may_exist = may_exist || copied.code() != ErrorCode::kCorruption;
   }

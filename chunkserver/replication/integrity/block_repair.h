@@ -36,8 +36,9 @@ class BlockRepair {
 
   // Copies a chunk that is absent here whole from `from`; nothing if it is absent there too.
   // kCorruption: it is damaged there. kNoSpace. kUnavailable: `from` did not answer.
-  // REQUIRES: the chunk is held.
-  Status CopyMissing(const GroupRow& group, ChunkId id, ServerId from);
+  // The copy is cut by `trim` before it is stored. REQUIRES: the chunk is held.
+  Status CopyMissing(const GroupRow& group, ChunkId id, ServerId from,
+                     const std::optional<FileState>& trim = std::nullopt);
 
   // Replaces the group's suspect blocks from members that certainly have them as they were or
   // newer. A block that matches nowhere is adopted as it is. It may have decayed, so it stays
@@ -77,7 +78,8 @@ class BlockRepair {
   // Takes the block from the first copy that `may_replace` it. kCorruption: there is none.
   Status CopyBlockFromAny(const GroupRow& group, ChunkBlocks& own, uint32_t block,
                           const Copies& copies, decltype(&MayReplaceDamaged) may_replace);
-  Status CopyWhole(const GroupRow& group, const BlockSource& copy);
+  Status CopyWhole(const GroupRow& group, const BlockSource& copy,
+                   const std::optional<FileState>& trim);
   // Ok: it matches, or does again. kCorruption: there is no good copy.
   Status RepairBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block,
                      std::optional<Copies>& copies);

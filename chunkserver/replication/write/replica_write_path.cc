@@ -173,9 +173,8 @@ Status ReplicaWritePath::FetchFromPrimary(const ReplicateCall& call, const Chunk
   RETURN_IF_ERROR(CheckSentByPrimary(operation.assignment, primary));
   if (IsRemoved(*gate, WriteOf(call, {})) || !parts_.disk.LacksChunk(id)) return OkStatus();
   gate->NoteChanged();
-  RETURN_IF_ERROR(repair_.CopyMissing(*operation.assignment.row, id, primary));
   // The primary may not have heard of a trim that has come here (rule C9).
-  return gate->trim ? parts_.disk.store().Remove(id, *gate->trim, /*whole=*/false) : OkStatus();
+  return repair_.CopyMissing(*operation.assignment.row, id, primary, gate->trim);
 }
 
 void ReplicaWritePath::RepairAndRetry(const Attempt& attempt, const Status& status) {

@@ -53,7 +53,7 @@ TEST_F(LayeredRead, AReaderThatHasMissedATruncationDoesNotSeeWhatTheTopHadReplac
 TEST_F(LayeredRead, AChunkIsNotFetchedBackFromAMemberThatATrimHasNotReachedYet) {
   is_listed_ = false;
   claims_.set_generation(generation_ = 2);
-  for (const uint64_t length : {kBlockSize, 0U}) {
+  for (const uint64_t length : {kBlockSize, 100U, 0U}) {
     claims_.set_top(kTop.inode.value + length);
     const ChunkId top{InodeId(claims_.top()), 0};
     Put(top, 0, "cc");
@@ -64,7 +64,9 @@ TEST_F(LayeredRead, AChunkIsNotFetchedBackFromAMemberThatATrimHasNotReachedYet) 
     chunk.add_cuts()->set_generation(2);
     chunk.mutable_cuts(0)->set_length(length);
     ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
-    EXPECT_EQ(Read(2), length == 0 ? "" : Blocks("c."));
+    std::string kept(length, 'c');
+    if (length > 0) kept.resize(size_t{2} * kBlockSize);
+    EXPECT_EQ(Read(2), kept);
   }
 }
 
