@@ -99,7 +99,7 @@ class QueueWorker {
     for (uint32_t wait_ms = 0;;) {
       // With a prefix, jobs are taken by path, and another queue may have that path by now.
       if (!queue_prefix_.empty()) {
-        ASSIGN_OR_RETURN(queue_, TransactionCaller::Open(owner_.directory() / queue_prefix_));
+        ASSIGN_OR_RETURN(queue_, owner_.OpenBelow(queue_prefix_));
       }
       const Result<v1::QueueStatus> queue = queue_.FetchQueue(wait_ms);
       if (!queue && wait_ms > 0 && IsTransient(queue.error().code())) {

@@ -37,6 +37,14 @@ Result<TransactionCaller> TransactionCaller::OpenAbove(v1::TransactRequest& requ
   return Open(directory.string());
 }
 
+Result<TransactionCaller> TransactionCaller::OpenBelow(const std::string& path) const {
+  TransactionCaller caller;
+  ASSIGN_OR_RETURN(caller.mount_, mount_.OpenBelow(path));
+  caller.directory_ = directory_ / path;
+  caller.mount_point_ = mount_point_;
+  return caller;
+}
+
 Result<v1::TransactResponse> TransactionCaller::Transact(v1::TransactRequest request) {
   const auto changes = [](const v1::Step& step) { return step.kind() != v1::Step::GET; };
   if (!may_change_ && std::ranges::any_of(request.steps(), changes)) {

@@ -23,6 +23,8 @@ class TransactionCaller {
   // Opens the deepest directory that has all paths of the request below it, and rewrites them to
   // begin there.
   static Result<TransactionCaller> OpenAbove(v1::TransactRequest& request);
+  // Opens the directory that a step with this path would reach now.
+  Result<TransactionCaller> OpenBelow(const std::string& path) const;
 
   // A condition that fails is an answer. kOutcomeUnknown: the transaction may have run.
   Result<v1::TransactResponse> Transact(v1::TransactRequest request);

@@ -51,6 +51,15 @@ Result<MountCaller> MountCaller::OpenDirectory(const std::string& path) {
   return Open(place, directory);
 }
 
+Result<MountCaller> MountCaller::OpenBelow(const std::string& path) const {
+  MountCaller caller;
+  caller.path_ = (std::filesystem::path(path_) / path).string();
+  caller.directory_ =
+      Descriptor(::openat(directory_.get(), path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!caller.directory_.is_open()) return Fail(Status::FromErrno(errno, Printable(caller.path_)));
+  return caller;
+}
+
 Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view request) const {
   if (request.size() > kLongestCallBytes) {
     return Fail(ErrorCode::kTooLarge, "the request has {} bytes, and a mount takes at most {}",

@@ -22,6 +22,8 @@ class MountCaller {
   static Result<MountCaller> Open(const std::string& path, const LocalFile& file);
   // The calls are about this directory. Symbolic links are followed.
   static Result<MountCaller> OpenDirectory(const std::string& path);
+  // The calls are about what `path` names now, from the directory of this one.
+  Result<MountCaller> OpenBelow(const std::string& path) const;
 
   // The mount fills in the caller and the inode. It returns within the mount's timeout.
   // kUnimplemented: the mount or the leader is of an older release.

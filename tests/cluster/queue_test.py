@@ -114,6 +114,17 @@ def a_worker_with_results_follows_a_queue_that_is_replaced(c):
     assert worker.returncode == 0 and "left" in os.listdir(c.mount / "yesterday")
 
 
+def a_worker_with_results_follows_a_parent_that_is_renamed(c):
+    (c.mount / "before/results").mkdir(parents=True)
+    here, _ = new_queue(c, "before/jobs")
+    (here / "only").write_text("only")
+    wait_until(lambda: counts(here) == {"ready": 1}, 10, "the job to be ready")
+    with started("queue", "work", here, "--results", here.parent / "results", "--until-empty", "--",
+                 "mv", here.parent, c.mount / "after") as worker:
+        worker.wait(30)
+    assert worker.returncode == 0 and os.listdir(c.mount / "after/results") == ["only"]
+
+
 def the_verbs_do_what_they_say():
     with cluster(mounts=2, **SMALL) as c:
         the_manual_is_true(c)
@@ -122,6 +133,7 @@ def the_verbs_do_what_they_say():
         a_job_comes_again_until_it_is_a_dead_letter(c)
         workers_on_two_mounts_do_each_job_once(c)
         a_worker_with_results_follows_a_queue_that_is_replaced(c)
+        a_worker_with_results_follows_a_parent_that_is_renamed(c)
 
 
 def workers_outlast_a_dead_leader_and_an_eviction():
