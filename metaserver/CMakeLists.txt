@@ -71,6 +71,7 @@ cairn_library(cairn_metacluster
           search/layer_holders.cc
           quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc
   DEPS cairn_metadata cairn_health absl::strings)
+target_compile_definitions(cairn_metacluster PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
   SOURCES backup/backup_service.cc backup/disk_inventory.cc backup/restore_plan.cc backup/restore_scan.cc

@@ -24,7 +24,6 @@
 namespace cairn {
 namespace {
 
-constexpr char kVersion[] = "0.3.0";
 constexpr int kMaxSessionsListed = 10000;
 
 uint64_t Milliseconds(Duration duration) {
@@ -92,7 +91,7 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   v1::GetStatusResponse response;
   response.set_cluster_id(map->cluster_id);
-  response.set_version(kVersion);
+  response.set_version(CAIRN_VERSION);
   response.set_map_version(map->version);
   response.set_cluster_version(map->cluster_version);
   const v1::ListMetaserversResponse group = parts_.group->List();
