@@ -2,6 +2,7 @@
 // several times, and each read of the store searches all of its levels.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,7 +31,12 @@ class RowCache {
       if (bytes_ > kMostBytesKept) return Clear();
     }
   }
-  void Clear() { *this = RowCache(); }
+  // The table will fill as far again, and growing it by steps would move each row several times.
+  void Clear() {
+    const size_t rows = std::min(rows_.size(), kMostBytesKept / kBytesPerRow);
+    *this = RowCache();
+    rows_.reserve(rows);
+  }
 
  private:
   static constexpr size_t kMaxBytes = 32u << 20;  // Further rows are read from the state each time.

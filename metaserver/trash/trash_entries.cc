@@ -68,7 +68,7 @@ uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queue
   v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
   queue.set_first_due_ms(queue.rows() == 0 ? due_ms : std::min(due_ms, queue.first_due_ms()));
   queue.set_rows(queue.rows() + 1);
-  txn.Put(TrashQueueKey(is_large, due_ms, trash.last_entry()), queued);
+  txn.PutNew(TrashQueueKey(is_large, due_ms, trash.last_entry()), queued);
   return trash.last_entry();
 }
 

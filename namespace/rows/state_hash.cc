@@ -27,13 +27,15 @@ uint64_t RowHash(std::string_view key, std::string_view value) {
   return AddBytes(AddBytes(0, key), value);
 }
 
-Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChanges& changes) {
+Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChanges& changes,
+                           const NewKeys& new_keys) {
   const std::string state_key = schema::StateKey();
   for (const auto& [key, value] : changes) {
     if (key == state_key) continue;
+    if (value) hash += RowHash(key, *value);
+    if (new_keys.contains(key)) continue;
     ASSIGN_OR_RETURN(const std::optional<std::string> old, before.Get(key));
     if (old) hash -= RowHash(key, *old);
-    if (value) hash += RowHash(key, *value);
   }
   return hash;
 }

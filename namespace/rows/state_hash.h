@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "absl/container/flat_hash_set.h"
 #include "common/status.h"
 #include "namespace/rows/read_view.h"
 
@@ -13,8 +15,12 @@ namespace cairn {
 // What one row adds to the sum.
 uint64_t RowHash(std::string_view key, std::string_view value);
 
-// `hash` is that of `before`; the result is that after `changes`.
-Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChanges& changes);
+using NewKeys = absl::flat_hash_set<std::string>;
+
+// `hash` is that of `before`; the result is that after `changes`. REQUIRES: `before` has none of
+// `new_keys`, which are not read.
+Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChanges& changes,
+                           const NewKeys& new_keys = {});
 
 // From all rows anew: for tests, and to check.
 Result<uint64_t> HashOf(const ReadView& view);

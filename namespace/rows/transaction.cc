@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "namespace/rows/state_hash.h"
 #include "namespace/runs.h"
 
 namespace cairn {
@@ -63,6 +62,11 @@ Status MetadataTransaction::Scan(
 
 void MetadataTransaction::Put(std::string key, const google::protobuf::MessageLite& row) {
   rows_.Put(std::move(key), row.SerializeAsString());
+}
+
+void MetadataTransaction::PutNew(std::string key, const google::protobuf::MessageLite& row) {
+  new_keys_.insert(key);
+  Put(std::move(key), row);
 }
 
 void MetadataTransaction::PutNumber(std::string key, uint64_t value) {
@@ -193,7 +197,8 @@ void MetadataTransaction::RollBack() {
 }
 
 Result<RowChanges> MetadataTransaction::Finish() {
-  ASSIGN_OR_RETURN(const uint64_t hash, HashAfter(state_.state_hash(), *base_, rows_.changes()));
+  ASSIGN_OR_RETURN(const uint64_t hash,
+                   HashAfter(state_.state_hash(), *base_, rows_.changes(), new_keys_));
   state_.set_state_hash(hash);
   Put(schema::StateKey(), state_);
   RowChanges changes = rows_.TakeChanges();

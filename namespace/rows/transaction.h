@@ -15,6 +15,7 @@
 #include "namespace/rows/overlay.h"
 #include "namespace/rows/read_view.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/state_hash.h"
 
 namespace cairn {
 
@@ -53,6 +54,8 @@ class MetadataTransaction final : public ReadView {
   }
 
   void Put(std::string key, const google::protobuf::MessageLite& row);
+  // Saves the read of the former value. REQUIRES: the key has a number that was never used before.
+  void PutNew(std::string key, const google::protobuf::MessageLite& row);
   void PutNumber(std::string key, uint64_t value);
   void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }
   void Erase(std::string key) { rows_.Erase(std::move(key)); }
@@ -122,6 +125,7 @@ class MetadataTransaction final : public ReadView {
 
   const ReadView* base_;
   Overlay rows_;
+  NewKeys new_keys_;
   v1::StateRecord state_;
   v1::StateRecord marked_state_;
   ChangeSet change_;  // It is that of the operation under way.

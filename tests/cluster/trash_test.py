@@ -127,24 +127,29 @@ def a_large_tree_equals_the_original():
         c.cairn("fsck")
 
 
+def time_removals(mount, seconds):
+    """A machine's speed drifts within seconds, so short rounds follow each other closely."""
+    rounds = list(enumerate(["off", "1d", "1d", "off"] * 12))
+    for number, _ in rounds:
+        make_many(mount / f"top{number}", ENTRIES // 25)
+    run(CAIRN, "sync", mount)
+    for number, keep in rounds:
+        trash("set", mount, "--keep", keep)
+        began = time.monotonic()
+        run("rm", "-rf", mount / f"top{number}")
+        run(CAIRN, "sync", mount)
+        seconds[keep].append(time.monotonic() - began)
+
+
 def removing_costs_no_more_and_the_purge_outruns_it():
     with cluster(trash="1d", chunkservers=1, copies=1) as c:
-        # A machine's speed drifts within seconds, so short rounds follow each other closely.
-        rounds = list(enumerate(["off", "1d", "1d", "off"] * 12))
-        for number, _ in rounds:
-            make_many(c.mount / f"top{number}", ENTRIES // 25)
         seconds = {"off": [], "1d": []}
-        for number, keep in rounds:
-            run(CAIRN, "sync", c.mount)
-            trash("set", c.mount, "--keep", keep)
-            began = time.monotonic()
-            run("rm", "-rf", c.mount / f"top{number}")
-            run(CAIRN, "sync", c.mount)
-            seconds[keep].append(time.monotonic() - began)
+        for _ in range(3):
+            time_removals(c.mount, seconds)
         ratios = sorted(on / off for off, on in zip(*seconds.values(), strict=True))
         ratio, kept = statistics.median(ratios), 5 * min(seconds["1d"])
-        print(f"     with the trash, rm -rf takes {ratio:.2f} of the time without:",
-              *(f"{each:.2f}" for each in ratios))
+        print(f"     with the trash, rm -rf takes {ratio:.2f} of the time without; quartiles:",
+              *(f"{each:.2f}" for each in statistics.quantiles(ratios)[::2]))
         trash("empty", c.mount)
         trash("set", c.mount, "--keep", "1s")
         make_many(c.mount / "top", ENTRIES // 5)

@@ -20,6 +20,11 @@ class TrashTest : public ::testing::Test {
     CAIRN_REQUIRE(Keep("/", 3600) == Code::kOk);
   }
 
+  // Entries are written without a look at what their keys had, which the hash must not notice.
+  void TearDown() override {
+    EXPECT_EQ(fs_.State().state_hash(), HashOf(*fs_.store().View()).value_or(0));
+  }
+
   Code Keep(const std::string& path, std::optional<uint32_t> seconds, const v1::Caller& who = {}) {
     v1::Command command;
     v1::TrashCommand::Set& set = *command.mutable_trash()->mutable_set();

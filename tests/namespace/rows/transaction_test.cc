@@ -75,6 +75,15 @@ TEST(TransactionTest, ARowThatTheStoreNeverHadLeavesNoTombstone) {
   EXPECT_EQ(changes, (RowChanges{{"stored", std::nullopt}}));
 }
 
+TEST(TransactionTest, ANewRowCountsInTheHashAndIsNotRead) {
+  const BrokenView broken;
+  auto txn = MetadataTransaction::Begin(broken);
+  txn->PutNew("new", File(5, 0));
+  auto store = MakeMemoryStore();
+  ASSERT_TRUE(store->Write(txn->Finish().value(), false).ok());
+  EXPECT_EQ(LoadState(*store->View())->state_hash(), *HashOf(*store->View()));
+}
+
 TEST(TransactionTest, AFailingStoreIsRemembered) {
   BrokenView broken;
   auto txn = MetadataTransaction::Begin(broken);
