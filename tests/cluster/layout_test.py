@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import json
+import operator
 import os
 import time
 
@@ -171,14 +172,20 @@ def a_file_in_chunks_of(size, length):
         directory = c.mount / "directory"
         directory.mkdir()
         layout(c, "set", directory, "--copies", 1, "--chunk-size", f"{size // MIB}M")
-        _, before = room(c)
+        used_before = operator.sub(*room(c))  # Other programs change the free room too.
         pair = (directory / "file", c.root / "model")
         data = os.urandom(length)
         for path in pair:
             path.write_bytes(data)
         change_both(pair, lambda file: None)
-        sizes = [path.stat().st_size for n in (1, 2, 3) for path in c.chunk_files(n)]
-        assert max(sizes) == size and len(sizes) == -(-length // size), sizes
+        whole, rest = divmod(length, size)
+
+        def is_stored_once():
+            with contextlib.suppress(FileNotFoundError):
+                sizes = [path.stat().st_size for n in (1, 2, 3) for path in c.chunk_files(n)]
+                return sorted(sizes) == [rest] + [size] * whole
+        # Two large chunks on one disk make the balancer move one, which lies twice meanwhile.
+        wait_until(is_stored_once, 60, "one copy of each chunk, in its size")
 
         def over_a_border(file):
             file.seek(size - 1000)
@@ -196,7 +203,7 @@ def a_file_in_chunks_of(size, length):
             assert sha256(point / "directory/file") == sha256(pair[1])
         written = [chunk["written"] for chunk in where(c, pair[0])["chunks"]]
         assert written == [True], written
-        assert room(c)[1] < before
+        assert operator.sub(*room(c)) > used_before
         os.unlink(pair[0])
         wait_until(lambda: not any(c.chunk_files(n) for n in (1, 2, 3)), 30,
                    "the chunks to be removed")
