@@ -72,14 +72,27 @@ uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queue
   return trash.last_entry();
 }
 
+// Moves the user's burst to the end, or adds one there in place of the oldest.
+v1::TrashedDirectory::Burst& MakeLatestBurst(uint32_t remover, v1::TrashedDirectory& directory) {
+  auto& bursts = *directory.mutable_bursts();
+  auto burst = std::ranges::find(bursts, remover, &v1::TrashedDirectory::Burst::remover);
+  if (burst == bursts.end()) {
+    if (bursts.size() < kMostBurstsOfDirectory) return *bursts.Add();
+    burst = bursts.begin();
+  }
+  const auto pointer = bursts.pointer_begin() + (burst - bursts.begin());
+  std::rotate(pointer, pointer + 1, bursts.pointer_end());
+  return *bursts.rbegin();
+}
+
 // A directory's entry stands for all the time that it took to empty it. Of one name only the newest
 // entry is restored, so `former` counts no longer.
 void AddToBurst(const v1::TrashEntry& entry, const v1::TrashEntry* former, const WallTime& modified,
                 v1::TrashedDirectory& directory) {
-  v1::TrashedDirectory::Burst burst;
-  if (const auto* under_way = FindBurst(directory, entry.remover(), entry.began_ms())) {
-    burst = *under_way;
-  } else {
+  const bool is_under_way = FindBurst(directory, entry.remover(), entry.began_ms()) != nullptr;
+  v1::TrashedDirectory::Burst& burst = MakeLatestBurst(entry.remover(), directory);
+  if (!is_under_way) {
+    burst.Clear();
     burst.set_remover(entry.remover());
     burst.set_began_ms(entry.began_ms());
     burst.mutable_modify_time()->set_seconds(modified.seconds);
@@ -92,12 +105,13 @@ void AddToBurst(const v1::TrashEntry& entry, const v1::TrashEntry* former, const
   burst.set_names(burst.names() + 1 + entry.names_inside());
   burst.set_began_ms(std::min(burst.began_ms(), entry.began_ms()));
   burst.set_last_ms(entry.removed_ms());
-  auto& bursts = *directory.mutable_bursts();
-  const auto last =
-      std::ranges::find(bursts, entry.remover(), &v1::TrashedDirectory::Burst::remover);
-  if (last != bursts.end()) bursts.erase(last);
-  if (bursts.size() == kMostBurstsOfDirectory) bursts.erase(bursts.begin());
-  *bursts.Add() = std::move(burst);
+}
+
+void RefreshDirectory(const std::string& key, const ReadView& view, TrashedDirectoryCache& cache) {
+  const std::optional<std::string> value = view.Get(key).value_or(std::nullopt);
+  if (!cache.value) cache.began_empty = !value;
+  if (value == cache.value) return;
+  if (!value || !ParseRow(key, *value, cache.row).ok()) cache.row.Clear();
 }
 
 }  // namespace
@@ -130,16 +144,20 @@ void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::
 }
 
 void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
-                   const WallTime& directory_modified, MetadataTransaction& txn) {
+                   const WallTime& directory_modified, TrashedDirectoryCache& cache,
+                   MetadataTransaction& txn) {
   const InodeId parent(queued.directory());
   entry.set_id(QueueTrash(entry.is_large(), entry.due_ms(), queued, txn));
   v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
   sums.set_entries(sums.entries() + 1);
 
-  v1::TrashedName name = FindTrashedName(txn, parent, queued.name());
+  std::string directory_key = TrashedDirectoryKey(parent);
+  RefreshDirectory(directory_key, txn, cache);
+  v1::TrashedDirectory& directory = cache.row;
+  // Looking for an absent row costs a search of every level of the store.
+  const bool is_new = cache.began_empty && cache.names.insert(queued.name()).second;
+  v1::TrashedName name = is_new ? v1::TrashedName() : FindTrashedName(txn, parent, queued.name());
   auto& entries = *name.mutable_entries();
-  v1::TrashedDirectory directory =
-      FindTrashedDirectory(txn, parent).value_or(v1::TrashedDirectory());
   AddToBurst(entry, entries.empty() ? nullptr : &*entries.rbegin(), directory_modified, directory);
   directory.set_last_due_ms(std::max(directory.last_due_ms(), entry.due_ms()));
   if (entries.size() < kMostTrashEntriesOfName) {
@@ -149,8 +167,10 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
     entries.erase(entries.begin());
   }
   *entries.Add() = std::move(entry);
-  txn.Put(TrashedNameKey(parent, queued.name()), name);
-  txn.Put(TrashedDirectoryKey(parent), directory);
+  std::string name_key = TrashedNameKey(parent, queued.name());
+  is_new ? txn.PutNew(std::move(name_key), name) : txn.Put(std::move(name_key), name);
+  cache.value = directory.SerializeAsString();
+  txn.PutBytes(std::move(directory_key), *cache.value);
 }
 
 void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,

@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "absl/container/flat_hash_set.h"
 #include "metaserver/trash/trash_rows.h"
 #include "namespace/rows/transaction.h"
 
@@ -25,10 +27,20 @@ uint64_t SetTrashClock(const v1::Time& now, MetadataTransaction& txn);
 void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::TrashedInode& kept,
                       MetadataTransaction& txn);
 
+// What a command remembers of a directory from one of its removals to the next.
+struct TrashedDirectoryCache {
+  std::optional<std::string> value;  // It is the directory's row as it was last written.
+  v1::TrashedDirectory row;          // It is the same, parsed.
+  // The directory had no entries before the command, so only `names` can have any.
+  bool began_empty = false;
+  absl::flat_hash_set<std::string> names;
+};
+
 // Gives the entry its id, and drops the oldest one if the name has too many. `queued` says where
 // it lies. The caller counts it in the inode's row, unless `queued` has the inode.
 void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
-                   const WallTime& directory_modified, MetadataTransaction& txn);
+                   const WallTime& directory_modified, TrashedDirectoryCache& cache,
+                   MetadataTransaction& txn);
 // Does nothing if there is no such entry. Those inside a directory follow in later purges.
 void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
                      MetadataTransaction& txn);

@@ -6,7 +6,6 @@
 #include "metaserver/queues/jobs.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/transactions/timers.h"
-#include "metaserver/trash/trash_entries.h"
 
 namespace cairn {
 
@@ -138,7 +137,8 @@ void TrashKeeper::AddEntry(v1::TrashEntry entry, const NameChange& name,
   queued.set_name(name.name);
   if (kept) *queued.mutable_kept() = *std::move(kept);
   const NameRemoval removal = txn_.change().removal.value_or(NameRemoval());
-  AddTrashEntry(std::move(entry), queued, removal.directory_modified, txn_);
+  AddTrashEntry(std::move(entry), queued, removal.directory_modified, directories_[name.directory],
+                txn_);
 }
 
 }  // namespace cairn

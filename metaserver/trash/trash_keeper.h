@@ -6,6 +6,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "cairn/v1/command.pb.h"
+#include "metaserver/trash/trash_entries.h"
 #include "namespace/rows/transaction.h"
 
 namespace cairn {
@@ -35,6 +36,7 @@ class TrashKeeper {
   MetadataTransaction& txn_;
   const v1::Command& command_;
   absl::flat_hash_map<InodeId, uint32_t> retentions_;
+  absl::flat_hash_map<InodeId, TrashedDirectoryCache> directories_;
 };
 
 }  // namespace cairn

@@ -65,7 +65,8 @@ void MetadataTransaction::Put(std::string key, const google::protobuf::MessageLi
 }
 
 void MetadataTransaction::PutNew(std::string key, const google::protobuf::MessageLite& row) {
-  new_keys_.insert(key);
+  // An earlier command of the batch may have erased a row that the store still has.
+  if (!rows_.changes().contains(key)) new_keys_.insert(key);
   Put(std::move(key), row);
 }
 

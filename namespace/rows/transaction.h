@@ -54,7 +54,7 @@ class MetadataTransaction final : public ReadView {
   }
 
   void Put(std::string key, const google::protobuf::MessageLite& row);
-  // Saves the read of the former value. REQUIRES: the key has a number that was never used before.
+  // Saves the read of the former value. REQUIRES: Get() would find no such row.
   void PutNew(std::string key, const google::protobuf::MessageLite& row);
   void PutNumber(std::string key, uint64_t value);
   void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }

@@ -84,6 +84,18 @@ TEST(TransactionTest, ANewRowCountsInTheHashAndIsNotRead) {
   EXPECT_EQ(LoadState(*store->View())->state_hash(), *HashOf(*store->View()));
 }
 
+TEST(TransactionTest, ANewRowMayReplaceOneThatTheSameBatchHasErased) {
+  auto store = MakeMemoryStore();
+  for (const uint64_t size : {1U, 2U}) {
+    const auto view = store->View();
+    auto txn = MetadataTransaction::Begin(*view);
+    txn->Erase("key");
+    txn->PutNew("key", File(5, size));
+    ASSERT_TRUE(store->Write(txn->Finish().value(), false).ok());
+  }
+  EXPECT_EQ(LoadState(*store->View())->state_hash(), *HashOf(*store->View()));
+}
+
 TEST(TransactionTest, AFailingStoreIsRemembered) {
   BrokenView broken;
   auto txn = MetadataTransaction::Begin(broken);
