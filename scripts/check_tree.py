@@ -93,8 +93,8 @@ COVERED_BY = {
     "metaserver/requests/job_handlers.cc": "tests/cluster/job_test.py",
     # Small pieces of a mechanism whose test drives it whole.
     **dict.fromkeys(
-        ["metaserver/trash/trash_entries.cc", "metaserver/trash/trash_rows.cc",
-         "metaserver/trash/trash_steps.cc"], "tests/metaserver/trash/trash_keeper_test.cc"),
+        ["metaserver/trash/trash_rows.cc", "metaserver/trash/trash_steps.cc"],
+        "tests/metaserver/trash/trash_keeper_test.cc"),
     "metaserver/access/snapshot_rights.cc": "tests/metaserver/requests/snapshot_handlers_test.cc",
     "metaserver/diagnosis/schedule_health.cc": "tests/metaserver/snapshots/schedules_test.cc",
     "metaserver/layers/clone_file.cc": "tests/metaserver/requests/clone_handlers_test.cc",
