@@ -147,7 +147,8 @@ def removing_costs_no_more_and_the_purge_outruns_it():
         for _ in range(3):
             time_removals(c.mount, seconds)
         ratios = sorted(on / off for off, on in zip(*seconds.values(), strict=True))
-        ratio, kept = statistics.median(ratios), 5 * min(seconds["1d"])
+        ratio = statistics.median(ratios)
+        kept = 5 * min(seconds["1d"])  # The tree that is purged has five times as many files.
         print(f"     with the trash, rm -rf takes {ratio:.2f} of the time without; quartiles:",
               *(f"{each:.2f}" for each in statistics.quantiles(ratios)[::2]))
         trash("empty", c.mount)
