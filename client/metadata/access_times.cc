@@ -14,6 +14,8 @@ namespace {
 
 constexpr int64_t kDaySeconds = int64_t{24} * 60 * 60;
 constexpr Duration kCommitDelay = std::chrono::seconds(1);
+// This outlasts a call that took its attributes before the commit of their access time.
+constexpr Duration kKeepCommitted = std::chrono::seconds(10);
 // One log entry takes so many, and other changes wait while it is applied.
 constexpr size_t kAccessTimesPerEntry = 500;
 // Commits pause after so many log entries: reading a whole tree must not make the metaservers write
@@ -46,36 +48,48 @@ void AccessTimes::NoteRead(InodeId inode, InodeTimes times) {
   {
     absl::MutexLock lock(&mu_);
     if (pending_.size() >= kMaxPending && !pending_.contains(inode)) return;
-    auto [entry, fresh] = pending_.try_emplace(inode, now);
-    times.access = entry->second;
-    if (!fresh && IsAccessTimeDue(rule_, times, now)) entry->second = now;
+    const Read read{now, times.change};
+    auto [entry, fresh] = pending_.try_emplace(inode, read);
+    times.access = entry->second.time;
+    if (!fresh && IsAccessTimeDue(rule_, times, now)) entry->second = read;
     if (std::exchange(armed_, true)) return;
   }
   pool_->RunAfter(kCommitDelay, [this] { CommitSome(); });
 }
 
 void AccessTimes::Overlay(v1::Attributes& attributes) const {
+  const InodeId inode(attributes.inode());
+  const auto raise_to = [&](const WallTime& time) {
+    if (time > FromTime(attributes.access_time())) *attributes.mutable_access_time() = ToTime(time);
+  };
   absl::MutexLock lock(&mu_);
-  const auto entry = pending_.find(InodeId(attributes.inode()));
-  if (entry == pending_.end() || entry->second <= FromTime(attributes.access_time())) return;
-  *attributes.mutable_access_time() = ToTime(entry->second);
+  if (const auto pending = pending_.find(inode); pending != pending_.end()) {
+    raise_to(pending->second.time);
+  }
+  const auto committed = committed_.find(inode);
+  if (committed == committed_.end()) return;
+  const Read& read = committed->second.read;
+  if (FromTime(attributes.change_time()) <= read.change) raise_to(read.time);
 }
 
 std::optional<v1::Time> AccessTimes::Pending(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   const auto entry = pending_.find(inode);
-  return entry == pending_.end() ? std::nullopt : std::optional(ToTime(entry->second));
+  return entry == pending_.end() ? std::nullopt : std::optional(ToTime(entry->second.time));
 }
 
 void AccessTimes::Committed(InodeId inode, const v1::Time& time) {
   absl::MutexLock lock(&mu_);
   const auto entry = pending_.find(inode);
-  if (entry != pending_.end() && entry->second == FromTime(time)) pending_.erase(entry);
+  if (entry == pending_.end() || entry->second.time != FromTime(time)) return;
+  committed_.insert_or_assign(inode, CommittedRead{entry->second, Deadline::After(kKeepCommitted)});
+  pending_.erase(entry);
 }
 
 void AccessTimes::Forget(InodeId inode, const Deadline& deadline) {
   absl::MutexLock lock(&mu_);
   pending_.erase(inode);
+  committed_.erase(inode);
   auto settled = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !committing_.contains(inode); };
   (void)AwaitUntil(mu_, settled, deadline);
 }
@@ -101,11 +115,11 @@ bool AccessTimes::CommitNext() {
     absl::MutexLock lock(&mu_);
     auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return committing_.empty(); };
     if (!AwaitUntil(mu_, alone, Deadline::After(kCommitTimeout)) || pending_.empty()) return false;
-    for (const auto& [inode, time] : pending_) {
+    for (const auto& [inode, read] : pending_) {
       committing_.insert(inode);
       Access& access = accesses.emplace_back();
       access.set_inode(inode.value);
-      *access.mutable_time() = ToTime(time);
+      *access.mutable_time() = ToTime(read.time);
       if (!batches || accesses.size() == kAccessTimesPerEntry) break;
     }
   }
@@ -170,6 +184,7 @@ void AccessTimes::CommitSome() {
   }
   {
     absl::MutexLock lock(&mu_);
+    absl::erase_if(committed_, [](const auto& entry) { return entry.second.kept_until.Passed(); });
     armed_ = !pending_.empty();
     if (!armed_) return;
   }

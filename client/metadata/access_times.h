@@ -48,7 +48,8 @@ class AccessTimes {
 
   // Records that the inode was read just now. `times` are its current times.
   void NoteRead(InodeId inode, InodeTimes times);
-  // Applies the pending access time, if it is newer, to attributes from the metaserver.
+  // Applies the time of the last read, if it is newer, to attributes that the mount is to show.
+  // They may have been taken before the commit of that time, which has ended since.
   void Overlay(v1::Attributes& attributes) const;
 
   // Returns the time to send with a commit. Call Committed() once that commit has succeeded.
@@ -68,6 +69,15 @@ class AccessTimes {
 
   using Access = v1::CommitAccessTimesRequest::Access;
 
+  struct Read {
+    WallTime time;
+    WallTime change;  // After a later change, a program may have set the access time back.
+  };
+  struct CommittedRead {
+    Read read;
+    Deadline kept_until;
+  };
+
   bool CanBatch();
   size_t CountPending() const;
   void CommitSome();
@@ -82,7 +92,8 @@ class AccessTimes {
   const OnCommitted on_committed_;
   ThreadPool* const pool_;
   mutable absl::Mutex mu_;
-  absl::flat_hash_map<InodeId, WallTime> pending_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, Read> pending_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<InodeId, CommittedRead> committed_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> committing_ ABSL_GUARDED_BY(mu_);  // Their commit is in flight.
   bool armed_ ABSL_GUARDED_BY(mu_) = false;
 };

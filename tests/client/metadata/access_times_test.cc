@@ -1,5 +1,7 @@
 #include "client/metadata/access_times.h"
 
+#include <future>
+
 #include "tests/client/mount_fixture.h"
 
 namespace cairn::testing {
@@ -28,12 +30,20 @@ class AccessTimesTest : public MountTest {
   int64_t SecondsAtServer() {
     return cluster_.metadata().Inode(inode_).attributes().access_time().seconds();
   }
-  void MakeFile() {
-    OpenFilePtr file = Create("a");
+  void MakeFile(const std::string& name = "a") {
+    OpenFilePtr file = Create(name);
     EXPECT_TRUE(Write(file, 0, "text").ok());
     EXPECT_TRUE(mount_->Fsync(file).ok());
     Close(file);
     ClearAccessTime();
+  }
+  void ReadAndClose() {
+    const OpenFilePtr file = Open(inode_, O_RDONLY).file;
+    EXPECT_EQ(Read(file, 0, 4), "text");
+    Close(file);
+  }
+  bool AwaitCommit() {
+    return Within(std::chrono::seconds(20), [&] { return SecondsAtServer() > 0; });
   }
   void ClearAccessTime() {
     AttributeChanges change;
@@ -56,6 +66,39 @@ TEST_F(AccessTimesTest, AReadIsSeenAtOnceAndToldLater) {
   EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return SecondsAtServer() > 0; }));
   EXPECT_THAT(cluster_.script().events(), ::testing::ElementsAre(v1::METADATA_COMMIT_ACCESS_TIMES));
   EXPECT_EQ(ShownSeconds(), SecondsAtServer());
+}
+
+TEST_F(AccessTimesTest, AStatThatItsCommitOvertakesShowsTheRead) {
+  MakeFile("later");
+  const InodeId later = inode_;
+  MakeFile();
+  cluster_.script().Add(
+      {v1::METADATA_COMMIT_ACCESS_TIMES, {ErrorCode::kUnavailable, "later"}, false, false, 0});
+  ReadAndClose();
+  ASSERT_TRUE(cluster_.metadata().RefuseLeases(inode_));
+  cluster_.script().Add({v1::METADATA_GET_ATTRIBUTES, OkStatus(), true, true});
+  auto stat = std::async(std::launch::async,
+                         [this, inode = inode_] { return mount_->GetAttributes(inode); });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  cluster_.script().Clear();
+  EXPECT_TRUE(AwaitCommit());
+  // The mount sends the next batch only after it has taken in the answer to the first.
+  inode_ = later;
+  ReadAndClose();
+  EXPECT_TRUE(AwaitCommit());
+  cluster_.script().LetGo();
+  EXPECT_GT(ValueOf(stat.get()).attributes.st_atim.tv_sec, 0);
+}
+
+TEST_F(AccessTimesTest, AnotherMountCanSetBackATimeThatWasJustCommitted) {
+  MakeFile();
+  ReadAndClose();
+  ASSERT_TRUE(AwaitCommit());
+  AttributeChanges change;
+  change.access_time = WallTime{42, 0};
+  ASSERT_TRUE(MountAnother()->SetAttributesOf(who_, inode_, change).has_value());
+  // The read is pending until the answer to its commit has come.
+  EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return ShownSeconds() == 42; }));
 }
 
 TEST_F(AccessTimesTest, ItGoesWithTheCommitOfWhatIsWritten) {
