@@ -269,6 +269,11 @@ Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from
   return OkStatus();
 }
 
+Status BlockRepair::RecoverMissing(const GroupRow& group, ChunkId id, ServerId from) {
+  return CopyMissing(group, id, from,
+                     group.activated ? parts_.disk.GateOf(id)->trim : std::nullopt);
+}
+
 Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64_t generation,
                                   bool may_be_new) {
   HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));

@@ -38,7 +38,10 @@ class BlockRepair {
   // kCorruption: it is damaged there. kNoSpace. kUnavailable: `from` did not answer.
   // The copy is cut by `trim` before it is stored. REQUIRES: the chunk is held.
   Status CopyMissing(const GroupRow& group, ChunkId id, ServerId from,
-                     const std::optional<FileState>& trim = std::nullopt);
+                     const std::optional<FileState>& trim);
+  // Does the same for a recovery, with the trim that is remembered here if the group serves. Before
+  // that the members are made equal, and a trim that one of them has missed comes again.
+  Status RecoverMissing(const GroupRow& group, ChunkId id, ServerId from);
 
   // Replaces the group's suspect blocks from members that certainly have them as they were or
   // newer. A block that matches nowhere is adopted as it is. It may have decayed, so it stays

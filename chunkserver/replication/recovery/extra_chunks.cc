@@ -52,7 +52,7 @@ Status ExtraChunks::TakeOver(ChunkId id) {
   const GroupRow& row = *member_.row();
   parts_.groups.Of(row).CompareAgain(id);
   for (const ServerId server : row.Active(parts_.table.self())) {
-    RETURN_IF_ERROR(repair_.CopyMissing(row, id, server));
+    RETURN_IF_ERROR(repair_.RecoverMissing(row, id, server));
     if (!parts_.disk.LacksChunk(id)) return OkStatus();
   }
   if (IsHalfCopy(InfoOf(member_.listing().at(id)))) return OkStatus();
@@ -69,7 +69,7 @@ Status ExtraChunks::TakeOver(ChunkId id) {
       "no active member has a listed chunk, taken from one that was away and may have missed "
       "writes chunk={} pg={} server={}",
       id, row.id, member_.server());
-  RETURN_IF_ERROR(repair_.CopyMissing(row, id, member_.server()));
+  RETURN_IF_ERROR(repair_.RecoverMissing(row, id, member_.server()));
   Status synced = parts_.disk.store().Sync({&id, 1});
   parts_.disk.StopIfFailed(synced);
   return synced;

@@ -304,7 +304,7 @@ Status RecoveryHandlers::FetchIfMissing(const GroupRow& group, ChunkId id) {
   ASSIGN_OR_RETURN(const std::optional<ChunkInfo> here, parts_.disk.store().Info(id));
   if (here.has_value() && !IsHalfCopy(*here)) return OkStatus();
   if (here.has_value()) RETURN_IF_ERROR(parts_.disk.store().Drop(id));
-  return repair_.CopyMissing(group, id, *group.primary());
+  return repair_.RecoverMissing(group, id, *group.primary());
 }
 
 // A removal or a trim that came here first must not be undone (rule C9).

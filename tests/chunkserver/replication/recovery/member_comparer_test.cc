@@ -146,6 +146,20 @@ TEST_F(BackfillOfAnAbsentMember, ItsChunkIsTakenOverIfTheInodeListsItAndNobodyEl
   ExpectAllEndWith("ab");
 }
 
+TEST_F(BackfillOfAnAbsentMember, RuleC9ItsChunkIsCutByATrimThatItHasMissed) {
+  v1::RemoveChunksRequest trim;
+  v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(kChunk);
+  chunk.set_generation(2);
+  chunk.add_cuts()->set_generation(2);
+  chunk.mutable_cuts(0)->set_length(kBlockSize);
+  for (const ServerId server : {kA, kB}) {
+    ASSERT_EQ(cluster_.Call(server, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
+  }
+  Put(kC, "ab", 5);
+  LetCReturn();
+  ExpectAllEndWith("a");
+}
+
 TEST_F(BackfillOfAnAbsentMember, AnActiveMembersCopyIsPreferredToItsOwn) {
   Put(kB, "n", 5);
   Put(kC, "o", 2);

@@ -166,6 +166,24 @@ TEST_F(TrimTest, APieceOfACopyThatComesLateUndoesNeitherAWriteNorATrim) {
   EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
 }
 
+TEST_F(TrimTest, AChunkThatIsFetchedForItsFirstPieceIsCut) {
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('a') + Block('b'), 1)->code(), ErrorCode::kOk);
+  ASSERT_TRUE(cluster_.store(kB).Drop(kChunk).ok());
+  Trim(kB, kBlockSize);
+  v1::InstallBlocksRequest piece;
+  piece.set_group(kGroup.value);
+  piece.set_epoch(cluster_.epoch());
+  piece.set_chunk_size(kTestChunkSize);
+  piece.add_crcs(Crc32c(Block('a').data(), kBlockSize));
+  ChunkInfo half = **cluster_.store(kA).Info(kChunk);
+  half.version = {};
+  *piece.mutable_summary() = SummaryOf(half);
+  ASSERT_EQ(
+      cluster_.Call(kB, v1::CHUNK_INSTALL_BLOCKS, piece, Payload::CopyOf(Block('a')), kA)->code(),
+      ErrorCode::kOk);
+  EXPECT_TRUE(cluster_.store(kB).Bytes(kChunk) == Block('a'));
+}
+
 TEST_F(ReplicaWriteTest, OnlyThePrimaryReplicates) {
   EXPECT_EQ(Replicate(1, 0, 'a', kC), ErrorCode::kNotPrimary);
   EXPECT_EQ(Replicate(1, 0, 'a', ServerId(0)), ErrorCode::kNotPrimary);
