@@ -1,6 +1,9 @@
 #include "chunkserver/replication/peers/remote_member.h"
 
 #include <algorithm>
+#include <memory>
+
+#include "common/await.h"
 
 namespace cairn {
 namespace {
@@ -9,18 +12,42 @@ namespace {
 // comes (timing::kMemberRemoved).
 constexpr Duration kCallWait = std::chrono::seconds(2);
 constexpr Duration kSyncWait = std::chrono::seconds(60);
+constexpr Duration kSyncCheckPeriod = std::chrono::milliseconds(250);
 constexpr Duration kConfirmWait = std::chrono::milliseconds(500);
 constexpr uint32_t kChunksPerListing = 1000;
 
+// It outlives a caller that stops waiting.
+class AwaitedReply {
+ public:
+  void Set(Result<RawReply> reply) {
+    absl::MutexLock lock(&mu_);
+    reply_ = std::move(reply);
+  }
+  std::optional<Result<RawReply>> Take(const Deadline& deadline) {
+    absl::MutexLock lock(&mu_);
+    const auto has_come = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return reply_.has_value(); };
+    AwaitUntil(mu_, has_come, deadline);
+    return std::exchange(reply_, std::nullopt);
+  }
+
+ private:
+  absl::Mutex mu_;
+  std::optional<Result<RawReply>> reply_ ABSL_GUARDED_BY(mu_);
+};
+
 }  // namespace
+
+Result<Deadline> RemoteMember::DeadlineAfter(Duration wait) const {
+  if (limit_ && limit_->Passed()) {
+    return Fail(ErrorCode::kDeadlineExceeded, "server {} has not caught up in time", server_);
+  }
+  return Deadline::After(limit_ ? std::min(wait, limit_->Left()) : wait);
+}
 
 template <typename Response, typename Request>
 Result<Response> RemoteMember::Call(v1::Method method, Request request, Duration wait,
                                     Payload data) {
-  if (limit_ && limit_->Passed()) {
-    return Fail(ErrorCode::kDeadlineExceeded, "server {} has not caught up in time", server_);
-  }
-  const Deadline deadline = Deadline::After(limit_ ? std::min(wait, limit_->Left()) : wait);
+  ASSIGN_OR_RETURN(const Deadline deadline, DeadlineAfter(wait));
   request.set_group(row_->id.value);
   request.set_epoch(row_->epoch.value);
   copied_bytes_ += data.size();
@@ -53,11 +80,25 @@ Result<Incarnation> RemoteMember::Begin() {
   return Incarnation(response.incarnation());
 }
 
-Status RemoteMember::Finish(Incarnation incarnation) {
+Status RemoteMember::Finish(Incarnation incarnation, absl::FunctionRef<Status()> check) {
+  ASSIGN_OR_RETURN(const Deadline deadline, DeadlineAfter(kSyncWait));
   v1::BeginCatchUpRequest request;
+  request.set_group(row_->id.value);
+  request.set_epoch(row_->epoch.value);
   request.set_finish(true);
-  ASSIGN_OR_RETURN(const auto response,
-                   Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP, request, kSyncWait));
+  const auto awaited = std::make_shared<AwaitedReply>();
+  // It must not overtake the writes that the member was sent (rule C6).
+  peers_.CallBulkAsync(server_, v1::CHUNK_BEGIN_CATCH_UP, request, {}, deadline,
+                       [awaited](Result<RawReply> reply) { awaited->Set(std::move(reply)); });
+  std::optional<Result<RawReply>> reply;
+  while (!(reply = awaited->Take(Deadline::After(kSyncCheckPeriod)))) {
+    RETURN_IF_ERROR(check());
+    if (deadline.Passed()) {
+      return Status::Error(ErrorCode::kDeadlineExceeded, "server {} did not sync in time", server_);
+    }
+  }
+  RETURN_IF_ERROR(*reply);
+  ASSIGN_OR_RETURN(const auto response, (*reply)->Parse<v1::BeginCatchUpResponse>());
   if (response.incarnation() == incarnation.value) return OkStatus();
   return Status::Error(ErrorCode::kStaleEpoch, "server {} was restarted during its backfill",
                        server_);

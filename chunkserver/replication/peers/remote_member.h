@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/core/chunk_difference.h"
@@ -35,7 +36,8 @@ class RemoteMember {
   // Returns the incarnation that has answered.
   Result<Incarnation> Begin();
   // Makes everything durable there (rule C4). kStaleEpoch: it was restarted since Begin().
-  Status Finish(Incarnation incarnation);
+  // That may take long, so `check` is called meanwhile, and an error of it ends the wait.
+  Status Finish(Incarnation incarnation, absl::FunctionRef<Status()> check);
   // Succeeds if the member, which is leaving, knows the epoch and serves no older one (rule C1).
   Status ConfirmEpoch();
 
@@ -65,6 +67,7 @@ class RemoteMember {
   uint64_t copied_bytes() const { return copied_bytes_; }
 
  private:
+  Result<Deadline> DeadlineAfter(Duration wait) const;
   template <typename Response, typename Request>
   Result<Response> Call(v1::Method method, Request request, Duration wait, Payload data = {});
 

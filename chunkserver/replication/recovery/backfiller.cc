@@ -15,6 +15,8 @@ constexpr Duration kAnnounceRetry = std::chrono::milliseconds(50);
 
 Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<Deadline> limit) {
   PlacementGroup& group = parts_.groups.Of(*row);
+  const BackfillTurn turn =
+      ChooseBackfillTurn(parts_.table.Current(row->id), server, parts_.table.ailing());
   RemoteMember member(parts_.peers, row, server);
   ASSIGN_OR_RETURN(const Incarnation incarnation, probes_.Begin(member));
   // It is back, so writes need not be put off for it any more.
@@ -30,7 +32,7 @@ Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<De
   if (!backfill) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   if (limit) member.EndCallsAt(*limit);
   Status status = CompareAll(group, member, *backfill);
-  if (status.ok()) status = member.Finish(incarnation);
+  if (status.ok()) status = member.Finish(incarnation, [&] { return CheckTurn(member, turn); });
   if (status.ok()) status = Announce(member, incarnation);
   if (!status.ok()) {
     group.AbandonBackfill(*backfill);
@@ -72,6 +74,15 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
   if (backfill.AwaitSends(Deadline::After(kSendsWait))) return OkStatus();
   return Status::Error(ErrorCode::kUnavailable, "server {} did not answer the writes before it",
                        member.server());
+}
+
+// Writes wait for a member that syncs, and so does the peering of the next epoch. Its disk may have
+// begun to hang since it was given its turn.
+Status Backfiller::CheckTurn(const RemoteMember& member, BackfillTurn given) const {
+  const Assignment now = parts_.table.Current(member.row()->id);
+  if (now.row->epoch != member.row()->epoch) return {ErrorCode::kStaleEpoch, "the group moved on"};
+  if (ChooseBackfillTurn(now, member.server(), parts_.table.ailing()) >= given) return OkStatus();
+  return Status::Error(ErrorCode::kBusy, "server {} has lost its turn", member.server());
 }
 
 Status Backfiller::Announce(const RemoteMember& member, Incarnation incarnation) {

@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "chunkserver/replication/core/backfill.h"
 #include "chunkserver/replication/core/witnesses.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
@@ -24,6 +25,7 @@ class Backfiller {
 
  private:
   Status CompareAll(PlacementGroup& group, RemoteMember& member, const BackfillHandle& backfill);
+  Status CheckTurn(const RemoteMember& member, BackfillTurn given) const;
   Status Announce(const RemoteMember& member, Incarnation incarnation);
 
   const ReplicationParts& parts_;

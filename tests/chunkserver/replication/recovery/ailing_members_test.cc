@@ -11,6 +11,16 @@ class AilingMembersTest : public testing::Test {
   bool BecomesActive(ServerId server) {
     return Eventually([&] { return cluster_.IsActive(server); });
   }
+  // B has been given all of a chunk, and does not answer the call to make it durable.
+  void HangBAtTheEndOfItsBackfill() {
+    cluster_.SetGroup({{kA}});
+    cluster_.WaitReady(kA);
+    ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
+    cluster_.store(kB).OnInstall(
+        [this] { cluster_.network().Hold(kA, kB, v1::CHUNK_BEGIN_CATCH_UP); });
+    cluster_.SetGroup({{kA}, {kB, false}});
+    ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
+  }
 
   ReplicationCluster cluster_;
 };
@@ -28,6 +38,21 @@ TEST_F(AilingMembersTest, OneCatchesUpIfTheGroupCannotWriteWithoutIt) {
   cluster_.table(kA).SetAiling({kB});
   cluster_.SetGroup({{kA}, {kB, false}}, /*min_active=*/2);
   EXPECT_TRUE(BecomesActive(kB));
+}
+
+TEST_F(AilingMembersTest, WritesStopWaitingForOneThatHangsAtTheEndOfItsBackfill) {
+  ASSERT_NO_FATAL_FAILURE(HangBAtTheEndOfItsBackfill());
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('b'), 2);
+  cluster_.table(kA).SetAiling({kB});
+  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  cluster_.network().ReleaseAll();
+}
+
+TEST_F(AilingMembersTest, ANewEpochDoesNotWaitForOneThatHangsAtTheEndOfItsBackfill) {
+  ASSERT_NO_FATAL_FAILURE(HangBAtTheEndOfItsBackfill());
+  cluster_.SetGroup({{kA}, {kC, false}});
+  EXPECT_TRUE(BecomesActive(kC));
+  cluster_.network().ReleaseAll();
 }
 
 }  // namespace
