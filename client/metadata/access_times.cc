@@ -67,7 +67,7 @@ void AccessTimes::Overlay(v1::Attributes& attributes) const {
     raise_to(pending->second.time);
   }
   const auto committed = committed_.find(inode);
-  if (committed == committed_.end()) return;
+  if (committed == committed_.end() || committed->second.kept_until.Passed()) return;
   const Read& read = committed->second.read;
   if (FromTime(attributes.change_time()) <= read.change) raise_to(read.time);
 }
