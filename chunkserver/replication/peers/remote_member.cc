@@ -12,7 +12,7 @@ namespace {
 // comes (timing::kMemberRemoved).
 constexpr Duration kCallWait = std::chrono::seconds(2);
 constexpr Duration kSyncWait = std::chrono::seconds(60);
-constexpr Duration kSyncCheckPeriod = std::chrono::milliseconds(250);
+constexpr Duration kSyncCheckPeriod = std::chrono::seconds(1);
 constexpr Duration kConfirmWait = std::chrono::milliseconds(500);
 constexpr uint32_t kChunksPerListing = 1000;
 

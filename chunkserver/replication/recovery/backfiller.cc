@@ -1,5 +1,7 @@
 #include "chunkserver/replication/recovery/backfiller.h"
 
+#include "chunkserver/replication/core/backfill.h"
+#include "chunkserver/replication/core/member_failures.h"
 #include "chunkserver/replication/recovery/changed_chunks.h"
 #include "chunkserver/replication/recovery/chunk_copier.h"
 #include "chunkserver/replication/recovery/member_comparer.h"
@@ -15,8 +17,6 @@ constexpr Duration kAnnounceRetry = std::chrono::milliseconds(50);
 
 Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<Deadline> limit) {
   PlacementGroup& group = parts_.groups.Of(*row);
-  const BackfillTurn turn =
-      ChooseBackfillTurn(parts_.table.Current(row->id), server, parts_.table.ailing());
   RemoteMember member(parts_.peers, row, server);
   ASSIGN_OR_RETURN(const Incarnation incarnation, probes_.Begin(member));
   // It is back, so writes need not be put off for it any more.
@@ -32,7 +32,9 @@ Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<De
   if (!backfill) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   if (limit) member.EndCallsAt(*limit);
   Status status = CompareAll(group, member, *backfill);
-  if (status.ok()) status = member.Finish(incarnation, [&] { return CheckTurn(member, turn); });
+  if (status.ok())
+    status =
+        member.Finish(incarnation, [&] { return CheckWorthWaiting(member, limit.has_value()); });
   if (status.ok()) status = Announce(member, incarnation);
   if (!status.ok()) {
     group.AbandonBackfill(*backfill);
@@ -76,13 +78,23 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
                        member.server());
 }
 
-// Writes wait for a member that syncs, and so does the peering of the next epoch. Its disk may have
-// begun to hang since it was given its turn.
-Status Backfiller::CheckTurn(const RemoteMember& member, BackfillTurn given) const {
+// Writes wait for a member that syncs, and so does the recovery of the next epoch. Nobody else ends
+// that wait, because the metaserver takes only active members out of a group.
+Status Backfiller::CheckWorthWaiting(const RemoteMember& member, bool has_limit) const {
+  const ServerId server = member.server();
   const Assignment now = parts_.table.Current(member.row()->id);
-  if (now.row->epoch != member.row()->epoch) return {ErrorCode::kStaleEpoch, "the group moved on"};
-  if (ChooseBackfillTurn(now, member.server(), parts_.table.ailing()) >= given) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "server {} has lost its turn", member.server());
+  if (now.row == nullptr || now.row->epoch != member.row()->epoch) {
+    return {ErrorCode::kStaleEpoch, "the group moved on"};
+  }
+  if (has_limit) return OkStatus();
+  if (ChooseBackfillTurn(now, server, parts_.table.ailing()) != BackfillTurn::kUnlimited) {
+    return Status::Error(ErrorCode::kBusy, "server {} has begun to ail", server);
+  }
+  // A sync of no chunks is answered without the disk.
+  const auto answer = parts_.peers.Call<v1::SyncChunksResponse>(
+      server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(),
+      Deadline::After(timing::kMemberRemoved));
+  return answer || !IsUnreachable(answer.error()) ? OkStatus() : answer.error();
 }
 
 Status Backfiller::Announce(const RemoteMember& member, Incarnation incarnation) {

@@ -3,7 +3,6 @@
 
 #include <optional>
 
-#include "chunkserver/replication/core/backfill.h"
 #include "chunkserver/replication/core/witnesses.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
@@ -25,7 +24,7 @@ class Backfiller {
 
  private:
   Status CompareAll(PlacementGroup& group, RemoteMember& member, const BackfillHandle& backfill);
-  Status CheckTurn(const RemoteMember& member, BackfillTurn given) const;
+  Status CheckWorthWaiting(const RemoteMember& member, bool has_limit) const;
   Status Announce(const RemoteMember& member, Incarnation incarnation);
 
   const ReplicationParts& parts_;

@@ -16,10 +16,10 @@ class AilingMembersTest : public testing::Test {
     cluster_.SetGroup({{kA}});
     cluster_.WaitReady(kA);
     ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
-    cluster_.store(kB).OnInstall(
-        [this] { cluster_.network().Hold(kA, kB, v1::CHUNK_BEGIN_CATCH_UP); });
+    cluster_.store(kB).OnInstall([this] { cluster_.network().HoldBulk(kA, kB); });
     cluster_.SetGroup({{kA}, {kB, false}});
-    ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
+    ASSERT_TRUE(Eventually([&] { return cluster_.network().HeldBulk(kA, kB) > 0; }));
+    ASSERT_GE(cluster_.network().Calls(kA, kB, v1::CHUNK_BEGIN_CATCH_UP), 2);
   }
 
   ReplicationCluster cluster_;
@@ -44,6 +44,18 @@ TEST_F(AilingMembersTest, WritesStopWaitingForOneThatHangsAtTheEndOfItsBackfill)
   ASSERT_NO_FATAL_FAILURE(HangBAtTheEndOfItsBackfill());
   const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('b'), 2);
   cluster_.table(kA).SetAiling({kB});
+  EXPECT_EQ(write->code(), ErrorCode::kOk);
+  cluster_.network().ReleaseAll();
+}
+
+TEST_F(AilingMembersTest, WritesWaitForOneAtTheEndOfItsBackfillOnlyWhileItsProcessAnswers) {
+  ASSERT_NO_FATAL_FAILURE(HangBAtTheEndOfItsBackfill());
+  const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('b'), 2);
+  const auto questions = [&] { return cluster_.network().Calls(kA, kB, v1::CHUNK_SYNC_REPLICA); };
+  const int before = questions();
+  ASSERT_TRUE(Eventually([&] { return questions() >= before + 2; }));
+  EXPECT_FALSE(write->done());
+  cluster_.network().Hold(kA, kB, v1::CHUNK_SYNC_REPLICA);
   EXPECT_EQ(write->code(), ErrorCode::kOk);
   cluster_.network().ReleaseAll();
 }
