@@ -1,6 +1,7 @@
 #include "chunkserver/replication/recovery/backfiller.h"
 
 #include "chunkserver/replication/core/backfill.h"
+#include "chunkserver/replication/core/copy_cost.h"
 #include "chunkserver/replication/core/member_failures.h"
 #include "chunkserver/replication/recovery/changed_chunks.h"
 #include "chunkserver/replication/recovery/chunk_copier.h"
@@ -32,9 +33,8 @@ Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<De
   if (!backfill) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
   if (limit) member.EndCallsAt(*limit);
   Status status = CompareAll(group, member, *backfill);
-  if (status.ok())
-    status =
-        member.Finish(incarnation, [&] { return CheckWorthWaiting(member, limit.has_value()); });
+  const auto check = [&] { return CheckWorthWaiting(member, limit.has_value()); };
+  if (status.ok()) status = member.Finish(incarnation, check);
   if (status.ok()) status = Announce(member, incarnation);
   if (!status.ok()) {
     group.AbandonBackfill(*backfill);
@@ -78,8 +78,8 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
                        member.server());
 }
 
-// Writes wait for a member that syncs, and so does the recovery of the next epoch. Nobody else ends
-// that wait, because the metaserver takes only active members out of a group.
+// Writes wait while the member makes its copies durable, and so does the recovery of the next
+// epoch. The metaserver begins no epoch for a syncing member that hangs, so the primary must look.
 Status Backfiller::CheckWorthWaiting(const RemoteMember& member, bool has_limit) const {
   const ServerId server = member.server();
   const Assignment now = parts_.table.Current(member.row()->id);
@@ -90,7 +90,8 @@ Status Backfiller::CheckWorthWaiting(const RemoteMember& member, bool has_limit)
   if (ChooseBackfillTurn(now, server, parts_.table.ailing()) != BackfillTurn::kUnlimited) {
     return Status::Error(ErrorCode::kBusy, "server {} has begun to ail", server);
   }
-  // A sync of no chunks is answered without the disk.
+  // A sync of no chunks is answered without the disk, but releases 0.1 and 0.2 flush for it.
+  if (parts_.table.cluster_version() < kSharedBackfillClusterVersion) return OkStatus();
   const auto answer = parts_.peers.Call<v1::SyncChunksResponse>(
       server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(),
       Deadline::After(timing::kMemberRemoved));

@@ -1,6 +1,9 @@
 // Whom a primary lets catch up while the leader calls a member ailing.
 #include <gtest/gtest.h>
 
+#include <functional>
+#include <utility>
+
 #include "tests/chunkserver/replication/replication_cluster.h"
 
 namespace cairn {
@@ -8,16 +11,21 @@ namespace {
 
 class AilingMembersTest : public testing::Test {
  protected:
+  explicit AilingMembersTest(uint32_t version = kMaxClusterVersion) : cluster_(version) {}
+
   bool BecomesActive(ServerId server) {
     return Eventually([&] { return cluster_.IsActive(server); });
   }
-  // B has been given all of a chunk, and does not answer the call to make it durable.
-  void HangBAtTheEndOfItsBackfill() {
+  void BeginBackfillOfB(std::function<void()> on_install) {
     cluster_.SetGroup({{kA}});
     cluster_.WaitReady(kA);
     ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('a'), 1)->code(), ErrorCode::kOk);
-    cluster_.store(kB).OnInstall([this] { cluster_.network().HoldBulk(kA, kB); });
+    cluster_.store(kB).OnInstall(std::move(on_install));
     cluster_.SetGroup({{kA}, {kB, false}});
+  }
+  // B has been given all of a chunk, and does not answer the call to make it durable.
+  void HangBAtTheEndOfItsBackfill() {
+    BeginBackfillOfB([this] { cluster_.network().HoldBulk(kA, kB); });
     ASSERT_TRUE(Eventually([&] { return cluster_.network().HeldBulk(kA, kB) > 0; }));
     ASSERT_GE(cluster_.network().Calls(kA, kB, v1::CHUNK_BEGIN_CATCH_UP), 2);
   }
@@ -65,6 +73,22 @@ TEST_F(AilingMembersTest, ANewEpochDoesNotWaitForOneThatHangsAtTheEndOfItsBackfi
   cluster_.SetGroup({{kA}, {kC, false}});
   EXPECT_TRUE(BecomesActive(kC));
   cluster_.network().ReleaseAll();
+}
+
+class AilingMembersBeforeFinalizeTest : public AilingMembersTest {
+ protected:
+  AilingMembersBeforeFinalizeTest() : AilingMembersTest(kSharedBackfillClusterVersion - 1) {}
+};
+
+// A member of release 0.2 would flush for each question, while its disk is busy already.
+TEST_F(AilingMembersBeforeFinalizeTest, OneIsNotAskedWhetherItsProcessAnswers) {
+  BeginBackfillOfB([this] { cluster_.network().Hold(kA, kB, v1::CHUNK_BEGIN_CATCH_UP); });
+  ASSERT_TRUE(Eventually([&] { return cluster_.network().Held(kA, kB) > 0; }));
+  const auto questions = [&] { return cluster_.network().Calls(kA, kB, v1::CHUNK_SYNC_REPLICA); };
+  const int before = questions();
+  EXPECT_FALSE(Eventually([&] { return questions() > before; }));
+  cluster_.network().ReleaseAll();
+  EXPECT_TRUE(BecomesActive(kB));
 }
 
 }  // namespace
