@@ -142,29 +142,31 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
   return target;
 }
 
-bool ChunkClient::RefetchFile(ChunkFile& file, Deadline deadline) {
-  const auto entry = metadata_->FetchOpenFile(file.id(), file.session(), deadline);
-  if (entry.has_value()) file.Learn(*entry);
-  return entry.has_value();
+Status ChunkClient::RefetchFile(ChunkFile& file, Deadline deadline) {
+  ASSIGN_OR_RETURN(const v1::EntryResponse entry,
+                   metadata_->FetchOpenFile(file.id(), file.session(), deadline));
+  file.Learn(entry);
+  return OkStatus();
 }
 
-void ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline) {
+bool ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline) {
   deadline = Earlier(deadline, kLongestRefresh);
   const ErrorCode code = failure.status.code();
-  if (code == ErrorCode::kUnknownSession) return metadata_->session().CheckSoon();
-  // The next try of a fenced session fails with kIoError (rule L1).
-  if (code == ErrorCode::kFenced) return metadata_->session().Lost(file.session());
   // Nothing in a snapshot is cut, but its chunks may have been moved or removed.
   if (code == ErrorCode::kTokenRefused ||
       (code == ErrorCode::kStaleGeneration && IsInSnapshot(file.id()))) {
-    return RenewTokens(*metadata_, file, failure.began, deadline);
+    RenewTokens(*metadata_, file, failure.began, deadline);
+    return file.tokens().WasAnsweredSince(failure.began);
   }
-  if (code == ErrorCode::kStaleGeneration) {
-    RefetchFile(file, deadline);
-    return;
+  if (code == ErrorCode::kStaleGeneration) return !IsUnanswered(RefetchFile(file, deadline));
+  if (code == ErrorCode::kUnknownSession) {
+    metadata_->session().CheckSoon();
+  } else if (code == ErrorCode::kFenced) {
+    metadata_->session().Lost(file.session());  // The next try fails with kIoError (rule L1).
+  } else if (const Status map = map_->Refresh(failure.failed, file.layout(), deadline); !map.ok()) {
+    LOG_DEBUG("cluster map not fetched cause=\"{}\"", map);
   }
-  const Status fetched = map_->Refresh(failure.failed, file.layout(), deadline);
-  if (!fetched.ok()) LOG_DEBUG("cluster map not fetched cause=\"{}\"", fetched);
+  return true;
 }
 
 std::vector<Copy> ChunkClient::RankCopies(const Route& route, const ReadRange& range) const {
@@ -380,6 +382,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void OnOutage(const Status& status) {
     if (IsAbandoned() && kept_in_) return Cancel();
     outage_ = status;
+    refreshed_after_.reset();
     deadline_ = Deadline::After(patience_);
     if (!first_failed_try_) {
       first_failed_try_ = began_;
@@ -472,11 +475,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (confirmed_generation_ == generation || deadline_.Left() <= pause) {
       return End(Status(ErrorCode::kIoError, status.message()), {});
     }
-    client_->pool_->RunAfter(pause, [self = shared_from_this(), generation] {
-      if (self->client_->RefetchFile(*self->file_, Earlier(self->deadline_, kLongestRefresh))) {
-        self->confirmed_generation_ = generation;
-      }
-      self->Send();
+    client_->pool_->RunAfter(pause, [self = shared_from_this(), generation, status] {
+      const Status fetched = self->client_->RefetchFile(*self->file_, self->RefreshDeadline());
+      if (fetched.ok()) self->confirmed_generation_ = generation;
+      self->SendAfterRefresh(status, !IsUnanswered(fetched));
     });
   }
 
@@ -487,11 +489,11 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
         !client_->metadata_->leases().IsRenewed()) {
       return OnOutage(status);
     }
-    if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
     if (write_.keep && IsOutage(status)) return OnOutage(status);
-    // A slow try must not use up the time in which an outdated token or map is replaced.
-    if (write_.keep && !std::exchange(was_refused_, true)) deadline_ = Deadline::After(patience_);
+    // A kept write runs out of time only if the same refusal comes again after a refresh.
+    if (write_.keep && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
+    if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     const Duration pause = backoff_.Next();
     if (!IsRetryable(status) || deadline_.Left() <= pause) return End(status, {});
     RetryAfter(pause, status);
@@ -500,12 +502,25 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void RetryAfter(Duration pause, const Status& status) {
     const FailedTry failure{status, began_, SystemClock().Now()};
     client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
-      self->client_->PrepareRetry(*self->file_, failure, self->deadline_);
+      const bool is_prepared =
+          self->client_->PrepareRetry(*self->file_, failure, self->RefreshDeadline());
       if (self->write_.source != nullptr && failure.status.code() == ErrorCode::kTokenRefused) {
         self->client_->PrepareRetry(*self->write_.source, failure, self->deadline_);
       }
-      self->Send();
+      self->SendAfterRefresh(failure.status, is_prepared);
     });
+  }
+
+  // The end of a kept write's own time must not make the leader look late.
+  Deadline RefreshDeadline() const {
+    return write_.keep ? Deadline::After(kLongestRefresh) : Earlier(deadline_, kLongestRefresh);
+  }
+
+  // A leader that renews the session may still be late with other answers, which is an outage too.
+  void SendAfterRefresh(const Status& failure, bool was_answered) {
+    if (write_.keep && !was_answered) return OnOutage(failure);
+    refreshed_after_ = failure.code();
+    Send();
   }
 
   ChunkClient* const client_;
@@ -518,7 +533,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   Status outage_;
   std::optional<BootTime> first_failed_try_;
   std::optional<PgId> kept_in_;
-  bool was_refused_ = false;
+  std::optional<ErrorCode> refreshed_after_;  // The leader has answered since this failure.
   v1::WriteChunkRequest request_;
   ServerId primary_;
   BootTime began_;

@@ -147,10 +147,11 @@ class ChunkClient {
   std::vector<Copy> RankCopies(const Route& route, const ReadRange& range) const;
   std::shared_ptr<HedgedRead> MakeRead(ChunkFile& file, const std::vector<Copy>& copies,
                                        v1::ReadChunkRequest request, Deadline deadline);
-  // Returns whether the leader has answered. It blocks.
-  bool RefetchFile(ChunkFile& file, Deadline deadline);
+  // It blocks.
+  Status RefetchFile(ChunkFile& file, Deadline deadline);
   // Fetches what the failure shows to be outdated: the map, the cuts or the tokens. It may block.
-  void PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline);
+  // Returns false if a retry is useless, because the leader has not answered for cuts or tokens.
+  bool PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadline deadline);
   Result<Payload> ReadOnce(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
                            Deadline deadline);
   Status SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline);

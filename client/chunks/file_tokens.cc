@@ -103,19 +103,24 @@ std::optional<FileTokens::Rights> FileTokens::BeginRenewal(BootTime refused_try,
                                                            Deadline deadline) {
   absl::MutexLock lock(&mu_);
   const auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !renewing_; };
-  if (!AwaitUntil(mu_, alone, deadline) || renewal_ended_ > refused_try) return std::nullopt;
+  if (!AwaitUntil(mu_, alone, deadline) || renewal_answered_ > refused_try) return std::nullopt;
   renewing_ = true;
   return rights_;
 }
 
-void FileTokens::EndRenewal(Rights renewed) {
+void FileTokens::EndRenewal(Rights renewed, bool was_answered) {
   absl::MutexLock lock(&mu_);
   if (!renewed.read.token.empty()) rights_.read = std::move(renewed.read);
   if (!renewed.write.token.empty()) rights_.write = std::move(renewed.write);
   rights_.is_gone = renewed.is_gone;
   Review();
   renewing_ = false;
-  renewal_ended_ = SystemClock().Now();
+  if (was_answered) renewal_answered_ = SystemClock().Now();
+}
+
+bool FileTokens::WasAnsweredSince(BootTime moment) const {
+  absl::MutexLock lock(&mu_);
+  return renewal_answered_ > moment;
 }
 
 }  // namespace cairn::client

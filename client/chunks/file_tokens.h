@@ -52,10 +52,12 @@ class FileTokens {
   // Replaces the read or the write token, unless another one has replaced `old` meanwhile.
   void Replace(TokenUse use, const std::string& old, const std::string& renewed);
   // Lets one caller at a time renew both tokens, and EndRenewal must follow. Returns nullopt if
-  // another renewal has ended after `refused_try`, or does not end by the deadline.
+  // another renewal was answered after `refused_try`, or does not end by the deadline.
   std::optional<Rights> BeginRenewal(BootTime refused_try, Deadline deadline);
   // Where the new token is empty, the old one stays.
-  void EndRenewal(Rights renewed);
+  void EndRenewal(Rights renewed, bool was_answered);
+  // Returns whether the leader has granted or refused a renewal after this moment.
+  bool WasAnsweredSince(BootTime moment) const;
 
  private:
   struct Traits {
@@ -75,7 +77,7 @@ class FileTokens {
   // No later generation is known. Those of era 0 do not count, because it has no layers.
   uint64_t needed_generation_ ABSL_GUARDED_BY(mu_) = 0;
   bool renewing_ ABSL_GUARDED_BY(mu_) = false;
-  BootTime renewal_ended_ ABSL_GUARDED_BY(mu_);
+  BootTime renewal_answered_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -77,6 +77,10 @@ void RenewBatch(MetadataClient& metadata, SessionId session, const Batch& batch,
 
 }  // namespace
 
+bool IsUnanswered(const Status& status) {
+  return IsTransient(status.code()) || status.code() == ErrorCode::kBusy;
+}
+
 void RenewAllTokens(MetadataClient& metadata, const std::vector<ChunkFilePtr>& files,
                     Duration patience) {
   const SessionId session = metadata.session().Current();
@@ -105,11 +109,13 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
           ? std::vector<std::string>(2)
           : AskForNew(metadata, file.session(), {tokens.read.token, tokens.write.token}, deadline);
   const bool lost = metadata.session().Current() != file.session();
+  bool was_answered = renewed.has_value();
   auto renew = [&](FileTokens::Right& right, const std::string& token, int flags) {
     if (!right.wanted || lost) return;
     const Result<std::string> next =
         token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
     right.token = next.value_or("");
+    if (!next && IsUnanswered(next.error())) was_answered = false;
     if (!next && next.error().code() == ErrorCode::kStaleHandle) {
       tokens.is_gone = IsInSnapshot(file.id());
     }
@@ -118,7 +124,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
     renew(tokens.read, (*renewed)[0], O_RDONLY);
     renew(tokens.write, (*renewed)[1], O_WRONLY);
   }
-  file.tokens().EndRenewal(std::move(tokens));
+  file.tokens().EndRenewal(std::move(tokens), was_answered);
 }
 
 }  // namespace cairn::client

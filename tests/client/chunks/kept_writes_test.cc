@@ -48,6 +48,20 @@ class KeptWritesTest : public MountTest {
     ExpectCode(mount_->SyncAll(Deadline::After(kPatience)), ErrorCode::kOk);
     EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
   }
+  // The session is renewed all the while, as by a leader whose other calls queue up.
+  void ExpectKeptWhileUnanswered(ErrorCode refusal, v1::Method question) {
+    const OpenFilePtr file = Create("a");
+    RequireOk(Write(file, 0, std::string(kFileBytes, 'x')));
+    RequireOk(mount_->Fsync(file));
+    TakeAway(question);
+    cluster_.script().Add({v1::CHUNK_WRITE, Status(refusal, "outdated"), false, false, 0});
+    RequireOk(Write(file, 0, Pattern(kFileBytes)));
+    mount_->Release(file);
+    OutlastTimeout();
+    cluster_.script().Clear();
+    ExpectNoLoss();
+    ExpectStored(inode_, Pattern(kFileBytes));
+  }
   void ExpectStored(InodeId inode, const std::string& bytes) {
     EXPECT_EQ(cluster_.metadata().Inode(inode).attributes().size(), bytes.size());
     EXPECT_TRUE(cluster_.chunks().Bytes(inode.value, 0).starts_with(bytes));
@@ -85,6 +99,44 @@ TEST_F(KeptWritesTest, BytesWhoseTokenIsRefusedWaitForTheMetaservers) {
   cluster_.StartMetaserver();
   ExpectNoLoss();
   ExpectStored(file, Pattern(kFileBytes));
+}
+
+TEST_F(KeptWritesTest, BytesWaitForTokensThatALiveLeaderIsLateWith) {
+  ExpectKeptWhileUnanswered(ErrorCode::kTokenRefused, v1::METADATA_RENEW_TOKENS);
+}
+
+TEST_F(KeptWritesTest, BytesWaitForCutsThatALiveLeaderIsLateWith) {
+  ExpectKeptWhileUnanswered(ErrorCode::kStaleGeneration, v1::METADATA_GET_ATTRIBUTES);
+}
+
+TEST_F(KeptWritesTest, BytesWaitUntilALiveLeaderSaysWhetherTheirChunkIsMissing) {
+  ExpectKeptWhileUnanswered(ErrorCode::kChunkMissing, v1::METADATA_GET_ATTRIBUTES);
+}
+
+TEST_F(KeptWritesTest, BytesOutlastALateRefusalOfATokenThatWasNotYetRenewed) {
+  const OpenFilePtr file = Create("a");
+  RequireOk(Write(file, 0, std::string(kFileBytes, 'x')));
+  RequireOk(mount_->Fsync(file));
+  TakeAway(v1::METADATA_RENEW_TOKENS);
+  const Status refused(ErrorCode::kTokenRefused, "outdated");
+  cluster_.script().Add({v1::CHUNK_WRITE, refused});
+  cluster_.script().Add({v1::CHUNK_WRITE, refused, false, /*hold=*/true, 1});
+  RequireOk(Write(file, 0, Pattern(kFileBytes)));
+  mount_->Release(file);
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));
+  OutlastTimeout();
+  cluster_.script().LetGo();
+  cluster_.script().Clear();
+  ExpectNoLoss();
+  ExpectStored(inode_, Pattern(kFileBytes));
+}
+
+TEST_F(KeptWritesTest, BytesThatAreRefusedAlsoWithNewTokensAreDroppedAndReported) {
+  cluster_.script().Add(
+      {v1::CHUNK_WRITE, Status(ErrorCode::kTokenRefused, "for good"), false, false, 0});
+  WriteAndClose("a");
+  ExpectCode(mount_->SyncAll(Deadline::After(kPatience)), ErrorCode::kOk);
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 1U);
 }
 
 TEST_F(KeptWritesTest, CloseAndTruncateFailWhileServersAreKnownToBeAwayAndTheBytesStay) {
