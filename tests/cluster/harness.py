@@ -17,6 +17,7 @@ import sys
 import tempfile
 import time
 import tomllib
+import traceback
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 # Many tests wait for room or rows to return after a removal, so a cluster has no trash unless its
@@ -277,6 +278,7 @@ def main(*cases):
         except Exception as error:  # told, counted, and the next case runs
             failed += 1
             print(f"FAIL {case.__name__}: {error}", flush=True)
+            traceback.print_tb(error.__traceback__)
     ran = len([case for case in cases if not wanted or case.__name__ in wanted])
     print(f"{ran - failed} passed, {failed} failed")
     sys.exit(1 if failed or not ran else 0)

@@ -204,13 +204,22 @@ def wake_ups(c):
             for line in lines if "layer-" in lines[0] and line.startswith("voluntary")}
 
 
+def await_sleep_of_collector(c):
+    def sleeps():
+        before = wake_ups(c)
+        time.sleep(5)  # Every wait of a collector with work is shorter.
+        return wake_ups(c) == before
+    wait_until(sleeps, 30, "the collector to sleep")
+
+
 def many_files_go_at_once_and_the_collector_then_sleeps():
     with cluster(**SMALL) as c:
         top = make_top(c)
+        await_sleep_of_collector(c)  # Its first round may not have ended yet.
         idle = wake_ups(c)
         for number in range(FILES):
             (top / str(number)).write_bytes(bytes(5 * BLOCK))
-        assert len(idle) == 2 and wake_ups(c) == idle
+        assert len(idle) == 2 and wake_ups(c) == idle, (idle, wake_ups(c))
         take(top, "one")
         for number in range(FILES):
             if number % 10 == 0:
@@ -226,12 +235,7 @@ def many_files_go_at_once_and_the_collector_then_sleeps():
         print(f"     {FILES - left} files are purged after {time.monotonic() - began:.0f} s")
         wait_until(lambda: room(c) == (left, 5 * left * BLOCK), 60 + FILES / 500, "the folds")
         print(f"     {left} files are folded after {time.monotonic() - began:.0f} s")
-
-        def sleeps():
-            before = wake_ups(c)
-            time.sleep(5)  # Every wait of a collector with work is shorter.
-            return wake_ups(c) == before
-        wait_until(sleeps, 30, "the collector to sleep")
+        await_sleep_of_collector(c)
         assert_sound(c)
 
 

@@ -61,7 +61,10 @@ def everything_is_as_on_a_local_disk():
 def lockers(c, *mounts, name="file"):
     """One process for each number of a mount."""
     with contextlib.ExitStack() as stack:
-        yield [stack.enter_context(Locker(c.mounts[number - 1] / name)) for number in mounts]
+        started = [stack.enter_context(Locker(c.mounts[number - 1] / name)) for number in mounts]
+        for each in started:
+            each.ask("pid")  # One that is still starting would look as if it waited for a lock.
+        yield started
 
 
 def a_lock_goes_from_mount_to_mount_in_the_order_of_coming():
