@@ -121,6 +121,8 @@ std::optional<Term> FileDisk::TermAt(LogIndex index) const {
 }
 
 Result<std::vector<LogEntry>> FileDisk::ReadEntries(LogIndex from, size_t max_bytes) {
+  // After a failed fsync, a request may still reach the process in the instant before it ends.
+  if (storage_ == nullptr) return Fail(ErrorCode::kUnavailable, "the power is gone");
   Result<std::vector<LogEntry>> entries = storage_->ReadEntries(from, max_bytes);
   if (short_ != nullptr && !entries && IsShortage(entries.error().code())) {
     short_->End(entries.error());
