@@ -3,7 +3,6 @@
 import contextlib
 import errno
 import json
-import operator
 import os
 import time
 
@@ -11,6 +10,7 @@ from harness import cluster, main, run, sha256, wait_until
 from repair_test import server_id
 
 MIB = 1 << 20
+BLOCK = 4096
 
 
 def layout(c, verb, directory, *words, check=True):
@@ -169,10 +169,11 @@ def change_both(paths, change):
 
 def a_file_in_chunks_of(size, length):
     with cluster() as c:
+        c.give_disks(2048)  # On the host's disk, other programs change the free room too.
         directory = c.mount / "directory"
         directory.mkdir()
         layout(c, "set", directory, "--copies", 1, "--chunk-size", f"{size // MIB}M")
-        used_before = operator.sub(*room(c))  # Other programs change the free room too.
+        _, before = room(c)
         pair = (directory / "file", c.root / "model")
         data = os.urandom(length)
         for path in pair:
@@ -183,7 +184,9 @@ def a_file_in_chunks_of(size, length):
         def is_stored_once():
             with contextlib.suppress(FileNotFoundError):
                 sizes = [path.stat().st_size for n in (1, 2, 3) for path in c.chunk_files(n)]
-                return sorted(sizes) == [rest] + [size] * whole
+                # A copy that the balancer has made ends with a whole block.
+                return sorted(sizes) in ([last] + [size] * whole
+                                         for last in (rest, rest + -rest % BLOCK))
         # Two large chunks on one disk make the balancer move one, which lies twice meanwhile.
         wait_until(is_stored_once, 60, "one copy of each chunk, in its size")
 
@@ -203,7 +206,8 @@ def a_file_in_chunks_of(size, length):
             assert sha256(point / "directory/file") == sha256(pair[1])
         written = [chunk["written"] for chunk in where(c, pair[0])["chunks"]]
         assert written == [True], written
-        assert operator.sub(*room(c)) > used_before
+        # The free room is that for files with three copies.
+        wait_until(lambda: before - room(c)[1] >= size // 3, 30, "df to count the chunk")
         os.unlink(pair[0])
         wait_until(lambda: not any(c.chunk_files(n) for n in (1, 2, 3)), 30,
                    "the chunks to be removed")
