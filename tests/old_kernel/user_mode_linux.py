@@ -57,6 +57,14 @@ def make_root(root, programs, commands):
         assert os.statvfs(place).f_flag & os.ST_RDONLY, f"{place} is writable"
 
 
+def build_preload(scratch):
+    """Returns the library without which the kernel panics on a processor with AMX."""
+    library = scratch / "whole_register_set.so"
+    subprocess.run(["g++", "-O2", "-shared", "-fPIC", "-fno-threadsafe-statics", "-Wl,-z,now",
+                    "-o", library, SOURCE / "tests/old_kernel/whole_register_set.cc"], check=True)
+    return library
+
+
 def boot(scratch, programs, commands):
     """Becomes the guest. REQUIRES: this process has a mount namespace of its own."""
     make_root(scratch / "root", programs, commands)
@@ -64,6 +72,7 @@ def boot(scratch, programs, commands):
         disk.truncate(DISK_BYTES)
     # Each system call of the guest is a switch between two processes, which is quicker on one CPU.
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+    os.environ["LD_PRELOAD"] = str(build_preload(scratch))
     os.execvp(KERNEL, [
         KERNEL, "mem=1500M", f"hostfs={scratch}/root", "root=/dev/root", "rootfstype=hostfs", "ro",
         f"ubd0={scratch}/disk", f"uml_dir={scratch}", "con=null", "ssl=null", "con0=null,fd:1",
