@@ -1,7 +1,7 @@
 ---
 namespace: cairn
 name: cairn
-version: 0.3.0 # noqa: galaxy[version-incorrect]
+version: 0.4.0 # noqa: galaxy[version-incorrect]
 readme: README.md
 repository: ""
 authors:

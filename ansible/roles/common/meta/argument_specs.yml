@@ -17,7 +17,7 @@ argument_specs:
       cairn_package_version:
         type: str
         default: ""
-        description: The version to take from apt's sources, such as 0.3.0. If empty, the newest is taken.
+        description: The version to take from apt's sources, such as 0.4.0. If empty, the newest is taken.
       cairn_allow_downgrade:
         type: bool
         default: false
