@@ -291,7 +291,7 @@ void DiskKeeper::OpenDisk() {
 
 void DiskKeeper::NoteNotOpened(const Status& cause) {
   // Whoever readmits a disk holds its lock for a moment longer than its mark is there.
-  if (cause.code() == ErrorCode::kBusy && this->cause().code() == ErrorCode::kDiskFailed) return;
+  if (cause.code() == ErrorCode::kInUse && this->cause().code() == ErrorCode::kDiskFailed) return;
   std::optional<IdentityFile> identity = LoadIdentityOrSpare(files_, directory_);
   {
     absl::MutexLock lock(&mu_);

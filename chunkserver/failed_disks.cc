@@ -56,7 +56,7 @@ std::optional<IdentityFile> LoadIdentityOrSpare(FileSystem& files, const std::st
 
 bool ReportClosedDisk(MetaserverCaller& metaserver, const IdentityFile& disk, const Status& cause,
                       const v1::Endpoint& frames) {
-  if (cause.code() == ErrorCode::kBusy || disk.format < kFaultRecordsClusterVersion) return true;
+  if (cause.code() == ErrorCode::kInUse || disk.format < kFaultRecordsClusterVersion) return true;
   v1::JoinRequest report;
   report.set_cluster_id(disk.identity.cluster_id);
   report.set_server(disk.identity.server.value);

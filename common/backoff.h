@@ -10,6 +10,7 @@
 #include "common/await.h"
 #include "common/clock.h"
 #include "common/hash.h"
+#include "common/retry.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -38,12 +39,6 @@ class Backoff {
   }
   int tries_ = 0;
 };
-
-// Nobody answered, or the one who did may not serve now: the same request may be sent again.
-inline bool IsTransient(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kNotLeader ||
-         code == ErrorCode::kDeadlineExceeded;
-}
 
 inline Deadline Earlier(const Deadline& deadline, Duration at_most) {
   return Deadline::After(std::min(deadline.Left(), at_most));

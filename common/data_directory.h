@@ -73,7 +73,7 @@ class DataDirectory {
  public:
   // Makes the directory when it is absent, takes its lock and durably counts this start. An empty
   // directory gets a new disk uuid and waits for its identity.
-  // kBusy: another process uses it; kInvalidArgument: another role, or files of a server without
+  // kInUse: another process uses it; kInvalidArgument: another role, or files of a server without
   // their identity file; kUnimplemented: a newer format; kCorruption: the identity does not parse;
   // kDiskFailed: MarkDiskFailed() was called on it, the message says why and what to do.
   // `files` must outlive the object; `boot_id` and `mount_id` are parameters for tests.

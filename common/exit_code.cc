@@ -15,6 +15,7 @@ ExitCode ExitCodeOf(const Status& status) {
     case ErrorCode::kDeadlineExceeded:
     case ErrorCode::kNotLeader: return ExitCode::kUnavailable;
     case ErrorCode::kBusy:
+    case ErrorCode::kInUse:
     case ErrorCode::kNotEmpty:
     case ErrorCode::kWrongCluster:
     case ErrorCode::kBelowMinActive: return ExitCode::kRefused;

@@ -83,7 +83,7 @@ Result<std::unique_ptr<DirectoryLock>> DirectoryLock::Acquire(const std::string&
   std::unique_ptr<DirectoryLock> lock(new DirectoryLock(descriptor, directory));
   if (flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return Fail(Status::FromErrno(errno, "lock " + path));
-    return Fail(ErrorCode::kBusy, "{} is in use by process {}", directory, ReadHolder(descriptor));
+    return Fail(ErrorCode::kInUse, "{} is in use by process {}", directory, ReadHolder(descriptor));
   }
   std::string pid = std::to_string(getpid());
   if (ftruncate(descriptor, 0) != 0 || pwrite(descriptor, pid.data(), pid.size(), 0) < 0) {

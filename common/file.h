@@ -110,7 +110,7 @@ Result<std::string> LoadFile(FileSystem& files, const std::string& path);
 Status ReplaceFile(FileSystem& files, const std::string& path, std::string_view contents);
 
 // Holds an exclusive lock on `directory`/lock until destroyed, so that two processes never share a
-// data directory. kBusy names the holder's pid.
+// data directory. kInUse names the holder's pid.
 class DirectoryLock {
  public:
   static Result<std::unique_ptr<DirectoryLock>> Acquire(const std::string& directory);

@@ -55,7 +55,7 @@ bool MountAnswers(const std::string& mount_point, Duration time);
 // Something is still mounted there whose process is gone. Never hangs.
 bool MountIsDead(const std::string& mount_point);
 
-// kBusy: files are open there; with `lazy` it goes away when they are closed. Root or the one who
+// kInUse: files are open there; with `lazy` it goes away when they are closed. Root or the one who
 // mounted it. Never hangs.
 Status Unmount(const std::string& mount_point, bool lazy, Duration time);
 

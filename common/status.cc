@@ -37,6 +37,7 @@ std::string_view ErrorCodeName(ErrorCode code) {
     case ErrorCode::kTextBusy: return "being run";
     case ErrorCode::kNoLocks: return "too many locks";
     case ErrorCode::kQuotaExceeded: return "quota exceeded";
+    case ErrorCode::kInUse: return "in use";
     case ErrorCode::kIoError: return "I/O error";
     case ErrorCode::kCorruption: return "corruption";
     case ErrorCode::kUnavailable: return "unavailable";
@@ -95,6 +96,7 @@ int ErrnoFromCode(ErrorCode code) {
     case ErrorCode::kTextBusy: return ETXTBSY;
     case ErrorCode::kNoLocks: return ENOLCK;
     case ErrorCode::kQuotaExceeded: return EDQUOT;
+    case ErrorCode::kInUse: return EBUSY;
     // Not ENOSYS: the kernel would take it for "never ask again".
     case ErrorCode::kUnimplemented: return EOPNOTSUPP;
     case ErrorCode::kDeadlineExceeded: return ETIMEDOUT;

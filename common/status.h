@@ -38,7 +38,7 @@ enum class ErrorCode : uint16_t {
   kLoop = 17,
   kNoData = 18,         // ENODATA: no such extended attribute
   kRange = 19,          // ERANGE: the caller's buffer is too small
-  kBusy = 20,
+  kBusy = 20,           // try again: the request has not run. EBUSY if the caller gives up.
   kWouldBlock = 21,     // EAGAIN: another holds the lock
   kDeadlock = 22,       // EDEADLK: waiting for the lock would never end
   kBeyondEnd = 23,      // ENXIO: lseek(2) found no more data, or a device without a driver
@@ -46,6 +46,7 @@ enum class ErrorCode : uint16_t {
   kTextBusy = 25,       // ETXTBSY: the file is being run
   kNoLocks = 26,        // ENOLCK: more locks than are kept
   kQuotaExceeded = 27,  // EDQUOT: a quota of Cairn's own. One of a server's disk is kNoSpace.
+  kInUse = 28,          // EBUSY: a local resource is taken. Never retried, and never sent.
   // What can go wrong between processes.
   kIoError = 40,        // EIO from a disk, or every copy is gone
   kCorruption = 41,     // bytes do not match their checksum, or do not parse

@@ -46,7 +46,7 @@ Status CheckPlace(const std::string& place, std::string_view source) {
   const MountEntry* mount = MountAt(mounts, place);
   if (mount == nullptr || mount->type != kCairnMountType) return CheckDirectory(place);
   if (ShortSource(mount->source) != ShortSource(source)) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "{} is mounted on {} already", source, place);
+  return Status::Error(ErrorCode::kInUse, "{} is mounted on {} already", source, place);
 }
 
 // Empty: it cannot be locked, or not in time.
@@ -125,8 +125,8 @@ Status Remount(const std::string& path, const std::vector<std::string>& words) {
   }
   if (::mount(nullptr, place.c_str(), nullptr, bits, nullptr) == 0) return OkStatus();
   if (errno == EBUSY) {
-    return Status::Error(ErrorCode::kBusy, "{} cannot become read-only: files are open for writing",
-                         place);
+    return Status::Error(ErrorCode::kInUse,
+                         "{} cannot become read-only: files are open for writing", place);
   }
   return Status::FromErrno(errno, "remount " + place);
 }

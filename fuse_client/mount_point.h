@@ -16,7 +16,7 @@ namespace cairn::fuse {
 std::string ShortSource(std::string_view source);
 
 // The directory at `path`, without symbolic links, if `source` can be mounted there. Never waits
-// for what is mounted there. Errors say what to do: kNotFound, kNotDirectory; kBusy: the same is
+// for what is mounted there. Errors say what to do: kNotFound, kNotDirectory; kInUse: the same is
 // mounted there already.
 Result<std::string> FindMountPoint(const std::string& path, std::string_view source);
 // The same for the place that was found, once nothing but mount(2) is left to do: a Cairn mount

@@ -35,6 +35,7 @@ grpc::StatusCode GrpcCode(ErrorCode code) {
     case ErrorCode::kCrossDevice:
     case ErrorCode::kStaleHandle:
     case ErrorCode::kBusy:
+    case ErrorCode::kInUse:
     case ErrorCode::kWrongCluster:
     case ErrorCode::kWrongPort:
     case ErrorCode::kUnknownSession:

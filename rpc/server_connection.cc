@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "common/logging.h"
+#include "common/retry.h"
 #include "rpc/hello.h"
 #include "rpc/refusal_log.h"
 #include "rpc/server_call.h"
@@ -233,9 +234,7 @@ bool ServerConnection::CutByFault(FaultOperation operation, bool& dropped) {
 
 // A peer that was served and is cut off, or has ended meanwhile, has done nothing wrong.
 void ServerConnection::EndAfter(const Status& failure) {
-  const bool is_lost = failure.code() == ErrorCode::kUnavailable ||
-                       failure.code() == ErrorCode::kDeadlineExceeded;
-  if (state_ != State::kOpen || !is_lost) return Refuse(failure);
+  if (state_ != State::kOpen || !IsUnreachable(failure.code())) return Refuse(failure);
   LOG_INFO("connection lost peer={} cause={}", peer_.address, failure.ToString());
   Dismiss(failure);
 }

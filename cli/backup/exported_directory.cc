@@ -75,7 +75,7 @@ ErrorCode ErrorOfExport(int status) {
     case ExitCode::kDenied:
       return ErrorCode::kAccessDenied;
     case ExitCode::kRefused:
-      return ErrorCode::kBusy;
+      return ErrorCode::kInUse;
     default:
       return ErrorCode::kIoError;
   }

@@ -20,7 +20,7 @@ struct Readmission {
 };
 
 // The mark stays unless the disk keeps a new file and gives back every file that it has. Contents
-// are not judged here: the server verifies what it reads. kBusy: a process uses the directory.
+// are not judged here: the server verifies what it reads. kInUse: a process uses the directory.
 Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
                             const std::function<void(const Readmission&)>& progress);
 

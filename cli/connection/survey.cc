@@ -11,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cli/connection/admin_client.h"
 #include "common/backoff.h"
+#include "common/retry.h"
 #include "rpc/leader_finder.h"
 #include "rpc/refusal_log.h"
 
@@ -88,8 +89,7 @@ bool CountsMore(const MemberAnswer& a, const MemberAnswer& b) {
 }  // namespace
 
 bool MemberAnswer::Answers() const {
-  return status.code() != ErrorCode::kUnavailable &&
-         status.code() != ErrorCode::kDeadlineExceeded && !IsHandshakeRefusal(status.code());
+  return !IsUnreachable(status.code()) && !IsHandshakeRefusal(status.code());
 }
 
 bool MemberAnswer::Leads() const {

@@ -57,7 +57,7 @@ Result<std::string> PrepareMountPoint(const DevCluster& cluster, const std::stri
   absolute = std::filesystem::canonical(absolute, error).string();
   if (error) return Fail(ErrorCode::kInvalidArgument, "--mount {}: {}", path, error.message());
   if (MountAt(ListMounts(), absolute) != nullptr && !IsMounted(cluster, absolute)) {
-    return Fail(ErrorCode::kBusy, "--mount {}: something else is mounted there", path);
+    return Fail(ErrorCode::kInUse, "--mount {}: something else is mounted there", path);
   }
   return absolute;
 }

@@ -16,7 +16,7 @@ std::vector<std::string> MountArguments(const std::string& source, const std::st
                                         const TlsFiles& tls, const std::string& options);
 
 // Adds mount points to those the cluster keeps; known ones are left alone. They become absolute
-// and are made when absent. kBusy: something else is mounted there.
+// and are made when absent. kInUse: something else is mounted there.
 Status RememberMounts(DevCluster& cluster, const std::vector<std::string>& mount_points);
 
 // Serves the client's mount point unless it answers already; what a dead client left mounted is

@@ -209,8 +209,8 @@ Result<ClusterAccess> DevCluster::Access() const {
 
 Result<std::unique_ptr<DirectoryLock>> LockDevDirectory(const std::string& directory) {
   auto lock = DirectoryLock::Acquire(directory);
-  if (!lock.has_value() && lock.error().code() == ErrorCode::kBusy) {
-    return Fail(ErrorCode::kBusy, "another 'cairn dev' is at work: {}", lock.error().message());
+  if (!lock.has_value() && lock.error().code() == ErrorCode::kInUse) {
+    return Fail(ErrorCode::kInUse, "another 'cairn dev' is at work: {}", lock.error().message());
   }
   return lock;
 }

@@ -80,7 +80,7 @@ class DevCluster {
   Shape shape_;
 };
 
-// Held while verbs change the cluster. kBusy: another `cairn dev` is at work there.
+// Held while verbs change the cluster. kInUse: another `cairn dev` is at work there.
 Result<std::unique_ptr<DirectoryLock>> LockDevDirectory(const std::string& directory);
 
 }  // namespace cairn

@@ -26,7 +26,7 @@ struct DownOptions {
 Status Wipe(const std::string& directory) {
   for (const MountEntry& mount : ListMounts()) {
     if (mount.mount_point == directory || mount.mount_point.starts_with(directory + "/")) {
-      return Status::Error(ErrorCode::kBusy, "{} is not removed: {} is still mounted", directory,
+      return Status::Error(ErrorCode::kInUse, "{} is not removed: {} is still mounted", directory,
                            mount.mount_point);
     }
   }

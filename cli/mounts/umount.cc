@@ -64,7 +64,7 @@ Status UnmountOnceFree(const std::string& mount_point, bool lazy) {
   Status status;
   (void)WaitUntil(Deadline::After(kLetGoTime), [&] {
     status = Unmount(mount_point, lazy, kUnmountTime);
-    return status.code() != ErrorCode::kBusy;
+    return status.code() != ErrorCode::kInUse;
   });
   return status;
 }

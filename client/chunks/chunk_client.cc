@@ -7,6 +7,7 @@
 #include "common/backoff.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
+#include "common/retry.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
@@ -66,20 +67,6 @@ std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
 
 }  // namespace
 
-bool IsOutage(const Status& status) {
-  switch (status.code()) {
-    case ErrorCode::kStaleEpoch:
-    case ErrorCode::kNotPrimary:
-    case ErrorCode::kBelowMinActive:
-    case ErrorCode::kUnknownSession:
-    case ErrorCode::kBusy:
-    case ErrorCode::kUnauthenticated:  // The server may be replaced, or a certificate renewed.
-      return true;
-    default:
-      return IsTransient(status.code());
-  }
-}
-
 std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset) {
   std::vector<uint32_t> crcs;
   crcs.reserve(data.size() / kBlockSize + 2);
@@ -105,12 +92,6 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
   // A mount that restarts and resumes its session must not reuse earlier sequence numbers.
   WallTime now = SystemClock().WallNow();
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
-}
-
-bool ChunkClient::IsRetryable(const Status& status) {
-  const ErrorCode code = status.code();
-  return IsOutage(status) || code == ErrorCode::kStaleGeneration ||
-         code == ErrorCode::kTokenRefused || code == ErrorCode::kFenced;
 }
 
 Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
@@ -158,7 +139,9 @@ bool ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
     RenewTokens(*metadata_, file, failure.began, deadline);
     return file.tokens().WasAnsweredSince(failure.began);
   }
-  if (code == ErrorCode::kStaleGeneration) return !IsUnanswered(RefetchFile(file, deadline));
+  if (code == ErrorCode::kStaleGeneration) {
+    return !MayRetryUnchanged(RefetchFile(file, deadline).code());
+  }
   if (code == ErrorCode::kUnknownSession) {
     metadata_->session().CheckSoon();
   } else if (code == ErrorCode::kFenced) {
@@ -239,7 +222,7 @@ Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t lengt
       if (std::exchange(missed, true)) return Fail(ErrorCode::kIoError, "{}", status.message());
       status = Status(ErrorCode::kStaleGeneration, status.message());
     }
-    if (!IsRetryable(status) || !backoff.Sleep(deadline)) return bytes;
+    if (!IsRetryable(status.code()) || !backoff.Sleep(deadline)) return bytes;
     PrepareRetry(file, {status, began, failed}, deadline);
   }
 }
@@ -299,7 +282,9 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
     } else {
       status = target.error();
     }
-    if (file.QuietSince() || !IsRetryable(status) || !backoff.Sleep(deadline)) return Fail(status);
+    if (file.QuietSince() || !IsRetryable(status.code()) || !backoff.Sleep(deadline)) {
+      return Fail(status);
+    }
     PrepareRetry(file, {status, began, SystemClock().Now()}, deadline);
   }
 }
@@ -478,24 +463,25 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     client_->pool_->RunAfter(pause, [self = shared_from_this(), generation, status] {
       const Status fetched = self->client_->RefetchFile(*self->file_, self->RefreshDeadline());
       if (fetched.ok()) self->confirmed_generation_ = generation;
-      self->SendAfterRefresh(status, !IsUnanswered(fetched));
+      self->SendAfterRefresh(status, !MayRetryUnchanged(fetched.code()));
     });
   }
 
   void OnFailure(const Status& status) {
     // Only a metaserver can renew a token or tell of a truncation.
-    const bool needs_metaserver = IsRetryable(status) || status.code() == ErrorCode::kChunkMissing;
+    const bool needs_metaserver =
+        IsRetryable(status.code()) || status.code() == ErrorCode::kChunkMissing;
     if (write_.keep && needs_metaserver && status.code() != ErrorCode::kFenced &&
         !client_->metadata_->leases().IsRenewed()) {
       return OnOutage(status);
     }
     if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
-    if (write_.keep && IsOutage(status)) return OnOutage(status);
+    if (write_.keep && IsOutage(status.code())) return OnOutage(status);
     // A kept write runs out of time only if the same refusal comes again after a refresh.
     if (write_.keep && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
     if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     const Duration pause = backoff_.Next();
-    if (!IsRetryable(status) || deadline_.Left() <= pause) return End(status, {});
+    if (!IsRetryable(status.code()) || deadline_.Left() <= pause) return End(status, {});
     RetryAfter(pause, status);
   }
 

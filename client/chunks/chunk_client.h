@@ -22,9 +22,6 @@
 
 namespace cairn::client {
 
-// Returns whether the failure says that servers cannot serve now, and nothing against the request.
-bool IsOutage(const Status& status);
-
 // Returns one CRC32C for each block that `data` touches. `offset` is its place in the chunk.
 std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset);
 
@@ -120,9 +117,6 @@ class ChunkClient {
   KeptWrites& kept() { return kept_; }
   // Returns whether writes are kept for the group of that chunk.
   bool IsAway(const ChunkFile& file, uint32_t index) const;
-
-  // Returns whether another try may succeed, perhaps with a newer map, entry or token.
-  static bool IsRetryable(const Status& status);
 
  private:
   class PendingWrite;

@@ -8,6 +8,7 @@
 
 #include "client/chunks/chunk_client.h"
 #include "common/backoff.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 
@@ -149,7 +150,7 @@ SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration t
       file.NoteProgress();
     }
     if (outcome.status.ok()) continue;
-    if (!IsRetryable(outcome.status) || !backoff.Sleep(deadline)) return outcome;
+    if (!IsRetryable(outcome.status.code()) || !backoff.Sleep(deadline)) return outcome;
     PrepareRetry(file, {outcome.status, began, now}, deadline);
   }
   return outcome;
@@ -212,7 +213,7 @@ void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
     if (failed.size() < taken.size()) backoff = Backoff();
     const FileSync* away = nullptr;
     for (FileSync* sync : failed) {
-      if (IsOutage(sync->outcome.status)) away = sync;
+      if (IsOutage(sync->outcome.status.code())) away = sync;
       away == sync ? waiting.push_back(sync) : alone.push_back(sync);
     }
     if (away == nullptr) continue;

@@ -4,18 +4,15 @@
 #include <utility>
 
 #include "common/await.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 namespace {
 
-bool IsSilence(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded;
-}
-
 ReadBalancer::Outcome OutcomeOfReply(const Result<RawReply>& reply) {
   if (reply.has_value()) return ReadBalancer::Outcome::kAnswered;
-  return IsSilence(reply.error().code()) ? ReadBalancer::Outcome::kUnreachable
-                                         : ReadBalancer::Outcome::kRefused;
+  return IsUnreachable(reply.error().code()) ? ReadBalancer::Outcome::kUnreachable
+                                             : ReadBalancer::Outcome::kRefused;
 }
 
 }  // namespace
@@ -144,7 +141,7 @@ void HedgedRead::OnReply(size_t attempt, Result<RawReply> reply) {
 
 std::optional<size_t> HedgedRead::OnFailure(const Copy& copy, const Status& status) {
   const ErrorCode code = status.code();
-  const bool is_silent = IsSilence(code);
+  const bool is_silent = IsUnreachable(code);
   if (copy.is_primary) primary_error_ = status;
   if (!copy.is_primary && !is_silent) balancer_->PreferPrimary(copy.route.group);
   if (code == ErrorCode::kStaleEpoch || code == ErrorCode::kCancelled ||

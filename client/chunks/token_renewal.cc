@@ -9,6 +9,7 @@
 #include "cairn/v1/metadata.pb.h"
 #include "common/backoff.h"
 #include "common/logging.h"
+#include "common/retry.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
@@ -77,10 +78,6 @@ void RenewBatch(MetadataClient& metadata, SessionId session, const Batch& batch,
 
 }  // namespace
 
-bool IsUnanswered(const Status& status) {
-  return IsTransient(status.code()) || status.code() == ErrorCode::kBusy;
-}
-
 void RenewAllTokens(MetadataClient& metadata, const std::vector<ChunkFilePtr>& files,
                     Duration patience) {
   const SessionId session = metadata.session().Current();
@@ -115,7 +112,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
     const Result<std::string> next =
         token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
     right.token = next.value_or("");
-    if (!next && IsUnanswered(next.error())) was_answered = false;
+    if (!next && MayRetryUnchanged(next.error().code())) was_answered = false;
     if (!next && next.error().code() == ErrorCode::kStaleHandle) {
       tokens.is_gone = IsInSnapshot(file.id());
     }

@@ -9,9 +9,6 @@
 
 namespace cairn::client {
 
-// Returns whether the metaservers have neither granted nor refused a request that failed so.
-bool IsUnanswered(const Status& status);
-
 // Renews the tokens once for all requests that were refused together: it sends nothing if new
 // tokens have arrived since the refused attempt `began`. If the leader does not renew a token, it
 // reopens the file as the original opener, which may take the mount's timeout. Otherwise it blocks

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "common/retry.h"
 #include "rpc/dial.h"
 
 namespace cairn::client {
@@ -16,8 +17,7 @@ namespace {
 // Ask() reserves these codes for the state of the connection. In a server's reply they mean only
 // that one chunk is temporarily unavailable.
 bool IsConnectionError(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded ||
-         code == ErrorCode::kCorruption || code == ErrorCode::kCancelled;
+  return IsPeerUnreachable(code) || code == ErrorCode::kCorruption;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 namespace {
@@ -22,8 +23,7 @@ ChunkId IdOf(const v1::ChunkAddress& chunk) {
 }
 
 bool IsConnectionBroken(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded ||
-         code == ErrorCode::kCorruption;
+  return IsUnreachable(code) || code == ErrorCode::kCorruption;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "client/read/hole_finder.h"
 #include "client/unleased/unleased_names.h"
 #include "common/backoff.h"
+#include "common/retry.h"
 #include "namespace/pools.h"
 #include "permissions/access.h"
 
@@ -202,7 +203,7 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
     if (bytes) return bytes;
     // A missing chunk, or a lost session, may only mean that the entry is outdated.
     const ErrorCode code = bytes.error().code();
-    const bool may_pass = ChunkClient::IsRetryable(bytes.error()) || !has_failed;
+    const bool may_pass = IsRetryable(bytes.error().code()) || !has_failed;
     if (!may_pass || !backoff.Sleep(deadline)) return bytes;
     if (code == ErrorCode::kFenced) parts_.tree.parts().session.Lost(version->session());
   }

@@ -9,6 +9,7 @@
 #include "common/backoff.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 
@@ -32,10 +33,6 @@ uint64_t MaxChargeOf(size_t bytes) {
 bool IsInlineConflict(const v1::CommitWriteRequest& request, ErrorCode code) {
   return (request.has_inline_data() || request.inline_version() != 0) &&
          (code == ErrorCode::kStaleGeneration || code == ErrorCode::kWouldBlock);
-}
-
-bool IsRetryableCommit(ErrorCode code) {
-  return IsTransient(code) || code == ErrorCode::kBusy;
 }
 
 bool PromotesCommittedData(const v1::CommitWriteRequest& request) {
@@ -415,7 +412,7 @@ void FileWriter::OnReserved(const Status& status) {
     if (status.ok()) {
       last_progress_ = SystemClock().Now();
       intent_.Reserved();
-    } else if (IsRetryableCommit(status.code())) {
+    } else if (MayRetryUnchanged(status.code())) {
       intent_.Unanswered();
       return ArmTimer();
     } else {
@@ -583,7 +580,7 @@ void FileWriter::Commit(v1::CommitWriteRequest request) {
   if (!reply.has_value() && IsInlineConflict(request, reply.error().code())) {
     return RebaseInlineWrites(reply.error().code());
   }
-  if (!reply && PromotesCommittedData(request) && !IsRetryableCommit(reply.error().code())) {
+  if (!reply && PromotesCommittedData(request) && !MayRetryUnchanged(reply.error().code())) {
     return FailPromotion(reply.error());
   }
   // A reply that came while the commit was in flight may have brought the write lease back.
@@ -609,7 +606,7 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
     last_progress_ = SystemClock().Now();
   } else if (!deleted) {
     const UncommittedWrites& writes = contents_.commits().in_flight();
-    const bool again = IsRetryableCommit(code);
+    const bool again = MayRetryUnchanged(code);
     LOG_ERROR("written data not committed inode={} end={} again={} cause=\"{}\"", id(), writes.end,
               again, reply.error());
     if (again) {

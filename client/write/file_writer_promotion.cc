@@ -10,6 +10,7 @@
 #include "client/write/file_writer.h"
 #include "common/backoff.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 
@@ -110,7 +111,7 @@ void FileWriter::OnPromotionAck(const std::shared_ptr<Promotion>& promotion, con
 // The frames that waited for the promotion are lost with it. The inode keeps its committed bytes.
 void FileWriter::FailPromotion(const Status& cause) {
   if (cause.code() == ErrorCode::kStaleGeneration) return RebaseInlineWrites(cause.code());
-  if (IsOutage(cause) && !abandoned()) return PostponePromotion(cause);
+  if (IsOutage(cause.code()) && !abandoned()) return PostponePromotion(cause);
   if (!abandoned()) {
     LOG_ERROR("small file not moved into chunks inode={} cause=\"{}\"", id(), cause);
   }

@@ -34,7 +34,7 @@ Result<Descriptor> LockForReading(const std::string& directory) {
   if (!lock.is_open() && errno == ENOENT) return lock;
   if (lock.is_open() && ::flock(lock.get(), LOCK_SH | LOCK_NB) == 0) return lock;
   if (errno != EWOULDBLOCK) return Fail(Status::FromErrno(errno, path));
-  return Fail(ErrorCode::kBusy, "{} is in use: stop its server first", directory);
+  return Fail(ErrorCode::kInUse, "{} is in use: stop its server first", directory);
 }
 
 Result<IdentityFile> LoadMetaserverIdentity(const std::string& directory) {

@@ -16,7 +16,7 @@ using BackupSink = std::function<Status(const v1::SnapshotRecord&)>;
 // same directory always gives the same records. It is only read: the work is done on a copy in
 // `scratch`, an empty directory that the caller removes. A damaged log is used as far as it is
 // sound, and the header says so.
-// kBusy: its metaserver runs. kInvalidArgument: it is not a metaserver's directory, or holds no
+// kInUse: its metaserver runs. kInvalidArgument: it is not a metaserver's directory, or holds no
 // cluster in service. kWrongCluster: it is retired. kCorruption: its rows are damaged.
 Status ExportDirectory(const std::string& directory, const std::string& scratch,
                        const BackupSink& sink);

@@ -7,6 +7,7 @@
 
 #include "common/logging.h"
 #include "common/printable.h"
+#include "common/retry.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_steps.h"
@@ -42,12 +43,6 @@ v1::Command TreeJobFailure(uint64_t id, const Status& cause) {
   command.mutable_tree_job()->set_code(static_cast<uint32_t>(cause.code()));
   command.mutable_tree_job()->set_message(Printable(cause.message()));
   return command;
-}
-
-bool JobStepMayPassLater(ErrorCode code) {
-  return code == ErrorCode::kBusy || code == ErrorCode::kUnavailable ||
-         code == ErrorCode::kNotLeader || code == ErrorCode::kDeadlineExceeded ||
-         code == ErrorCode::kCancelled;
 }
 
 Status TryTreeJobStep(v1::Command command, ReplicatedState& state) {
@@ -246,7 +241,7 @@ void TreeJobRunner::EndStep(uint64_t id, const Status& status, bool had_turn) {
     drive.failures = status.ok() ? 0 : drive.failures + 1;
     drive.due = now + std::min<Duration>(kPauseAfterJobStep * drive.failures, kLongestJobPause);
     const bool gives_up =
-        !JobStepMayPassLater(status.code()) || drive.failures == kMostJobStepFailures;
+        !MayRetryPeerCall(status.code()) || drive.failures == kMostJobStepFailures;
     if (!status.ok() && gives_up && drive.fatal.ok()) {
       drive.fatal = status;
       drive.due = now;

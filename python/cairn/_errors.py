@@ -36,7 +36,7 @@ ERRNO_OF_CODE = {
     11: errno.EFBIG, 12: errno.EMLINK, 13: errno.EXDEV, 14: errno.EOPNOTSUPP, 15: errno.EROFS,
     16: errno.ESTALE, 17: errno.ELOOP, 18: errno.ENODATA, 19: errno.ERANGE, 20: errno.EBUSY,
     21: errno.EAGAIN, 22: errno.EDEADLK, 23: errno.ENXIO, 24: errno.EOVERFLOW, 25: errno.ETXTBSY,
-    26: errno.ENOLCK, 27: errno.EDQUOT, 43: errno.ETIMEDOUT, 44: errno.EINTR,
+    26: errno.ENOLCK, 27: errno.EDQUOT, 28: errno.EBUSY, 43: errno.ETIMEDOUT, 44: errno.EINTR,
     45: errno.EOPNOTSUPP, 46: errno.EACCES, 47: errno.EMSGSIZE,
 }
 

@@ -65,7 +65,7 @@ TEST_F(FailedDisksTest, ADamagedSpareOrSyncedMarkIsCountedAndAnAbsentOneIsNot) {
 TEST_F(FailedDisksTest, OneThatIsInUseOrOldOrUnknownIsNot) {
   AddDisk(4, 3);
   AddDisk(5, 2);
-  EXPECT_TRUE(Report(4, ErrorCode::kBusy));
+  EXPECT_TRUE(Report(4, ErrorCode::kInUse));
   EXPECT_TRUE(Report(5, ErrorCode::kDiskFailed));
   EXPECT_FALSE(LoadIdentityOrSpare(PosixFiles(), place_ / "absent").has_value());
   EXPECT_TRUE(metaserver_.joins().empty());

@@ -62,7 +62,7 @@ TEST_F(DataDirectoryTest, EveryStartCountsAndKeepsWhoItIs) {
 TEST_F(DataDirectoryTest, TwoProcessesDoNotShareIt) {
   const auto first = Open();
   ASSERT_THAT(first, IsOk());
-  EXPECT_THAT(Open(), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(Open(), StatusIs(ErrorCode::kInUse));
 }
 
 TEST_F(DataDirectoryTest, AnotherClusterIsRefusedByName) {

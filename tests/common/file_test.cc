@@ -82,7 +82,7 @@ TEST(DirectoryLock, IsHeldOnceAndNamesItsHolder) {
   Result<std::unique_ptr<DirectoryLock>> first = DirectoryLock::Acquire(directory.path());
   ASSERT_THAT(first, IsOk());
   Result<std::unique_ptr<DirectoryLock>> second = DirectoryLock::Acquire(directory.path());
-  ASSERT_THAT(second, StatusIs(ErrorCode::kBusy));
+  ASSERT_THAT(second, StatusIs(ErrorCode::kInUse));
   EXPECT_NE(second.error().message().find(std::to_string(getpid())), std::string::npos);
   first->reset();
   EXPECT_THAT(DirectoryLock::Acquire(directory.path()), IsOk());

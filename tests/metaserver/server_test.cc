@@ -171,7 +171,7 @@ TEST_F(ServerTest, FramesOfAnotherClusterAreRefused) {
 
 TEST_F(ServerTest, ASecondOneOnTheSameDirectoryIsRefused) {
   Start();
-  EXPECT_THAT(Metaserver::Start(Config(), nullptr), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(Metaserver::Start(Config(), nullptr), StatusIs(ErrorCode::kInUse));
 }
 
 TEST_F(ServerTest, APortInUseIsNamed) {

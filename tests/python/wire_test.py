@@ -73,7 +73,9 @@ def the_errors_are_those_of_the_servers():
     assert _errors.ERRNO_OF_CODE == {codes[code]: getattr(errno, name) for code, name in cases
                                      if name != "EIO"}
     assert _errors.OUTCOME_UNKNOWN == codes["kOutcomeUnknown"]
-    transient = re.findall(r"code == ErrorCode::(\w+)", (SOURCE / "common/backoff.h").read_text())
+    rows = re.findall(r"((?:case ErrorCode::\w+:\s+)+)return RetryClass::k(?:Unreachable|NoLeader)",
+                      (SOURCE / "common/retry.cc").read_text())
+    transient = re.findall(r"ErrorCode::(\w+)", "".join(rows))
     assert _errors.TRANSIENT == {codes[name] for name in transient}
     assert isinstance(_errors.error_of_code(codes["kNotFound"], ""), FileNotFoundError)
     assert not isinstance(_errors.error_of_code(codes["kOutcomeUnknown"], ""), OSError)

@@ -1,4 +1,4 @@
-// What a failed call to another server means, and when a primary reports a member for it.
+// When a primary reports a member whose calls fail.
 #pragma once
 
 #include <map>
@@ -9,13 +9,6 @@
 #include "common/status.h"
 
 namespace cairn {
-
-// The server did not answer.
-bool IsUnreachable(const Status& status);
-// The call may or may not have been carried out.
-bool OutcomeIsUnknown(const Status& status);
-// The server's map is behind or ahead, or it is still busy with something older. That is no fault.
-bool IsOnlyLate(const Status& status);
 
 // The members of one group that keep failing. Thread-compatible.
 class MemberFailures {

@@ -8,6 +8,7 @@
 #include "common/hash.h"
 #include "common/logging.h"
 #include "common/printable.h"
+#include "common/retry.h"
 
 namespace cairn {
 namespace {
@@ -18,11 +19,9 @@ constexpr Duration kRetry = std::chrono::milliseconds(200);
 // Two requests for a fresh map this close to each other are one.
 constexpr Duration kHurryGap = std::chrono::milliseconds(5);
 
-// Nobody answered, or nobody who may; anything else is the cluster's word.
-bool NoAnswer(ErrorCode code) {
-  return code == ErrorCode::kUnavailable || code == ErrorCode::kDeadlineExceeded ||
-         code == ErrorCode::kNotLeader || code == ErrorCode::kCancelled ||
-         code == ErrorCode::kBusy || code == ErrorCode::kInternal;
+// A refusal takes the disk out of service, which an internal error of the metaserver must not do.
+bool IsRefusalByCluster(ErrorCode code) {
+  return !MayRetryPeerCall(code) && code != ErrorCode::kInternal;
 }
 
 }  // namespace
@@ -71,11 +70,11 @@ void ClusterLink::Run() {
   if (!Join()) return;
   Status last;
   while (Pause(last.ok() ? metaserver_.UntilNextHeartbeat() : kRetry)) {
-    const Status status = Heartbeat(!last.ok() && NoAnswer(last.code()));
+    const Status status = Heartbeat(!last.ok() && !IsRefusalByCluster(last.code()));
     if (!status.ok() && last.ok()) LOG_WARN("heartbeat is not answered reason={}", status);
     if (status.ok() && !last.ok()) LOG_INFO("heartbeat is answered again");
     last = status;
-    if (status.ok() || NoAnswer(status.code())) continue;
+    if (status.ok() || !IsRefusalByCluster(status.code())) continue;
     // The metaserver does not know this start of the server: say hello again.
     if (!Join()) return;
   }
@@ -106,7 +105,7 @@ bool ClusterLink::Join() {
       RefreshSoon();
       return true;
     }
-    if (!NoAnswer(status.code())) {
+    if (IsRefusalByCluster(status.code())) {
       options_.refused(status);
       return false;
     }

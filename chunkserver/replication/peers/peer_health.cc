@@ -4,6 +4,7 @@
 
 #include "cairn/v1/chunk.pb.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn {
 
@@ -14,7 +15,7 @@ void PeerHealth::Answered(PlacementGroup& group, ServerId server) {
 }
 
 void PeerHealth::Failed(PlacementGroup& group, Epoch epoch, ServerId server, const Status& status) {
-  const bool unreachable = IsUnreachable(status);
+  const bool unreachable = IsPeerUnreachable(status.code());
   if (status.code() == ErrorCode::kNoSpace) NoteSpace(server, 0, true);
   {
     absl::MutexLock lock(&mu_);

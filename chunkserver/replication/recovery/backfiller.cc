@@ -7,6 +7,7 @@
 #include "chunkserver/replication/recovery/chunk_copier.h"
 #include "chunkserver/replication/recovery/member_comparer.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn {
 namespace {
@@ -95,7 +96,7 @@ Status Backfiller::CheckWorthWaiting(const RemoteMember& member, bool has_limit)
   const auto answer = parts_.peers.Call<v1::SyncChunksResponse>(
       server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(),
       Deadline::After(timing::kMemberRemoved));
-  return answer || !IsUnreachable(answer.error()) ? OkStatus() : answer.error();
+  return answer || !IsPeerUnreachable(answer.error().code()) ? OkStatus() : answer.error();
 }
 
 Status Backfiller::Announce(const RemoteMember& member, Incarnation incarnation) {
@@ -108,7 +109,7 @@ Status Backfiller::Announce(const RemoteMember& member, Incarnation incarnation)
     status = parts_.reports.MemberSynced(row.id, row.epoch, member.server(), incarnation,
                                          member.copied_bytes());
     if (status.ok()) return status;
-  } while (OutcomeIsUnknown(status) && !moved_on() && pool.Pause(kAnnounceRetry));
+  } while (IsPeerOutcomeUnknown(status.code()) && !moved_on() && pool.Pause(kAnnounceRetry));
   // An attempt whose answer was lost may have made the member active in an epoch not known here.
   // Until the map says what became of it, every write waits for the member.
   const uint64_t refreshes = parts_.table.refreshes();

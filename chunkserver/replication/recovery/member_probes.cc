@@ -1,6 +1,7 @@
 #include "chunkserver/replication/recovery/member_probes.h"
 
 #include "chunkserver/replication/core/member_failures.h"
+#include "common/retry.h"
 
 namespace cairn {
 
@@ -21,7 +22,7 @@ Result<Incarnation> MemberProbes::Begin(RemoteMember& member) {
   Result<Incarnation> incarnation = member.Begin();
   absl::MutexLock lock(&mu_);
   Probe& probe = probes_[server];
-  probe.silent = !incarnation.has_value() && OutcomeIsUnknown(incarnation.error());
+  probe.silent = !incarnation.has_value() && IsPeerOutcomeUnknown(incarnation.error().code());
   if (probing) probe.under_way = false;
   return incarnation;
 }

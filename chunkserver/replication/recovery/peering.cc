@@ -3,6 +3,7 @@
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/recovery/member_comparer.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn {
 namespace {
@@ -155,7 +156,7 @@ Status Peering::ChoosePartners() {
 
 Status Peering::ReportIfAtFault(const RemoteMember& replica, Status status) {
   const Status answer = replica.last_answer();
-  if (!status.ok() && !answer.ok() && !IsOnlyLate(answer)) {
+  if (!status.ok() && !answer.ok() && !IsPeerLagging(answer.code())) {
     parts_.peer_health.Failed(group_, row_->epoch, replica.server(), answer);
   }
   return status;

@@ -8,6 +8,7 @@
 #include "chunkserver/replication/write/removal_path.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "common/retry.h"
 
 namespace cairn {
 namespace {
@@ -193,7 +194,7 @@ void WriteForwarder::OnChainAnswer(const WriteInFlight& flight, std::span<const 
     return OnChainAnswer(flight, rest, sent_trim, response.next());
   }
   const auto code = static_cast<ErrorCode>(response.next_failure().code());
-  if (!IsOnlyLate(Status(code, ""))) parts_.peer_health.NoteChainBroken(rest.front());
+  if (!IsPeerLagging(code)) parts_.peer_health.NoteChainBroken(rest.front());
   for (const ServerId later : rest) PutOff(flight, later);
 }
 

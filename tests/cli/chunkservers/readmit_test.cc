@@ -34,7 +34,7 @@ class ReadmitTest : public ::testing::Test {
 };
 
 TEST_F(ReadmitTest, ASoundDiskOpensAgainAsAfterAPowerCut) {
-  EXPECT_THAT(ReadmitWith({}), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(ReadmitWith({}), StatusIs(ErrorCode::kInUse));
   server_.reset();
   EXPECT_GT(ReadmitWith({}).value().bytes, 10000U);
   EXPECT_FALSE(ReadmitWith({}).value().was_marked);

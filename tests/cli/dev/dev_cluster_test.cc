@@ -186,7 +186,7 @@ TEST_F(DevClusterTest, RemembersEachMountOnce) {
   EXPECT_EQ(DevCluster::Open(scratch_.path())->shape().mounts, std::vector<std::string>{point});
   EXPECT_EQ(cluster.Clients().size(), 1u);
   DevCluster other = cluster;
-  EXPECT_EQ(RememberMounts(other, {"/proc"}).code(), ErrorCode::kBusy);
+  EXPECT_EQ(RememberMounts(other, {"/proc"}).code(), ErrorCode::kInUse);
 }
 
 TEST(MountArgumentsTest, JoinCertificatesAndOptions) {

@@ -158,7 +158,7 @@ TEST_F(DirectoryExportTest, RowsThatDoNotMatchTheirHashAreRefused) {
 
 TEST_F(DirectoryExportTest, ADirectoryInUseIsRefused) {
   auto running = OpenAs(kMetaserverRole, directory_);
-  EXPECT_THAT(Export(directory_), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(Export(directory_), StatusIs(ErrorCode::kInUse));
 }
 
 TEST_F(DirectoryExportTest, OtherDirectoriesAreRefused) {

@@ -31,16 +31,6 @@ TEST_F(MemberFailuresTest, AFailureThatMayPassIsReportedAfterTwoSecondsWithoutAn
   }
 }
 
-TEST(OutcomeIsUnknown, WhereTheCallMayHaveBeenCarriedOut) {
-  for (const ErrorCode code : {ErrorCode::kUnavailable, ErrorCode::kDeadlineExceeded,
-                               ErrorCode::kCancelled, ErrorCode::kNotLeader}) {
-    EXPECT_TRUE(OutcomeIsUnknown(Status(code, "")));
-  }
-  for (const ErrorCode code : {ErrorCode::kOk, ErrorCode::kStaleEpoch, ErrorCode::kBusy}) {
-    EXPECT_FALSE(OutcomeIsUnknown(Status(code, "")));
-  }
-}
-
 TEST(MemberExcuseTest, RuleC7BeingBusyIsNoExcuseForEver) {
   MemberFailures failures;
   const ServerId member(2);
