@@ -60,6 +60,13 @@ class ManualClock final : public Clock {
 class Deadline {
  public:
   static Deadline After(Duration from_now);
+  // Like After(), but a Channel restarts it whenever the call makes progress (rpc/call_progress.h).
+  static Deadline WithoutProgress(Duration timeout) {
+    Deadline deadline = After(timeout);
+    deadline.restarts_ = true;
+    return deadline;
+  }
+  bool restarts_on_progress() const { return restarts_; }
   // Time left, never negative.
   Duration Left() const;
   bool Passed() const { return Left() == Duration::zero(); }
@@ -68,6 +75,7 @@ class Deadline {
  private:
   explicit Deadline(BootTime at) : at_(at) {}
   BootTime at_;
+  bool restarts_ = false;
 };
 
 // The times of leases and of heartbeats. Their order is the proof that leases end before what they

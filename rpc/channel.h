@@ -83,6 +83,8 @@ class Channel {
   virtual const Address& address() const = 0;
   // What the peer said of itself; empty before the first connect.
   virtual v1::Hello peer() const = 0;
+  // Shortest network round trip while the latest connection was made; zero if it is unknown.
+  virtual Duration round_trip() const { return Duration::zero(); }
   // Fails the calls under way with kCancelled and refuses new ones.
   virtual void Close() = 0;
   // A mount makes its first channels before it knows its cluster. From its next connection on, a

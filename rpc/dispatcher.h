@@ -48,6 +48,9 @@ class ServerCall {
   // The call waits only for another server now. It no longer counts towards what makes the server
   // stop reading its connection, or servers that call each other in a circle could all stop.
   virtual void StopCounting() {}
+  // While the returned handle exists, the call counts as making progress, so a deadline from
+  // Deadline::WithoutProgress does not expire. Hold it only during work that has its own timeout.
+  virtual std::shared_ptr<void> KeepAlive() { return nullptr; }
 
   // From any thread; the bytes are on their way or queued on return, never blocks on the peer.
   virtual void Reply(const google::protobuf::MessageLite& response, Payload payload) = 0;
@@ -67,6 +70,7 @@ class Call {
   Deadline deadline() const { return call_->deadline(); }
   bool IsAbandoned() const { return call_->IsAbandoned(); }
   void StopCounting() const { call_->StopCounting(); }
+  [[nodiscard]] std::shared_ptr<void> KeepAlive() const { return call_->KeepAlive(); }
 
   void Reply(const Response& response, Payload payload = {}) const {
     call_->Reply(response, std::move(payload));

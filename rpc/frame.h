@@ -15,6 +15,10 @@ inline constexpr uint8_t kFrameVersion = 1;
 inline constexpr size_t kFrameHeaderBytes = 40;
 inline constexpr uint32_t kMaxBodyBytes = 4u << 20;
 inline constexpr uint32_t kMaxPayloadBytes = 4u << 20;
+// Request flag: the caller's timeout restarts whenever the call makes progress.
+inline constexpr uint16_t kFlagRestartsOnProgress = 1;
+// Set in the request id of an interim response, which says that the call is making progress.
+inline constexpr uint64_t kKeepAliveIdBit = uint64_t{1} << 63;
 
 enum class FrameKind : uint8_t {
   kHello = 1,     // first frame of a connection in each direction; body Hello
