@@ -45,6 +45,9 @@ class WatchedFile final : public File {
   Result<uint64_t> Size() override {
     return Watched(calls_, [&] { return below_->Size(); });
   }
+  bool IsHole(uint64_t offset, uint64_t length) override {
+    return Watched(calls_, [&] { return below_->IsHole(offset, length); });
+  }
   void DropCached(uint64_t offset, uint64_t length) override {
     Watched(calls_, [&] { below_->DropCached(offset, length); });
   }

@@ -67,6 +67,7 @@ class FaultyFile final : public File {
     return Do(FaultOperation::kWrite, [&] { return below_->Preallocate(size_bytes); });
   }
   Result<uint64_t> Size() override { return below_->Size(); }
+  bool IsHole(uint64_t offset, uint64_t length) override { return below_->IsHole(offset, length); }
   void DropCached(uint64_t offset, uint64_t length) override {
     below_->DropCached(offset, length);
   }

@@ -129,6 +129,12 @@ class PosixFile final : public File {
     return static_cast<uint64_t>(attributes.st_size);
   }
 
+  bool IsHole(uint64_t offset, uint64_t length) override {
+    if (!CheckRange(offset, length, path_).ok()) return false;
+    const off_t data = lseek(fd(), static_cast<off_t>(offset), SEEK_DATA);
+    return data < 0 ? errno == ENXIO : static_cast<uint64_t>(data) >= offset + length;
+  }
+
   void DropCached(uint64_t offset, uint64_t length) override {
     if (!CheckRange(offset, length, path_).ok()) return;
     // A failure is a hint not taken.

@@ -43,6 +43,7 @@ class ShortageWatch::WatchedFile final : public File {
     return watch_.Note(below_->Preallocate(size_bytes));
   }
   Result<uint64_t> Size() override { return watch_.Note(below_->Size()); }
+  bool IsHole(uint64_t offset, uint64_t length) override { return below_->IsHole(offset, length); }
   void DropCached(uint64_t offset, uint64_t length) override { below_->DropCached(offset, length); }
   void StartWriteOut(uint64_t offset, uint64_t length) override {
     below_->StartWriteOut(offset, length);

@@ -76,6 +76,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CHUNK_READ:                return {kMounts | kChunkservers, kAnyServer};
     // The metaserver orders a removal, and the primary forwards it.
     case v1::CHUNK_REMOVE:              return {kServers, kAnyServer};
+    case v1::CHUNK_DIVERGENCE:          return {kServers, kAnyServer};
     case v1::CHUNK_LIST_STORED:         return {kMetaservers, kAnyServer};
     case v1::CHUNK_SET_ASIDE:           return {kMetaservers, kAnyServer};
     case v1::CHUNK_FOLD:                return {kMetaservers, kAnyServer};
@@ -129,6 +130,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_LIST_EVENTS:         return {kAdmins, kAnyServer};
     case v1::ADMIN_SKIP_GRACE:          return {kAdmins, kAnyServer};
     case v1::ADMIN_START_SCRUB:         return {kAdmins, kAnyServer};
+    case v1::ADMIN_LIST_DIVERGED:       return {kAdmins, kLeader};
+    case v1::ADMIN_DIVERGENCE:          return {kAdmins, kLeader};
     case v1::ADMIN_CHECK_CHUNKS:        return {kAdmins, kAnyServer};
     case v1::ADMIN_SET_LAYOUT:          return {kAdmins, kAnyServer};
     case v1::ADMIN_LIST_LOCKS:          return {kAdmins, kAnyServer};

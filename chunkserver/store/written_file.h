@@ -44,6 +44,7 @@ class WrittenFile final : public File {
   Status PunchHole(uint64_t offset, uint64_t length) override;
   Status Preallocate(uint64_t size_bytes) override;
   Result<uint64_t> Size() override { return below_->Size(); }
+  bool IsHole(uint64_t offset, uint64_t length) override { return below_->IsHole(offset, length); }
   void DropCached(uint64_t offset, uint64_t length) override { below_->DropCached(offset, length); }
   void StartWriteOut(uint64_t offset, uint64_t length) override {
     below_->StartWriteOut(offset, length);
