@@ -5,6 +5,8 @@ Targets take turns within each round, and the table shows medians. Measuring nee
   bench/rack --install
   bench/rack --targets cairn --only write,read --rounds 1
   bench/rack --targets cairn --only repair --servers 12
+  bench/rack --sweep --links 100 --mounts 4,16 --sizes 1M
+  bench/rack --up --mbit 50
 """
 
 import argparse
@@ -18,22 +20,25 @@ import pathlib
 import signal
 import statistics
 import sys
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 
 from comparison import packages
 from comparison.command_line import STOP_SIGNALS, names_from
 from comparison.processes import Failure
 
+from . import interactive, sweep
 from .copying import COPYING
 from .disks import SlowDisks
 from .hosts import SERVER_COUNT, Rack
+from .ingest import ingest
 from .targets import TARGETS, Cairn
 from .workloads import WORKLOADS, Bench, Row
 
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
 DELAY_PACKAGES = ("vde-wirefilter", "vdeplug")
 QUICK_SCALE = 0.05
-ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **COPYING}
+DEFAULT_MBIT = 200
+ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **COPYING, "ingest": ingest}
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
 Rows = Generator[Row, None, None]
@@ -46,36 +51,60 @@ def make_parser() -> argparse.ArgumentParser:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=pathlib.Path, default="build/release/bin",
                         help="the directory of Cairn's programs")
-    parser.add_argument("--targets", type=functools.partial(names_from, TARGETS), default="all")
+    parser.add_argument("--targets", type=functools.partial(names_from, TARGETS),
+                        help="all by default, and cairn with --sweep or --up")
     parser.add_argument("--only", type=functools.partial(names_from, ALL_WORKLOADS),
                         default="all", metavar="WORKLOADS")
     parser.add_argument("--servers", type=int, choices=range(SERVER_COUNT, 25), metavar="COUNT",
-                        default=SERVER_COUNT, help=f"of the workloads {', '.join(COPYING)}")
+                        default=SERVER_COUNT, help=f"for {', '.join(COPYING)}, ingest and --up")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--mbit", type=int, default=200, help="the speed of each link")
+    parser.add_argument("--mbit", type=int, default=DEFAULT_MBIT, help="the speed of each link")
+    parser.add_argument("--fixed-sizes", action="store_true",
+                        help="do not scale the amounts of data with --mbit")
+    parser.add_argument("--source", type=pathlib.Path, default="/usr/share", metavar="DIRECTORY",
+                        help="the tree that the workload ingest copies (%(default)s)")
     parser.add_argument("--delay", type=int, default=0, metavar="MS",
                         help="delay each packet between clients and servers, in both directions")
     parser.add_argument("--quick", action="store_true", help="only show that everything runs")
     parser.add_argument("--install", action="store_true", help="install missing Debian packages")
     parser.add_argument("--json", type=pathlib.Path, help="save every single figure there")
+    parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY",
+                        help="keep the logs of servers and mounts there")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--sweep", action="store_true",
+                       help="check copies over a range of links, mounts and file sizes")
+    modes.add_argument("--up", action="store_true",
+                       help="start Cairn, print how to reach it, and wait until terminated")
+    sweep.add_options(parser)
     return parser
 
 
 def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Rows:
-    with Rack(options.mbit, options.delay) as rack:
+    with Rack(options.mbit, options.delay, logs=options.logs) as rack:
         rack.connect()
         disks = SlowDisks(rack) if "disks" in workloads else None
         target = TARGETS[name](rack, options.bin.resolve())
         target.start()
-        bench = Bench(target, QUICK_SCALE if options.quick else 1, disks)
+        bench = Bench(target, QUICK_SCALE if options.quick else 1, disks,
+                      1 if options.fixed_sizes else options.mbit / DEFAULT_MBIT)
         for workload in workloads:
             yield from WORKLOADS[workload](bench)
 
 
-def measure_copying(options: argparse.Namespace, workload: str) -> Rows:
-    with Rack(options.mbit, options.delay, options.servers) as rack:
+@contextlib.contextmanager
+def unstarted_cairn(options: argparse.Namespace) -> Iterator[Cairn]:
+    with Rack(options.mbit, options.delay, options.servers, logs=options.logs) as rack:
         rack.connect()
-        cairn = Cairn(rack, options.bin.resolve())
+        yield Cairn(rack, options.bin.resolve())
+
+
+def measure_ingest(options: argparse.Namespace) -> Rows:
+    with unstarted_cairn(options) as cairn:
+        yield from ingest(cairn, options.source.resolve(strict=True))
+
+
+def measure_copying(options: argparse.Namespace, workload: str) -> Rows:
+    with unstarted_cairn(options) as cairn:
         yield from COPYING[workload](cairn, QUICK_SCALE if options.quick else 1)
 
 
@@ -116,6 +145,8 @@ def run_rounds(options: argparse.Namespace, figures: Figures) -> None:
         runs = [measure(options, target, workloads) for workloads in filter(None, racks)]
         if target == "cairn":
             runs += [measure_copying(options, name) for name in COPYING if name in options.only]
+            if "ingest" in options.only:
+                runs.append(measure_ingest(options))
         for rows in runs:
             with contextlib.closing(rows):
                 for row in rows:
@@ -123,13 +154,29 @@ def run_rounds(options: argparse.Namespace, figures: Figures) -> None:
                     figures[row.what].setdefault(target, []).append(row)
 
 
+def stop(received: int, _: object) -> None:
+    for number in STOP_SIGNALS:  # A second signal must not interrupt the cleanup.
+        signal.signal(number, signal.SIG_IGN)
+    sys.exit(128 + received)
+
+
 def main() -> int:
-    options = make_parser().parse_args()
+    parser = make_parser()
+    options = parser.parse_args()
+    if not options.targets:
+        options.targets = ["cairn"] if options.sweep or options.up else list(TARGETS)
+    if options.up and options.targets != ["cairn"]:
+        parser.error("--up starts only Cairn")
     for number in STOP_SIGNALS:
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
+        signal.signal(number, stop)
     figures: Figures = collections.defaultdict(dict)
     try:
         prepare(options)
+        if options.sweep:
+            return 0 if sweep.run_sweep(options) else 1
+        if options.up:
+            with unstarted_cairn(options) as cairn:
+                interactive.serve(cairn)
         run_rounds(options, figures)
     except (Failure, OSError) as error:
         print(f"bench/rack: {error}", file=sys.stderr)

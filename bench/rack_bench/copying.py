@@ -139,7 +139,7 @@ def busy_repair(cairn: Cairn, scale: float) -> Iterator[Row]:
 
 def copied_bytes(cairn: Cairn) -> int:
     """Returns what the backfills that have ended have sent."""
-    logs = "".join((cairn.rack.root / f"{host}.log").read_text() for host in cairn.rack.servers)
+    logs = "".join(cairn.rack.log(host) for host in cairn.rack.servers)
     return sum(map(int, re.findall(r"member is up to date .* copied_bytes=(\d+)", logs)))
 
 

@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator, Sequence
 
 from comparison.processes import run
@@ -22,15 +23,21 @@ SWITCH = "switch"
 class Rack(contextlib.ExitStack):
     """Leaving it undoes all that was done on it, in the opposite order."""
 
-    def __init__(self, mbit: int, delay_ms: int, servers: int = SERVER_COUNT) -> None:
+    def __init__(self, mbit: int, delay_ms: int, servers: int = SERVER_COUNT,
+                 clients: int = len(CLIENTS), logs: pathlib.Path | None = None) -> None:
+        """At the end, the logs are copied to a new directory in `logs`, if that is given."""
         super().__init__()
         self.servers = [f"s{number}" for number in range(1, servers + 1)]
+        self.clients = [f"c{number}" for number in range(1, clients + 1)]
         self.mbit, self.delay_ms = mbit, delay_ms
         self.link_mib_s = mbit * 1e6 / 8 * GOODPUT / MIB
         self.prefix = f"rack{os.getpid()}-"
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="rack.", dir="/var/tmp"))
         self.callback(shutil.rmtree, self.root)
-        self.address = {host: f"10.56.0.{n}" for n, host in enumerate(self.servers + CLIENTS, 1)}
+        if logs:
+            self.callback(self._save_logs, logs / f"{time.strftime('%H%M%S')}-{self.root.name}")
+        self.address = {host: f"10.56.0.{number}"
+                        for number, host in enumerate(self.servers + self.clients, 1)}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def connect(self) -> None:
@@ -42,7 +49,7 @@ class Rack(contextlib.ExitStack):
             (self.root / host / "disk").mkdir(parents=True)
             self._ip(SWITCH, "link", "add", host, "type", "veth", "peer", "name", "eth0", "netns",
                      self.prefix + host)
-            bridge = client_bridge if host in CLIENTS else "bridge"
+            bridge = client_bridge if host in self.clients else "bridge"
             self._ip(SWITCH, "link", "set", host, "master", bridge, "up")
             self._ip(host, "link", "set", "lo", "up")
             self._ip(host, "link", "set", "eth0", "up")
@@ -70,6 +77,9 @@ class Rack(contextlib.ExitStack):
         self.callback(process.wait, 60)
         self.callback(process.kill)
 
+    def log(self, name: str) -> str:
+        return (self.root / f"{name}.log").read_text(errors="replace")
+
     def write_file(self, name: str, text: str) -> pathlib.Path:
         (self.root / name).write_text(text)
         return self.root / name
@@ -77,6 +87,22 @@ class Rack(contextlib.ExitStack):
     def received_bytes(self, host: str) -> int:
         counters = run(*self.enter(host), "cat", "/proc/net/dev").split("eth0:")[1]
         return int(counters.split()[0])
+
+    def sent_bytes(self, host: str) -> int:
+        """Returns what the host has put on the wire, with all headers and retransmissions."""
+        queue = run("tc", "-n", self.prefix + host, "-s", "qdisc", "show", "dev", "eth0")
+        return int(queue.split("Sent ")[1].split()[0])
+
+    def shaping_commands(self, host: str, rate: str) -> list[list[str]]:
+        """Returns the commands that set the rate of the host's link, one for each direction."""
+        return [["tc", "-n", self.prefix + namespace, "qdisc", "replace", "dev", device, "root",
+                 "tbf", "rate", rate, "burst", "128k", "latency", "20ms"]
+                for namespace, device in ((host, "eth0"), (SWITCH, host))]
+
+    def _save_logs(self, directory: pathlib.Path) -> None:
+        directory.mkdir(parents=True)
+        for log in self.root.glob("*.log"):
+            shutil.copy(log, directory)
 
     def _add_delayed_bridge(self) -> str:
         """Joins a second bridge to the first by a wire that delays each packet, and names it."""
@@ -103,7 +129,5 @@ class Rack(contextlib.ExitStack):
         run("ip", "-n", self.prefix + host, *words)
 
     def _shape(self, host: str, factor: float) -> None:
-        for namespace, device in ((host, "eth0"), (SWITCH, host)):
-            run("tc", "-n", self.prefix + namespace, "qdisc", "replace", "dev", device, "root",
-                "tbf", "rate", f"{int(self.mbit * factor * 1000)}kbit", "burst", "128k", "latency",
-                "20ms")
+        for command in self.shaping_commands(host, f"{int(self.mbit * factor * 1000)}kbit"):
+            run(*command)

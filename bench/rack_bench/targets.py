@@ -1,6 +1,7 @@
 """The file systems on the rack. The process that stores a host's chunks has the host's name."""
 
 import abc
+import collections
 import contextlib
 import json
 import os
@@ -36,6 +37,14 @@ class Target(abc.ABC):
     def mount_command(self, host: str, place: pathlib.Path) -> list[object]:
         """It stays in the foreground."""
 
+    def sync_command(self, directory: pathlib.Path) -> list[object]:
+        """It succeeds once all files in the directory are stored."""
+        return ["find", directory, "-type", "f", "-exec", "sync", "{}", "+"]
+
+    def count_events(self) -> collections.Counter[str]:
+        """Returns how often each kind of event has happened, if the cluster records that."""
+        return collections.Counter()
+
     def count_dropped_copies(self) -> int | None:
         """Returns how often the cluster has gone on without a server, if it can tell."""
         return None
@@ -49,13 +58,16 @@ class Target(abc.ABC):
         name = f"{host}-mount{number}"
         place = self.rack.root / host / name
         if name in self.rack.processes:
-            run("umount", "-i", place)
-            self.rack.processes[name].wait(70)
+            self.unmount(place)
         place.mkdir(exist_ok=True)
         self.rack.start(name, host, *self.mount_command(host, place))
         self.rack.callback(detach, place)
         wait_until(lambda: os.path.ismount(place), 30, f"the mount of {host}")
         return place
+
+    def unmount(self, place: pathlib.Path) -> None:
+        run("umount", "-i", place)
+        self.rack.processes.pop(place.name).wait(70)
 
 
 class Cairn(Target):
@@ -73,7 +85,6 @@ class Cairn(Target):
         hosts = rack.servers[:chunkservers]
         for host in hosts:
             self.start_chunkserver(host)
-        os.environ.setdefault("CAIRN_TRASH", "off")  # What a workload removes must not be repaired.
         wait_until(lambda: run(*rack.enter("s1"), cairn, "cluster", "init", "--meta",
                                self._metaservers(), "--tls-dir", rack.root / "s1/tls"),
                    30, "the cluster to be founded")
@@ -98,8 +109,23 @@ class Cairn(Target):
         return [self.programs / "cairn", "mount", "-f", place, "-o", "no_unix,no_local_reads",
                 "--cluster", self._metaservers(), "--tls-dir", self.rack.root / host / "tls"]
 
+    def sync_command(self, directory: pathlib.Path) -> list[object]:
+        return [self.programs / "cairn", "sync", directory]
+
+    def admin_command(self, *words: object) -> list[object]:
+        return [*self.rack.enter("s1"), self.programs / "cairn", *words, "--cluster",
+                self._metaservers(), "--tls-dir", self.rack.root / "s1/tls"]
+
+    def count_events(self) -> collections.Counter[str]:
+        events = json.loads(self._ask("events", "--json"))
+        counts = collections.Counter(event["code"] for event in events)
+        # The event list samples once a second, and so can miss a short exclusion.
+        counts["SHUNNED"] = sum(self.rack.log(f"{host}-metaserver").count("chunkserver shunned")
+                                for host in SERVERS[:3])
+        return counts
+
     def count_dropped_copies(self) -> int:
-        return self._ask("events").count("COPIES_MISSING")
+        return self.count_events()["COPIES_MISSING"]
 
     def list_slow_servers(self) -> set[str]:
         items = json.loads(self._ask("health", "--json"))
@@ -111,8 +137,7 @@ class Cairn(Target):
         return ",".join(self.rack.address[host] for host in SERVERS[:3])
 
     def _ask(self, *words: object) -> str:
-        return run(*self.rack.enter("s1"), self.programs / "cairn", *words, "--cluster",
-                   self._metaservers(), "--tls-dir", self.rack.root / "s1/tls")
+        return run(*self.admin_command(*words))
 
     def _start_server(self, name: str, host: str, role: str, keys: dict[str, object]) -> None:
         tls = self.rack.root / host / "tls"

@@ -33,9 +33,14 @@ class Bench:
     target: Target
     scale: float
     disks: SlowDisks | None
+    size_factor: float = 1  # Adapts amounts of data to the speed of the links.
 
     def scaled(self, amount: int) -> int:
         return max(1, round(amount * self.scale))
+
+    def sized(self, amount: int) -> int:
+        """Scales an amount of data whose transfer time depends on the links."""
+        return self.scaled(round(amount * self.size_factor))
 
     def links(self, count: float = 1) -> float:
         return self.target.rack.link_mib_s * count
@@ -51,17 +56,17 @@ class Bench:
             self.target.mount("c1")
 
     def store_parts(self) -> list[str]:
-        sizes = {f"part{number}": 4 * MIB for number in range(self.scaled(36))}
+        sizes = {f"part{number}": 4 * MIB for number in range(self.sized(36))}
         self.store(sizes)
         return list(sizes)
 
 
 def large_writes(bench: Bench) -> Iterator[Row]:
     """One client writes a large file, and then four do."""
-    mib = bench.scaled(192)
+    mib = bench.sized(192)
     seconds = timed(write, bench.target.mount("c1") / "one", mib * MIB)
     yield Row("one client writes, MiB/s", mib / seconds, bench.links())
-    mib = bench.scaled(96)
+    mib = bench.sized(96)
     paths = [bench.target.mount(host) / f"of-{host}" for host in CLIENTS]
     before = [bench.target.rack.received_bytes(host) for host in SERVERS]
     seconds = timed(at_once, lambda path: write(path, mib * MIB), paths)
@@ -73,9 +78,39 @@ def large_writes(bench: Bench) -> Iterator[Row]:
     yield Row("the same, on the busiest server's link, MiB/s", busiest_mib / seconds, bench.links())
 
 
+def copy_in(bench: Bench, hosts: list[str], count: int, size: int) -> float:
+    """Each host writes `count` files and then syncs them. Returns the MiB/s of all together."""
+    def copy(directory: pathlib.Path) -> None:
+        directory.mkdir()
+        for number in range(count):
+            write(directory / str(number), size, sync=False)
+        for number in range(count):
+            with open(directory / str(number), "rb") as file:
+                os.fsync(file.fileno())
+
+    directories = [bench.target.mount(host) / f"tree-{len(hosts)}-{size}-{host}" for host in hosts]
+    seconds = timed(at_once, copy, directories)
+    with bench.target.rack.links([*SERVERS, "c2"], 100):
+        place = bench.target.mount("c2")
+        for directory in directories:
+            for number in range(count):
+                read(place / directory.name / str(number), size)
+    return len(hosts) * count * size / MIB / seconds
+
+
+def tree(bench: Bench) -> Iterator[Row]:
+    """Many files are written as by `cp -r` and synced at the end, by one client and by four."""
+    yield Row("one client copies files of 128 KiB, MiB/s",
+              copy_in(bench, ["c1"], bench.sized(1500), MIB // 8), bench.links())
+    yield Row("one client copies files of 1 MiB, MiB/s",
+              copy_in(bench, ["c1"], bench.sized(300), MIB), bench.links())
+    yield Row("four clients copy files of 1 MiB, MiB/s",
+              copy_in(bench, CLIENTS, bench.sized(250), MIB), bench.links(len(SERVERS) / COPIES))
+
+
 def large_read(bench: Bench) -> Iterator[Row]:
     """A client whose link is faster than a server's reads a large file."""
-    mib = bench.scaled(512)
+    mib = bench.sized(512)
     bench.store({"large": mib * MIB})
     with bench.target.rack.links(["c2"], 4):
         seconds = timed(read, bench.target.mount("c2") / "large", mib * MIB)
@@ -84,7 +119,7 @@ def large_read(bench: Bench) -> Iterator[Row]:
 
 def hot_file(bench: Bench) -> Iterator[Row]:
     """All clients read one file at the same time."""
-    mib = bench.scaled(96)
+    mib = bench.sized(96)
     bench.store({"hot": mib * MIB})
     paths = [bench.target.mount(host) / "hot" for host in CLIENTS]
     seconds = timed(at_once, lambda path: read(path, mib * MIB), paths)
@@ -98,7 +133,7 @@ def beside_bulk(bench: Bench) -> Iterator[Row]:
     place = bench.target.mount("c2")
     times = []
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        bulk = pool.submit(write, place / "bulk", bench.scaled(192) * MIB)
+        bulk = pool.submit(write, place / "bulk", bench.sized(192) * MIB)
         time.sleep(bench.scale)
         for name, size in sizes.items():
             times.append(timed(read, place / name, size))
@@ -110,7 +145,7 @@ def beside_bulk(bench: Bench) -> Iterator[Row]:
 
 def checkpoint(bench: Bench) -> Iterator[Row]:
     """Four clients write one file, each its own part or record by record in turn."""
-    records = bench.scaled(1000)
+    records = bench.sized(1000)
     places = [bench.target.mount(host) for host in CLIENTS]
 
     def measure(name: str, slot: Callable[[int, int], int]) -> float:
@@ -189,7 +224,7 @@ def slow_link(bench: Bench) -> Iterator[Row]:
         yield Row("one server at a twentieth: read, MiB/s", 4 * len(names) / seconds, bench.links())
         while time.monotonic() < noticed:
             write(place / f"early{time.monotonic_ns()}", 4 * MIB)
-        count = bench.scaled(18)
+        count = bench.sized(18)
         seconds = sum(timed(write, place / f"late{number}", 4 * MIB) for number in range(count))
         yield Row("one server at a twentieth: write, MiB/s", 4 * count / seconds, bench.links())
         yield from named_slow(bench, "one server at a twentieth", "s5")
@@ -234,6 +269,6 @@ def slow_disks(bench: Bench) -> Iterator[Row]:
 
 # Those that harm a server come last. "disks" gets a rack of its own.
 WORKLOADS: dict[str, Callable[[Bench], Iterator[Row]]] = {
-    "write": large_writes, "read": large_read, "hot": hot_file, "beside": beside_bulk,
+    "write": large_writes, "tree": tree, "read": large_read, "hot": hot_file, "beside": beside_bulk,
     "checkpoint": checkpoint, "dataset": data_set, "frozen": frozen_server, "sick": slow_link,
     "disks": slow_disks}

@@ -138,7 +138,8 @@ cairn_cluster_test(lost_block ci SCRIPT scrub
                    CASES a_block_that_matches_nowhere_is_an_error_and_its_neighbours_are_not)
 # The rack with tiny workloads. It checks every byte that it reads, and no time.
 add_test(NAME bench_rack COMMAND ${CMAKE_SOURCE_DIR}/bench/rack --bin ${CMAKE_BINARY_DIR}/bin --targets cairn --quick
-                                 --rounds 1 --only write,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow)
+                                 --rounds 1 --only write,tree,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow,ingest
+                                 --source /usr/include/c++)
 set_tests_properties(bench_rack PROPERTIES LABELS full TIMEOUT 900 RUN_SERIAL TRUE ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 # The two benchmarks of size, at a small one. They fail if a call does, and check no time.
 add_test(NAME bench_scale COMMAND ${CMAKE_SOURCE_DIR}/bench/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
