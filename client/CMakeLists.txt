@@ -14,12 +14,15 @@ cairn_library(cairn_client
           metadata/metadata_client.cc metadata/open_registry.cc metadata/request_numbers.cc metadata/session.cc
           ranges/range_frames.cc ranges/range_writer.cc read/file_reader.cc read/hole_finder.cc read/readahead.cc
           write/commit_queue.cc write/file_contents.cc write/file_writer.cc write/small_writes.cc
+          write/commit_planner.cc write/inode_tracker.cc write/progress_timer.cc
+          write/promotion.cc write/quota_charges.cc write/sync_tracker.cc
+          write/buffer_admission.cc write/write_rounds.cc
           write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
           write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_width.cc chunks/write_windows.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
-          write/file_writer_quota.cc metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
+          metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
           unleased/peeked_tree.cc unleased/promises.cc unleased/unleased_names.cc unleased/unleased_opens.cc
   DEPS cairn_delegation cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

@@ -176,7 +176,6 @@ COVERED_BY = {
     "metaserver/books/sum_check.cc": "tests/metaserver/books/bookkeeper_test.cc",
     "metaserver/books/sums.cc": "tests/metaserver/books/bookkeeper_test.cc",
     "client/metadata/quota_calls.cc": "tests/cluster/quota_test.py",
-    "client/write/file_writer_quota.cc": "tests/cluster/quota_test.py",
     "metaserver/quotas/quota_watch.cc": "tests/metaserver/requests/quota_handlers_test.cc",
     "metaserver/operations/change_allowances.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
     "metaserver/operations/set_quota.cc": "tests/metaserver/quotas/quota_keeper_test.cc",

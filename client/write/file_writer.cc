@@ -56,6 +56,14 @@ Result<v1::EntryResponse> ChangeAsWriter(MetadataClient& metadata, ChunkFile& fi
 
 }  // namespace
 
+FileWriter::FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session)
+    : ReadableFile(id, session),
+      context_(context),
+      owner_(owner),
+      progress_(context.timeout),
+      admission_(context.metadata->leases(), id),
+      charges_(contents_, rounds_, session, id) {}
+
 // ---- Buffered ----
 
 Status FileWriter::Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data) {
@@ -71,20 +79,36 @@ Status FileWriter::Write(uint64_t offset, WriteKind kind, std::span<const std::b
   return OkStatus();
 }
 
+// The wait for an allowance holds neither the lock nor memory of the buffer. The kernel may have
+// the pages of the write locked meanwhile (rule L4).
+Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data) {
+  std::optional<Charge> charge;
+  QuotaNeed need;
+  for (;;) {
+    Status status = TryBufferPiece(offset, kind, data, charge, need);
+    if (status.code() != ErrorCode::kQuotaExceeded) return status;
+    const KernelPages::LeaseWait wait(owner_.kernel_pages(), {offset, offset + data.size()});
+    ASSIGN_OR_RETURN(charge,
+                     SpendAllowance(*context_.metadata, need, Deadline::After(context_.timeout)));
+  }
+}
+
 Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
                                   std::optional<Charge>& quota_charge, QuotaNeed& need) {
-  const Deadline deadline = Deadline::After(context_.timeout);
+  const BootTime began = SystemClock().Now();
   const uint64_t charge = MaxChargeOf(data.size());
-  RETURN_IF_ERROR(AcquireBudget(offset, data.size(), deadline));
+  RETURN_IF_ERROR(AcquireBudget(offset, data.size(), began));
   const uint64_t assumed = offset;
   bool first = false;
   {
     absl::MutexLock lock(&mu_);
-    Status admitted = Admit(offset, kind, data.size(), deadline);
+    Status admitted = Admit(offset, kind, data.size(), began);
+    const ByteRange bytes{offset, offset + data.size()};
+    Allowances& allowances = context_.metadata->session().allowances();
     // A program has stored into a page already, so it cannot be refused (rule Q2).
-    const bool counts =
-        !kind.writeback && !kind.overwrites && context_.metadata->session().allowances().any();
-    if (admitted.ok() && counts && !TryCharge(offset, offset + data.size(), quota_charge, need)) {
+    const bool counts = !kind.writeback && !kind.overwrites && allowances.any();
+    if (admitted.ok() && counts && !charges_.TryCharge(bytes, allowances, quota_charge)) {
+      need = charges_.NeedOf(bytes);
       admitted = Status(ErrorCode::kQuotaExceeded, "no allowance");
     }
     if (!admitted.ok()) {
@@ -93,17 +117,15 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
       return admitted;
     }
     WriteBuffer& buffer = contents_.buffer();
-    if (buffer.empty()) last_progress_ = SystemClock().Now();
+    if (buffer.empty()) NoteProgress();
     const uint64_t before = buffer.charge();
-    buffer.Insert(offset, data, ++last_write_);
+    buffer.Insert(offset, data, rounds_.AddWrite());
     owner_.OnContentsChanged(offset, offset + data.size());
-    first = !next_effects_.set_modify_time;
-    NoteModified(kind.clear_set_id);
-    closing_ = false;
-    if (!kind.writeback) rest_of_append_.reset();
-    if (kind.may_continue) rest_of_append_ = deadline;
+    first = commits_.OnModified(context_.metadata->session().file_clock().Now(), kind.clear_set_id);
+    references_.OnWrite();
+    admission_.OnBuffered(kind, context_.timeout);
     if (buffer.charge() > context_.file_buffer_bytes / 2 || context_.budget->Tight()) {
-      RequestFlush();
+      rounds_.RequestFlush();
     }
     // Merged segments cost less than their parts, so more than the charge may go back.
     context_.budget->Release(charge + before - buffer.charge());
@@ -114,7 +136,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
   return OkStatus();
 }
 
-Status FileWriter::AcquireBudget(uint64_t offset, size_t length, Deadline deadline) {
+Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime began) {
   const uint64_t charge = MaxChargeOf(length);
   bool file_is_full = false;
   {
@@ -123,7 +145,8 @@ Status FileWriter::AcquireBudget(uint64_t offset, size_t length, Deadline deadli
   }
   if (file_is_full) StartFlush();
   if (context_.budget->TryAcquire(charge)) return OkStatus();
-  for (bool first = true; !deadline.Passed(); first = false) {
+  for (bool first = true; !progress_.Expiry(began).Passed(); first = false) {
+    const Deadline deadline = progress_.Expiry(began);
     const bool may_overdraw = MayOverdraw(offset, length, Earlier(deadline, kBudgetRecheck));
     if (may_overdraw && context_.budget->TryOverdraw(charge)) return OkStatus();
     if (first) context_.start_flushing_all();
@@ -152,20 +175,19 @@ bool FileWriter::MayOverdraw(uint64_t offset, size_t length, Deadline deadline) 
 
 // Waits until the write may be buffered, and decides where an O_APPEND goes. Only one mount holds
 // the write lease, and the previous holder has committed, so Size() is the true end of the file.
-Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline) {
+Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, BootTime began) {
+  const ByteRange bytes{offset, offset + length};
   const auto has_room = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     const WriteBuffer& buffer = contents_.buffer();
-    // While commits are paused, such a write could not answer a recall (see WithCommitsPaused).
-    if (commit_pauses_ > 0 && ranges_.Covers(offset, offset + length)) return false;
-    return !writes_paused_ &&
+    return !admission_.MustWait(bytes, commits_.paused()) &&
            (buffer.empty() || buffer.charge() + MaxChargeOf(length) <= context_.file_buffer_bytes);
   };
-  if (!AwaitUntil(mu_, has_room, deadline)) return TimedOut("the file's write buffer is full");
+  if (!progress_.Await(mu_, has_room, began)) return TimedOut("the file's write buffer is full");
   if (kind.writeback) RETURN_IF_ERROR(owner_.CheckPages(offset, offset + length));
-  const bool continues = kind.append && rest_of_append_.has_value();
-  if (!kind.append && ranges_.Covers(offset, offset + length) && HasRanges()) {
+  const BufferAdmission::Authority authority = admission_.AuthorityFor(kind, bytes);
+  if (authority == BufferAdmission::Authority::kRange) {
     contents_.set_inline_forbidden(true);  // Inline data would replace the whole file (rule L6).
-  } else if (!continues && !(kind.writeback && accepts_writeback_)) {
+  } else if (authority == BufferAdmission::Authority::kNeedsLease) {
     RETURN_IF_ERROR(CheckLease());
   }
   if (kind.append) offset = contents_.Size();
@@ -175,29 +197,18 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, Deadli
 }
 
 // This runs under the lock, so a recall that has downgraded the lease sees every admitted write.
+bool FileWriter::HasLeaseAt(uint64_t version) const {
+  return context_.metadata->leases().MayWrite(id(), version) && !intent_.ending();
+}
+
 Status FileWriter::CheckLease() const {
-  const bool leased = context_.metadata->leases().MayWrite(id(), contents_.attributes().version());
-  if (leased && !intent_.ending()) return OkStatus();
+  if (HasLeaseAt(contents_.attributes().version())) return OkStatus();
   return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id());
 }
 
 bool FileWriter::HasLease() const {
   absl::MutexLock lock(&mu_);
   return CheckLease().ok();
-}
-
-// Like CheckLease, this runs under the lock. A last commit counts as a recall.
-bool FileWriter::HasRanges() const {
-  return !ranges_.empty() && context_.metadata->leases().IsUnrecalled(ranges_.ticket(), id());
-}
-
-// Returns false if a recall has overtaken the reply.
-bool FileWriter::TakeRange(uint64_t ticket, const v1::WriteRange& range) {
-  if (!context_.metadata->leases().IsUnrecalled(ticket, id())) return false;
-  if (!HasRanges()) ranges_.Clear();
-  ranges_.Add(ticket, range.begin(), range.end());
-  shares_ = true;
-  return true;
 }
 
 Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> enough) {
@@ -221,20 +232,20 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
           enough->end <= MaxFileSize(contents_.chunk_size())) {
         request.mutable_range()->set_begin(enough->begin);
         request.mutable_range()->set_end(enough->end);
-        request.set_holds_ranges(HasRanges());
+        request.set_holds_ranges(admission_.HasRanges());
       }
     }
     ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks, std::move(request)));
     absl::MutexLock lock(&mu_);
     Update(entry, Origin::kLease);
     intent_.Begin();
-    directory_ = DirectoryOf(entry);
-    if (for_writeback && accepts_writeback_) return OkStatus();
+    charges_.set_directory(DirectoryOf(entry));
+    if (for_writeback && admission_.accepts_writeback()) return OkStatus();
     // The lease may be recalled already, and a new leader grants none at first.
-    if (entry.has_range() && TakeRange(ticket, entry.range())) return OkStatus();
+    const ByteRange range{entry.range().begin(), entry.range().end()};
+    if (entry.has_range() && admission_.OnRangeGranted(ticket, range)) return OkStatus();
     if (context_.metadata->leases().MayWrite(id())) {
-      ranges_.Clear();
-      shares_ = false;
+      admission_.OnLeaseGranted();
       return OkStatus();
     }
   } while (backoff.Sleep(deadline));
@@ -243,52 +254,37 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
 
 void FileWriter::AcceptWriteback(bool accept) {
   absl::MutexLock lock(&mu_);
-  accepts_writeback_ = accept;
-  if (!HasRanges()) ranges_.Clear();
+  admission_.AcceptWriteback(accept);
 }
 
 // Only the time between the two parts is short. Either part may wait long inside the mount.
 void FileWriter::BeginAppend() {
   absl::MutexLock lock(&mu_);
-  if (rest_of_append_ && rest_of_append_->Passed()) rest_of_append_.reset();
-  if (rest_of_append_) rest_of_append_ = Deadline::After(context_.timeout);
+  admission_.BeginAppend(context_.timeout);
 }
 
 void FileWriter::EndAppend() {
   absl::MutexLock lock(&mu_);
-  if (rest_of_append_) rest_of_append_ = Deadline::After(context_.rest_of_append);
+  admission_.EndAppend(context_.rest_of_append);
 }
 
 void FileWriter::AwaitRestOfAppend() {
   const Deadline limit = Deadline::After(timing::kRecall);
-  const auto arrived = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !rest_of_append_; };
   absl::MutexLock lock(&mu_);
-  while (rest_of_append_ && !rest_of_append_->Passed() && !limit.Passed()) {
-    AwaitUntil(mu_, arrived, Earlier(*rest_of_append_, context_.rest_of_append));
+  const std::optional<Deadline>& expected = admission_.rest_of_append();
+  const auto arrived = [&expected] { return !expected; };
+  while (expected && !expected->Passed() && !limit.Passed()) {
+    AwaitUntil(mu_, arrived, Earlier(*expected, context_.rest_of_append));
   }
-  rest_of_append_.reset();
-}
-
-void FileWriter::NoteModified(bool clear_set_id) {
-  modify_time_ = context_.metadata->session().file_clock().Now();
-  next_effects_.set_modify_time = true;
-  next_effects_.clear_set_id |= clear_set_id;
-}
-
-// A round that has not ended is never made longer, or a steady writer would never be committed.
-void FileWriter::RequestFlush() {
-  flush_up_to_ = last_write_;
-  if (Acknowledged(round_end_) && contents_.commits().oldest_waiting() > round_end_) {
-    round_end_ = flush_up_to_;
-  }
+  admission_.ForgetRestOfAppend();
 }
 
 uint64_t FileWriter::StartFlush() {
   uint64_t newest = 0;
   {
     absl::MutexLock lock(&mu_);
-    RequestFlush();
-    newest = last_write_;
+    rounds_.RequestFlush();
+    newest = rounds_.newest();
   }
   Advance();
   return newest;
@@ -305,9 +301,9 @@ void FileWriter::OnTimer() {
   {
     absl::MutexLock lock(&mu_);
     timer_armed_ = false;
-    clean = Clean();
-    ReleaseCharges();  // Their writes may have been dropped.
-    RequestFlush();
+    clean = rounds_.IsClean();
+    charges_.ReleaseCommitted();  // Their writes may have been dropped.
+    rounds_.RequestFlush();
   }
   if (clean) return owner_.OnMaybeIdle();
   Advance();
@@ -321,6 +317,7 @@ void FileWriter::OnTimer() {
 }
 
 std::optional<Segment> FileWriter::TakeFrame() {
+  if (contents_.buffer().in_flight() >= kMaxFramesInFlight) return std::nullopt;
   std::optional<uint32_t> index;
   WriteWindow window;
   const auto window_at = [&](uint64_t offset) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
@@ -331,7 +328,7 @@ std::optional<Segment> FileWriter::TakeFrame() {
     }
     return window;
   };
-  return contents_.buffer().Take(flush_up_to_, window_at);
+  return contents_.buffer().Take(rounds_.send_up_to(), window_at);
 }
 
 void FileWriter::Advance() {
@@ -342,8 +339,8 @@ void FileWriter::Advance() {
       absl::MutexLock lock(&mu_);
       WriteBuffer& buffer = contents_.buffer();
       if (contents_.FitsInline()) {
-        if (buffer.oldest_write() <= flush_up_to_) contents_.QueueBufferInline();
-      } else if (buffer.in_flight() < kMaxFramesInFlight) {
+        if (buffer.oldest_write() <= rounds_.send_up_to()) contents_.QueueBufferInline();
+      } else {
         frame = TakeFrame();
       }
       if (frame && (IsUnreserved(frame->offset, frame->end()) || contents_.HasInlineData())) {
@@ -410,7 +407,7 @@ void FileWriter::OnReserved(const Status& status) {
   {
     absl::MutexLock lock(&mu_);
     if (status.ok()) {
-      last_progress_ = SystemClock().Now();
+      NoteProgress();
       intent_.Reserved();
     } else if (MayRetryUnchanged(status.code())) {
       intent_.Unanswered();
@@ -441,8 +438,8 @@ void FileWriter::Send(const Segment& frame) {
   write.in_flight_bytes = frame.lane_bytes;
   {
     absl::MutexLock lock(&mu_);
-    write.sync = frame.last_write == write_to_sync_;
-    write.is_shared = shares_;
+    write.sync = syncs_.SyncsItself(frame);
+    write.is_shared = admission_.is_shared();
   }
   context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout),
                          [this, frame](const Status& status, const WriteAck& ack) {
@@ -461,39 +458,18 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
       const uint64_t before = buffer.charge();
       buffer.Finish(frame.offset);
       context_.budget->Release(before - buffer.charge());
-      last_progress_ = SystemClock().Now();
-      status.ok() ? QueueForCommit(frame, ack) : DropFrame(frame, status);
+      NoteProgress();
+      status.ok() ? commits_.OnFrameStored(frame, ack) : DropFrame(frame, status);
+      if (status.ok() && !ack.synced) syncs_.Add(contents_.ChunkOf(frame.offset), ack.epoch);
     }
-    if (!Clean()) ArmTimer();
-    if (buffer.empty() && (advancing_waiters_ > 0 || (!CommitIsDue() && !Clean()))) return;
+    if (!rounds_.IsClean()) ArmTimer();
+    const bool awaits_timer = !commits_.IsDue() && !rounds_.IsClean();
+    if (buffer.empty() && (advancing_waiters_ > 0 || awaits_timer)) return;
   }
   context_.pool->Submit([self = Shared()] {
     self->Advance();
     self->owner_.OnMaybeIdle();
   });
-}
-
-void FileWriter::QueueForCommit(const Segment& frame, const WriteAck& ack) {
-  const uint32_t index = contents_.ChunkOf(frame.offset);
-  UncommittedWrites writes;
-  writes.end = frame.end();
-  writes.runs.Add(index);
-  const uint32_t blocks = block_counts_.Note(index, ack.version, ack.present_blocks);
-  if (blocks > 0) writes.present[index] = blocks;
-  const uint64_t chunk_begin = uint64_t{index} * contents_.chunk_size();
-  if (!contents_.buffer().Touches(chunk_begin, chunk_begin + contents_.chunk_size())) {
-    block_counts_.Forget(index);
-  }
-  writes.first_write = frame.first_write;
-  writes.last_write = frame.last_write;
-  contents_.ClipToCutsSince(ack.generation, writes);
-  contents_.commits().Add(writes);
-  if (!ack.synced) AddUnsynced(index, ack.epoch);
-}
-
-void FileWriter::AddUnsynced(uint32_t index, Epoch epoch) {
-  unsynced_.Add(index, epoch);
-  ++acknowledgements_;
 }
 
 void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
@@ -506,21 +482,14 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
     intent_.Taint();  // The frame may have been stored all the same.
   }
-  // A lost write must not show in the modify time, nor clear the set-id bits with a later write.
-  if (Clean()) next_effects_ = {};
+  commits_.OnFrameLost();
 }
 
 // ---- Committed ----
 
-bool FileWriter::CommitIsDue() const {
-  const CommitQueue& commits = contents_.commits();
-  return commits.oldest_waiting() <= round_end_ && Acknowledged(round_end_) &&
-         !commits.committing() && commit_pauses_ == 0;
-}
-
 void FileWriter::MaybeCommit() {
   absl::ReleasableMutexLock lock(&mu_);
-  if (!CommitIsDue() && !PromotionIsDue()) return;
+  if (!commits_.IsDue() && !PromotionIsDue()) return;
   const bool promotes = contents_.MustPromote();
   v1::CommitWriteRequest begun = BeginCommit();
   lock.Release();
@@ -536,39 +505,18 @@ void FileWriter::MaybeCommit() {
 v1::CommitWriteRequest FileWriter::BeginCommit() {
   const bool fits_inline = contents_.FitsInline();
   const bool promotes = contents_.MustPromote();
-  CommitQueue& commits = contents_.commits();
-  commits.BeginCommit(contents_.buffer());
-  // The next round must cover all that held a part of the size back.
-  if (commits.has_waiting()) flush_up_to_ = last_write_;
-  round_end_ = flush_up_to_;
-  in_flight_effects_ = std::exchange(next_effects_, {});
-
-  const UncommittedWrites& writes = commits.in_flight();
-  v1::CommitWriteRequest request;
+  v1::CommitWriteRequest request = commits_.Begin();
   request.set_inode(id().value);
-  request.set_end(writes.end);
-  writes.runs.CopyTo(request.mutable_runs());
-  for (const auto& [index, blocks] : writes.present) {
-    v1::SparseChunk& present = *request.add_present();
-    present.set_index(index);
-    present.set_blocks(blocks);
-  }
-  if (in_flight_effects_.set_modify_time) *request.mutable_modify_time() = ToTime(modify_time_);
-  request.set_clear_set_id(in_flight_effects_.clear_set_id);
-  request.set_generation(contents_.map().generation());
   request.set_token(tokens().For(TokenUse::kWrite));
-  if (fits_inline && !writes.small.empty()) AttachInlineData(request);
 
   // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
   // commit begins before the kernel has released the handle.
-  const bool closed = handles_ == 0 || (closing_ && fits_inline && !rest_of_append_);
-  const bool complete = contents_.buffer().empty() && !commits.has_waiting();
+  const bool closed = !references_.has_handles() ||
+                      (references_.closing() && fits_inline && !admission_.rest_of_append());
+  const bool complete = contents_.buffer().empty() && !contents_.commits().has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
-  if (request.last()) {
-    owes_written_ =
-        handles_ > 0 && context_.metadata->session().cluster_version() >= kBooksClusterVersion;
-    if (owes_written_) request.set_keeps_open(true);
-  }
+  const bool has_feed = context_.metadata->session().cluster_version() >= kBooksClusterVersion;
+  if (request.last() && references_.OnIntentEnding(has_feed)) request.set_keeps_open(true);
   ReleaseLeaseIfLast(request);
   return request;
 }
@@ -600,20 +548,19 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
   intent_.CommitAnswered(reply.has_value());
   if (reply.has_value()) {
     if (reply->attributes().version() > contents_.attributes().version()) {
-      directory_ = DirectoryOf(*reply);
+      charges_.set_directory(DirectoryOf(*reply));
     }
     Update(*reply, Origin::kOwnChange);
-    last_progress_ = SystemClock().Now();
+    NoteProgress();
   } else if (!deleted) {
     const UncommittedWrites& writes = contents_.commits().in_flight();
     const bool again = MayRetryUnchanged(code);
     LOG_ERROR("written data not committed inode={} end={} again={} cause=\"{}\"", id(), writes.end,
               again, reply.error());
     if (again) {
-      if (commit_error_.ok()) errors_.Record(reply.error());  // Further tries report nothing new.
-      commit_error_ = reply.error();
-      ++failed_commits_;
-      RetryCommit();
+      if (commits_.error().ok())
+        errors_.Record(reply.error());  // Further tries report nothing new.
+      commits_.RetryAfterError(reply.error());
       return false;
     }
     RecordLoss(reply.error());
@@ -624,18 +571,8 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
 }
 
 void FileWriter::FinishCommit() {
-  commit_error_ = OkStatus();
-  context_.budget->Release(contents_.commits().in_flight().charge);
-  in_flight_effects_ = {};
-  contents_.commits().FinishCommit();
-  ReleaseCharges();
-}
-
-void FileWriter::RetryCommit() {
-  next_effects_.set_modify_time |= in_flight_effects_.set_modify_time;
-  next_effects_.clear_set_id |= in_flight_effects_.clear_set_id;
-  in_flight_effects_ = {};
-  contents_.commits().RetryCommit();
+  context_.budget->Release(commits_.Finish());
+  charges_.ReleaseCommitted();
 }
 
 void FileWriter::ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const {

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <functional>
-#include <list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -17,12 +16,20 @@
 #include "client/cache/kernel_invalidator.h"
 #include "client/chunks/chunk_client.h"
 #include "client/metadata/access_times.h"
+#include "client/write/buffer_admission.h"
+#include "client/write/commit_planner.h"
 #include "client/write/file_contents.h"
-#include "client/write/range_lease.h"
+#include "client/write/file_references.h"
+#include "client/write/inode_tracker.h"
+#include "client/write/progress_timer.h"
+#include "client/write/promotion.h"
+#include "client/write/quota_charges.h"
 #include "client/write/readable_file.h"
+#include "client/write/sync_tracker.h"
 #include "client/write/write_budget.h"
 #include "client/write/write_errors.h"
 #include "client/write/write_intent.h"
+#include "client/write/write_rounds.h"
 
 namespace cairn::client {
 
@@ -40,17 +47,7 @@ struct WriteContext {
   std::function<void()> start_flushing_all;  // A writer calls it when the budget is used up.
 };
 
-struct WriteKind {
-  bool append = false;        // The bytes go to the end of the file, whatever the offset is.
-  bool clear_set_id = false;  // The commit clears the set-id bits.
-  bool writeback = false;     // The kernel writes back a page that was changed through mmap(2).
-  bool may_continue = false;  // The kernel may have split an append here, and sends the rest next.
-  bool overwrites = false;    // All its blocks are known to exist, so no quota counts it.
-};
-
-// What fdatasync(2) and fsync(2) make durable.
-enum class SyncScope { kData, kDataAndTimes };
-
+// It holds the lock, waits and calls the servers; its members own the state and its invariants.
 // Thread-safe. It takes only leaf locks under its own, and never calls a server under it.
 class FileWriter final : public ReadableFile {
  public:
@@ -72,8 +69,7 @@ class FileWriter final : public ReadableFile {
     virtual KernelPages& kernel_pages() = 0;
   };
 
-  FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session)
-      : ReadableFile(id, session), context_(context), owner_(owner) {}
+  FileWriter(const WriteContext& context, Owner& owner, InodeId id, SessionId session);
   std::shared_ptr<FileWriter> Shared() { return {owner_.shared_from_this(), this}; }
 
   // Writing.
@@ -217,7 +213,7 @@ class FileWriter final : public ReadableFile {
   v1::ChunkAddress AddressOf(uint32_t index) const override;
   bool HasChunk(uint32_t index) const override;
   bool NeedsReservation(uint64_t offset, uint64_t end) const override;
-  void NoteProgress() override;
+  void NoteProgress() override { progress_.NoteProgress(); }
 
   uint64_t Size() const override;
   bool IsClean() const;
@@ -242,39 +238,24 @@ class FileWriter final : public ReadableFile {
   KnownExtents ExtentsFrom(uint64_t offset) const override;
 
  private:
-  struct Promotion;
-  // What a commit does to the attributes, besides the size.
-  struct CommitEffects {
-    bool set_modify_time = false;
-    bool clear_set_id = false;
-  };
+  using Origin = InodeTracker::Origin;
 
   // Buffered.
   Status BufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data);
   // Returns kQuotaExceeded, and sets `need`, if neither `charge` nor the allowances suffice.
   Status TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
                         std::optional<Charge>& charge, QuotaNeed& need);
-  Status AcquireBudget(uint64_t offset, size_t length, Deadline deadline);
+  Status AcquireBudget(uint64_t offset, size_t length, BootTime began);
   bool MayOverdraw(uint64_t offset, size_t length, Deadline deadline);
-  Status Admit(uint64_t& offset, WriteKind kind, size_t length, Deadline deadline)
+  Status Admit(uint64_t& offset, WriteKind kind, size_t length, BootTime began)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasLeaseAt(uint64_t version) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Status CheckLease() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  bool HasRanges() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  bool TakeRange(uint64_t ticket, const v1::WriteRange& range) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void NoteModified(bool clear_set_id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void RequestFlush() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ArmTimer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void OnTimer();
   std::optional<Segment> TakeFrame() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Moves every write as far as it can go without waiting.
   void Advance();
-
-  // Quotas (file_writer_quota.cc).
-  QuotaNeed NeedOf(uint64_t begin, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  // Charges the next write, from `charge` if that suffices. Returns false if `need` is lacking.
-  bool TryCharge(uint64_t begin, uint64_t end, std::optional<Charge>& charge, QuotaNeed& need)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void ReleaseCharges() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   // Reserved.
   bool IsUnreserved(uint64_t offset, uint64_t end) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
@@ -290,11 +271,9 @@ class FileWriter final : public ReadableFile {
   // Sent and acknowledged.
   void Send(const Segment& frame);
   void OnFrameDone(const Segment& frame, const Status& status, const WriteAck& ack);
-  void QueueForCommit(const Segment& frame, const WriteAck& ack) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropFrame(const Segment& frame, const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   // Committed.
-  bool CommitIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool SyncNeedsCommit(SyncScope scope) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void MaybeCommit();
   v1::CommitWriteRequest BeginCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -302,7 +281,6 @@ class FileWriter final : public ReadableFile {
   // Returns false if the commit will be retried.
   bool OnCommitReply(const Result<v1::EntryResponse>& reply) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FinishCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void RetryCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
 
   // These have the feed tell of the file as written, and then remove its last handle.
@@ -313,11 +291,11 @@ class FileWriter final : public ReadableFile {
   Status ForcePromotion();
 
   // Small files (file_writer_promotion.cc). A promotion moves inline data into chunk 0 (rule L6).
-  void AttachInlineData(v1::CommitWriteRequest& request) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool PromotionIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void BeginPromotion(const v1::CommitWriteRequest& commit);
-  void ContinuePromotion(const std::shared_ptr<Promotion>& promotion);
-  void OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack);
+  // `errors` is the file's count of errors when the promotion began.
+  void ContinuePromotion(const std::shared_ptr<Promotion>& promotion, WriteErrors::Cursor errors);
+  void CommitPromotion(const Promotion& promotion, WriteErrors::Cursor errors);
   void FailPromotion(const Status& cause);
   void PostponePromotion(const Status& cause);
   void RebaseInlineWrites(ErrorCode refusal);
@@ -328,68 +306,32 @@ class FileWriter final : public ReadableFile {
   LossLog& losses() const { return context_.metadata->session().losses(); }
   // The error says what the mount waits for.
   Status TimedOut(std::string_view what) const;
-  void AddUnsynced(uint32_t index, Epoch epoch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  enum class Origin { kUnknown, kOwnChange, kLease };
   void Update(const v1::EntryResponse& entry, Origin origin = Origin::kUnknown)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Overlay(v1::Attributes& attributes) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  bool Clean() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  // These ask about all writes up to `write`. A lost write counts as done.
-  bool Acknowledged(uint64_t write) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  bool Committed(uint64_t write) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   template <typename Predicate>
   Status AwaitProgress(const Predicate& done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const WriteContext& context_;
   Owner& owner_;
+  ProgressTimer progress_;
 
   mutable absl::Mutex mu_;
   FileContents contents_ ABSL_GUARDED_BY(mu_);
-  bool contents_outdated_ ABSL_GUARDED_BY(mu_) = false;
-  BootTime foreign_write_seen_ ABSL_GUARDED_BY(mu_){};
+  InodeTracker inode_ ABSL_GUARDED_BY(mu_){contents_};
+  WriteRounds rounds_ ABSL_GUARDED_BY(mu_){contents_};
+  BufferAdmission admission_ ABSL_GUARDED_BY(mu_);
+  QuotaCharges charges_ ABSL_GUARDED_BY(mu_);
   WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
+  CommitPlanner commits_ ABSL_GUARDED_BY(mu_){contents_, rounds_};
+  SyncTracker syncs_ ABSL_GUARDED_BY(mu_);
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
-  NewestBlockCounts block_counts_ ABSL_GUARDED_BY(mu_);
-  RangeLease ranges_ ABSL_GUARDED_BY(mu_);
-  bool shares_ ABSL_GUARDED_BY(mu_) = false;  // The last lease that it got was on a range.
+  FileReferences references_ ABSL_GUARDED_BY(mu_);
 
-  InodeId directory_ ABSL_GUARDED_BY(mu_);  // The file counts there. It is 0 if that is not known.
-  std::list<std::pair<uint64_t, Charge>> charges_ ABSL_GUARDED_BY(mu_);  // Each has its write.
-  ByteRange charged_ ABSL_GUARDED_BY(mu_){};  // The latest writes have paid for these blocks.
-
-  // Writes are numbered from 1, and round_end_ <= flush_up_to_ <= last_write_. Writes up to
-  // flush_up_to_ are to be sent. A commit is due when those up to round_end_ are acknowledged.
-  uint64_t last_write_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t flush_up_to_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t round_end_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t direct_write_ ABSL_GUARDED_BY(mu_) = kNoWrite;
-  uint64_t write_to_sync_ ABSL_GUARDED_BY(mu_) = kNoWrite;  // Its frame asks for the sync itself.
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
-  BootTime last_progress_ ABSL_GUARDED_BY(mu_);
-
-  WallTime modify_time_ ABSL_GUARDED_BY(mu_);  // The newest write was made at this time.
-  CommitEffects next_effects_ ABSL_GUARDED_BY(mu_);
-  CommitEffects in_flight_effects_ ABSL_GUARDED_BY(mu_);
-  Status commit_error_ ABSL_GUARDED_BY(mu_);  // The last commit failed so and will be retried.
-  uint64_t failed_commits_ ABSL_GUARDED_BY(mu_) = 0;
-
-  UnsyncedChunks unsynced_ ABSL_GUARDED_BY(mu_);
-  UnsyncedChunks syncing_ ABSL_GUARDED_BY(mu_);  // A running Sync has taken these out of unsynced_.
-  uint64_t acknowledgements_ ABSL_GUARDED_BY(mu_) = 0;  // It counts the additions to unsynced_.
-
-  int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // So many callers wait in AwaitProgress.
+  int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // Number of callers in AwaitProgress.
   // These wait in StoreForSync and call Advance() next, so the last reply need not wake the pool.
   int advancing_waiters_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t handles_ ABSL_GUARDED_BY(mu_) = 0;
-  bool closing_ ABSL_GUARDED_BY(mu_) = false;
-  // The intent has ended while a handle was left, so the feed has not told of the file as written.
-  bool owes_written_ ABSL_GUARDED_BY(mu_) = false;
-  bool unlinked_ ABSL_GUARDED_BY(mu_) = false;
-  bool accepts_writeback_ ABSL_GUARDED_BY(mu_) = false;
-  std::optional<Deadline> rest_of_append_ ABSL_GUARDED_BY(mu_);  // It is expected until then.
-  bool writes_paused_ ABSL_GUARDED_BY(mu_) = false;
-  int commit_pauses_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cairn::client

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "client/metadata/conversions.h"
+#include "client/metadata/quota_calls.h"
 #include "client/write/file_writer.h"
 #include "common/await.h"
 
@@ -13,32 +13,10 @@ namespace {
 
 // A wait outlasts the calls that it waits for, because their errors name the cause.
 constexpr Duration kWaitSlack = std::chrono::seconds(5);
-// An fsync leaves a modify time uncommitted if the committed one is less than this much older.
-// Linux stamps files with a clock that is up to as coarse.
-constexpr Duration kTimeGranularity = std::chrono::milliseconds(10);
-
-bool IsOnlySlightlyOlder(const WallTime& earlier, const WallTime& later) {
-  if (later.seconds < earlier.seconds || later.seconds - 1 > earlier.seconds) return false;
-  const Duration gap = std::chrono::seconds(later.seconds - earlier.seconds) +
-                       Duration(later.nanoseconds) - Duration(earlier.nanoseconds);
-  return gap >= Duration::zero() && gap < kTimeGranularity;
-}
 
 }  // namespace
 
 // ---- Waiting and syncing ----
-
-bool FileWriter::Clean() const {
-  return contents_.buffer().empty() && direct_write_ == kNoWrite && contents_.commits().empty();
-}
-
-bool FileWriter::Acknowledged(uint64_t write) const {
-  return std::min(contents_.buffer().oldest_write(), direct_write_) > write;
-}
-
-bool FileWriter::Committed(uint64_t write) const {
-  return Acknowledged(write) && contents_.commits().oldest_write() > write;
-}
 
 template <typename Predicate>
 Status FileWriter::AwaitProgress(const Predicate& done) {
@@ -46,13 +24,12 @@ Status FileWriter::AwaitProgress(const Predicate& done) {
   HurryReservation();
   ++waiters_;
   const absl::Cleanup end_wait = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { --waiters_; };
-  for (BootTime since = SystemClock().Now();; since = last_progress_) {
-    const Duration left = since + context_.timeout - SystemClock().Now();
-    if (AwaitUntil(mu_, done, Deadline::After(std::max(left, Duration::zero())))) return OkStatus();
-    if (last_progress_ > since) continue;
-    if (!HasKeptWrites() && AwaitUntil(mu_, done, Deadline::After(kWaitSlack))) return OkStatus();
-    if (last_progress_ <= since) return TimedOut("its writes are not stored yet");
+  const BootTime began = SystemClock().Now();
+  while (!progress_.Await(mu_, done, began)) {
+    if (!HasKeptWrites() && AwaitUntil(mu_, done, Deadline::After(kWaitSlack))) break;
+    if (progress_.Expiry(began).Passed()) return TimedOut("its writes are not stored yet");
   }
+  return OkStatus();
 }
 
 Status FileWriter::TimedOut(std::string_view what) const {
@@ -66,15 +43,12 @@ bool FileWriter::ServersAreAway() const {
   return context_.chunks->kept().Any() || !context_.metadata->leases().IsRenewed();
 }
 
-void FileWriter::NoteProgress() {
-  absl::MutexLock lock(&mu_);
-  last_progress_ = SystemClock().Now();
-}
-
 Status FileWriter::AwaitStored(uint64_t write) {
   {
     absl::MutexLock lock(&mu_);
-    const auto acknowledged = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Acknowledged(write); };
+    const auto acknowledged = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+      return rounds_.IsAcknowledged(write);
+    };
     RETURN_IF_ERROR(AwaitProgress(acknowledged));
     if (!contents_.HasInlineData()) return OkStatus();
   }
@@ -83,20 +57,18 @@ Status FileWriter::AwaitStored(uint64_t write) {
 
 Status FileWriter::AwaitCommitted(uint64_t write) {
   absl::MutexLock lock(&mu_);
-  const uint64_t failed_before = failed_commits_;
+  const uint64_t failed_before = commits_.failures();
   const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return Committed(write) || (failed_commits_ != failed_before && !commit_error_.ok());
+    return rounds_.IsCommitted(write) ||
+           (commits_.failures() != failed_before && !commits_.error().ok());
   };
   RETURN_IF_ERROR(AwaitProgress(ended));
-  return Committed(write) ? OkStatus() : commit_error_;
+  return rounds_.IsCommitted(write) ? OkStatus() : commits_.error();
 }
 
 // Without the write lease no recall would bring the commit about before another mount looks.
 bool FileWriter::SyncNeedsCommit(SyncScope scope) const {
-  if (!CheckLease().ok()) return true;
-  if (!contents_.OnlyOverwrites() || direct_write_ != kNoWrite || !commit_error_.ok()) return true;
-  if (scope == SyncScope::kData) return false;
-  return !IsOnlySlightlyOlder(FromTime(contents_.attributes().modify_time()), modify_time_);
+  return !CheckLease().ok() || commits_.IsNeededForSync(scope);
 }
 
 // A lone frame asks for its own sync, unless a commit follows: the chunkservers and the metaservers
@@ -106,26 +78,28 @@ Result<uint64_t> FileWriter::StoreForSync(SyncScope scope) {
   bool commits = false;
   {
     absl::MutexLock lock(&mu_);
-    newest = flush_up_to_ = last_write_;
+    rounds_.RequestSend();
+    newest = rounds_.newest();
     commits = SyncNeedsCommit(scope);
-    if (commits) RequestFlush();
-    const bool alone = contents_.buffer().segments() == 1 && unsynced_.empty();
+    if (commits) rounds_.RequestFlush();
+    const bool alone = contents_.buffer().segments() == 1 && syncs_.pending().empty();
     const auto in_new_chunk = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
       const uint32_t index = contents_.ChunkOf(contents_.buffer().end() - 1);
       return contents_.PresenceOf(index) != ChunkPresence::kStored;
     };
-    if (alone && (!commits || in_new_chunk())) write_to_sync_ = newest;
+    if (alone && (!commits || in_new_chunk())) syncs_.SyncWithWrite(newest);
   }
   Advance();
   Status stored;
   {
     absl::MutexLock lock(&mu_);
     ++advancing_waiters_;
-    stored = AwaitProgress([&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Acknowledged(newest); });
+    stored = AwaitProgress(
+        [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return rounds_.IsAcknowledged(newest); });
     --advancing_waiters_;
     if (!commits && SyncNeedsCommit(scope)) {  // A write has made a chunk in a hole.
       commits = true;
-      RequestFlush();
+      rounds_.RequestFlush();
     }
   }
   Advance();
@@ -141,58 +115,56 @@ Status FileWriter::Sync() {
   {
     absl::MutexLock lock(&mu_);
     RETURN_IF_ERROR(
-        AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return syncing_.empty(); }));
-    if (unsynced_.empty()) return OkStatus();
-    std::swap(chunks, unsynced_);
-    syncing_ = chunks;
+        AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncs_.is_syncing(); }));
+    chunks = syncs_.Begin();
+    if (chunks.empty()) return OkStatus();
   }
   const SyncOutcome outcome = context_.chunks->Sync(*this, std::move(chunks), context_.timeout);
   absl::MutexLock lock(&mu_);
-  syncing_ = {};
-  unsynced_.AddAll(outcome.left);
+  syncs_.End(outcome.left);
   if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
   return outcome.status;
 }
 
 bool FileWriter::NeedsSync() const {
   absl::MutexLock lock(&mu_);
-  return !unlinked_ && (!Clean() || !syncing_.empty() || unsynced_.HasOwnWrites());
+  return !references_.unlinked() && (!rounds_.IsClean() || syncs_.NeedsSync());
 }
 
 Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
   absl::MutexLock lock(&mu_);
-  const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return Committed(write) || unlinked_; };
+  const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return rounds_.IsCommitted(write) || references_.unlinked();
+  };
   if (done()) return OkStatus();
   HurryReservation();
   ++waiters_;
   const bool committed = AwaitUntil(mu_, done, deadline);
   --waiters_;
   if (committed) return OkStatus();
-  return TimedOut(Acknowledged(write) ? "no metaserver has committed its writes yet"
-                                      : "its writes are not stored yet");
+  return TimedOut(rounds_.IsAcknowledged(write) ? "no metaserver has committed its writes yet"
+                                                : "its writes are not stored yet");
 }
 
 Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) const {
   absl::MutexLock lock(&mu_);
-  const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return syncing_.empty(); };
+  const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncs_.is_syncing(); };
   if (!no_fsync() && !AwaitUntil(mu_, no_fsync, deadline)) {
     return Fail(TimedOut("its fsync has not ended"));
   }
-  const bool wanted = !unlinked_ && unsynced_.HasOwnWrites();
-  return SyncSnapshot{wanted ? unsynced_ : UnsyncedChunks(), acknowledgements_};
+  const bool wanted = !references_.unlinked() && syncs_.pending().HasOwnWrites();
+  return SyncSnapshot{wanted ? syncs_.pending() : UnsyncedChunks(), syncs_.acknowledgements()};
 }
 
 void FileWriter::OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome) {
   absl::MutexLock lock(&mu_);
-  if (acknowledgements == acknowledgements_ && syncing_.empty()) unsynced_ = outcome.left;
+  syncs_.OnCopySynced(acknowledgements, outcome.left);
   if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
 }
 
 UnsyncedChunks FileWriter::Unsynced() const {
   absl::MutexLock lock(&mu_);
-  UnsyncedChunks chunks = unsynced_;
-  chunks.AddAll(syncing_);
-  return chunks;
+  return syncs_.All();
 }
 
 Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files,
@@ -206,7 +178,7 @@ Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& file
   for (const std::shared_ptr<FileWriter>& file : files) {
     {
       absl::MutexLock lock(&file->mu_);
-      all.push_back({file.get(), file->errors_.count(), file->failed_commits_});
+      all.push_back({file.get(), file->errors_.count(), file->commits_.failures()});
     }
     file->StartFlush();
   }
@@ -215,14 +187,14 @@ Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& file
     const FileWriter& file = *started.file;
     absl::MutexLock lock(&file.mu_);
     const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(file.mu_) {
-      return file.Clean() || file.failed_commits_ != started.failed_commits;
+      return file.rounds_.IsClean() || file.commits_.failures() != started.failed_commits;
     };
     file.HurryReservation();
     if (!AwaitUntil(file.mu_, ended, deadline)) {
       return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", file.id());
     }
     const bool lost = file.errors_.count() != started.errors;
-    if (first_failure.ok()) first_failure = lost ? file.errors_.last() : file.commit_error_;
+    if (first_failure.ok()) first_failure = lost ? file.errors_.last() : file.commits_.error();
   }
   return first_failure;
 }
@@ -232,18 +204,17 @@ Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& file
 Status FileWriter::WithWritesPaused(const std::function<Status()>& change) {
   {
     absl::MutexLock lock(&mu_);
-    const auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !writes_paused_; };
-    if (!AwaitUntil(mu_, alone, Deadline::After(context_.timeout))) {
+    const auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !admission_.paused(); };
+    if (!progress_.Await(mu_, alone)) {
       return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is being cut", id());
     }
-    writes_paused_ = true;
-    rest_of_append_.reset();
+    admission_.Pause();
   }
   Status status = Flush();
   if (status.ok()) status = change();
   {
     absl::MutexLock lock(&mu_);
-    writes_paused_ = false;
+    admission_.Resume();
     owner_.OnContentsChanged(0, UINT64_MAX);
   }
   owner_.OnMaybeIdle();
@@ -256,27 +227,27 @@ Status FileWriter::WithCommitsPaused(bool sets_modify_time, const std::function<
   {
     absl::ReleasableMutexLock lock(&mu_);
     // The change waits for the other sharers to commit, and one of them may wait for this one.
-    if (shares_ && !Clean()) {
+    if (admission_.is_shared() && !rounds_.IsClean()) {
       lock.Release();
       return WithWritesPaused(change);
     }
-    ++commit_pauses_;
+    commits_.Pause();
     const auto quiet = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
       return !contents_.commits().committing();
     };
-    if (!AwaitUntil(mu_, quiet, Deadline::After(context_.timeout))) {
-      --commit_pauses_;
+    if (!progress_.Await(mu_, quiet)) {
+      commits_.Resume();
       return Status::Error(ErrorCode::kDeadlineExceeded, "a commit of inode {} is not answered",
                            id());
     }
-    superseded = sets_modify_time && std::exchange(next_effects_.set_modify_time, false);
-    newest = last_write_;
+    superseded = sets_modify_time && commits_.DropModifyTime();
+    newest = rounds_.newest();
   }
   Status status = change();
   {
     absl::MutexLock lock(&mu_);
-    if (!status.ok() && superseded && last_write_ == newest) next_effects_.set_modify_time = true;
-    --commit_pauses_;
+    if (!status.ok() && superseded && rounds_.newest() == newest) commits_.RestoreModifyTime();
+    commits_.Resume();
   }
   MaybeCommit();
   owner_.OnMaybeIdle();
@@ -304,15 +275,30 @@ Status FileWriter::WithDirectWrite(const std::function<Status()>& change) {
     {
       absl::MutexLock lock(&mu_);
       RETURN_IF_ERROR(CheckLease());
-      direct_write_ = ++last_write_;
+      rounds_.BeginDirectWrite();
     }
     Status status = ForcePromotion();
     if (status.ok()) status = change();
     absl::MutexLock lock(&mu_);
-    direct_write_ = kNoWrite;
-    block_counts_.ForgetAll();
+    commits_.EndDirectWrite();
     return status;
   });
+}
+
+Status FileWriter::WithCharge(uint64_t begin, uint64_t end, const std::function<Status()>& change) {
+  if (!context_.metadata->session().allowances().any()) return change();
+  absl::ReleasableMutexLock lock(&mu_);
+  RETURN_IF_ERROR(CheckLease());  // Without it the chunks of the file are not known.
+  const QuotaNeed need =
+      charges_.NeedOf({begin, std::min(end, MaxFileSize(contents_.chunk_size()))});
+  lock.Release();
+  if (need.room.empty()) return change();
+  ASSIGN_OR_RETURN(Charge charge,
+                   SpendAllowance(*context_.metadata, need, Deadline::After(context_.timeout)));
+  Status status = change();
+  absl::MutexLock again(&mu_);
+  charges_.Hold(std::move(charge));  // Its commit may be tried again.
+  return status;
 }
 
 Status FileWriter::ReserveRange(uint64_t begin, uint64_t end) {
@@ -342,22 +328,16 @@ Status FileWriter::ReserveRange(uint64_t begin, uint64_t end) {
 
 UncommittedWrites FileWriter::OnDirectWriteAck(uint64_t offset, const WriteAck& ack) {
   absl::MutexLock lock(&mu_);
-  const uint32_t index = contents_.ChunkOf(offset);
-  UncommittedWrites writes;
-  writes.runs.Add(index);
-  writes.present[index] = block_counts_.Note(index, ack.version, ack.present_blocks);
-  contents_.ClipToCutsSince(ack.generation, writes);
-  AddUnsynced(index, ack.epoch);
-  last_progress_ = SystemClock().Now();
-  return writes;
+  syncs_.Add(contents_.ChunkOf(offset), ack.epoch);
+  NoteProgress();
+  return commits_.OnDirectFrameStored(offset, ack);
 }
 
 Status FileWriter::CommitDirectWrite(UncommittedWrites writes, bool clear_set_id) {
   {
     absl::MutexLock lock(&mu_);
-    writes.first_write = writes.last_write = std::exchange(direct_write_, kNoWrite);
-    contents_.commits().Add(writes);
-    NoteModified(clear_set_id);
+    commits_.QueueDirectWrite(std::move(writes));
+    commits_.OnModified(context_.metadata->session().file_clock().Now(), clear_set_id);
   }
   return Flush();
 }

@@ -1,9 +1,6 @@
-// The part of FileWriter that commits a small file's bytes into its inode, and moves them into
-// chunk 0 when the file grows (rule L6).
-#include <algorithm>
+// The part of FileWriter that makes the calls of a Promotion, and handles their failures.
 #include <memory>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -14,29 +11,9 @@
 
 namespace cairn::client {
 
-void FileWriter::AttachInlineData(v1::CommitWriteRequest& request) const {
-  std::string bytes = contents_.map().inline_data();
-  if (!bytes.empty()) request.set_inline_version(contents_.attributes().version());
-  bytes.resize(contents_.attributes().size());
-  contents_.commits().in_flight().small.LayOver(bytes);
-  request.set_end(bytes.size());
-  request.set_inline_data(std::move(bytes));
-}
-
-// A promotion reserves chunk 0, writes it, and commits it. Its commit is in flight all that time.
-struct FileWriter::Promotion {
-  v1::CommitWriteRequest commit;
-  std::vector<WriteBuffer::Slice> unwritten;
-  uint32_t present_blocks = 0;
-  // This is set if the inode has committed bytes. Another mount may promote them too, and they must
-  // not overwrite what it writes afterwards.
-  std::optional<uint64_t> generation;
-  uint64_t errors_before = 0;
-};
-
 bool FileWriter::PromotionIsDue() const {
   return (intent_.has_waiting() || contents_.inline_forbidden()) && contents_.MustPromote() &&
-         !contents_.commits().committing() && commit_pauses_ == 0;
+         commits_.MayBegin();
 }
 
 void FileWriter::BeginPromotion(const v1::CommitWriteRequest& commit) {
@@ -44,68 +21,45 @@ void FileWriter::BeginPromotion(const v1::CommitWriteRequest& commit) {
   first_chunks.set_count(kChunksOfNewFile);
   const Result<v1::EntryResponse> entry = SendExtend(first_chunks);
   if (!entry.has_value()) return FailPromotion(entry.error());
-  const auto promotion = std::make_shared<Promotion>();
-  promotion->commit = commit;
-  {
-    absl::MutexLock lock(&mu_);
-    Update(*entry);
-    last_progress_ = SystemClock().Now();
-    intent_.BeginWithNewFile();
-    promotion->errors_before = errors_.count();
-    promotion->commit.set_generation(contents_.map().generation());
-    if (contents_.HasInlineData()) promotion->commit.add_runs()->set_count(1);
-    const SmallWrites& small = contents_.commits().in_flight().small;
-    if (std::string bytes = contents_.map().inline_data(); !bytes.empty()) {
-      promotion->generation = contents_.map().generation();
-      promotion->commit.set_inline_version(contents_.attributes().version());
-      small.LayOver(bytes);
-      promotion->unwritten.push_back({0, Payload::CopyOf(bytes)});
-    } else {  // Other mounts may have written between our bytes.
-      for (const auto& [first, end] : small.written().runs()) {
-        promotion->unwritten.push_back({first, Payload::CopyOf(small.Bytes(first, end))});
-      }
-    }
-  }
-  ContinuePromotion(promotion);
+  absl::ReleasableMutexLock lock(&mu_);
+  Update(*entry);
+  NoteProgress();
+  intent_.BeginWithNewFile();
+  const auto promotion = std::make_shared<Promotion>(contents_, commit);
+  const WriteErrors::Cursor errors = errors_.count();
+  lock.Release();
+  ContinuePromotion(promotion, errors);
 }
 
-void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion) {
-  if (promotion->unwritten.empty()) {
-    // Committed inline data is durable, so its copy must be on disk before it is replaced.
-    if (promotion->generation) {
-      Status synced = Sync();
-      if (synced.ok()) {  // A sync also succeeds after it has recorded a loss of power.
-        absl::MutexLock lock(&mu_);
-        if (errors_.count() != promotion->errors_before) synced = errors_.last();
+void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion,
+                                   WriteErrors::Cursor errors) {
+  std::optional<ChunkWrite> write = promotion->NextWrite();
+  if (!write) return CommitPromotion(*promotion, errors);
+  const auto done = [this, promotion, errors](const Status& status, const WriteAck& ack) {
+    context_.pool->Submit([self = Shared(), promotion, errors, status, ack] {
+      if (!status.ok()) return self->FailPromotion(status);
+      promotion->OnStored(ack);
+      self->NoteProgress();
+      {
+        absl::MutexLock lock(&self->mu_);
+        self->syncs_.Add(0, ack.epoch);
       }
-      if (!synced.ok()) return FailPromotion(synced);
-    }
-    const uint32_t blocks = promotion->present_blocks;
-    if (blocks > 0) promotion->commit.add_present()->set_blocks(blocks);
-    return Commit(std::move(promotion->commit));
-  }
-  const WriteBuffer::Slice& part = promotion->unwritten.back();
-  ChunkWrite write = ChunkWrite::Of(part.offset, part.bytes);
-  write.only_generation = promotion->generation;
-  write.keep = true;
-  promotion->unwritten.pop_back();
-  const auto done = [this, promotion](const Status& status, const WriteAck& ack) {
-    context_.pool->Submit([self = Shared(), promotion, status, ack] {
-      status.ok() ? self->OnPromotionAck(promotion, ack) : self->FailPromotion(status);
+      self->ContinuePromotion(promotion, errors);
     });
   };
-  context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout), done);
+  context_.chunks->Write(Shared(), *std::move(write), Deadline::After(context_.timeout), done);
 }
 
-void FileWriter::OnPromotionAck(const std::shared_ptr<Promotion>& promotion, const WriteAck& ack) {
-  promotion->commit.set_generation(std::min(promotion->commit.generation(), ack.generation));
-  promotion->present_blocks = ack.present_blocks;
-  {
-    absl::MutexLock lock(&mu_);
-    last_progress_ = SystemClock().Now();
-    AddUnsynced(0, ack.epoch);
+void FileWriter::CommitPromotion(const Promotion& promotion, WriteErrors::Cursor errors) {
+  if (promotion.NeedsSync()) {
+    Status synced = Sync();
+    if (synced.ok()) {  // A sync also succeeds after it has recorded a loss of power.
+      absl::MutexLock lock(&mu_);
+      if (errors_.count() != errors) synced = errors_.last();
+    }
+    if (!synced.ok()) return FailPromotion(synced);
   }
-  ContinuePromotion(promotion);
+  Commit(promotion.CommitRequest());
 }
 
 // The frames that waited for the promotion are lost with it. The inode keeps its committed bytes.
@@ -135,7 +89,7 @@ void FileWriter::PostponePromotion(const Status& cause) {
   {
     absl::MutexLock lock(&mu_);
     intent_.CommitAnswered(/*accepted=*/false);
-    RetryCommit();
+    commits_.Retry();
     ArmTimer();
   }
   owner_.OnMaybeIdle();
@@ -150,11 +104,11 @@ void FileWriter::RebaseInlineWrites(ErrorCode refusal) {
   absl::MutexLock lock(&mu_);
   if (entry.has_value()) {
     Update(*entry);
-    last_progress_ = SystemClock().Now();
+    NoteProgress();
   }
   if (refusal == ErrorCode::kWouldBlock) contents_.set_inline_forbidden(true);
   intent_.CommitAnswered(/*accepted=*/false);
-  RetryCommit();
+  commits_.Retry();
   context_.pool->RunAfter(Backoff().Next(), [self = Shared()] { self->Advance(); });
 }
 

@@ -4,10 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/metadata/conversions.h"
 #include "client/write/file_writer.h"
 #include "common/logging.h"
-#include "namespace/uncommitted.h"
 
 namespace cairn::client {
 
@@ -66,32 +64,39 @@ void FileWriter::RecordError(const Status& error) {
 
 void FileWriter::OnPageRefused(const Status& cause) {
   absl::MutexLock lock(&mu_);
-  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+  if (references_.unlinked()) return;
+  losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
 }
 
 void FileWriter::RecordLoss(const Status& cause) {
   if (abandoned()) return;
   errors_.Record(cause);
-  if (!unlinked_) losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+  if (references_.unlinked()) return;
+  losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
 }
 
 void FileWriter::RecordPowerLoss(const Status& cause) {
   LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), cause);
   errors_.Record(cause);
-  if (!unlinked_) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
+  if (!references_.unlinked()) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
 }
 
 // ---- Handles ----
 
 void FileWriter::AddHandle() {
   absl::MutexLock lock(&mu_);
-  ++handles_;
+  references_.AddHandle();
   set_abandoned(false);
 }
 
 void FileWriter::OnCreated(bool committed) {
   absl::MutexLock lock(&mu_);
   committed ? intent_.BeginWithNewFile() : intent_.Begin();
+}
+
+void FileWriter::SetDirectory(InodeId directory) {
+  absl::MutexLock lock(&mu_);
+  charges_.set_directory(directory);
 }
 
 void FileWriter::InheritTaintedIntent() {
@@ -102,25 +107,24 @@ void FileWriter::InheritTaintedIntent() {
 
 void FileWriter::InheritUnsynced(const UnsyncedChunks& chunks) {
   absl::MutexLock lock(&mu_);
-  unsynced_.AddAll(chunks);
-  ++acknowledgements_;
+  syncs_.AddAll(chunks);
 }
 
 bool FileWriter::OnClose(bool may_end_intent) {
   absl::MutexLock lock(&mu_);
-  closing_ = may_end_intent && handles_ == 1;
+  references_.OnClose(may_end_intent);
   return contents_.FitsInline();
 }
 
 void FileWriter::RemoveHandle() {
   absl::ReleasableMutexLock lock(&mu_);
-  if (handles_ == 1 && std::exchange(owes_written_, false) && !unlinked_ &&
-      (intent_.ending() || intent_.state() == IntentState::kNone)) {
+  if (references_.TakeOwedEvent() && (intent_.ending() || intent_.state() == IntentState::kNone)) {
     lock.Release();
     return TellWritten();
   }
-  if (--handles_ == 0) rest_of_append_.reset();
-  set_abandoned(unlinked_ && handles_ == 0);
+  references_.RemoveHandle();
+  if (!references_.has_handles()) admission_.ForgetRestOfAppend();
+  set_abandoned(references_.IsAbandoned());
   lock.Release();
   owner_.OnMaybeIdle();
 }
@@ -153,50 +157,43 @@ void FileWriter::BeginIntentToTell() {
 
 void FileWriter::OnUnlinked() {
   absl::MutexLock lock(&mu_);
-  unlinked_ = true;
-  directory_ = kNoDirectory;
-  set_abandoned(handles_ == 0);
+  references_.OnUnlinked();
+  charges_.set_directory(kNoDirectory);
+  set_abandoned(references_.IsAbandoned());
 }
 
 bool FileWriter::IsUnlinked() const {
   absl::MutexLock lock(&mu_);
-  return unlinked_;
+  return references_.unlinked();
 }
 
 bool FileWriter::HasHandles() const {
   absl::MutexLock lock(&mu_);
-  return handles_ > 0;
+  return references_.has_handles();
 }
 
 std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
   absl::MutexLock lock(&mu_);
-  if (handles_ > 0 || !Clean() || commit_pauses_ > 0) return std::nullopt;
-  return IdleState{contents_.attributes(), intent_.state(), unsynced_, errors_.unreported()};
+  if (references_.has_handles() || !rounds_.IsClean() || commits_.paused()) return std::nullopt;
+  return IdleState{contents_.attributes(), intent_.state(), syncs_.pending(), errors_.unreported()};
 }
 
 // ---- Replies of the metaserver ----
 
 void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
-  const uint64_t version = entry.attributes().version();
-  const uint64_t expected =
-      contents_.attributes().version() + (origin == Origin::kOwnChange ? 1 : 0);
-  const bool was_cut = entry.file().generation() > contents_.map().generation();
-  if (origin == Origin::kOwnChange) owner_.OnOwnChange(version);
-  const bool is_own = origin == Origin::kOwnChange && version == expected;
-  if (!is_own && contents_.IsResizedBy(entry.attributes())) owner_.OnForeignResize();
-  if (!is_own && contents_.HasOtherRights(entry.attributes())) owner_.OnForeignRights();
-  if (!is_own && Clean() && contents_.IsWrittenBy(entry.attributes())) {
-    foreign_write_seen_ = context_.metadata->session().SilenceClockNow();
-    if (origin != Origin::kOwnChange && !CheckLease().ok()) owner_.OnForeignWrite();
+  const uint64_t known_version = contents_.attributes().version();
+  const InodeTracker::Changes changes = inode_.Apply(entry, origin);
+  if (origin == Origin::kOwnChange) owner_.OnOwnChange(entry.attributes().version());
+  if (changes.foreign_resize) owner_.OnForeignResize();
+  if (changes.foreign_permissions) owner_.OnForeignRights();
+  if (changes.foreign_write && rounds_.IsClean()) {
+    inode_.NoteForeignWrite(context_.metadata->session().SilenceClockNow());
+    if (origin != Origin::kOwnChange && !HasLeaseAt(known_version)) owner_.OnForeignWrite();
   }
-  const bool updated = contents_.Update(entry);
-  if (updated) contents_outdated_ = false;
-  if (updated && (entry.file().has_layers() || entry.file().write_era() > 0)) {
+  if (changes.applied && (entry.file().has_layers() || entry.file().write_era() > 0)) {
     tokens().NoteLayeredGeneration(entry.file().generation());
   }
-  if ((updated || origin == Origin::kLease) && (was_cut || version != expected)) {
-    owner_.OnContentsChanged(0, UINT64_MAX);
-  }
+  if (changes.invalidates_cache) owner_.OnContentsChanged(0, UINT64_MAX);
 }
 
 void FileWriter::Learn(const v1::EntryResponse& entry) {
@@ -216,32 +213,15 @@ void FileWriter::Revalidate(const v1::EntryResponse& entry) {
 
 void FileWriter::LearnAccessTime(uint64_t version, const v1::Time& time) {
   absl::MutexLock lock(&mu_);
-  const v1::Attributes& known = contents_.attributes();
-  if (known.version() != version || FromTime(time) <= FromTime(known.access_time())) return;
-  v1::EntryResponse entry;
-  *entry.mutable_attributes() = known;
-  *entry.mutable_attributes()->mutable_access_time() = time;
-  *entry.mutable_file() = contents_.map();
-  contents_.Update(entry);
+  inode_.ApplyAccessTime(version, time);
 }
 
 FileWriter::Reconciled FileWriter::Reconcile(v1::EntryResponse& entry) {
   absl::MutexLock lock(&mu_);
   Update(entry);
-  // A listing brings the attributes of a small file without its contents.
-  contents_outdated_ = entry.attributes().version() > contents_.attributes().version();
-  if (!contents_outdated_) *entry.mutable_attributes() = contents_.attributes();
-  Overlay(*entry.mutable_attributes());
-  return {contents_.AllocatedBytes(), Clean() && !contents_outdated_};
-}
-
-void FileWriter::Overlay(v1::Attributes& attributes) const {
-  std::optional<v1::Time> modify_time;
-  if (next_effects_.set_modify_time || in_flight_effects_.set_modify_time) {
-    modify_time = ToTime(modify_time_);
-    if (shares_ && IsOvertaken(*modify_time, attributes)) modify_time.reset();
-  }
-  OverlayUncommitted(contents_.UncommittedEnd(), modify_time, attributes);
+  const bool is_current = inode_.Reconcile(*entry.mutable_attributes());
+  commits_.Overlay(admission_.is_shared(), *entry.mutable_attributes());
+  return {contents_.AllocatedBytes(), rounds_.IsClean() && is_current};
 }
 
 // ---- Queries ----
@@ -278,7 +258,7 @@ uint64_t FileWriter::Size() const {
 
 bool FileWriter::IsClean() const {
   absl::MutexLock lock(&mu_);
-  return Clean();
+  return rounds_.IsClean();
 }
 
 bool FileWriter::HasUnreportedError() const {
@@ -298,7 +278,7 @@ bool FileWriter::HasSetId() const {
 
 uint64_t FileWriter::WriteCount() const {
   absl::MutexLock lock(&mu_);
-  return last_write_;
+  return rounds_.newest();
 }
 
 IntentState FileWriter::intent_state() const {
@@ -308,19 +288,17 @@ IntentState FileWriter::intent_state() const {
 
 InodeTimes FileWriter::Times() const {
   absl::MutexLock lock(&mu_);
-  InodeTimes times = TimesOf(contents_.attributes());
-  if (next_effects_.set_modify_time) times.modify = modify_time_;
-  return times;
+  return commits_.Times();
 }
 
 BootTime FileWriter::ForeignWriteSeen() const {
   absl::MutexLock lock(&mu_);
-  return foreign_write_seen_;
+  return inode_.foreign_write_seen();
 }
 
 uint64_t FileWriter::ContentsVersion() const {
   absl::MutexLock lock(&mu_);
-  return contents_outdated_ ? 0 : contents_.attributes().version();
+  return inode_.ContentsVersion();
 }
 
 v1::Attributes FileWriter::CommittedAttributes() const {
@@ -335,9 +313,9 @@ RunSet FileWriter::CommittedChunks() const {
 
 std::optional<v1::Attributes> FileWriter::DirtyAttributes() const {
   absl::MutexLock lock(&mu_);
-  if (Clean()) return std::nullopt;
+  if (rounds_.IsClean()) return std::nullopt;
   v1::Attributes attributes = contents_.attributes();
-  Overlay(attributes);
+  commits_.Overlay(admission_.is_shared(), attributes);
   return attributes;
 }
 

@@ -20,6 +20,9 @@ cairn_test(cairn_client_data_test
           write/file_contents_test.cc write/file_writer_test.cc write/flush_test.cc write/small_files_test.cc
           write/small_writes_test.cc write/stored_bytes_test.cc write/uncommitted_writes_test.cc
           write/write_buffer_test.cc write/write_intent_test.cc write/sync_test.cc
+          write/commit_planner_test.cc write/file_references_test.cc write/inode_tracker_test.cc
+          write/progress_timer_test.cc write/promotion_test.cc write/quota_charges_test.cc
+          write/sync_tracker_test.cc write/buffer_admission_test.cc write/write_rounds_test.cc
           write/range_lease_test.cc write/shared_files_test.cc
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
           chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/write_width_test.cc
