@@ -63,7 +63,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
     return writer_.DirtyAttributes();
   }
   void AwaitRestOfAppend() override { writer_.AwaitRestOfAppend(); }
-  Status Flush() override { return writer_.Flush(); }
+  Status Flush() override { return writer_.FlushForRecall(); }
   bool HasKeptWrites() const override { return writer_.HasKeptWrites(); }
   bool DropContents() override;
 

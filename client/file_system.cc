@@ -23,6 +23,7 @@
 #include "client/unleased/unleased_names.h"
 #include "client/unleased/unleased_opens.h"
 #include "client/write_back.h"
+#include "common/cancellation.h"
 #include "common/hash.h"
 #include "common/host_memory.h"
 #include "common/logging.h"
@@ -42,6 +43,11 @@ constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
 
 bool Lags(const MountOptions& options) {
   return options.buffers.consistency.level != Consistency::kStrong;
+}
+
+MountOptions WithTimeoutOfCalls(MountOptions options) {
+  if (options.transport.hard) options.timeout = kForever;
+  return options;
 }
 
 std::string HostName() {
@@ -76,6 +82,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.client_id = options.client_id;
   session.host = HostName();
   session.mount_point = options.mount_point;
+  session.hard = options.transport.hard;
   session.takes_leases = !Lags(options);
   // Such a mount has no Listen, by which a leader would hear it and it would find the next leader.
   if (!session.takes_leases) session.renew_interval = std::chrono::seconds(3);
@@ -265,7 +272,7 @@ class Mount final : public MountedFileSystem {
     std::call_once(end_once_, [this] { EndSession(); });
   }
   Status StopQueueingChanges() override {
-    return delegation_.Disable(Deadline::After(options_.timeout));
+    return delegation_.Disable(Deadline::After(command_timeout_));
   }
   bool IsKnownOwner(uint32_t uid, InodeId inode) override {
     const std::optional<v1::Attributes> leased = cache_.FindAttributes(inode);
@@ -334,6 +341,7 @@ class Mount final : public MountedFileSystem {
   void RenewTokensOfOpenFiles();
   void CloseUnusedFiles();
 
+  const Duration command_timeout_;  // The configured timeout, which a hard mount has too.
   const MountOptions options_;
   const CacheLimits limits_;
   const ActivitySource activity_;
@@ -388,8 +396,8 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   FileReopener reopener_{parts_, file_operations_, locks_};
-  Transactions transactions_{leader_, session_, pool_, options_.timeout};
-  FileCalls file_calls_{leader_, delegation_, options_.timeout};
+  Transactions transactions_{leader_, session_, pool_, command_timeout_};
+  FileCalls file_calls_{leader_, delegation_, command_timeout_};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
   PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_,
@@ -403,7 +411,8 @@ class Mount final : public MountedFileSystem {
 };
 
 Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity)
-    : options_(std::move(options)),
+    : command_timeout_(options.timeout),
+      options_(WithTimeoutOfCalls(std::move(options))),
       limits_(limits),
       activity_(std::move(activity)),
       access_times_(options_.access_times, &leader_, &session_, &cache_, &pool_,
@@ -449,6 +458,7 @@ WriteContext Mount::MakeWriteContext() {
   };
   return {.file_buffer_bytes = options_.buffers.write_behind_file_bytes,
           .timeout = options_.timeout,
+          .background_timeout = command_timeout_,
           .rest_of_append = options_.buffers.rest_of_append,
           .budget = &budget_,
           .chunks = &chunks_,
@@ -501,7 +511,7 @@ void Mount::OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Tim
 }
 
 Status Mount::Start() {
-  RETURN_IF_ERROR(session_.Start(Deadline::After(options_.timeout)));
+  RETURN_IF_ERROR(session_.Start(Deadline::After(command_timeout_)));
   const std::optional<v1::Export> rule = session_.export_rule();
   if (options_.read_only || (rule && rule->read_only())) access_times_.Disable();
   pool_.RunAfter(options_.token_renewal, [this] { RenewTokensOfOpenFiles(); });
@@ -649,7 +659,7 @@ void Mount::EndSession() {
 Mount::~Mount() {
   write_back_.Stop();
   std::call_once(end_once_, [this] {
-    const Status flushed = FlushAll(Deadline::After(options_.timeout));
+    const Status flushed = FlushAll(Deadline::After(command_timeout_));
     if (!flushed.ok()) LOG_ERROR("unmounted with unwritten data cause=\"{}\"", flushed);
     EndSession();
   });

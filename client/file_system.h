@@ -49,7 +49,10 @@ struct TransportOptions {
   bool allow_unix = true;
   bool local_reads = true;  // This applies to chunkservers that are reached by a UNIX socket.
   bool clones = true;       // A copy of a large file shares its chunks, so that no bytes travel.
-  std::string rack;         // Reads prefer the copies in it.
+  // If set, calls wait through any outage. The timeout then limits only mounting, unmounting and
+  // the requests of `cairn` (decision 0056).
+  bool hard = false;
+  std::string rack;  // Reads prefer the copies in it.
   // So many threads read the replies with bulk data. If unset, that follows the host's cores.
   std::optional<size_t> io_threads;
 };

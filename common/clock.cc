@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/cancellation.h"
+
 namespace cairn {
 
 BootTime ManualClock::Now() const {
@@ -24,7 +26,9 @@ Deadline Deadline::After(Duration from_now) {
 }
 
 Duration Deadline::Left() const {
-  return std::max(at_ - SystemClock().Now(), Duration::zero());
+  const Duration left = std::max(at_ - SystemClock().Now(), Duration::zero());
+  const Cancellation* call = IsUnlimited(left) ? Cancellation::OfThread() : nullptr;
+  return call != nullptr && call->cancelled() ? Duration::zero() : left;
 }
 
 }  // namespace cairn

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/cancellation.h"
+
 #ifdef CAIRN_ABSEIL_WAITS_BY_WALL_CLOCK
 #include <linux/futex.h>
 #include <sys/syscall.h>
@@ -23,6 +25,7 @@ constexpr Duration kLeastSleepLimit = std::chrono::seconds(1);
 
 Duration NextSleep(const Deadline& deadline) {
   const Duration left = deadline.Left();
+  if (IsUnlimited(left) && Cancellation::OfThread() != nullptr) return kLeastSleepLimit;
   return std::min(left, std::clamp<Duration>(left / 60, kLeastSleepLimit, std::chrono::minutes(1)));
 }
 

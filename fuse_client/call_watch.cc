@@ -1,10 +1,13 @@
 #include "fuse_client/call_watch.h"
 
 #include <linux/fuse.h>
+#include <poll.h>
 #include <pthread.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "common/await.h"
 #include "fuse_client/killed_caller.h"
@@ -20,6 +23,13 @@ constexpr uint32_t kPatience = 2;
 constexpr uint32_t kLockPatience = 25;
 // A thousand watchers may wait in an ioctl(2), so they are looked at only after a signal.
 constexpr uint32_t kIoctlPatience = 150;
+// Reading /proc is costly, so of the callers without a signal about this many are checked per look.
+constexpr size_t kQuietCallersPerLook = 200;
+
+bool IsDisconnected(int descriptor) {
+  pollfd connection{.fd = descriptor, .events = 0, .revents = 0};
+  return ::poll(&connection, 1, 0) == 1 && (connection.revents & POLLERR) != 0;
+}
 
 void AnswerInterrupted(int descriptor, uint64_t call) {
   fuse_out_header header{};
@@ -32,8 +42,8 @@ void AnswerInterrupted(int descriptor, uint64_t call) {
 
 }  // namespace
 
-void CallWatch::Start(int descriptor) {
-  thread_ = std::thread([this, descriptor] { Run(descriptor); });
+void CallWatch::Start(int descriptor, std::function<void()> on_disconnect) {
+  thread_ = std::thread(&CallWatch::Run, this, descriptor, std::move(on_disconnect));
 }
 
 void CallWatch::Stop() {
@@ -44,12 +54,15 @@ void CallWatch::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void CallWatch::Began(uint64_t call, uint32_t caller, uint32_t opcode, InodeId inode) {
+std::shared_ptr<const Cancellation> CallWatch::Began(uint64_t call, uint32_t caller,
+                                                     uint32_t opcode, InodeId inode) {
+  auto cancellation = std::make_shared<Cancellation>();
   const Request request{opcode, inode, SystemClock().Now()};
   absl::MutexLock lock(&mu_);
   uint32_t patience = opcode == FUSE_SETLKW ? kLockPatience : kPatience;
   if (opcode == FUSE_IOCTL) patience = kIoctlPatience;
-  calls_[call] = {caller, patience, false, request};
+  calls_[call] = {caller, patience, false, request, cancellation};
+  return cancellation;
 }
 
 std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
@@ -64,7 +77,10 @@ void CallWatch::Interrupted(uint64_t call) {
   const auto found = calls_.find(call);
   if (found == calls_.end()) return;
   found->second.interrupted = true;
-  if (found->second.request.opcode == FUSE_IOCTL) found->second.patience = 0;
+  const uint32_t opcode = found->second.request.opcode;
+  uint32_t& patience = found->second.patience;
+  if (opcode == FUSE_IOCTL) patience = 0;
+  patience = std::min(patience, opcode == FUSE_SETLKW ? kLockPatience : kPatience);
 }
 
 std::vector<uint64_t> CallWatch::TakeAbandoned() {
@@ -73,7 +89,10 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
     absl::MutexLock lock(&mu_);
     for (auto& [id, call] : calls_) {
       if (call.patience > 0) --call.patience;
-      if (call.patience == 0) waiting.emplace_back(id, call);
+      if (call.patience > 0) continue;
+      waiting.emplace_back(id, call);
+      if (call.interrupted) continue;
+      call.patience = static_cast<uint32_t>(calls_.size() / kQuietCallersPerLook);
     }
   }
   std::vector<uint64_t> abandoned;
@@ -83,12 +102,19 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   absl::MutexLock lock(&mu_);
   // Those that were answered meanwhile are gone from the table.
   std::erase_if(abandoned, [this](uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    return calls_.erase(id) == 0;
+    const auto call = calls_.extract(id);
+    if (!call.empty()) call.mapped().cancellation->Cancel();
+    return call.empty();
   });
   return abandoned;
 }
 
-void CallWatch::Run(int descriptor) {
+void CallWatch::CancelAll() {
+  absl::MutexLock lock(&mu_);
+  for (const auto& [id, call] : calls_) call.cancellation->Cancel();
+}
+
+void CallWatch::Run(int descriptor, std::function<void()> on_disconnect) {
   pthread_setname_np(pthread_self(), "fuse-watch");
   for (;;) {
     {
@@ -96,6 +122,9 @@ void CallWatch::Run(int descriptor) {
       if (AwaitUntil(stop_mu_, absl::Condition(&stopping_), Deadline::After(kLookEvery))) return;
     }
     for (const uint64_t call : TakeAbandoned()) AnswerInterrupted(descriptor, call);
+    if (!IsDisconnected(descriptor)) continue;
+    CancelAll();
+    if (on_disconnect) std::exchange(on_disconnect, nullptr)();
   }
 }
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <thread>
 #include <vector>
@@ -10,6 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "common/cancellation.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
@@ -20,16 +23,19 @@ namespace cairn::fuse {
 // for a stat(2) or write(2) of a local disk that was interrupted. The kernel's own message about a
 // signal does not say which it was, and comes for the first one only; so the caller itself is
 // looked at. What the call was doing goes on, and may still take place; its answer is then refused
-// by the kernel, as that to any caller that is gone. Thread-safe.
+// by the kernel, as that to any caller that is gone. Only its unlimited waits, which a hard mount
+// has, are cancelled. Thread-safe.
 class CallWatch {
  public:
   ~CallWatch() { Stop(); }
   // `descriptor`: the session's. Looks around five times a second until stopped.
-  void Start(int descriptor);
+  // When the connection ends, as by `umount -f`, it cancels all calls and runs `on_disconnect`.
+  void Start(int descriptor, std::function<void()> on_disconnect);
   void Stop();
 
   // `caller` is a thread as the kernel names it to us; 0: not known, or of nobody.
-  void Began(uint64_t call, uint32_t caller, uint32_t opcode, InodeId inode = InodeId());
+  std::shared_ptr<const Cancellation> Began(uint64_t call, uint32_t caller, uint32_t opcode,
+                                            InodeId inode = InodeId());
   struct Request {
     uint32_t opcode = 0;
     InodeId inode;
@@ -49,8 +55,10 @@ class CallWatch {
     uint32_t patience = 0;  // looks to pass before it is of interest
     bool interrupted = false;
     Request request;
+    std::shared_ptr<Cancellation> cancellation;
   };
-  void Run(int descriptor);
+  void Run(int descriptor, std::function<void()> on_disconnect);
+  void CancelAll();
 
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Call> calls_ ABSL_GUARDED_BY(mu_);

@@ -92,7 +92,8 @@ void KernelLink::ForgetAttributes(const std::vector<InodeId>& inodes) const {
   errno = saved_errno;
 }
 
-Status KernelLink::Install(fuse_session* session, const std::string& device) {
+Status KernelLink::Install(fuse_session* session, const std::string& device,
+                           std::function<void()> on_disconnect) {
   device_ = device;
   processes_.SetDevice(device);
   fuse_custom_io io{};
@@ -102,7 +103,7 @@ Status KernelLink::Install(fuse_session* session, const std::string& device) {
   const int error = fuse_session_custom_io(session, &io, descriptor);
   if (error != 0) return Status::FromErrno(-error, "libfuse refuses our reading and writing");
   descriptor_ = descriptor;
-  calls_.Start(descriptor);
+  calls_.Start(descriptor, std::move(on_disconnect));
   return OkStatus();
 }
 
@@ -138,7 +139,10 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
   const InodeId inode = header.nodeid == kKernelRoot ? link.root_ : InodeId(header.nodeid);
   calling_thread = header.pid;
-  if (IsAnswered(header)) link.calls_.Began(header.unique, header.pid, header.opcode, inode);
+  std::shared_ptr<const Cancellation> call;
+  if (IsAnswered(header)) call = link.calls_.Began(header.unique, header.pid, header.opcode, inode);
+  // The kernel drops a page whose writeback fails, so that must outlast any caller.
+  Cancellation::BindToThread(WrittenBackBy(message) == InodeId() ? std::move(call) : nullptr);
   if (IsAwaited(header)) link.names_.OnRequest(header.pid);
   link.AdaptRequest(message);
   return count;

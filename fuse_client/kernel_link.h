@@ -40,7 +40,8 @@ class KernelLink {
   // From now on all that `session` reads and writes passes through here.
   // REQUIRES: it is mounted as `device` and not served yet, and its user data is a MountContext
   // that names us.
-  Status Install(fuse_session* session, const std::string& device);
+  Status Install(fuse_session* session, const std::string& device,
+                 std::function<void()> on_disconnect);
   // REQUIRES: nobody serves the session any more; called before its descriptor is closed. The
   // kernel is told nothing any more.
   void Stop() {

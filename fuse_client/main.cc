@@ -149,7 +149,8 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   };
   RETURN_IF_ERROR(
       fuse::ServeMount(files, {line.ListedSource(), place, arguments.kernel, answering, root,
-                               arguments.squash, arguments.mount.timeout, &meter, &end}));
+                               arguments.squash, arguments.mount.timeout, &meter, &end,
+                               arguments.mount.transport.hard}));
   return settled;
 }
 

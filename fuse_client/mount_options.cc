@@ -231,6 +231,8 @@ bool ApplySwitch(MountArguments& arguments, std::string_view name) {
     arguments.mount.transport.allow_unix = false;
   } else if (name == "no_local_reads") {
     arguments.mount.transport.local_reads = false;
+  } else if (name == "hard" || name == "soft") {
+    arguments.mount.transport.hard = name == "hard";
   } else if (name == "noclone") {
     arguments.mount.transport.clones = false;
   } else if (name == "allow_other" || name == "no_allow_other") {

@@ -34,6 +34,9 @@ namespace {
 // there may be many. libfuse makes one only when all others are at work, and ends those that are
 // idle beyond the second figure; each keeps a request buffer of max_write.
 constexpr unsigned kMaxThreads = 4096;
+// A hard mount's calls never time out, and a killed process cannot exit before a thread has read
+// its FLUSH. So it gets the most that libfuse allows. The threads of killed callers are freed.
+constexpr unsigned kMaxThreadsOfHardMount = 100'000;
 constexpr unsigned kIdleThreads = 32;
 // Buffered reads and readahead. The kernel holds back what is beyond, whichever file it is for, so
 // it must be out of reach of some stuck ones; below kMaxThreads, so that the rest find a thread.
@@ -148,10 +151,10 @@ class Greeter {
   std::thread thread_;
 };
 
-Status RunLoop(fuse_session* session) {
+Status RunLoop(fuse_session* session, bool hard) {
   fuse_loop_config* config = fuse_loop_cfg_create();
   fuse_loop_cfg_set_clone_fd(config, 0);
-  fuse_loop_cfg_set_max_threads(config, kMaxThreads);
+  fuse_loop_cfg_set_max_threads(config, hard ? kMaxThreadsOfHardMount : kMaxThreads);
   fuse_loop_cfg_set_idle_threads(config, kIdleThreads);
   int result = fuse_session_loop_mt(session, config);
   fuse_loop_cfg_destroy(config);
@@ -220,8 +223,12 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   }
   const std::string device = DeviceAt(mount_point);
   AbortOnNextSignal(AbortFileOf(device));
-  Status status = link.Install(session, device);
-  if (status.ok()) status = RunLoop(session);
+  // The loop waits for all calls, and those that cannot be cancelled would keep the process alive.
+  const auto on_disconnect = [&options] {
+    if (options.hard && options.end != nullptr) options.end->Begin();
+  };
+  Status status = link.Install(session, device, on_disconnect);
+  if (status.ok()) status = RunLoop(session, options.hard);
   signals.OnLoopEnded();
   files.locks().EndWaits();  // their replies need the session
   link.Stop();

@@ -24,6 +24,7 @@ struct SessionOptions {
   Duration timeout = std::chrono::seconds(60);  // for writing back, when a program asks for that
   RequestMeter* meter = nullptr;                // may be null
   MountEnd* end = nullptr;                      // may be null
+  bool hard = false;
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

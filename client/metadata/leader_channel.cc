@@ -18,6 +18,9 @@ constexpr Duration kLongestPatientTry = std::chrono::seconds(25);
 constexpr Duration kFindLeaderTimeout = std::chrono::milliseconds(200);
 // The backoff stays short because an election may end at any moment.
 constexpr Duration kMaxLeaderBackoff = std::chrono::milliseconds(50);
+// It grows with the number of waiting calls, so that together they poll at a bounded rate.
+constexpr int kCallsPerBackoff = 16;
+constexpr Duration kMaxCrowdedBackoff = std::chrono::seconds(1);
 // Callers reuse the result of a round for this long.
 constexpr Duration kRoundGap = std::chrono::milliseconds(5);
 
@@ -147,9 +150,10 @@ bool LeaderChannel::WaitBeforeRetry(Backoff& backoff, Deadline deadline) {
   while (delay > kMaxLeaderBackoff) delay /= 2;
   if (deadline.Left() <= delay) return false;
   absl::MutexLock lock(&mu_);
-  const uint64_t before = leaders_found_;
-  auto found = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return leaders_found_ != before; };
-  AwaitUntil(mu_, found, Deadline::After(delay));
+  delay = std::min(delay * (1 + backing_off_ / kCallsPerBackoff), kMaxCrowdedBackoff);
+  ++backing_off_;
+  WaitAWhile(leader_changed_, mu_, Earlier(deadline, delay));
+  --backing_off_;
   return true;
 }
 
@@ -159,8 +163,8 @@ LeaderChannel::ChannelPointer LeaderChannel::FindLeader(const Address& doubted, 
   {
     absl::MutexLock lock(&mu_);
     if (finding_leader_) {
-      auto done = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !finding_leader_; };
-      AwaitUntil(mu_, done, deadline);
+      const BootTime previous = last_round_;
+      while (last_round_ == previous && !deadline.Passed()) WaitAWhile(round_ended_, mu_, deadline);
       return leader_;
     }
     if (SystemClock().Now() - last_round_ < kRoundGap) return leader_;
@@ -170,7 +174,8 @@ LeaderChannel::ChannelPointer LeaderChannel::FindLeader(const Address& doubted, 
   absl::MutexLock lock(&mu_);
   finding_leader_ = false;
   last_round_ = SystemClock().Now();
-  if (leader != nullptr && leader != leader_) ++leaders_found_;
+  if (leader != nullptr && leader != leader_) leader_changed_.SignalAll();
+  round_ended_.SignalAll();
   leader_ = leader;
   if (leader != nullptr) current_ = leader;
   return leader;

@@ -107,7 +107,10 @@ class LeaderChannel {
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);
   ChannelPointer current_ ABSL_GUARDED_BY(mu_);  // The next request goes here.
   ChannelPointer leader_ ABSL_GUARDED_BY(mu_);   // The last round found it. It may be null.
-  uint64_t leaders_found_ ABSL_GUARDED_BY(mu_) = 0;
+  // Thousands of calls may wait, and each unlock would evaluate all their conditions.
+  absl::CondVar leader_changed_;
+  absl::CondVar round_ended_;
+  int backing_off_ ABSL_GUARDED_BY(mu_) = 0;    // Number of calls in WaitBeforeRetry.
   BootTime last_round_ ABSL_GUARDED_BY(mu_){};  // The last round ended at this time.
   bool finding_leader_ ABSL_GUARDED_BY(mu_) = false;
 };

@@ -132,6 +132,7 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_host(Printable(options_.host));
   request.set_mount_point(Printable(options_.mount_point));
   request.set_leases(options_.takes_leases);
+  request.set_hard(options_.hard);
   request.set_known_rules(kKnownRules);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
   leases_->DropReadLeases();

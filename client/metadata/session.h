@@ -40,6 +40,7 @@ struct SessionOptions {
   std::function<bool()> keeps_writes = nullptr;  // Every renewal reports it. It may be null.
   const Clock* silence_clock = nullptr;          // Null means the system's clock.
   bool takes_leases = true;
+  bool hard = false;
 };
 
 // A session that the metaserver no longer knows is lost permanently. Its handles return kIoError,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/backoff.h"
+#include "common/cancellation.h"
 
 namespace cairn::client {
 
@@ -59,6 +60,8 @@ bool AwaitAtMost(FramesInFlight& all, size_t frames, Duration timeout)
 RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
                         const std::function<Result<std::optional<ChunkWrite>>()>& next,
                         Duration timeout) {
+  // A frame that outlived this call could overwrite later writes.
+  timeout = Uncancellable(timeout);
   const auto all = std::make_shared<FramesInFlight>();
   const uint32_t chunk_size = file.chunk_size();
   uint64_t given_to = 0;

@@ -441,7 +441,7 @@ void FileWriter::Send(const Segment& frame) {
     write.sync = syncs_.SyncsItself(frame);
     write.is_shared = admission_.is_shared();
   }
-  context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.timeout),
+  context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.background_timeout),
                          [this, frame](const Status& status, const WriteAck& ack) {
                            OnFrameDone(frame, status, ack);
                          });
@@ -552,6 +552,9 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
     }
     Update(*reply, Origin::kOwnChange);
     NoteProgress();
+  } else if (MayRetryUnchanged(code) && IsUnlimited(context_.timeout)) {
+    commits_.Retry();  // The call that ran the commit was cancelled. Other callers keep waiting.
+    return false;
   } else if (!deleted) {
     const UncommittedWrites& writes = contents_.commits().in_flight();
     const bool again = MayRetryUnchanged(code);

@@ -30,13 +30,15 @@
 #include "client/write/write_errors.h"
 #include "client/write/write_intent.h"
 #include "client/write/write_rounds.h"
+#include "common/cancellation.h"
 
 namespace cairn::client {
 
 // What all writers of a mount share.
 struct WriteContext {
   uint64_t file_buffer_bytes;
-  Duration timeout;
+  Duration timeout;             // For callers. Unlimited on a hard mount.
+  Duration background_timeout;  // For work that is retried anyway. Always limited.
   Duration rest_of_append;
   WriteBudget* budget;
   ChunkClient* chunks;
@@ -102,11 +104,13 @@ class FileWriter final : public ReadableFile {
   // If a commit fails and will be retried, this returns its error.
   Status AwaitCommitted(uint64_t write);
   Status Flush() { return AwaitCommitted(StartFlush()); }
+  // Ends even on a hard mount, because the recalls of other files need the thread.
+  Status FlushForRecall();
   // Flushes until all writes so far are stored, and begins their commit if the sync needs one.
   // Returns the write for AwaitCommitted(), or 0 if the commit is left to the timer.
   Result<uint64_t> StoreForSync(SyncScope scope);
   // Brings the acknowledged chunks to disk. Those that fail stay unsynced for the next call.
-  Status Sync();
+  Status Sync() { return SyncWithin(context_.timeout); }
   // Flushes many files side by side, and returns the first failure or loss.
   static Status FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files, Deadline deadline);
 
@@ -287,6 +291,7 @@ class FileWriter final : public ReadableFile {
   void TellWritten();
   void BeginIntentToTell();
 
+  Status SyncWithin(Duration timeout);
   // Promotes the inline data and waits for that.
   Status ForcePromotion();
 

@@ -66,6 +66,16 @@ Status FileWriter::AwaitCommitted(uint64_t write) {
   return rounds_.IsCommitted(write) ? OkStatus() : commits_.error();
 }
 
+Status FileWriter::FlushForRecall() {
+  if (!IsUnlimited(context_.timeout)) return Flush();
+  const uint64_t write = StartFlush();
+  absl::MutexLock lock(&mu_);
+  const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return rounds_.IsCommitted(write); };
+  HurryReservation();
+  const bool committed = AwaitUntil(mu_, done, Deadline::After(context_.background_timeout));
+  return committed ? OkStatus() : TimedOut("its writes are not committed yet");
+}
+
 // Without the write lease no recall would bring the commit about before another mount looks.
 bool FileWriter::SyncNeedsCommit(SyncScope scope) const {
   return !CheckLease().ok() || commits_.IsNeededForSync(scope);
@@ -110,7 +120,7 @@ Result<uint64_t> FileWriter::StoreForSync(SyncScope scope) {
 
 // One sync runs at a time. A second caller waits and then repeats what the first one left, so each
 // fsync answers for itself.
-Status FileWriter::Sync() {
+Status FileWriter::SyncWithin(Duration timeout) {
   UnsyncedChunks chunks;
   {
     absl::MutexLock lock(&mu_);
@@ -119,7 +129,7 @@ Status FileWriter::Sync() {
     chunks = syncs_.Begin();
     if (chunks.empty()) return OkStatus();
   }
-  const SyncOutcome outcome = context_.chunks->Sync(*this, std::move(chunks), context_.timeout);
+  const SyncOutcome outcome = context_.chunks->Sync(*this, std::move(chunks), timeout);
   absl::MutexLock lock(&mu_);
   syncs_.End(outcome.left);
   if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);

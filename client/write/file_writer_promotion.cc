@@ -47,12 +47,13 @@ void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion,
       self->ContinuePromotion(promotion, errors);
     });
   };
-  context_.chunks->Write(Shared(), *std::move(write), Deadline::After(context_.timeout), done);
+  context_.chunks->Write(Shared(), *std::move(write), Deadline::After(context_.background_timeout),
+                         done);
 }
 
 void FileWriter::CommitPromotion(const Promotion& promotion, WriteErrors::Cursor errors) {
   if (promotion.NeedsSync()) {
-    Status synced = Sync();
+    Status synced = SyncWithin(context_.background_timeout);
     if (synced.ok()) {  // A sync also succeeds after it has recorded a loss of power.
       absl::MutexLock lock(&mu_);
       if (errors_.count() != errors) synced = errors_.last();
@@ -98,7 +99,8 @@ void FileWriter::PostponePromotion(const Status& cause) {
 // Another mount changed the file first. Our writes were kept apart from the old contents, so the
 // next commit lays them over the new ones.
 void FileWriter::RebaseInlineWrites(ErrorCode refusal) {
-  auto entry = context_.metadata->FetchOpenFile(id(), session(), Deadline::After(context_.timeout));
+  auto entry = context_.metadata->FetchOpenFile(id(), session(),
+                                                Deadline::After(context_.background_timeout));
   // A user who may not read the file gets its contents only by presenting the write token.
   if (entry.has_value() && !entry->file().has_layout()) entry = SendExtend(std::nullopt);
   absl::MutexLock lock(&mu_);

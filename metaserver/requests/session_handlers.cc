@@ -32,6 +32,7 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
   }
   parts.sessions.NoteKnownRules(session, call.request().known_rules());
   if (parts.sessions.Reclaim(session, files.held)) parts.orphans.ReleaseOrphansOf(session);
+  parts.sessions.SetHard(session, call.request().hard());
   // The mount has forgotten its read leases, and the rows say what it writes.
   if (call.request().leases()) parts.leases.Admit(session);
   const Result<v1::StateRecord> state = LoadState(*view);

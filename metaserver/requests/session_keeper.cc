@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -106,9 +107,25 @@ void SessionKeeper::CloseSilent(SessionId session) {
   });
 }
 
+// Every lock counts: programs rely on the session timeout to detect that its holder has failed.
+bool SessionKeeper::BlocksOthers(SessionId session) const {
+  if (leases_.IsRecallingWrites(session) || notices_.IsRecallingAllowance(session)) return true;
+  const std::string locks = schema::LockOwnerPrefix(session);
+  bool has_locks = false;
+  const Status scanned = state_.View()->Scan(locks, locks, [&](std::string_view, std::string_view) {
+    has_locks = true;
+    return false;
+  });
+  return has_locks || !scanned.ok();
+}
+
 void SessionKeeper::ExpireSilentSessions() {
   if (!state_.Serves()) return;
-  for (const SessionId session : sessions_.TakeSilent()) CloseSilent(session);
+  std::set<SessionId> blocking;
+  for (const SessionId session : sessions_.Overdue()) {
+    if (BlocksOthers(session)) blocking.insert(session);
+  }
+  for (const SessionId session : sessions_.TakeSilent(blocking)) CloseSilent(session);
 }
 
 bool SessionKeeper::AwaitsFences() const {

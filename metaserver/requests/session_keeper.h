@@ -41,6 +41,7 @@ class SessionKeeper {
 
  private:
   void RestoreLeases(Term term);
+  bool BlocksOthers(SessionId session) const;
   void CloseSilent(SessionId session);
 
   ReplicatedState& state_;

@@ -230,6 +230,17 @@ void LeaseTable::ExtendRecalls(SessionId session) {
   }
 }
 
+bool LeaseTable::IsRecallingWrites(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  const auto delegation = delegations_.find(session);
+  if (delegation != delegations_.end() && delegation->second.recall != 0) return true;
+  return std::ranges::any_of(questions_, [&](const auto& entry) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    if (entry.second.holder != session) return false;
+    const auto object = objects_.find(entry.second.inode);
+    return object != objects_.end() && IsWriter(object->second, session);
+  });
+}
+
 bool LeaseTable::IsWaiting() const {
   absl::MutexLock lock(&mu_);
   const auto is_recalled = [](const auto& entry) { return entry.second.recall != 0; };

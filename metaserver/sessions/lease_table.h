@@ -102,6 +102,8 @@ class LeaseTable {
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
   void ExtendRecalls(SessionId session);
+  // Returns whether a write lease or the delegation of the session is recalled, even patiently.
+  bool IsRecallingWrites(SessionId session) const;
   // Lets go for readers that cannot use their leases any more. Those that have to be shut out
   // before what they write passes on are answered, each once.
   std::vector<SessionId> Tick();

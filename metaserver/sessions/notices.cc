@@ -116,6 +116,12 @@ void Notices::RecallAllowance(SessionId session, uint64_t quota) {
   Answer(std::move(delivery));
 }
 
+bool Notices::IsRecallingAllowance(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = mailboxes_.find(session);
+  return found != mailboxes_.end() && !found->second.allowances.empty();
+}
+
 void Notices::Announce(SessionId session) {
   absl::ReleasableMutexLock lock(&mu_);
   const auto found = mailboxes_.find(session);

@@ -44,6 +44,8 @@ class Notices {
   // A Lock request of the session that waited is decided.
   void LockDecided(SessionId session, uint64_t sequence);
   void RecallAllowance(SessionId session, uint64_t quota);
+  // Returns whether such a recall has not been delivered yet.
+  bool IsRecallingAllowance(SessionId session) const;
   // Something has changed that every reply tells, so the next one is not to wait.
   void Announce(SessionId session);
   void AnnounceToAll();

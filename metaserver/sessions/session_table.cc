@@ -237,7 +237,7 @@ void SessionTable::EndRemoval(InodeId inode) {
   for (const auto& again : deferred) again();
 }
 
-std::vector<SessionId> SessionTable::TakeSilent() {
+std::vector<SessionId> SessionTable::TakeSilent(const std::set<SessionId>& blocks_others) {
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
   const bool paused = last_look_ && now - *last_look_ > kLongestGap;
@@ -248,12 +248,30 @@ std::vector<SessionId> SessionTable::TakeSilent() {
     if (paused) entry.last_heard = now;
     const BootTime since =
         entry.reclaimed ? entry.last_heard : std::min(entry.last_heard, restored_);
-    if (entry.ending || now - since < timing::kSessionLife) continue;
+    const bool is_spared = entry.hard && !blocks_others.contains(session);
+    const Duration life = is_spared ? kHardSessionLife : timing::kSessionLife;
+    if (entry.ending || now - since < life) continue;
     entry.ending = true;
     silent.push_back(session);
   }
   std::sort(silent.begin(), silent.end());
   return silent;
+}
+
+void SessionTable::SetHard(SessionId session, bool hard) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.hard = hard;
+}
+
+std::vector<SessionId> SessionTable::Overdue() const {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  std::vector<SessionId> overdue;
+  for (const auto& [session, entry] : sessions_) {
+    if (entry.hard && now - entry.last_heard >= timing::kSessionLife) overdue.push_back(session);
+  }
+  return overdue;
 }
 
 void SessionTable::KeepAfterAll(SessionId session) {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ namespace cairn {
 
 // Files one session may hold open.
 inline constexpr size_t kMaxOpenFiles = 1u << 20;
+// Longest silence of a hard mount's session that blocks nobody (decision 0056).
+inline constexpr Duration kHardSessionLife = std::chrono::hours(24);
 
 // Thread-safe. Callbacks run without its lock. Session 0 (requests without a session) holds
 // nothing.
@@ -90,7 +93,11 @@ class SessionTable {
   // Sessions not heard for a life, or that did not reclaim in one. Each is told once, and is deaf
   // from then on, until Remove() or KeepAfterAll(). To be asked every second: if this process did
   // not run for a while, silence means nothing and every session gets a full life (rule M8).
-  std::vector<SessionId> TakeSilent();
+  std::vector<SessionId> TakeSilent(const std::set<SessionId>& blocks_others = {});
+  // From now on TakeSilent() allows the session kHardSessionLife, unless it `blocks_others`.
+  void SetHard(SessionId session, bool hard);
+  // Returns the sessions that are alive only for that reason.
+  std::vector<SessionId> Overdue() const;
   // It could not be closed; it is told again at once.
   void KeepAfterAll(SessionId session);
 
@@ -118,6 +125,7 @@ class SessionTable {
     BootTime last_heard;
     bool reclaimed = false;
     bool ending = false;
+    bool hard = false;
     uint64_t files_in_use = UINT64_MAX;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number

@@ -129,6 +129,8 @@ cairn_cluster_test(small_file full)
 cairn_cluster_test(sync_cost ci)
 cairn_cluster_test(write_back full)
 cairn_cluster_test(umount full)
+cairn_cluster_test(hard_mount full)
+cairn_cluster_test(hard_mount_quick ci SCRIPT hard_mount CASES calls_wait_for_all_servers_and_can_be_killed)
 cairn_cluster_test(accepted_writes full)
 cairn_cluster_test(accepted_writes_quick ci SCRIPT accepted_writes
                    CASES moved_files_outlast_an_outage_and_umount_refuses_to_drop_them

@@ -65,6 +65,15 @@ TEST_F(CallWatchTest, AKilledCallersCallIsToldOnce) {
   EXPECT_THAT(LookAround(watch_), ElementsAre(2));
 }
 
+TEST_F(CallWatchTest, OnlyAnAbandonedCallIsCancelled) {
+  const auto awaited = watch_.Began(2, child(), FUSE_GETATTR);
+  const auto abandoned = watch_.Began(4, 0, FUSE_GETATTR);
+  watch_.Interrupted(4);
+  LookAround(watch_);
+  EXPECT_FALSE(awaited->cancelled());
+  EXPECT_TRUE(abandoned->cancelled());
+}
+
 TEST_F(CallWatchTest, OfCallersThatCannotBeSeenAnySignalCounts) {
   EXPECT_EQ(WasKilled(0), std::nullopt);
   watch_.Began(2, 0, FUSE_GETATTR);

@@ -91,6 +91,12 @@ TEST(MountOptionsTest, ReadsTimesWithTheirUnits) {
   EXPECT_FALSE(ParseMountArguments("m1", "timeout=10ms").has_value());
 }
 
+TEST(MountOptionsTest, AMountIsSoftUnlessTheLastWordSaysHard) {
+  EXPECT_FALSE(ParseMountArguments("m1", "")->mount.transport.hard);
+  EXPECT_TRUE(ParseMountArguments("m1", "soft,hard,timeout=5")->mount.transport.hard);
+  EXPECT_FALSE(ParseMountArguments("m1", "hard,soft")->mount.transport.hard);
+}
+
 TEST(MountOptionsTest, ReadsWindowsAndThreads) {
   EXPECT_FALSE(ParseMountArguments("m1", "")->mount.buffers.read_ahead_bytes.has_value());
   const MountOptions mount =

@@ -30,6 +30,57 @@ TEST_F(MetadataSessionsTest, ARenewedSessionLivesAndASilentOneEnds) {
             Code::kUnknownSession);
 }
 
+class HardSessionTest : public MetadataSessionsTest {
+ protected:
+  HardSessionTest() {
+    v1::OpenSessionRequest request;
+    request.set_client_id("hard");
+    request.set_leases(true);
+    request.set_hard(true);
+    hard_ = Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)->session();
+    notices_->Listen(SessionId(hard_), {}, {[](const auto&) {}, [] { return false; }});
+    inode_ = Create("x", hard_).attributes().inode();
+  }
+  bool Lives() { return sessions_->IsReclaimed(SessionId(hard_)); }
+
+  uint64_t hard_ = 0;
+  uint64_t inode_ = 0;
+};
+
+TEST_F(HardSessionTest, ItSurvivesADayOfSilence) {
+  RunFor(kHardSessionLife - std::chrono::seconds(1));
+  EXPECT_TRUE(Lives());
+  RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(Lives());
+}
+
+TEST_F(HardSessionTest, ItEndsWhenASnapshotNeedsItsFile) {
+  RunFor(timing::kSessionLife * 2);
+  ASSERT_THAT(leases_->AskToSettle({InodeId(inode_)}, {}), ::testing::SizeIs(1));
+  RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(Lives());
+}
+
+TEST_F(HardSessionTest, ItEndsWhenItsAllowanceIsNeeded) {
+  RunFor(timing::kSessionLife * 2);
+  notices_->Tick();
+  notices_->RecallAllowance(SessionId(hard_), 1);
+  RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(Lives());
+}
+
+TEST_F(HardSessionTest, WithALockItHasTheOrdinaryTimeout) {
+  v1::LockRequest request;
+  *request.mutable_id() = NextId(hard_);
+  request.set_inode(inode_);
+  request.set_type(v1::LOCK_EXCLUSIVE);
+  ASSERT_EQ(CodeOf(Ask<v1::LockResponse>(v1::METADATA_LOCK, request)), Code::kOk);
+  RunFor(timing::kSessionLife - std::chrono::seconds(1));
+  EXPECT_TRUE(Lives());
+  RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(Lives());
+}
+
 TEST_F(MetadataSessionsTest, MountsAreToldThatADiskIsNearlyFull) {
   EXPECT_FALSE(Renew(session_)->near_full());
   cluster_.near_full = true;
