@@ -57,7 +57,7 @@ class Callers(contextlib.ExitStack):
             (c.mount / name).mkdir(exist_ok=True)
             (c.mount / name / "file").write_bytes(OLD)
             process = subprocess.Popen(
-                [sys.executable, "-c", CALLER, point / name / "file", prepare, call], text=True,
+                [sys.executable, "-Sc", CALLER, point / name / "file", prepare, call], text=True,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             self.callback(process.kill)
             assert process.stdout.readline() == "\n"
@@ -121,9 +121,9 @@ def calls_wait_for_metaservers_beyond_the_session_timeout():
 
 
 @contextlib.contextmanager
-def mount_on_its_own_host():
+def mount_on_its_own_host(options=HARD):
     with Hosts(1, mounts=2) as hosts, hand_made_cluster(network=hosts, metaservers=1) as c, \
-            extra_mount(c, HARD, *hosts.enter("mount2")) as (point, _):
+            extra_mount(c, options, *hosts.enter("mount2")) as (point, _):
         yield c, point
 
 
@@ -139,6 +139,21 @@ def a_partition_beyond_the_session_timeout_loses_nothing():
         callers.assert_success()
         writer.assert_success()
         assert (c.mount / "leased/file").read_bytes() == NEW
+        assert not loss_events(c)
+
+
+def queued_changes_and_buffered_writes_survive_a_partition():
+    create = "for i in range({}): open(f'{{path}}{{i}}', 'wb').write(NEW[:i * 200])"
+    rest = create.format("50, 100") + "\nos.fsync(os.open(os.path.dirname(path), os.O_RDONLY))"
+    with mount_on_its_own_host("hard,timeout=2") as (c, point), \
+            Callers(c, point, {"tree": rest}, create.format("50")) as copy:
+        c.network.cut("mount2")
+        copy.start()
+        copy.assert_waiting(PAST_SESSION)
+        c.network.heal()
+        copy.assert_success()
+        for i in range(100):
+            assert (c.mount / f"tree/file{i}").read_bytes() == NEW[:i * 200], i
         assert not loss_events(c)
 
 
@@ -196,6 +211,7 @@ if __name__ == "__main__":
          calls_wait_for_chunkservers_and_can_be_killed,
          calls_wait_for_metaservers_beyond_the_session_timeout,
          a_partition_beyond_the_session_timeout_loses_nothing,
+         queued_changes_and_buffered_writes_survive_a_partition,
          a_partitioned_writer_that_blocks_another_mount_is_fenced_and_reports_its_loss,
          thousands_of_callers_can_be_killed_and_their_calls_are_not_retried,
          a_forced_unmount_fails_the_calls_and_ends_the_mount)
