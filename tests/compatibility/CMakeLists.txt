@@ -12,3 +12,4 @@ cairn_compatibility_test(stored_rebuild full 900)
 # The first run of each builds that release.
 cairn_compatibility_test(mixed_versions full 4200 0.1)
 cairn_compatibility_test(mixed_versions full 4200 0.2)
+cairn_compatibility_test(mixed_versions full 4200 0.3)

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Writes cluster.tar.xz and tree.txt of a release, using only the programs of that release.
+"""Writes cluster.tar.xz, tree.txt and features.txt of a release, using only its own programs.
 
   make_stored_cluster.py releases/VERSION
 """
 
+import os
 import pathlib
 import sys
 import time
@@ -11,6 +12,7 @@ import time
 from released import old_programs, version_of
 from harness import run
 from mixed_cluster import SERVERS, isolate, mixed_cluster, using
+from sample_features import describe_features, make_features
 from sample_tree import MIB, describe, make_tree, write
 
 # A chunk is sealed after 30 s without a write. No verb shows it, so the script has to wait.
@@ -23,6 +25,8 @@ def fill(cluster, top, release):
     for _ in range(40):  # fills several segments of the log
         write(top / "rewritten", 4000)
     make_tree(top)
+    if version_of(release) >= 3:
+        make_features(cluster, top.parent / "features")
     time.sleep(SEAL_SECONDS)
     for server in SERVERS:  # a restart moves LevelDB's rows from its log into tables
         cluster.replace(*server, programs)
@@ -36,6 +40,7 @@ def fill(cluster, top, release):
 
 def make(release):
     programs = old_programs(release)
+    del os.environ["CAIRN_TRASH"]  # The cluster gets the default of its release.
     with using(programs), mixed_cluster() as cluster:
         # The cluster is always opened in another boot, also on the machine that made it.
         boot_id = cluster.root / "boot_id"
@@ -44,6 +49,9 @@ def make(release):
         cluster.up()
         fill(cluster, cluster.mount_with(programs) / "stored", release)
         tree = describe(cluster.mount_with(programs) / "stored")
+        if version_of(release) >= 3:
+            features = describe_features(cluster.mounts[-1] / "features")
+            (release / "features.txt").write_text("\n".join(features) + "\n")
         for mount in cluster.mounts:
             run(programs / "cairn", "umount", mount)
         cluster.wait_full()

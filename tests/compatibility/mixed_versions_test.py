@@ -15,6 +15,7 @@ from released import NEW, NEW_VERSION, RELEASES, can_be_built, old_programs, ver
 from harness import main, wait_until
 from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
 from quota_race import PIECE, race
+from sample_features import assert_features_whole, assert_features_work
 from sample_tree import assert_tree, describe, make_tree, pattern, write
 from snapshot_test import read_anew, take
 
@@ -67,7 +68,10 @@ def exercise(cluster, name):
     cluster.meta_hash()
 
 
-def assert_blocked(cluster, words):
+def assert_version_stays(cluster, words):
+    if OLD_VERSION == NEW_VERSION:
+        assert not cluster.upgrade("finalize")["changed"] and cluster.formats() == {OLD_VERSION}
+        return
     refused = cluster.cairn("upgrade", "finalize", check=False)
     assert refused.returncode == 6 and words in refused.stderr, refused
     assert not cluster.upgrade("check")["ready"] and cluster.formats() == {OLD_VERSION}
@@ -98,10 +102,10 @@ def a_rolling_upgrade_and_the_way_back_lose_nothing():
             for leader in (1, 2):
                 cluster.lead(leader)
                 exercise(cluster, f"mixed-leader{leader}")
-                assert_blocked(cluster, "metaserver 2 on 127.0.0.1 runs an older release")
+                assert_version_stays(cluster, "metaserver 2 on 127.0.0.1 runs an older release")
             for server in (("meta", 2), ("meta", 3), ("chunk", 2)):
                 cluster.replace(*server, NEW)
-            assert_blocked(cluster, "runs an older release")
+            assert_version_stays(cluster, "runs an older release")
             cluster.replace("chunk", 3, NEW)
             exercise(cluster, "new-servers")
             cluster.cairn("upgrade", "check")
@@ -112,8 +116,24 @@ def a_rolling_upgrade_and_the_way_back_lose_nothing():
         fresh = cluster.mount_with(old)
         assert_tree(fresh / "stored", STORED)
         assert_tree(fresh / "load", describe(cluster.mounts[1] / "load"))
+        if OLD_VERSION >= 3:
+            assert_features_whole(fresh / "features", RELEASE)
         with using(old):
             cluster.cairn("fsck")
+
+
+def stored_features_work_through_a_mount_of_one_release_and_a_leader_of_the_other():
+    old = old_programs(RELEASE)
+    for client, leader in ((old, 1), (NEW, 2)):
+        with mixed_cluster() as cluster:
+            cluster.open_stored(RELEASE, old)
+            cluster.replace("meta", 1, NEW)
+            cluster.replace("chunk", 1, NEW)
+            cluster.lead(leader)
+            top = cluster.mount_with(client) / "features"
+            with using(client):
+                assert_features_whole(top, RELEASE)
+                assert_features_work(cluster, top)
 
 
 def snapshots_travel_between_the_releases():
@@ -233,8 +253,13 @@ if __name__ == "__main__":
         sys.exit(SKIPPED)
     isolate()
     del sys.argv[1]
-    main(a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
-         after_finalizing_old_servers_are_refused_and_old_clients_are_not,
-         an_old_mount_passes_a_quota_by_at_most_its_buffer,
-         an_old_mount_writes_through_snapshots_and_reads_them,
-         a_cluster_with_an_old_founder_begins_at_its_version)
+    cases = [a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
+             an_old_mount_writes_through_snapshots_and_reads_them,
+             a_cluster_with_an_old_founder_begins_at_its_version]
+    if OLD_VERSION < NEW_VERSION:
+        cases.append(after_finalizing_old_servers_are_refused_and_old_clients_are_not)
+    if OLD_VERSION < 3:
+        cases.append(an_old_mount_passes_a_quota_by_at_most_its_buffer)
+    else:
+        cases.append(stored_features_work_through_a_mount_of_one_release_and_a_leader_of_the_other)
+    main(*cases)

@@ -23,8 +23,8 @@ NEW_VERSION = 3  # The cluster version of the current programs.
 
 
 def version_of(release):
-    """Its cluster version. Each release so far has raised that by one."""
-    return RELEASES.index(release) + 1
+    """Its cluster version."""
+    return {"0.1": 1, "0.2": 2, "0.3": 3}[release.name]
 
 
 def missing_in(directory):

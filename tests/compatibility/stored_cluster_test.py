@@ -6,6 +6,7 @@ import json
 from released import NEW, NEW_VERSION, RELEASES, version_of
 from harness import main, run, wait_until
 from mixed_cluster import SERVERS, isolate, mixed_cluster
+from sample_features import assert_features_whole, assert_features_work
 from sample_tree import assert_tree, make_tree
 
 READY = """\
@@ -70,10 +71,14 @@ def assert_absent_server_blocks(cluster, old):
     assert cluster.formats() == {old}
 
 
-def assert_finalizes_once(cluster, old):
+def assert_finalizes(cluster, old):
     new = NEW_VERSION
     assert cluster.cairn("upgrade", "finalize").stdout == \
         f"raised the cluster version from {old} to {new}; older servers are refused from now on\n"
+
+
+def assert_finalized(cluster):
+    new = NEW_VERSION
     assert cluster.cairn("upgrade", "finalize").stdout == \
         f"the cluster has version {new} already\n"
     assert cluster.upgrade("finalize") == {
@@ -109,11 +114,18 @@ def every_stored_cluster_opens_whole_and_can_be_finalized():
         with mixed_cluster() as cluster:
             cluster.open_stored(release)
             assert_whole(cluster, release)
-            assert_not_finalized(cluster, version_of(release))
-            assert_absent_server_blocks(cluster, version_of(release))
-            assert_finalizes_once(cluster, version_of(release))
-            assert_counts_once(cluster)
-            assert_trash_is_off_until_it_is_set(cluster)
+            old = version_of(release)
+            if old < NEW_VERSION:
+                assert_not_finalized(cluster, old)
+                assert_absent_server_blocks(cluster, old)
+                assert_finalizes(cluster, old)
+            assert_finalized(cluster)
+            if old < 3:
+                assert_counts_once(cluster)
+                assert_trash_is_off_until_it_is_set(cluster)
+            else:
+                assert_features_whole(cluster.mount / "features", release)
+                assert_features_work(cluster, cluster.mount / "features")
 
 
 if __name__ == "__main__":

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """A group is rebuilt from a directory that each release has stored, and no newer one has opened."""
 
-from released import NEW, RELEASES
+from released import NEW, RELEASES, version_of
 from harness import main, run, wait_until
 from mixed_cluster import SERVERS, isolate, mixed_cluster
 from rebuild_test import newest_of, place, rebuild
+from sample_features import assert_features_whole
 from sample_tree import assert_tree
 
 
@@ -22,6 +23,8 @@ def every_stored_cluster_can_be_rebuilt():
             rebuild(c, newest_of(old), "--accept", 0)
             assert_tree(c.mount_with(NEW) / "stored",
                         (release / "tree.txt").read_text().splitlines())
+            if version_of(release) >= 3:
+                assert_features_whole(c.mount / "features", release)
             c.wait_full()
             c.cairn("fsck")
 
