@@ -1,14 +1,8 @@
 #include "cli/files/change_text.h"
 
-#include <spawn.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstdlib>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
@@ -88,35 +82,6 @@ std::string ChangeJsonLine(const v1::Change& change) {
   if (change.is_moved()) line += R"(,"moved":true)";
   if (change.is_cut()) line += R"(,"cut":true)";
   return line + "}\n";
-}
-
-Status RunForChange(const std::string& command, const v1::Change& change) {
-  if (change.is_cut()) {
-    return Status::Error(ErrorCode::kNameTooLong, "the path of revision {} is longer than 64 KiB",
-                         change.revision());
-  }
-  // NOLINTBEGIN(concurrency-mt-unsafe): the verb has one thread.
-  ::setenv("CAIRN_KIND", ChangeKindName(change.kind()).c_str(), /*overwrite=*/1);
-  ::setenv("CAIRN_PATH", change.path().c_str(), /*overwrite=*/1);
-  ::setenv("CAIRN_FROM", change.from().c_str(), /*overwrite=*/1);
-  ::setenv("CAIRN_REVISION", std::to_string(change.revision()).c_str(), /*overwrite=*/1);
-  // NOLINTEND(concurrency-mt-unsafe)
-  std::array<std::string, 5> words{"sh", "-c", command + " \"$@\"", "cairn-watch", change.path()};
-  std::array<char*, 6> arguments{};
-  std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
-  pid_t child = 0;
-  const int error = ::posix_spawn(&child, "/bin/sh", nullptr, nullptr, arguments.data(), environ);
-  if (error != 0) return Status::FromErrno(error, "/bin/sh");
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0) {
-    if (errno != EINTR) return Status::FromErrno(errno, "the command");
-  }
-  if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return OkStatus();
-  return Status::Error(ErrorCode::kIoError,
-                       "the command has ended with {} {} at revision {}, for {}",
-                       WIFEXITED(status) ? "exit code" : "signal",
-                       WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
-                       change.revision(), QuotedPath(change.path()));
 }
 
 }  // namespace cairn

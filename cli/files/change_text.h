@@ -1,4 +1,4 @@
-// How `cairn watch` tells a change: as a line, as JSON, or to a command. A name stays text in each.
+// Formats a change for `cairn watch`, as a line or as JSON. A name stays text in both.
 #pragma once
 
 #include <string>
@@ -27,9 +27,5 @@ Result<v1::ChangeKind> ParseChangeKind(std::string_view name);
 // bytes in Base64 if it is not UTF-8.
 std::string ChangeLine(const v1::Change& change);
 std::string ChangeJsonLine(const v1::Change& change);
-
-// Has the shell run `command` with the path as its last argument, and waits for it. It fails unless
-// the command exits with 0.
-Status RunForChange(const std::string& command, const v1::Change& change);
 
 }  // namespace cairn

@@ -9,6 +9,7 @@
 #include <optional>
 #include <thread>
 
+#include "cli/files/change_command.h"
 #include "cli/files/change_text.h"
 #include "cli/files/cursor_file.h"
 #include "cli/files/mount_caller.h"
@@ -185,7 +186,9 @@ class ChangeWatch {
 };
 
 Result<ExitCode> RunWatch(const ChangeWatchOptions& options, const Console& console) {
-  if (options.command == "" || options.cursor == "") {
+  const bool is_blank =
+      options.command && options.command->find_first_not_of(" \t\n") == std::string::npos;
+  if (is_blank || options.cursor == "") {
     return Fail(ErrorCode::kInvalidArgument, "--exec and --cursor cannot be empty");
   }
   ChangeWatch watch(options, console);

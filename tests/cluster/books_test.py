@@ -128,7 +128,8 @@ def names_stay_text_and_a_cursor_goes_on_where_a_command_failed():
         note = f"printf '%s\\0' >>{log}"
         assert_fails(run_for_each(f"[ $CAIRN_REVISION != {began + 3} ] && {note}"), 1,
                      f"exit code 1 at revision {began + 3}")
-        assert run_for_each(note).returncode == 0 and run_for_each("false").returncode == 0
+        assert_fails(run_for_each(" \n"), 2, "cannot be empty")
+        assert run_for_each(f"{note};\n").returncode == 0 and run_for_each("false").returncode == 0
         assert log.read_bytes().split(b"\0")[:-1] == paths and not (c.root / "pwned").exists()
 
 
