@@ -22,7 +22,9 @@ constexpr uint64_t kMostFilledAtOnce = 1u << 30;
 constexpr uint64_t kMuchRoom = 256u << 20;
 // A clone may cost a flush of every disk, and a smaller file is copied as quickly.
 constexpr uint64_t kLeastCloned = 16u << 20;
-constexpr uint64_t kMostClonedAtOnce = (uint64_t{4} << 30) - kBlockSize;  // FUSE counts in 32 bits.
+constexpr uint64_t kMostClonedAtOnce = (uint64_t{2} << 30) - kBlockSize;
+static_assert(std::max(kMostCopiedAtOnce, kMostClonedAtOnce) <= INT32_MAX,
+              "glibc 2.41 and 2.42 truncate the result of copy_file_range to an int");
 
 Result<v1::WriteChunkRequest::Fill> FillOf(int mode) {
   switch (mode & ~FALLOC_FL_KEEP_SIZE) {

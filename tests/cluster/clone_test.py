@@ -50,6 +50,24 @@ def copy_extents(source, target):
         at += os.copy_file_range(source, target, os.lseek(source, at, os.SEEK_HOLE) - at, at, at)
 
 
+def the_count_of_every_copy_fits_an_int():
+    size = (5 << 30) + 4
+    marks = [0, (2 << 30) - BLOCK - 2, (4 << 30) - 2 * BLOCK - 2, size - 4]
+    with cluster(**SMALL, trash="1d") as c, open(c.mount / "source", "w+b", buffering=0) as source:
+        for at in marks:
+            os.pwrite(source.fileno(), b"mark", at)
+        for shift in (0, BLOCK):  # The first copy is a clone, and the chunkservers make the second.
+            with open(c.mount / str(shift), "w+b", buffering=0) as target:
+                at = 0
+                while at < size:
+                    count = os.copy_file_range(source.fileno(), target.fileno(), 1 << 40,
+                                               at, at + shift)
+                    assert 0 < count < 1 << 31, count
+                    at += count
+                assert os.fstat(target.fileno()).st_size == size + shift
+                assert all(os.pread(target.fileno(), 4, at + shift) == b"mark" for at in marks)
+
+
 def only_what_was_asked_for_is_cloned():
     with cluster(**SMALL) as c:
         data = os.urandom(LARGE)
@@ -149,4 +167,5 @@ def a_file_that_was_just_written_is_copied_with_all_its_bytes():
 if __name__ == "__main__":
     main(a_copy_takes_no_room_and_goes_its_own_way, only_what_was_asked_for_is_cloned,
          snapshots_are_cloned_quotas_hold_and_noclone_copies, a_huge_file_is_copied_within_a_second,
-         a_file_that_was_just_written_is_copied_with_all_its_bytes)
+         a_file_that_was_just_written_is_copied_with_all_its_bytes,
+         the_count_of_every_copy_fits_an_int)
