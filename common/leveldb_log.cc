@@ -168,7 +168,15 @@ std::optional<LevelDbLogReader::Fragment> LevelDbLogReader::NextFragment() {
 
 bool LevelDbLogReader::AnotherRecordBegins() const {
   LevelDbLogReader probe(bytes_);
-  for (size_t at = good_bytes_; at + kHeaderBytes <= bytes_.size(); ++at) {
+  probe.at_ = good_bytes_;
+  size_t begin = good_bytes_;
+  // The leading fragments of the unfinished record are not another record.
+  for (uint8_t expected = kFirst;; expected = kMiddle) {
+    const std::optional<Fragment> own = probe.NextFragment();
+    if (!own || own->type != expected) break;
+    begin = probe.at_;
+  }
+  for (size_t at = begin; at + kHeaderBytes <= bytes_.size(); ++at) {
     probe.at_ = at;
     const std::optional<Fragment> fragment = probe.NextFragment();
     if (fragment && (fragment->type == kFull || fragment->type == kFirst)) return true;

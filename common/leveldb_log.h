@@ -31,7 +31,8 @@ class LevelDbLogReader {
   size_t good_bytes() const { return good_bytes_; }
   bool at_end() const { return good_bytes_ == bytes_.size(); }
   // Whether a good record begins anywhere behind that, at whatever offset: then what lies between
-  // is damage, and not a record that was being written last.
+  // is damage, and not a record that was being written last. The fragments with which that last
+  // record begins do not count.
   bool AnotherRecordBegins() const;
   // Judges the bytes from `offset` on, where a record should begin.
   LogTail TailFrom(size_t offset) const;

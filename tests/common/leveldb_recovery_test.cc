@@ -4,11 +4,13 @@
 #include <leveldb/write_batch.h>
 
 #include <atomic>
+#include <bit>
 #include <memory>
 #include <random>
 #include <thread>
 #include <vector>
 
+#include "common/crc32c.h"
 #include "common/durable_leveldb.h"
 #include "common/leveldb_log.h"
 #include "tests/common/file_damage.h"
@@ -227,6 +229,115 @@ TEST_F(RuleM2Recovery, TheMarkIsNeverAheadOfWritersThatShareTheirSyncs) {
   std::mt19937_64 random(disk_->file_syncs());
   disk_->LosePower(random);
   EXPECT_FALSE(IsDamaged(Image()));
+}
+
+// A real manifest, extended by edits that change nothing.
+class RuleM2Manifest : public RuleM2Recovery {
+ protected:
+  static constexpr size_t kBlock = 32768;
+  static constexpr size_t kHeader = 7;
+  static constexpr char kPath[] = "/db/MANIFEST-000002";
+
+  RuleM2Manifest() {
+    PutAndSync(1, 10);
+    db_.reset();
+    image_ = Image();
+  }
+
+  static void AppendFragment(std::string& log, char type, const std::string& data) {
+    const std::string typed = type + data;
+    const uint32_t masked = std::rotr(Crc32c(typed.data(), typed.size()), 15) + 0xa282ead8U;
+    const uint64_t header = masked | uint64_t{data.size()} << 32;
+    for (size_t byte = 0; byte < 6; ++byte) log += static_cast<char>(header >> 8 * byte);
+    log += typed;
+  }
+  // The edit sets a compaction pointer, whose key fills it.
+  static void AppendEdit(std::string& log, size_t size_bytes) {
+    const size_t key_bytes = size_bytes - 5;
+    std::string edit{5, 0, static_cast<char>(key_bytes | 0x80),
+                     static_cast<char>(key_bytes >> 7 | 0x80), static_cast<char>(key_bytes >> 14)};
+    edit.resize(size_bytes, 'k');
+    for (bool is_first = true; !edit.empty(); is_first = false) {
+      while (kBlock - log.size() % kBlock < kHeader) log += '\0';
+      const std::string part = edit.substr(0, kBlock - log.size() % kBlock - kHeader);
+      edit.erase(0, part.size());
+      const char closing = is_first ? '\1' : '\4';
+      const char continued = is_first ? '\2' : '\3';
+      AppendFragment(log, edit.empty() ? closing : continued, part);
+    }
+  }
+  std::string WithEditAt(size_t offset, size_t size_bytes) const {
+    std::string manifest = image_.at(kPath);
+    AppendEdit(manifest, offset - manifest.size() - kHeader);
+    AppendEdit(manifest, size_bytes);
+    return manifest;
+  }
+  Result<LevelDbRecoveryPlan> PlanWith(const std::string& manifest, bool unclean_boot) {
+    RequireOk(OverwriteFile(*disk_, kPath, manifest));
+    return PlanLevelDbRecovery(*disk_, "/db", unclean_boot);
+  }
+  void ExpectCut(const std::string& manifest, size_t kept_bytes, bool unclean_boot = false) {
+    SCOPED_TRACE(fmt::format("record at {}, end at {}", kept_bytes, manifest.size()));
+    const Result<LevelDbRecoveryPlan> plan = PlanWith(manifest, unclean_boot);
+    ASSERT_THAT(plan, IsOk());
+    EXPECT_THAT(plan->damage, IsOk());
+    ASSERT_FALSE(plan->cuts.empty());
+    EXPECT_EQ(plan->cuts[0].path, kPath);
+    EXPECT_EQ(plan->cuts[0].kept_bytes, kept_bytes);
+  }
+
+  FileImage image_;
+};
+
+// The offsets include those that leave a trailer, and an empty first fragment.
+TEST_F(RuleM2Manifest, ARecordAcrossABlockBoundaryMayEndAtEveryByte) {
+  for (size_t offset = kBlock - 12; offset <= kBlock; ++offset) {
+    const std::string whole = WithEditAt(offset, 20);
+    ASSERT_EQ(EndOfRecords(whole), whole.size());
+    for (size_t end = offset + 1; end < whole.size(); ++end)
+      ExpectCut(whole.substr(0, end), offset);
+  }
+}
+
+TEST_F(RuleM2Manifest, ARecordOfSeveralBlocksMayEndAtEveryByteAroundEachBoundary) {
+  const std::string whole = WithEditAt(kBlock - 100, 2 * kBlock + 200);
+  for (size_t boundary = kBlock; boundary < whole.size(); boundary += kBlock) {
+    for (size_t end = boundary - 8; end < boundary + 16; ++end) {
+      ExpectCut(whole.substr(0, end), kBlock - 100);
+    }
+  }
+}
+
+TEST_F(RuleM2Manifest, APowerCutMayTakeAnySectorOfTheLastRecordButOfNoOther) {
+  for (size_t sector = kBlock - 1024; sector < kBlock + 1024; sector += 512) {
+    std::string manifest = WithEditAt(kBlock - 1024, 3000).replace(sector, 512, 512, '\0');
+    ExpectCut(manifest, kBlock - 1024, /*unclean_boot=*/true);
+    EXPECT_THAT(PlanWith(manifest, /*unclean_boot=*/false), StatusIs(ErrorCode::kCorruption));
+    AppendEdit(manifest, 20);
+    EXPECT_THAT(PlanWith(manifest, /*unclean_boot=*/true), StatusIs(ErrorCode::kCorruption));
+  }
+}
+
+TEST_F(RuleM2Manifest, AWrongBitInAnyFragmentOfTheLastRecordIsDamage) {
+  const std::string whole = WithEditAt(kBlock - 20, 30);
+  for (size_t at = kBlock - 20; at < whole.size(); ++at) {
+    std::string manifest = whole;
+    manifest[at] ^= 0x10;
+    EXPECT_THAT(PlanWith(manifest, /*unclean_boot=*/true), StatusIs(ErrorCode::kCorruption)) << at;
+  }
+}
+
+TEST_F(RuleM2Manifest, ARecordAfterAnUnfinishedOneIsDamage) {
+  for (const size_t size_bytes : {size_t{20}, kBlock}) {
+    std::string manifest = WithEditAt(kBlock - 20, 30).substr(0, kBlock);
+    AppendEdit(manifest, size_bytes);
+    EXPECT_THAT(PlanWith(manifest, /*unclean_boot=*/true), StatusIs(ErrorCode::kCorruption));
+  }
+}
+
+TEST_F(RuleM2Manifest, TheDatabaseOpensWithOnlyTheFirstFragmentOfItsLastEdit) {
+  RequireOk(OverwriteFile(*disk_, kPath, WithEditAt(kBlock - 20, 30).substr(0, kBlock)));
+  EXPECT_THAT(DurableLevelDb::Open("/db", {.env = env_.get()}), IsOk());
 }
 
 }  // namespace
