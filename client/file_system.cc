@@ -79,7 +79,8 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.tls = options.transport.tls.get();
   session.near_full = near_full;
   session.silence_clock = options.silence_clock;
-  session.client_id = options.client_id;
+  // The same id resumes a session. Only the process that has its buffers and locks may do that.
+  session.client_id = RandomHex(16);
   session.host = HostName();
   session.mount_point = options.mount_point;
   session.hard = options.transport.hard;
@@ -682,7 +683,7 @@ Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions
   if (options.metaservers.empty()) {
     return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
   }
-  if (options.client_id.empty()) options.client_id = RandomHex(16);
+  if (!options.client_id.empty()) LOG_INFO("mounting client_id={}", options.client_id);
   if (client::Lags(options)) options.read_only = true;
   BufferLimits& buffers = options.buffers;
   const client::CacheLimits limits = client::DivideCacheMemory(

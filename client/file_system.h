@@ -94,7 +94,7 @@ struct MountOptions {
   std::vector<Address> metaservers;
   TransportOptions transport;
   std::string cluster_id;   // If this is empty, the mount accepts the id that the cluster reports.
-  std::string client_id;    // This identifies the mount for its lifetime. It is random if empty.
+  std::string client_id;    // A label for the log. It does not select a session.
   std::string mount_point;  // This is only shown to operators.
   Duration timeout = timing::kMountTimeout;
   bool sync_close = false;  // If set, close(2) waits for the servers.

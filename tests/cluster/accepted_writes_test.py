@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import fcntl
 import json
 import os
 import signal
@@ -237,6 +238,27 @@ def a_dead_mount_is_unmounted_with_a_warning():
         assert not is_mounted(point)
 
 
+def a_mount_with_the_client_id_of_a_crashed_one_does_not_resume_its_session():
+    options = "client_id=" + "x" * 256
+    with cluster(**SMALL, trash="1d") as c:
+        with extra_mount(c, options) as (point, pid):
+            file = os.open(point / "file", os.O_WRONLY | os.O_CREAT)
+            fcntl.flock(file, fcntl.LOCK_EX)
+            os.fsync(file)
+            os.write(file, DATA)
+            os.kill(pid, signal.SIGKILL)
+            wait_until(lambda: not is_running(pid), 10, "the mount process to die")
+            with contextlib.suppress(OSError):
+                os.close(file)
+        point.rmdir()
+        with extra_mount(c, options) as (point, _):
+            wait_until(lambda: "SESSION_SHUT_OUT" in c.cairn("events").stdout, 60,
+                       "the crashed mount's session to end")
+            run("flock", "--timeout", 30, point / "file", "true")
+            (point / "new").write_bytes(DATA)
+            assert (c.mount / "new").read_bytes() == DATA
+
+
 def a_mount_without_writes_goes_at_once_although_no_server_answers():
     with cluster(**SMALL) as c, extra_mount(c, "rw") as (point, _):
         (point / "file").write_bytes(DATA)
@@ -275,5 +297,6 @@ if __name__ == "__main__":
          root_syncs_a_mount_that_is_closed_to_it_before_it_unmounts,
          squashing_lets_no_other_user_resume_a_mount,
          a_dead_mount_is_unmounted_with_a_warning,
+         a_mount_with_the_client_id_of_a_crashed_one_does_not_resume_its_session,
          a_mount_without_writes_goes_at_once_although_no_server_answers,
          a_signal_ends_a_mount_in_time_although_a_call_goes_on_waiting)
