@@ -6,8 +6,8 @@ cairn_library(cairn_chunkstore
           store/index_database.cc store/set_aside.cc store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc store/salvage.cc
           store/overruled_chunks.cc store/file_sweep.cc store/recent_changes.cc store/sealed_sums.cc
-          store/presence_cache.cc
-  DEPS cairn_rpc cairn_common cairn_proto leveldb::leveldb)
+          store/presence_cache.cc store/diverged_pieces.cc
+  DEPS cairn_rpc cairn_common cairn_proto absl::strings leveldb::leveldb)
 cairn_library(cairn_chunkreplication
   SOURCES chunkserver_config.cc heartbeat_batcher.cc heartbeat_route.cc metaserver_calls.cc server.cc
           call_watch.cc disk_watch.cc hung_disks.cc
@@ -22,7 +22,7 @@ cairn_library(cairn_chunkreplication
           replication/disk/own_disk.cc replication/disk/own_space.cc replication/group/backfill_handle.cc
           replication/group/chunk_gate.cc replication/group/epoch_barrier.cc replication/group/group_registry.cc
           replication/group/pending_write.cc replication/group/placement_group.cc replication/integrity/block_repair.cc
-          replication/integrity/chunk_merge.cc replication/integrity/digest_repair.cc replication/integrity/fsck_path.cc
+          replication/integrity/chunk_merge.cc replication/integrity/fsck_path.cc
           replication/map/cluster_link.cc replication/map/cluster_reports.cc replication/map/fence_list.cc
           replication/map/group_table.cc replication/peers/chunk_sender.cc replication/peers/peer_health.cc
           replication/peers/peers.cc replication/peers/remote_member.cc replication/read/block_map_path.cc
@@ -40,6 +40,8 @@ cairn_library(cairn_chunkreplication
           replication/core/layer_access.cc replication/map/era_list.cc replication/read/absence_check.cc
           replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fold_path.cc
           replication/write/layered_write.cc
+          replication/integrity/divergence_path.cc replication/peers/block_hashes.cc
+          replication/recovery/equal_crc_guard.cc scrub/replica_comparer.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc disk_keeper.cc failed_disks.cc

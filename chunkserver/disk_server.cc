@@ -22,6 +22,7 @@
 #include "chunkserver/speed/link_speed.h"
 #include "chunkserver/speed/speed_tester.h"
 #include "chunkserver/speed/timed_peers.h"
+#include "chunkserver/store/diverged_pieces.h"
 #include "chunkserver/store/index_database.h"
 #include "common/ballast_files.h"
 #include "common/cluster_version.h"
@@ -426,6 +427,12 @@ void LocalDisk::AddDamage(v1::HeartbeatRequest& vitals) {
     damaged.set_index(id.index);
     damaged.set_group(group.value);
     table_.WantUnsettled({group});
+  }
+  for (const auto& [id, group] : store_->diverged().List()) {
+    v1::LostChunk& diverged = *vitals.add_diverged();
+    diverged.set_inode(id.inode.value);
+    diverged.set_index(id.index);
+    diverged.set_group(group.value);
   }
 }
 

@@ -43,6 +43,7 @@ cairn_library(cairn_cli
     output/quantities.cc output/watch.cc
     repair/repair_grace.cc
     repair/repair_ls.cc repair/repair_now.cc repair/repair_text.cc repair/repair_throttle.cc
+    repair/diverged_chunks.cc repair/scrub_diverged.cc repair/scrub_inspect.cc repair/scrub_resolve.cc
     repair/scrub_set.cc repair/scrub_start.cc repair/scrub_status.cc repair/scrub_text.cc
     setup/cluster_birth.cc setup/cluster_init.cc setup/config_mistakes.cc setup/config_texts.cc
     setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc

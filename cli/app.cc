@@ -39,6 +39,9 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
   AddScrubStartVerb(scrub, chosen);
   AddScrubStatusVerb(scrub, chosen);
   AddScrubSetVerb(scrub, chosen);
+  AddScrubDivergedVerb(scrub, chosen);
+  AddScrubInspectVerb(scrub, chosen);
+  AddScrubResolveVerb(scrub, chosen);
 }
 
 void AddMountsVerbs(CLI::App& app, Action& chosen) {

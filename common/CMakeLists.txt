@@ -5,7 +5,7 @@ cairn_library(cairn_common
           durable_leveldb.cc file_env.cc range_crcs.cc config_keys.cc format.cc periodic_thread.cc thread_pool.cc
           file_presence.cc free_descriptors.cc leveldb_recovery.cc synced_mark_file.cc
           mount_id.cc ballast_files.cc disk_verdict.cc self_restart.cc shortage_watch.cc
-          syslog_sink.cc retry.cc cancellation.cc
+          syslog_sink.cc retry.cc cancellation.cc sha256.cc
   DEPS absl::synchronization absl::flat_hash_map spdlog::spdlog tl::expected leveldb::leveldb
        tomlplusplus::tomlplusplus PkgConfig::ISAL OpenSSL::Crypto Threads::Threads)
 # A simulator links its own time, waits and threads in place of these: each has to be an object of its own.

@@ -6,6 +6,7 @@
 {"META_NO_LEADER", "error", "No metaserver leads, so all requests wait.", "Wait for the election. If the problem stays, check the network between the metaservers and their logs. If all their addresses have changed, rebuild the group. Manual: limits.md#failure-detection, operations/rebuild.md"},
 {"RESTORE_PENDING", "error", "A restore waits to be confirmed.", "Finish the restore or the rebuild. Manual: operations/backup.md, operations/rebuild.md"},
 {"LOST", "error", "Some data cannot be read.", "Bring back the servers that the text names, also disks that are marked failed. 'cairn copies --only unreadable' lists the files. Restore those that are damaged or given up. Manual: operations/troubleshooting.md#a-disk-is-marked-failed, operations/files_at_risk.md"},
+{"REPLICAS_DIVERGED", "error", "The replicas of some files differ.", "'cairn scrub diverged' lists the files. Inspect the versions and choose one. Manual: operations/diverged_replicas.md"},
 {"NOT_UP_YET", "warning", "Some data waits for servers that are starting.", "Wait, and start the servers that the text names if they do not start by themselves."},
 {"LAST_COPY", "error", "Some data is down to its last copy.", "Stop no other server. Bring back those that are down; 'cairn repair ls' shows the progress."},
 {"FULL", "error", "A disk is full, and some writes fail.", "Delete files, or add a disk or a chunkserver."},

@@ -11,6 +11,7 @@ enum class HealthCode {
   kMetaNoLeader,
   kRestorePending,
   kLost,
+  kReplicasDiverged,
   kNotUpYet,
   kLastCopy,
   kFull,

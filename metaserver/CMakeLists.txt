@@ -63,6 +63,7 @@ cairn_library(cairn_metacluster
           reclaim/reap_scan.cc reclaim/reaper.cc reclaim/stored_listings.cc repair/repair_forecast.cc
           repair/repair_state.cc repair/repair_watch.cc search/data_risks.cc search/file_census.cc search/file_paths.cc
           search/file_search.cc search/tree_walk.cc search/where.cc service/admin_service.cc service/check_chunks.cc
+          service/divergence_admin.cc
           service/cluster_birth.cc service/cluster_service.cc service/export_admin.cc service/layout_admin.cc
           service/leader_call.cc service/lock_admin.cc service/server_admin.cc service/service_gate.cc
           service/upgrade_admin.cc reclaim/chunk_need.cc books/books_admin.cc quotas/quota_admin.cc

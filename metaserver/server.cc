@@ -62,6 +62,7 @@
 #include "metaserver/service/check_chunks.h"
 #include "metaserver/service/cluster_birth.h"
 #include "metaserver/service/cluster_service.h"
+#include "metaserver/service/divergence_admin.h"
 #include "metaserver/service/export_admin.h"
 #include "metaserver/service/layout_admin.h"
 #include "metaserver/service/lock_admin.h"
@@ -466,6 +467,7 @@ void RunningMetaserver::MakeServices() {
   RegisterLayoutAdmin(services_, {state_.get(), maps_.get(), registry_.get(), leases_.get()});
   RegisterUpgradeAdmin(services_, {state_.get(), maps_.get(), registry_.get(), group_.get()});
   RegisterServerAdmin(services_, {state_.get(), maps_.get(), registry_.get(), &clock_});
+  RegisterDivergenceAdmin(services_, {state_.get(), maps_.get(), registry_.get(), channels_.get()});
   checks_->Register(services_);
   backups_ = std::make_unique<BackupService>(
       BackupParts{state_.get(), maps_.get(), registry_.get(), inspector_.get(), &clock_,

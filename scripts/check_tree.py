@@ -129,8 +129,17 @@ COVERED_BY = {
         "tests/chunkserver/replication/group/placement_group_test.cc",
     "chunkserver/replication/group/pending_write.cc":
         "tests/chunkserver/replication/group/placement_group_test.cc",
-    "chunkserver/replication/integrity/digest_repair.cc":
+    "chunkserver/replication/integrity/divergence_path.cc":
         "tests/chunkserver/scrub/scrubber_test.cc",
+    "chunkserver/scrub/replica_comparer.cc":
+        "tests/chunkserver/scrub/scrubber_test.cc",
+    "chunkserver/replication/peers/block_hashes.cc":
+        "tests/chunkserver/replication/recovery/equal_crc_guard_test.cc",
+    "cli/repair/diverged_chunks.cc": "tests/cluster/diverged_test.py",
+    "cli/repair/scrub_diverged.cc": "tests/cluster/diverged_test.py",
+    "cli/repair/scrub_inspect.cc": "tests/cluster/diverged_test.py",
+    "cli/repair/scrub_resolve.cc": "tests/cluster/diverged_test.py",
+    "metaserver/service/divergence_admin.cc": "tests/cluster/diverged_test.py",
     "chunkserver/replication/map/cluster_reports.cc":
         "tests/chunkserver/replication/recovery/chunk_collector_test.cc",
     "chunkserver/replication/peers/chunk_sender.cc":

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "chunkserver/replication/integrity/block_repair.h"
+#include "chunkserver/replication/integrity/divergence_path.h"
 #include "chunkserver/replication/integrity/fsck_path.h"
 #include "chunkserver/replication/parts.h"
 #include "chunkserver/replication/read/block_map_path.h"
@@ -46,6 +47,7 @@ class Replication {
   FoldPath& folds() { return folds_; }
   RecoveryHandlers& recovery() { return recovery_; }
   FsckPath& fsck() { return fsck_; }
+  DivergencePath& divergence() { return divergence_; }
 
   // The scrub, local reads and heartbeats work with these.
   const ReplicationParts& parts() { return parts_; }
@@ -70,6 +72,7 @@ class Replication {
 
   BlockRepair repair_{parts_};
   FsckPath fsck_{parts_};
+  DivergencePath divergence_{parts_};
   ReadPath reads_{parts_, repair_};
   MarkExchange marks_{parts_};
   BlockMapPath block_maps_{parts_, repair_};

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "chunkserver/replication/integrity/digest_repair.h"
+#include "chunkserver/replication/integrity/divergence_path.h"
 #include "common/logging.h"
 
 namespace cairn {
@@ -11,11 +11,14 @@ namespace {
 constexpr Duration kLook = std::chrono::milliseconds(500);  // for orders and for what is due
 constexpr Duration kAgain = std::chrono::seconds(5);
 constexpr Duration kKeepMark = std::chrono::seconds(10);
+constexpr int kCompareAttempts = 10;
 
 }  // namespace
 
 Scrubber::Scrubber(const ReplicationParts& parts, BlockRepair& repair)
-    : parts_(parts), repair_(repair), walk_(parts.disk.store(), parts.table) {}
+    : parts_(parts), repair_(repair), walk_(parts.disk.store(), parts.table) {
+  progress_.set_uncompared_groups(0);
+}
 
 Scrubber::~Scrubber() {
   Stop();
@@ -52,6 +55,7 @@ void Scrubber::Look() {
 
 void Scrubber::Run() {
   if (clock_.Now() - looked_at_ > kLook / 2) Look();
+  ArchiveRemoved();
   const Duration rest = Step();
   worker_.RunAfter(rest, [this] { Run(); });
 }
@@ -80,6 +84,8 @@ Status Scrubber::LoadMark() {
   if (loaded_) return OkStatus();
   ASSIGN_OR_RETURN(mark_, parts_.disk.store().LoadScrubMark());
   walk_.Begin(mark_.group, mark_.after);
+  // Other members have led while this disk was down, and may have been past its groups.
+  if (mark_.under_way && mark_.ordered) incomplete_.insert(mark_.group);
   loaded_ = true;
   return OkStatus();
 }
@@ -93,6 +99,10 @@ Status Scrubber::KeepMark() {
 
 Status Scrubber::BeginPass(uint64_t order, bool ordered) {
   walk_.Begin(PgId(), ChunkId());
+  const std::vector<PgId> led = parts_.table.Led();
+  to_compare_ = {led.begin(), led.end()};
+  uncompared_.clear();
+  incomplete_.clear();
   mark_.order = order;
   mark_.ordered = ordered;
   mark_.under_way = true;
@@ -102,7 +112,11 @@ Status Scrubber::BeginPass(uint64_t order, bool ordered) {
 }
 
 Status Scrubber::EndPass() {
-  if (mark_.ordered) LOG_INFO("scrub ends order={}", mark_.order);
+  if (mark_.ordered) {
+    LOG_INFO("scrub ends order={} uncompared_groups={}", mark_.order, incomplete_.size());
+    absl::MutexLock lock(&mu_);
+    progress_.set_uncompared_groups(static_cast<uint32_t>(incomplete_.size()));
+  }
   mark_.under_way = false;
   mark_.ordered = false;
   mark_.whole_s = mark_.started_s;
@@ -144,7 +158,7 @@ Status Scrubber::Take(const ScrubStep& step) {
       RETURN_IF_ERROR(CheckPiece(step));
       break;
     case ScrubStep::Kind::kGroupDone:
-      CompareMembers(step.group);
+      CompareMembers(step.group, [](ReplicaComparer& group) { return group.CompareDigests(); });
       break;
     case ScrubStep::Kind::kEnd:
       // What waits to be mended belongs to the pass.
@@ -175,6 +189,9 @@ Status Scrubber::CheckPiece(const ScrubStep& step) {
     good = block + 1;
   }
   NoteGood(step.chunk, good, step.first_block + step.count);
+  CompareMembers(step.group, [&](ReplicaComparer& group) {
+    return group.ComparePiece(step.chunk, {step.first_block, step.first_block + step.count}, check);
+  });
   return OkStatus();
 }
 
@@ -204,20 +221,39 @@ void Scrubber::MendAgain() {
   for (const BadBlock& bad : waiting) Mend(bad);
 }
 
-// The primary asks; a member that does not answer is compared in the next pass.
-void Scrubber::CompareMembers(PgId id) {
-  const Assignment assignment = parts_.table.Current(id);
-  if (assignment.role != OwnRole::kPrimary) return;
-  if (!parts_.groups.Of(*assignment.row).IsServing()) return;
-  for (const ServerId member : assignment.row->Active(parts_.table.self())) {
-    const Result<uint64_t> mended = DigestRepair(parts_, repair_, assignment.row, member).Run();
-    if (!mended.has_value()) {
-      LOG_DEBUG("copies were not compared pg={} server={} reason={}", id, member, mended.error());
-      continue;
+// An election or a busy chunk is waited for. After that the rest of the group is left to the next
+// pass, so that one unreachable member does not stop the search for damage.
+void Scrubber::CompareMembers(PgId id,
+                              absl::FunctionRef<Result<uint64_t>(ReplicaComparer&)> compare) {
+  if (uncompared_.contains(id) || parts_.disk.store().Usage(id).chunks == 0) return;
+  Result<uint64_t> repaired = Fail(ErrorCode::kBusy, "the group is changing its members");
+  for (int attempt = 0; attempt < kCompareAttempts && !repaired; ++attempt) {
+    if (attempt > 0 && !worker_.Pause(kLook)) break;
+    const Assignment assignment = parts_.table.Current(id);
+    if (assignment.role != OwnRole::kPrimary) {
+      if (!to_compare_.contains(id)) return;
+      break;
     }
-    absl::MutexLock lock(&mu_);
-    progress_.set_differing_chunks(progress_.differing_chunks() + *mended);
+    if (!parts_.groups.Of(*assignment.row).IsServing()) continue;
+    if (!assignment.row->Syncing().empty()) incomplete_.insert(id);
+    ReplicaComparer comparer(parts_, repair_, assignment.row);
+    repaired = compare(comparer);
   }
+  if (!repaired) {
+    LOG_WARN("replicas were not compared pg={} reason={}", id, repaired.error());
+    uncompared_.insert(id);
+    incomplete_.insert(id);
+    return;
+  }
+  absl::MutexLock lock(&mu_);
+  progress_.set_differing_chunks(progress_.differing_chunks() + *repaired);
+}
+
+void Scrubber::ArchiveRemoved() {
+  if (clock_.Now() - archived_at_ < kAgain) return;
+  archived_at_ = clock_.Now();
+  const Status archived = DivergencePath(parts_).ArchiveRemoved();
+  if (!archived.ok()) LOG_DEBUG("diverged chunks were not looked up reason={}", archived);
 }
 
 }  // namespace cairn

@@ -1,15 +1,18 @@
 // Reads all that is stored here again and again, within the time the settings name or, when an
 // operator ordered it, as fast as the throttle allows. A bad block is mended from another member at
-// once; what members hold of one version is compared by digest (rule C6).
+// once; what members hold of one version is compared by hash (rules C6 and C15).
 #pragma once
 
 #include <deque>
+#include <set>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/scrub/replica_comparer.h"
 #include "chunkserver/scrub/scrub_walk.h"
 #include "common/thread_pool.h"
 
@@ -48,7 +51,9 @@ class Scrubber {
   void NoteGood(ChunkId chunk, uint32_t first, uint32_t end);
   void Mend(const BadBlock& bad);
   void MendAgain();
-  void CompareMembers(PgId group);
+  // Runs `compare` if this disk is the group's primary.
+  void CompareMembers(PgId group, absl::FunctionRef<Result<uint64_t>(ReplicaComparer&)> compare);
+  void ArchiveRemoved();
   void Look();
 
   const ReplicationParts& parts_;
@@ -59,6 +64,10 @@ class Scrubber {
   ScrubMark mark_;
   bool loaded_ = false;
   std::deque<BadBlock> again_;  // could not be mended yet, a member does not answer
+  std::set<PgId> to_compare_;  // This disk was their primary when the pass began.
+  std::set<PgId> uncompared_;  // This pass has given up comparing them.
+  std::set<PgId> incomplete_;  // Those, and the groups in which it has missed a member.
+  BootTime archived_at_;
   BootTime rest_until_;
   BootTime mend_again_at_;
   BootTime kept_at_;

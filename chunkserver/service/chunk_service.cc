@@ -219,6 +219,9 @@ void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
   HandleTrusted<v1::SetAsideRequest, v1::SetAsideResponse>(
       dispatcher, v1::CHUNK_SET_ASIDE, kCheckBody,
       [&replication](const SetAsideCall& call) { replication.fsck().SetAside(call); });
+  HandleTrusted<v1::DivergenceRequest, v1::DivergenceResponse>(
+      dispatcher, v1::CHUNK_DIVERGENCE, kCheckBody,
+      [&replication](const DivergenceCall& call) { replication.divergence().Handle(call); });
 }
 
 void RegisterForLayers(Dispatcher& dispatcher, Replication& replication) {

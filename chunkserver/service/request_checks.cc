@@ -183,6 +183,24 @@ Status CheckRequest(const v1::SetAsideRequest& request) {
   return OkStatus();
 }
 
+Status CheckRequest(const v1::DivergenceRequest& request) {
+  const v1::DivergedPiece& piece = request.piece();
+  if (!v1::DivergenceRequest::Action_IsValid(request.action())) return Invalid("unknown action");
+  if (piece.inode() == 0) return Invalid("a chunk of no inode");
+  uint32_t next = 0;
+  for (const v1::DivergedPiece::Block& block : piece.blocks()) {
+    const uint32_t number = block.number();
+    if (number < next || number >= kMaxBlocks || number / kMaxTransferBlocks != piece.number()) {
+      return Invalid("block {} is out of order or outside piece {}", number, piece.number());
+    }
+    if (!block.data().empty() && block.data().size() != kBlockSize) {
+      return Invalid("a block of {} bytes", block.data().size());
+    }
+    next = number + 1;
+  }
+  return OkStatus();
+}
+
 Status CheckRequest(const v1::ListBlocksRequest& request) {
   if (request.inode() == 0) return Invalid("a chunk of no inode");
   return OkStatus();

@@ -22,6 +22,7 @@ Status CheckRequest(const v1::RemoveChunksRequest& request);
 Status CheckRequest(const v1::FoldChunksRequest& request);
 Status CheckRequest(const v1::ListStoredRequest& request);
 Status CheckRequest(const v1::SetAsideRequest& request);
+Status CheckRequest(const v1::DivergenceRequest& request);
 Status CheckRequest(const v1::ListBlocksRequest& request);
 Status CheckRequest(const v1::FetchBlocksRequest& request);
 Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payload);

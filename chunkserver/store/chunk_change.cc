@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/content_mark.h"
 #include "chunkserver/store/file_sweep.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -20,6 +21,16 @@ std::vector<uint32_t> BlocksUnder(const Extent& extent) {
   return blocks;
 }
 
+// Returns whether the block has the same CRC with and without `extent`. Overwrites `bytes`.
+bool KeepsCrc(const Extent& extent, uint32_t block, uint32_t crc, std::span<std::byte> bytes) {
+  const uint64_t start = uint64_t{block} * kBlockSize;
+  const uint64_t from = std::max(start, extent.offset);
+  const uint64_t end = std::min(start + kBlockSize, extent.offset + extent.data.size());
+  std::ranges::copy(extent.data.subspan(from - extent.offset, end - from),
+                    bytes.subspan(from - start).begin());
+  return Crc32c(bytes) == crc;
+}
+
 // After the disk had no room: which of the blocks under `extent` lost their old bytes?
 Status SuspectHalfWritten(StoreParts& parts, Chunk& chunk, PgId group, const Extent& extent) {
   std::array<std::byte, kBlockSize> bytes;
@@ -27,7 +38,7 @@ Status SuspectHalfWritten(StoreParts& parts, Chunk& chunk, PgId group, const Ext
   for (uint32_t block : BlocksUnder(extent)) {
     ASSIGN_OR_RETURN(std::optional<uint32_t> crc, rows.OldCrc(block));
     RETURN_IF_ERROR(chunk.ReadBytes(uint64_t{block} * kBlockSize, bytes));
-    if (!crc || Crc32c(bytes) == *crc) continue;
+    if (!crc || (Crc32c(bytes) == *crc && !KeepsCrc(extent, block, *crc, bytes))) continue;
     LOG_WARN("disk full in the middle of a block chunk={} block={}", chunk.id(), block);
     parts.doubts.AddSuspect(chunk.id(), group, block);
   }
@@ -90,11 +101,14 @@ Status EraseInFile(Chunk& chunk, std::vector<uint32_t> blocks) {
   return OkStatus();
 }
 
-Status WriteInOrder(Chunk& chunk, File& file, const std::vector<Extent>& extents) {
+// After a failure, `begun` has the extents that may have changed the file.
+Status WriteInOrder(Chunk& chunk, File& file, const std::vector<Extent>& extents,
+                    std::vector<Extent>& begun) {
   // What needs room goes first: if there is none, nothing a reader can see has changed yet.
   for (bool in_place : {false, true}) {
     for (const Extent& extent : extents) {
       if (extent.in_place != in_place) continue;
+      begun.push_back(extent);
       RETURN_IF_ERROR(file.Write(extent.offset, extent.data));
       chunk.NoteWritten(extent.offset + extent.data.size());
     }
@@ -178,6 +192,7 @@ void LogAdoption(ChunkId id, const std::set<uint32_t>& blocks) {
 }
 
 void ForgetLastRequest(ChunkRow& row) {
+  if (HasContentMark(row)) return;
   row.last_session = SessionId();
   row.last_sequence = 0;
 }
@@ -218,10 +233,11 @@ Result<std::shared_ptr<File>> OpenToChange(StoreParts& parts, Chunk& chunk) {
 Status WriteExtents(StoreParts& parts, Chunk& chunk, const std::vector<Extent>& extents) {
   if (extents.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const std::shared_ptr<File> file, OpenToChange(parts, chunk));
-  Status status = WriteInOrder(chunk, *file, extents);
+  std::vector<Extent> begun;
+  Status status = WriteInOrder(chunk, *file, extents, begun);
   if (status.ok()) return status;
   if (status.code() != ErrorCode::kNoSpace) return parts.health.Fatal(std::move(status));
-  RETURN_IF_ERROR(parts.health.Fatal(AfterNoSpace(parts, chunk, extents)));
+  RETURN_IF_ERROR(parts.health.Fatal(AfterNoSpace(parts, chunk, begun)));
   return status;
 }
 

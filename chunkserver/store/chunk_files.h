@@ -72,6 +72,9 @@ class ChunkFiles {
   Result<std::unique_ptr<File>> CreateAside(const AsideFile& aside) {
     return files_.Open(AsidePath(aside), OpenMode::kCreateExclusive);
   }
+  Result<std::unique_ptr<File>> OpenAside(const AsideFile& aside) {
+    return files_.Open(AsidePath(aside), OpenMode::kRead);
+  }
   // The chunk's file was moved away and that was not synced. It counts as removed.
   void NoteMovedAway(ChunkId id);
 

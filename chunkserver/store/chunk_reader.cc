@@ -69,7 +69,8 @@ Result<ChunkRead> ReadBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, ui
   // All blocks are looked at even after a bad one, so that each is counted.
   RETURN_IF_ERROR(VisitBlocks(chunk, first, bytes, [&](uint32_t block, auto here, auto& row) {
     uint32_t& crc = read.crcs[block - first];
-    if (SettleBlock(here, row, block % kBlocksPerRow, crc)) return;
+    const bool matches = SettleBlock(here, row, block % kBlocksPerRow, crc);
+    if (matches && !parts.doubts.IsSuspect(chunk.id(), block)) return;
     status = Mismatch(parts, chunk.id(), block, settle);
   }));
   if (!status.ok()) return Fail(std::move(status));
@@ -120,6 +121,7 @@ Result<BlockCheck> CheckBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, 
     check.bad_blocks.push_back(block);
     if (settle) ReportDamage(parts, chunk.id(), block);
   }));
+  check.bytes = std::move(bytes);
   return check;
 }
 

@@ -1,16 +1,21 @@
 #include "chunkserver/store/chunk_recovery.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/content_mark.h"
 #include "chunkserver/store/file_sweep.h"
 #include "chunkserver/store/set_aside.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
+#include "common/sha256.h"
 
 namespace cairn {
 namespace {
@@ -62,6 +67,8 @@ class ChunkProof {
   const std::vector<uint32_t>& mismatched() const { return mismatched_; }
   // Blocks that are not present and hold bytes.
   const std::vector<uint32_t>& stray() const { return stray_; }
+  // A hash over the bytes of all present blocks.
+  std::string hash() const { return Sha256(block_hashes_); }
 
   static constexpr uint64_t kRowBytes = uint64_t{kBlocksPerRow} * kBlockSize;
 
@@ -75,6 +82,7 @@ class ChunkProof {
       const uint32_t block = row_number * kBlocksPerRow + bit;
       const auto bytes = buffer_.subspan(size_t{bit} * kBlockSize, kBlockSize);
       if (row.Has(bit) && Crc32c(bytes) != row.crcs[bit]) mismatched_.push_back(block);
+      if (row.Has(bit)) block_hashes_ += Sha256(bytes);
       if (!row.Has(bit) && !IsZero(bytes)) stray_.push_back(block);
     }
     return OkStatus();
@@ -85,18 +93,35 @@ class ChunkProof {
   const std::span<std::byte> buffer_;
   std::vector<uint32_t> mismatched_;
   std::vector<uint32_t> stray_;
+  std::string block_hashes_;
 };
+
+// Returns the chunks whose files the journal's replay would change.
+Result<std::set<ChunkId>> FindChangedByReplay(StoreParts& parts) {
+  std::set<ChunkId> changed;
+  std::array<std::byte, kBlockSize> stored{};
+  RETURN_IF_ERROR(parts.index->View().VisitJournal(
+      [&](ChunkId id, uint32_t block, std::span<const std::byte> bytes) -> Status {
+        const std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
+        absl::WriterMutexLock lock(&chunk->mu);
+        RETURN_IF_ERROR(chunk->ReadBytes(uint64_t{block} * kBlockSize, stored));
+        if (!std::ranges::equal(stored, bytes)) changed.insert(id);
+        return OkStatus();
+      }));
+  return changed;
+}
 
 // Bytes that differ from the rows may be those of synced writes whose rows are lost. The journal's
 // replay and the erasure of stray bytes would destroy them. The copies are on disk on return.
 Status SalvageDifferingFiles(StoreParts& parts, const std::vector<ChunkId>& unsealed,
                              std::span<std::byte> buffer, Salvage& salvage) {
+  ASSIGN_OR_RETURN(const std::set<ChunkId> replayed, FindChangedByReplay(parts));
   for (const ChunkId id : unsealed) {
     const std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
     absl::WriterMutexLock lock(&chunk->mu);
     ChunkProof proof(parts, *chunk, buffer);
     RETURN_IF_ERROR(proof.Run());
-    if (proof.mismatched().empty() && proof.stray().empty()) continue;
+    if (proof.mismatched().empty() && proof.stray().empty() && !replayed.contains(id)) continue;
     RETURN_IF_ERROR(salvage.Copy(id, parts.files.Path(id)));
   }
   return parts.health.Fatal(parts.files.SyncAll());
@@ -108,6 +133,7 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
   absl::WriterMutexLock lock(&chunk->mu);
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk->Row());
   if (!row) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has no row", id);
+  if (row->sealed) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has a seal", id);
   ChunkProof proof(parts, *chunk, buffer);
   RETURN_IF_ERROR(proof.Run());
   size_t suspects = 0;
@@ -126,8 +152,13 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
     LOG_INFO("bytes without a row erased chunk={} blocks={}", id, proof.stray().size());
     RETURN_IF_ERROR(EraseBlocks(parts, *chunk, proof.stray()));
   }
-  parts.unsealed.NoteChange(id, row->group, parts.clock.Now());
-  return OkStatus();
+  // Without a file, a later start could take one of an earlier chunk back from aside/.
+  const Status opened = internal::StatusOf(OpenToChange(parts, *chunk));
+  if (opened.code() != ErrorCode::kNoSpace) RETURN_IF_ERROR(opened);
+  // A block that matches its CRC may still be older or newer than its row (rule C15).
+  SetContentMark(*row, proof.hash());
+  BlockEdits none(*chunk);
+  return CommitChange(parts, *chunk, *row, none);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "chunkserver/store/chunk_recovery.h"
 #include "chunkserver/store/chunk_sealer.h"
 #include "chunkserver/store/chunk_writer.h"
+#include "chunkserver/store/diverged_pieces.h"
 #include "chunkserver/store/file_sweep.h"
 #include "chunkserver/store/overruled_chunks.h"
 #include "chunkserver/store/presence_cache.h"
@@ -27,11 +28,14 @@ constexpr size_t kMostDoomedFiles = 1024;
 class LocalChunkStore final : public ChunkStore {
  public:
   LocalChunkStore(const ChunkStoreOptions& options, std::unique_ptr<ChunkIndex> index)
-      : parts_(options, std::move(index)), salvaged_(options) {}
+      : parts_(options, std::move(index)),
+        salvaged_(options),
+        diverged_(*options.files, options.directory) {}
 
   Status Prepare() { return parts_.health.Note(parts_.files.Prepare()); }
   Status Recover(bool clean_stop, Salvage& salvage) {
     RETURN_IF_ERROR(parts_.health.Note(RecoverChunks(parts_, clean_stop, salvage)));
+    RETURN_IF_ERROR(parts_.health.Note(diverged_.Open()));
     return parts_.health.Note(salvaged_.Load());
   }
 
@@ -144,6 +148,14 @@ class LocalChunkStore final : public ChunkStore {
   Result<SharedChunk> Share(ChunkId id, const FileState& file) override;
   Result<ChunkRead> FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
+  bool IsHole(ChunkId id, uint32_t first_block, uint32_t count) override {
+    if (!parts_.health.Check().ok()) return false;
+    const std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
+    absl::ReaderMutexLock lock(&chunk->mu);
+    const auto file = chunk->OpenFile(/*create=*/false);
+    return file.has_value() && *file != nullptr &&
+           (*file)->IsHole(uint64_t{first_block} * kBlockSize, uint64_t{count} * kBlockSize);
+  }
   Status InstallBlocks(const BlockInstall& install) override {
     RETURN_IF_ERROR(CheckInstall(install));
     return ChangeMakingRoom(
@@ -181,6 +193,8 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(parts_.health.Check());
     return Noted(parts_.index->LoadScrubMark());
   }
+
+  DivergedPieces& diverged() override { return diverged_; }
 
   Result<DiskSpace> Space() override {
     RETURN_IF_ERROR(parts_.health.Check());
@@ -244,6 +258,7 @@ class LocalChunkStore final : public ChunkStore {
   StoreParts parts_;
   PresenceCache presence_;
   SalvagedFiles salvaged_;
+  DivergedPieces diverged_;
 };
 
 // Cuts that the chunk missed are shown, not made: what a reader says of the file may be false.
@@ -275,8 +290,10 @@ std::optional<ChunkRead> LocalChunkStore::ReadCached(ChunkId id, const FileState
   if (!parts_.health.Check().ok() || !CheckRead(id, file, offset, length).ok()) return std::nullopt;
   const std::shared_ptr<Chunk> chunk = parts_.chunks.TryGet(id);
   if (chunk == nullptr || !chunk->mu.ReaderTryLock()) return std::nullopt;
-  std::optional<ChunkRead> read =
-      ReadCachedBlocks(*chunk, file, offset / kBlockSize, length / kBlockSize);
+  std::optional<ChunkRead> read;
+  if (!parts_.doubts.HasSuspects(id)) {
+    read = ReadCachedBlocks(*chunk, file, offset / kBlockSize, length / kBlockSize);
+  }
   chunk->mu.ReaderUnlock();
   return read;
 }
@@ -403,7 +420,9 @@ Result<ChunkRead> LocalChunkStore::FetchLocked(Chunk& chunk, uint32_t first_bloc
     return Fail(ErrorCode::kInvalidArgument, "blocks {} + {} of chunk {}", first_block, count,
                 chunk.id());
   }
-  return ReadBlocks(parts_, chunk, first_block, count, settle);
+  Result<ChunkRead> read = ReadBlocks(parts_, chunk, first_block, count, settle);
+  if (read.has_value()) read->version = row->version;
+  return read;
 }
 
 Result<ChunkRead> LocalChunkStore::FetchBlocks(ChunkId id, uint32_t first_block, uint32_t count) {

@@ -25,6 +25,7 @@
 
 namespace cairn {
 
+class DivergedPieces;
 class IndexDatabase;
 struct DurableLevelDbOptions;
 
@@ -136,6 +137,7 @@ struct SharedChunk {
 struct BlockCheck {
   uint32_t present_blocks = 0;
   std::vector<uint32_t> bad_blocks;  // do not match their CRC; suspect ones are not counted
+  std::vector<std::byte> bytes;      // What was read.
 };
 
 // Blocks copied from another member; see InstallBlocks.
@@ -291,6 +293,10 @@ class ChunkStore {
   virtual Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) {
     return FetchBlocks(id, first_block, count);
   }
+  // Returns true only if these blocks are known to be zeros without reading them.
+  virtual bool IsHole(ChunkId /*id*/, uint32_t /*first_block*/, uint32_t /*count*/) {
+    return false;
+  }
   // Reads blocks of [first_block, first_block + count) from the disk, not from the page cache where
   // that can be had, and compares them with their CRCs. Bad ones are counted as Read does (rule
   // C12). A chunk that is absent or shorter has none there.
@@ -313,6 +319,8 @@ class ChunkStore {
   // Not synced: after a power cut it may be an older one.
   virtual Status StoreScrubMark(const ScrubMark& mark) = 0;
   virtual Result<ScrubMark> LoadScrubMark() = 0;  // a default one where none was stored
+
+  virtual DivergedPieces& diverged() = 0;
 
   virtual Result<DiskSpace> Space() = 0;
   virtual ChunkStoreCounters Counters() = 0;

@@ -29,15 +29,28 @@ Result<AsideFile> FreeAsideName(StoreParts& parts, ChunkId id, bool by_recovery)
 }
 
 // A chunk of zeros may have been sealed without a file. One in aside/ is then of an earlier chunk.
-Result<bool> NeedsFile(StoreParts& parts, ChunkId id) {
+// Other data can have the CRC of zeros too, so such a chunk takes a file that matches its CRCs.
+Result<bool> NeedsFile(StoreParts& parts, const AsideFile& aside) {
   const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
   bool has_bytes = false;
-  RETURN_IF_ERROR(parts.index->View().VisitCrcs(id, 0, [&](uint32_t, const CrcRow& row) {
+  std::vector<uint32_t> present;
+  const auto visit = [&](uint32_t row_number, const CrcRow& row) {
     for (uint32_t bit = 0; bit < kBlocksPerRow; ++bit) {
-      has_bytes = has_bytes || (row.Has(bit) && row.crcs[bit] != zero_crc);
+      if (!row.Has(bit)) continue;
+      has_bytes = has_bytes || row.crcs[bit] != zero_crc;
+      present.push_back((row_number * kBlocksPerRow) + bit);
     }
     return OkStatus();
-  }));
+  };
+  RETURN_IF_ERROR(parts.index->View().VisitCrcs(aside.id, 0, visit));
+  if (has_bytes) return true;
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, parts.files.OpenAside(aside));
+  for (const uint32_t block : present) {
+    std::array<std::byte, kBlockSize> bytes{};
+    RETURN_IF_ERROR(file->Read(uint64_t{block} * kBlockSize, bytes));
+    if (Crc32c(bytes) != zero_crc) return false;
+    has_bytes = has_bytes || bytes != std::array<std::byte, kBlockSize>{};
+  }
   return has_bytes;
 }
 
@@ -83,7 +96,7 @@ Status TakeBackHalfSetAside(StoreParts& parts) {
     if (!row || !row->sealed || row->present_blocks == 0) continue;
     ASSIGN_OR_RETURN(const bool is_in_place, parts.files.Exists(file.id));
     if (is_in_place) continue;
-    ASSIGN_OR_RETURN(const bool needs_file, NeedsFile(parts, file.id));
+    ASSIGN_OR_RETURN(const bool needs_file, NeedsFile(parts, file));
     if (!needs_file) continue;
     RETURN_IF_ERROR(internal::StatusOf(parts.files.MoveBack(file)));
     RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveBack(file.id)));

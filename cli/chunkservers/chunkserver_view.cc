@@ -24,6 +24,7 @@ void Add(v1::ChunkserverStatus& whole, const v1::ChunkserverStatus& disk) {
   whole.set_syncing_groups(whole.syncing_groups() + disk.syncing_groups());
   whole.set_primary_groups(whole.primary_groups() + disk.primary_groups());
   whole.set_damaged_chunks(whole.damaged_chunks() + disk.damaged_chunks());
+  whole.set_diverged_chunks(whole.diverged_chunks() + disk.diverged_chunks());
 }
 
 bool AreAlike(const std::vector<v1::ChunkserverStatus>& disks) {

@@ -31,6 +31,8 @@ RiskWords WordsOfRisk(v1::Risk risk) {
       return {"unreachable", "unreadable until a server is back"};
     case v1::RISK_DAMAGED:
       return {"damaged", "in chunks with a block that has no good copy"};
+    case v1::RISK_DIVERGED:
+      return {"diverged", "in chunks whose replicas differ"};
     case v1::RISK_GIVEN_UP:
       return {"given-up", "given up and lost"};
     case v1::RISK_MAY_BE_LOST:
@@ -64,7 +66,8 @@ std::vector<std::string> NamesAtRisk(const v1::FilesAtRisk& files, const std::st
   const uint64_t shown = names.size();
   if (files.files() <= shown) return names;
   const std::string filter = files.risk() == v1::RISK_LAST_COPY ? "last-copy" : "unreadable";
-  const std::string command = lister.empty() ? "cairn copies --only " + filter : lister;
+  std::string command = lister.empty() ? "cairn copies --only " + filter : lister;
+  if (files.risk() == v1::RISK_DIVERGED) command = "cairn scrub diverged";
   names.push_back(shown == 0
                       ? fmt::format("'{}' lists them for an administrator", command)
                       : fmt::format("and {} more; '{}' lists all", files.files() - shown, command));

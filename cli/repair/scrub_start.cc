@@ -8,6 +8,7 @@
 #include "cli/connection/admin_client.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
+#include "cli/repair/diverged_chunks.h"
 #include "cli/repair/scrub_text.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
@@ -33,11 +34,16 @@ struct ScrubLook {
   uint64_t up_servers = 0;
   uint64_t silent_servers = 0;
   uint64_t damaged_chunks = 0;
+  uint64_t uncompared_groups = 0;
+  bool has_diverged = false;
+  bool has_old_server = false;  // It does not compare the bytes of replicas.
   bool has_findings = false;  // A server has met bad blocks or differing copies since its start.
   std::string text;
   ProgressStep step{"scrubbing", "bytes"};
 
-  bool IsWell() const { return silent_servers == 0 && damaged_chunks == 0; }
+  bool IsWell() const {
+    return silent_servers == 0 && damaged_chunks == 0 && uncompared_groups == 0 && !has_diverged;
+  }
 };
 
 void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& look) {
@@ -46,6 +52,9 @@ void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& l
   look.done = look.done && (scrubbed || !server.up());
   look.damaged_chunks += server.damaged_chunks();
   v1::ScrubProgress pass = server.scrub();
+  look.uncompared_groups += pass.uncompared_groups();
+  look.has_diverged = look.has_diverged || server.diverged_chunks() > 0;
+  look.has_old_server = look.has_old_server || (server.up() && !pass.has_uncompared_groups());
   // A server that has done the order reports the paced pass that follows it, which begins at 0.
   if (scrubbed) pass.set_done_bytes(pass.total_bytes());
   look.has_findings = look.has_findings || pass.found_blocks() + pass.differing_chunks() > 0;
@@ -85,18 +94,36 @@ std::string ScrubVerdict(const ScrubLook& look) {
     troubles.push_back(CountText(look.damaged_chunks, "stored chunk is", "stored chunks are") +
                        " still damaged; 'cairn fsck' lists the files");
   }
+  if (look.has_diverged) {
+    troubles.emplace_back("the replicas of the files above differ; see 'cairn scrub inspect'");
+  }
+  if (look.uncompared_groups > 0) {
+    troubles.emplace_back("some replicas were not compared; scrub again when all are active");
+  }
   if (troubles.empty()) troubles.emplace_back("all is well");
   return fmt::format("read {} on {}: {}", FormatBytes(look.step.done),
                      CountText(look.up_servers, "server"), fmt::join(troubles, ", and "));
 }
 
-ExitCode TellScrubbed(const ScrubStartOptions& options, const ScrubLook& look,
-                      const Console& console) {
+Result<ExitCode> TellScrubbed(const ScrubStartOptions& options, const ScrubLook& look,
+                              const Console& console) {
+  DivergedChunks diverged;
+  if (look.has_diverged) {
+    ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+    ASSIGN_OR_RETURN(diverged, FetchDiverged(client));
+  }
+  if (look.has_old_server) {
+    console.err << "cairn: servers older than 0.4 do not find diverged replicas\n";
+  }
   if (options.cluster.json) {
-    PrintJson({{"done", look.silent_servers == 0}, {"damaged_chunks", look.damaged_chunks}},
+    PrintJson({{"done", look.silent_servers == 0},
+               {"damaged_chunks", look.damaged_chunks},
+               {"uncompared_groups", look.uncompared_groups},
+               {"diverged", DivergedJson(diverged)}},
               console);
   } else {
     if (look.has_findings || !look.IsWell()) console.out << look.text << "\n";
+    PrintDiverged(diverged, console);
     console.out << ScrubVerdict(look) << "\n";
   }
   return look.IsWell() ? ExitCode::kOk : ExitCode::kPartial;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "cli/chunkservers/chunkservers.h"
@@ -27,6 +28,11 @@ void PrintScrubs(const Fleet& fleet, const Console& console) {
               server.damaged_chunks() > 0 ? Colour::kBad : Colour::kNone);
   }
   table.Print(console);
+  const auto& servers = fleet.status.chunkservers();
+  const auto has_diverged = [](const auto& server) { return server.diverged_chunks() > 0; };
+  if (std::any_of(servers.begin(), servers.end(), has_diverged)) {
+    console.out << "the replicas of some files differ; 'cairn scrub diverged' lists them\n";
+  }
 }
 
 Result<ExitCode> ShowScrubs(const ClusterOptions& options, const Console& console) {
@@ -39,6 +45,7 @@ Result<ExitCode> ShowScrubs(const ClusterOptions& options, const Console& consol
   for (const auto& server : fleet.status.chunkservers()) {
     servers.push_back({{"server", server.server()},
                        {"damaged_chunks", server.damaged_chunks()},
+                       {"diverged_chunks", server.diverged_chunks()},
                        {"scrub", ToJson(server.scrub())},
                        {"up", server.up()}});
   }

@@ -55,6 +55,8 @@ void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters)
   counters.checksum_errors = request.checksum_errors();
   counters.adopted_blocks = request.adopted_blocks();
   counters.damaged.assign(request.damaged().begin(), request.damaged().begin() + damaged);
+  const int diverged = std::min(request.diverged_size(), kMaxDamagedListed);
+  counters.diverged.assign(request.diverged().begin(), request.diverged().begin() + diverged);
   counters.copies.assign(request.copies().begin(), request.copies().end());
   if (!request.omits_usage()) TakeUsage(request, counters);
   counters.scrub = request.scrub();

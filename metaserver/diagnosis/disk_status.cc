@@ -92,6 +92,7 @@ void DescribeDisk(const v1::ServerRecord& record, const ServerHealth& health,
   status.set_disk_uuid(record.disk_uuid());
   *status.mutable_scrub() = health.counters.scrub;
   status.set_damaged_chunks(static_cast<uint32_t>(health.counters.damaged.size()));
+  status.set_diverged_chunks(static_cast<uint32_t>(health.counters.diverged.size()));
 }
 
 }  // namespace

@@ -183,6 +183,15 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
   }
 }
 
+void DiagnoseDivergence(const ServersHealth& servers, std::vector<v1::HealthItem>& items) {
+  const size_t count = FindDiverged(servers).size();
+  if (count == 0) return;
+  items.push_back(MakeHealthItem(HealthCode::kReplicasDiverged,
+                                 fmt::format("{} chunk{}", count, count == 1 ? "" : "s"),
+                                 "reads may return outdated data; see 'cairn scrub diverged'"));
+  SetRisk(v1::RISK_DIVERGED, items.back());
+}
+
 void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
                   std::vector<v1::HealthItem>& items) {
   const uint64_t total = counters.total_bytes;
@@ -290,6 +299,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   std::vector<v1::HealthItem> items;
   const ChunkserverDisks disks(map);
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
+  DiagnoseDivergence(servers, items);
   DiagnoseDamage(servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);
   DiagnoseAiling(map, servers, items);

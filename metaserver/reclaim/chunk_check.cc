@@ -189,8 +189,8 @@ Result<std::map<ChunkSuspicion, uint64_t>> ChunkCheck::Confirm(Walk& walk, const
 }
 
 void ChunkCheck::AddDamaged(const ChunkRange& range, const Sight& sight, Walk& walk) const {
-  for (const auto& [server, record] : sight.map->servers) {
-    for (const v1::LostChunk& lost : registry_.Counters(server).damaged) {
+  const auto add = [&](ServerId server, const std::vector<v1::LostChunk>& list, const char* code) {
+    for (const v1::LostChunk& lost : list) {
       const ChunkId id{InodeId(lost.inode()), lost.index()};
       const auto file = sight.files.find(id.inode);
       if (!range.Holds(id) || file == sight.files.end()) continue;
@@ -200,9 +200,14 @@ void ChunkCheck::AddDamaged(const ChunkRange& range, const Sight& sight, Walk& w
       finding.set_index(id.index);
       finding.set_group(lost.group());
       finding.set_server(server.value);
-      finding.set_code("DAMAGED");
+      finding.set_code(code);
       walk.findings.push_back(std::move(finding));
     }
+  };
+  for (const auto& [server, record] : sight.map->servers) {
+    const ServerCounters counters = registry_.Counters(server);
+    add(server, counters.damaged, "DAMAGED");
+    add(server, counters.diverged, "DIVERGED");
   }
 }
 

@@ -124,6 +124,16 @@ DataRisks LookAtRisks(const MapSnapshot& map, const ServersHealth& servers, v1::
   return risks;
 }
 
+std::map<ChunkId, v1::Risk> FindDiverged(const ServersHealth& servers) {
+  std::map<ChunkId, v1::Risk> chunks;
+  for (const auto& [server, health] : servers) {
+    for (const v1::LostChunk& chunk : health.counters.diverged) {
+      chunks[{InodeId(chunk.inode()), chunk.index()}] = v1::RISK_DIVERGED;
+    }
+  }
+  return chunks;
+}
+
 DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
                         const std::set<ServerId>& disks) {
   DataRisks risks;
@@ -137,7 +147,13 @@ DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
   }
   // One of the disks may have the only good copy of a block that is damaged elsewhere.
   for (const auto& [server, health] : servers) {
-    if (disks.contains(server)) continue;
+    if (disks.contains(server)) {
+      // Or the only right version of a diverged block.
+      for (const v1::LostChunk& chunk : health.counters.diverged) {
+        risks.chunks[{InodeId(chunk.inode()), chunk.index()}] = v1::RISK_MAY_BE_LOST;
+      }
+      continue;
+    }
     for (const v1::LostChunk& chunk : health.counters.damaged) {
       const v1::PlacementGroup* group = map.FindGroup(PgId(chunk.group()));
       if (group == nullptr || risks.groups.contains(PgId(chunk.group()))) continue;

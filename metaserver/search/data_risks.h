@@ -36,6 +36,9 @@ bool IsNotUpYet(const v1::PlacementGroup& group, const ServersHealth& servers);
 // Returns what is at the risk `least` or a worse one.
 DataRisks LookAtRisks(const MapSnapshot& map, const ServersHealth& servers, v1::Risk least);
 
+// Returns the chunks whose replicas differ, each at RISK_DIVERGED.
+std::map<ChunkId, v1::Risk> FindDiverged(const ServersHealth& servers);
+
 // Returns what would or might be lost without `disks`. Data is safe only if a disk that was heard
 // a moment ago serves it.
 DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,

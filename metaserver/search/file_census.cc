@@ -37,6 +37,7 @@ void FileCensus::Fill(const std::shared_ptr<const MapSnapshot>& map, const Serve
   }
   Question question{map, LookAtRisks(*map, servers, v1::RISK_LAST_COPY), state_.ServingTerm(),
                     clock_.Now()};
+  question.risks.chunks.merge(FindDiverged(servers));
   absl::MutexLock lock(&mu_);
   Ask(std::move(question));
   for (v1::HealthItem& item : *health.mutable_items()) {

@@ -23,7 +23,7 @@ bool ReadsFiles(int method) {
 // These take long in a large cluster, and must not hold a thread on which heartbeats arrive.
 bool ReadsAllGroups(int method) {
   return method == v1::ADMIN_GET_STATUS || method == v1::ADMIN_GET_HEALTH ||
-         method == v1::ADMIN_GET_REPAIR;
+         method == v1::ADMIN_GET_REPAIR || method == v1::ADMIN_LIST_DIVERGED;
 }
 
 void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, MetadataGuard* guard,

@@ -235,6 +235,13 @@ groups:
         annotations:
           summary: "A quota is nearly used up."
           description: "'cairn quota ls' has the figures. Remove files, or raise the limit. Manual: operations/quotas.md"
+      - alert: CairnReplicasDiverged
+        expr: max by (job) (cairn_health_items{code="REPLICAS_DIVERGED"}) > 0
+        for: 30s
+        labels: {code: REPLICAS_DIVERGED, severity: critical}
+        annotations:
+          summary: "The replicas of some files differ."
+          description: "'cairn scrub diverged' lists the files. Inspect the versions and choose one. Manual: operations/diverged_replicas.md"
       - alert: CairnRestorePending
         expr: max by (job) (cairn_health_items{code="RESTORE_PENDING"}) > 0
         for: 15m

@@ -137,6 +137,7 @@ cairn_cluster_test(accepted_writes_quick ci SCRIPT accepted_writes
                    CASES moved_files_outlast_an_outage_and_umount_refuses_to_drop_them
                          a_signal_and_cairn_sync_write_mapped_pages)
 cairn_cluster_test(small_file_quick ci SCRIPT small_file CASES small_files_need_no_chunkserver)
+cairn_cluster_test(diverged ci)
 cairn_cluster_test(lost_block ci SCRIPT scrub
                    CASES a_block_that_matches_nowhere_is_an_error_and_its_neighbours_are_not)
 # The rack with tiny workloads. It checks every byte that it reads, and no time.

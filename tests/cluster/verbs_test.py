@@ -62,6 +62,7 @@ repair now
 scrub set --every 7d
 scrub status
 scrub start --wait ~
+scrub diverged
 session ls
 lock ls
 lock break {mount}/file --all
@@ -136,6 +137,8 @@ NOT_ON_THE_TOUR = [
     "lock run {mount}/file true",
     "register {mount}/service address true",
     "job cancel 1 --mount {mount}",
+    "scrub inspect 1",
+    "scrub resolve 1 --dismiss",
     "bench {root} --seconds 1",
     "debug bundle {root}/bundle.tar.gz",
 ]

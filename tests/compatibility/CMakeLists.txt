@@ -10,6 +10,7 @@ cairn_compatibility_test(proto_contract ci 300)
 cairn_compatibility_test(stored_cluster ci 900)
 cairn_compatibility_test(stored_rebuild full 900)
 # The first run of each builds that release.
+cairn_compatibility_test(diverged_replicas full 4200)
 cairn_compatibility_test(mixed_versions full 4200 0.1)
 cairn_compatibility_test(mixed_versions full 4200 0.2)
 cairn_compatibility_test(mixed_versions full 4200 0.3)

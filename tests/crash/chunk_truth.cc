@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/store/content_mark.h"
+#include "common/crc32c.h"
+
 namespace cairn::crash {
 namespace {
 
@@ -11,6 +14,10 @@ constexpr size_t kSectorBytes = 512;
 bool SameBlock(const Block& a, const Block& b) {
   if (a == nullptr || b == nullptr) return a == b;
   return a == b || *a == *b;
+}
+
+bool SameCrc(const Block& a, const Block& b) {
+  return a && b && Crc32c(a->data(), a->size()) == Crc32c(b->data(), b->size());
 }
 
 bool IsSuspect(const Block& bytes) {
@@ -27,7 +34,8 @@ std::string Describe(const std::optional<RowTruth>& row) {
 
 std::optional<RowTruth> RowOf(const std::optional<ChunkInfo>& info) {
   if (!info) return std::nullopt;
-  return RowTruth{info->version, info->generation, info->last_session, info->last_sequence};
+  return RowTruth{info->version, info->generation, info->last_session, info->last_sequence,
+                  HasContentMark(*info)};
 }
 
 void ChunkTruth::Change(ChunkState next) {
@@ -138,10 +146,11 @@ std::string ChunkTruth::WhyNotNow(const FoundChunk& found) const {
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
     if (found.suspect[block]) return fmt::format("block {} is suspect without a cause", block);
   }
-  return Mismatch(now(), found);
+  return Mismatch(now(), found, /*may_be_torn=*/false);
 }
 
-std::string ChunkTruth::Mismatch(const ChunkState& state, const FoundChunk& found) const {
+std::string ChunkTruth::Mismatch(const ChunkState& state, const FoundChunk& found,
+                                 bool may_be_torn) const {
   for (uint32_t block = 0; block < kSpanBlocks; ++block) {
     if (found.suspect[block]) {
       if (found.info->sealed) return fmt::format("C5: block {} of a sealed chunk is bad", block);
@@ -153,6 +162,11 @@ std::string ChunkTruth::Mismatch(const ChunkState& state, const FoundChunk& foun
     }
     const Block& bytes = IsSuspect(state.blocks[block]) ? expected_[block] : state.blocks[block];
     if (SameBlock(bytes, found.blocks[block])) continue;
+    // No CRC shows that such a block is torn, so the chunk's mark has to (rule C15).
+    if (may_be_torn && touched_[block] && SameCrc(bytes, found.blocks[block]) &&
+        HasContentMark(*found.info) && WhyNotSectors(found, block, *found.blocks[block]).empty()) {
+      continue;
+    }
     return fmt::format("C8: block {} does not hold what {} put there{}", block, Describe(state.row),
                        found.blocks[block] == nullptr ? ": absent" : "");
   }

@@ -25,7 +25,11 @@ struct RowTruth {
   uint64_t stamp = 0;
   SessionId session;
   uint64_t sequence = 0;
-  friend bool operator==(const RowTruth&, const RowTruth&) = default;
+  bool is_marked = false;  // A start has replaced the request by a content mark.
+  friend bool operator==(const RowTruth& a, const RowTruth& b) {
+    return a.version == b.version && a.stamp == b.stamp &&
+           (a.is_marked || b.is_marked || (a.session == b.session && a.sequence == b.sequence));
+  }
 };
 
 struct ChunkState {
@@ -77,7 +81,8 @@ class ChunkTruth {
 
  private:
   void RememberExpected(const FoundChunk& found);
-  std::string Mismatch(const ChunkState& state, const FoundChunk& found) const;
+  std::string Mismatch(const ChunkState& state, const FoundChunk& found,
+                       bool may_be_torn = true) const;
   size_t OldestSource(uint32_t block, const std::optional<ChunkInfo>& info) const;
   bool MayHold(uint32_t block, size_t oldest, size_t at, std::string_view sector) const;
 

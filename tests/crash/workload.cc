@@ -11,6 +11,7 @@ namespace {
 constexpr uint32_t kFirstInode = 40;
 constexpr uint32_t kFiles = 2;
 constexpr uint32_t kGroups = 2;
+constexpr size_t kPatternBytes = 512;
 constexpr uint64_t kSpanBytes = uint64_t{kSpanBlocks} * kBlockSize;
 
 std::span<const std::byte> BytesOf(const std::string& text) {
@@ -72,6 +73,7 @@ Plan DrawPlan(uint64_t seed) {
   plan.journal_from_step = random() % 4 == 0 ? static_cast<int>(random() % 200) : 0;
   plan.fault_records = random() % 4 != 0;
   plan.has_lower_layer = seed % 2 == 1;
+  plan.pattern = static_cast<CrcPattern>(seed % 3);
   return plan;
 }
 
@@ -98,7 +100,20 @@ std::string Workload::RandomText(size_t size_bytes) {
     if (i % 8 == 0) bits = random_();
     text[i] = static_cast<char>(bits);
   }
+  const std::span<std::byte> bytes = std::as_writable_bytes(std::span(text));
+  for (size_t at = 0; at + kPatternBytes <= size_bytes; at += kPatternBytes) {
+    ApplyCrcPattern(plan_.pattern, bytes.subspan(at, kPatternBytes));
+  }
   return text;
+}
+
+// Only whole sectors keep the CRC of their block.
+Status Workload::WriteRandom(ChunkId id, uint64_t offset, uint64_t size_bytes) {
+  if (plan_.pattern != CrcPattern::kOrdinary && counter_ % 4 != 0) {
+    offset -= offset % kPatternBytes;
+    size_bytes = std::max(kPatternBytes, size_bytes - size_bytes % kPatternBytes);
+  }
+  return WriteAt(id, static_cast<uint32_t>(offset), RandomText(size_bytes));
 }
 
 RowTruth Workload::NextRow(ChunkId id) {
@@ -168,7 +183,7 @@ Status Workload::Write() {
   size = std::min(size, kSpanBytes - offset);
   // So many new blocks get no journal rows, and their file is synced instead.
   if (plan_.has_lower_layer && Below(16) == 0) return WriteAt(id, 0, RandomText(kSpanBytes));
-  return WriteAt(id, static_cast<uint32_t>(offset), RandomText(size));
+  return WriteRandom(id, offset, size);
 }
 
 Status Workload::WriteAt(ChunkId id, uint32_t offset, const std::string& bytes) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/common/equal_crcs.h"
 #include "tests/crash/chunk_truth.h"
 #include "tests/crash/store_check.h"
 #include "tests/crash/store_machine.h"
@@ -21,6 +22,7 @@ struct Plan {
   int journal_from_step = 0;  // The store is of format 2 until then.
   bool fault_records = false;  // They come with the journal.
   bool has_lower_layer = false;  // It shows most blocks of every chunk (rule S5).
+  CrcPattern pattern = CrcPattern::kOrdinary;  // Of most sectors that are written.
   bool trace = false;
 };
 Plan DrawPlan(uint64_t seed);
@@ -104,6 +106,7 @@ class Workload {
   ChunkId AnyChunk();
   FileState& FileOf(ChunkId id) { return files_[id.inode]; }
   std::string RandomText(size_t size_bytes);
+  Status WriteRandom(ChunkId id, uint64_t offset, uint64_t size_bytes);
   void Trace(std::string_view what, ChunkId id = {}) const;
 
   const Plan plan_;

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "chunkserver/store/content_mark.h"
 #include "tests/crash/workload.h"
 
 namespace cairn::crash {
@@ -30,7 +31,7 @@ Status Workload::WriteAndSync() {
   const ChunkId id = AnyChunk();
   for (uint64_t i = 1 + Below(3); i > 0 && !was_cut(); --i) {
     const auto offset = static_cast<uint32_t>(Below(uint64_t{4} * kBlockSize));
-    RETURN_IF_ERROR(WriteAt(id, offset, RandomText(1 + Below(kBlockSize))));
+    RETURN_IF_ERROR(WriteRandom(id, offset, 1 + Below(kBlockSize)));
     if (!was_cut() && Below(4) != 0) RETURN_IF_ERROR(Sync({id}));
   }
   return OkStatus();
@@ -134,6 +135,9 @@ Status Workload::CheckAfterPowerCut() {
   for (auto& [id, entry] : chunks_) {
     FoundChunk found = FindChunk(machine_.store(), id);
     std::string why = entry.truth.WhyNot(found);
+    if (found.info && !found.info->sealed && !HasContentMark(*found.info)) {
+      why = "C15: an unsealed chunk has no content mark after a start";
+    }
     entry.suspects.clear();
     for (uint32_t block = 0; block < kSpanBlocks; ++block) {
       if (!found.suspect[block]) continue;

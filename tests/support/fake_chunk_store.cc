@@ -219,9 +219,12 @@ Result<BlockCheck> FakeChunkStore::Check(ChunkId id, uint32_t first_block, uint3
   absl::MutexLock lock(&mu_);
   BlockCheck check;
   if (!chunks_.contains(id)) return check;
+  check.bytes.resize(size_t{count} * kBlockSize);
   for (const auto& [number, block] : chunks_.at(id).blocks) {
     if (number < first_block || number >= first_block + count) continue;
     ++check.present_blocks;
+    std::memcpy(&check.bytes[size_t{number - first_block} * kBlockSize], block.bytes.data(),
+                block.bytes.size());
     if (block.suspect || block.Matches()) continue;
     ++counters_.checksum_errors;
     check.bad_blocks.push_back(number);

@@ -12,7 +12,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/store/chunk_store.h"
+#include "chunkserver/store/diverged_pieces.h"
 #include "common/crc32c.h"
+#include "tests/common/forgetful_files.h"
 
 namespace cairn {
 
@@ -84,6 +86,7 @@ class FakeChunkStore final : public ChunkStore {
   Result<size_t> SealIdle() override { return size_t{0}; }
   Status StoreScrubMark(const ScrubMark& mark) override;
   Result<ScrubMark> LoadScrubMark() override;
+  DivergedPieces& diverged() override { return diverged_; }
   Result<DiskSpace> Space() override;
   ChunkStoreCounters Counters() override;
   Status Close() override { return OkStatus(); }
@@ -121,6 +124,8 @@ class FakeChunkStore final : public ChunkStore {
   Result<ChunkRead> ReadBlocks(Chunk& chunk, uint32_t first, uint32_t count)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  ForgetfulFiles files_;
+  DivergedPieces diverged_{files_, "/store"};
   std::function<void()> on_install_;
   std::function<void(const ChunkWrite&)> on_write_;
   std::function<void(ChunkId)> on_drop_;

@@ -1,7 +1,13 @@
 #include "chunkserver/replication/core/block_sources.h"
 
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <optional>
+
 #include "chunkserver/replication/core/chunk_copy.h"
 #include "chunkserver/replication/core/wire.h"
+#include "common/crc32c.h"
 
 namespace cairn {
 namespace {
@@ -12,8 +18,39 @@ bool HasSoundBlock(const v1::ListBlocksResponse& blocks, uint32_t block) {
   return UnpackBits(blocks.present(), count)[block] && !UnpackBits(blocks.suspect(), count)[block];
 }
 
+constexpr size_t kDiskSectorBytes = 512;
+constexpr size_t kMaxGapInDamage = 16;
+
 bool HasSameCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& source) {
   return source.blocks.crcs(static_cast<int>(block)) == own.crcs[block];
+}
+
+// The source has the expected CRC, and has missed no write.
+bool IsCurrent(const GroupRow& row, const ChunkBlocks& own, uint32_t block,
+               const BlockSource& source) {
+  const ChunkInfo theirs = InfoOf(source.blocks.summary());
+  return HasSameCrc(own, block, source) &&
+         (HaveSameHistory(own.info, theirs) ||
+          (row.IsActive(source.server) && theirs.version >= own.info.version));
+}
+
+bool IsUniform(std::span<const std::byte> bytes) {
+  return std::ranges::adjacent_find(bytes, std::not_equal_to()) == bytes.end();
+}
+
+// Data that ends with its CRC32C has one of three CRCs, unless it uses a seed.
+bool CarriesOwnCrc(std::span<const std::byte> block) {
+  static constexpr std::array<std::byte, kBlockSize> kBlank{};
+  constexpr uint32_t kResidue = 0x48674bc7;
+  for (size_t size = kDiskSectorBytes; size <= kBlockSize; size *= 2) {
+    const uint32_t zero_crc = Crc32c(std::span(kBlank).first(size));
+    for (size_t at = 0; at < kBlockSize; at += size) {
+      if (size < kBlockSize && IsUniform(block.subspan(at, size))) continue;
+      const uint32_t crc = Crc32c(block.subspan(at, size));
+      if (crc == kResidue || crc == UINT32_MAX || crc == zero_crc) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -21,7 +58,7 @@ bool HasSameCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& sourc
 bool MayReplaceDamaged(const GroupRow& row, const ChunkBlocks& own, uint32_t block,
                        const BlockSource& source) {
   if (!HasSoundBlock(source.blocks, block)) return false;
-  if (HasSameCrc(own, block, source)) return true;
+  if (IsCurrent(row, own, block, source)) return true;
   const ChunkInfo theirs = InfoOf(source.blocks.summary());
   // The primary may be ahead. What it has ordered since comes here too, and over these bytes.
   const bool ordered = source.server == row.primary() && theirs.version > own.info.version &&
@@ -32,14 +69,38 @@ bool MayReplaceDamaged(const GroupRow& row, const ChunkBlocks& own, uint32_t blo
   return ordered || same;
 }
 
-// A member that was left behind long ago also matches its own CRC. Only the CRC that this server
-// wrote last, or a version that is not behind, shows that nothing acknowledged is undone. A version
+// A member that was left behind long ago also matches its own CRC. Only a version that is not
+// behind shows that nothing acknowledged is undone. A version
 // counts only at an active member, because a backfill may have broken off over older blocks.
 bool MayReplaceSuspect(const GroupRow& row, const ChunkBlocks& own, uint32_t block,
                        const BlockSource& source) {
   if (!HasSoundBlock(source.blocks, block)) return false;
-  return HasSameCrc(own, block, source) ||
+  return IsCurrent(row, own, block, source) ||
          (row.IsActive(source.server) && Covers(InfoOf(source.blocks.summary()), own.info));
+}
+
+bool HasExpectedCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& source) {
+  return HasSoundBlock(source.blocks, block) && HasSameCrc(own, block, source);
+}
+
+Resemblance CompareWithRemains(std::span<const std::byte> candidate,
+                               std::span<const std::byte> remains) {
+  size_t differing = 0;
+  std::optional<size_t> last;
+  bool is_scattered = false;
+  for (size_t sector = 0; sector < kBlockSize; sector += kDiskSectorBytes) {
+    const bool is_wiped = IsUniform(remains.subspan(sector, kDiskSectorBytes));
+    for (size_t at = sector; at < sector + kDiskSectorBytes; ++at) {
+      if (candidate[at] == remains[at]) continue;
+      ++differing;
+      if (is_wiped) continue;
+      is_scattered = is_scattered || at - last.value_or(at) > kMaxGapInDamage;
+      last = at;
+    }
+  }
+  if (differing <= sizeof(uint32_t)) return Resemblance::kSame;
+  return is_scattered || CarriesOwnCrc(candidate) ? Resemblance::kSuspicious
+                                                  : Resemblance::kUnknown;
 }
 
 }  // namespace cairn

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/core/group_row.h"
@@ -23,5 +24,17 @@ bool MayReplaceDamaged(const GroupRow& row, const ChunkBlocks& own, uint32_t blo
 // The block was being written at an unclean stop.
 bool MayReplaceSuspect(const GroupRow& row, const ChunkBlocks& own, uint32_t block,
                        const BlockSource& source);
+// Returns whether the source has the block with the expected CRC. If neither of the above holds, it
+// may have missed a write that kept the CRC, and is only a last resort (rule C15).
+bool HasExpectedCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& source);
+
+// What the remains of a damaged block say about such a candidate.
+enum class Resemblance {
+  kSame,        // They differ in fewer bytes than a write needs to keep the CRC.
+  kUnknown,     // One damaged region explains the difference.
+  kSuspicious,  // The candidate carries its own CRC, or differs in several places.
+};
+Resemblance CompareWithRemains(std::span<const std::byte> candidate,
+                               std::span<const std::byte> remains);
 
 }  // namespace cairn

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/store/content_mark.h"
 
 namespace cairn {
 
@@ -23,6 +24,7 @@ Result<ChunkCopy> CopyOfListing(ServerId server, const v1::ListBlocksResponse& l
   copy.blocks.crcs = ToVector(listing.crcs());
   copy.blocks.present = UnpackBits(listing.present(), count);
   copy.blocks.suspect = UnpackBits(listing.suspect(), count);
+  copy.may_have_crashed = HasContentMark(copy.blocks.info) || !listing.serves_hashes();
   return copy;
 }
 

@@ -18,6 +18,8 @@ struct ChunkCopy {
   // The member has lost no page cache that the group counts on. Unless its disk is damaged, it has
   // everything that the group has promised.
   bool complete = true;
+  // The chunk may have been unsealed at a crash, so a block may be older than the version says.
+  bool may_have_crashed = false;
 
   bool Has(uint32_t block) const { return block < blocks.present.size() && blocks.present[block]; }
   bool IsSuspect(uint32_t block) const { return Has(block) && blocks.suspect[block]; }
@@ -39,6 +41,13 @@ inline bool Covers(const ChunkInfo& newer, const ChunkInfo& older) {
 // Returns whether both have the same version, stamp and CRCs.
 inline bool AreTwins(const ChunkInfo& one, const ChunkInfo& other) {
   return Covers(one, other) && Covers(other, one) && one.digest == other.digest;
+}
+
+// Returns whether they also have the same last request or content mark. Only this implies equal
+// bytes (rules C6 and C15).
+inline bool HaveSameHistory(const ChunkInfo& one, const ChunkInfo& other) {
+  return AreTwins(one, other) && one.last_session == other.last_session &&
+         one.last_sequence == other.last_sequence;
 }
 
 // Puts the newest copy first, which is the one that covers the most others. Among equals, a copy

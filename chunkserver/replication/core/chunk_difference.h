@@ -27,14 +27,17 @@ bool IsListedEqual(const ChunkListing& listing, const ChunkInfo& own);
 // Returns whether the copies have one version and one stamp, and yet hold other bytes.
 bool DiffersInBlocksOnly(const ChunkInfo& own, const v1::ChunkSummary& theirs);
 
-// Both have an entry for each block.
+// Each has an entry for each block.
 struct BlockDifference {
-  std::vector<bool> copy;    // The member needs this block.
-  std::vector<bool> absent;  // The member has this block and must not.
+  std::vector<bool> copy;      // The member needs this block.
+  std::vector<bool> absent;    // The member has this block and must not.
+  std::vector<bool> same_crc;  // Only the bytes can show whether the member needs it (rule C15).
 };
 BlockDifference DifferenceOf(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
 // Splits the marked blocks into runs, of which none is longer than `longest`.
 std::vector<BlockRange> PiecesOf(const std::vector<bool>& marked, uint32_t longest);
+// Covers the marked blocks with few ranges of that length, which may include unmarked ones.
+std::vector<BlockRange> SpansOf(const std::vector<bool>& marked, uint32_t longest);
 
 // Returns the row that the member records between two pieces of a copy. The copy may break off
 // there, so the row claims only what holds for the old and the new blocks alike.

@@ -80,6 +80,8 @@ class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
   std::optional<ChunkVersion> known_version;
   ChunkVersion newest_replicated;  // Unlike that, it stays when the chunk is removed.
   bool asked_store = false;        // The last request that the store knows is remembered here.
+  Epoch kept_aside_in;             // A catch-up of this epoch has kept a copy; confined to holders.
+  std::atomic<bool> is_safe_from_old_primary{false};  // See EqualCrcGuard.
   // So many blocks had data after the last write that this server ordered.
   std::atomic<uint32_t> present_blocks{0};
   // What the last trim that was carried out here knew of the file; confined to turns and holders.

@@ -7,6 +7,7 @@
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/store/content_mark.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -91,6 +92,7 @@ Result<ChunkRead> BlockRepair::AskForBlocks(ServerId from, const v1::FetchBlocks
     ASSIGN_OR_RETURN(const auto response, reply->Parse<v1::FetchBlocksResponse>());
     read->crcs = ToVector(response.crcs());
     read->data = std::move(reply->payload);
+    read->version = {Epoch(response.version_epoch()), response.version_counter()};
   } else {
     read = Fail(reply.error());
   }
@@ -105,6 +107,8 @@ Status BlockRepair::Fetch(const GroupRow& group, ChunkId id, ServerId from, uint
                           std::span<const uint32_t> crcs, std::span<std::byte> out) {
   const auto count = static_cast<uint32_t>(crcs.size());
   ASSIGN_OR_RETURN(const ChunkRead read, AskForBlocks(from, FetchRequest(group, id, first, count)));
+  // A write in flight may have changed the bytes since they were listed, and kept their CRCs.
+  if (group.primary() != parts_.table.self()) parts_.groups.Of(group).NoteBorrowed(read.version);
   return CopyIfMatching(from, read.data.bytes(), crcs, out);
 }
 
@@ -117,6 +121,39 @@ Status BlockRepair::FetchUnverified(const GroupRow& group, ChunkId id, ServerId 
   return CopyIfMatching(from, read.data.bytes(), read.crcs, out);
 }
 
+Result<ChunkRead> BlockRepair::FetchFromPrimary(const GroupRow& group, ChunkId id,
+                                                BlockRange range) {
+  const v1::FetchBlocksRequest request = FetchRequest(group, id, range.first, range.count());
+  ASSIGN_OR_RETURN(ChunkRead read, AskForBlocks(*group.primary(), request));
+  const bool is_whole = read.data.size() == size_t{range.count()} * kBlockSize;
+  if (is_whole && CrcsMatch(0, read.data.bytes(), read.crcs)) return read;
+  return Fail(ErrorCode::kUnavailable, "blocks of chunk {} arrived damaged", id);
+}
+
+Result<BlockHashes> BlockRepair::FetchHashes(const GroupRow& group, ChunkId id, ServerId from,
+                                             BlockRange range) {
+  if (from == parts_.table.self()) return LoadHashes(parts_.disk, id, range);
+  return ParseHashReply(
+      parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, MakeHashRequest(group, id, range), {},
+                           Deadline::After(kPeerWait), Traffic::kBulk),
+      range);
+}
+
+Result<bool> BlockRepair::CheckCandidate(const GroupRow& group, ChunkId id, uint32_t block,
+                                         ServerId holder, std::span<const std::byte> candidate) {
+  std::array<std::byte, kBlockSize> remains{};
+  const Status fetched = FetchUnverified(group, id, holder, block, remains);
+  if (fetched.code() != ErrorCode::kCorruption) RETURN_IF_ERROR(fetched);
+  const Resemblance resemblance = CompareWithRemains(candidate, remains);
+  if (resemblance == Resemblance::kSame) return true;
+  if (resemblance == Resemblance::kSuspicious) {
+    return Fail(ErrorCode::kCorruption, "the other copy of block {} may be outdated", block);
+  }
+  LOG_WARN("block restored from an older copy, verified only by its CRC chunk={} block={}", id,
+           block);
+  return false;
+}
+
 Status BlockRepair::FetchInto(const GroupRow& group, ChunkId id, const BlockSource& copy,
                               uint32_t first, std::span<std::byte> out) {
   const auto listed = copy.blocks.crcs().begin() + static_cast<int>(first);
@@ -125,15 +162,20 @@ Status BlockRepair::FetchInto(const GroupRow& group, ChunkId id, const BlockSour
 }
 
 Status BlockRepair::CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block,
-                              const BlockSource& copy) {
+                              const BlockSource& copy, bool may_be_outdated) {
   std::array<std::byte, kBlockSize> bytes;
   RETURN_IF_ERROR(FetchInto(group, own.info.id, copy, block, bytes));
   const uint32_t crc = copy.blocks.crcs(static_cast<int>(block));
-  if (crc != own.crcs[block]) {
+  const ChunkInfo theirs = InfoOf(copy.blocks.summary());
+  bool is_unchanged = crc == own.crcs[block] && theirs.version == own.info.version;
+  if (may_be_outdated) {
+    ASSIGN_OR_RETURN(is_unchanged,
+                     CheckCandidate(group, own.info.id, block, parts_.table.self(), bytes));
+  }
+  if (!is_unchanged) {
     // The block may be that of a write in flight, which no read must see yet (rule C8).
-    parts_.groups.Of(group).NoteBorrowed(InfoOf(copy.blocks.summary()).version);
-    own.info.last_session = SessionId();
-    own.info.last_sequence = 0;
+    parts_.groups.Of(group).NoteBorrowed(theirs.version);
+    AdvanceContentMark(own.info);
     ChunkGate& gate = *parts_.disk.GateOf(own.info.id);
     gate.asked_store = false;
     gate.ForgetFinished();
@@ -145,6 +187,7 @@ Status BlockRepair::CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t 
   install.first_block = block;
   install.data = bytes;
   install.crcs = {&crc, 1};
+  install.adopted_blocks = may_be_outdated && !is_unchanged && !own.suspect[block] ? 1 : 0;
   Status installed = parts_.disk.store().InstallBlocks(install);
   parts_.disk.StopIfFailed(installed);
   if (installed.ok()) return installed;
@@ -155,11 +198,16 @@ Status BlockRepair::CopyBlockFromAny(const GroupRow& group, ChunkBlocks& own, ui
                                      const Copies& copies,
                                      decltype(&MayReplaceDamaged) may_replace) {
   Status result(ErrorCode::kCorruption, "no member has a copy");
-  for (const BlockSource& copy : copies.found) {
-    if (!may_replace(group, own, block, copy)) continue;
-    const Status copied = CopyBlock(group, own, block, copy);
-    if (copied.ok()) return copied;
-    if (copied.code() != ErrorCode::kCorruption) result = copied;
+  for (const bool may_be_outdated : {false, true}) {
+    for (const BlockSource& copy : copies.found) {
+      if (may_replace(group, own, block, copy) == may_be_outdated) continue;
+      if (may_be_outdated && !HasExpectedCrc(own, block, copy)) continue;
+      const Status copied = CopyBlock(group, own, block, copy, may_be_outdated);
+      if (copied.ok()) return copied;
+      if (copied.code() != ErrorCode::kCorruption) result = copied;
+    }
+    // A current copy may still turn up.
+    if (result.code() != ErrorCode::kCorruption || copies.active_silent) break;
   }
   return result;
 }

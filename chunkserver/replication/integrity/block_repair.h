@@ -10,6 +10,7 @@
 
 #include "chunkserver/replication/core/block_sources.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/peers/block_hashes.h"
 
 namespace cairn {
 
@@ -21,7 +22,7 @@ class BlockRepair {
   explicit BlockRepair(const ReplicationParts& parts) : parts_(parts) {}
 
   // Finds the blocks of `range` that do not match here and replaces them by a member's: one of the
-  // same version and stamp or, for a single block, of the same CRC. The chunk is held meanwhile.
+  // same version and stamp, or else see CheckCandidate. The chunk is held meanwhile.
   // kIoError: no reachable member has a good copy of some block; the chunk is listed as damaged.
   // kUnavailable: the chunk could not be held in time, a member that may have a copy did not
   // answer, or it could not be put in place here.
@@ -59,6 +60,15 @@ class BlockRepair {
   // The same for whatever the blocks hold, be they suspect or not.
   Status FetchUnverified(const GroupRow& group, ChunkId id, ServerId from, uint32_t first,
                          std::span<std::byte> out);
+  // Returns the primary's blocks, whatever their CRCs are. Fails as Fetch does.
+  Result<ChunkRead> FetchFromPrimary(const GroupRow& group, ChunkId id, BlockRange range);
+  // `from` may be this server.
+  Result<BlockHashes> FetchHashes(const GroupRow& group, ChunkId id, ServerId from,
+                                  BlockRange range);
+  // Compares a block from a copy that may be outdated with the remains of the one that `holder`
+  // cannot read. Returns whether they prove it right. kCorruption: it must not be used.
+  Result<bool> CheckCandidate(const GroupRow& group, ChunkId id, uint32_t block, ServerId holder,
+                              std::span<const std::byte> candidate);
 
  private:
   struct Copies {
@@ -76,8 +86,8 @@ class BlockRepair {
   // As FetchInto, and the block is in place here. kUnavailable also when that failed. If it is
   // other bytes than were written here last, they may be what the last request wrote: `own` forgets
   // it.
-  Status CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block,
-                   const BlockSource& copy);
+  Status CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t block, const BlockSource& copy,
+                   bool may_be_outdated);
   // Takes the block from the first copy that `may_replace` it. kCorruption: there is none.
   Status CopyBlockFromAny(const GroupRow& group, ChunkBlocks& own, uint32_t block,
                           const Copies& copies, decltype(&MayReplaceDamaged) may_replace);

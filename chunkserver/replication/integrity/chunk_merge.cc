@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/replication/core/seeded_bug.h"
+#include "chunkserver/store/content_mark.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -40,6 +41,8 @@ ChunkMerge::ChunkMerge(const ReplicationParts& parts, BlockRepair& repair, const
 }
 
 Result<bool> ChunkMerge::Run() {
+  if (own_ != nullptr) RETURN_IF_ERROR(FindDoubted(*own_));
+  if (&Reference() != own_) RETURN_IF_ERROR(FindDoubted(Reference()));
   span_ = Span();
   data_.resize(size_t{span_.count()} * kBlockSize);
   crcs_.assign(span_.count(), Crc32c(std::array<std::byte, kBlockSize>{}));
@@ -58,9 +61,35 @@ Result<bool> ChunkMerge::Run() {
   return true;
 }
 
+// A member that has lost its page cache may have the row of a write without its bytes (rule C15).
+const ChunkCopy& ChunkMerge::Reference() const {
+  for (const ChunkCopy* donor : donors_) {
+    if (donor->complete || !donor->may_have_crashed) return *donor;
+  }
+  return own_ != nullptr ? *own_ : newest();
+}
+
+Status ChunkMerge::FindDoubted(const ChunkCopy& copy) {
+  if (HaveSameHistory(copy.blocks.info, newest().blocks.info)) return OkStatus();
+  std::vector<bool> same_crc = newest().blocks.present;
+  for (uint32_t block = 0; block < same_crc.size(); ++block) {
+    same_crc[block] = same_crc[block] && copy.Matches(block, newest().blocks.crcs[block]);
+  }
+  const ChunkId id = install_.info.id;
+  for (const BlockRange span : SpansOf(same_crc, kBlocksPerHashRequest)) {
+    ASSIGN_OR_RETURN(const auto wanted, repair_.FetchHashes(group_, id, newest().server, span));
+    ASSIGN_OR_RETURN(const auto found, repair_.FetchHashes(group_, id, copy.server, span));
+    for (uint32_t i = 0; i < span.count(); ++i) {
+      if (same_crc[span.first + i] && found[i] != wanted[i]) doubted_.insert(span.first + i);
+    }
+  }
+  return OkStatus();
+}
+
 // A block that only this server has is read, for no member could repair it later.
 bool ChunkMerge::IsSettled(uint32_t block) const {
   if (!newest().Has(block)) return true;
+  if (doubted_.contains(block)) return false;
   const uint32_t crc = newest().blocks.crcs[block];
   if (own_ == nullptr || !own_->Matches(block, crc)) return false;
   return std::any_of(copies_.begin(), copies_.end(), [&](const ChunkCopy& copy) {
@@ -82,7 +111,7 @@ std::span<std::byte> ChunkMerge::BytesAt(BlockRange blocks) {
 
 Result<uint32_t> ChunkMerge::TakeRun(uint32_t first) {
   const auto provider = [this](uint32_t block) -> const ChunkCopy* {
-    if (!newest().Has(block)) return nullptr;
+    if (!newest().Has(block) || doubted_.contains(block)) return nullptr;
     if (own_ != nullptr && own_->Matches(block, newest().blocks.crcs[block])) return own_;
     return newest().IsSuspect(block) ? nullptr : &newest();
   };
@@ -99,6 +128,9 @@ Result<uint32_t> ChunkMerge::TakeRun(uint32_t first) {
 }
 
 Status ChunkMerge::TakeBlock(uint32_t block) {
+  if (doubted_.contains(block) && Reference().Matches(block, newest().blocks.crcs[block])) {
+    if (Status taken = TakeAsListed(Reference(), block); !FoundNoCopy(taken)) return taken;
+  }
   const ChunkCopy* least_torn = nullptr;
   for (const ChunkCopy* donor : donors_) {
     if (Status taken = TakeAsListed(*donor, block); !FoundNoCopy(taken)) return taken;
@@ -125,14 +157,31 @@ Status ChunkMerge::TakeAsListed(const ChunkCopy& donor, uint32_t block) {
     NoteOlderBlock(donor);
     return OkStatus();
   }
+  std::vector<const ChunkCopy*> sources = {&donor};
   for (const ChunkCopy& copy : copies_) {
-    if (!copy.Matches(block, donor.blocks.crcs[block])) continue;
-    Status fetched = Fetch(copy, {block, block + 1});
+    if (&copy != &donor) sources.push_back(&copy);
+  }
+  for (const ChunkCopy* copy : sources) {
+    if (!copy->Matches(block, donor.blocks.crcs[block])) continue;
+    Status fetched = TakeInPlaceOf(donor, *copy, block);
     if (fetched.ok()) NoteOlderBlock(donor);
     if (!FoundNoCopy(fetched)) return fetched;
-    own_block_is_bad_ = own_block_is_bad_ || &copy == own_;
+    own_block_is_bad_ = own_block_is_bad_ || copy == own_;
   }
   return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
+}
+
+Status ChunkMerge::TakeInPlaceOf(const ChunkCopy& donor, const ChunkCopy& copy, uint32_t block) {
+  RETURN_IF_ERROR(Fetch(copy, {block, block + 1}));
+  if (HaveSameHistory(copy.blocks.info, donor.blocks.info)) return OkStatus();
+  const bool has_promised_writes =
+      IsVouchedFor(copy, copies_) && (copy.complete || !copy.may_have_crashed);
+  if (!has_promised_writes) {
+    RETURN_IF_ERROR(repair_.CheckCandidate(group_, install_.info.id, block, donor.server,
+                                           BytesAt({block, block + 1})));
+  }
+  AdvanceContentMark(install_.info);
+  return OkStatus();
 }
 
 Status ChunkMerge::TakeSuspect(const ChunkCopy& donor, uint32_t block) {
@@ -142,8 +191,7 @@ Status ChunkMerge::TakeSuspect(const ChunkCopy& donor, uint32_t block) {
   RETURN_IF_ERROR(OutvoteSectors(donor, block));
   crcs_[block - span_.first] = Crc32c(bytes);
   NoteOlderBlock(donor);
-  install_.info.last_session = SessionId();
-  install_.info.last_sequence = 0;
+  AdvanceContentMark(install_.info);
   ++install_.adopted_blocks;
   return OkStatus();
 }
@@ -200,12 +248,11 @@ Status ChunkMerge::Fetch(const ChunkCopy& from, BlockRange blocks) {
 void ChunkMerge::NoteOlderBlock(const ChunkCopy& donor) {
   if (&donor == &newest()) return;
   install_.info.generation = std::min(install_.info.generation, donor.blocks.info.generation);
-  install_.info.last_session = SessionId();
-  install_.info.last_sequence = 0;
+  AdvanceContentMark(install_.info);
 }
 
 bool ChunkMerge::ChangesAnything() const {
-  if (own_ == nullptr || own_block_is_bad_) return true;
+  if (own_ == nullptr || own_block_is_bad_ || !doubted_.empty()) return true;
   const ChunkInfo& own = own_->blocks.info;
   if (own.version != install_.info.version || own.generation != install_.info.generation) {
     return true;
@@ -232,7 +279,8 @@ Status ChunkMerge::Install() {
   const bool only_newer = own_ != nullptr && install_.info.last_session != SessionId() &&
                           Covers(install_.info, own_->blocks.info);
   if (!only_newer) gate->ForgetFinished();
-  if (own_ != nullptr && IsOutvoted(own_->blocks.info, newest().blocks.info)) {
+  if (own_ != nullptr &&
+      (!doubted_.empty() || IsOutvoted(own_->blocks.info, newest().blocks.info))) {
     RETURN_IF_ERROR(parts_.disk.store().CopyAside(id));
   }
   Status installed = parts_.disk.store().InstallBlocks(install_);

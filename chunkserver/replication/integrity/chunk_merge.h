@@ -1,6 +1,6 @@
 // Makes this server's copy of one chunk the newest that any member has (decision 0026). A block
 // that the newest copy cannot deliver comes from the first of these that has it:
-//  1. a copy with the CRC that the newest one expects;
+//  1. a copy with the CRC that the newest one expects, unless it may have missed a write there;
 //  2. an older copy for which another vouches;
 //  3. the suspect bytes of the newest or of such a copy, which are thereby adopted, except for
 //     sectors on which two other copies agree;
@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -41,6 +42,11 @@ class ChunkMerge {
   };
 
   const ChunkCopy& newest() const { return copies_.front(); }
+  // Returns the copy whose bytes count where CRCs are equal.
+  const ChunkCopy& Reference() const;
+  // Adds the blocks to `doubted_` that `copy` has with the newest CRC, but maybe with other bytes.
+  Status FindDoubted(const ChunkCopy& copy);
+  Status TakeInPlaceOf(const ChunkCopy& donor, const ChunkCopy& copy, uint32_t block);
   // From the first to the last block that has to be fetched or verified.
   BlockRange Span() const;
   bool IsSettled(uint32_t block) const;
@@ -66,6 +72,7 @@ class ChunkMerge {
   const std::vector<ChunkCopy>& copies_;
   const ChunkCopy* own_ = nullptr;        // null if this server lacks the chunk
   std::vector<const ChunkCopy*> donors_;  // the newest copy, and those that are vouched for
+  std::set<uint32_t> doubted_;
   BlockRange span_{0, 0};
   std::vector<std::byte> data_;  // of span_
   std::vector<uint32_t> crcs_;   // of span_

@@ -1,18 +1,39 @@
 #include "chunkserver/replication/peers/chunk_sender.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "chunkserver/replication/core/chunk_difference.h"
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
 
 namespace cairn {
 
+Result<BlockDifference> ChunkSender::FindDifference(const ChunkBlocks& own,
+                                                    const v1::ListBlocksResponse& theirs) {
+  BlockDifference difference = DifferenceOf(own, theirs);
+  if (ReplicationBugIs(ReplicationBug::kCrcIsIdentity)) return difference;
+  if (!theirs.serves_hashes() && InfoOf(theirs.summary()).version != own.info.version) {
+    std::copy(own.present.begin(), own.present.end(), difference.copy.begin());
+    return difference;
+  }
+  for (const BlockRange span : SpansOf(difference.same_crc, kBlocksPerHashRequest)) {
+    ASSIGN_OR_RETURN(const BlockHashes there, member_.FetchHashes(own.info.id, span));
+    ASSIGN_OR_RETURN(const BlockHashes here, LoadHashes(disk_, own.info.id, span));
+    for (uint32_t i = 0; i < span.count(); ++i) {
+      const uint32_t block = span.first + i;
+      if (difference.same_crc[block] && here[i] != there[i]) difference.copy[block] = true;
+    }
+  }
+  return difference;
+}
+
 Result<uint64_t> ChunkSender::SendDifferences(const ChunkBlocks& own,
-                                              const v1::ListBlocksResponse& theirs) {
+                                              const v1::ListBlocksResponse& theirs,
+                                              const BlockDifference& difference) {
   RETURN_IF_ERROR(KeepIfOverruled(own.info, theirs));
-  const BlockDifference difference = DifferenceOf(own, theirs);
   // The blocks that are to be emptied travel with the first piece. There always is one, because it
   // also carries the version and the stamp.
   std::string absent_blocks = PackBits(difference.absent);

@@ -27,9 +27,14 @@ class ChunkSender {
   ChunkSender(OwnDisk& disk, RemoteMember& member, Mode mode = Mode::kReplace)
       : disk_(disk), member_(member), mode_(mode) {}
 
+  // Compares the hashes of the blocks whose CRCs are equal. A member that serves no hashes needs
+  // all blocks if its version differs.
+  Result<BlockDifference> FindDifference(const ChunkBlocks& own,
+                                         const v1::ListBlocksResponse& theirs);
   // Returns how many bytes were sent. REQUIRES: the chunk has been held since both sides were
   // listed.
-  Result<uint64_t> SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs);
+  Result<uint64_t> SendDifferences(const ChunkBlocks& own, const v1::ListBlocksResponse& theirs,
+                                   const BlockDifference& difference);
 
   // Has a syncing member keep its copy aside if that may hold writes which `own` never had. This
   // comes before the first piece of a chunk.

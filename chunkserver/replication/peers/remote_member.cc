@@ -73,9 +73,10 @@ void RemoteMember::ClearLastAnswer() {
 }
 
 Result<Incarnation> RemoteMember::Begin() {
+  v1::BeginCatchUpRequest request;
+  request.set_compares_hashes(true);
   ASSIGN_OR_RETURN(const auto response,
-                   Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP,
-                                                  v1::BeginCatchUpRequest(), kCallWait));
+                   Call<v1::BeginCatchUpResponse>(v1::CHUNK_BEGIN_CATCH_UP, request, kCallWait));
   boot_id_ = response.boot_id();
   return Incarnation(response.incarnation());
 }
@@ -165,6 +166,18 @@ Result<v1::ListBlocksResponse> RemoteMember::FetchBlockList(ChunkId id) {
   request.set_inode(id.inode.value);
   request.set_index(id.index);
   return Call<v1::ListBlocksResponse>(v1::CHUNK_LIST_BLOCKS, request, kCallWait);
+}
+
+Result<BlockHashes> RemoteMember::FetchHashes(ChunkId id, BlockRange range, bool uncached) {
+  ASSIGN_OR_RETURN(const Deadline deadline, DeadlineAfter(kCallWait));
+  v1::FetchBlocksRequest request = MakeHashRequest(*row_, id, range);
+  request.set_uncached(uncached);
+  Result<BlockHashes> hashes = ParseHashReply(
+      peers_.CallRaw(server_, v1::CHUNK_FETCH_BLOCKS, request, {}, deadline, Traffic::kBulk),
+      range);
+  absl::MutexLock lock(&mu_);
+  last_answer_ = internal::StatusOf(hashes);
+  return hashes;
 }
 
 Result<v1::InstallBlocksResponse> RemoteMember::Install(v1::InstallBlocksRequest request,

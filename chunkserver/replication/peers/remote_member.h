@@ -14,6 +14,7 @@
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/group_row.h"
+#include "chunkserver/replication/peers/block_hashes.h"
 #include "chunkserver/replication/peers/peers.h"
 
 namespace cairn {
@@ -50,6 +51,8 @@ class RemoteMember {
   // Returns the sum over the versions of all its chunks of the group.
   Result<uint64_t> FetchVersionSum();
   Result<v1::ListBlocksResponse> FetchBlockList(ChunkId id);
+  // `uncached` is as in FetchBlocksRequest.
+  Result<BlockHashes> FetchHashes(ChunkId id, BlockRange range, bool uncached = false);
 
   // These two fill in the group and the epoch.
   Result<v1::InstallBlocksResponse> Install(v1::InstallBlocksRequest request, Payload data = {});

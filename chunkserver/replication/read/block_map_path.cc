@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <map>
 #include <optional>
 #include <utility>
@@ -15,14 +16,37 @@
 namespace cairn {
 namespace {
 
+// Returns the present blocks that are not all zeros. Other data can have the CRC of zeros, so such
+// blocks are read (rule C15). An unreadable one counts as data, and its reader has it repaired.
+Result<std::vector<bool>> FindDataBlocks(ChunkStore& store, const ChunkBlocks& blocks) {
+  static constexpr std::array<std::byte, kBlockSize> kAllZeros{};
+  static const uint32_t zero_crc = Crc32c(kAllZeros);
+  std::vector<bool> has_data = blocks.present;
+  std::vector<bool> candidates(has_data.size());
+  for (size_t block = 0; block < has_data.size(); ++block) {
+    candidates[block] = has_data[block] && blocks.crcs[block] == zero_crc;
+  }
+  for (const BlockRange run : PiecesOf(candidates, kMaxTransferBytes / kBlockSize)) {
+    if (store.IsHole(blocks.info.id, run.first, run.count())) {
+      std::fill_n(has_data.begin() + run.first, run.count(), false);
+      continue;
+    }
+    const Result<ChunkRead> read = store.FetchBlocks(blocks.info.id, run.first, run.count());
+    if (!read && read.error().code() == ErrorCode::kCorruption) continue;
+    RETURN_IF_ERROR(read);
+    for (uint32_t i = 0; i < run.count(); ++i) {
+      const auto bytes = read->data.bytes().subspan(size_t{i} * kBlockSize);
+      has_data[run.first + i] = std::memcmp(bytes.data(), kAllZeros.data(), kBlockSize) != 0;
+    }
+  }
+  return has_data;
+}
+
 // Blocks of zeros are holes, as room that was only allocated is one on a local disk. Cuts that the
 // chunk missed are shown, not made, as reads do it (rule C9).
-std::vector<bool> ShownBlocks(const ChunkBlocks& blocks, const FileState& file) {
-  static const uint32_t zero_crc = Crc32c(std::array<std::byte, kBlockSize>{});
-  std::vector<bool> present = blocks.present;
-  for (size_t block = 0; block < present.size(); ++block) {
-    present[block] = present[block] && blocks.crcs[block] != zero_crc;
-  }
+Result<std::vector<bool>> ShownBlocks(ChunkStore& store, const ChunkBlocks& blocks,
+                                      const FileState& file) {
+  ASSIGN_OR_RETURN(std::vector<bool> present, FindDataBlocks(store, blocks));
   ChunkRow row;
   row.chunk_size = blocks.info.chunk_size;
   row.stamp = blocks.info.generation;
@@ -37,7 +61,9 @@ using BlockMap = std::optional<std::vector<bool>>;
 
 Result<BlockMap> MapChunk(ChunkStore& store, ChunkId id, const FileState& file) {
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, store.Blocks(id));
-  return blocks ? BlockMap(ShownBlocks(*blocks, file)) : std::nullopt;
+  if (!blocks) return BlockMap();
+  ASSIGN_OR_RETURN(std::vector<bool> shown, ShownBlocks(store, *blocks, file));
+  return BlockMap(std::move(shown));
 }
 
 Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,

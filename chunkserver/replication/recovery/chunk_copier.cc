@@ -60,26 +60,26 @@ void ChunkCopier::RunLane(ServerId source) {
 }
 
 Status ChunkCopier::CopyChunk(const ChunkInfo& info, Lane& lane) {
-  ASSIGN_OR_RETURN(const uint64_t ahead_bytes, SendAhead(info.id, lane));
-  ASSIGN_OR_RETURN(const uint64_t late_bytes, comparer_.CompareChunk(info.id));
-  const uint64_t left_bytes = PresentBytes(info) - std::min(ahead_bytes, PresentBytes(info));
+  ASSIGN_OR_RETURN(const SentAhead ahead, SendAhead(info.id, lane));
+  ASSIGN_OR_RETURN(const uint64_t late_bytes, comparer_.CompareChunk(info.id, ahead.whole));
+  const uint64_t left_bytes = PresentBytes(info) - std::min(ahead.bytes, PresentBytes(info));
   backfill_.AddProgress({.done_bytes = left_bytes, .copied_bytes = late_bytes});
   return pacer_.Charge(late_bytes);
 }
 
-Result<uint64_t> ChunkCopier::SendAhead(ChunkId id, Lane& lane) {
+Result<ChunkCopier::SentAhead> ChunkCopier::SendAhead(ChunkId id, Lane& lane) {
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
-  if (!own.has_value()) return 0;
+  if (!own.has_value()) return SentAhead();
   ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
   RETURN_IF_ERROR(comparer_.sender().KeepIfOverruled(own->info, theirs));
-  const std::vector<bool> differing = DifferenceOf(*own, theirs).copy;
+  ASSIGN_OR_RETURN(const auto difference, comparer_.sender().FindDifference(*own, theirs));
   const ChunkInfo half = HalfCopiedRow(own->info, theirs);
   Transfer transfer{.own = *std::move(own), .half = half, .lane = lane, .source = lane.source};
-  for (const BlockRange piece : PiecesOf(differing, kBlocksPerBackfillPiece)) {
+  for (const BlockRange piece : PiecesOf(difference.copy, kBlocksPerBackfillPiece)) {
     RETURN_IF_ERROR(pacer_.Send([&] { return SendPiece(transfer, piece); }));
-    if (transfer.is_broken_off) break;
+    if (transfer.is_broken_off) return SentAhead{transfer.sent_bytes, std::nullopt};
   }
-  return transfer.sent_bytes;
+  return SentAhead{transfer.sent_bytes, transfer.own.info};
 }
 
 Result<SentPiece> ChunkCopier::SendPiece(Transfer& transfer, BlockRange piece) {

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -43,6 +44,10 @@ class ChunkCopier {
     uint64_t sent_bytes = 0;
     bool is_broken_off = false;
   };
+  struct SentAhead {
+    uint64_t bytes = 0;
+    std::optional<ChunkInfo> whole;  // The member has all blocks of this state of the chunk.
+  };
   struct Batch {
     v1::InstallChunksRequest request;
     std::vector<Payload> data;  // of each chunk
@@ -52,8 +57,8 @@ class ChunkCopier {
 
   void RunLane(ServerId source);
   Status CopyChunk(const ChunkInfo& info, Lane& lane);
-  // Sends the differing blocks piece by piece, and returns how many bytes that was.
-  Result<uint64_t> SendAhead(ChunkId id, Lane& lane);
+  // Sends the differing blocks piece by piece.
+  Result<SentAhead> SendAhead(ChunkId id, Lane& lane);
   // Breaks the transfer off if the chunk has changed, or if a block of the piece is damaged.
   Result<SentPiece> SendPiece(Transfer& transfer, BlockRange piece);
   Status CopyBatch(std::span<const ChunkInfo> chunks, Lane& lane);

@@ -37,7 +37,9 @@ Result<std::optional<ChunkBlocks>> ExtraChunks::Settle(ChunkId id) {
     RemoteMember replica(parts_.peers, member_.row(), server);
     ASSIGN_OR_RETURN(const auto theirs, replica.FetchBlockList(id));
     if (!theirs.absent()) continue;
-    RETURN_IF_ERROR(ChunkSender(parts_.disk, replica).SendDifferences(*own, theirs));
+    ChunkSender sender(parts_.disk, replica);
+    ASSIGN_OR_RETURN(const BlockDifference difference, sender.FindDifference(*own, theirs));
+    RETURN_IF_ERROR(sender.SendDifferences(*own, theirs, difference));
   }
   return own;
 }

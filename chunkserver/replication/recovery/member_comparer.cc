@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "chunkserver/replication/core/chunk_copy.h"
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/wire.h"
 
@@ -70,20 +71,20 @@ Result<bool> MemberComparer::MarkIfEqual(const v1::ChunkSummary& theirs) {
 
 // A block that is damaged here must not be passed on as a hole, nor may the member's older one be
 // taken for it. Without a good copy the comparison fails, and is tried again later.
-Result<uint64_t> MemberComparer::CompareChunk(ChunkId id) {
+Result<uint64_t> MemberComparer::CompareChunk(ChunkId id, const std::optional<ChunkInfo>& sent) {
   const auto hold_and_compare = [&]() -> Result<uint64_t> {
     const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
     if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
-    return CompareHeld(id);
+    return CompareHeld(id, sent);
   };
-  Result<uint64_t> sent = hold_and_compare();
-  if (sent.has_value() || sent.error().code() != ErrorCode::kCorruption) return sent;
+  Result<uint64_t> bytes = hold_and_compare();
+  if (bytes.has_value() || bytes.error().code() != ErrorCode::kCorruption) return bytes;
   member_.ClearLastAnswer();  // A member that fetches the chunk also meets the damage here.
   RETURN_IF_ERROR(repair_.RepairRange(member_.row()->id, member_.row()->epoch, id, kWholeChunk));
   return hold_and_compare();
 }
 
-Result<uint64_t> MemberComparer::CompareHeld(ChunkId id) {
+Result<uint64_t> MemberComparer::CompareHeld(ChunkId id, const std::optional<ChunkInfo>& sent) {
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(member_.row()->id, member_.row()->epoch));
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
   if (!own.has_value() && !member_.is_active()) {
@@ -92,7 +93,11 @@ Result<uint64_t> MemberComparer::CompareHeld(ChunkId id) {
   uint64_t sent_bytes = 0;
   if (own.has_value()) {
     ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
-    ASSIGN_OR_RETURN(sent_bytes, sender_.SendDifferences(*own, theirs));
+    const Result<BlockDifference> difference = sent && HaveSameHistory(*sent, own->info)
+                                                   ? DifferenceOf(*own, theirs)
+                                                   : sender_.FindDifference(*own, theirs);
+    RETURN_IF_ERROR(difference);
+    ASSIGN_OR_RETURN(sent_bytes, sender_.SendDifferences(*own, theirs, *difference));
   }
   if (backfill_) backfill_->MarkCompared(id);
   return sent_bytes;

@@ -1,5 +1,5 @@
 // Makes one member equal to its primary, chunk by chunk. If the summaries of a chunk are equal,
-// that costs one row. Otherwise the CRCs are compared, and the differing blocks are sent.
+// that costs one row. Otherwise the blocks are compared, and the differing ones are sent.
 #pragma once
 
 #include <optional>
@@ -40,7 +40,9 @@ class MemberComparer {
   // The same for these chunks. REQUIRES: they are sorted, and the member's listing is of them.
   Result<std::vector<ChunkInfo>> FindDifferences(std::span<const ChunkId> ids);
   // Compares one chunk, whatever was listed, and holds it meanwhile. Returns the bytes sent.
-  Result<uint64_t> CompareChunk(ChunkId id);
+  // If the chunk is still as `sent` describes it, the member has all its blocks, and none is
+  // hashed.
+  Result<uint64_t> CompareChunk(ChunkId id, const std::optional<ChunkInfo>& sent = std::nullopt);
   // Returns whether the chunk is here as `theirs` says. It then counts as compared.
   Result<bool> MarkIfEqual(const v1::ChunkSummary& theirs);
 
@@ -50,7 +52,7 @@ class MemberComparer {
   // Compares the chunks of the member's listing that the walk over this disk will not meet.
   Status CompareUnmet(ListScope scope);
   Status MarkOrAdd(const ChunkInfo& info, std::vector<ChunkInfo>& differing);
-  Result<uint64_t> CompareHeld(ChunkId id);
+  Result<uint64_t> CompareHeld(ChunkId id, const std::optional<ChunkInfo>& sent);
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;

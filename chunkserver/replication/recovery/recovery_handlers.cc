@@ -9,6 +9,7 @@
 #include "chunkserver/replication/core/copy_cost.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/peers/block_hashes.h"
 
 namespace cairn {
 namespace {
@@ -108,12 +109,15 @@ void RecoveryHandlers::ListBlocks(const ListBlocksCall& call) {
     if (!blocks.has_value()) return call.Fail(blocks.error());
     v1::ListBlocksResponse response;
     response.set_absent(!blocks->has_value());
+    response.set_serves_hashes(true);
+    const bool needs_all =
+        guard_.DemandWholeCopy(PgId(request.group()), id, ServerId(call.peer().hello.server()));
     if (blocks->has_value()) {
       const ChunkBlocks& found = **blocks;
       *response.mutable_summary() = SummaryOf(found.info);
       response.mutable_crcs()->Add(found.crcs.begin(), found.crcs.end());
       response.set_present(PackBits(found.present));
-      response.set_suspect(PackBits(found.suspect));
+      response.set_suspect(PackBits(needs_all ? found.present : found.suspect));
     }
     call.Reply(response);
   });
@@ -124,10 +128,13 @@ void RecoveryHandlers::FetchBlocks(const FetchBlocksCall& call) {
     const v1::FetchBlocksRequest& request = call.request();
     const Status allowed = CheckMember(PgId(request.group()), Epoch(request.epoch()), call.peer());
     if (!allowed.ok()) return call.Fail(allowed);
+    if (request.only_hashes()) return call.Finish(AnswerHashRequest(parts_.disk, request));
     Result<ChunkRead> read = FetchFromStore(parts_.disk.store(), request);
     if (!read.has_value()) return call.Fail(read.error());
     v1::FetchBlocksResponse response;
     response.mutable_crcs()->Add(read->crcs.begin(), read->crcs.end());
+    response.set_version_epoch(read->version.epoch.value);
+    response.set_version_counter(read->version.counter);
     if (request.has_charge()) {
       response.set_rest_us(MicrosecondsOf(parts_.disk.throttle().ChargeSending(
           read->data.size(), TimeOfMicroseconds(request.charge().cost_us()),
@@ -284,7 +291,12 @@ Status RecoveryHandlers::Install(const InstallBlocksCall& call, const Payload& d
   for (uint32_t block = 0; block < absent.size(); ++block) {
     if (absent[block]) install.absent_blocks.push_back(block);
   }
-  return parts_.disk.store().InstallBlocks(install);
+  if (!request.only_mend())
+    RETURN_IF_ERROR(guard_.PrepareInstall(*assignment.row, install, held.gate()));
+  RETURN_IF_ERROR(parts_.disk.store().InstallBlocks(install));
+  // No catch-up follows that would make a repair durable.
+  const bool is_repair = request.only_mend() && install.ordered;
+  return is_repair ? parts_.disk.store().Sync({&install.info.id, 1}) : OkStatus();
 }
 
 // The primary may be the one that has lost something (decision 0026). Each piece of a copy lowers
@@ -368,6 +380,7 @@ Result<v1::BeginCatchUpResponse> RecoveryHandlers::BeginOrFinish(const BeginCatc
   } else if (!group.barrier().WaitForOlder(epoch)) {
     return Fail(ErrorCode::kBusy, "writes of an older epoch of group {} are under way", group.id());
   } else if (takes_part) {
+    guard_.NoteCatchUp(request);
     group.AcceptBackfill(epoch);
   }
   v1::BeginCatchUpResponse response;

@@ -6,6 +6,7 @@
 #include "cairn/v1/chunk.pb.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/recovery/equal_crc_guard.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -56,6 +57,7 @@ class RecoveryHandlers {
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;
+  EqualCrcGuard guard_{parts_, repair_};
 };
 
 }  // namespace cairn

@@ -9,6 +9,7 @@
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/write/own_call.h"
+#include "chunkserver/store/diverged_pieces.h"
 
 namespace cairn {
 namespace {
@@ -119,6 +120,10 @@ Status FoldPath::Plan(Operation& operation) {
   ASSIGN_OR_RETURN(const Assignment assignment, CheckPrimary(fold.chunk()));
   RETURN_IF_ERROR(parts_.eras.CheckEra(operation.call.request().era()));
   const GroupRow& row = *assignment.row;
+  // The fold would keep this disk's version of the upper chunk, which may be the stale one.
+  if (const ChunkId upper = IdOf(UpperOf(fold)); parts_.disk.store().diverged().Contains(upper)) {
+    return Status::Error(ErrorCode::kIoError, "the replicas of chunk {} differ", upper);
+  }
   ASSIGN_OR_RETURN(const LayerView here, LoadBoth(fold));
   // The upper chunk is about to go, so it counts as absent only if all members lack it (rule S5).
   const std::vector<LayerChunk> absent = here.Absent();

@@ -1,5 +1,5 @@
 cairn_library(cairn_replication_cluster
-  SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc
+  SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc ../../common/forgetful_files.cc
   DEPS cairn_chunkreplication)
 cairn_test(cairn_chunkreplication_test
   SOURCES ../chunkserver_config_test.cc ../heartbeat_batcher_test.cc
@@ -22,4 +22,5 @@ cairn_test(cairn_chunkreplication_test
           disk/disk_queue_test.cc read/mark_exchange_test.cc recovery/backfill_order_test.cc
           core/copy_cost_test.cc core/copy_plan_test.cc recovery/chunk_copier_test.cc recovery/changed_chunks_test.cc
           read/layer_view_test.cc write/era_sync_test.cc write/fold_path_test.cc write/layered_write_test.cc
+          recovery/equal_crc_guard_test.cc
   DEPS cairn_replication_cluster cairn_client)

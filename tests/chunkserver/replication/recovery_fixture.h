@@ -26,6 +26,20 @@ inline std::string BlocksOfLetters(const std::string& letters) {
   return bytes;
 }
 
+// Replaces one block, and gives the chunk this row.
+inline void PutBlock(ChunkStore& store, const ChunkInfo& row, uint32_t block,
+                     const std::string& bytes) {
+  const uint32_t crc = Crc32c(bytes.data(), bytes.size());
+  BlockInstall install;
+  install.info = row;
+  install.group = kGroup;
+  install.chunk_size = kTestChunkSize;
+  install.first_block = block;
+  install.data = std::as_bytes(std::span(bytes));
+  install.crcs = {&crc, 1};
+  ASSERT_TRUE(store.InstallBlocks(install).ok());
+}
+
 class RecoveryTest : public testing::Test {
  protected:
   RecoveryTest() {

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/chunkserver/replication/recovery_fixture.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
+#include "tests/common/equal_crcs.h"
 
 namespace cairn {
 namespace {
@@ -80,17 +82,93 @@ TEST_F(ScrubberTest, ALostBlockThatIsWrittenAnewIsForgottenThoughItsNeighbourIsL
       << "block 0 was still listed";
 }
 
-using RuleC6Scrub = ScrubberTest;
+class RuleC6Scrub : public ScrubberTest {
+ protected:
+  void Replace(ServerId server, const std::string& bytes, uint32_t block = 5) {
+    PutBlock(cluster_.store(server), **cluster_.store(server).Info(kChunk), block, bytes);
+  }
+  // As a recovery does it.
+  void Adopt(ServerId server, char letter) {
+    cluster_.store(server).MakeSuspect(kChunk, 5, letter);
+    ASSERT_TRUE(cluster_.store(server).Adopt(kChunk).ok());
+  }
+  void LeaveTwoStale() {
+    for (const ServerId server : {kA, kB}) Replace(server, EqualCrcBlock('o'));
+    Replace(kC, EqualCrcBlock('n'));
+  }
+  std::string Letters() {
+    std::string letters;
+    for (const ServerId server : {kA, kB, kC}) {
+      letters += cluster_.store(server).Bytes(kChunk).at(size_t{5} * kBlockSize);
+    }
+    return letters;
+  }
+  ErrorCode Keep(ServerId server) {
+    v1::DivergenceRequest request;
+    request.set_action(v1::DivergenceRequest::APPLY);
+    *request.mutable_piece() = cluster_.store(server).diverged().Load(kChunk, 0).value().value();
+    return cluster_.Call(kA, v1::CHUNK_DIVERGENCE, request)->code();
+  }
+};
 
-TEST_F(RuleC6Scrub, MembersOfOneVersionWithOtherBlocksAreMadeEqual) {
-  cluster_.store(kB).Diverge(kChunk, 5, 'q');
+TEST_F(RuleC6Scrub, TwoStaleReplicasDoNotOutvoteTheThird) {
+  LeaveTwoStale();
+  EXPECT_EQ(Scrub(kA).differing_chunks(), 0u);
+  EXPECT_EQ(Letters(), "oon");
+  EXPECT_EQ(Keep(kC), ErrorCode::kOk);
+  EXPECT_EQ(Letters(), "nnn");
+  EXPECT_TRUE(cluster_.store(kB).IsDurable(kChunk));
+}
+
+TEST_F(RuleC6Scrub, NeitherDoTheyAfterAPartialWriteHasChangedTheCrcs) {
+  LeaveTwoStale();
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 5 * kBlockSize + 9, "part", 4)->code(), ErrorCode::kOk);
+  Scrub(kA);
+  EXPECT_EQ(Letters(), "oon");
+  EXPECT_TRUE(cluster_.store(kC).diverged().Contains(kChunk));
+}
+
+TEST_F(RuleC6Scrub, TheRightVersionSurvivesAMoveOfItsReplica) {
+  LeaveTwoStale();
+  Scrub(kA);
+  cluster_.SetGroup({{kA}, {kB}});
+  ASSERT_TRUE(Eventually([&] { return !cluster_.store(kC).Has(kChunk); }));
+  cluster_.WaitReady(kA);
+  EXPECT_EQ(Keep(kC), ErrorCode::kOk);
+  EXPECT_TRUE(cluster_.store(kB).Bytes(kChunk).ends_with(EqualCrcBlock('n')));
+}
+
+TEST_F(RuleC6Scrub, ResolvingDoesNotUndoALaterWrite) {
+  LeaveTwoStale();
+  Scrub(kA);
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 5 * kBlockSize, Block('w'), 4)->code(), ErrorCode::kOk);
+  EXPECT_EQ(Keep(kC), ErrorCode::kOk);
+  EXPECT_EQ(Letters(), "www");
+}
+
+TEST_F(RuleC6Scrub, ABlockThatOnlyOneReplicaHasIsFound) {
+  Replace(kB, Block('q'), 9);
+  Scrub(kA);
+  EXPECT_EQ(Keep(kA), ErrorCode::kOk);
+  EXPECT_TRUE(cluster_.store(kB).Bytes(kChunk).ends_with(Block('y')));
+}
+
+TEST_F(RuleC6Scrub, AMemberThatWasNotComparedIsReported) {
+  cluster_.Kill(kC);
+  cluster_.SetGroup({{kA}, {kB}, {kC, false}});
+  cluster_.WaitReady(kA);
+  EXPECT_EQ(Scrub(kA).uncompared_groups(), 1u);
+}
+
+TEST_F(RuleC6Scrub, AnAdoptedBlockIsReplacedByTheOneThatWasWritten) {
+  Adopt(kB, 'q');
   EXPECT_EQ(Scrub(kA).differing_chunks(), 1u);
   EXPECT_EQ(cluster_.store(kB).Bytes(kChunk), cluster_.store(kA).Bytes(kChunk));
   EXPECT_TRUE(cluster_.store(kB).AsideBytes(kChunk).ends_with(Block('q')));
 }
 
-TEST_F(RuleC6Scrub, APrimaryThatDiffersFromBothOtherMembersTakesTheirBlocks) {
-  cluster_.store(kA).Diverge(kChunk, 5, 'q');
+TEST_F(RuleC6Scrub, APrimaryWithAnAdoptedBlockTakesThatOfAReplica) {
+  Adopt(kA, 'q');
   EXPECT_EQ(Scrub(kA).differing_chunks(), 1u);
   for (const ServerId server : {kA, kB, kC}) {
     EXPECT_TRUE(cluster_.store(server).Bytes(kChunk).ends_with(Block('y'))) << server.value;

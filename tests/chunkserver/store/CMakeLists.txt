@@ -6,4 +6,5 @@ cairn_test(cairn_chunkstore_test
           written_file_test.cc ../../common/forgetful_files.cc chunk_files_test.cc chunk_journal_test.cc
           journaled_blocks_test.cc write_behind_test.cc salvage_test.cc ../../common/file_damage.cc
           overruled_chunks_test.cc file_sweep_test.cc recent_changes_test.cc sealed_sums_test.cc presence_cache_test.cc
+          diverged_pieces_test.cc
   DEPS cairn_chunkstore)

@@ -1,7 +1,9 @@
 #include "chunkserver/store/chunk_recovery.h"
 
+#include "chunkserver/store/content_mark.h"
 #include "common/logging.h"
 #include "tests/chunkserver/store/store_fixture.h"
+#include "tests/common/equal_crcs.h"
 
 namespace cairn {
 namespace {
@@ -58,10 +60,9 @@ TEST_F(ChunkRecoveryTest, AdoptForgetsTheLastRequest) {
   ASSERT_OK(store_->Write(write));
   EXPECT_EQ((*store_->Info(kChunk))->last_sequence, 4u);
   KillInTheMiddleOfBlock(0);
-  EXPECT_EQ((*store_->Info(kChunk))->last_sequence, 4u);
   ASSERT_OK(store_->Adopt(kChunk));
   EXPECT_EQ((*store_->Info(kChunk))->last_session, SessionId());
-  EXPECT_EQ((*store_->Info(kChunk))->last_sequence, 0u);
+  EXPECT_TRUE(HasContentMark(**store_->Info(kChunk)));
 }
 
 TEST_F(ChunkRecoveryTest, RuleC8ACutThatTakesASuspectBlockAsItIsForgetsTheLastRequest) {
@@ -72,7 +73,7 @@ TEST_F(ChunkRecoveryTest, RuleC8ACutThatTakesASuspectBlockAsItIsForgetsTheLastRe
   ASSERT_OK(store_->Remove(kChunk, file_, /*whole=*/false));
   EXPECT_THAT(store_->Suspects(kGroup), IsEmpty());
   EXPECT_EQ((*store_->Info(kChunk))->last_session, SessionId());
-  EXPECT_EQ((*store_->Info(kChunk))->last_sequence, 0u);
+  EXPECT_TRUE(HasContentMark(**store_->Info(kChunk)));
 }
 
 TEST_F(ChunkRecoveryTest, AWholeBlockClearsSuspicionAndAPieceAdoptsTheRest) {
@@ -311,6 +312,30 @@ TEST_F(KillAtEveryStep, OfTheFirstWriteLeavesNothingOrAllOfIt) {
     EXPECT_EQ(PosixFiles().Exists(PathOf(kChunk)), now == after);
     if (!died) break;
   }
+}
+
+TEST_F(ChunkRecoveryTest, RuleC15TheMarkAfterACrashDependsOnTheBytes) {
+  const std::string written = EqualCrcBlock('a');
+  ASSERT_OK(Write(0, std::as_bytes(std::span(written))));
+  KillAndOpen();
+  const uint64_t before = ContentHashOf(**store_->Info(kChunk));
+  KillAndOpen();
+  EXPECT_EQ(ContentHashOf(**store_->Info(kChunk)), before);
+  ASSERT_OK(ReplaceFile(PosixFiles(), PathOf(kChunk), EqualCrcBlock('b')));
+  KillAndOpen();
+  CloseAndOpen();
+  EXPECT_NE(ContentHashOf(**store_->Info(kChunk)), before);
+}
+
+TEST_F(ChunkRecoveryTest, RuleC15DataWithTheCrcOfZerosComesBackFromAside) {
+  const std::string written = EqualCrcBlock('a', CrcPattern::kCrcOfZeros);
+  ASSERT_EQ(PieceCrcs(0, std::as_bytes(std::span(written))), PieceCrcs(0, Filled(kBlockSize, 0)));
+  ASSERT_OK(Write(0, std::as_bytes(std::span(written))));
+  ASSERT_OK(SealAll());
+  const std::string aside = directory_ + "/aside/" + AsideFileName({kChunk, 1, false});
+  ASSERT_OK(PosixFiles().Rename(PathOf(kChunk), aside));
+  KillAndOpen();
+  EXPECT_TRUE(ReadText(0, kBlockSize) == written);
 }
 
 }  // namespace

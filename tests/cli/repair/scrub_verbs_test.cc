@@ -100,7 +100,8 @@ TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
   EXPECT_THAT(out_.str(), HasSubstr("server 4: not up, it reads all when it is back"));
   EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 server is not up\n"));
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 7);
-  EXPECT_EQ(out_.str(), "{\"done\":false,\"damaged_chunks\":0}\n");
+  EXPECT_EQ(out_.str(),
+            "{\"done\":false,\"damaged_chunks\":0,\"uncompared_groups\":0,\"diverged\":[]}\n");
 }
 
 TEST_F(ScrubVerbsTest, StartGivesUpWaitingAtItsTimeout) {

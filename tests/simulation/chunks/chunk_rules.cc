@@ -1,9 +1,24 @@
+#include "chunkserver/store/diverged_pieces.h"
 #include "tests/simulation/chunks/chunk_rules.h"
 
 #include <algorithm>
 #include <iterator>
 
 namespace cairn::simulation::chunks {
+namespace {
+
+// Blocks that cannot be read are left to the check for damage.
+bool HaveSameBytes(ChunkStore& one, ChunkStore& other, const ChunkBlocks& blocks) {
+  for (uint32_t block = 0; block < blocks.present.size(); ++block) {
+    if (!blocks.present[block]) continue;
+    const auto here = one.FetchBlocks(blocks.info.id, block, 1);
+    const auto there = other.FetchBlocks(blocks.info.id, block, 1);
+    if (here && there && here->data.view() != there->data.view()) return false;
+  }
+  return true;
+}
+
+}  // namespace
 
 ChunkMachine* ChunkRules::Find(ServerId server) const {
   for (const auto& machine : machines_) {
@@ -187,6 +202,9 @@ void ChunkRules::CheckEqual(PgId group) {
   for (const v1::Member& member : keeper_.group(group).members()) {
     ChunkStore* store = StoreOf(member);
     if (store == nullptr) continue;  // copies move: it has just joined, or leaves
+    for (const auto& diverged : store->diverged().List()) {
+      world_.violations.Add("C15", fmt::format("a scrub found chunk {} diverged", diverged.first));
+    }
     const std::vector<ChunkInfo> list = FilledChunks(group, *store);
     if (first == nullptr) {
       first = store;
@@ -212,6 +230,9 @@ void ChunkRules::CheckEqual(PgId group) {
       CAIRN_CHECK(ours.has_value() && ours->has_value());
       CAIRN_CHECK(theirs.has_value() && theirs->has_value());
       CheckSame(info.id, ServerId(member.server()), **ours, **theirs);
+      if (HaveSameBytes(*first, *store, **ours)) continue;
+      world_.violations.Add(
+          "C15", fmt::format("chunk {} has other bytes on server {}", info.id, member.server()));
     }
   }
 }

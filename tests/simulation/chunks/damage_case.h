@@ -37,6 +37,11 @@ struct DamageCase {
   DamageMoment moment = DamageMoment::kRunning;
   bool power_cut_again = false;  // while the group recovers
 
+  // The disk shows other valid blocks than its index describes. Only a changed CRC reveals that.
+  bool needs_new_crcs() const {
+    return kind == DamageKind::kOlderIndex ||
+           (kind >= DamageKind::kZeros && kind <= DamageKind::kOlderFile);
+  }
   bool is_of_one_file() const { return kind >= DamageKind::kFirstBitFlips; }
 };
 

@@ -1,30 +1,42 @@
 #include "tests/simulation/chunks/file_truth.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
+#include "tests/common/equal_crcs.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 
 namespace cairn::simulation::chunks {
 namespace {
 constexpr uint32_t kSectorsPerBlock = kBlockSize / kSectorBytes;
+constexpr int kPatternShift = 32;  // A tag has its CrcPattern from this bit on.
 }  // namespace
 
 void FillSectors(std::span<std::byte> bytes, uint64_t tag) {
   for (size_t at = 0; at + sizeof tag <= bytes.size(); at += sizeof tag) {
     std::memcpy(bytes.data() + at, &tag, sizeof tag);
   }
+  const auto pattern = static_cast<CrcPattern>((tag >> kPatternShift) % 3);
+  for (size_t at = 0; at < bytes.size(); at += kSectorBytes) {
+    ApplyCrcPattern(pattern, bytes.subspan(at, kSectorBytes));
+  }
 }
 
 std::optional<uint64_t> TagOfSector(std::string_view bytes) {
-  uint64_t first = 0;
-  std::memcpy(&first, bytes.data(), sizeof first);
-  for (size_t at = 0; at < bytes.size(); at += sizeof first) {
-    uint64_t tag = 0;
-    std::memcpy(&tag, bytes.data() + at, sizeof tag);
-    if (tag != first) return std::nullopt;
-  }
-  return first;
+  uint64_t tag = 0;
+  std::memcpy(&tag, bytes.data(), sizeof tag);
+  std::array<std::byte, kSectorBytes> expected{};
+  FillSectors(expected, tag);
+  if (std::memcmp(expected.data(), bytes.data(), bytes.size()) != 0) return std::nullopt;
+  return tag;
+}
+
+// In two seeds of three, seven writes of eight keep the CRC of the block.
+uint64_t FileTruth::NewTag() {
+  const ChunkPlan& plan = world_.plan;
+  const bool is_ordinary = ++last_tag_ % 8 == 0 || (plan.damage && plan.damage->needs_new_crcs());
+  return last_tag_ | (is_ordinary ? 0 : plan.seed % 3) << kPatternShift;
 }
 
 InodeId FileTruth::MakeFile() {

@@ -139,7 +139,7 @@ class FileTruth {
   // Since then; what was answered before it says nothing about what is there now.
   bool WasLostSince(ChunkId id, Time when) const;
 
-  uint64_t NewTag() { return ++last_tag_; }
+  uint64_t NewTag();
   uint64_t reads() const { return reads_; }
   void CountReplicaRead() { ++replica_reads_; }
   uint64_t replica_reads() const { return replica_reads_; }

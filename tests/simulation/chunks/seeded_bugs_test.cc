@@ -268,6 +268,7 @@ const Bug kBugs[] = {
     {"C6BarrierIgnored", ReplicationBug::kBarrierIgnored, ChunkBug::kNone, kRareBudget,
      Runs::kStalls},
     {"C6OthersTakenForEqual", ReplicationBug::kOthersTakenForEqual, ChunkBug::kNone, kRareBudget},
+    {"C15CrcIsIdentity", ReplicationBug::kCrcIsIdentity},
     {"C7FailedMemberIgnored", ReplicationBug::kFailedMemberIgnored},
     {"C7GapApplied", ReplicationBug::kGapApplied, ChunkBug::kNone, kRareBudget, Runs::kOneChunk},
     {"C8RetryRunAgain", ReplicationBug::kRetryRunAgain, ChunkBug::kNone, kRareBudget,

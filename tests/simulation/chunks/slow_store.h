@@ -67,6 +67,7 @@ class SlowStore final : public ChunkStore {
   Result<size_t> SealIdle() override;
   Status StoreScrubMark(const ScrubMark& mark) override { return below_.StoreScrubMark(mark); }
   Result<ScrubMark> LoadScrubMark() override { return below_.LoadScrubMark(); }
+  DivergedPieces& diverged() override { return below_.diverged(); }
   Result<DiskSpace> Space() override { return below_.Space(); }
   ChunkStoreCounters Counters() override { return below_.Counters(); }
   Status Close() override { return below_.Close(); }

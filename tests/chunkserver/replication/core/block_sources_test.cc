@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/chunkserver/replication/core/rows.h"
+#include "tests/common/equal_crcs.h"
 
 namespace cairn::rows {
 namespace {
@@ -15,8 +16,10 @@ bool HealsSuspect(const std::string& letters, const ChunkBlocks& theirs) {
   return MayReplaceSuspect(Row(1, letters), Blocks("a", 5, 2), 0, {kSecond, Listed(theirs)});
 }
 
-TEST(BlockSourcesTest, ABlockWithTheSameCrcMayComeFromAnyMemberThatTrustsIt) {
-  ChunkBlocks old = Blocks("a", 1, 1);
+TEST(BlockSourcesTest, RuleC15TheSameCrcSufficesOnlyIfNoWriteWasMissed) {
+  EXPECT_FALSE(MendsDamage("as", kSecond, Blocks("a", 1, 1)));
+  EXPECT_FALSE(HealsSuspect("as", Blocks("a", 1, 1)));
+  ChunkBlocks old = Blocks("a", 5, 2);
   EXPECT_TRUE(MendsDamage("as", kSecond, old));
   EXPECT_TRUE(HealsSuspect("as", old));
   old.suspect[0] = true;
@@ -38,6 +41,20 @@ TEST(BlockSourcesTest, OtherBytesHealASuspectBlockOnlyFromAnActiveMemberThatIsNo
   EXPECT_FALSE(HealsSuspect("as", Blocks("b", 6, 2)));
   EXPECT_FALSE(HealsSuspect("aa", Blocks("b", 4, 2)));
   EXPECT_FALSE(HealsSuspect("aa", Blocks("b", 6, 1)));
+}
+
+TEST(BlockSourcesTest, RuleC15AnOlderCopyIsComparedWithTheDamagedBytes) {
+  const auto compare = [](const std::string& candidate, const std::string& remains) {
+    return CompareWithRemains(std::as_bytes(std::span(candidate)),
+                              std::as_bytes(std::span(remains)));
+  };
+  const std::string plain(kBlockSize, 'a');
+  const std::string wiped(kBlockSize, '\0');
+  const std::string flipped = EqualCrcBlock('a').replace(100, 1, "b");
+  EXPECT_EQ(compare(EqualCrcBlock('a'), flipped), Resemblance::kSame);
+  EXPECT_EQ(compare(plain, wiped), Resemblance::kUnknown);
+  EXPECT_EQ(compare(plain, flipped), Resemblance::kSuspicious);
+  EXPECT_EQ(compare(EqualCrcBlock('a'), wiped), Resemblance::kSuspicious);
 }
 
 }  // namespace

@@ -49,7 +49,8 @@ TEST(ChunkDifferenceTest, AMemberIsAskedToKeepWhatItCannotKnowToBeOverruled) {
   EXPECT_TRUE(MustAskToKeep(own, Blocks("b", 5).info, false));
   EXPECT_FALSE(MustAskToKeep(own, Blocks("b", 4).info, false));
   EXPECT_TRUE(MustAskToKeep(own, Blocks("b", 4).info, true));
-  EXPECT_FALSE(MustAskToKeep(own, Blocks("a", 4).info, true));
+  EXPECT_TRUE(MustAskToKeep(own, Blocks("a", 4).info, true));
+  EXPECT_FALSE(MustAskToKeep(own, own, true));
   EXPECT_FALSE(MustAskToKeep(own, Blocks("b", 6).info, true));
 }
 

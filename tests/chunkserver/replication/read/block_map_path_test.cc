@@ -5,6 +5,7 @@
 
 #include "chunkserver/replication/core/wire.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
+#include "tests/common/equal_crcs.h"
 
 namespace cairn {
 namespace {
@@ -53,6 +54,12 @@ TEST_F(BlockMapPathTest, OnlyThePrimaryAnswers) {
   for (const ServerId other : {kB, kC}) {
     EXPECT_EQ(Map(cluster_.Address(kChunk), other), ErrorCodeName(ErrorCode::kStaleEpoch));
   }
+}
+
+TEST_F(BlockMapPathTest, RuleC15OnlyRealZerosAreAHole) {
+  const std::string bytes = Block(0) + EqualCrcBlock('x', CrcPattern::kCrcOfZeros) + Block(0);
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, bytes, 1)->code(), ErrorCode::kOk);
+  EXPECT_EQ(Map(cluster_.Address(kChunk)), ".x......");
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "chunkserver/store/content_mark.h"
 #include "tests/chunkserver/replication/recovery_fixture.h"
 
 namespace cairn {
@@ -44,7 +45,7 @@ TEST(RuleC6, HalfACopyClaimsNeitherTheVersionNorTheLastRequest) {
 
   ASSERT_GE(before_piece.size(), 2u);
   EXPECT_EQ(before_piece[1].version, old_version);
-  EXPECT_EQ(before_piece[1].last_sequence, 0u);
+  EXPECT_TRUE(HasContentMark(before_piece[1]));
   const ChunkInfo copied = **cluster.store(kC).Info(kChunk);
   EXPECT_EQ(copied.version, (*cluster.store(kA).Info(kChunk))->version);
   EXPECT_EQ(copied.last_sequence, 3u);

@@ -1,0 +1,78 @@
+#include "chunkserver/replication/recovery/equal_crc_guard.h"
+
+#include <gtest/gtest.h>
+
+#include "chunkserver/replication/core/wire.h"
+#include "chunkserver/store/content_mark.h"
+#include "tests/chunkserver/replication/recovery_fixture.h"
+#include "tests/common/equal_crcs.h"
+
+namespace cairn {
+namespace {
+
+// Only `ahead` has the last write, which has kept the block's CRC.
+class RuleC15Recovery : public RecoveryTest {
+ protected:
+  void WriteOnlyTo(ServerId ahead) {
+    ASSERT_EQ(cluster_.Write(kA, kChunk, 0, EqualCrcBlock('o'), 1)->code(), ErrorCode::kOk);
+    ChunkInfo row = RowAt(ahead);
+    ++row.version.counter;
+    PutBlock(cluster_.store(ahead), row, 0, EqualCrcBlock('n'));
+  }
+  ChunkInfo RowAt(ServerId server) { return **cluster_.store(server).Info(kChunk); }
+  std::string Letters() {
+    std::string letters;
+    for (const ServerId server : {kA, kB, kC}) letters += cluster_.store(server).Bytes(kChunk)[0];
+    return letters;
+  }
+  template <typename Request>
+  Result<RawReply> CallAsOldPrimary(v1::Method method, Request request) {
+    request.set_group(kGroup.value);
+    request.set_epoch(cluster_.epoch());
+    return cluster_.Call(kC, method, request, {}, kA)->Get();
+  }
+};
+
+TEST_F(RuleC15Recovery, ABackfillCopiesTheBlockAndKeepsTheOldOne) {
+  WriteOnlyTo(kA);
+  cluster_.SetGroup({{kA}, {kB, false}, {kC, false}});
+  ASSERT_TRUE(AllBecomeActive());
+  EXPECT_EQ(Letters(), "nnn");
+  EXPECT_TRUE(cluster_.store(kC).AsideBytes(kChunk) == EqualCrcBlock('o'));
+}
+
+TEST_F(RuleC15Recovery, ANewPrimaryTakesTheBlockFromAReplicaThatIsAhead) {
+  WriteOnlyTo(kC);
+  cluster_.SetGroup({{kB}, {kC}, {kA}});
+  cluster_.WaitReady(kB);
+  EXPECT_EQ(Letters(), "nnn");
+}
+
+TEST_F(RuleC15Recovery, AMarkedChunkIsComparedAlthoughItsVersionIsEqual) {
+  WriteOnlyTo(kA);
+  ChunkInfo row = RowAt(kA);
+  SetContentMark(row, "o");
+  PutBlock(cluster_.store(kC), row, 0, EqualCrcBlock('o'));
+  cluster_.SetGroup({{kA}, {kB, false}, {kC, false}});
+  ASSERT_TRUE(AllBecomeActive());
+  EXPECT_EQ(Letters(), "nnn");
+}
+
+TEST_F(RuleC15Recovery, DamageIsNotRepairedWithAnOutdatedBlock) {
+  WriteOnlyTo(kA);
+  cluster_.store(kA).Corrupt(kChunk, 0);
+  EXPECT_EQ(ReadAtA()->code(), ErrorCode::kIoError);
+}
+
+TEST_F(RuleC15Recovery, AReplicaFetchesWhatAnOldPrimarySkips) {
+  WriteOnlyTo(kA);
+  ASSERT_TRUE(CallAsOldPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
+  v1::InstallBlocksRequest install;
+  *install.mutable_summary() = SummaryOf(RowAt(kA));
+  install.set_chunk_size(kTestChunkSize);
+  ASSERT_TRUE(CallAsOldPrimary(v1::CHUNK_INSTALL_BLOCKS, install));
+  EXPECT_EQ(Letters(), "non");
+}
+
+}  // namespace
+}  // namespace cairn
