@@ -59,6 +59,21 @@ Status LossOr(FileHandle& handle, Status status) {
 Result<FileOperations::Opened> FileOperations::Create(const Identity& who, InodeId parent,
                                                       std::string_view name, uint32_t mode,
                                                       int flags) {
+  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  for (;;) {
+    Result<Opened> opened = CreateOnce(who, parent, name, mode, flags);
+    if (opened || opened.error().code() != ErrorCode::kStaleHandle) return opened;
+    // Only the kernel can follow a link or open a pipe. It does so after this error.
+    const Result<Entry> found = names_.Lookup(who, parent, name);
+    const bool may_succeed =
+        found ? S_ISREG(found->attributes.st_mode) : found.error().code() == ErrorCode::kNotFound;
+    if (!may_succeed || deadline.Passed()) return opened;
+  }
+}
+
+Result<FileOperations::Opened> FileOperations::CreateOnce(const Identity& who, InodeId parent,
+                                                          std::string_view name, uint32_t mode,
+                                                          int flags) {
   RETURN_IF_ERROR(names_.CheckChange(parent, name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const uint64_t round = mount_.session.opens().close_rounds();

@@ -46,6 +46,9 @@ class FileOperations {
   void NoteRead(FileHandle& handle);
 
  private:
+  // Returns kStaleHandle if it finds a file that is removed before it is open.
+  Result<Opened> CreateOnce(const Identity& who, InodeId parent, std::string_view name,
+                            uint32_t mode, int flags);
   // Waits as long as the timeout of `metadata`.
   Result<Opened> OpenThrough(MetadataClient& metadata, SessionId current, const Identity& who,
                              InodeId inode, int flags);

@@ -12,6 +12,7 @@
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
+#include "client/inode_pins.h"
 #include "client/locks/lock_manager.h"
 #include "client/metadata/conversions.h"
 #include "client/metadata/event_listener.h"
@@ -97,6 +98,8 @@ class Mount final : public MountedFileSystem {
   Status Start();
 
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override;
+  Result<PinnedInodePtr> LookupAndPin(const Identity& who, InodeId parent,
+                                      std::string_view name) override;
   bool IsNameLeased(InodeId parent, std::string_view name, InodeId child) override {
     // With the leader's own margin, this leaves a thread a second to take its reply.
     constexpr Duration kMinLeaseLeft = timing::kMountLeaseEnded - timing::kMountLease;
@@ -318,6 +321,7 @@ class Mount final : public MountedFileSystem {
   // The kernel is about to get these attributes, and with them uses the pages that it has.
   Result<Entry> Shown(Result<Entry> entry);
   Result<OpenFilePtr> OpenLeased(const Identity& who, InodeId inode, int flags, Deadline deadline);
+  Result<std::shared_ptr<void>> Hold(const Identity& who, InodeId inode, int flags);
   void NoteName(InodeId parent, std::string_view name, const struct stat& attributes);
   Result<Entry> Noted(InodeId parent, std::string_view name, Result<Entry> entry) {
     if (entry) NoteName(parent, name, entry->attributes);
@@ -556,6 +560,29 @@ Result<Entry> Mount::Lookup(const Identity& who, InodeId parent, std::string_vie
   return Shown(Either(parent, unleased, [&] {
     return Noted(parent, name, metadata_operations_.Lookup(who, parent, name));
   }));
+}
+
+Result<PinnedInodePtr> Mount::LookupAndPin(const Identity& who, InodeId parent,
+                                           std::string_view name) {
+  const auto lookup = [this, who, parent, text = std::string(name)] {
+    return MayLag() ? Shown(unleased_names_.FetchEntry(who, parent, text))
+                    : Lookup(who, parent, text);
+  };
+  return PinByName(*this, who, {lookup, std::bind_front(&Mount::Hold, this, who)},
+                   Deadline::After(options_.timeout));
+}
+
+Result<std::shared_ptr<void>> Mount::Hold(const Identity& who, InodeId inode, int flags) {
+  if (flags == O_WRONLY) RETURN_IF_ERROR(parts_.CheckWritable());
+  (void)peeked_.ForgetIfThawed(inode);  // The name has just been looked up.
+  const auto unleased = [&] { return unleased_opens_.Open(who, inode, flags | kOpenToPin); };
+  const auto leased = [&] {
+    const Deadline deadline = Deadline::After(options_.timeout);
+    return Added(who, file_operations_.OpenForMount(who, inode, flags, deadline));
+  };
+  ASSIGN_OR_RETURN(const Opened opened, Either(inode, unleased, leased));
+  return std::shared_ptr<void>(opened.file.get(),
+                               [this, file = opened.file](void*) { Release(file); });
 }
 
 Result<Entry> Mount::GetAttributes(InodeId inode) {

@@ -154,6 +154,24 @@ struct AttributeChanges {
   OpenFilePtr handle = nullptr;  // If set, the change fails when writes through it would.
 };
 
+// Keeps an inode usable for one system call, although it may lose its last name (decision 0055).
+// A regular file is held open. The methods replace those of MountedFileSystem that have returned
+// kStaleHandle, and answer as of the lookup. Thread-safe. It must not outlive the file system.
+class PinnedInode {
+ public:
+  virtual ~PinnedInode() = default;
+  virtual const Entry& entry() const = 0;
+  virtual Result<std::string> ReadSymlink() const = 0;
+  virtual Status CheckAccess(const Identity& who, uint32_t mask) const = 0;
+  virtual Result<std::string> GetXattr(const Identity& who, std::string_view name) const = 0;
+  virtual Result<std::vector<std::string>> ListXattrs(const Identity& who) const = 0;
+  // A permitted change is ordered just before the removal, so nothing remains to be stored.
+  virtual Result<Entry> SetAttributes(const Identity& who,
+                                      const AttributeChanges& change) const = 0;
+  virtual Status ChangeXattr(const Identity& who, std::string_view name, int flags) const = 0;
+};
+using PinnedInodePtr = std::shared_ptr<const PinnedInode>;
+
 struct DirectoryItem {
   std::string name;
   uint64_t cookie = 0;  // Pass this to ReadDirectory to continue after this entry.
@@ -220,6 +238,9 @@ class MountedFileSystem {
   virtual ~MountedFileSystem() = default;
 
   virtual Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) = 0;
+  // Like Lookup, but costs further round trips. A lagging mount bypasses its cache.
+  virtual Result<PinnedInodePtr> LookupAndPin(const Identity& who, InodeId parent,
+                                              std::string_view name) = 0;
   // Returns whether `name` stands for `child` under a lease. No other mount can change that name
   // before KernelCache has said that the kernel has no name of `parent` left.
   virtual bool IsNameLeased(InodeId /*parent*/, std::string_view /*name*/, InodeId /*child*/) {

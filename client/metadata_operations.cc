@@ -21,6 +21,7 @@ namespace cairn::client {
 namespace {
 
 constexpr uint32_t kMostEntries = 1000;
+constexpr int kMaxLookups = 8;
 // After this time, the attributes of an open file are shown without a lease.
 constexpr Duration kAttributeLeaseTimeout = std::chrono::seconds(1);
 constexpr Duration kFlushBeforeMoveTime = std::chrono::seconds(10);
@@ -250,7 +251,13 @@ void MetadataOperations::CacheName(const google::protobuf::RepeatedPtrField<v1::
 Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
                                          std::string_view name) {
   RETURN_IF_ERROR(CheckName(name));
-  ASSIGN_OR_RETURN(v1::EntryResponse response, FindEntry(who, parent, name));
+  Result<v1::EntryResponse> found = FindEntry(who, parent, name);
+  // The name and its inode are read one after the other, and may be replaced in between.
+  for (int i = 1; i < kMaxLookups && !found && found.error().code() == ErrorCode::kStaleHandle;
+       ++i) {
+    found = FindEntry(who, parent, name);
+  }
+  ASSIGN_OR_RETURN(v1::EntryResponse response, std::move(found));
   NoteIfDirectory(response, parent, name);
   return ToCacheableEntry(std::move(response));
 }
@@ -574,7 +581,12 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   request.set_limit(std::clamp(limit, 1u, kMostEntries));
   request.set_attributes(attributes);
   request.set_by_open_handle(true);
-  ASSIGN_OR_RETURN(auto response, FetchListing(who, std::move(request), mount_.metadata.timeout()));
+  auto listing = FetchListing(who, std::move(request), mount_.metadata.timeout());
+  // An export reports a removed directory as stale. Unlike that of a snapshot, it was empty.
+  if (!listing && listing.error().code() == ErrorCode::kStaleHandle && !IsInSnapshot(inode)) {
+    return std::vector<DirectoryItem>();
+  }
+  ASSIGN_OR_RETURN(auto response, std::move(listing));
   // A reply without attributes means that the directory was removed.
   if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
   if (!who.keeps_access_time) {

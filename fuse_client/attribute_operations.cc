@@ -10,11 +10,25 @@ namespace cairn::fuse {
 
 namespace {
 
+Result<Entry> FindAttributes(fuse_req_t request, fuse_ino_t inode) {
+  Result<Entry> entry = FileSystemOf(request).GetAttributes(InodeOf(inode));
+  if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
+  // A directory needs no pin: opendir(3) calls fstat(2), which has no retry, and the leader does
+  // not show a removed directory to every mount.
+  if (const auto last = KernelLinkOf(request).nodes().LastAttributes(KernelLink::RequestNode())) {
+    entry = Entry{.attributes = *last};
+  } else if (const PinnedInodePtr pin = FindPin(request, inode)) {
+    entry = pin->entry();
+  }
+  if (entry) entry->attributes.st_nlink = 0;
+  return entry;
+}
+
 void GetAttributes(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
-  const Result<Entry> entry = FileSystemOf(request).GetAttributes(InodeOf(inode));
+  const Result<Entry> entry = FindAttributes(request, inode);
   const bool birth_time_wanted = file != nullptr && file->fh == kBirthTimeWanted;
   if (!birth_time_wanted || !entry.has_value()) return ReplyAttributes(request, entry);
-  const StatxOut answer = StatxFrom(*entry, Seconds(entry->valid));
+  const StatxOut answer = StatxFrom(*entry, AttributeTimeout(request, *entry));
   fuse_reply_buf(request, reinterpret_cast<const char*>(&answer), sizeof(answer));
 }
 
@@ -43,18 +57,23 @@ AttributeChanges ChangeFrom(const struct stat& attributes, int to_set, const fus
 
 void SetAttributesCallback(fuse_req_t request, fuse_ino_t inode, struct stat* attributes,
                            int to_set, fuse_file_info* file) {
-  ReplyAttributes(request,
-                  FileSystemOf(request).SetAttributesOf(CallerOf(request), InodeOf(inode),
-                                                        ChangeFrom(*attributes, to_set, file)));
+  const Identity who = CallerOf(request);
+  const AttributeChanges change = ChangeFrom(*attributes, to_set, file);
+  const Result<Entry> entry =
+      OrFromPin(request, inode, FileSystemOf(request).SetAttributesOf(who, InodeOf(inode), change),
+                [&](const PinnedInode& pin) { return pin.SetAttributes(who, change); });
+  ReplyAttributes(request, entry);
 }
 
 void CheckAccess(fuse_req_t request, fuse_ino_t inode, int mask) {
-  ReplyStatus(request, FileSystemOf(request).CheckAccess(CallerOf(request), InodeOf(inode),
-                                                         static_cast<uint32_t>(mask)));
+  ReplyStatus(request, CheckCallerAccess(request, inode, static_cast<uint32_t>(mask)));
 }
 
 void StatFs(fuse_req_t request, fuse_ino_t inode) {
-  Result<FileSystemSpace> space = FileSystemOf(request).Space(InodeOf(inode));
+  MountedFileSystem& files = FileSystemOf(request);
+  const Result<FileSystemSpace> space =
+      OrFromPin(request, inode, files.Space(InodeOf(inode)),
+                [&](const PinnedInode&) { return files.Space(KernelLinkOf(request).root()); });
   if (!space.has_value()) return ReplyStatus(request, space.error());
   struct statvfs answer {};
   answer.f_bsize = kBlockSize;

@@ -72,6 +72,15 @@ std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
   return answered.mapped().request;
 }
 
+bool CallWatch::IsWaiting(uint32_t caller) {
+  absl::MutexLock lock(&mu_);
+  // These two can wait indefinitely, and follow no path.
+  return std::any_of(calls_.begin(), calls_.end(), [&](const auto& call) {
+    const uint32_t opcode = call.second.request.opcode;
+    return call.second.caller == caller && opcode != FUSE_SETLKW && opcode != FUSE_IOCTL;
+  });
+}
+
 void CallWatch::Interrupted(uint64_t call) {
   absl::MutexLock lock(&mu_);
   const auto found = calls_.find(call);

@@ -43,6 +43,7 @@ class CallWatch {
   };
   // Returns what the call was, unless it is unknown or was answered in its caller's place.
   std::optional<Request> Answered(uint64_t call);
+  bool IsWaiting(uint32_t caller);
   // A signal of any kind reached the caller. Counts for callers we cannot see, and for ioctl(2).
   void Interrupted(uint64_t call);
 

@@ -20,7 +20,7 @@ StreamPtr* StreamOf(const fuse_file_info* file) {
 
 void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   constexpr uint32_t kRead = 4;  // R_OK
-  Status allowed = FileSystemOf(request).CheckAccess(CallerOf(request), InodeOf(inode), kRead);
+  Status allowed = CheckCallerAccess(request, inode, kRead);
   if (!allowed.ok()) return ReplyStatus(request, allowed);
   HandleOwner& handles = HandlesOf(request);
   const auto stream = std::make_shared<DirectoryStream>(InodeOf(inode), file->flags);

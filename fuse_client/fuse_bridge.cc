@@ -6,6 +6,21 @@
 
 namespace cairn::fuse {
 
+namespace {
+
+// Returns false if the kernel has refused the reply.
+bool ReplyWithNode(fuse_req_t request, NodeId node, const Entry& entry, Duration name_timeout) {
+  fuse_entry_param parameters = EntryParameters(entry.attributes);
+  parameters.ino = node;
+  parameters.entry_timeout = Seconds(name_timeout);
+  KernelLink& link = KernelLinkOf(request);
+  const bool may_cache = entry.name_valid > Duration::zero() || link.KernelKnows(InodeId(node));
+  if (may_cache && !link.nodes().IsWatched(node)) parameters.attr_timeout = Seconds(entry.valid);
+  return fuse_reply_entry(request, &parameters) == 0;
+}
+
+}  // namespace
+
 MountedFileSystem& FileSystemOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->files;
 }
@@ -14,8 +29,22 @@ HandleOwner& HandlesOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->handles;
 }
 
+KernelLink& KernelLinkOf(fuse_req_t request) {
+  return *static_cast<MountContext*>(fuse_req_userdata(request))->link;
+}
+
 KernelNames& NamesOf(fuse_req_t request) {
-  return static_cast<MountContext*>(fuse_req_userdata(request))->link->names();
+  return KernelLinkOf(request).names();
+}
+
+PinnedInodePtr FindPin(fuse_req_t request, fuse_ino_t inode) {
+  return KernelLinkOf(request).retries().FindPin(KernelLink::CallingThread(), InodeOf(inode));
+}
+
+Status CheckCallerAccess(fuse_req_t request, fuse_ino_t inode, uint32_t mask) {
+  const Identity who = CallerOf(request);
+  return OrFromPin(request, inode, FileSystemOf(request).CheckAccess(who, InodeOf(inode), mask),
+                   [&](const PinnedInode& pin) { return pin.CheckAccess(who, mask); });
 }
 
 void BeforeOpenReply(fuse_req_t request, InodeId inode) {
@@ -69,20 +98,38 @@ void ReplyStatus(fuse_req_t request, const Status& status) {
   fuse_reply_err(request, ErrnoFromCode(status.code()));
 }
 
-void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout) {
+void ReplyEntry(fuse_req_t request, const Result<Entry>& entry) {
   if (!entry.has_value()) return ReplyStatus(request, entry.error());
-  fuse_entry_param parameters = EntryParameters(entry->attributes);
-  parameters.entry_timeout = Seconds(name_timeout);
-  const KernelLink& link = *static_cast<MountContext*>(fuse_req_userdata(request))->link;
-  if (entry->name_valid > Duration::zero() || link.KernelKnows(InodeId(parameters.ino))) {
-    parameters.attr_timeout = Seconds(entry->valid);
+  ReplyWithNode(request, entry->attributes.st_ino, *entry, Duration::zero());
+}
+
+void ReplyEntry(fuse_req_t request, const DirectoryNodes::Lookup& lookup,
+                const Result<Entry>& entry, Duration name_timeout) {
+  if (!entry.has_value()) return ReplyStatus(request, entry.error());
+  KernelLink& link = KernelLinkOf(request);
+  const InodeId inode(entry->attributes.st_ino);
+  if (!S_ISDIR(entry->attributes.st_mode)) {
+    link.nodes().Vacate(lookup.place);
+    ReplyWithNode(request, inode.value, *entry, name_timeout);
+    return;
   }
-  fuse_reply_entry(request, &parameters);
+  const DirectoryNodes::Choice choice = link.nodes().Choose(lookup, inode);
+  link.nodes().SetAttributes(choice.node, entry->attributes);
+  for (const NodeId parent : choice.old_parents) link.ForgetNodeAttributes(parent);
+  if (!ReplyWithNode(request, choice.node, *entry, name_timeout)) {
+    link.nodes().Forget(choice.node, 1);
+  }
+}
+
+double AttributeTimeout(fuse_req_t request, const Entry& entry) {
+  const bool is_watched = KernelLinkOf(request).nodes().IsWatched(KernelLink::RequestNode());
+  return is_watched ? 0 : Seconds(entry.valid);
 }
 
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry) {
   if (!entry.has_value()) return ReplyStatus(request, entry.error());
-  fuse_reply_attr(request, &entry->attributes, Seconds(entry->valid));
+  KernelLinkOf(request).nodes().SetAttributes(KernelLink::RequestNode(), entry->attributes);
+  fuse_reply_attr(request, &entry->attributes, AttributeTimeout(request, *entry));
 }
 
 }  // namespace cairn::fuse

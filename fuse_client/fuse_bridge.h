@@ -10,6 +10,7 @@
 
 #include "client/file_system.h"
 #include "fuse_client/descriptor_calls.h"
+#include "fuse_client/directory_nodes.h"
 #include "fuse_client/handle_owner.h"
 
 namespace cairn::fuse {
@@ -32,6 +33,7 @@ struct MountContext {
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
 HandleOwner& HandlesOf(fuse_req_t request);
+KernelLink& KernelLinkOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 
 // REQUIRES: `directory` is the handle of one.
@@ -59,6 +61,20 @@ auto AsCallerIn(fuse_req_t request, InodeId directory, const Call& call) {
   return call(CallerOf(request));
 }
 
+// Returns null unless the calling thread has pinned the inode in a retry.
+PinnedInodePtr FindPin(fuse_req_t request, fuse_ino_t inode);
+
+// Returns `result`, unless the inode is gone and the caller's pin of it can answer instead.
+template <typename Outcome, typename FromPin>
+Outcome OrFromPin(fuse_req_t request, fuse_ino_t inode, Outcome result, const FromPin& from_pin) {
+  if (internal::StatusOf(result).code() != ErrorCode::kStaleHandle) return result;
+  const PinnedInodePtr pin = FindPin(request, inode);
+  if (pin == nullptr) return result;
+  return from_pin(*pin);
+}
+
+Status CheckCallerAccess(fuse_req_t request, fuse_ino_t inode, uint32_t mask);
+
 inline InodeId InodeOf(fuse_ino_t inode) {
   return InodeId{inode};
 }
@@ -71,8 +87,13 @@ inline double Seconds(Duration time) {
 fuse_entry_param EntryParameters(const struct stat& attributes);
 
 void ReplyStatus(fuse_req_t request, const Status& status);
+// REQUIRES: the entry is no directory.
+void ReplyEntry(fuse_req_t request, const Result<Entry>& entry);
 // Only a name that KernelNames tracks, or that needs no lease, may have a timeout.
-void ReplyEntry(fuse_req_t request, const Result<Entry>& entry, Duration name_timeout = {});
+void ReplyEntry(fuse_req_t request, const DirectoryNodes::Lookup& lookup,
+                const Result<Entry>& entry, Duration name_timeout = {});
+// Returns how long the kernel may cache these attributes of the request's node.
+double AttributeTimeout(fuse_req_t request, const Entry& entry);
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
 // Answers a getxattr of kSyncAttribute or kSyncBeforeUnmountAttribute (common/mount_request.h).
 void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount);

@@ -13,13 +13,10 @@ class KernelCacheOf final : public KernelCache {
   KernelCacheOf(fuse_session* session, KernelLink& link) : session_(session), link_(link) {}
 
   // An inode that the kernel does not know has neither attributes nor pages.
-  void ForgetAttributes(InodeId inode) override {
-    constexpr off_t kNoPages = -1;
-    (void)fuse_lowlevel_notify_inval_inode(session_, inode.value, kNoPages, 0);
-  }
+  void ForgetAttributes(InodeId inode) override { link_.ForgetAttributes(inode); }
   uint32_t Requester() override { return KernelLink::CallingThread(); }
   void ForgetAttributesUnlessReplied(InodeId directory) override {
-    KernelLink::ForgetAttributesUnlessReplied(directory);
+    link_.ForgetAttributesUnlessReplied(directory);
   }
   // Waits for pages that are locked: for reads and writes of the file that are under way. Never
   // call it where one of those waits for the caller.

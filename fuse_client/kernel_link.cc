@@ -29,6 +29,8 @@ constexpr uint64_t kWanted = uint64_t{FUSE_PARALLEL_DIROPS} | uint64_t{FUSE_HAND
 // libfuse serves a request on the thread that has read it.
 thread_local uint32_t calling_thread = 0;
 thread_local uint32_t calling_user = Squash::kNobody;
+thread_local NodeId request_node = 0;
+thread_local NodeId rename_target_node = 0;
 thread_local std::vector<InodeId> changed_directories;
 
 // The part of a message behind its header; null: it is shorter than that.
@@ -50,6 +52,37 @@ bool IsAwaited(const fuse_in_header& header) {
   return header.opcode == FUSE_LOOKUP || header.opcode == FUSE_GETATTR ||
          header.opcode == FUSE_SETATTR || header.opcode == FUSE_OPENDIR ||
          header.opcode == FUSE_RMDIR;
+}
+
+// Returns nullopt for a request that is no part of a system call with a path.
+std::optional<DirectoryNodes::Step> PathStepOf(uint32_t opcode) {
+  using enum DirectoryNodes::Step;
+  switch (opcode) {
+    case FUSE_LOOKUP: return kLookup;
+    case FUSE_GETATTR:
+    case FUSE_GETXATTR: return kCheck;
+    case FUSE_READLINK: return kFollowLink;
+    case FUSE_ACCESS:
+    case FUSE_CREATE:
+    case FUSE_LINK:
+    case FUSE_LISTXATTR:
+    case FUSE_MKDIR:
+    case FUSE_MKNOD:
+    case FUSE_OPEN:
+    case FUSE_OPENDIR:
+    case FUSE_REMOVEXATTR:
+    case FUSE_RENAME:
+    case FUSE_RENAME2:
+    case FUSE_RMDIR:
+    case FUSE_SETATTR:
+    case FUSE_SETXATTR:
+    case FUSE_STATFS:
+    case FUSE_SYMLINK:
+    case FUSE_TMPFILE:
+    case FUSE_UNLINK:
+    case kStatxRequest: return kResolved;
+    default: return std::nullopt;
+  }
 }
 
 // Returns the file whose mapped pages the request writes back, or 0.
@@ -74,21 +107,41 @@ uint32_t KernelLink::CallingUser() {
   return calling_user;
 }
 
-void KernelLink::ForgetAttributesUnlessReplied(InodeId directory) {
+NodeId KernelLink::RequestNode() {
+  return request_node;
+}
+
+NodeId KernelLink::RenameTargetNode() {
+  return rename_target_node;
+}
+
+InodeId KernelLink::InodeOfNode(NodeId node) const {
+  return node == kKernelRoot ? root_ : nodes_.InodeOf(node);
+}
+
+void KernelLink::ForgetAttributesUnlessReplied(InodeId directory) const {
+  // The reply updates only the node of the request.
+  if (nodes_.HasSeveralNodes(directory)) return ForgetAttributes(directory);
   changed_directories.push_back(directory);
 }
 
 void KernelLink::ForgetAttributes(const std::vector<InodeId>& inodes) const {
+  for (const InodeId inode : inodes) ForgetAttributes(inode);
+}
+
+void KernelLink::ForgetAttributes(InodeId inode) const {
+  ForgetNodeAttributes(inode == root_ ? kKernelRoot : inode.value);
+  for (const NodeId alias : nodes_.AliasesOf(inode)) ForgetNodeAttributes(alias);
+}
+
+void KernelLink::ForgetNodeAttributes(NodeId node) const {
   if (stopped_) return;
   const int saved_errno = errno;
-  for (const InodeId inode : inodes) {
-    fuse_notify_inval_inode_out body{
-        .ino = inode == root_ ? kKernelRoot : inode.value, .off = -1, .len = 0};
-    fuse_out_header header{
-        .len = sizeof(header) + sizeof(body), .error = FUSE_NOTIFY_INVAL_INODE, .unique = 0};
-    const std::array<iovec, 2> pieces{{{&header, sizeof(header)}, {&body, sizeof(body)}}};
-    std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
-  }
+  fuse_notify_inval_inode_out body{.ino = node, .off = -1, .len = 0};
+  fuse_out_header header{
+      .len = sizeof(header) + sizeof(body), .error = FUSE_NOTIFY_INVAL_INODE, .unique = 0};
+  const std::array<iovec, 2> pieces{{{&header, sizeof(header)}, {&body, sizeof(body)}}};
+  std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
   errno = saved_errno;
 }
 
@@ -137,13 +190,16 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   link.page_writes_.AfterRead(WrittenBackBy(message));
   const auto& header = *static_cast<const fuse_in_header*>(buffer);
-  const InodeId inode = header.nodeid == kKernelRoot ? link.root_ : InodeId(header.nodeid);
+  const InodeId inode = link.InodeOfNode(header.nodeid);
   calling_thread = header.pid;
   std::shared_ptr<const Cancellation> call;
   if (IsAnswered(header)) call = link.calls_.Began(header.unique, header.pid, header.opcode, inode);
   // The kernel drops a page whose writeback fails, so that must outlast any caller.
   Cancellation::BindToThread(WrittenBackBy(message) == InodeId() ? std::move(call) : nullptr);
   if (IsAwaited(header)) link.names_.OnRequest(header.pid);
+  if (const auto step = PathStepOf(header.opcode)) {
+    link.nodes_.OnRequest(header.pid, header.nodeid, *step);
+  }
   link.AdaptRequest(message);
   return count;
 }
@@ -161,13 +217,21 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
   if (request.has_value() && link.meter_ != nullptr) {
     link.meter_->Record(request->opcode, request->inode, SystemClock().Now() - request->began, all);
   }
+  const int error = -static_cast<const fuse_out_header*>(pieces[0].iov_base)->error;
+  if (request.has_value()) link.NoteReply(request->opcode, error);
   if (call == 0 || changed_directories.empty()) return ::writev(descriptor, pieces, count);
   const std::vector<InodeId> changed = std::exchange(changed_directories, {});
-  const bool is_error = static_cast<const fuse_out_header*>(pieces[0].iov_base)->error != 0;
-  if (is_error) link.ForgetAttributes(changed);
+  if (error != 0) link.ForgetAttributes(changed);
   const ssize_t written = ::writev(descriptor, pieces, count);
   if (written < 0) link.ForgetAttributes(changed);  // The caller was killed.
   return written;
+}
+
+// Requests that follow a path are answered by the thread that has read them.
+void KernelLink::NoteReply(uint32_t opcode, int error) {
+  if (!PathStepOf(opcode)) return;
+  if (error == ESTALE) return retries_.Begin(calling_thread);
+  retries_.OnReply(calling_thread, opcode == FUSE_OPEN || opcode == FUSE_CREATE);
 }
 
 void KernelLink::AdaptRequest(std::span<std::byte> message) {
@@ -180,8 +244,9 @@ void KernelLink::AdaptRequest(std::span<std::byte> message) {
   if (header.opcode == FUSE_FORGET || header.opcode == FUSE_BATCH_FORGET) {
     return NoteForgotten(message);
   }
-  if (header.nodeid == kKernelRoot) header.nodeid = root_.value;
-  known_.Asked(header.nodeid);
+  request_node = header.nodeid;
+  header.nodeid = InodeOfNode(request_node).value;
+  known_.Asked(request_node);
   calling_user = header.uid;
   // Groups are looked up by the process: one that is squashed has none.
   if (squash_.AppliesTo(header.uid)) {
@@ -193,7 +258,9 @@ void KernelLink::AdaptRequest(std::span<std::byte> message) {
   }
   if (header.opcode == FUSE_RENAME || header.opcode == FUSE_RENAME2) {
     auto* body = BodyOf<fuse_rename_in>(message);
-    if (body != nullptr && body->newdir == kKernelRoot) body->newdir = root_.value;
+    if (body == nullptr) return;
+    rename_target_node = body->newdir;
+    body->newdir = InodeOfNode(rename_target_node).value;
   } else if (header.opcode == FUSE_TMPFILE) {
     header.opcode = FUSE_CREATE;  // same body, and the kernel calls it kNoName
   } else if (header.opcode == kStatxRequest) {

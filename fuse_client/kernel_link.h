@@ -13,10 +13,12 @@
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
+#include "fuse_client/directory_nodes.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/lock_fence.h"
 #include "fuse_client/page_writes.h"
+#include "fuse_client/path_retries.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
 
@@ -54,14 +56,24 @@ class KernelLink {
   const std::string& device() const { return device_; }
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
+  DirectoryNodes& nodes() { return nodes_; }
+  PathRetries& retries() { return retries_; }
   LockFence& lock_fence() { return lock_fence_; }
   // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller
   // that is squashed. It is 0 for one outside our pid namespace.
   static uint32_t CallingThread();
   // Returns the user who made that request, as it was before any squashing.
   static uint32_t CallingUser();
+  // Callbacks get inode numbers. These return the node that the kernel has named in that request,
+  // and the new parent's node if it is a rename.
+  static NodeId RequestNode();
+  static NodeId RenameTargetNode();
+
+  // Invalidates the attributes of all nodes of the inode.
+  void ForgetAttributes(InodeId inode) const;
+  void ForgetNodeAttributes(NodeId node) const;
   // Implements that method of KernelCache. REQUIRES: this thread is going to reply to its request.
-  static void ForgetAttributesUnlessReplied(InodeId directory);
+  void ForgetAttributesUnlessReplied(InodeId directory) const;
 
   // The kernel has asked about the inode itself, and not let it go since: it hears when it is told
   // to forget its attributes. Of an inode that it is just about to learn of it would not.
@@ -83,6 +95,8 @@ class KernelLink {
   static ssize_t Read(int descriptor, void* buffer, size_t size, void* user_data);
   static ssize_t Write(int descriptor, iovec* pieces, int count, void* user_data);
   void ForgetAttributes(const std::vector<InodeId>& inodes) const;
+  InodeId InodeOfNode(NodeId node) const;
+  void NoteReply(uint32_t opcode, int error);
   bool HasQueuedRequests() const;
   void NoteOffer(std::span<const std::byte> message);
   void AcceptOffer(const iovec& answer) const;
@@ -105,6 +119,8 @@ class KernelLink {
   LockFence lock_fence_{processes_};
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
+  DirectoryNodes nodes_{ticks_};
+  PathRetries retries_{[this](uint32_t thread) { return calls_.IsWaiting(thread); }};
   std::atomic<bool> stopped_{false};
 };
 

@@ -1,37 +1,80 @@
 // Callbacks that make, find and remove names.
 #include <cstdio>
+#include <span>
 
 #include "common/backoff.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/kernel_link.h"
 #include "fuse_client/kernel_names.h"
 
 namespace cairn::fuse {
 
 namespace {
 
+// A local file system gives this error if an inode is removed in the middle of a call that needs
+// it to have a name.
+Result<Entry> RemovedMeanwhile(const PinnedInode& pin) {
+  return Fail(ErrorCode::kNotFound, "inode {} was removed", pin.entry().attributes.st_ino);
+}
+
+DirectoryNodes::Lookup BeginLookup(fuse_req_t request, const char* name) {
+  KernelLink& link = KernelLinkOf(request);
+  const uint32_t thread = KernelLink::CallingThread();
+  DirectoryNodes::Lookup lookup =
+      link.nodes().BeginLookup(thread, {KernelLink::RequestNode(), name});
+  if (lookup.is_retry) link.retries().Begin(thread);
+  lookup.is_retry = link.retries().IsRetrying(thread);
+  return lookup;
+}
+
+Result<Entry> LookupInRetry(fuse_req_t request, fuse_ino_t parent, const char* name) {
+  MountedFileSystem& files = FileSystemOf(request);
+  const Result<PinnedInodePtr> pin = files.LookupAndPin(CallerOf(request), InodeOf(parent), name);
+  if (pin) {
+    KernelLinkOf(request).retries().AddPin(KernelLink::CallingThread(), *pin);
+    return (*pin)->entry();
+  }
+  if (pin.error().code() == ErrorCode::kStaleHandle) {
+    RETURN_IF_ERROR(
+        OrFromPin(request, parent, files.GetAttributes(InodeOf(parent)), RemovedMeanwhile));
+  }
+  return Fail(pin.error());
+}
+
 // Under leases the kernel keeps only the names of directories, because those come again in the next
 // path.
 void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
+  const DirectoryNodes::Lookup lookup = BeginLookup(request, name);
+  if (lookup.is_retry) return ReplyEntry(request, lookup, LookupInRetry(request, parent, name));
   MountedFileSystem& files = FileSystemOf(request);
   const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return files.Lookup(who, InodeOf(parent), name);
   });
   KernelNames& names = NamesOf(request);
   if (entry && entry->name_valid > Duration::zero()) {
-    return ReplyEntry(request, entry, names.IsEnabled() ? entry->name_valid : Duration::zero());
+    return ReplyEntry(request, lookup, entry,
+                      names.IsEnabled() ? entry->name_valid : Duration::zero());
   }
-  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, entry);
+  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, lookup, entry);
   const auto thread = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
   const InodeId child(entry->attributes.st_ino);
   const std::optional<uint64_t> grant = names.BeginGrant(thread, {InodeOf(parent), name}, child);
   const bool granted = grant && files.IsNameLeased(InodeOf(parent), name, child);
-  ReplyEntry(request, entry, granted ? KernelNames::kTimeout : Duration::zero());
+  ReplyEntry(request, lookup, entry, granted ? KernelNames::kTimeout : Duration::zero());
   if (grant) names.EndGrant(thread, *grant, granted);
 }
 
-// Inode ids are the cluster's and never reused: there is no table to shrink.
-void Forget(fuse_req_t request, fuse_ino_t, uint64_t) { fuse_reply_none(request); }
-void ForgetMany(fuse_req_t request, size_t, fuse_forget_data*) { fuse_reply_none(request); }
+void Forget(fuse_req_t request, fuse_ino_t node, uint64_t references) {
+  KernelLinkOf(request).nodes().Forget(node, references);
+  fuse_reply_none(request);
+}
+
+void ForgetMany(fuse_req_t request, size_t count, fuse_forget_data* nodes) {
+  for (const fuse_forget_data& node : std::span(nodes, count)) {
+    KernelLinkOf(request).nodes().Forget(node.ino, node.nlookup);
+  }
+  fuse_reply_none(request);
+}
 
 void MakeNode(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode, dev_t device) {
   ReplyEntry(request, FileSystemOf(request).MakeNode(CallerOf(request), InodeOf(parent), name, mode,
@@ -39,7 +82,9 @@ void MakeNode(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mo
 }
 
 void MakeDirectory(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode) {
-  ReplyEntry(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+  DirectoryNodes::Lookup lookup = BeginLookup(request, name);
+  lookup.is_retry = true;  // A second attempt would fail with EEXIST.
+  ReplyEntry(request, lookup, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return FileSystemOf(request).MakeDirectory(who, InodeOf(parent), name, mode);
   }));
 }
@@ -51,8 +96,9 @@ void MakeSymlink(fuse_req_t request, const char* target, fuse_ino_t parent, cons
 }
 
 void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const char* new_name) {
-  ReplyEntry(request, FileSystemOf(request).Link(CallerOf(request), InodeOf(inode),
-                                                 InodeOf(new_parent), new_name));
+  const Result<Entry> linked =
+      FileSystemOf(request).Link(CallerOf(request), InodeOf(inode), InodeOf(new_parent), new_name);
+  ReplyEntry(request, OrFromPin(request, inode, linked, RemovedMeanwhile));
 }
 
 void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
@@ -61,10 +107,24 @@ void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
   }));
 }
 
+void AwaitNamesExpired(KernelNames& names, InodeId directory) {
+  const Deadline deadline = Deadline::After(timing::kRecall);
+  for (Backoff backoff; !names.Poll(directory) && backoff.Sleep(deadline);) {
+  }
+}
+
+// The kernel applies a change only to the node of the request, and may keep the name in another.
+void ExpireNamesInOtherNodes(fuse_req_t request, InodeId directory) {
+  KernelLink& link = KernelLinkOf(request);
+  if (link.nodes().HasSeveralNodes(directory)) AwaitNamesExpired(link.names(), directory);
+}
+
 void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+  const Status status = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return FileSystemOf(request).RemoveDirectory(who, InodeOf(parent), name);
-  }));
+  });
+  if (status.ok()) ExpireNamesInOtherNodes(request, InodeOf(parent));
+  ReplyStatus(request, status);
 }
 
 // A kept name that moves to where no lease covers it must expire before the kernel moves it.
@@ -73,26 +133,38 @@ void FollowRename(fuse_req_t request, const KernelNames::Name& from, const Kerne
   const std::optional<InodeId> child = names.OnRename(from, to);
   if (!child || FileSystemOf(request).IsNameLeased(to.directory, to.text, *child)) return;
   (void)names.Recall(InodeId());  // This pauses all grants, so that further renames do not wait.
-  const Deadline deadline = Deadline::After(timing::kRecall);
-  for (Backoff backoff; !names.Poll(to.directory) && backoff.Sleep(deadline);) {
-  }
+  AwaitNamesExpired(names, to.directory);
 }
 
 void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
             const char* new_name, unsigned flags) {
+  const bool exchanges = (flags & RENAME_EXCHANGE) != 0;
+  DirectoryNodes& nodes = KernelLinkOf(request).nodes();
+  const DirectoryNodes::Place from{KernelLink::RequestNode(), name};
+  const DirectoryNodes::Place to{KernelLink::RenameTargetNode(), new_name};
+  const NodeId moved = nodes.Find(from);
+  const NodeId exchanged = exchanges ? nodes.Find(to) : 0;
   const Status status = FileSystemOf(request).Rename(CallerOf(request), InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
-  if (status.ok()) {
-    const KernelNames::Name source{InodeOf(parent), name};
-    const KernelNames::Name target{InodeOf(new_parent), new_name};
-    FollowRename(request, source, target);
-    if ((flags & RENAME_EXCHANGE) != 0) FollowRename(request, target, source);
-  }
-  ReplyStatus(request, status);
+  if (!status.ok()) return ReplyStatus(request, status);
+
+  const KernelNames::Name source{InodeOf(parent), name};
+  const KernelNames::Name target{InodeOf(new_parent), new_name};
+  FollowRename(request, source, target);
+  if (exchanges) FollowRename(request, target, source);
+  ExpireNamesInOtherNodes(request, source.directory);
+  ExpireNamesInOtherNodes(request, target.directory);
+  nodes.OnRename(moved, to);
+  nodes.OnRename(exchanged, from);
+  if (fuse_reply_err(request, 0) == 0) return;
+  nodes.OnRenameRefused(moved, from);
+  nodes.OnRenameRefused(exchanged, to);
 }
 
 void ReadSymlink(fuse_req_t request, fuse_ino_t inode) {
-  Result<std::string> target = FileSystemOf(request).ReadSymlink(InodeOf(inode));
+  const Result<std::string> target =
+      OrFromPin(request, inode, FileSystemOf(request).ReadSymlink(InodeOf(inode)),
+                [](const PinnedInode& pin) { return pin.ReadSymlink(); });
   if (!target.has_value()) return ReplyStatus(request, target.error());
   fuse_reply_readlink(request, target->c_str());
 }

@@ -1,4 +1,6 @@
 // Callbacks about extended attributes and ACLs.
+#include <sys/xattr.h>
+
 #include <string>
 
 #include "common/mount_request.h"
@@ -37,15 +39,19 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
     // Programs ask for the length first, so that must not grow.
     return ReplyBytes(request, fmt::format("{:08.3f}", Seconds(*age)), size);
   }
+  const Identity who = ReaderOf(request, name);
   const Result<std::string> value =
-      FileSystemOf(request).GetXattr(ReaderOf(request, name), InodeOf(inode), name);
+      OrFromPin(request, inode, FileSystemOf(request).GetXattr(who, InodeOf(inode), name),
+                [&](const PinnedInode& pin) { return pin.GetXattr(who, name); });
   if (!value.has_value()) return ReplyStatus(request, value.error());
   ReplyBytes(request, *value, size);
 }
 
 void ListXattrs(fuse_req_t request, fuse_ino_t inode, size_t size) {
+  const Identity who = CallerOf(request);
   const Result<std::vector<std::string>> names =
-      FileSystemOf(request).ListXattrs(CallerOf(request), InodeOf(inode));
+      OrFromPin(request, inode, FileSystemOf(request).ListXattrs(who, InodeOf(inode)),
+                [&](const PinnedInode& pin) { return pin.ListXattrs(who); });
   if (!names.has_value()) return ReplyStatus(request, names.error());
   std::string list;
   for (const std::string& name : *names) list.append(name).push_back('\0');
@@ -58,12 +64,20 @@ void SetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char
     ChangeKeys& keys = static_cast<MountContext*>(fuse_req_userdata(request))->change_keys;
     return ReplyStatus(request, keys.Add(InodeOf(inode), std::string_view(value, size)));
   }
-  ReplyStatus(request, FileSystemOf(request).SetXattr(CallerOf(request), InodeOf(inode), name,
-                                                      std::string_view(value, size), flags));
+  const Identity who = CallerOf(request);
+  const Status set =
+      FileSystemOf(request).SetXattr(who, InodeOf(inode), name, {value, size}, flags);
+  const auto on_pin = [&](const PinnedInode& pin) { return pin.ChangeXattr(who, name, flags); };
+  ReplyStatus(request, OrFromPin(request, inode, set, on_pin));
 }
 
 void RemoveXattr(fuse_req_t request, fuse_ino_t inode, const char* name) {
-  ReplyStatus(request, FileSystemOf(request).RemoveXattr(CallerOf(request), InodeOf(inode), name));
+  const Identity who = CallerOf(request);
+  const Status removed = FileSystemOf(request).RemoveXattr(who, InodeOf(inode), name);
+  const auto on_pin = [&](const PinnedInode& pin) {
+    return pin.ChangeXattr(who, name, XATTR_REPLACE);
+  };
+  ReplyStatus(request, OrFromPin(request, inode, removed, on_pin));
 }
 
 }  // namespace

@@ -195,7 +195,7 @@ void PeekedTree::NoteLeaderAway() {
   parts_.session.CheckSoon();  // That finds the next leader.
 }
 
-Status PeekedTree::Hold(InodeId inode, const v1::Caller& opener) {
+Status PeekedTree::Hold(InodeId inode, const v1::Caller& opener, bool is_held) {
   if (IsLeaderAway()) return OkStatus();
   v1::PeekRequest request;
   *request.mutable_caller() = opener;
@@ -209,6 +209,7 @@ Status PeekedTree::Hold(InodeId inode, const v1::Caller& opener) {
     return OkStatus();
   }
   if (peeked->response.entry().attributes().links() > 0) return OkStatus();
+  if (is_held && peeked->response.has_entry()) return OkStatus();
   // The kernel looks the name up again, and must then find what has taken the file's place.
   RaiseIndex(peeked->response.index());
   cache_.Erase(inode);

@@ -67,8 +67,8 @@ class PeekedTree {
     return Fetch(std::move(request), Deadline::After(parts_.options.timeout));
   }
   // Has the leader keep the file's bytes until the session closes it, if there is a leader. Returns
-  // kStaleHandle if it is too late.
-  Status Hold(InodeId inode, const v1::Caller& opener);
+  // kStaleHandle if it is too late. A file that `is_held` already needs no name.
+  Status Hold(InodeId inode, const v1::Caller& opener, bool is_held);
   // Returns whether the leader has just failed to answer. Calls that can do without it skip it.
   bool IsLeaderAway() const { return SystemClock().Now() < leader_away_until_.load(); }
   void NoteLeaderAway();

@@ -47,7 +47,6 @@ Entry EntryOfPeeked(const PeekedInode& inode, const Stamp& name) {
 }
 
 Result<Entry> UnleasedNames::Lookup(const Identity& who, InodeId parent, std::string_view name) {
-  RETURN_IF_ERROR(CheckName(name));
   const std::optional<PeekedName> known = tree_.cache().FindName(parent, name);
   if (known && known->stamp.IsValid()) {
     RETURN_IF_ERROR(CheckAccess(who, parent, kMayExecute));
@@ -55,6 +54,12 @@ Result<Entry> UnleasedNames::Lookup(const Identity& who, InodeId parent, std::st
     const PeekedPtr child = tree_.cache().Find(known->child);
     if (child != nullptr && child->stamp.IsValid()) return EntryOfPeeked(*child, known->stamp);
   }
+  return FetchEntry(who, parent, name);
+}
+
+Result<Entry> UnleasedNames::FetchEntry(const Identity& who, InodeId parent,
+                                        std::string_view name) {
+  RETURN_IF_ERROR(CheckName(name));
   v1::PeekRequest request = PeekAs(who, parent);
   request.set_name(std::string(name));
   request.set_wants_contents(true);

@@ -21,6 +21,8 @@ class UnleasedNames {
   explicit UnleasedNames(PeekedTree& tree) : tree_(tree) {}
 
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name);
+  // Like Lookup, but always asks a metaserver.
+  Result<Entry> FetchEntry(const Identity& who, InodeId parent, std::string_view name);
   Result<Entry> GetAttributes(InodeId inode);
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask);
   Result<std::string> ReadSymlink(InodeId inode);

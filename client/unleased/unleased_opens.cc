@@ -94,7 +94,12 @@ Result<PeekedPtr> UnleasedOpens::FindContents(const Identity& who, InodeId inode
 
 Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, InodeId inode,
                                                       int flags) {
-  ASSIGN_OR_RETURN(const PeekedPtr found, FindContents(who, inode, /*is_cache_suspect=*/false));
+  const HandlePtr pin = FindPin(inode);
+  Result<PeekedPtr> contents = FindContents(who, inode, /*is_cache_suspect=*/false);
+  if (pin != nullptr && !contents && contents.error().code() == ErrorCode::kStaleHandle) {
+    if (PeekedPtr last = pin->shared->AfterRemoval()) contents = std::move(last);
+  }
+  ASSIGN_OR_RETURN(const PeekedPtr found, std::move(contents));
   v1::InodeRecord record;
   *record.mutable_attributes() = found->entry.attributes();
   RETURN_IF_ERROR(CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)));
@@ -104,7 +109,8 @@ Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, Inode
     Session& session = parts_.tree.parts().session;
     if (session.opens().Begin(inode, Deadline::After(kLongestMapPeek)).ok()) {
       handle->held_under = session.Current();
-      if (Status held = parts_.tree.Hold(inode, ToCaller(who)); !held.ok()) {
+      const bool is_held = pin != nullptr && pin->held_under == handle->held_under;
+      if (Status held = parts_.tree.Hold(inode, ToCaller(who), is_held); !held.ok()) {
         session.Release(handle->held_under, inode);
         return Fail(std::move(held));
       }
@@ -229,6 +235,13 @@ std::vector<UnleasedOpens::HandlePtr> UnleasedOpens::HandlesOf(InodeId inode) {
   const absl::MutexLock lock(&mu_);
   const auto found = handles_.find(inode);
   return found == handles_.end() ? std::vector<HandlePtr>() : found->second;
+}
+
+UnleasedOpens::HandlePtr UnleasedOpens::FindPin(InodeId inode) {
+  for (const HandlePtr& handle : HandlesOf(inode)) {
+    if ((handle->flags & kOpenToPin) != 0) return handle;
+  }
+  return nullptr;
 }
 
 void UnleasedOpens::BeforeShowing(InodeId inode) {

@@ -16,6 +16,10 @@
 
 namespace cairn::client {
 
+// While a handle with this flag exists, its file can be opened even after it has been removed. No
+// flag of open(2) has this bit.
+inline constexpr int kOpenToPin = 1 << 29;
+
 // Thread-safe. The tree's pool must stop before this is destroyed.
 class UnleasedOpens {
  public:
@@ -67,6 +71,7 @@ class UnleasedOpens {
   void DropPagesIfThawed(Handle& handle);
   void NoteVersion(OpenInode& open, uint64_t version);
   std::vector<HandlePtr> HandlesOf(InodeId inode);
+  HandlePtr FindPin(InodeId inode);
 
   const Parts parts_;
   std::atomic<size_t> count_{0};  // So many handles there are.

@@ -229,17 +229,7 @@ class Files(Mappings, Listings):
         os.unlink(self._path(name))
 
     def call_rename(self, source, target, flags=0):
-        """The kernel may answer ESTALE if another mount moved a directory in which this one has
-        open files, and nobody here has looked for its new name yet."""
-        paths = self._path(source), self._path(target)
-        try:
-            kernel_calls.rename(*paths, flags)
-        except OSError as error:
-            if error.errno != errno.ESTALE:
-                raise
-            for path in paths:
-                os.path.lexists(path)
-            kernel_calls.rename(*paths, flags)
+        kernel_calls.rename(self._path(source), self._path(target), flags)
 
     def call_rename_noreplace(self, source, target):
         self.call_rename(source, target, kernel_calls.RENAME_NOREPLACE)

@@ -3,6 +3,7 @@
 
 #include "client/file_locks.h"
 #include "client/file_system.h"
+#include "client/inode_pins.h"
 
 namespace cairn::fuse {
 
@@ -26,6 +27,13 @@ class FakeLocks : public FileLocks {
 class FakeFileSystem : public MountedFileSystem {
  public:
   Result<Entry> Lookup(const Identity&, InodeId, std::string_view) override { return Absent(); }
+  Result<PinnedInodePtr> LookupAndPin(const Identity& who, InodeId parent,
+                                      std::string_view name) override {
+    const client::PinSource source{
+        [this, who, parent, text = std::string(name)] { return Lookup(who, parent, text); },
+        [](InodeId, int) { return std::shared_ptr<void>(); }};
+    return client::PinByName(*this, who, source, Deadline::After(timing::kMountTimeout));
+  }
   Result<Entry> GetAttributes(InodeId inode) override {
     Entry entry;
     entry.attributes.st_ino = inode.value;

@@ -9,6 +9,8 @@ namespace cairn {
 
 class MockFileSystem : public MountedFileSystem {
  public:
+  MOCK_METHOD(Result<PinnedInodePtr>, LookupAndPin, (const Identity&, InodeId, std::string_view),
+              (override));
   MOCK_METHOD(Result<Entry>, Lookup, (const Identity&, InodeId, std::string_view), (override));
   MOCK_METHOD(Result<Entry>, GetAttributes, (InodeId), (override));
   MOCK_METHOD(Result<Entry>, SetAttributesOf, (const Identity&, InodeId, const AttributeChanges&),

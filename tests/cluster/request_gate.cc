@@ -1,0 +1,46 @@
+// Preloaded into a mount, this lets a test act between two FUSE requests of one system call. It
+// sends the header of each request of thread CAIRN_GATE_THREAD to the socket CAIRN_GATE_SOCKET,
+// and holds the request until the test closes the connection.
+#include <dlfcn.h>
+#include <linux/fuse.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <cstring>
+
+namespace {
+
+// NOLINTBEGIN(concurrency-mt-unsafe): a mount does not change its environment.
+void PassGate(const fuse_in_header& header) {
+  const char* thread = std::getenv("CAIRN_GATE_THREAD");
+  const char* path = std::getenv("CAIRN_GATE_SOCKET");
+  if (thread == nullptr || path == nullptr) return;
+  if (header.pid != std::strtoul(thread, nullptr, 10)) return;
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  std::strncpy(address.sun_path, path, sizeof(address.sun_path) - 1);
+  const int gate = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+  if (gate < 0) return;
+  if (connect(gate, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0) {
+    send(gate, &header, sizeof(header), MSG_NOSIGNAL);
+    char end = 0;
+    recv(gate, &end, 1, 0);
+  }
+  close(gate);
+}
+// NOLINTEND(concurrency-mt-unsafe)
+
+}  // namespace
+
+// NOLINTNEXTLINE(readability-*): the C library declares it.
+extern "C" ssize_t read(int descriptor, void* buffer, size_t size) {
+  static const auto kRead = reinterpret_cast<decltype(&read)>(dlsym(RTLD_NEXT, "read"));
+  const ssize_t count = kRead(descriptor, buffer, size);
+  fuse_in_header header{};
+  if (count < static_cast<ssize_t>(sizeof(header))) return count;
+  std::memcpy(&header, buffer, sizeof(header));
+  if (header.len == count) PassGate(header);
+  return count;
+}
