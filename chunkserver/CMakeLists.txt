@@ -41,7 +41,7 @@ cairn_library(cairn_chunkreplication
           replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fold_path.cc
           replication/write/layered_write.cc
           replication/integrity/divergence_path.cc replication/peers/block_hashes.cc
-          replication/recovery/equal_crc_guard.cc scrub/replica_comparer.cc
+          replication/recovery/equal_crc_guard.cc replication/disk/provisional_writes.cc scrub/replica_comparer.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
           disk_joiner.cc disk_keeper.cc failed_disks.cc

@@ -133,6 +133,8 @@ COVERED_BY = {
         "tests/chunkserver/scrub/scrubber_test.cc",
     "chunkserver/scrub/replica_comparer.cc":
         "tests/chunkserver/scrub/scrubber_test.cc",
+    "chunkserver/replication/disk/provisional_writes.cc":
+        "tests/chunkserver/replication/recovery/equal_crc_guard_test.cc",
     "chunkserver/replication/peers/block_hashes.cc":
         "tests/chunkserver/replication/recovery/equal_crc_guard_test.cc",
     "cli/repair/diverged_chunks.cc": "tests/cluster/diverged_test.py",

@@ -6,6 +6,7 @@
 
 #include "chunkserver/replication/integrity/divergence_path.h"
 #include "chunkserver/replication/peers/remote_member.h"
+#include "chunkserver/store/content_mark.h"
 #include "chunkserver/store/diverged_pieces.h"
 #include "common/logging.h"
 #include "common/sha256.h"
@@ -102,7 +103,7 @@ bool ReplicaComparer::Differ(const std::vector<Replica>& replicas, uint32_t bloc
 }
 
 // A recovery that adopts or borrows a block changes its CRC and drops the chunk's last request. The
-// replicas that still have that request hold what was written.
+// replicas that still have that request hold what was written. A content mark is no such evidence.
 const ReplicaComparer::Replica* ReplicaComparer::FindAuthority(const std::vector<Replica>& replicas,
                                                                uint32_t block) {
   const auto is_as_written = [](const Replica& replica) {
@@ -113,12 +114,17 @@ const ReplicaComparer::Replica* ReplicaComparer::FindAuthority(const std::vector
   const auto contradicts = [&](const Replica& other) {
     if (other.copy.blocks.info.generation != authority->copy.blocks.info.generation) return true;
     return other.hashes[block] != authority->hashes[block] &&
-           (is_as_written(other) || HaveEqualCrcs(other.copy, authority->copy, block));
+           (is_as_written(other) || HasContentMark(other.copy.blocks.info) ||
+            HaveEqualCrcs(other.copy, authority->copy, block));
   };
   return std::ranges::any_of(replicas, contradicts) ? nullptr : &*authority;
 }
 
 Result<uint64_t> ReplicaComparer::Examine(ChunkId id, BlockRange range) {
+  // A former primary can confirm that replicas are equal, but cannot hold back writes.
+  if (row_->primary() != parts_.table.self()) {
+    return Fail(ErrorCode::kNotPrimary, "group {} has a new primary", row_->id);
+  }
   const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
   if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(row_->id, row_->epoch));

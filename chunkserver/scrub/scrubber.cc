@@ -41,6 +41,7 @@ v1::ScrubProgress Scrubber::Progress() const {
 void Scrubber::Look() {
   looked_at_ = clock_.Now();
   walk_.Refresh();
+  if (std::vector<PgId> led = parts_.table.Led(); !TakeOrder()) led_before_order_ = std::move(led);
   const int64_t now = clock_.WallNow().seconds;
   const uint64_t total = walk_.total_bytes();
   const uint64_t done = walk_.done_bytes();
@@ -98,9 +99,12 @@ Status Scrubber::KeepMark() {
 }
 
 Status Scrubber::BeginPass(uint64_t order, bool ordered) {
+  walk_.Refresh();
   walk_.Begin(PgId(), ChunkId());
   const std::vector<PgId> led = parts_.table.Led();
   to_compare_ = {led.begin(), led.end()};
+  // A successor may have heard of the order earlier, and be past these groups.
+  to_compare_.insert(led_before_order_.begin(), led_before_order_.end());
   uncompared_.clear();
   incomplete_.clear();
   mark_.order = order;
@@ -113,6 +117,9 @@ Status Scrubber::BeginPass(uint64_t order, bool ordered) {
 
 Status Scrubber::EndPass() {
   if (mark_.ordered) {
+    for (const PgId skipped : to_compare_) {
+      if (parts_.disk.store().Usage(skipped).chunks > 0) incomplete_.insert(skipped);
+    }
     LOG_INFO("scrub ends order={} uncompared_groups={}", mark_.order, incomplete_.size());
     absl::MutexLock lock(&mu_);
     progress_.set_uncompared_groups(static_cast<uint32_t>(incomplete_.size()));
@@ -159,6 +166,7 @@ Status Scrubber::Take(const ScrubStep& step) {
       break;
     case ScrubStep::Kind::kGroupDone:
       CompareMembers(step.group, [](ReplicaComparer& group) { return group.CompareDigests(); });
+      to_compare_.erase(step.group);
       break;
     case ScrubStep::Kind::kEnd:
       // What waits to be mended belongs to the pass.
@@ -230,11 +238,10 @@ void Scrubber::CompareMembers(PgId id,
   for (int attempt = 0; attempt < kCompareAttempts && !repaired; ++attempt) {
     if (attempt > 0 && !worker_.Pause(kLook)) break;
     const Assignment assignment = parts_.table.Current(id);
-    if (assignment.role != OwnRole::kPrimary) {
-      if (!to_compare_.contains(id)) return;
-      break;
-    }
-    if (!parts_.groups.Of(*assignment.row).IsServing()) continue;
+    const bool is_primary = assignment.role == OwnRole::kPrimary;
+    if (!is_primary && !to_compare_.contains(id)) return;
+    if (!is_primary && assignment.role != OwnRole::kReplica) break;
+    if (is_primary && !parts_.groups.Of(*assignment.row).IsServing()) continue;
     if (!assignment.row->Syncing().empty()) incomplete_.insert(id);
     ReplicaComparer comparer(parts_, repair_, assignment.row);
     repaired = compare(comparer);

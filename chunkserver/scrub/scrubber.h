@@ -51,7 +51,7 @@ class Scrubber {
   void NoteGood(ChunkId chunk, uint32_t first, uint32_t end);
   void Mend(const BadBlock& bad);
   void MendAgain();
-  // Runs `compare` if this disk is the group's primary.
+  // Runs `compare` if this disk is the group's primary, or was when the pass began.
   void CompareMembers(PgId group, absl::FunctionRef<Result<uint64_t>(ReplicaComparer&)> compare);
   void ArchiveRemoved();
   void Look();
@@ -64,7 +64,8 @@ class Scrubber {
   ScrubMark mark_;
   bool loaded_ = false;
   std::deque<BadBlock> again_;  // could not be mended yet, a member does not answer
-  std::set<PgId> to_compare_;  // This disk was their primary when the pass began.
+  std::set<PgId> to_compare_;  // This disk was their primary when the pass began, or just before.
+  std::vector<PgId> led_before_order_;
   std::set<PgId> uncompared_;  // This pass has given up comparing them.
   std::set<PgId> incomplete_;  // Those, and the groups in which it has missed a member.
   BootTime archived_at_;

@@ -10,6 +10,7 @@
 #include "chunkserver/replication/disk/damage_list.h"
 #include "chunkserver/replication/disk/disk_queue.h"
 #include "chunkserver/replication/disk/own_space.h"
+#include "chunkserver/replication/disk/provisional_writes.h"
 #include "chunkserver/replication/group/chunk_gate.h"
 #include "chunkserver/replication/map/group_table.h"
 #include "chunkserver/store/chunk_store.h"
@@ -25,6 +26,7 @@ class OwnDisk {
   DiskQueue& queue() { return queue_; }
   OwnSpace& space() { return space_; }
   DamageList& damage() { return damage_; }
+  ProvisionalWrites& provisional() { return provisional_; }
   CopyThrottle& throttle() { return throttle_; }
   ChunkGatePtr GateOf(ChunkId id) { return gates_.Get(id); }
 
@@ -64,6 +66,7 @@ class OwnDisk {
   ChunkGates gates_;
   OwnSpace space_;
   DamageList damage_;
+  ProvisionalWrites provisional_{store_, gates_};
   SystemClock clock_;
   CopyThrottle throttle_{clock_};
   std::atomic<bool> failed_{false};

@@ -374,13 +374,15 @@ Result<v1::BeginCatchUpResponse> RecoveryHandlers::BeginOrFinish(const BeginCatc
   }
   if (takes_part && request.finish()) {
     if (!group.AcceptsBackfill(epoch)) return Fail(NoBackfillBegun(group.id()));
-    const Status synced = parts_.disk.store().SyncAll();
+    Status synced = parts_.disk.provisional().Confirm(group.id());
+    if (synced.ok()) synced = parts_.disk.store().SyncAll();
     parts_.disk.StopIfFailed(synced);
     RETURN_IF_ERROR(synced);
   } else if (!group.barrier().WaitForOlder(epoch)) {
     return Fail(ErrorCode::kBusy, "writes of an older epoch of group {} are under way", group.id());
   } else if (takes_part) {
     guard_.NoteCatchUp(request);
+    parts_.disk.provisional().Forget(group.id());
     group.AcceptBackfill(epoch);
   }
   v1::BeginCatchUpResponse response;

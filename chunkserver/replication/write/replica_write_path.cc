@@ -71,9 +71,12 @@ void ReplicaWritePath::Turn(const Attempt& attempt) {
   if (call.request().must_exist() && !IsRemoved(*gate, write) && parts_.disk.LacksChunk(write.id)) {
     return FetchAndRetry(attempt);
   }
+  const ChunkWrite stored = operation->assignment.role == OwnRole::kSyncing
+                                ? parts_.disk.provisional().Mark(write, parts_.table.self())
+                                : write;
   const Status status = gate->WasTrimmedSince(write.file.generation)
-                            ? WriteTrimmed(write, *gate->trim)
-                            : parts_.disk.store().Write(write);
+                            ? WriteTrimmed(stored, *gate->trim)
+                            : parts_.disk.store().Write(stored);
   parts_.disk.StopIfFailed(status);
   if (!status.ok()) return RepairAndRetry(attempt, status);
   parts_.disk.NoteWritten();

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <random>
 
+#include "chunkserver/store/content_mark.h"
 #include "common/hash.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
 
@@ -45,7 +46,8 @@ class BackfillerTest : public testing::Test {
     ASSERT_EQ(a.has_value(), b.has_value());
     if (!a.has_value()) return;
     EXPECT_EQ(a->version, b->version);
-    EXPECT_EQ(a->last_sequence, b->last_sequence);
+    // A write between the end of the backfill and the next epoch keeps its mark.
+    EXPECT_TRUE(a->last_sequence == b->last_sequence || HasContentMark(*b));
     EXPECT_EQ(a->digest, b->digest);
   }
   ReplicationCluster cluster_;

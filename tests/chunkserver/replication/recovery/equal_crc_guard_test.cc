@@ -26,7 +26,7 @@ class RuleC15Recovery : public RecoveryTest {
     return letters;
   }
   template <typename Request>
-  Result<RawReply> CallAsOldPrimary(v1::Method method, Request request) {
+  Result<RawReply> CallAsPrimary(v1::Method method, Request request) {
     request.set_group(kGroup.value);
     request.set_epoch(cluster_.epoch());
     return cluster_.Call(kC, method, request, {}, kA)->Get();
@@ -58,6 +58,30 @@ TEST_F(RuleC15Recovery, AMarkedChunkIsComparedAlthoughItsVersionIsEqual) {
   EXPECT_EQ(Letters(), "nnn");
 }
 
+TEST_F(RuleC15Recovery, ASyncingMemberThatAppliesAWriteOverAGapIsCompared) {
+  WriteOnlyTo(kA);
+  cluster_.network().Cut(kA, kC);
+  cluster_.SetGroup({{kA}, {kC, false}});
+  cluster_.WaitReady(kA);
+  const std::string next = Block('x');
+  ASSERT_EQ(cluster_.Write(kA, kChunk, kBlockSize, next, 2)->code(), ErrorCode::kOk);
+  v1::BeginCatchUpRequest begin;
+  begin.set_compares_hashes(true);
+  ASSERT_TRUE(CallAsPrimary(v1::CHUNK_BEGIN_CATCH_UP, begin));
+  v1::ReplicateRequest late;
+  late.set_version_epoch(RowAt(kA).version.epoch.value);
+  late.set_version_counter(RowAt(kA).version.counter);
+  *late.mutable_write()->mutable_chunk() = cluster_.Address(kChunk);
+  late.mutable_write()->set_offset(kBlockSize);
+  late.mutable_write()->set_sequence(2);
+  late.mutable_write()->add_crcs(Crc32c(next.data(), next.size()));
+  const Payload data = cluster_.store(kA).FetchBlocks(kChunk, 1, 1)->data;
+  ASSERT_EQ(cluster_.Call(kC, v1::CHUNK_REPLICATE, late, data, kA)->code(), ErrorCode::kOk);
+  cluster_.network().Cut(kA, kC, false);
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kC); }));
+  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk)[0], 'n');
+}
+
 TEST_F(RuleC15Recovery, DamageIsNotRepairedWithAnOutdatedBlock) {
   WriteOnlyTo(kA);
   cluster_.store(kA).Corrupt(kChunk, 0);
@@ -66,11 +90,11 @@ TEST_F(RuleC15Recovery, DamageIsNotRepairedWithAnOutdatedBlock) {
 
 TEST_F(RuleC15Recovery, AReplicaFetchesWhatAnOldPrimarySkips) {
   WriteOnlyTo(kA);
-  ASSERT_TRUE(CallAsOldPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
+  ASSERT_TRUE(CallAsPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
   v1::InstallBlocksRequest install;
   *install.mutable_summary() = SummaryOf(RowAt(kA));
   install.set_chunk_size(kTestChunkSize);
-  ASSERT_TRUE(CallAsOldPrimary(v1::CHUNK_INSTALL_BLOCKS, install));
+  ASSERT_TRUE(CallAsPrimary(v1::CHUNK_INSTALL_BLOCKS, install));
   EXPECT_EQ(Letters(), "non");
 }
 
