@@ -20,6 +20,8 @@ class MeteredCall final : public ServerCall {
   const PeerIdentity& peer() const override { return call_->peer(); }
   Deadline deadline() const override { return call_->deadline(); }
   bool IsAbandoned() const override { return call_->IsAbandoned(); }
+  void StopCounting() override { call_->StopCounting(); }
+  std::shared_ptr<void> KeepAlive() override { return call_->KeepAlive(); }
 
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override {
     Record(/*failed=*/false);

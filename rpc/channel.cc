@@ -1,6 +1,7 @@
 #include "rpc/channel.h"
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <thread>
 #include <utility>
@@ -79,6 +80,8 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
     return last_peer_;
   }
 
+  Duration round_trip() const override { return round_trip_; }
+
   void PinCluster(const std::string& cluster_id) override {
     absl::MutexLock lock(&mu_);
     first_cluster_ = cluster_id;
@@ -137,6 +140,7 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
   const std::string name_;
   ChannelOptions options_;
   const std::shared_ptr<Poller> poller_;
+  std::atomic<Duration> round_trip_{Duration::zero()};
 
   mutable absl::Mutex mu_;
   absl::CondVar changed_;
@@ -268,6 +272,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline dead
                 name_, kPortsExplained);
   }
   stream->GiveUpAfter(options_.silence);
+  round_trip_ = stream->RoundTrip();
   v1::Hello hello = options_.hello;
   // A mount makes its first channels before it knows its cluster. They must not lead it into
   // another one at the same address, where its inode and session numbers mean something else.

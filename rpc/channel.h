@@ -37,9 +37,10 @@ struct RawReply {
 };
 
 // One server, one connection, many calls in flight. Connects when first used and again after a
-// failure (the name is resolved anew each time); a call never waits past its deadline. Calls are
-// sent in the order they are made. Nothing is retried here: a broken connection fails its calls
-// with kUnavailable, and the caller alone knows whether trying again is safe. Thread-safe.
+// failure (the name is resolved anew each time); a call never waits past its deadline, though
+// progress may restart that (call_progress.h). Calls are sent in the order they are made. Nothing
+// is retried here: a broken connection fails its calls with kUnavailable, and the caller alone
+// knows whether trying again is safe. Thread-safe.
 class Channel {
  public:
   using Callback = std::function<void(Result<RawReply>)>;
@@ -83,7 +84,7 @@ class Channel {
   virtual const Address& address() const = 0;
   // What the peer said of itself; empty before the first connect.
   virtual v1::Hello peer() const = 0;
-  // Shortest network round trip while the latest connection was made; zero if it is unknown.
+  // Network round trip when the latest connection was made; zero if it is unknown.
   virtual Duration round_trip() const { return Duration::zero(); }
   // Fails the calls under way with kCancelled and refuses new ones.
   virtual void Close() = 0;

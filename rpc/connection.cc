@@ -62,7 +62,7 @@ std::optional<Result<RawReply>> Connection::CallOrDetach(
     Deadline patience, Channel::Callback late) {
   const Result<PendingPointer> call = Register(deadline, nullptr);
   if (!call.has_value()) return Result<RawReply>(Fail(call.error()));
-  if (patience.at() < deadline.at()) (*call)->patience = patience;
+  (*call)->detach_at = patience.at();
   return SendAndAwait(**call, method, request, {}, std::move(late));
 }
 
@@ -96,25 +96,27 @@ void Connection::CallAsync(v1::Method method, const google::protobuf::MessageLit
     return done(Fail(sent));
   }
   if (progress == FrameWriter::Progress::kBlocked) WatchWriting();
-  LeaveToPoller(deadline);
+  LeaveToPoller(**call);
 }
 
-void Connection::LeaveToPoller(Deadline deadline) {
-  PlanExpiry(deadline.at());
+void Connection::LeaveToPoller(const PendingCall& call) {
+  BootTime review;
   bool arm = false;
   {
     absl::MutexLock lock(&mu_);
+    review = call.progress.NextReview();
     if (reading_ == Reader::kNobody) arm = PassReading();
   }
+  PlanExpiry(review);
   if (arm) WatchReading();
 }
 
 Result<Connection::PendingPointer> Connection::Register(Deadline deadline,
                                                         Channel::Callback callback) {
-  auto call = std::make_shared<PendingCall>(deadline, std::move(callback));
+  const BootTime now = SystemClock().Now();
   absl::MutexLock lock(&mu_);
   if (broken_ || goodbye_) return Fail(why_);
-  call->id = ++last_id_;
+  auto call = std::make_shared<PendingCall>(++last_id_, now, deadline, std::move(callback));
   pending_.emplace(call->id, call);
   return call;
 }
@@ -127,8 +129,11 @@ Status Connection::SendRequest(PendingCall& call, v1::Method method,
   header.method = static_cast<uint16_t>(method);
   header.request_id = call.id;
   header.time_left_ms = MillisecondsLeft(call.deadline);
+  if (call.deadline.restarts_on_progress()) header.flags = kFlagRestartsOnProgress;
   ASSIGN_OR_RETURN(OutgoingFrame frame, MakeFrame(header, request, std::move(payload)));
   ASSIGN_OR_RETURN(progress, SendFrame(std::move(frame)));
+  absl::MutexLock lock(&mu_);
+  call.progress.SetRequestEnd(writer_.accepted_bytes());
   return OkStatus();
 }
 
@@ -165,7 +170,7 @@ Result<FrameWriter::Progress> Connection::SendFrame(OutgoingFrame frame) {
 std::optional<Result<RawReply>> Connection::Await(PendingCall& call, bool owns_writing,
                                                   Channel::Callback late) {
   mu_.Lock();
-  while (!call.done && !call.patience.Passed()) {
+  while (!call.done && PlanWake(call)) {
     bool was_armed = false;
     if (TakeReading(call, was_armed)) {
       mu_.Unlock();
@@ -179,7 +184,7 @@ std::optional<Result<RawReply>> Connection::Await(PendingCall& call, bool owns_w
       mu_.Lock();
     } else {
       waiting_.push_back(&call);
-      WaitAWhile(call.changed, mu_, call.patience);
+      WaitAWhile(call.changed, mu_, call.wake);
       std::erase(waiting_, &call);
     }
   }
@@ -196,11 +201,33 @@ std::optional<Result<RawReply>> Connection::Await(PendingCall& call, bool owns_w
   if (owns_writing) WatchWriting();
   if (done) return std::move(call.result);
   if (detaches) {
-    LeaveToPoller(call.deadline);
+    LeaveToPoller(call);
     return std::nullopt;
   }
   return Result<RawReply>(
       Fail(ErrorCode::kDeadlineExceeded, "{} did not answer in time", options_.peer));
+}
+
+bool Connection::PlanWake(PendingCall& call) {
+  const BootTime now = SystemClock().Now();
+  if (now >= call.progress.NextReview()) ReviewCalls();
+  call.wake = Deadline::After(std::min(call.progress.NextReview(), call.detach_at) - now);
+  return !call.progress.HasExpired() && now < call.detach_at;
+}
+
+void Connection::ReviewCalls() {
+  const BootTime now = SystemClock().Now();
+  if (!pending_.empty()) {
+    const uint64_t written = writer_.written_bytes();
+    const uint64_t under_way = std::min<uint64_t>(written, stream_->UnacknowledgedBytes());
+    progress_.delivered = std::max(progress_.delivered, written - under_way);
+    progress_.round_trip = stream_->RoundTrip();
+  }
+  progress_.received_bulk_data = received_bulk_data_.exchange(false);
+  for (const auto& [id, call] : pending_) call->progress.Review(progress_, now);
+  progress_.since = now;
+  progress_.delivered_before = progress_.delivered;
+  progress_.lowest_answered_id = UINT64_MAX;
 }
 
 bool Connection::TakeReading(PendingCall& call, bool& was_armed) {
@@ -216,15 +243,15 @@ void Connection::Lead(PendingCall& call, bool& owns_writing) {
   for (bool readable = false; !call.done; readable = true) {
     if (readable || !reader_.exhausted()) ReadAvailable(&call, completed);
     if (!completed.empty()) RunOnPoller(std::exchange(completed, {}));
-    if (call.done || call.patience.Passed()) return;
+    if (call.done || call.wake.Passed()) return;
     auto events = static_cast<short>(owns_writing ? POLLIN | POLLOUT : POLLIN);
-    short ready = PollUntil(stream_->descriptor(), events, call.patience);
+    short ready = PollUntil(stream_->descriptor(), events, call.wake);
     if ((ready & POLLOUT) != 0) ContinueWriting(owns_writing);
   }
 }
 
 void Connection::FinishWriting(PendingCall& call, bool& owns_writing) {
-  if (PollUntil(stream_->descriptor(), POLLOUT, call.patience) != 0) ContinueWriting(owns_writing);
+  if (PollUntil(stream_->descriptor(), POLLOUT, call.wake) != 0) ContinueWriting(owns_writing);
 }
 
 void Connection::ContinueWriting(bool& owns_writing) {

@@ -11,6 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "rpc/call_progress.h"
 #include "rpc/channel.h"
 #include "rpc/frame_reader.h"
 #include "rpc/frame_writer.h"
@@ -62,11 +63,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   struct PendingCall {
-    PendingCall(Deadline until, Channel::Callback then)
-        : deadline(until), patience(until), callback(std::move(then)) {}
-    uint64_t id = 0;
+    PendingCall(uint64_t number, BootTime now, Deadline until, Channel::Callback then)
+        : id(number),
+          deadline(until),
+          progress(number, now, until.at() - now, until.restarts_on_progress()),
+          wake(until),
+          callback(std::move(then)) {}
+    const uint64_t id;
     const Deadline deadline;
-    Deadline patience;              // Its caller blocks until then.
+    CallProgress progress;          // guarded by the connection's lock
+    BootTime detach_at{Duration::max()};  // Its caller blocks no longer than this.
+    Deadline wake;                  // Its blocked caller reviews it then.
     Channel::Callback callback;     // asynchronous calls only
     std::atomic<bool> done{false};  // `result` is set; a leader looks without the lock
     bool leads = false;             // was given the reading role while it waited
@@ -92,7 +99,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<Result<RawReply>> Await(PendingCall& call, bool owns_writing,
                                         Channel::Callback late);
   // Sees to it that the poller ends an asynchronous call, if no caller does.
-  void LeaveToPoller(Deadline deadline);
+  void LeaveToPoller(const PendingCall& call);
+  // Sets `call.wake`. Returns false if the blocked caller is to stop waiting.
+  bool PlanWake(PendingCall& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Credits the pending calls with the connection's progress since the last review.
+  void ReviewCalls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool TakeReading(PendingCall& call, bool& was_armed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Lead(PendingCall& call, bool& owns_writing);
   void FinishWriting(PendingCall& call, bool& owns_writing);
@@ -125,6 +136,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   FrameReader reader_;  // confined to the reading role
   FrameWriter writer_;
   std::atomic<bool> saw_hello_{false};
+  std::atomic<bool> received_bulk_data_{false};  // since the last review
   std::atomic<int> writable_descriptor_{-1};  // a dup, watched for writing only
 
   mutable absl::Mutex mu_;
@@ -133,6 +145,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   absl::flat_hash_map<uint64_t, PendingPointer> pending_ ABSL_GUARDED_BY(mu_);
   std::vector<PendingCall*> waiting_ ABSL_GUARDED_BY(mu_);  // blocked on `changed`
   BootTime next_expiry_ ABSL_GUARDED_BY(mu_){Duration::max()};
+  ConnectionProgress progress_ ABSL_GUARDED_BY(mu_);
   bool broken_ ABSL_GUARDED_BY(mu_) = false;
   Status why_ ABSL_GUARDED_BY(mu_);  // of broken_, or the peer's goodbye
   bool goodbye_ ABSL_GUARDED_BY(mu_) = false;

@@ -25,6 +25,7 @@ Status Connection::Explain(const Status& cause) const {
 void Connection::ReadAvailable(const PendingCall* own, std::vector<Completed>& completed) {
   Frame frame;
   while (own == nullptr || !own->done) {
+    const uint64_t received = reader_.received_bytes();
     auto progress = reader_.Next(*stream_, frame);
     if (!progress.has_value()) {
       return Break(Explain(progress.error()));
@@ -33,7 +34,11 @@ void Connection::ReadAvailable(const PendingCall* own, std::vector<Completed>& c
       return Break(Status::Error(ErrorCode::kUnavailable, "{} closed the connection",
                                  options_.peer));
     }
-    if (*progress != FrameReader::Progress::kFrame) return;
+    if (*progress != FrameReader::Progress::kFrame) {
+      if (reader_.received_bytes() != received) received_bulk_data_ = true;  // a partial frame
+      return;
+    }
+    if (!frame.payload.empty()) received_bulk_data_ = true;
     Status taken = TakeFrame(std::move(frame), completed);
     if (!taken.ok()) return Break(std::move(taken));
   }
@@ -109,7 +114,14 @@ void Connection::TakeResponse(Frame frame, std::vector<Completed>& completed) {
     result = Fail(ParseDetail(frame));
   }
   absl::MutexLock lock(&mu_);
-  auto found = pending_.find(frame.header.request_id);
+  const uint64_t id = frame.header.request_id & ~kKeepAliveIdBit;
+  auto found = pending_.find(id);
+  if (id != frame.header.request_id) {
+    if (found != pending_.end()) found->second->progress.NoteKeepAlive(SystemClock().Now());
+    return;
+  }
+  progress_.lowest_answered_id = std::min(progress_.lowest_answered_id, id);
+  progress_.highest_answered_id = std::max(progress_.highest_answered_id, id);
   if (found == pending_.end()) return;  // its caller has given up
   PendingPointer call = std::move(found->second);
   pending_.erase(found);
@@ -214,13 +226,16 @@ void Connection::ExpireCalls() {
   BootTime next{Duration::max()};
   {
     absl::MutexLock lock(&mu_);
+    // An earlier timer has replaced this one. Going on would leave two timers running.
+    if (SystemClock().Now() < next_expiry_) return;
     next_expiry_ = next;
+    ReviewCalls();
     for (auto it = pending_.begin(); it != pending_.end();) {
       auto here = it++;
       PendingCall& call = *here->second;
       if (call.callback == nullptr) continue;
-      if (!call.deadline.Passed()) {
-        next = std::min(next, call.deadline.at());
+      if (!call.progress.HasExpired()) {
+        next = std::min(next, call.progress.NextReview());
         continue;
       }
       expired.push_back({std::move(call.callback),

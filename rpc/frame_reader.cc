@@ -65,6 +65,7 @@ Result<FrameReader::Progress> FrameReader::Fill(Stream& stream) {
   IoResult result = ReadInto(stream);
   switch (result.state) {
     case IoState::kOk:
+      received_bytes_ += result.bytes;
       drained_ = result.drained;
       return Progress::kFrame;
     case IoState::kWantRead:

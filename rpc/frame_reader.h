@@ -33,6 +33,7 @@ class FrameReader {
   void Refresh() { drained_ = false; }
   // Inside a frame: a peer that stops here holds memory.
   bool in_frame() const { return has_header_ || end_ > begin_; }
+  uint64_t received_bytes() const { return received_bytes_; }
 
  private:
   // Takes from the buffer what the current frame needs; true when it is whole.
@@ -48,6 +49,7 @@ class FrameReader {
   bool drained_ = false;    // the last read took all there was
   bool exhausted_ = false;
   size_t payload_filled_ = 0;
+  uint64_t received_bytes_ = 0;
   Frame current_;
 };
 

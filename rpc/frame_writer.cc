@@ -47,6 +47,7 @@ Result<FrameWriter::Progress> FrameWriter::Send(OutgoingFrame frame) {
                   queued_bytes());
     }
     queued_bytes_.fetch_add(size, std::memory_order_relaxed);
+    accepted_bytes_.fetch_add(size, std::memory_order_relaxed);
     if (writing_) {
       queue_.push_back(std::move(frame));
       return Progress::kQueued;
@@ -85,6 +86,7 @@ IoResult FrameWriter::WriteBatch() {
 
 void FrameWriter::Advance(size_t bytes) {
   queued_bytes_.fetch_sub(bytes, std::memory_order_relaxed);
+  written_bytes_.fetch_add(bytes, std::memory_order_relaxed);
   batch_offset_ += bytes;
   while (batch_next_ < batch_.size() && batch_offset_ >= batch_[batch_next_].size_bytes()) {
     batch_offset_ -= batch_[batch_next_].size_bytes();

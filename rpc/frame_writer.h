@@ -51,6 +51,9 @@ class FrameWriter {
     return broken_;
   }
   size_t queued_bytes() const { return queued_bytes_.load(std::memory_order_relaxed); }
+  // Totals over the life of the stream: bytes given to Send(), and bytes taken by the socket.
+  uint64_t accepted_bytes() const { return accepted_bytes_.load(std::memory_order_relaxed); }
+  uint64_t written_bytes() const { return written_bytes_.load(std::memory_order_relaxed); }
 
  private:
   Result<Progress> Flush();
@@ -62,6 +65,8 @@ class FrameWriter {
   Stream& stream_;
   const size_t max_queued_bytes_;
   std::atomic<size_t> queued_bytes_{0};  // not yet taken by the socket
+  std::atomic<uint64_t> accepted_bytes_{0};
+  std::atomic<uint64_t> written_bytes_{0};
 
   // Owned by the writing role.
   std::vector<OutgoingFrame> batch_;

@@ -1,5 +1,7 @@
 #include "rpc/server_call.h"
 
+#include <algorithm>
+
 #include "common/logging.h"
 #include "rpc/hello.h"
 
@@ -9,12 +11,29 @@ FrameCall::FrameCall(std::shared_ptr<ServerConnection> connection, Frame request
     : connection_(std::move(connection)),
       request_(std::move(request)),
       bytes_(bytes),
-      deadline_(Deadline::After(std::chrono::milliseconds(request_.header.time_left_ms))) {}
+      timeout_(request_.header.request_id, SystemClock().Now(),
+               std::chrono::milliseconds(request_.header.time_left_ms)) {}
 
 FrameCall::~FrameCall() {
   if (answered_) return;
   SendFailure(Status::Error(ErrorCode::kInternal, "method {} was dropped unanswered",
                             request_.header.method));
+}
+
+Deadline FrameCall::deadline() const {
+  BootTime start = timeout_.restarted;
+  if (RestartsOnProgress()) {
+    start = std::max(start, connection_->LastReplyBefore(timeout_.request_id));
+  }
+  return Deadline::After(start + timeout_.timeout - SystemClock().Now());
+}
+
+std::shared_ptr<void> FrameCall::KeepAlive() {
+  if (!RestartsOnProgress()) return nullptr;
+  // The handle has its own reference count, so it expires although the call lives on.
+  auto handle = std::make_shared<std::shared_ptr<FrameCall>>(shared_from_this());
+  connection_->KeepAlive(std::shared_ptr<CallerTimeout>(handle, &timeout_));
+  return handle;
 }
 
 bool FrameCall::TakeAnswer() {
@@ -25,6 +44,7 @@ bool FrameCall::TakeAnswer() {
 
 void FrameCall::Reply(const google::protobuf::MessageLite& response, Payload payload) {
   if (!TakeAnswer()) return;
+  connection_->NoteReply(timeout_.request_id);
   FrameHeader header;
   header.kind = FrameKind::kResponse;
   header.method = request_.header.method;

@@ -11,7 +11,7 @@
 namespace cairn {
 
 // Thread-safe.
-class FrameCall final : public ServerCall {
+class FrameCall final : public ServerCall, public std::enable_shared_from_this<FrameCall> {
  public:
   // `bytes` is what the connection counts as unanswered until the answer.
   FrameCall(std::shared_ptr<ServerConnection> connection, Frame request, size_t bytes);
@@ -20,20 +20,22 @@ class FrameCall final : public ServerCall {
   std::string_view body() const override { return request_.body; }
   const Payload& payload() const override { return request_.payload; }
   const PeerIdentity& peer() const override { return connection_->peer(); }
-  Deadline deadline() const override { return deadline_; }
+  Deadline deadline() const override;
   bool IsAbandoned() const override { return connection_->IsClosed(); }
   void StopCounting() override { connection_->StopCounting(bytes_.exchange(0)); }
+  std::shared_ptr<void> KeepAlive() override;
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override;
   void Fail(const Status& status) override;
 
  private:
+  bool RestartsOnProgress() const { return (request_.header.flags & kFlagRestartsOnProgress) != 0; }
   bool TakeAnswer();
   void SendFailure(const Status& status);
 
   const std::shared_ptr<ServerConnection> connection_;
   const Frame request_;
   std::atomic<size_t> bytes_;
-  const Deadline deadline_;
+  CallerTimeout timeout_;
   std::atomic<bool> answered_{false};
 };
 

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
 #include <cerrno>
 #include <thread>
 
@@ -91,7 +92,6 @@ void ServerConnection::ReadFrames() {
       case FrameReader::Progress::kClosed:
         return Close();
       case FrameReader::Progress::kFrame:
-        ++frames_;
         TakeFrame(std::move(frame));
     }
     if (state_ != State::kOpen && state_ != State::kExpectHello) return;
@@ -201,6 +201,33 @@ void ServerConnection::StopCounting(size_t request_bytes) {
   ResumeIfPaused();
 }
 
+void ServerConnection::NoteReply(uint64_t request_id) {
+  last_reply_id_ = request_id;
+  last_reply_time_ = SystemClock().Now();
+}
+
+BootTime ServerConnection::LastReplyBefore(uint64_t request_id) const {
+  return last_reply_id_ < request_id ? last_reply_time_.load() : BootTime();
+}
+
+void ServerConnection::KeepAlive(std::weak_ptr<CallerTimeout> call) {
+  if (!closed_ && keep_alives_.Add(std::move(call))) SendKeepAlives();
+}
+
+void ServerConnection::SendKeepAlives() {
+  const auto timer = std::make_shared<asio::steady_timer>(worker_->io, KeepAliveList::kPollPeriod);
+  timer->async_wait([timer, weak = weak_from_this()](const asio::error_code& error) {
+    const std::shared_ptr<ServerConnection> self = weak.lock();
+    if (error || self == nullptr || self->closed_) return;
+    const KeepAliveList::Due due = self->keep_alives_.Poll(SystemClock().Now());
+    for (const uint64_t id : due.request_ids) {
+      const FrameHeader header{.kind = FrameKind::kResponse, .request_id = id | kKeepAliveIdBit};
+      self->Send(*MakeFrame(header, v1::StatusDetail(), {}));
+    }
+    if (due.poll_again) self->SendKeepAlives();
+  });
+}
+
 void ServerConnection::Send(OutgoingFrame frame) {
   bool dropped = false;
   bool cut = CutByFault(FaultOperation::kSend, dropped);
@@ -284,21 +311,21 @@ void ServerConnection::Linger() {
 }
 
 void ServerConnection::Sweep(int seconds) {
-  bool moved = frames_ != frames_at_sweep_;
-  frames_at_sweep_ = frames_;
+  bool moved = reader_.received_bytes() != received_at_sweep_;
+  received_at_sweep_ = reader_.received_bytes();
   bool may_rest = state_ == State::kOpen && (moved || !reader_.in_frame() || paused_);
   idle_seconds_ = may_rest ? 0 : idle_seconds_ + seconds;
   if (state_ == State::kExpectHello && idle_seconds_ > kHelloSeconds) {
     Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "no Hello within {} s", kHelloSeconds));
   } else if (state_ == State::kOpen && idle_seconds_ > kUnfinishedFrameSeconds) {
-    Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "a frame was not finished within {} s",
+    Refuse(Status::Error(ErrorCode::kDeadlineExceeded, "a frame has made no progress for {} s",
                          kUnfinishedFrameSeconds));
   } else if (state_ == State::kLingering && idle_seconds_ > kLingerSeconds) {
     Close();
   }
-  size_t unsent = writer_.queued_bytes();
-  stuck_seconds_ = unsent > 0 && unsent == unsent_at_sweep_ ? stuck_seconds_ + seconds : 0;
-  unsent_at_sweep_ = unsent;
+  const bool is_stuck = writer_.queued_bytes() > 0 && writer_.written_bytes() == written_at_sweep_;
+  stuck_seconds_ = is_stuck ? stuck_seconds_ + seconds : 0;
+  written_at_sweep_ = writer_.written_bytes();
   if (stuck_seconds_ > kUnsentAnswerSeconds) {
     LOG_WARN("connection closed peer={} cause=it takes no answers", peer_.address);
     Close();

@@ -16,6 +16,7 @@
 #include "rpc/dispatcher.h"
 #include "rpc/frame_reader.h"
 #include "rpc/frame_writer.h"
+#include "rpc/keep_alive.h"
 #include "rpc/server.h"
 #include "rpc/stream.h"
 
@@ -72,6 +73,12 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   void Answer(OutgoingFrame frame, size_t request_bytes);
   // From any thread. So many bytes of a request count as answered already.
   void StopCounting(size_t request_bytes);
+  // From any thread. Sends keep-alives for the call until the pointer expires.
+  void KeepAlive(std::weak_ptr<CallerTimeout> call);
+  // From any thread. A reply restarts the caller's timeout of every later call. LastReplyBefore
+  // returns the time of the latest reply if that was to an earlier call, and else zero.
+  void NoteReply(uint64_t request_id);
+  BootTime LastReplyBefore(uint64_t request_id) const;
   const PeerIdentity& peer() const { return peer_; }
   bool IsClosed() const { return closed_; }  // from any thread
 
@@ -96,6 +103,7 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   void Linger();
   void Send(OutgoingFrame frame);
   void ContinueWriting();
+  void SendKeepAlives();
   void ResumeIfPaused();
   bool CutByFault(FaultOperation operation, bool& dropped);
 
@@ -110,15 +118,17 @@ class ServerConnection : public std::enable_shared_from_this<ServerConnection> {
   FrameReader reader_;
   FrameWriter writer_;
   State state_ = State::kExpectHello;
-  uint64_t frames_ = 0;
-  uint64_t frames_at_sweep_ = 0;
+  uint64_t received_at_sweep_ = 0;
   int idle_seconds_ = 0;
-  size_t unsent_at_sweep_ = 0;
+  uint64_t written_at_sweep_ = 0;
   int stuck_seconds_ = 0;
   size_t lingered_bytes_ = 0;
   std::atomic<bool> closed_{false};
   std::atomic<bool> paused_{false};
   std::atomic<size_t> unanswered_bytes_{0};
+  KeepAliveList keep_alives_;
+  std::atomic<uint64_t> last_reply_id_{0};
+  std::atomic<BootTime> last_reply_time_{BootTime()};
 };
 
 }  // namespace cairn

@@ -9,6 +9,8 @@
 namespace cairn {
 namespace {
 
+constexpr int kMoreFollowsFlag = 1 << 24;  // above the flags of OpenSSL
+
 int DescriptorOf(BIO* bio) {
   return static_cast<int>(reinterpret_cast<intptr_t>(BIO_get_data(bio)));
 }
@@ -17,8 +19,9 @@ bool MayRetry() { return errno == EAGAIN || errno == EINTR; }
 
 int Write(BIO* bio, const char* data, int size) {
   BIO_clear_retry_flags(bio);
+  const int more = BIO_test_flags(bio, kMoreFollowsFlag) != 0 ? MSG_MORE : 0;
   ssize_t sent = send(DescriptorOf(bio), data, static_cast<size_t>(size),
-                      MSG_NOSIGNAL | MSG_DONTWAIT);
+                      MSG_NOSIGNAL | MSG_DONTWAIT | more);
   if (sent < 0 && MayRetry()) BIO_set_retry_write(bio);
   return static_cast<int>(sent);
 }
@@ -46,6 +49,10 @@ BIO_METHOD* MakeMethod() {
 }
 
 }  // namespace
+
+void SetMoreFollows(bio_st* bio, bool more) {
+  more ? BIO_set_flags(bio, kMoreFollowsFlag) : BIO_clear_flags(bio, kMoreFollowsFlag);
+}
 
 bio_st* NewSocketBio(int descriptor) {
   static BIO_METHOD* const method = MakeMethod();

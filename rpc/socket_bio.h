@@ -8,5 +8,7 @@ namespace cairn {
 
 // Does not own `descriptor`. Null when there is no memory.
 bio_st* NewSocketBio(int descriptor);
+// While this is set, TCP may hold back the end of a write until the next one (MSG_MORE).
+void SetMoreFollows(bio_st* bio, bool more);
 
 }  // namespace cairn

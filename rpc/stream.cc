@@ -1,8 +1,10 @@
 #include "rpc/stream.h"
 
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -70,6 +72,18 @@ void Stream::Shutdown() { (void)shutdown(descriptor_, SHUT_RDWR); }
 void Stream::GiveUpAfter(Duration silence) {
   const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(silence).count();
   SetOption(descriptor_, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit));
+}
+
+size_t Stream::UnacknowledgedBytes() const {
+  int bytes = 0;
+  return ioctl(descriptor_, SIOCOUTQ, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
+Duration Stream::RoundTrip() const {
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  if (getsockopt(descriptor_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Duration::zero();
+  return std::chrono::microseconds(info.tcpi_rtt);
 }
 
 std::unique_ptr<Stream> Stream::Plain(int descriptor) {

@@ -56,6 +56,11 @@ class Stream {
   // TCP; 10 s unless said.
   void GiveUpAfter(Duration silence);
 
+  // Bytes that were written and that the peer's host has not acknowledged, with TLS overhead.
+  size_t UnacknowledgedBytes() const;
+  // TCP's smoothed round-trip time; zero on a UNIX socket.
+  Duration RoundTrip() const;
+
   // Ends the handshake when there is one; kOk when it is over.
   virtual IoResult Handshake() = 0;
   // Fills `first`, then `rest` (may be empty).

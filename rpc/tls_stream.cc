@@ -71,8 +71,10 @@ class TlsStream final : public Stream {
   IoResult Write(std::span<const iovec> pieces) override {
     IoResult total;
     size_t offset = 0;  // into pieces.front()
+    size_t size = 0;
+    for (const iovec& piece : pieces) size += piece.iov_len;
     while (!pieces.empty()) {
-      IoResult one = WriteRecord(pieces, offset);
+      IoResult one = WriteRecord(pieces, offset, size - total.bytes > kRecordBytes);
       if (one.state != IoState::kOk) return total.bytes == 0 ? one : total;
       total.bytes += one.bytes;
       for (offset += one.bytes; !pieces.empty() && offset >= pieces.front().iov_len;) {
@@ -153,7 +155,7 @@ class TlsStream final : public Stream {
 
   // Small pieces travel in one record. Gathering always starts at the first unsent byte, so a retry
   // offers the same bytes, as OpenSSL demands.
-  IoResult WriteRecord(std::span<const iovec> pieces, size_t offset) {
+  IoResult WriteRecord(std::span<const iovec> pieces, size_t offset, bool more_follows) {
     const auto* data = static_cast<const std::byte*>(pieces.front().iov_base) + offset;
     size_t size = pieces.front().iov_len - offset;
     std::array<std::byte, kRecordBytes> gathered;
@@ -170,7 +172,9 @@ class TlsStream final : public Stream {
     absl::MutexLock lock(&mu_);
     ERR_clear_error();
     size_t sent = 0;
+    SetMoreFollows(SSL_get_wbio(ssl_), more_follows && shook_hands_);
     int outcome = SSL_write_ex(ssl_, data, std::min(size, kRecordBytes), &sent);
+    SetMoreFollows(SSL_get_wbio(ssl_), false);
     return outcome == 1 ? IoResult{IoState::kOk, sent, false} : Explain(outcome);
   }
 

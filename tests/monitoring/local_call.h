@@ -29,6 +29,10 @@ class LocalCall final : public ServerCall {
     answered_.Notify();
   }
 
+  void StopCounting() override { is_counted_ = false; }
+  std::shared_ptr<void> KeepAlive() override { return std::make_shared<int>(); }
+
+  bool is_counted() const { return is_counted_; }
   Result<std::string> Await() {
     answered_.WaitForNotification();
     return answer_;
@@ -40,6 +44,7 @@ class LocalCall final : public ServerCall {
   const PeerIdentity peer_;
   Result<std::string> answer_;
   absl::Notification answered_;
+  bool is_counted_ = true;
 };
 
 }  // namespace cairn::testing

@@ -35,5 +35,17 @@ TEST(MeteredDispatcherTest, PassesAnswersOnAndCountsCallsErrorsAndBytes) {
   EXPECT_THAT(scrape.Text(), ::testing::HasSubstr("errors_total{method=\"chunk_write\"} 1\n"));
 }
 
+TEST(MeteredDispatcherTest, PassesFlowControlOnToTheConnection) {
+  Dispatcher inner;
+  inner.HandleRaw(v1::CHUNK_WRITE, [](const std::shared_ptr<ServerCall>& call) {
+    call->StopCounting();
+    EXPECT_NE(call->KeepAlive(), nullptr);
+  });
+  const std::unique_ptr<OperationMetrics> metrics = MakeRpcMetrics();
+  const auto call = std::make_shared<LocalCall>(v1::WriteChunkRequest());
+  MakeMeteredDispatcher(inner, *metrics, nullptr).Dispatch(v1::CHUNK_WRITE, call);
+  EXPECT_FALSE(call->is_counted());
+}
+
 }  // namespace
 }  // namespace cairn::testing
