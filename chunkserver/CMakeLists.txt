@@ -25,6 +25,7 @@ cairn_library(cairn_chunkreplication
           replication/integrity/chunk_merge.cc replication/integrity/fsck_path.cc
           replication/map/cluster_link.cc replication/map/cluster_reports.cc replication/map/fence_list.cc
           replication/map/group_table.cc replication/peers/chunk_sender.cc replication/peers/peer_health.cc
+          replication/peers/writer_rates.cc
           replication/peers/peers.cc replication/peers/remote_member.cc replication/read/block_map_path.cc
           replication/read/read_path.cc replication/recovery/activation.cc replication/recovery/backfiller.cc
           replication/recovery/chunk_collector.cc replication/recovery/extra_chunks.cc

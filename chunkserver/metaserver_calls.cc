@@ -103,7 +103,7 @@ Status MetaserverCalls::Heartbeat(const v1::HeartbeatRequest& request,
                                   v1::HeartbeatResponse& response, Deadline deadline) {
   const std::shared_ptr<Channel> leader = route_.Get();
   if (leader != nullptr) {
-    const Deadline share = Deadline::After(deadline.Left() / kSharesOfHeartbeat);
+    const Deadline share = Deadline::WithoutProgress(deadline.Left() / kSharesOfHeartbeat);
     if (auto reply = HeartbeatByFrames(*leader, request, share)) {
       response = *std::move(reply);
       batcher_.NoteAnswer(response);

@@ -100,14 +100,15 @@ class ChunkProof {
 Result<std::set<ChunkId>> FindChangedByReplay(StoreParts& parts) {
   std::set<ChunkId> changed;
   std::array<std::byte, kBlockSize> stored{};
-  RETURN_IF_ERROR(parts.index->View().VisitJournal(
+  const auto compare =
       [&](ChunkId id, uint32_t block, std::span<const std::byte> bytes) -> Status {
         const std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
         absl::WriterMutexLock lock(&chunk->mu);
         RETURN_IF_ERROR(chunk->ReadBytes(uint64_t{block} * kBlockSize, stored));
         if (!std::ranges::equal(stored, bytes)) changed.insert(id);
         return OkStatus();
-      }));
+      };
+  RETURN_IF_ERROR(parts.index->View().VisitJournal(compare));
   return changed;
 }
 

@@ -15,7 +15,7 @@ namespace cairn {
 // It only gives hints, on which no promise depends. Thread-safe.
 class WriteBehind {
  public:
-  static constexpr uint64_t kMinBytes = 256u << 10;
+  static constexpr uint64_t kMinBytes = 128u << 10;
   // Pages are dropped when so much was written after them. The kernel keeps those that are dirty.
   static constexpr uint64_t kLagBytes = 32u << 20;
 

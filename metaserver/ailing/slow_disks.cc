@@ -15,6 +15,9 @@ constexpr Duration kSuspicionLasts = std::chrono::seconds(20);
 // A test would take from a busy disk's link, and one that serves this much is not worth testing.
 // Its heartbeats need a while to show that.
 constexpr uint64_t kMuchBytesPerMs = (uint64_t{16} << 20) / 1000;
+// On slower links, this part of their measured speed in both directions is much.
+constexpr uint64_t kBusyLinkDivisor = 3;
+constexpr Duration kLinkSpeedLasts = std::chrono::minutes(1);
 constexpr Duration kSuspicionSettles = std::chrono::milliseconds(1500);
 // A disk that stays suspect although it tests well is tested ever less often.
 constexpr Duration kShortestRest = std::chrono::seconds(3);
@@ -32,10 +35,11 @@ Duration TrialAfter(uint32_t relapses, v1::SpeedMeasure measure) {
   return std::min<Duration>(SlowDisks::kShortestTrial * (1 << doublings), SlowDisks::kLongestTrial);
 }
 
-bool ServesMuch(const v1::ActivityReport& activity) {
+bool ServesMuch(const v1::ActivityReport& activity, uint64_t link_speed) {
   const uint64_t bytes =
       std::max(activity.recent().read_bytes(), activity.recent().written_bytes());
-  return bytes > kMuchBytesPerMs * activity.interval_ms();
+  return bytes >
+         std::min(kMuchBytesPerMs, link_speed / kBusyLinkDivisor / 1000) * activity.interval_ms();
 }
 
 const SpeedComparison* FindSlow(const std::vector<SpeedComparison>& comparisons) {
@@ -76,7 +80,8 @@ void SlowDisks::NoteHeartbeat(const v1::HeartbeatRequest& request, const DiskSit
   Disk& disk = entry->second;
   disk.site = site;
   disk.heard = now;
-  disk.serves_much = ServesMuch(request.activity());
+  disk.serves_much =
+      ServesMuch(request.activity(), now < link_speed_until_ ? link_speed_ : UINT64_MAX);
   const v1::SlowFinding& told = request.slow();
   if (is_new && SufficientSpeed(told.measure()) > 0) {
     const Duration age = std::chrono::milliseconds(std::min(told.slow_ms(), kLongestSlowMs));
@@ -159,6 +164,10 @@ void SlowDisks::JudgeSuspect(ServerId id, const std::vector<SpeedComparison>& co
       for (const ServerId each : sharing) disks_.at(each).BecomeSlow(*shown, now);
       return;
     }
+  }
+  if (const SpeedComparison& link = comparisons.front(); link.measure == v1::SPEED_LINK) {
+    link_speed_ = std::max(link.own, link.peers_total);
+    link_speed_until_ = now + kLinkSpeedLasts;
   }
   const bool stays_suspect = now - disk.next_test <= kSuspicionLasts;
   disk.rest =

@@ -102,6 +102,8 @@ class SlowDisks {
   std::map<ServerId, Disk> disks_;  // those that take tests
   std::optional<Test> test_;
   uint64_t last_number_ = 0;
+  uint64_t link_speed_ = 0;  // Bytes per second in the last needless test.
+  BootTime link_speed_until_;
   bool last_tested_was_slow_ = false;
 };
 

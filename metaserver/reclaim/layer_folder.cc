@@ -119,7 +119,7 @@ Status LayerFolder::RunRound() {
   if (shares.empty()) return OkStatus();
   has_worked_ = true;
   const BootTime began = clock_.Now();
-  const FoldRound::Answer answer = round.Send(call_, Deadline::After(kFoldFrameTime));
+  const FoldRound::Answer answer = round.Send(call_, Deadline::WithoutProgress(kFoldFrameTime));
   if (clock_.Now() - began > kGoodFoldTime) {
     chunks_per_frame_ = std::max(1, chunks_per_frame_ / 2);
   } else if (round.is_full()) {

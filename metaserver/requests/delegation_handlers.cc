@@ -67,6 +67,11 @@ void NoteCommittedBatch(const HandlerParts& parts, const BatchCall& call,
   for (const v1::QueuedChange& change : call.request().changes()) {
     for (const v1::InodeUse& use : change.uses()) NoteUse(parts, session, use, checked);
   }
+  // A slow link may need longer for the queue than a recall allows. An ordinary user gets no more
+  // time.
+  if (!call.request().changes().empty() && !call.principal().is_local_user()) {
+    parts.leases.NoteDelegationProgress(session);
+  }
   if (call.request().release()) parts.leases.EndDelegation(session);
 }
 

@@ -195,6 +195,12 @@ void LeaseTable::EndDelegation(SessionId session, Ready& ready) {
   for (const InodeId inode : delegation.blocked) Wake(inode, ready);
 }
 
+void LeaseTable::NoteDelegationProgress(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  const auto delegation = delegations_.find(session);
+  if (delegation != delegations_.end()) delegation->second.recalled = clock_.Now();
+}
+
 // A mount needs only the log to return a delegation, so one that listens gets no more time.
 void LeaseTable::FindSilentDelegates(std::vector<SessionId>& to_shut_out) {
   for (const auto& [session, delegation] : delegations_) {

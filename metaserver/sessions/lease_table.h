@@ -169,6 +169,8 @@ class LeaseTable {
   void RecallAllDelegations(std::function<void()> ended);
   // REQUIRES: views show all changes of the session.
   void EndDelegation(SessionId session);
+  // The session has committed queued changes, which restarts the timeout of its recall.
+  void NoteDelegationProgress(SessionId session);
 
   // Snapshots and clones (decision 0050). No session is shut out for one of these recalls, unless
   // an ordinary change comes to wait for the same inode or delegation.

@@ -69,8 +69,9 @@ BlockRepair::Copies BlockRepair::FindCopies(const GroupRow& group, ChunkId id, b
     if (member.server == parts_.table.self() || (active_only && !member.active)) continue;
     Status status(ErrorCode::kDeadlineExceeded, "it did not answer just before");
     if (!hung.contains(member.server)) {
-      auto answer = parts_.peers.Call<v1::ListBlocksResponse>(
-          member.server, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::After(kPeerWait));
+      auto answer = parts_.peers.Call<v1::ListBlocksResponse>(member.server, v1::CHUNK_LIST_BLOCKS,
+                                                              ListRequest(group, id),
+                                                              Deadline::WithoutProgress(kPeerWait));
       status = internal::StatusOf(answer);
       if (status.ok()) copies.found.push_back({member.server, std::move(*answer)});
     }
@@ -87,8 +88,9 @@ Result<ChunkRead> BlockRepair::AskForBlocks(ServerId from, const v1::FetchBlocks
   if (from == parts_.table.self()) {
     read = FetchFromStore(parts_.disk.store(), request);
     parts_.disk.StopIfFailed(read);
-  } else if (auto reply = parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, request, {},
-                                               Deadline::After(kPeerWait), Traffic::kBulk)) {
+  } else if (auto reply =
+                 parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, request, {},
+                                      Deadline::WithoutProgress(kPeerWait), Traffic::kBulk)) {
     ASSIGN_OR_RETURN(const auto response, reply->Parse<v1::FetchBlocksResponse>());
     read->crcs = ToVector(response.crcs());
     read->data = std::move(reply->payload);
@@ -135,7 +137,7 @@ Result<BlockHashes> BlockRepair::FetchHashes(const GroupRow& group, ChunkId id, 
   if (from == parts_.table.self()) return LoadHashes(parts_.disk, id, range);
   return ParseHashReply(
       parts_.peers.CallRaw(from, v1::CHUNK_FETCH_BLOCKS, MakeHashRequest(group, id, range), {},
-                           Deadline::After(kPeerWait), Traffic::kBulk),
+                           Deadline::WithoutProgress(kPeerWait), Traffic::kBulk),
       range);
 }
 
@@ -308,7 +310,7 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy,
 Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from,
                                 const std::optional<FileState>& trim) {
   auto blocks = parts_.peers.Call<v1::ListBlocksResponse>(
-      from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::After(kPeerWait));
+      from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::WithoutProgress(kPeerWait));
   RETURN_IF_ERROR(blocks);
   if (blocks->absent()) return OkStatus();
   RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}, trim));

@@ -107,7 +107,7 @@ Status DivergencePath::SaveEverywhere(const GroupRow& group, const v1::DivergedP
   Status result = Save(piece);
   for (const ServerId member : group.Active(parts_.table.self())) {
     const auto saved = parts_.peers.Call<v1::DivergenceResponse>(
-        member, v1::CHUNK_DIVERGENCE, request, Deadline::After(kSaveWait));
+        member, v1::CHUNK_DIVERGENCE, request, Deadline::WithoutProgress(kSaveWait));
     if (!saved) result = saved.error();
   }
   return result;

@@ -10,6 +10,7 @@
 #include "chunkserver/replication/group/placement_group.h"
 #include "chunkserver/replication/map/cluster_reports.h"
 #include "chunkserver/replication/peers/peers.h"
+#include "chunkserver/replication/peers/writer_rates.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/thread_pool.h"
@@ -57,6 +58,8 @@ class PeerHealth {
   // Returns whether the caller is to ask a full server for its room. That is so once a second.
   bool ShouldAskSpace(ServerId server);
 
+  WriterRates& writer_rates() { return writer_rates_; }
+
  private:
   struct Peer {
     bool unreachable = false;
@@ -76,6 +79,7 @@ class PeerHealth {
   Peers& network_;
   ThreadPool& workers_;
   SystemClock clock_;
+  WriterRates writer_rates_;
   mutable absl::Mutex mu_;
   absl::flat_hash_map<ServerId, Peer> peers_ ABSL_GUARDED_BY(mu_);
   Duration peak_latency_ ABSL_GUARDED_BY(mu_){0};

@@ -41,7 +41,7 @@ Result<Deadline> RemoteMember::DeadlineAfter(Duration wait) const {
   if (limit_ && limit_->Passed()) {
     return Fail(ErrorCode::kDeadlineExceeded, "server {} has not caught up in time", server_);
   }
-  return Deadline::After(limit_ ? std::min(wait, limit_->Left()) : wait);
+  return limit_ ? Deadline::After(std::min(wait, limit_->Left())) : Deadline::WithoutProgress(wait);
 }
 
 template <typename Response, typename Request>

@@ -54,7 +54,8 @@ Result<bool> MayBeUnwritten(const ReplicationParts& parts, const GroupRow& row, 
   for (const ServerId server : row.Active(parts.table.self())) {
     if (found.code() != ErrorCode::kCorruption) break;
     found = internal::StatusOf(parts.peers.CallRaw(server, v1::CHUNK_FETCH_BLOCKS, request, {},
-                                                   Deadline::After(kAbsenceWait), Traffic::kBulk));
+                                                   Deadline::WithoutProgress(kAbsenceWait),
+                                                   Traffic::kBulk));
   }
   if (found.code() == ErrorCode::kCorruption) return false;
   if (found.ok() || found.code() == ErrorCode::kChunkMissing) return true;

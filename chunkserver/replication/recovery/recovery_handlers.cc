@@ -172,7 +172,7 @@ void RecoveryHandlers::FetchAndInstall(const InstallBlocksCall& call, const Arri
   if (!operation->assignment.row->IsActive(source)) {
     return call.Fail(Status::Error(ErrorCode::kInvalidArgument, "server {} is not active", source));
   }
-  const auto fetched = [this, call, arrival](Result<RawReply> reply) {
+  const auto fetched = [this, call, arrival, alive = call.KeepAlive()](Result<RawReply> reply) {
     parts_.workers.installs.Submit(
         call.deadline(), [this, call, arrival, reply = std::move(reply)] {
           if (const auto answer = AcceptFetched(call.request(), reply)) {
@@ -185,7 +185,7 @@ void RecoveryHandlers::FetchAndInstall(const InstallBlocksCall& call, const Arri
         });
   };
   parts_.peers.CallBulkAsync(source, v1::CHUNK_FETCH_BLOCKS, FetchRequestFor(request), {},
-                             Deadline::After(kSourceWait), fetched);
+                             Deadline::WithoutProgress(kSourceWait), fetched);
 }
 
 void RecoveryHandlers::InstallAndReply(const InstallBlocksCall& call, const Arrival& arrival,

@@ -91,10 +91,12 @@ Result<ReplicateCall> RelayWrite(const ReplicationParts& parts, const ReplicateC
   request.set_after_counter(next.after_counter());
   const auto relayed = std::make_shared<RelayedCall>(call);
   // A silent member must leave this one the time to say that it is not the one to blame.
-  const Deadline deadline = Deadline::After(call.deadline().Left() * 3 / 4);
-  parts.peers.CallBulkAsync(
-      ServerId(next.server()), v1::CHUNK_REPLICATE, request, call.payload(), deadline,
-      [relayed](const Result<RawReply>& reply) { relayed->OnNextReply(reply); });
+  const Deadline deadline = Deadline::WithoutProgress(call.deadline().Left() * 3 / 4);
+  parts.peers.CallBulkAsync(ServerId(next.server()), v1::CHUNK_REPLICATE, request, call.payload(),
+                            deadline,
+                            [relayed, alive = call.KeepAlive()](const Result<RawReply>& reply) {
+                              relayed->OnNextReply(reply);
+                            });
   // The request lives as long as `relayed` does.
   return ReplicateCall(relayed, {relayed, &call.request()});
 }

@@ -62,8 +62,10 @@ void FetchWhenKnown(const ReplicationParts& parts, const WriteCall& call, Deadli
     return call.Fail(Status::Error(ErrorCode::kNotSupported, "the source has no primary"));
   }
   parts.peers.CallBulkAsync(
-      *primary, v1::CHUNK_READ, ReadOf(call.request(), source.row->epoch), {}, call.deadline(),
-      [&parts, call, write = std::move(write)](const Result<RawReply>& reply) {
+      *primary, v1::CHUNK_READ, ReadOf(call.request(), source.row->epoch), {},
+      Deadline::WithoutProgress(call.deadline().Left()),
+      [&parts, call, write = std::move(write),
+       alive = call.KeepAlive()](const Result<RawReply>& reply) {
         const Result<WriteCall> filled = FilledWith(call, reply);
         if (!filled.has_value()) {
           parts.table.Want(PgId(call.request().copy().chunk().group()));

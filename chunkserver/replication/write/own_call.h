@@ -23,6 +23,7 @@ class OwnCall final : public ServerCall {
   const PeerIdentity& peer() const override { return cause_.peer(); }
   Deadline deadline() const override { return cause_.deadline(); }
   bool IsAbandoned() const override { return cause_.IsAbandoned(); }
+  std::shared_ptr<void> KeepAlive() override { return cause_.KeepAlive(); }
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override {
     done_(static_cast<const Response&>(response), std::move(payload));
   }

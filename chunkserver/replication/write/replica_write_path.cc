@@ -41,6 +41,7 @@ bool IsLateRelay(const ReplicateCall& call, const EpochOperation& operation, con
 
 void ReplicaWritePath::Replicate(const ReplicateCall& call) {
   parts_.disk.throttle().NoteClient();
+  parts_.peer_health.writer_rates().NoteWrite(call.request().write(), SystemClock().Now());
   const Result<ReplicateCall> own =
       call.request().chain().empty() ? call : RelayWrite(parts_, call);
   if (!own.has_value()) return call.Fail(own.error());
@@ -140,6 +141,9 @@ void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate)
   v1::ReplicateResponse response;
   response.set_available_bytes(parts_.disk.space().available_bytes());
   response.set_near_full(parts_.disk.space().near_full());
+  if (v1::WriterLoad load = parts_.peer_health.writer_rates().OwnLoad(); load.mounts() > 0) {
+    *response.mutable_writers() = std::move(load);
+  }
   if (gate.WasTrimmedSince(chunk.generation())) *response.mutable_trim() = AddressOf(*gate.trim);
   if (call.request().sync() == v1::ReplicateRequest::SYNC_NONE) return call.Reply(response);
   response.set_synced(true);

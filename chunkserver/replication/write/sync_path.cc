@@ -170,7 +170,7 @@ void SyncPath::SendTo(const OperationPtr& operation, ServerId server) {
     if (const auto mark = marks_.MarkOf(PgId(chunk.group()))) *request.add_marks() = *mark;
   }
   parts_.peers.CallAsync(server, v1::CHUNK_SYNC_REPLICA, request, {},
-                         Deadline::After(kSyncReplicaDeadline),
+                         Deadline::WithoutProgress(kSyncReplicaDeadline),
                          [this, operation, server](const Result<RawReply>& reply) {
                            Answered(operation, server, reply);
                          });

@@ -76,7 +76,7 @@ v1::ReplicateRequest RequestFor(const WriteInFlight& flight, std::span<const Ser
 
 }  // namespace
 
-void WriteForwarder::Forward(const WriteInFlight& flight) {
+void WriteForwarder::Forward(const WriteInFlight& flight, const std::shared_ptr<void>& keep_alive) {
   flight.group->AddWrite(flight);
   const v1::ReplicateRequest::Sync sync = flight.write->ordered().sync;
   const std::vector<PendingWritePtr> in_flight = flight.gate->Writes();
@@ -100,10 +100,10 @@ void WriteForwarder::Forward(const WriteInFlight& flight) {
       if (is_relayed) flight.write->NoteRelayed(server);
       chain.push_back(server);
     } else {
-      Send(flight, {server}, sync);
+      Send(flight, {server}, sync, keep_alive);
     }
   }
-  if (!chain.empty()) Send(flight, std::move(chain), sync);
+  if (!chain.empty()) Send(flight, std::move(chain), sync, keep_alive);
   if (sync != v1::ReplicateRequest::SYNC_NONE) {
     parts_.disk.queue().SubmitFromTask(DiskWork::kSync,
                                        [this, write = flight.write] { SyncHere(write); });
@@ -135,7 +135,8 @@ void WriteForwarder::GiveUpOldChain(const WriteInFlight& flight) {
 v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group, ChunkVersion version,
                                                   uint32_t present_blocks) const {
   bool near_full = parts_.disk.space().near_full();
-  for (const ServerId server : parts_.table.Current(group).row->Active(parts_.table.self())) {
+  const auto others = parts_.table.Current(group).row->Active(parts_.table.self());
+  for (const ServerId server : others) {
     near_full = near_full || parts_.peer_health.IsNearFull(server);
   }
   v1::WriteChunkResponse answer;
@@ -143,11 +144,12 @@ v1::WriteChunkResponse WriteForwarder::MakeAnswer(PgId group, ChunkVersion versi
   answer.set_present_blocks(present_blocks);
   answer.set_version_epoch(version.epoch.value);
   answer.set_version_counter(version.counter);
+  answer.set_mean_mount_rate_kib(parts_.peer_health.writer_rates().MeanWith(others));
   return answer;
 }
 
 void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> chain,
-                          v1::ReplicateRequest::Sync sync) {
+                          v1::ReplicateRequest::Sync sync, std::shared_ptr<void> keep_alive) {
   const OrderedWrite& ordered = flight.write->ordered();
   const ServerId first = chain.front();
   const GroupRowPtr row = parts_.table.Current(flight.group->id()).row;
@@ -158,8 +160,9 @@ void WriteForwarder::Send(const WriteInFlight& flight, std::vector<ServerId> cha
   for (const ServerId server : chain) patience += parts_.peer_health.PatienceWith(server);
   patience = std::min(patience, PeerHealth::kMaxPatience);
   const BootTime sent = SystemClock().Now();
-  const Deadline deadline = Deadline::After(patience);
+  const Deadline deadline = Deadline::WithoutProgress(patience);
   const auto done = [this, flight, chain = std::move(chain), sync, sent,
+                     alive = std::move(keep_alive),
                      trim = request.trim().generation()](const Result<RawReply>& reply) {
     const auto response = reply ? reply->Parse<v1::ReplicateResponse>() : Fail(reply.error());
     if (response.has_value()) {
@@ -220,6 +223,7 @@ void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
   // Another thread may answer the write as soon as it is confirmed, and that answer tells the room.
   parts_.peer_health.Answered(*flight.group, server);
   parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
+  parts_.peer_health.writer_rates().NotePeer(server, response.writers());
   const bool was_relayed = flight.write->IsRelayedTo(server);
   flight.write->NoteConfirmed(server, response.synced());
   Settle(flight);
@@ -281,7 +285,7 @@ void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, Ser
       if (std::ranges::count(required.servers, server) == 0) continue;
       if (write->IsRelayedTo(server)) return;  // The later ones are sent when its relay has ended.
       if (!write->BeginResend(server)) continue;
-      Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE);
+      Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE, nullptr);
     }
   });
 }

@@ -19,7 +19,9 @@ class WriteForwarder {
   explicit WriteForwarder(const ReplicationParts& parts) : parts_(parts) {}
 
   // REQUIRES: this is the turn in which the write was ordered, and it is on this disk.
-  void Forward(const WriteInFlight& flight);
+  // `keep_alive` is held during the first attempts only, so that the client of a primary that is
+  // cut off from its members times out and looks for the next one.
+  void Forward(const WriteInFlight& flight, const std::shared_ptr<void>& keep_alive);
   // Looks at the group's writes again, because the map or the required members have changed.
   void Resume(PlacementGroup& group);
 
@@ -32,7 +34,7 @@ class WriteForwarder {
   // Sends the write to the first member of `chain`, which passes it on to the others. Only the
   // first send may ask for a sync, so a slow disk cannot keep a write from finishing.
   void Send(const WriteInFlight& flight, std::vector<ServerId> chain,
-            v1::ReplicateRequest::Sync sync);
+            v1::ReplicateRequest::Sync sync, std::shared_ptr<void> keep_alive);
   void GiveUpOldChain(const WriteInFlight& flight);
   // `sent_trim` is the generation of the trim that went with the write.
   void OnChainAnswer(const WriteInFlight& flight, std::span<const ServerId> chain,

@@ -50,6 +50,7 @@ void FailForMissingChunk(const WriteCall& call, const Status& cause) {
 
 void WritePath::Write(const WriteCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
+  parts_.peer_health.writer_rates().NoteWrite(call.request(), SystemClock().Now());
   if (!call.request().has_copy()) return Begin({call, access});
   FetchCopied(parts_, call, [this, access](const WriteCall& fetched) { Begin({fetched, access}); });
 }
@@ -159,7 +160,7 @@ void WritePath::Order(const Attempt& attempt, const WriteCall& call,
   // A mount that had missed a truncation may have made the chunk look lost.
   if (call.request().may_create()) parts_.disk.damage().RemoveBlocks(id, 0, 0);
   gate->present_blocks = CountBlocks(attempt);
-  forwarder_.Forward({write, gate, &group});
+  forwarder_.Forward({write, gate, &group}, call.KeepAlive());
 }
 
 uint32_t WritePath::CountBlocks(const Attempt& attempt) {

@@ -13,7 +13,8 @@ cairn_test(cairn_chunkreplication_test
           group/group_registry_test.cc group/placement_group_test.cc integrity/block_repair_test.cc
           integrity/chunk_merge_test.cc integrity/fsck_path_test.cc map/cluster_link_test.cc map/fence_list_test.cc
           map/usage_pacer_test.cc
-          map/group_table_test.cc map/lease_start_test.cc peers/peer_health_test.cc read/block_map_path_test.cc
+          map/group_table_test.cc map/lease_start_test.cc peers/peer_health_test.cc
+          peers/writer_rates_test.cc read/block_map_path_test.cc
           read/read_lease_test.cc read/read_path_test.cc recovery/ailing_members_test.cc recovery/backfiller_test.cc
           recovery/chunk_collector_test.cc recovery/member_comparer_test.cc recovery/member_probes_test.cc
           recovery/peering_test.cc recovery/surplus_chunks_test.cc write/copied_write_test.cc write/removal_path_test.cc

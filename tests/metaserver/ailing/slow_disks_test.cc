@@ -125,6 +125,14 @@ TEST_F(SlowDisksTest, ADiskThatServesMuchIsNotEvenTested) {
   EXPECT_THAT(tests_, IsEmpty());
 }
 
+TEST_F(SlowDisksTest, ADiskThatFillsOneOfManySlowLinksIsTestedOnce) {
+  Build(6);
+  for (auto& [id, disk] : disks_) disk.link_mib = 2;
+  disks_[2].served_mib = 1;
+  Pass(1min, {2});
+  EXPECT_EQ(tests_.size(), 1u);
+}
+
 TEST_F(SlowDisksTest, OneComplaintAndThreeTestsFindASlowLink) {
   Build(6);
   disks_[5].link_mib = 1;

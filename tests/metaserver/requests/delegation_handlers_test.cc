@@ -79,6 +79,21 @@ TEST_F(DelegationServiceTest, RuleL12ANewLeaderKeepsOthersWaitingAndRunsARetryOn
   EXPECT_EQ(lookup->Answer<v1::EntryResponse>()->attributes().inode(), first + 1);
 }
 
+TEST_F(DelegationServiceTest, ARecallWaitsWhileTheQueueKeepsArriving) {
+  Finalize();
+  const uint64_t first = AcquireRoot()->first_inode();
+  const auto lookup = SendLookup("d");
+  for (uint64_t i = 0; i < 3; ++i) {
+    clock_.Advance(timing::kRecall / 2);
+    service_->keeper().TendLeases(/*passed_fences=*/0);
+    v1::CommitChangesRequest batch = Batch();
+    AddMakeDirectory(batch, std::to_string(i), first + i);
+    batch.set_release(i == 2);
+    ASSERT_EQ(CodeOf(Submit(batch)), Code::kOk);
+  }
+  EXPECT_TRUE(lookup->answered());
+}
+
 TEST_F(DelegationServiceTest, RuleL12AMountThatDoesNotReturnItIsFencedFirst) {
   Finalize();
   ASSERT_EQ(AcquireRoot()->granted_size(), 1);
