@@ -17,11 +17,12 @@ cairn_library(cairn_client
           write/commit_planner.cc write/inode_tracker.cc write/progress_timer.cc
           write/promotion.cc write/quota_charges.cc write/sync_tracker.cc
           write/buffer_admission.cc write/write_rounds.cc
-          write/stored_bytes.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
+          write/stored_bytes.cc write/write_budget.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
           write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
-          chunks/hedged_read.cc chunks/read_balancer.cc chunks/write_width.cc chunks/write_windows.cc
+          chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
+          chunks/send_pacer.cc chunks/send_queue.cc chunks/send_scheduler.cc chunks/send_window.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
           metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
           unleased/peeked_tree.cc unleased/promises.cc unleased/unleased_names.cc unleased/unleased_opens.cc

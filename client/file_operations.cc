@@ -399,7 +399,7 @@ Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
   FileWriter& writer = handle.writer();
   const Result<uint64_t> to_commit = writer.StoreForSync(scope);
   if (!to_commit.has_value()) return LossOr(handle, to_commit.error());
-  mount_.metadata.delegation().StartSync();
+  mount_.metadata.delegation().StartSync(handle.inode);
   const Status synced = writer.Sync();  // The commit is in flight meanwhile.
   Status committed = writer.AwaitCommitted(*to_commit);
   if (committed.ok()) committed = names_.SyncChanges(handle.inode, handle.session);

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <utility>
 
+#include "client/chunks/own_host.h"
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
@@ -49,6 +50,12 @@ bool Lags(const MountOptions& options) {
 MountOptions WithTimeoutOfCalls(MountOptions options) {
   if (options.transport.hard) options.timeout = kForever;
   return options;
+}
+
+bool HasLocalMetaservers(const MountOptions& options) {
+  return std::ranges::all_of(options.metaservers, [](const Address& address) {
+    return !address.unix_path.empty() || IsLoopbackHost(address.host);
+  });
 }
 
 std::string HostName() {
@@ -265,6 +272,10 @@ class Mount final : public MountedFileSystem {
   Status FsyncDirectory(InodeId inode) override;
   Status FlushAll(Deadline deadline) override;
   Status WriteBackPages(Deadline deadline) override { return write_back_.WriteLastPages(deadline); }
+  Deadline AwaitBacklog(Duration timeout) override { return write_back_.AwaitBacklog(timeout); }
+  bool HasWrittenWithin(Duration time) override {
+    return clock_.Now() - chunks_.scheduler().last_acknowledged() < time;
+  }
   Status SyncAll(Deadline deadline) override { return write_back_.SyncAll(deadline); }
   LostFiles TakeLosses(uint32_t uid, InodeId inode) override {
     return session_.losses().TakeBelow(uid, inode);
@@ -365,13 +376,16 @@ class Mount final : public MountedFileSystem {
   std::unique_ptr<ChannelPool> event_channels_ =
       std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
-  Session session_{&leader_, &cache_, &delegation_,
-                   SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(),
-                                     [this] { return chunks_.kept().Any(); })};
+  Session session_{
+      &leader_, &cache_, &delegation_,
+      SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(), [this] {
+        return chunks_.kept().Any() || chunks_.scheduler().IsDraining();
+      })};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,
-                         {options_.buffers.batch_delay, options_.buffers.idle_delegation}};
+                         {options_.buffers.batch_delay, options_.buffers.idle_delegation,
+                          !HasLocalMetaservers(options_)}};
   MetadataClient metadata_{&leader_, &session_, options_.timeout, &cache_};
   AccessTimes access_times_;
   LockManager locks_{&metadata_, LockHandles()};
@@ -386,7 +400,7 @@ class Mount final : public MountedFileSystem {
                       &local_,
                       options_.buffers.write_window_bytes};
 
-  WriteBudget budget_{options_.buffers.write_behind_bytes};
+  WriteBudget budget_{options_.buffers.write_behind_bytes, [this] { return chunks_.DirtyLimit(); }};
   const WriteContext write_context_ = MakeWriteContext();
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
   UnsyncedFiles unsynced_{&session_, [this](size_t files) { write_back_.OnFileAdded(files); }};
@@ -423,6 +437,8 @@ Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource act
       access_times_(options_.access_times, &leader_, &session_, &cache_, &pool_,
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
+  // This guess holds until the first write has fetched the map.
+  chunks_.scheduler().SetSingleHost(HasLocalMetaservers(options_));
   connect_failures_.OnChange([this] { session_.CheckSoon(); });
   const auto forget = [this](const Address& address) { connect_failures_.Forget(address); };
   leader_.OnReached(forget);
@@ -460,6 +476,7 @@ ActivitySource Mount::ActivityWithDisks() {
 WriteContext Mount::MakeWriteContext() {
   const auto start_flushing_all = [this] {
     for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) file->StartFlush();
+    delegation_.Hurry();  // Frames may be waiting for queued reservations.
   };
   return {.file_buffer_bytes = options_.buffers.write_behind_file_bytes,
           .timeout = options_.timeout,
@@ -634,13 +651,14 @@ Result<Entry> Mount::SetAttributesThrough(const Identity& who, const FileHandle&
 
 Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
   if (file->session == kUnleased || IsInSnapshot(file->inode)) return OkStatus();
+  write_back_.BeforeFsync(file->inode);
   RETURN_IF_ERROR(reopener_.Run(
       file, [&](FileHandle& handle) { return file_operations_.Fsync(handle, scope); }));
   return reopener_.CheckNothingLost(file);
 }
 
 Status Mount::FsyncDirectory(InodeId inode) {
-  RETURN_IF_ERROR(write_back_.SyncBelow(inode, Deadline::After(options_.timeout)));
+  RETURN_IF_ERROR(write_back_.SyncBelow(inode, options_.timeout));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
   RETURN_IF_ERROR(session_.losses().TakeUntoldBelow(inode));
   return committed;
@@ -696,6 +714,7 @@ Mount::~Mount() {
   recalls_.Stop();
   kernel_.Stop();
   pool_.Stop();
+  chunks_.scheduler().Stop();
   // Callbacks of the channels use the other parts, so the channels go first.
   event_channels_.reset();
   channels_.reset();

@@ -350,6 +350,11 @@ class MountedFileSystem {
   // Waits until all that was written so far, those pages included, is on disk or lost. After a
   // failure the mount still has the rest. TakeLosses() must follow.
   virtual Status SyncAll(Deadline deadline) { return FlushAll(deadline); }
+  // Waits while writes that are buffered now keep draining over a slow link. Returns the deadline
+  // for syncing them, which is `timeout` after the last progress.
+  virtual Deadline AwaitBacklog(Duration timeout) { return Deadline::After(timeout); }
+  // Returns whether a chunkserver has acknowledged a write within this time.
+  virtual bool HasWrittenWithin(Duration /*time*/) { return false; }
   // Returns what was lost at or below the inode since this user last asked about it.
   virtual LostFiles TakeLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
   // Returns the same, and leaves it for the next call.

@@ -76,6 +76,11 @@ std::vector<UnsyncedFiles::File> UnsyncedFiles::Below(InodeId directory) const {
   return below;
 }
 
+bool UnsyncedFiles::Contains(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return files_.contains(inode);
+}
+
 size_t UnsyncedFiles::size() const {
   absl::MutexLock lock(&mu_);
   return files_.size();

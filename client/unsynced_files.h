@@ -46,6 +46,7 @@ class UnsyncedFiles {
 
   std::vector<File> All() const;
   std::vector<File> Below(InodeId directory) const;
+  bool Contains(InodeId inode) const;
   size_t size() const;
 
  private:

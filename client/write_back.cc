@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/backoff.h"
+#include "common/cancellation.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -16,6 +17,8 @@ namespace cairn::client {
 namespace {
 
 constexpr Duration kBackgroundSyncTimeout = std::chrono::seconds(10);
+constexpr Duration kSyncAheadPause = std::chrono::milliseconds(50);
+constexpr Duration kBacklogRecheck = std::chrono::milliseconds(100);
 constexpr size_t kMaxReopenedFiles = 256;  // So many are open at a time.
 
 void KeepFirstFailure(Status& first, const Status& next) {
@@ -97,9 +100,40 @@ Status WriteBack::SyncAccepted(Deadline deadline) {
   return status;
 }
 
-Status WriteBack::SyncBelow(InodeId directory, Deadline deadline) {
+Status WriteBack::SyncBelow(InodeId directory, Duration timeout) {
   const std::vector<File> files = unsynced_.Below(directory);
-  return files.empty() ? OkStatus() : SyncFiles(files, deadline);
+  if (files.empty()) return OkStatus();
+  std::vector<FileWriterPtr> writers(files.size());
+  std::ranges::transform(files, writers.begin(), &File::writer);
+  // A database that syncs its directory should not wait behind another program's copy.
+  constexpr size_t kMaxHurriedFiles = 16;
+  if (writers.size() <= kMaxHurriedFiles) {
+    for (const FileWriterPtr& writer : writers) mount_.chunks.scheduler().Hurry(writer->id());
+  }
+  return SyncFiles(files, AwaitBacklogOf(writers, timeout));
+}
+
+Deadline WriteBack::AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout) {
+  std::vector<std::pair<FileWriter*, uint64_t>> left;
+  left.reserve(files.size());
+  for (const FileWriterPtr& file : files) left.emplace_back(file.get(), file->StartFlush());
+  for (BootTime progress = SystemClock().Now();;) {
+    const Deadline recheck = Deadline::After(kBacklogRecheck);
+    while (!left.empty() &&
+           left.back().first->AwaitCommittedUntil(left.back().second, recheck).ok()) {
+      left.pop_back();
+    }
+    if (left.empty()) return Deadline::After(timeout);
+    // A file that is written continuously must not prolong the wait for another.
+    std::erase_if(left, [](const auto& file) { return file.first->IsCommitted(file.second); });
+    if (std::ranges::any_of(left, [](const auto& file) { return file.first->IsSending(); })) {
+      progress = std::max(progress, mount_.chunks.scheduler().last_acknowledged());
+    }
+    // In an outage most of the time is left for the files whose servers are online.
+    const Duration idle = SystemClock().Now() - progress;
+    if (idle >= timeout / 4 || Cancellation::IsThreadCancelled())
+      return Deadline::After(timeout - idle);
+  }
 }
 
 Status WriteBack::SyncFiles(const std::vector<File>& files, Deadline deadline) {
@@ -230,6 +264,26 @@ void WriteBack::OnFileAdded(size_t unsynced_files) {
     });
   }
   if (!timer_armed_.exchange(true)) pool_.RunAfter(limits.unsynced_age, [this] { OnTimer(); });
+}
+
+void WriteBack::BeforeFsync(InodeId inode) {
+  if (!unsynced_.Contains(inode) || !fsyncs_.Note(inode, SystemClock().Now())) return;
+  if (unsynced_.size() < FsyncPattern::kFiles || syncing_ahead_.exchange(true)) return;
+  pool_.Submit([this] { SyncAhead(); });
+}
+
+void WriteBack::SyncAhead() {
+  std::vector<File> files = unsynced_.All();
+  std::erase_if(
+      files, [](const File& file) { return !file.writer->IsClean() || file.writer->HasHandles(); });
+  std::ranges::sort(files, {}, &File::closed);
+  const Status synced = SyncFiles(files, Deadline::After(kBackgroundSyncTimeout));
+  if (!synced.ok()) LOG_DEBUG("closed files not synced ahead cause=\"{}\"", synced);
+  if (unsynced_.size() == 0 || !fsyncs_.IsActive(SystemClock().Now())) {
+    syncing_ahead_ = false;
+    return;
+  }
+  pool_.RunAfter(synced.ok() ? kSyncAheadPause : timing::kFlushDelay, [this] { SyncAhead(); });
 }
 
 void WriteBack::OnTimer() {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/file_operations.h"
+#include "client/fsync_pattern.h"
 #include "client/mount_parts.h"
 #include "client/unsynced_files.h"
 #include "common/thread_pool.h"
@@ -26,15 +27,21 @@ class WriteBack {
   // Syncs those pages, all files and the queued changes.
   Status SyncAll(Deadline deadline);
   // Syncs the closed files below the directory. It costs no request if there are none.
-  Status SyncBelow(InodeId directory, Deadline deadline);
+  Status SyncBelow(InodeId directory, Duration timeout);
+  // See MountedFileSystem::AwaitBacklog.
+  Deadline AwaitBacklog(Duration timeout) { return AwaitBacklogOf(mount_.files.Dirty(), timeout); }
 
   // Schedules the background sync. It does not block.
   void OnFileAdded(size_t unsynced_files);
+  // A program that syncs its closed files one by one would wait a round trip and a flush for each.
+  // This notices the pattern, and syncs the others in batches ahead of it. It does not block.
+  void BeforeFsync(InodeId inode);
 
  private:
   using File = UnsyncedFiles::File;
 
   std::vector<FileStatePtr> MappableFiles() const;
+  Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout);
   Status WritePages(Deadline deadline);
   // Syncs all files and the queued changes, but leaves the kernel's pages alone.
   Status SyncAccepted(Deadline deadline);
@@ -48,14 +55,17 @@ class WriteBack {
   // Syncs the files that were closed long ago, and the oldest of too many.
   void SyncOldFiles();
   void OnTimer();
+  void SyncAhead();
 
   const MountParts& mount_;
   UnsyncedFiles& unsynced_;
   FileOperations& operations_;
   std::atomic<bool> timer_armed_{false};
   std::atomic<bool> making_room_{false};
-  // One thread each serves the timer, makes room and waits for the kernel.
-  ThreadPool pool_{"client-sync", 3};
+  FsyncPattern fsyncs_;
+  std::atomic<bool> syncing_ahead_{false};
+  // One thread each serves the timer, makes room, syncs ahead and waits for the kernel.
+  ThreadPool pool_{"client-sync", 4};
 };
 
 }  // namespace cairn::client

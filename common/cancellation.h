@@ -34,6 +34,7 @@ class Cancellation {
   // `call` may be null.
   static void BindToThread(std::shared_ptr<const Cancellation> call);
   static const Cancellation* OfThread();
+  static bool IsThreadCancelled() { return OfThread() != nullptr && OfThread()->cancelled(); }
 
  private:
   std::atomic<bool> cancelled_{false};

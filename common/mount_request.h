@@ -20,6 +20,9 @@ inline constexpr Duration kLongestWriteBack = std::chrono::seconds(60);
 inline constexpr char kSyncAttribute[] = "system.cairn.sync";
 // This one does the same, but the losses stay new to the caller, whose unmount may yet be refused.
 inline constexpr char kSyncBeforeUnmountAttribute[] = "system.cairn.sync_before_unmount";
+// This one exists, with an empty value, if a chunkserver has acknowledged a write of the mount
+// within kLongestWriteBack. A sync may then take longer than that.
+inline constexpr char kDrainingAttribute[] = "system.cairn.draining";
 
 // The texts end at their first NUL. Later releases keep this layout.
 struct SyncAnswer {

@@ -9,15 +9,18 @@
 
 namespace cairn {
 
-Result<int> RunApart(const std::function<int()>& work, Duration time) {
+Result<int> RunApart(const std::function<int()>& work, Duration time,
+                     const std::function<bool()>& keep_waiting) {
   constexpr std::chrono::milliseconds kPollInterval{5};
-  const Deadline deadline = Deadline::After(time);
+  Deadline deadline = Deadline::After(time);
   const pid_t child = ::fork();
   if (child < 0) return Fail(Status::FromErrno(errno, "fork"));
   if (child == 0) ::_exit(work());
   int status = 0;
   while (::waitpid(child, &status, WNOHANG) == 0) {
     if (deadline.Passed()) {
+      deadline = Deadline::After(time);
+      if (keep_waiting && keep_waiting()) continue;
       ::kill(child, SIGKILL);
       ::waitpid(child, &status, WNOHANG);
       return Fail(ErrorCode::kDeadlineExceeded, "no answer within {} ms",

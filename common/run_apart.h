@@ -11,6 +11,8 @@ namespace cairn {
 // Runs `work` in a child process and answers its exit code; a child that is still busy after `time`
 // is killed and abandoned (kDeadlineExceeded), so that a dead mount cannot hang us. `work` may only
 // make system calls: other threads' locks are held for ever in the child.
-Result<int> RunApart(const std::function<int()>& work, Duration time);
+// The child gets `time` again whenever it has run out and `keep_waiting` returns true.
+Result<int> RunApart(const std::function<int()>& work, Duration time,
+                     const std::function<bool()>& keep_waiting = nullptr);
 
 }  // namespace cairn

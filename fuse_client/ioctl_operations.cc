@@ -31,7 +31,8 @@ bool IsFromRootOrOwner() {
 // A loss is told once, so it is left for the next caller if this one will not get the answer.
 SyncResult SyncMount(fuse_req_t request, InodeId inode, bool before_unmount) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const Deadline deadline = Deadline::After(std::min(context.timeout, kLongestWriteBack));
+  const Deadline deadline =
+      context.files.AwaitBacklog(std::min(context.timeout, kLongestWriteBack));
   const Status synced = context.files.SyncAll(deadline);
   if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};

@@ -38,7 +38,7 @@ Deadline MountEnd::Begin() {
   absl::MutexLock lock(&mu_);
   if (deadline_) return *deadline_;
   const bool has_waited = sync_failed_ && SystemClock().Now() - *sync_failed_ < kFailedSyncCounts;
-  const Deadline deadline = Deadline::After(has_waited ? std::min(limit_, kLastTry) : limit_);
+  const Deadline deadline = files_.AwaitBacklog(has_waited ? std::min(limit_, kLastTry) : limit_);
   deadline_ = deadline;
   watchdog_ = Thread("fuse-end", [this, deadline] { Watch(deadline); });
   return deadline;

@@ -37,14 +37,26 @@ std::optional<uint32_t> NumberAfter(absl::string_view line, absl::string_view ke
   return number;
 }
 
+bool BecomeOwner(const std::optional<MountOwner>& owner) {
+  return !owner ||
+         (::setgroups(0, nullptr) == 0 && ::setresgid(owner->gid, owner->gid, owner->gid) == 0 &&
+          ::setresuid(owner->uid, owner->uid, owner->uid) == 0);
+}
+
+bool IsMountDraining(const MountSyncRequest& request) {
+  const auto ask = [&] {
+    return BecomeOwner(request.as_owner) &&
+                   ::getxattr(request.path.c_str(), kDrainingAttribute, nullptr, 0) == 0
+               ? 0
+               : 1;
+  };
+  // A path below the mount point may have to be looked up over the slow link.
+  return RunApart(ask, std::chrono::seconds(request.before_unmount ? 1 : 10)) == 0;
+}
+
 // Runs in a child process, and returns an errno. Without a buffer it asks only for the size.
 int ReadSyncAttribute(const MountSyncRequest& request, void* buffer) {
-  if (const std::optional<MountOwner>& owner = request.as_owner) {
-    if (::setgroups(0, nullptr) != 0 || ::setresgid(owner->gid, owner->gid, owner->gid) != 0 ||
-        ::setresuid(owner->uid, owner->uid, owner->uid) != 0) {
-      return errno;
-    }
-  }
+  if (!BecomeOwner(request.as_owner)) return errno;
   const char* name = request.before_unmount ? kSyncBeforeUnmountAttribute : kSyncAttribute;
   const ssize_t size =
       ::getxattr(request.path.c_str(), name, buffer, buffer == nullptr ? 0 : sizeof(SyncAnswer));
@@ -78,7 +90,8 @@ Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadlin
   if (shared == MAP_FAILED) return Fail(Status::FromErrno(errno, "mmap"));
   const absl::Cleanup unmap = [shared] { ::munmap(shared, sizeof(SyncAnswer)); };
   const auto ask = [&] { return ReadSyncAttribute(request, shared); };
-  ASSIGN_OR_RETURN(const int error, RunApart(ask, deadline.Left()));
+  const auto is_draining = [&] { return request.waits_for_backlog && IsMountDraining(request); };
+  ASSIGN_OR_RETURN(const int error, RunApart(ask, deadline.Left(), is_draining));
   if (error == EOPNOTSUPP || error == ENODATA) {
     return Fail(ErrorCode::kNotSupported, "{} is not on a Cairn mount of release 0.3 or later",
                 Printable(path));

@@ -24,6 +24,8 @@ struct MountSyncRequest {
   bool before_unmount = false;
   // Without `allow_other` the kernel lets only this user ask. Only root can act as another user.
   std::optional<MountOwner> as_owner;
+  // Waits beyond the deadline while writes keep draining over a slow link.
+  bool waits_for_backlog = true;
 };
 
 // Waits a little longer than the mount itself does, and never hangs. An error means that no mount

@@ -16,8 +16,9 @@ namespace cairn {
 
 namespace {
 constexpr Duration kUnmountTime = std::chrono::seconds(60);
-// All waits together stay within the 90 s that systemd allows.
+// All waits together stay within the 90 s that systemd allows, unless writes keep draining.
 constexpr Duration kWholeUnmountTime = std::chrono::seconds(85);
+constexpr Duration kMinExitTime = std::chrono::seconds(15);
 constexpr Duration kOldMountWriteBack = std::chrono::seconds(20);
 // Programs may have written more during a sync that took longer than this.
 constexpr Duration kQuickSync = std::chrono::milliseconds(100);
@@ -111,9 +112,10 @@ Status StatusOfUnansweredSync(const MountSyncRequest& request, const Status& err
 }
 
 // Returns what StatusOfSync or StatusOfUnansweredSync does.
-Status SyncBeforeUnmount(const MountEntry& mount, const Console& console) {
+Status SyncBeforeUnmount(const MountEntry& mount, bool force, const Console& console) {
   const Deadline again_until = Deadline::After(kWholeUnmountTime - kSyncAnswerTime);
   MountSyncRequest request{mount.mount_point, /*before_unmount=*/true, std::nullopt};
+  request.waits_for_backlog = !force;
   for (int syncs = 1;; ++syncs) {
     const Deadline quick = Deadline::After(kQuickSync);
     const Deadline deadline = Deadline::After(kSyncAnswerTime);
@@ -148,8 +150,10 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kNotFound, "{} is not a Cairn mount", options.mount_point);
   }
-  const Deadline deadline = Deadline::After(kWholeUnmountTime);
-  const Status synced = options.lazy ? OkStatus() : SyncBeforeUnmount(*mount, console);
+  Deadline deadline = Deadline::After(kWholeUnmountTime);
+  const Status synced =
+      options.lazy ? OkStatus() : SyncBeforeUnmount(*mount, options.force, console);
+  deadline = Deadline::After(std::max(deadline.Left(), kMinExitTime));
   const bool keeps_writes = synced.code() == ErrorCode::kUnavailable;
   if (keeps_writes && !options.force) {
     return Fail(synced.code(),

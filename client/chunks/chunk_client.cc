@@ -9,6 +9,7 @@
 #include "common/logging.h"
 #include "common/retry.h"
 #include "namespace/snapshot_ids.h"
+#include "rpc/attempt_deadline.h"
 
 namespace cairn::client {
 
@@ -16,12 +17,7 @@ namespace {
 
 // A silent primary is replaced within kMemberRemoved, so waiting longer for one reply is useless.
 constexpr Duration kLongestRead = timing::kMemberRemoved + std::chrono::milliseconds(500);
-// A primary finishes its writes once a silent member is removed.
-constexpr Duration kLongestWrite = timing::kMemberRemoved * 2;
-constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 constexpr int kReadsOfDamage = 2;
-// A write that has not got through after this time counts as kept.
-constexpr Duration kAwayAfter = std::chrono::seconds(1);
 
 Payload Zeros(size_t length) {
   Payload zeros = Payload::Allocate(length);
@@ -88,7 +84,7 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
       pool_(pool),
       near_full_(near_full),
       local_(local),
-      windows_(write_window_bytes) {
+      scheduler_(write_window_bytes) {
   // A mount that restarts and resumes its session must not reuse earlier sequence numbers.
   WallTime now = SystemClock().WallNow();
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
@@ -170,12 +166,9 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
     });
   }
   const bool is_bulk = TrafficOf(request.length()) == Traffic::kBulk;
-  if (!is_bulk && copies.front().distance != Distance::kOwnHost)
-    windows_.NoteSmallRead(clock_.Now());
-  const bool queues_up = copies.size() > 1 && is_bulk;
-  const Duration timeout = kLongestRead + (queues_up ? balancer_->Backlog() : Duration::zero());
-  return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request), timeout,
-                                      deadline);
+  if (!is_bulk && copies.front().distance != Distance::kOwnHost) scheduler_.NoteSmallRead();
+  return std::make_shared<HedgedRead>(*channels_, balancer_, copies, std::move(request),
+                                      kLongestRead, deadline);
 }
 
 Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t length,
@@ -255,14 +248,6 @@ bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
   return local_->WillRead(RankCopies(*route, {chunk}).front().route, chunk);
 }
 
-WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index,
-                                  bool is_new_chunk) const {
-  const Result<Route> route = map_->Get(layout, index);
-  // The first frame fetches the map. It is whole, because the primary may be on this host.
-  if (!route.has_value()) return windows_.Of({}, Distance::kOwnHost);
-  return windows_.Of({route->server, route->group}, map_->GetDistance(route->server), is_new_chunk);
-}
-
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
                                                     Deadline deadline) {
   Backoff backoff;
@@ -274,9 +259,9 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
       v1::MapChunkRequest request;
       *request.mutable_chunk() = std::move(target->address);
       const uint32_t chunk_size = request.chunk().chunk_size();
-      const auto map =
-          ChannelTo(target->route)
-              ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request, Earlier(deadline, kLongestRead));
+      const auto map = ChannelTo(target->route)
+                           ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,
+                                                        AttemptDeadline(deadline, kLongestRead));
       if (map.has_value()) return BitsOf(*map, chunk_size);
       status = map.error();
     } else {
@@ -287,253 +272,6 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
     }
     PrepareRetry(file, {status, began, SystemClock().Now()}, deadline);
   }
-}
-
-// Carries one write through all of its retries. Its callbacks keep it alive.
-class ChunkClient::PendingWrite final : public KeptWrites::Write,
-                                        public std::enable_shared_from_this<PendingWrite> {
- public:
-  PendingWrite(ChunkClient* client, ChunkFilePtr file, ChunkWrite write, Deadline deadline,
-               WriteDone done)
-      : client_(client),
-        file_(std::move(file)),
-        write_(std::move(write)),
-        patience_(deadline.Left()),
-        deadline_(deadline),
-        done_(std::move(done)) {
-    for (uint32_t crc : PieceCrcs(write_.data.bytes(), write_.offset % kBlockSize)) {
-      request_.add_crcs(crc);
-    }
-    request_.set_sequence(client->next_sequence_++);
-    request_.set_fill(write_.fill);
-    request_.set_sync(write_.sync);
-    if (write_.data.empty()) request_.set_length(static_cast<uint32_t>(write_.length));
-  }
-
-  void Send() {
-    began_ = SystemClock().Now();
-    const uint32_t chunk_size = file_->chunk_size();
-    const auto index = static_cast<uint32_t>(write_.offset / chunk_size);
-    Result<Target> target = client_->FindTarget(*file_, index, TokenUse::kWrite, deadline_);
-    if (!target.has_value()) return OnFailure(target.error());
-    if (write_.only_generation && *write_.only_generation != target->address.generation()) {
-      return End(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
-    }
-    if (const Status found = FindSource(); !found.ok()) return OnFailure(found);
-    // This check comes after the address has listed the truncations, because a later truncation
-    // drops the write anyway. A hole stores no bytes and so needs no reservation.
-    if (write_.fill != v1::WriteChunkRequest::FILL_HOLE &&
-        file_->NeedsReservation(write_.offset, write_.offset + write_.length)) {
-      return End(OkStatus(), {.needs_reservation = true});
-    }
-    *request_.mutable_chunk() = std::move(target->address);
-    request_.set_offset(static_cast<uint32_t>(write_.offset % chunk_size));
-    const bool exists =
-        file_->HasChunk(index) || write_.chunk_made_in == request_.chunk().generation();
-    request_.set_must_exist(exists || write_.is_shared);
-    request_.set_may_create(!exists);
-    primary_ = target->route.server;
-    client_->ChannelTo(target->route, TrafficOf(write_.data.size()))
-        ->CallAsync(
-            v1::CHUNK_WRITE, request_, write_.data,
-            write_.keep ? Deadline::After(kLongestWrite) : Earlier(deadline_, kLongestWrite),
-            [self = shared_from_this()](const Result<RawReply>& reply) {
-              reply.has_value() ? self->OnSuccess(*reply) : self->OnFailure(reply.error());
-            });
-  }
-
-  void Probe(BootTime now, Deadline deadline) override {
-    client_->PrepareRetry(*file_, {outage_, began_, now}, deadline);
-    Resend();
-  }
-  void Resend() override {
-    deadline_ = Deadline::After(patience_);
-    Send();
-  }
-  bool IsAbandoned() const override { return file_->abandoned(); }
-  void Cancel() override { End(Status(ErrorCode::kCancelled, "the file was removed"), {}); }
-
- private:
-  void End(const Status& status, const WriteAck& ack) {
-    if (kept_in_) {
-      file_->CountKeptWrites(-1);
-      client_->kept_.End(*kept_in_, /*answered=*/status.code() != ErrorCode::kCancelled);
-    }
-    done_(status, ack);
-  }
-
-  // A write retries by itself at first, and is parked once its group is known to be away. That of
-  // an abandoned file is dropped then, and no sooner, because the trash may bring the file back.
-  void OnOutage(const Status& status) {
-    if (IsAbandoned() && kept_in_) return Cancel();
-    outage_ = status;
-    refreshed_after_.reset();
-    deadline_ = Deadline::After(patience_);
-    if (!first_failed_try_) {
-      first_failed_try_ = began_;
-      // One failure proves no outage, however long the try has taken.
-      if (IsAbandoned()) return RetryAfter(backoff_.Next(), status);
-    }
-    KeptWrites& kept = client_->kept_;
-    if (kept_in_) return kept.Park(*kept_in_, shared_from_this(), status);
-    const auto index = static_cast<uint32_t>(write_.offset / file_->chunk_size());
-    const PgId group = client_->map_->GetGroup(file_->layout(), index);
-    const bool known = kept.IsAway(group);
-    if (known || SystemClock().Now() - *first_failed_try_ >= kAwayAfter) {
-      if (IsAbandoned()) return Cancel();
-      kept_in_ = group;
-      file_->CountKeptWrites(1);
-      kept.Begin(group, status);
-    }
-    known ? kept.Park(group, shared_from_this(), status) : RetryAfter(backoff_.Next(), status);
-  }
-
-  Status FindSource() {
-    if (write_.source == nullptr) return OkStatus();
-    const uint32_t chunk_size = write_.source->chunk_size();
-    const auto index = static_cast<uint32_t>(write_.source_offset / chunk_size);
-    v1::CopySource& copy = *request_.mutable_copy();
-    copy.set_must_exist(write_.source->HasChunk(index));
-    ASSIGN_OR_RETURN(Target source,
-                     client_->FindTarget(*write_.source, index, TokenUse::kRead, deadline_));
-    *copy.mutable_chunk() = std::move(source.address);
-    copy.set_offset(static_cast<uint32_t>(write_.source_offset % chunk_size));
-    return OkStatus();
-  }
-
-  void Measure() {
-    const bool is_bulk = TrafficOf(write_.data.size()) == Traffic::kBulk;
-    if (!is_bulk || write_.in_flight_bytes == 0) return;
-    if (client_->map_->GetDistance(primary_) == Distance::kOwnHost) return;
-    const BootTime now = SystemClock().Now();
-    client_->windows_.CountBytes(write_.data.size(), now);
-    client_->windows_.NoteAcknowledged(primary_, write_.in_flight_bytes, now - began_,
-                                       request_.may_create() || request_.sync());
-  }
-
-  void OnSuccess(const RawReply& reply) {
-    const auto response = reply.Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
-    if (response.near_full()) client_->near_full_->HeardOfDisk();
-    client_->balancer_->PreferPrimary(PgId(request_.chunk().group()));
-    Measure();
-    if (request_.may_create() && !response.index_synced()) {
-      // Finding the primary may block, which the thread that brings replies must not.
-      return client_->pool_->Submit(
-          [self = shared_from_this(), response] { self->SyncNewChunk(response); });
-    }
-    Finish(response);
-  }
-
-  // A commit may list the chunk once this write is done, so a power cut must not take the chunk
-  // away (rule C10). A write that was sent again, or to a server of release 0.1, has not made sure.
-  void SyncNewChunk(v1::WriteChunkResponse response) {
-    const v1::ChunkAddress& chunk = request_.chunk();
-    if (file_->HasChunk(chunk.index())) return Finish(response);  // Another write has done it.
-    // The write has succeeded, so the time that it took does not count against the sync.
-    const Deadline deadline = Deadline::After(kLongestSync);
-    Result<Target> target = client_->FindTarget(*file_, chunk.index(), TokenUse::kSync, deadline);
-    if (!target.has_value()) return OnFailure(target.error());
-    v1::SyncChunksRequest sync;
-    *sync.add_chunks() = std::move(target->address);
-    sync.add_oldest_write_epochs(chunk.epoch());
-    response.set_synced(true);
-    client_->ChannelTo(target->route)
-        ->CallAsync(v1::CHUNK_SYNC, sync, {}, deadline,
-                    [self = shared_from_this(), response](const Result<RawReply>& reply) {
-                      reply.has_value() ? self->Finish(response) : self->OnFailure(reply.error());
-                    });
-  }
-
-  void Finish(const v1::WriteChunkResponse& response) {
-    const v1::ChunkAddress& chunk = request_.chunk();
-    End(OkStatus(), {.generation = chunk.generation(),
-                     .epoch = Epoch(chunk.epoch()),
-                     .present_blocks = response.present_blocks(),
-                     .synced = response.synced(),
-                     .version = {Epoch(response.version_epoch()), response.version_counter()}});
-  }
-
-  // Either the file was truncated meanwhile, or every copy is gone. Only the leader can tell.
-  void OnChunkMissing(const Status& status) {
-    const uint64_t generation = request_.chunk().generation();
-    const Duration pause = backoff_.Next();
-    if (confirmed_generation_ == generation || deadline_.Left() <= pause) {
-      return End(Status(ErrorCode::kIoError, status.message()), {});
-    }
-    client_->pool_->RunAfter(pause, [self = shared_from_this(), generation, status] {
-      const Status fetched = self->client_->RefetchFile(*self->file_, self->RefreshDeadline());
-      if (fetched.ok()) self->confirmed_generation_ = generation;
-      self->SendAfterRefresh(status, !MayRetryUnchanged(fetched.code()));
-    });
-  }
-
-  void OnFailure(const Status& status) {
-    // Only a metaserver can renew a token or tell of a truncation.
-    const bool needs_metaserver =
-        IsRetryable(status.code()) || status.code() == ErrorCode::kChunkMissing;
-    if (write_.keep && needs_metaserver && status.code() != ErrorCode::kFenced &&
-        !client_->metadata_->leases().IsRenewed()) {
-      return OnOutage(status);
-    }
-    if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
-    if (write_.keep && IsOutage(status.code())) return OnOutage(status);
-    // A kept write runs out of time only if the same refusal comes again after a refresh.
-    if (write_.keep && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
-    if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
-    const Duration pause = backoff_.Next();
-    if (!IsRetryable(status.code()) || deadline_.Left() <= pause) return End(status, {});
-    RetryAfter(pause, status);
-  }
-
-  void RetryAfter(Duration pause, const Status& status) {
-    const FailedTry failure{status, began_, SystemClock().Now()};
-    client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
-      const bool is_prepared =
-          self->client_->PrepareRetry(*self->file_, failure, self->RefreshDeadline());
-      if (self->write_.source != nullptr && failure.status.code() == ErrorCode::kTokenRefused) {
-        self->client_->PrepareRetry(*self->write_.source, failure, self->deadline_);
-      }
-      self->SendAfterRefresh(failure.status, is_prepared);
-    });
-  }
-
-  // The end of a kept write's own time must not make the leader look late.
-  Deadline RefreshDeadline() const {
-    return write_.keep ? Deadline::After(kLongestRefresh) : Earlier(deadline_, kLongestRefresh);
-  }
-
-  // A leader that renews the session may still be late with other answers, which is an outage too.
-  void SendAfterRefresh(const Status& failure, bool was_answered) {
-    if (write_.keep && !was_answered) return OnOutage(failure);
-    refreshed_after_ = failure.code();
-    Send();
-  }
-
-  ChunkClient* const client_;
-  const ChunkFilePtr file_;
-  const ChunkWrite write_;
-  const Duration patience_;
-  // Only one try runs at a time, so these need no lock.
-  Deadline deadline_;
-  const WriteDone done_;
-  Status outage_;
-  std::optional<BootTime> first_failed_try_;
-  std::optional<PgId> kept_in_;
-  std::optional<ErrorCode> refreshed_after_;  // The leader has answered since this failure.
-  v1::WriteChunkRequest request_;
-  ServerId primary_;
-  BootTime began_;
-  Backoff backoff_;
-  std::optional<uint64_t> confirmed_generation_;  // The leader was asked after a miss in it.
-};
-
-void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done) {
-  std::make_shared<PendingWrite>(this, std::move(file), std::move(write), deadline, std::move(done))
-      ->Send();
-}
-
-bool ChunkClient::IsAway(const ChunkFile& file, uint32_t index) const {
-  return kept_.IsAway(map_->GetGroup(file.layout(), index));
 }
 
 }  // namespace cairn::client

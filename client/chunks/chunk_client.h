@@ -14,8 +14,8 @@
 #include "client/chunks/hedged_read.h"
 #include "client/chunks/kept_writes.h"
 #include "client/chunks/read_balancer.h"
+#include "client/chunks/send_scheduler.h"
 #include "client/chunks/unsynced_chunks.h"
-#include "client/chunks/write_windows.h"
 #include "client/local_read/local_reads.h"
 #include "client/metadata/near_full.h"
 #include "common/thread_pool.h"
@@ -42,8 +42,8 @@ struct ChunkWrite {
   bool keep = false;
   // An earlier write of this generation has made the chunk, which the file may not know yet.
   std::optional<uint64_t> chunk_made_in{};
-  bool is_shared = false;        // Other mounts write the file too, and may have made the chunk.
-  uint64_t in_flight_bytes = 0;  // With this write, its file has so many in flight to the primary.
+  bool is_shared = false;  // Other mounts write the file too, and may have made the chunk.
+  bool is_urgent = true;   // A caller waits for it.
 
   static ChunkWrite Of(uint64_t offset, const Payload& data) { return {offset, data.size(), data}; }
 };
@@ -100,7 +100,7 @@ class ChunkClient {
   // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
   Result<std::vector<bool>> FetchPresent(ChunkFile& file, uint32_t index, Deadline deadline);
 
-  // Sends the first try on this thread. Retries carry the same sequence number. A copy fails with
+  // Queues the write in the scheduler. Retries carry the same sequence number. A copy fails with
   // kNotSupported if the target's chunkserver cannot read the source.
   void Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, WriteDone done);
   // Brings the chunks to disk on every active member, with one request per primary. It gives up
@@ -111,9 +111,12 @@ class ChunkClient {
   void SyncFiles(std::vector<FileSync>& files, Deadline deadline);
 
   // Returns the window of the chunk's primary. It takes only leaf locks.
-  WriteWindow WindowOf(const v1::Layout& layout, uint32_t index, bool is_new_chunk) const;
+  WriteWindow WindowOf(const v1::Layout& layout, uint32_t index) const;
+  // Returns how many bytes the mount should buffer at most. It takes only leaf locks.
+  uint64_t DirtyLimit() const;
 
   ReadBalancer& balancer() { return *balancer_; }
+  SendScheduler& scheduler() { return scheduler_; }
   KeptWrites& kept() { return kept_; }
   // Returns whether writes are kept for the group of that chunk.
   bool IsAway(const ChunkFile& file, uint32_t index) const;
@@ -132,6 +135,7 @@ class ChunkClient {
 
   // This is longer than a primary waits for its members, because its reply names the cause.
   static constexpr Duration kLongestSync = std::chrono::seconds(15);
+  static constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
   std::shared_ptr<Channel> ChannelTo(const Route& route, Traffic traffic = Traffic::kSmall) const {
@@ -163,7 +167,7 @@ class ChunkClient {
   // A read that has lost its race may be answered when this client is gone.
   static inline const SystemClock clock_{};
   const std::shared_ptr<ReadBalancer> balancer_ = std::make_shared<ReadBalancer>(clock_);
-  WriteWindows windows_;
+  SendScheduler scheduler_;
 };
 
 }  // namespace cairn::client

@@ -9,6 +9,7 @@
 #include "client/chunks/chunk_client.h"
 #include "common/backoff.h"
 #include "common/retry.h"
+#include "rpc/attempt_deadline.h"
 
 namespace cairn::client {
 
@@ -115,17 +116,15 @@ Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline dea
     replies->missing = batches.size();
   }
   for (SyncBatch& batch : batches) {
-    batch.channel->CallAsync(v1::CHUNK_SYNC, batch.request, {}, Earlier(deadline, kLongestSync),
+    batch.channel->CallAsync(v1::CHUNK_SYNC, batch.request, {},
+                             AttemptDeadline(deadline, kLongestSync),
                              [replies, chunks = batch.chunks](const Result<RawReply>& reply) {
                                replies->Add(chunks, internal::StatusOf(reply));
                              });
   }
   absl::MutexLock lock(&replies->mu);
   auto all = [&]() ABSL_SHARED_LOCKS_REQUIRED(replies->mu) { return replies->missing == 0; };
-  if (!AwaitUntil(replies->mu, all, Deadline::After(kLongestSync * 2))) {
-    return Status::Error(ErrorCode::kDeadlineExceeded, "syncing inode {} is not answered",
-                         file.id());
-  }
+  replies->mu.Await(absl::Condition(&all));  // Each call has its own timeout.
   outcome.left = std::move(later);
   outcome.left.AddAll(replies->failed);
   if (outcome.lost.ok()) outcome.lost = replies->lost;
@@ -175,19 +174,16 @@ std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& f
   for (const auto& entry : by_primary) {
     const std::shared_ptr<SharedSync> shared = entry.second;
     std::exchange(shared->channel, nullptr)
-        ->CallAsync(v1::CHUNK_SYNC, shared->request, {}, Earlier(deadline, kLongestSync),
+        ->CallAsync(v1::CHUNK_SYNC, shared->request, {}, AttemptDeadline(deadline, kLongestSync),
                     [shared](const Result<RawReply>& reply) {
                       shared->status = internal::StatusOf(reply);
                       shared->answered.Notify();
                     });
   }
-  const Deadline overdue = Deadline::After(kLongestSync * 2);
   for (const auto& [primary, shared] : by_primary) {
-    const Status status = AwaitUntil(shared->answered, overdue)
-                              ? shared->status
-                              : Status(ErrorCode::kDeadlineExceeded, "a sync is not answered");
+    shared->answered.WaitForNotification();
     for (FileSync* sync : shared->files) {
-      if (sync->outcome.status.ok()) sync->outcome.status = status;
+      if (sync->outcome.status.ok()) sync->outcome.status = shared->status;
     }
   }
   std::vector<FileSync*> failed;

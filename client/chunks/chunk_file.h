@@ -26,6 +26,9 @@ class ChunkFile {
   // Returns whether a write of the file waits for servers that are away (kept_writes.h).
   bool HasKeptWrites() const { return kept_writes_ > 0; }
   void CountKeptWrites(int change) { kept_writes_ += change; }
+  // Returns whether writes of the file are queued or in flight, other than as probes in an outage.
+  bool IsSending() const { return pending_writes_ > 0; }
+  void CountPendingWrites(int change) { pending_writes_ += change; }
   // An abandoned file has neither a name nor a handle, so its writes do not wait for such servers.
   bool abandoned() const { return abandoned_; }
   void set_abandoned(bool abandoned) { abandoned_ = abandoned; }
@@ -51,6 +54,7 @@ class ChunkFile {
   const SessionId session_;
   FileTokens tokens_;
   std::atomic<int> kept_writes_{0};
+  std::atomic<int> pending_writes_{0};
   std::atomic<bool> abandoned_{false};
 };
 using ChunkFilePtr = std::shared_ptr<ChunkFile>;

@@ -60,6 +60,15 @@ Distance ClusterMapCache::GetDistance(ServerId server) const {
   return known == servers_.end() ? Distance::kFar : DistanceTo(known->second);
 }
 
+absl::InlinedVector<ServerId, 4> ClusterMapCache::GetMembers(const Route& route) const {
+  absl::MutexLock lock(&mu_);
+  absl::InlinedVector<ServerId, 4> members{route.server};
+  for (const uint32_t member : groups_.at(route.group.value).active) {
+    if (ServerId(member) != route.server) members.emplace_back(member);
+  }
+  return members;
+}
+
 std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
   absl::MutexLock lock(&mu_);
   const Group& group = groups_.at(route.group.value);
@@ -201,6 +210,8 @@ void ClusterMapCache::Apply(const v1::ClusterMap& map) {
     known = server;
     if (server.on_own_host && rack_.empty()) rack_ = server.rack;
   }
+  const auto is_here = [](const auto& entry) { return entry.second.on_own_host; };
+  is_single_host_ = !servers_.empty() && std::all_of(servers_.begin(), servers_.end(), is_here);
   cluster_version_ = std::max(cluster_version_, map.cluster_version());
   NotePage(map);
   lock.Release();

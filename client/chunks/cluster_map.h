@@ -1,6 +1,7 @@
 // The mount's copy of the cluster map: which server is primary of a chunk's placement group.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -45,6 +46,10 @@ class ClusterMapCache {
   // first, and it is alone while the cluster's version lets no replica answer.
   std::vector<Copy> GetCopies(const Route& route) const;
   Distance GetDistance(ServerId server) const;
+  // Returns the active members of the route's group, its primary first.
+  absl::InlinedVector<ServerId, 4> GetMembers(const Route& route) const;
+  // Returns whether chunkservers are known, and all of them run on the mount's host.
+  bool IsSingleHost() const { return is_single_host_; }
   // A mount that meets no failure would never hear of a new cluster version, or that a slow disk
   // has recovered. This returns true to one caller when the map is old, and that caller refreshes
   // it.
@@ -90,6 +95,7 @@ class ClusterMapCache {
   MetadataClient* const metadata_;
   const bool allow_unix_;
   std::function<void(const Address&)> on_address_replaced_;
+  std::atomic<bool> is_single_host_{false};
   mutable absl::Mutex mu_;
   std::string rack_ ABSL_GUARDED_BY(mu_);
   uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;

@@ -4,10 +4,15 @@
 #include <utility>
 
 #include "common/await.h"
+#include "common/cancellation.h"
 #include "common/retry.h"
+#include "rpc/attempt_deadline.h"
 
 namespace cairn::client {
 namespace {
+
+constexpr Duration kCancelCheckPeriod = std::chrono::seconds(1);
+constexpr Duration kHedgeRetryPeriod = std::chrono::milliseconds(10);
 
 ReadBalancer::Outcome OutcomeOfReply(const Result<RawReply>& reply) {
   if (reply.has_value()) return ReadBalancer::Outcome::kAnswered;
@@ -43,7 +48,7 @@ Result<RawReply> HedgedRead::Run() {
   const Duration patience = attempts_.size() > 1 ? Patience() : timeout_;
   lock.Release();
   if (std::optional<Result<RawReply>> reply =
-          channel->CallOrDetach(v1::CHUNK_READ, request_, Earlier(deadline_, timeout_),
+          channel->CallOrDetach(v1::CHUNK_READ, request_, AttemptDeadline(deadline_, timeout_),
                                 Deadline::After(patience), CallbackOf(0))) {
     OnReply(0, *std::move(reply));
   }
@@ -64,18 +69,24 @@ Result<RawReply> HedgedRead::Await(Deadline deadline) {
   while (true) {
     absl::ReleasableMutexLock lock(&mu_);
     if (result_) return *result_;
-    if (deadline.Passed()) return Fail(ErrorCode::kDeadlineExceeded, "no copy answered in time");
-    const bool has_spare = std::ranges::any_of(attempts_, &Attempt::is_unasked);
+    if (deadline.Passed() && Cancellation::IsThreadCancelled()) {
+      return Fail(ErrorCode::kDeadlineExceeded, "the caller is gone");
+    }
+    const bool has_spare =
+        !deadline.Passed() && std::ranges::any_of(attempts_, &Attempt::is_unasked);
     const Duration patience = Patience();
-    if (has_spare && patience == Duration::zero()) {
+    const bool is_late = has_spare && patience == Duration::zero();
+    if (is_late && !is_hedged_) is_hedged_ = balancer_->TryBeginHedge();
+    if (is_late && is_hedged_) {
       const std::optional<size_t> next = BeginNext(/*prefer_primary=*/false);
       lock.Release();
       if (next) Send(*next);
       continue;
     }
     // The patience shrinks when other reads end, so it is looked at again now and then.
-    const Duration pause = std::min(patience, ReadBalancer::kMinPatience);
-    AwaitUntil(mu_, has_result, has_spare ? Earlier(deadline, pause) : deadline);
+    const Duration pause =
+        is_late ? kHedgeRetryPeriod : std::min(patience, ReadBalancer::kMinPatience);
+    AwaitUntil(mu_, has_result, Deadline::After(has_spare ? pause : kCancelCheckPeriod));
   }
 }
 
@@ -111,7 +122,7 @@ void HedgedRead::Send(size_t attempt) {
   const std::shared_ptr<Channel> channel = attempts_[attempt].channel.lock();
   lock.Release();
   if (channel == nullptr) return OnReply(attempt, Fail(ErrorCode::kCancelled, "the mount ends"));
-  channel->CallAsync(v1::CHUNK_READ, request_, {}, Earlier(deadline_, timeout_),
+  channel->CallAsync(v1::CHUNK_READ, request_, {}, AttemptDeadline(deadline_, timeout_),
                      CallbackOf(attempt));
 }
 
@@ -132,6 +143,7 @@ void HedgedRead::OnReply(size_t attempt, Result<RawReply> reply) {
   } else {
     next = OnFailure(ended.copy, reply.error());
   }
+  if (result_ && is_hedged_) balancer_->EndHedge();
   const Done done = result_ ? std::exchange(done_, nullptr) : nullptr;
   const std::optional<Result<RawReply>> result = done ? result_ : std::nullopt;
   lock.Release();

@@ -24,8 +24,8 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
  public:
   using Done = std::function<void(const Result<RawReply>&)>;
 
-  // `copies` are ranked, and one of them is the primary. Each gets `timeout` for its answer,
-  // but no time beyond the deadline.
+  // `copies` are ranked, and one of them is the primary. Each fails after `timeout` without
+  // progress, or after the time that was left of the deadline when it was asked.
   HedgedRead(ChannelPool& channels, std::shared_ptr<ReadBalancer> balancer,
              const std::vector<Copy>& copies, v1::ReadChunkRequest request, Duration timeout,
              Deadline deadline);
@@ -35,7 +35,7 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
   // Instead of Run: asks the first copy and returns. `done` runs once, and must not block.
   void Start(Done done);
   // Waits for the result, and meanwhile asks further copies when the others are late. A read for
-  // which nobody waits is never late.
+  // which nobody waits is never late, and none is after the deadline.
   Result<RawReply> Await(Deadline deadline);
 
  private:
@@ -67,6 +67,7 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
 
   mutable absl::Mutex mu_;
   std::vector<Attempt> attempts_ ABSL_GUARDED_BY(mu_);
+  bool is_hedged_ ABSL_GUARDED_BY(mu_) = false;
   Done done_ ABSL_GUARDED_BY(mu_);
   Status primary_error_ ABSL_GUARDED_BY(mu_);
   std::optional<Result<RawReply>> result_ ABSL_GUARDED_BY(mu_);

@@ -43,10 +43,14 @@ bool IsNameOrOwnAddress(const std::string& host) {
 
 }  // namespace
 
+bool IsLoopbackHost(const std::string& host) {
+  return host.starts_with("127.") || host == "::1" || host == "localhost";
+}
+
 bool IsOnOwnHost(const v1::Endpoint& endpoint) {
   static const std::string kOwnBootId = BootId();
   const std::string& host = endpoint.host();
-  if (host.starts_with("127.") || host == "::1" || host == "localhost") return true;
+  if (IsLoopbackHost(host)) return true;
   return !kOwnBootId.empty() && endpoint.boot_id() == kOwnBootId && IsNameOrOwnAddress(host);
 }
 

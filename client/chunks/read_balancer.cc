@@ -84,6 +84,8 @@ ReadBalancer::Call ReadBalancer::Begin(const Copy& copy, const ReadRange& range)
     bulk_bytes_ += range.length;
     queue.bytes += range.length;
     if (queue.calls == 1) ++bulk_disks_;
+    if (remote_bulk_bytes_ == 0) meter_.Resume(now);
+    if (copy.distance != Distance::kOwnHost) remote_bulk_bytes_ += range.length;
   }
   return {copy.route.server, copy.distance == Distance::kOwnHost, range.length, now};
 }
@@ -112,6 +114,10 @@ void ReadBalancer::End(const Call& call, Outcome outcome) {
     bulk_bytes_ -= call.length;
     queue.bytes -= call.length;
     if (queue.calls == 0) --bulk_disks_;
+    if (call.on_own_host) return;
+    const bool is_saturated = remote_bulk_bytes_ >= PrefetchLimit() / 2;
+    if (outcome == Outcome::kAnswered) meter_.Add(call.length, now, is_saturated);
+    remote_bulk_bytes_ -= call.length;
   }
 }
 
@@ -160,9 +166,25 @@ void ReadBalancer::NoteOvertaken(const Call& call) {
   Penalize(disk, call, clock_.Now());
 }
 
-Duration ReadBalancer::Backlog() const {
+uint64_t ReadBalancer::PrefetchLimit() const {
+  return std::max(meter_.BytesIn(kPrefetchTime), kMinPrefetchBytes);
+}
+
+bool ReadBalancer::MayPrefetch() const {
   absl::MutexLock lock(&mu_);
-  return time_per_mib_ * static_cast<int64_t>(bulk_bytes_ / kMibBytes);
+  return remote_bulk_bytes_ < PrefetchLimit();
+}
+
+bool ReadBalancer::TryBeginHedge() {
+  absl::MutexLock lock(&mu_);
+  if (hedges_ >= kMinHedges + meter_.BytesIn(kHedgeTime) / kMibBytes) return false;
+  ++hedges_;
+  return true;
+}
+
+void ReadBalancer::EndHedge() {
+  absl::MutexLock lock(&mu_);
+  --hedges_;
 }
 
 uint64_t ReadBalancer::ReadAheadBytes() const {

@@ -10,6 +10,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
+#include "client/chunks/throughput_meter.h"
 #include "client/route.h"
 #include "common/clock.h"
 #include "common/ids.h"
@@ -43,6 +44,12 @@ class ReadBalancer {
   static constexpr Duration kCommitMarkDelay = std::chrono::seconds(1);
   static constexpr uint64_t kMinReadAheadBytes = 32u << 20;
   static constexpr uint64_t kMaxReadAheadBytes = 64u << 20;
+  // Readahead stops while the large reads from other hosts would take this long.
+  static constexpr Duration kPrefetchTime = std::chrono::seconds(2);
+  static constexpr uint64_t kMinPrefetchBytes = 4U << 20;
+  // Limit of reads that ask several copies: this many, and one for each MiB read in kHedgeTime.
+  static constexpr uint64_t kMinHedges = 2;
+  static constexpr Duration kHedgeTime = std::chrono::milliseconds(500);
 
   // One request to one disk.
   struct Call {
@@ -70,8 +77,13 @@ class ReadBalancer {
   // The call was late, and another copy has answered first.
   void NoteOvertaken(const Call& call);
 
-  // Returns how long the large reads under way will probably take.
-  Duration Backlog() const;
+  // Returns whether a late read may ask another copy, and then counts it until EndHedge(). If the
+  // mount's own link is the cause, all reads are late, and repeating them would slow it further.
+  bool TryBeginHedge();
+  void EndHedge();
+
+  // Returns whether the large reads of all files together leave space for more readahead.
+  bool MayPrefetch() const;
   // Returns how far a sequential reader should read ahead, which is about a second.
   uint64_t ReadAheadBytes() const;
   // Adds how the disks have answered since the last report.
@@ -100,6 +112,7 @@ class ReadBalancer {
   static Queue& QueueOf(Disk& disk, uint32_t length);
   static void CountBusyTime(Queue& queue, BootTime now);
   static void Penalize(Disk& disk, const Call& call, BootTime now);
+  uint64_t PrefetchLimit() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void Learn(const Call& call, const Queue& queue, BootTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
@@ -113,6 +126,9 @@ class ReadBalancer {
   Duration remote_time_per_mib_ ABSL_GUARDED_BY(mu_) = time_per_mib_;
   int bulk_disks_ ABSL_GUARDED_BY(mu_) = 0;  // So many have large reads under way.
   uint64_t bulk_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t remote_bulk_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  ThroughputMeter meter_ ABSL_GUARDED_BY(mu_);
+  uint64_t hedges_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cairn::client

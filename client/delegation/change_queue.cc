@@ -21,9 +21,10 @@ bool ChangeQueue::Amend(uint64_t number, const std::string& fields) {
   return true;
 }
 
-uint64_t ChangeQueue::BeginBatch(uint64_t last, v1::CommitChangesRequest& request) {
+uint64_t ChangeQueue::BeginBatch(uint64_t last, v1::CommitChangesRequest& request,
+                                 size_t max_bytes) {
   size_t bytes = 0;
-  while (in_flight_ < entries_.size() && committed_ + in_flight_ < last && bytes < kBatchBytes) {
+  while (in_flight_ < entries_.size() && committed_ + in_flight_ < last && bytes < max_bytes) {
     const Entry& entry = entries_[in_flight_++];
     *request.add_changes() = entry.change;
     bytes += entry.bytes;

@@ -16,7 +16,7 @@ namespace cairn::client {
 // Thread-compatible.
 class ChangeQueue {
  public:
-  // A batch ends with the change that takes it to this size.
+  // A batch ends with the change that takes it to this size, or to a smaller `max_bytes`.
   static constexpr size_t kBatchBytes = 1u << 20;
 
   // Returns the number of the change.
@@ -26,7 +26,8 @@ class ChangeQueue {
 
   // Copies the oldest changes into `request`, up to the one numbered `last`, and returns the number
   // of the newest one there. REQUIRES: no batch is in flight.
-  uint64_t BeginBatch(uint64_t last, v1::CommitChangesRequest& request);
+  uint64_t BeginBatch(uint64_t last, v1::CommitChangesRequest& request,
+                      size_t max_bytes = kBatchBytes);
   void FinishBatch();
   // Empties the queue and returns its changes. They count as committed, so that nobody waits.
   std::vector<v1::QueuedChange> Abandon();

@@ -30,6 +30,7 @@ constexpr size_t kTokensPerBatch = 1024;
 // The leader keeps a lease for each delegated inode, so a larger delegation is returned.
 constexpr uint64_t kMaxDelegatedInodes = 200'000;
 // Closed files are dropped whenever the rows have grown by so much.
+constexpr uint64_t kMaxQueuedBatches = 16;
 constexpr size_t kTrimStepBytes = 64u << 20;
 // A direct request may wait for another mount, and the changes of this one are not to wait with it.
 constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);
@@ -98,7 +99,9 @@ void DelegationState::Release() {
 bool DelegationState::MayChange() const {
   if (wanted_ || (batch_ && batch_->acquire)) return false;
   const bool awaits_ids = active_ && local_.CountInodeIds() == 0 && !queue_.empty();
-  return queue_.bytes() < kMaxQueuedBytes && !awaits_ids;
+  const uint64_t limit =
+      std::min<uint64_t>(kMaxQueuedBytes, kMaxQueuedBatches * batch_size_.bytes());
+  return queue_.bytes() < limit && !awaits_ids;
 }
 
 std::optional<LocalReply> DelegationState::Run(v1::Command& command,
@@ -115,6 +118,11 @@ std::optional<LocalReply> DelegationState::Run(v1::Command& command,
   if (command.has_lock()) last_use_ = clock_.Now();
   if (queue_.newest() == before || OnlyUsesFile(command)) return reply;
   newest_change_ = queue_.newest();
+  if (command.has_commit_write() && !command.commit_write().has_inline_data()) {
+    chunk_commits_[InodeId(command.commit_write().inode())] = newest_change_;
+  } else {
+    newest_ordered_change_ = newest_change_;
+  }
   last_use_ = clock_.Now();
   policy_.OnChange(last_use_);
   ++changes_made_;
@@ -274,6 +282,11 @@ uint64_t DelegationState::LastChangeOf(InodeId inode) const {
   return std::max(dropped_through_, state == nullptr ? 0 : state->last_change);
 }
 
+uint64_t DelegationState::NewestChangeForFsync(InodeId file) const {
+  const auto own = chunk_commits_.find(file);
+  return std::max(newest_ordered_change_, own == chunk_commits_.end() ? 0 : own->second);
+}
+
 void DelegationState::NoteDirectory(InodeId inode, InodeId parent, std::string_view name) {
   paths_.Note(inode, parent, name);
   paths_.Trim();
@@ -283,7 +296,7 @@ void DelegationState::NoteDirectory(InodeId inode, InodeId parent, std::string_v
 
 std::optional<BootTime> DelegationState::NextBatchTime() const {
   if (batch_) return std::nullopt;
-  const bool is_full = queue_.bytes() >= ChangeQueue::kBatchBytes ||
+  const bool is_full = queue_.bytes() >= batch_size_.bytes() ||
                        (active_ && local_.CountInodeIds() == 0 && !queue_.empty());
   const bool is_awaited = hurried_ > queue_.committed() && !queue_.empty();
   const bool tokens_are_due =
@@ -311,11 +324,12 @@ std::optional<v1::CommitChangesRequest> DelegationState::TakeBatch() {
 
   v1::CommitChangesRequest request;
   Batch batch;
+  batch.sent = now;
   const uint64_t most = token_requests_.size() > kTokensPerBatch
                             ? token_requests_[kTokensPerBatch - 1].after_change
                             : queue_.newest();
   const bool overtakes = releasing_ && DelegationBugIs(DelegationBug::kReleaseOvertakesQueue);
-  const uint64_t last = queue_.BeginBatch(overtakes ? 0 : most, request);
+  const uint64_t last = queue_.BeginBatch(overtakes ? 0 : most, request, batch_size_.bytes());
   for (const TokenRequest& token : token_requests_) {
     if (token.after_change > last || batch.tokens == kTokensPerBatch) break;
     request.add_tokens_for(token.inode.value);
@@ -345,7 +359,10 @@ std::optional<v1::CommitChangesRequest> DelegationState::TakeBatch() {
 
 void DelegationState::OnBatchReply(const v1::CommitChangesResponse& reply, Callbacks& callbacks) {
   const Batch batch = *std::exchange(batch_, std::nullopt);
+  const size_t queued_bytes = queue_.bytes();
   queue_.FinishBatch();
+  absl::erase_if(chunk_commits_, [this](const auto& entry) { return entry.second <= committed(); });
+  batch_size_.NoteCommitted(queued_bytes - queue_.bytes(), clock_.Now() - batch.sent);
   for (size_t i = 0; i < batch.tokens; ++i) {
     const int index = static_cast<int>(i);
     std::string token = index < reply.tokens_size() ? reply.tokens(index) : std::string();

@@ -10,7 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "cairn/v1/command.pb.h"
+#include "client/delegation/batch_sizer.h"
 #include "client/delegation/change_queue.h"
 #include "client/delegation/delegated_rows.h"
 #include "client/delegation/delegation_policy.h"
@@ -24,6 +26,7 @@ namespace cairn::client {
 struct DelegationTiming {
   Duration batch_delay = BufferLimits().batch_delay;
   Duration idle = BufferLimits().idle_delegation;
+  bool crosses_network = false;  // Batches then follow the measured speed.
 };
 
 // The simulator makes these small.
@@ -111,6 +114,9 @@ class DelegationState {
 
   uint64_t newest() const { return queue_.newest(); }
   uint64_t newest_change() const { return newest_change_; }  // This leaves out opens and closes.
+  // Returns what the fsync of a file waits for. It also leaves out the commits of other files'
+  // chunks, which no system call has ordered before it.
+  uint64_t NewestChangeForFsync(InodeId file) const;
   uint64_t committed() const { return queue_.committed(); }
   bool IsSettled() const { return queue_.empty() && !batch_ && !releasing_; }
 
@@ -127,6 +133,7 @@ class DelegationState {
     std::optional<v1::DelegationRequest> acquire;
     uint32_t inode_ids = 0;
     size_t tokens = 0;
+    BootTime sent;
   };
 
   std::optional<v1::DelegationRequest> RequestFor(const v1::Command& command, InodeId missing);
@@ -144,6 +151,7 @@ class DelegationState {
   const DelegationSizes sizes_;
   DelegatedRows rows_;
   ChangeQueue queue_;
+  BatchSizer batch_size_{timing_.crosses_network};
   LocalNamespace local_{clock_, rows_, queue_};
   DelegationPolicy policy_;
   KnownPaths paths_;
@@ -170,6 +178,8 @@ class DelegationState {
   std::optional<Batch> batch_;
 
   uint64_t newest_change_ = 0;
+  uint64_t newest_ordered_change_ = 0;
+  absl::flat_hash_map<InodeId, uint64_t> chunk_commits_;  // The newest queued one of each file.
   uint64_t hurried_ = 0;
   uint64_t dropped_through_ = 0;  // Inodes that were dropped have changes up to this one.
 };

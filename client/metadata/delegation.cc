@@ -309,16 +309,18 @@ Status Delegation::Flush(Deadline deadline) {
   return AwaitCommitted(state_.newest(), deadline);
 }
 
-void Delegation::StartSync() {
+void Delegation::StartSync(InodeId file) {
   absl::MutexLock lock(&mu_);
-  state_.Hurry(state_.newest_change());
+  state_.Hurry(state_.NewestChangeForFsync(file));
 }
 
 Status Delegation::Sync(InodeId inode, SessionId opened_under, Deadline deadline) {
   Status kept;
   {
     absl::MutexLock lock(&mu_);
-    kept = AwaitKept(state_.newest_change(), deadline);
+    const bool is_directory = opened_under == SessionId();
+    kept = AwaitKept(is_directory ? state_.newest_change() : state_.NewestChangeForFsync(inode),
+                     deadline);
     FollowSession();
     if (state_.halted() || state_.HasLostChanges(opened_under)) return RefusalAfterLoss();
   }

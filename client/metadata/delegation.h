@@ -116,9 +116,10 @@ class Delegation {
   // Waits until all that is queued now is committed or lost.
   Status Flush(Deadline deadline);
   // Starts to commit what Sync() waits for.
-  void StartSync();
+  void StartSync(InodeId file);
   // Waits for the queued changes, but not for opens and closes. Reports a loss as CheckLoss() does.
   // It also fails while the mount is halted, and for good if `opened_under` has lost anything.
+  // That is 0 for a directory, which also waits for the commits of all files.
   Status Sync(InodeId inode, SessionId opened_under, Deadline deadline);
   // Returns kIoError if changes of the inode were lost with a session. A file that was opened under
   // a lost session gets it every time, and any other only once.

@@ -105,7 +105,7 @@ void EventListener::Send(Sent sent, Duration wait) {
   sent.at = SystemClock().Now();
   sent.at_by_silence_clock = session_->SilenceClockNow();
   channels_->Get(leader_->LeaderAddress())
-      ->CallAsync(v1::METADATA_LISTEN, request, {}, Deadline::After(wait + kAnswerTime),
+      ->CallAsync(v1::METADATA_LISTEN, request, {}, Deadline::WithoutProgress(wait + kAnswerTime),
                   [this, sent = std::move(sent)](const Result<RawReply>& reply) {
                     {
                       absl::MutexLock lock(&mu_);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/cancellation.h"
+#include "rpc/attempt_deadline.h"
 #include "rpc/refusal_log.h"
 
 namespace cairn::client {
@@ -16,6 +18,11 @@ constexpr Duration kLongestTry = std::chrono::seconds(5);
 constexpr Duration kLongestPatientTry = std::chrono::seconds(25);
 // A server answers FindLeader at once, from memory.
 constexpr Duration kFindLeaderTimeout = std::chrono::milliseconds(200);
+// That timeout doubles this often while nobody answers: on a congested link a connection takes
+// longer.
+constexpr int kMaxSilentRounds = 3;
+// A larger batch is not repeated just to find out whether the leader is alive.
+constexpr size_t kMaxCheapRequestBytes = 8U << 10;
 // The backoff stays short because an election may end at any moment.
 constexpr Duration kMaxLeaderBackoff = std::chrono::milliseconds(50);
 // It grows with the number of waiting calls, so that together they poll at a bounded rate.
@@ -65,13 +72,15 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
                                           Deadline deadline, bool leader_is_slow) {
   const Duration longest_try = leader_is_slow ? kLongestPatientTry : kLongestTry;
+  const bool is_large_batch =
+      method == v1::METADATA_COMMIT_CHANGES && request.ByteSizeLong() > kMaxCheapRequestBytes;
   RetryState retry;
   bool repeated = false;
   bool refused = false;
   ChannelPointer channel = Current();
   for (;;) {
     auto [reply, may_have_arrived] =
-        leader_is_slow
+        leader_is_slow || is_large_batch
             ? Channel::Attempt{TrySlowLeader(channel, method, request, deadline, longest_try)}
             : Try(channel, method, request, deadline);
     // A running mount waits for another leader or a renewed certificate, as it does in an outage.
@@ -112,21 +121,26 @@ Channel::Attempt LeaderChannel::Try(const ChannelPointer& channel, v1::Method me
     absl::MutexLock lock(&mu_);
     if (members_.servers() > 1) timeout = kLeaderSilenceTimeout;
   }
-  return channel->TryCall(method, request, {}, Earlier(deadline, timeout));
+  return channel->TryCall(method, request, {}, AttemptDeadline(deadline, timeout));
 }
 
 Result<RawReply> LeaderChannel::TrySlowLeader(const ChannelPointer& channel, v1::Method method,
                                               const google::protobuf::MessageLite& request,
                                               Deadline deadline, Duration longest) {
   auto answer = std::make_shared<SlowAnswer>();
-  channel->CallAsync(method, request, {}, Earlier(deadline, longest),
+  channel->CallAsync(method, request, {}, AttemptDeadline(deadline, longest),
                      [answer](Result<RawReply> reply) { answer->Set(std::move(reply)); });
-  for (;;) {
-    if (std::optional<Result<RawReply>> reply = answer->Await(kLeaderSilenceTimeout))
-      return *std::move(reply);
-    if (FindLeader(channel->address(), /*answered=*/false, deadline) != channel) {
+  // The call ends by itself when it makes no progress, so only another leader cuts it short.
+  for (Duration wait = kLeaderSilenceTimeout;;) {
+    if (std::optional<Result<RawReply>> reply = answer->Await(wait)) return *std::move(reply);
+    if (deadline.Passed() && Cancellation::IsThreadCancelled()) {
+      return Fail(ErrorCode::kDeadlineExceeded, "the caller is gone");
+    }
+    const ChannelPointer leader = FindLeader(channel->address(), /*answered=*/false, deadline);
+    if (leader != nullptr && leader != channel) {
       return Fail(ErrorCode::kUnavailable, "it is silent and does not lead");
     }
+    wait = leader == nullptr ? kMaxLeaderBackoff : kLeaderSilenceTimeout;
   }
 }
 
@@ -201,6 +215,7 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
     if (probe == ProbeResult::kRefuses) refusing = channel;
     if (probe == ProbeResult::kRefuses) ++refusals;
   }
+  if (round.heard.empty()) silent_rounds_ = std::min(silent_rounds_ + 1, kMaxSilentRounds);
   // A mount that was never served does not wait for a silent minority.
   if (!learned_ && round.heard.empty() && 2 * refusals > round.asked.size()) return refusing;
   // If all refuse, the request itself will say what is wrong.
@@ -209,8 +224,10 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
 
 LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Round& round,
                                               Deadline deadline) {
+  const BootTime began = SystemClock().Now();
   const auto answer = channel.Call<v1::FindLeaderResponse>(
-      v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(), Earlier(deadline, kFindLeaderTimeout));
+      v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(),
+      AttemptDeadline(deadline, kFindLeaderTimeout * (1 << silent_rounds_)));
   if (answer.has_value() && on_reached_) ReportReached(*answer);
   absl::MutexLock lock(&mu_);
   if (!answer.has_value()) {
@@ -223,6 +240,7 @@ LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Ro
     if (code == ErrorCode::kUnimplemented) return ProbeResult::kLeads;
     return IsTransient(code) ? ProbeResult::kSilent : ProbeResult::kRefuses;
   }
+  if (SystemClock().Now() - began < kFindLeaderTimeout / 4) silent_rounds_ = 0;
   members_.Heard(channel.address(), *answer);
   round.heard.push_back(ServerId(answer->server()));
   if (answer->leader() != 0) round.named = ServerId(answer->leader());

@@ -103,6 +103,7 @@ class LeaderChannel {
   std::function<void()> on_trouble_;
   std::function<void(const Address&)> on_reached_;
   std::atomic<bool> learned_{false};
+  std::atomic<int> silent_rounds_{0};  // Rounds without an answer since the last quick one.
   absl::Mutex mu_;
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);
   ChannelPointer current_ ABSL_GUARDED_BY(mu_);  // The next request goes here.

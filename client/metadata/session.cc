@@ -276,7 +276,7 @@ void Session::RunRenewalLoop() {
     }
     bool has_news = false;
     if (look.Passed()) {
-      has_news = UpdateActivity();
+      has_news = UpdateActivity() || (options_.keeps_writes && options_.keeps_writes());
       look = Deadline::After(look_interval);
     }
     if (check || renew.Passed()) {

@@ -12,8 +12,6 @@ namespace cairn::client {
 namespace {
 
 constexpr size_t kFramesAtOnce = 8;
-// The sync of a new chunk may follow a write for up to 15 s.
-constexpr Duration kSlack = std::chrono::seconds(20);
 
 struct FramesInFlight {
   absl::Mutex mu;
@@ -47,12 +45,10 @@ void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Statu
   }
 }
 
-// Waits until at most `frames` are in flight. Returns false if more remain after all of them should
-// have timed out.
-bool AwaitAtMost(FramesInFlight& all, size_t frames, Duration timeout)
-    ABSL_EXCLUSIVE_LOCKS_REQUIRED(all.mu) {
+// Waits until at most `frames` are in flight. Each frame has its own timeout.
+void AwaitAtMost(FramesInFlight& all, size_t frames) ABSL_EXCLUSIVE_LOCKS_REQUIRED(all.mu) {
   const auto few = [&]() ABSL_SHARED_LOCKS_REQUIRED(all.mu) { return all.count <= frames; };
-  return AwaitUntil(all.mu, few, Deadline::After(timeout + kSlack));
+  all.mu.Await(absl::Condition(&few));
 }
 
 }  // namespace
@@ -69,8 +65,7 @@ RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
     Result<std::optional<ChunkWrite>> frame = next();
     absl::ReleasableMutexLock lock(&all->mu);
     if (!frame.has_value()) all->Fail(given_to, frame.error());
-    const bool may_send = AwaitAtMost(*all, kFramesAtOnce - 1, timeout);
-    if (!may_send) all->Fail(given_to, Status(ErrorCode::kDeadlineExceeded, "frames are stalled"));
+    AwaitAtMost(*all, kFramesAtOnce - 1);
     if (!all->outcome.status.ok() || !frame->has_value()) break;
     ++all->count;
     const uint64_t offset = (*frame)->offset;
@@ -85,10 +80,7 @@ RangeOutcome SendFrames(ChunkClient& chunks, FileWriter& file,
                  });
   }
   absl::MutexLock lock(&all->mu);
-  if (!AwaitAtMost(*all, 0, timeout)) {
-    all->Fail(
-        0, Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not answered for", file.id()));
-  }
+  AwaitAtMost(*all, 0);
   return all->outcome;
 }
 

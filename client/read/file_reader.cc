@@ -34,7 +34,7 @@ Result<std::vector<Payload>> FileReader::Read(ReadaheadPolicy& policy, uint64_t 
   std::vector<Payload> slices;
   slices.reserve(pieces.size());
   for (const ReadPiece& piece : pieces) {
-    ASSIGN_OR_RETURN(Payload bytes, Assemble(piece, deadline));
+    ASSIGN_OR_RETURN(Payload bytes, Assemble(piece, Deadline::After(context_.timeout)));
     slices.push_back(std::move(bytes));
   }
   return slices;
@@ -60,6 +60,7 @@ void FileReader::ReadAhead(uint64_t from, uint64_t bytes, Deadline deadline) {
     const uint64_t ticket = cache_.Ticket();
     if (!file_.IsStored(begin, end)) continue;
     if (*context_.readahead_bytes + (end - begin) > context_.max_mount_bytes) return;
+    if (!context_.fixed_readahead_bytes && !context_.chunks->balancer().MayPrefetch()) return;
     const auto window =
         std::make_shared<ReadaheadWindow>(begin, end - begin, context_.readahead_bytes);
     if (!cache_.Add(ticket, window)) return;

@@ -60,7 +60,11 @@ FileWriter::FileWriter(const WriteContext& context, Owner& owner, InodeId id, Se
     : ReadableFile(id, session),
       context_(context),
       owner_(owner),
-      progress_(context.timeout),
+      progress_(context.timeout,
+                [this] {
+                  return IsSending() ? context_.chunks->scheduler().last_acknowledged()
+                                     : BootTime();
+                }),
       admission_(context.metadata->leases(), id),
       charges_(contents_, rounds_, session, id) {}
 
@@ -95,7 +99,7 @@ Status FileWriter::BufferPiece(uint64_t& offset, WriteKind kind, std::span<const
 
 Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
                                   std::optional<Charge>& quota_charge, QuotaNeed& need) {
-  const BootTime began = SystemClock().Now();
+  BootTime began = SystemClock().Now();
   const uint64_t charge = MaxChargeOf(data.size());
   RETURN_IF_ERROR(AcquireBudget(offset, data.size(), began));
   const uint64_t assumed = offset;
@@ -136,7 +140,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
   return OkStatus();
 }
 
-Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime began) {
+Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime& began) {
   const uint64_t charge = MaxChargeOf(length);
   bool file_is_full = false;
   {
@@ -145,12 +149,17 @@ Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime began)
   }
   if (file_is_full) StartFlush();
   if (context_.budget->TryAcquire(charge)) return OkStatus();
+  const SendScheduler& scheduler = context_.chunks->scheduler();
+  WriteBudget::Request request(*context_.budget, charge);
   for (bool first = true; !progress_.Expiry(began).Passed(); first = false) {
     const Deadline deadline = progress_.Expiry(began);
     const bool may_overdraw = MayOverdraw(offset, length, Earlier(deadline, kBudgetRecheck));
     if (may_overdraw && context_.budget->TryOverdraw(charge)) return OkStatus();
-    if (first) context_.start_flushing_all();
-    if (context_.budget->Acquire(charge, Earlier(deadline, kBudgetRecheck))) return OkStatus();
+    // While frames are queued, flushing partial ones would free nothing sooner.
+    if (first && !scheduler.HasQueuedFrames()) context_.start_flushing_all();
+    if (request.Await(Earlier(deadline, kBudgetRecheck))) return OkStatus();
+    if (scheduler.IsDraining() && (IsSending() || !HasKeptWrites()))
+      began = std::max(began, scheduler.last_acknowledged());
   }
   Status full = TimedOut("the mount's write buffer is full");
   LOG_WARN("write refused inode={} cause=\"{}\"", id(), full);
@@ -160,7 +169,8 @@ Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime began)
 // Kept writes may fill the budget for hours. A file whose servers are well then goes on with one
 // write at a time, so that it cannot use up the overdraft if they fail too.
 bool FileWriter::MayOverdraw(uint64_t offset, size_t length, Deadline deadline) {
-  if (!context_.chunks->kept().Any()) return false;
+  if (!context_.chunks->kept().Any() || context_.chunks->scheduler().HasQueuedFrames())
+    return false;
   uint32_t index = 0;
   {
     absl::MutexLock lock(&mu_);
@@ -323,8 +333,7 @@ std::optional<Segment> FileWriter::TakeFrame() {
   const auto window_at = [&](uint64_t offset) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     if (index != contents_.ChunkOf(offset)) {
       index = contents_.ChunkOf(offset);
-      const bool is_new = contents_.PresenceOf(*index) != ChunkPresence::kStored;
-      window = context_.chunks->WindowOf(contents_.map().layout(), *index, is_new);
+      window = context_.chunks->WindowOf(contents_.map().layout(), *index);
     }
     return window;
   };
@@ -435,10 +444,10 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 void FileWriter::Send(const Segment& frame) {
   ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
   write.keep = true;
-  write.in_flight_bytes = frame.lane_bytes;
   {
     absl::MutexLock lock(&mu_);
     write.sync = syncs_.SyncsItself(frame);
+    write.is_urgent = waiters_ > 0 || write.sync;
     write.is_shared = admission_.is_shared();
   }
   context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.background_timeout),

@@ -123,6 +123,7 @@ class FileWriter final : public ReadableFile {
   bool NeedsSync() const;
   // Waits until the writes up to this one are committed or lost, however often a commit fails.
   Status AwaitCommittedUntil(uint64_t write, Deadline deadline);
+  bool IsCommitted(uint64_t write) const;
   struct SyncSnapshot {
     UnsyncedChunks chunks;
     uint64_t acknowledgements = 0;
@@ -249,7 +250,8 @@ class FileWriter final : public ReadableFile {
   // Returns kQuotaExceeded, and sets `need`, if neither `charge` nor the allowances suffice.
   Status TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
                         std::optional<Charge>& charge, QuotaNeed& need);
-  Status AcquireBudget(uint64_t offset, size_t length, BootTime began);
+  // Moves `began` forward while other files drain.
+  Status AcquireBudget(uint64_t offset, size_t length, BootTime& began);
   bool MayOverdraw(uint64_t offset, size_t length, Deadline deadline);
   Status Admit(uint64_t& offset, WriteKind kind, size_t length, BootTime began)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

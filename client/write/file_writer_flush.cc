@@ -22,6 +22,7 @@ template <typename Predicate>
 Status FileWriter::AwaitProgress(const Predicate& done) {
   if (done()) return OkStatus();
   HurryReservation();
+  if (IsSending()) context_.chunks->scheduler().Hurry(id());
   ++waiters_;
   const absl::Cleanup end_wait = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { --waiters_; };
   const BootTime began = SystemClock().Now();
@@ -72,7 +73,10 @@ Status FileWriter::FlushForRecall() {
   absl::MutexLock lock(&mu_);
   const auto done = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return rounds_.IsCommitted(write); };
   HurryReservation();
+  context_.chunks->scheduler().Hurry(id());
+  ++waiters_;
   const bool committed = AwaitUntil(mu_, done, Deadline::After(context_.background_timeout));
+  --waiters_;
   return committed ? OkStatus() : TimedOut("its writes are not committed yet");
 }
 
@@ -139,6 +143,11 @@ Status FileWriter::SyncWithin(Duration timeout) {
 bool FileWriter::NeedsSync() const {
   absl::MutexLock lock(&mu_);
   return !references_.unlinked() && (!rounds_.IsClean() || syncs_.NeedsSync());
+}
+
+bool FileWriter::IsCommitted(uint64_t write) const {
+  absl::MutexLock lock(&mu_);
+  return rounds_.IsCommitted(write);
 }
 
 Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {

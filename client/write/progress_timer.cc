@@ -5,7 +5,8 @@
 namespace cairn::client {
 
 Deadline ProgressTimer::Expiry(BootTime began) const {
-  const BootTime since = std::max(began, last_progress_.load());
+  const BootTime since =
+      std::max({began, last_progress_.load(), queue_progress_ ? queue_progress_() : BootTime()});
   return Deadline::After(since + timeout_ - SystemClock().Now());
 }
 

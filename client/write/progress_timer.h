@@ -2,6 +2,8 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <utility>
 
 #include "common/await.h"
 
@@ -10,7 +12,9 @@ namespace cairn::client {
 // A wait times out after `timeout` without progress, however long it lasts in all. Thread-safe.
 class ProgressTimer {
  public:
-  explicit ProgressTimer(Duration timeout) : timeout_(timeout) {}
+  // `queue_progress` returns when the queue in which the file waits has last moved, or zero.
+  explicit ProgressTimer(Duration timeout, std::function<BootTime()> queue_progress = nullptr)
+      : timeout_(timeout), queue_progress_(std::move(queue_progress)) {}
 
   void NoteProgress() { last_progress_ = SystemClock().Now(); }
   // Returns when a wait that `began` then times out, unless there is more progress.
@@ -27,6 +31,7 @@ class ProgressTimer {
 
  private:
   const Duration timeout_;
+  const std::function<BootTime()> queue_progress_;
   std::atomic<BootTime> last_progress_{BootTime{}};
 };
 

@@ -124,14 +124,10 @@ bool WriteBuffer::Blocked(const Segment& segment) const {
 std::optional<uint64_t> WriteBuffer::Choose(uint64_t up_to, WindowAt window_at) const {
   // That is more than a buffer of whole windows has, and bounds the search among small segments.
   int left = 128;
-  bool overtakes = false;
   const auto has_room = [&](uint64_t offset) {
     const WriteWindow window = window_at(offset);
     const auto used = in_flight_bytes_.find(window.lane);
-    const uint64_t limit = std::exchange(overtakes, true)
-                               ? std::min(window.bytes, window.overtaking_bytes)
-                               : window.bytes;
-    return (used == in_flight_bytes_.end() ? 0 : used->second) < limit;
+    return (used == in_flight_bytes_.end() ? 0 : used->second) < window.bytes;
   };
   for (const auto& [write, offset] : by_age_) {
     if (write > up_to || left-- == 0) break;
@@ -165,12 +161,14 @@ std::optional<Segment> WriteBuffer::Take(uint64_t up_to, WindowAt window_at) {
     Unlist(segment);
     if (Blocked(segment)) continue;
     const WriteWindow window = window_at(*offset);
-    // The last bytes before a flush stay whole, because each frame may cost the servers a sync.
+    // The last bytes before a flush may take a longer frame, because each frame may cost the
+    // servers a sync.
     const bool is_full = segment.end() % kWindowBytes == 0;
-    if (is_full && segment.length > window.frame_bytes) Split(segment, window.frame_bytes);
+    if (segment.length > (is_full ? 1 : 2) * std::min(window.frame_bytes, kWindowBytes))
+      Split(segment, window.frame_bytes);
     segment.shared = true;
     segment.lane = window.lane;
-    segment.lane_bytes = in_flight_bytes_[window.lane] += segment.length;
+    in_flight_bytes_[window.lane] += segment.length;
     Segment taken = segment;
     in_flight_.insert(dirty_.extract(it));
     return taken;

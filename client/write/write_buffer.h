@@ -34,9 +34,7 @@ struct Segment {
   uint64_t last_write = 0;
   bool shared = false;  // A reader shares the bytes, so they must be copied before a change.
   uint64_t overhead = kSegmentOverhead;  // It is charged this besides its bytes.
-  // A frame in flight has taken this lane, which then had so many bytes of the file.
-  WriteLane lane{};
-  uint64_t lane_bytes = 0;
+  WriteLane lane{};                      // Set while it is in flight.
 
   uint64_t end() const { return offset + length; }
   Payload payload() const { return bytes.Slice(0, length); }

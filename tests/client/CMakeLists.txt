@@ -25,8 +25,9 @@ cairn_test(cairn_client_data_test
           write/sync_tracker_test.cc write/buffer_admission_test.cc write/write_rounds_test.cc
           write/range_lease_test.cc write/shared_files_test.cc
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
-          chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/write_width_test.cc
-          chunks/write_windows_test.cc
+          chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/send_pacer_test.cc
+          chunks/send_queue_test.cc chunks/send_scheduler_test.cc chunks/send_window_test.cc
+          delegation/batch_sizer_test.cc write/write_budget_test.cc
   DEPS cairn_fake_cluster)
 cairn_test(cairn_delegation_test
   SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc

@@ -315,5 +315,21 @@ TEST_F(WriteBackTest, TheEndOfAMountCountsWhatItDrops) {
   EXPECT_THAT(mount_->TakeLosses(0, kRootInode).paths, ElementsAre("/a"));
 }
 
+TEST_F(WriteBackTest, SyncingClosedFilesOneByOneSyncsTheRestAhead) {
+  std::vector<InodeId> files(40);
+  for (size_t i = 0; i < files.size(); ++i) files[i] = Copy(kRootInode, std::to_string(i));
+  AwaitCommitted();
+  const auto sync = [&](InodeId inode) {
+    const OpenFilePtr file = Open(inode, O_RDONLY).file;
+    RequireOk(mount_->Fsync(file));
+    EXPECT_TRUE(IsOnDisk(inode));
+    Close(file);
+  };
+  sync(files.front());
+  EXPECT_FALSE(IsOnDisk(files.back()));
+  for (size_t i = 1; i < files.size() / 2; ++i) sync(files[i]);
+  EXPECT_TRUE(Within(kPatience, [&] { return IsOnDisk(files.back()); }));
+}
+
 }  // namespace
 }  // namespace cairn::testing

@@ -2,7 +2,7 @@
 
 Names of HandMadeCluster find their host here: metaserver N and chunkserver N share host N, further
 chunkservers have one for themselves, each mount has its own, and all else runs on the switch's.
-The machine's own network is not touched. Needs root, iproute2 and nftables.
+The machine's own network is not touched. Needs root and iproute2, and nftables for cuts.
 
   with Hosts(4, mounts=2) as hosts:
       hosts.cut("chunk4")             # no packet reaches or leaves its host, which is told nothing
@@ -13,6 +13,8 @@ The machine's own network is not touched. Needs root, iproute2 and nftables.
 import contextlib
 import os
 import re
+import subprocess
+import tempfile
 
 from harness import run
 
@@ -25,6 +27,9 @@ class Hosts:
         for mount in range(1, mounts + 1):
             self.numbers[f"mount{mount}"] = 100 + mount
         self.prefix = f"cairn{os.getpid()}-"
+        self.has_chains = False
+        self.closed_sockets = {}  # By host, the file in which `ss --events` lists them.
+        self.watchers = contextlib.ExitStack()
 
     def host_of(self, name):
         server = name.replace("meta", "server").replace("chunk", "server")
@@ -45,10 +50,6 @@ class Hosts:
             self._ip(SWITCH, "link", "add", "bridge", "type", "bridge")
             self._ip(SWITCH, "addr", "add", f"{self.address(200)}/24", "dev", "bridge")
             self._ip(SWITCH, "link", "set", "bridge", "up")
-            self._nft("add table bridge cairn")
-            for hook in ("forward", "input", "output"):
-                kind = f"type filter hook {hook} priority 0;"
-                self._nft(f"add chain bridge cairn {hook} {{ {kind} }}")
             for host, number in self.numbers.items():
                 self._add_host(host, number)
         except BaseException:
@@ -57,6 +58,7 @@ class Hosts:
         return self
 
     def __exit__(self, *_):
+        self.watchers.close()
         for host in [*self.numbers, SWITCH]:
             with contextlib.suppress(AssertionError):
                 run("ip", "netns", "del", self.prefix + host)
@@ -77,7 +79,14 @@ class Hosts:
         run("ip", "-n", self.prefix + host, *words)
 
     def _nft(self, rule):
-        run(*self.enter(SWITCH), "nft", rule)
+        """Creates the chains on first use, so that tests without a firewall need no nftables."""
+        chains = [f"add chain bridge cairn {hook} {{ type filter hook {hook} priority 0; }}"
+                  for hook in ("forward", "input", "output")]
+        if not self.has_chains:
+            for command in ["add table bridge cairn", *chains]:
+                run(*self.enter(SWITCH), "nft", command)
+            self.has_chains = True
+        return run(*self.enter(SWITCH), "nft", rule)
 
     def cut(self, *names):
         for host in map(self.host_of, names):
@@ -91,7 +100,7 @@ class Hosts:
         self._nft(f"add rule bridge cairn forward iifname {one} oifname {two} drop")
         self._nft(f"add rule bridge cairn forward iifname {two} oifname {one} drop")
 
-    def limit(self, name: str, mbit: int) -> None:
+    def limit(self, name: str, mbit: float) -> None:
         """The host's link carries so many Mbit/s in each direction."""
         host = self.host_of(name)
         for namespace, device in ((host, "eth0"), (SWITCH, host)):
@@ -102,13 +111,26 @@ class Hosts:
         counters = run(*self.enter(name), "cat", "/proc/net/dev").stdout.split("eth0:")[1]
         return int(counters.split()[0])
 
+    def received_payload(self, name: str) -> int:
+        """TCP payload without retransmissions. Connections closed since the first call count."""
+        host, sockets = self.host_of(name), [*self.enter(name), "stdbuf", "-oL", "ss", "-tin"]
+        if host not in self.closed_sockets:
+            log = self.watchers.enter_context(tempfile.NamedTemporaryFile())
+            watcher = subprocess.Popen([*sockets, "--events"], stdout=log)
+            self.watchers.callback(watcher.wait, 30)
+            self.watchers.callback(watcher.kill)
+            self.closed_sockets[host] = log.name
+        with open(self.closed_sockets[host]) as closed:
+            text = closed.read() + run(*sockets).stdout
+        return sum(map(int, re.findall(r"bytes_received:(\d+)", text)))
+
     def block_port(self, name, port):
         """A firewall drops what the host sends to that TCP port of any other."""
         self._nft(f"add rule bridge cairn forward iifname {self.host_of(name)} "
                   f"tcp dport {port} counter drop")
 
     def blocked_packets(self):
-        rules = run(*self.enter(SWITCH), "nft", "list chain bridge cairn forward").stdout
+        rules = self._nft("list chain bridge cairn forward").stdout
         return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
 
     def heal(self):

@@ -162,5 +162,26 @@ TEST_F(ReadBalancerTest, AReportHasTheTimeOfUnansweredReadsAndEachReadOnce) {
   EXPECT_EQ(report.disks_size(), 0);
 }
 
+TEST_F(ReadBalancerTest, ReadaheadOfAllFilesIsLimitedByTheMeasuredRate) {
+  const auto prefetch_all = [&] {
+    std::vector<ReadBalancer::Call> calls;
+    while (balancer_.MayPrefetch()) calls.push_back(balancer_.Begin(copies_[0], Mib(0)));
+    for (const ReadBalancer::Call& call : calls) balancer_.End(call, Outcome::kRefused);
+    return calls.size();
+  };
+  Answer(Mib(0), Ms(1000), 10);
+  EXPECT_EQ(prefetch_all(), 4U);
+  Answer(Mib(0), Ms(20), 400);
+  EXPECT_EQ(prefetch_all(), 100U);
+}
+
+TEST_F(ReadBalancerTest, OnASlowLinkFewReadsAskASecondCopyAtATime) {
+  Answer(Mib(0), Ms(1000), 10);
+  for (uint64_t i = 0; i < ReadBalancer::kMinHedges; ++i) EXPECT_TRUE(balancer_.TryBeginHedge());
+  EXPECT_FALSE(balancer_.TryBeginHedge());
+  balancer_.EndHedge();
+  EXPECT_TRUE(balancer_.TryBeginHedge());
+}
+
 }  // namespace
 }  // namespace cairn::client

@@ -181,5 +181,19 @@ TEST_F(DelegationStateTest, ALossNamesThePathsAndFailsThoseWhoWaitForTokens) {
   EXPECT_EQ(code, ErrorCode::kIoError);
 }
 
+TEST_F(DelegationStateTest, RuleL11AnFsyncSkipsOnlyTrailingChunkCommitsOfOtherFiles) {
+  const InodeId synced = Create("synced");
+  const InodeId other = Create("other");
+  const uint64_t created = state_.newest();
+  v1::Command commit;
+  commit.mutable_commit_write()->set_inode(other.value);
+  commit.mutable_commit_write()->set_end(8192);
+  ASSERT_TRUE(Run(commit).value().status.ok());
+  EXPECT_EQ(state_.NewestChangeForFsync(synced), created);
+  EXPECT_EQ(state_.NewestChangeForFsync(other), created + 1);
+  Create("later");
+  EXPECT_EQ(state_.NewestChangeForFsync(synced), state_.newest());
+}
+
 }  // namespace
 }  // namespace cairn::client

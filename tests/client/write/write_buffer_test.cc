@@ -155,22 +155,15 @@ TEST(WriteBuffer, PassesOverAPrimaryWhoseWindowIsFull) {
   EXPECT_EQ(buffer.Take(1, window_at)->offset, 2 * kWindowBytes);
 }
 
-TEST(WriteBuffer, OvertakesAFullWindowOnlyAsFarAsItMay) {
+TEST(WriteBuffer, SplitsTheEndOfAFileIfItIsManyFramesLong) {
   WriteBuffer buffer;
-  buffer.Insert(0, Bytes(std::string(9 * kWindowBytes, 'x')), 1);
-  const auto window_at = [](uint64_t offset) {
-    const auto chunk = static_cast<uint32_t>(offset / (3 * kWindowBytes));
-    return WriteWindow{
-        {ServerId(chunk), PgId()}, 2 * kWindowBytes, kWindowBytes, chunk == 2 ? 1u : 0u};
-  };
-  std::string taken;
+  buffer.Insert(0, Bytes(std::string(size_t{9} * kBlockSize, 'x')), 1);
+  const auto window_at = [](uint64_t) { return WriteWindow{{}, kWindowBytes, size_t{2} * kBlockSize}; };
+  std::string blocks;
   while (const auto frame = buffer.Take(1, window_at)) {
-    taken += std::to_string(frame->offset / kWindowBytes);
+    blocks += std::to_string(frame->length / kBlockSize);
   }
-  EXPECT_EQ(taken, "016");
-  buffer.Finish(0);
-  EXPECT_EQ(buffer.Take(1, window_at)->offset, 2 * kWindowBytes);
-  EXPECT_EQ(buffer.Take(1, window_at)->offset, 3 * kWindowBytes);
+  EXPECT_EQ(blocks, "2223");
 }
 
 TEST(WriteBuffer, SplitsAFullSegmentIntoFramesWithoutFurtherCharge) {

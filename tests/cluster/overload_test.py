@@ -1,0 +1,144 @@
+"""More work than the links carry makes Cairn slower, but nothing fails or is sent twice.
+
+Each case queues enough on one kind of link to outlast the timeouts of single calls. It checks bytes
+and events, and no times. It needs root.
+"""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import random
+
+from hand_made import hand_made_cluster
+from harness import binaries, main, run, wait_until
+from hosts import Hosts
+
+KIB, MIB = 1 << 10, 1 << 20
+UNLIMITED_MBIT = 10_000
+MAX_RATIO = 1.2  # TCP payload also includes TLS, requests, heartbeats and speed tests.
+BAD_EVENTS = {"SERVER_SLOW", "SERVER_DOWN", "COPIES_MISSING", "WRITES_LOST", "SESSION_SHUT_OUT"}
+
+
+class Network:
+    """A cluster with a host for each chunkserver and mount. Host 1 also has the metaserver."""
+
+    def __init__(self, cluster, hosts):
+        self.cluster, self.hosts = cluster, hosts
+        self.servers = [f"chunk{number}" for number in cluster.chunks]
+        self.sizes = {}
+
+    def contents(self, name):
+        return random.Random(name).randbytes(self.sizes[name])
+
+    def copy_in(self, directory, count, size, mount=0):
+        root = self.cluster.mounts[mount]
+        (root / directory).mkdir()
+        for name in (f"{directory}/{number}" for number in range(count)):
+            self.sizes[name] = size
+            (root / name).write_bytes(self.contents(name))
+        run(binaries() / "cairn", "sync", root / directory)
+
+    def check_files(self, threads=4):
+        """Reads on the last mount, which has written nothing."""
+        def check(name):
+            assert (self.cluster.mounts[-1] / name).read_bytes() == self.contents(name), name
+        in_parallel(check, self.sizes, threads)
+
+    def bad_events(self):
+        events = json.loads(self.cluster.cairn("events", "--json").stdout)
+        return [(event["code"], event["subject"]) for event in events
+                if event["code"] in BAD_EVENTS]
+
+    @contextlib.contextmanager
+    def overloaded(self, links, mbit, receivers, needed_bytes):
+        """Slows the links. The receivers must get the bytes once, and no server may be blamed."""
+        events = self.bad_events()
+        for name in links:
+            self.hosts.limit(name, mbit)
+        before = sum(map(self.hosts.received_payload, receivers))
+        try:
+            yield
+        finally:
+            ratio = (sum(map(self.hosts.received_payload, receivers)) - before) / needed_bytes
+            print(f"{ratio:.2f} bytes received per byte needed")
+            for name in links:
+                self.hosts.limit(name, UNLIMITED_MBIT)
+        assert ratio >= 0.9, "the data did not take the slow links"
+        assert ratio <= MAX_RATIO, f"each byte was sent {ratio:.2f} times"
+        assert self.bad_events() == events, self.bad_events()[len(events):]
+
+
+def in_parallel(job, items, threads):
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        list(pool.map(job, items))
+
+
+@contextlib.contextmanager
+def network(chunkservers, copies, mounts=2):
+    with Hosts(chunkservers, mounts) as hosts, hand_made_cluster(
+            network=hosts, metaservers=1, chunkservers=chunkservers, copies=copies,
+            mounts=mounts) as cluster:
+        net = Network(cluster, hosts)
+        net.copy_in("first", 1, 64 * KIB)  # The first chunk creates the placement groups.
+        cluster.wait_healthy()
+        yield net
+
+
+def a_copy_over_a_slow_link_sends_each_byte_once():
+    with network(chunkservers=1, copies=1) as net:
+        with net.overloaded(["mount1"], 20, net.servers, 40 * MIB):
+            net.copy_in("files", 40, MIB)
+        net.check_files()
+
+
+def parallel_reads_over_a_slow_link_fetch_each_byte_once():
+    with network(chunkservers=3, copies=3) as net:
+        net.copy_in("files", 48, MIB // 2)
+        with net.overloaded(["mount2"], 4, ["mount2"], 24 * MIB):
+            net.check_files(threads=48)
+
+
+def small_files_over_a_slow_link_reach_the_metaserver_once():
+    with network(chunkservers=1, copies=1) as net:
+        with net.overloaded(["mount1"], 0.5, ["meta1"], 600 * 4 * KIB):
+            net.copy_in("files", 600, 4 * KIB)  # They are stored in their inodes.
+        net.check_files()
+
+
+def a_chain_with_slow_links_forwards_each_byte_once():
+    with network(chunkservers=3, copies=3, mounts=5) as net:
+        with net.overloaded(net.servers, 10, net.servers, 3 * 40 * MIB):
+            in_parallel(lambda mount: net.copy_in(f"of{mount}", 10, MIB, mount), range(4), 4)
+        net.check_files()
+
+
+def a_repair_over_slow_links_copies_each_byte_once():
+    with network(chunkservers=4, copies=3) as net:
+        c, survivors = net.cluster, net.servers[:3]
+        net.copy_in("files", 12, 4 * MIB)
+        lost_bytes = sum(path.stat().st_size for path in c.chunk_files(4))
+        c.kill("chunk", 4)
+        wait_until(lambda: {"SERVER_DOWN", "COPIES_MISSING"} <= dict(net.bad_events()).keys(), 60,
+                   "the loss to be noticed")
+        with net.overloaded(survivors, 3, survivors, lost_bytes):
+            c.cairn("repair", "now")
+            # Polling the metaserver would add to the bytes that are counted.
+            wait_until(lambda: min(stored_bytes(c, number) for number in (1, 2, 3)) >= 48 * MIB,
+                       300, "the chunks to be copied")
+        wait_until(lambda: (status := c.status())["full_groups"] == status["groups"], 120,
+                   "the repair to end")
+        net.check_files()
+
+
+def stored_bytes(cluster, number):
+    return sum(path.stat().st_blocks * 512 for path in cluster.chunk_files(number))
+
+
+if __name__ == "__main__":
+    del os.environ["CAIRN_TRASH"]  # The harness turns the trash off.
+    main(a_copy_over_a_slow_link_sends_each_byte_once,
+         parallel_reads_over_a_slow_link_fetch_each_byte_once,
+         small_files_over_a_slow_link_reach_the_metaserver_once,
+         a_chain_with_slow_links_forwards_each_byte_once,
+         a_repair_over_slow_links_copies_each_byte_once)
