@@ -66,7 +66,8 @@ class ShellScanner {
     size_t next = at_;
     for (const char c : token) {
       while (next > at_ && script_.substr(next).starts_with(kLineContinuation)) next += 2;
-      if (next == script_.size() || script_[next++] != c) return false;
+      if (next == script_.size() || script_[next] != c) return false;
+      ++next;
     }
     at_ = next;
     return true;
