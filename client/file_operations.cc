@@ -291,7 +291,7 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
   request.set_inode(file.id().value);
   request.set_session(file.session().value);
   request.set_to_read(true);
-  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  Deadline deadline = Deadline::After(mount_.options.timeout);
   // While a metaserver renews the leases, a slow reply means that it waits for the file's writer.
   do {
     const auto entry = mount_.metadata.Query<v1::EntryResponse>(
@@ -301,6 +301,7 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
       file.writer().Revalidate(*entry);
       return true;
     }
+    if (mount_.session.AwaitsBacklog()) deadline = Deadline::After(mount_.options.timeout);
     if (!IsTransient(entry.error().code()) || deadline.Passed()) return Fail(entry.error());
   } while (mount_.cache.IsRenewed());
   skip_leases_until_ = SystemClock().Now() + kReadLeasePause;

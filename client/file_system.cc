@@ -79,9 +79,14 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
                                  const ConnectFailures* troubles, ActivitySource activity,
-                                 std::function<bool()> keeps_writes) {
+                                 ChunkClient* chunks) {
   SessionOptions session;
-  session.keeps_writes = std::move(keeps_writes);
+  session.keeps_writes = [chunks] {
+    return chunks->kept().Any() || chunks->scheduler().IsDraining();
+  };
+  session.drains_backlog = [chunks] {
+    return !chunks->kept().Any() && chunks->scheduler().IsDraining();
+  };
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
@@ -378,9 +383,7 @@ class Mount final : public MountedFileSystem {
   LeaderChannel leader_{channels_.get(), options_.metaservers};
   Session session_{
       &leader_, &cache_, &delegation_,
-      SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(), [this] {
-        return chunks_.kept().Any() || chunks_.scheduler().IsDraining();
-      })};
+      SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(), &chunks_)};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,

@@ -17,7 +17,8 @@ namespace cairn::client {
 namespace {
 
 constexpr Duration kBackgroundSyncTimeout = std::chrono::seconds(10);
-constexpr Duration kSyncAheadPause = std::chrono::milliseconds(50);
+constexpr Duration kSyncAheadPause = std::chrono::milliseconds(20);
+constexpr Duration kSyncAheadBatchTime = std::chrono::milliseconds(1250);
 constexpr Duration kBacklogRecheck = std::chrono::milliseconds(100);
 constexpr size_t kMaxReopenedFiles = 256;  // So many are open at a time.
 
@@ -283,7 +284,12 @@ void WriteBack::SyncAhead() {
     syncing_ahead_ = false;
     return;
   }
-  pool_.RunAfter(synced.ok() ? kSyncAheadPause : timing::kFlushDelay, [this] { SyncAhead(); });
+  // Flushes delay the writes that are still being sent, and large batches need fewer of them.
+  const Deadline due = Deadline::After(kSyncAheadBatchTime);
+  do {
+    if (!pool_.Pause(kSyncAheadPause)) return;
+  } while (!due.Passed() && (!synced.ok() || mount_.chunks.scheduler().HasQueuedFrames()));
+  pool_.Submit([this] { SyncAhead(); });
 }
 
 void WriteBack::OnTimer() {

@@ -34,7 +34,9 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
     return AnswerSyncRequest(request, InodeOf(inode), size, before_unmount);
   }
   if (std::string_view(name) == kDrainingAttribute) {
-    if (FileSystemOf(request).HasWrittenWithin(kLongestWriteBack)) return ReplyBytes(request, "", size);
+    if (FileSystemOf(request).HasWrittenWithin(kLongestWriteBack)) {
+      return ReplyBytes(request, "", size);
+    }
     return ReplyStatus(request, Status(ErrorCode::kNoData, "no write was acknowledged recently"));
   }
   if (std::string_view(name) == kAgeAttribute) {

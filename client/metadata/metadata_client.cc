@@ -122,6 +122,10 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
       return std::move(answer.reply);
     }
     Status status = std::move(answer.reply.error());
+    if (status.code() == ErrorCode::kDeadlineExceeded && session_->AwaitsBacklog()) {
+      deadline = Deadline::After(timeout_);
+      continue;
+    }
     if (status.code() == ErrorCode::kUnknownSession) {
       session_->Lost(session);
       if (repeated) {

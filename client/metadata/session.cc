@@ -10,6 +10,7 @@
 #include "client/metadata/conversions.h"
 #include "client/metadata/delegation.h"
 #include "common/backoff.h"
+#include "common/cancellation.h"
 #include "common/logging.h"
 #include "common/printable.h"
 #include "namespace/mount_rules.h"
@@ -224,6 +225,10 @@ SessionId Session::CurrentAfterSilence(Duration patience) {
   return current_;
 }
 
+bool Session::AwaitsBacklog() const {
+  return clock_.Now() < awaits_backlog_until_.load() && !Cancellation::IsThreadCancelled();
+}
+
 void Session::CheckSoon() {
   absl::MutexLock lock(&mu_);
   check_soon_ = true;
@@ -337,6 +342,7 @@ bool Session::Renew() {
     request.add_troubles("it has lost changes and refuses further ones until `cairn resume`");
   }
   request.set_keeps_writes(options_.keeps_writes && options_.keeps_writes());
+  request.set_drains_backlog(options_.drains_backlog && options_.drains_backlog());
   if (auto loss = losses_.NextReport(/*at_once=*/false)) *request.mutable_loss() = *std::move(loss);
   const BootTime sent = SilenceClockNow();
   auto response = FetchAndSyncClock<v1::RenewSessionResponse>(
@@ -347,6 +353,7 @@ bool Session::Renew() {
   }
   OnHeard(session, sent);
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
+  if (response->awaits_backlog()) awaits_backlog_until_ = clock_.Now() + timing::kSessionLife / 2;
   if (response->loss_recorded()) losses_.OnReported(request.loss().number());
   if (response->reclaim()) {
     Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);

@@ -37,8 +37,9 @@ struct SessionOptions {
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
-  std::function<bool()> keeps_writes = nullptr;  // Every renewal reports it. It may be null.
-  const Clock* silence_clock = nullptr;          // Null means the system's clock.
+  std::function<bool()> keeps_writes = nullptr;    // Every renewal reports it. It may be null.
+  std::function<bool()> drains_backlog = nullptr;  // The same.
+  const Clock* silence_clock = nullptr;            // Null means the system's clock.
   bool takes_leases = true;
   bool hard = false;
 };
@@ -93,6 +94,9 @@ class Session {
     cluster_version_ = cluster_version;
     may_open_under_lease_ = may_open_under_lease;
   }
+  // Returns whether the leader has lately reported a recall that is slow but makes progress. A call
+  // that may be waiting behind it then restarts its timeout, unless its caller is gone.
+  bool AwaitsBacklog() const;
   uint32_t cluster_version() const { return cluster_version_; }
   bool may_open_under_lease() const { return may_open_under_lease_; }
 
@@ -137,6 +141,7 @@ class Session {
   std::function<void(SessionId)> before_loss_;
   std::function<void()> after_loss_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
+  std::atomic<BootTime> awaits_backlog_until_{BootTime()};
   std::atomic<uint32_t> cluster_version_{0};
   std::atomic<bool> may_open_under_lease_{false};
   OpenRegistry opens_;

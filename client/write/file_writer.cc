@@ -222,7 +222,7 @@ bool FileWriter::HasLease() const {
 }
 
 Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> enough) {
-  const Deadline deadline = Deadline::After(context_.timeout);
+  Deadline deadline = Deadline::After(context_.timeout);
   // A dirty page was written already, so it must not queue behind mounts that wait for the lease
   // (rule L4). A request that names chunks, even none, does not queue.
   std::optional<v1::ChunkRun> chunks;
@@ -246,6 +246,7 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
       }
     }
     ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(chunks, std::move(request)));
+    if (context_.metadata->session().AwaitsBacklog()) deadline = Deadline::After(context_.timeout);
     absl::MutexLock lock(&mu_);
     Update(entry, Origin::kLease);
     intent_.Begin();

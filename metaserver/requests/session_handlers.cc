@@ -114,9 +114,10 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
   if (!call.principal().is_local_user()) {
     parts.sessions.NoteCertificate(session, request.certificate());
     // Shutting the mount out would lose all that it keeps.
-    if (request.keeps_writes()) parts.leases.ExtendRecalls(session);
+    if (request.keeps_writes()) parts.leases.ExtendRecalls(session, request.drains_backlog());
   }
   v1::RenewSessionResponse response;
+  response.set_awaits_backlog(parts.leases.AwaitsBacklog());
   response.set_reclaim(!parts.sessions.IsReclaimed(session));
   response.set_near_full(IsNearFull(parts, session));
   *response.mutable_now() = parts.state.Now();

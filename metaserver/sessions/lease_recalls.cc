@@ -223,11 +223,24 @@ void LeaseTable::Settle(uint64_t recall, const v1::RecallAnswer& answer, Ready& 
   Lower(question.holder, question.inode, question.keep, ready);
 }
 
-void LeaseTable::ExtendRecalls(SessionId session) {
+void LeaseTable::ExtendRecalls(SessionId session, bool is_draining) {
+  constexpr Duration kSlowRecall = std::chrono::seconds(2);
   absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
   for (auto& [number, question] : questions_) {
-    if (question.holder == session) question.asked = clock_.Now();
+    if (question.holder != session) continue;
+    question.asked = now;
+    if (!is_draining) continue;
+    if (!question.draining_since) question.draining_since = now;
+    if (now - *question.draining_since >= kSlowRecall) {
+      awaits_backlog_until_ = now + timing::kRecall;
+    }
   }
+}
+
+bool LeaseTable::AwaitsBacklog() const {
+  absl::MutexLock lock(&mu_);
+  return clock_.Now() < awaits_backlog_until_;
 }
 
 bool LeaseTable::IsRecallingWrites(SessionId session) const {

@@ -101,7 +101,10 @@ class LeaseTable {
   void Drop(SessionId session);
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
-  void ExtendRecalls(SessionId session);
+  // `is_draining`: its writes are only slow, and make progress.
+  void ExtendRecalls(SessionId session, bool is_draining = false);
+  // Returns whether any recall has been waiting for seconds for a session that is draining.
+  bool AwaitsBacklog() const;
   // Returns whether a write lease or the delegation of the session is recalled, even patiently.
   bool IsRecallingWrites(SessionId session) const;
   // Lets go for readers that cannot use their leases any more. Those that have to be shut out
@@ -226,6 +229,7 @@ class LeaseTable {
     v1::LeaseMode keep = v1::LEASE_NONE;
     BootTime asked{};
     Told told;  // may be null
+    std::optional<BootTime> draining_since{};
   };
   struct Delegation {
     uint64_t number = 0;
@@ -320,6 +324,7 @@ class LeaseTable {
   uint64_t ranges_granted_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t last_recall_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Question> questions_ ABSL_GUARDED_BY(mu_);    // recalls under way, by number
+  BootTime awaits_backlog_until_ ABSL_GUARDED_BY(mu_);
   std::set<std::pair<InodeId, uint64_t>> asked_ ABSL_GUARDED_BY(mu_);  // their inodes and numbers
   absl::flat_hash_set<SessionId> shut_out_ ABSL_GUARDED_BY(mu_);   // told by Tick, not yet dropped
   absl::flat_hash_set<SessionId> strangers_ ABSL_GUARDED_BY(mu_);  // with leases of an earlier term

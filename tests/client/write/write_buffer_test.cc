@@ -158,7 +158,9 @@ TEST(WriteBuffer, PassesOverAPrimaryWhoseWindowIsFull) {
 TEST(WriteBuffer, SplitsTheEndOfAFileIfItIsManyFramesLong) {
   WriteBuffer buffer;
   buffer.Insert(0, Bytes(std::string(size_t{9} * kBlockSize, 'x')), 1);
-  const auto window_at = [](uint64_t) { return WriteWindow{{}, kWindowBytes, size_t{2} * kBlockSize}; };
+  const auto window_at = [](uint64_t) {
+    return WriteWindow{{}, kWindowBytes, size_t{2} * kBlockSize};
+  };
   std::string blocks;
   while (const auto frame = buffer.Take(1, window_at)) {
     blocks += std::to_string(frame->length / kBlockSize);

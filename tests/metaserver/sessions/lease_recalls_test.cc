@@ -77,6 +77,23 @@ TEST_F(LeaseTableTest, AWriterThatKeepsWritesForAbsentServersIsNotShutOut) {
   EXPECT_THAT(TickAfter(timing::kRecall), ElementsAre(kA));  // It has fallen silent.
 }
 
+TEST_F(LeaseTableTest, OnlyALongRecallOfADrainingWriterTellsOthersToWaitOn) {
+  Write("a", kA, kThis);
+  End("a");
+  Change("b", kB, {kThis});
+  const auto awaits_after = [&](int seconds, bool is_draining) {
+    for (int second = 0; second < seconds; ++second) {
+      Listen(kA);
+      table_.ExtendRecalls(kA, is_draining);
+      EXPECT_THAT(TickAfter(std::chrono::seconds(1)), IsEmpty());
+    }
+    return table_.AwaitsBacklog();
+  };
+  EXPECT_FALSE(awaits_after(1, /*is_draining=*/true));
+  EXPECT_TRUE(awaits_after(100, /*is_draining=*/true));
+  EXPECT_FALSE(awaits_after(10, /*is_draining=*/false));
+}
+
 // One that only reads may have pages of its kernel to write back.
 TEST_F(LeaseTableTest, WhoeverGoesOnListeningHasTimeToWriteBack) {
   Write("a", kA, kThis);
