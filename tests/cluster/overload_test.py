@@ -75,10 +75,10 @@ def in_parallel(job, items, threads):
 
 
 @contextlib.contextmanager
-def network(chunkservers, copies, mounts=2):
+def network(chunkservers, copies, mounts=2, **options):
     with Hosts(chunkservers, mounts) as hosts, hand_made_cluster(
             network=hosts, metaservers=1, chunkservers=chunkservers, copies=copies,
-            mounts=mounts) as cluster:
+            mounts=mounts, **options) as cluster:
         net = Network(cluster, hosts)
         net.copy_in("first", 1, 64 * KIB)  # The first chunk creates the placement groups.
         cluster.wait_healthy()
@@ -131,6 +131,23 @@ def a_repair_over_slow_links_copies_each_byte_once():
         net.check_files()
 
 
+def a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer():
+    with network(chunkservers=1, copies=1, mount_timeout=10) as net:
+        writer, reader = net.cluster.mounts
+        net.sizes["large"] = 25 * MIB
+        data = net.contents("large")
+        net.hosts.limit("mount1", 20)
+        with open(writer / "large", "wb", buffering=0) as file, \
+                concurrent.futures.ThreadPoolExecutor(1) as pool:
+            assert file.write(data[:23 * MIB]) == 23 * MIB
+            net.hosts.limit("mount1", 2)  # The buffered writes now need about 50 s.
+            read = pool.submit((reader / "large").read_bytes)
+            assert file.write(data[23 * MIB:]) == 2 * MIB
+            assert read.result()[:23 * MIB] == data[:23 * MIB]
+        run(binaries() / "cairn", "sync", writer)
+        net.check_files()
+
+
 def stored_bytes(cluster, number):
     return sum(path.stat().st_blocks * 512 for path in cluster.chunk_files(number))
 
@@ -141,4 +158,5 @@ if __name__ == "__main__":
          parallel_reads_over_a_slow_link_fetch_each_byte_once,
          small_files_over_a_slow_link_reach_the_metaserver_once,
          a_chain_with_slow_links_forwards_each_byte_once,
+         a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer,
          a_repair_over_slow_links_copies_each_byte_once)
