@@ -63,13 +63,15 @@ std::string HostName() {
   return gethostname(name, sizeof(name) - 1) == 0 ? name : "unknown";
 }
 
-ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& troubles) {
+ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& troubles,
+                                 ChunkClient* chunks) {
   ChannelOptions channel;
   channel.hello.set_role(v1::ROLE_CLIENT);
   channel.hello.set_min_version(1);
   channel.hello.set_max_version(1);
   channel.hello.set_cluster_id(options.cluster_id);
   channel.tls = options.transport.tls;
+  channel.is_link_busy = [chunks] { return chunks->IsLinkBusy(); };
   channel.connects_in_background = true;
   channel.on_connect = [&troubles](const Address& address, const Status& outcome, BootTime began) {
     troubles.Note(address, outcome, began);
@@ -84,9 +86,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.keeps_writes = [chunks] {
     return chunks->kept().Any() || chunks->scheduler().IsDraining();
   };
-  session.drains_backlog = [chunks] {
-    return !chunks->kept().Any() && chunks->scheduler().IsDraining();
-  };
+  session.drains_backlog = [chunks] { return !chunks->kept().Any() && chunks->IsLinkBusy(); };
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();
@@ -375,11 +375,11 @@ class Mount final : public MountedFileSystem {
 
   NearFull near_full_{clock_};
   ConnectFailures connect_failures_{clock_};
-  std::unique_ptr<ChannelPool> channels_ =
-      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-rpc",
-                                    options_.transport.io_threads.value_or(DefaultBulkThreads()));
-  std::unique_ptr<ChannelPool> event_channels_ =
-      std::make_unique<ChannelPool>(ChannelOptionsFor(options_, connect_failures_), "client-news");
+  std::unique_ptr<ChannelPool> channels_ = std::make_unique<ChannelPool>(
+      ChannelOptionsFor(options_, connect_failures_, &chunks_), "client-rpc",
+      options_.transport.io_threads.value_or(DefaultBulkThreads()));
+  std::unique_ptr<ChannelPool> event_channels_ = std::make_unique<ChannelPool>(
+      ChannelOptionsFor(options_, connect_failures_, &chunks_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
   Session session_{
       &leader_, &cache_, &delegation_,
@@ -543,7 +543,7 @@ Status Mount::Start() {
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
   if (options_.cluster_id.empty() && !session_.cluster_id().empty()) {
     // From now on, channels refuse servers of another cluster.
-    v1::Hello hello = ChannelOptionsFor(options_, connect_failures_).hello;
+    v1::Hello hello = ChannelOptionsFor(options_, connect_failures_, &chunks_).hello;
     hello.set_cluster_id(session_.cluster_id());
     channels_->SetHello(hello);
     event_channels_->SetHello(hello);

@@ -122,6 +122,8 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
     return copy;
   }
 
+  bool IsLinkBusy() const { return options_.is_link_busy && options_.is_link_busy(); }
+  Duration Silence() const { return IsLinkBusy() ? timing::kSessionLife : options_.silence; }
   Result<ConnectionPointer> Connected(Deadline deadline);
   // Returns null if the call has to queue up for the background.
   Result<ConnectionPointer> ConnectedAtOnce(Deadline deadline);
@@ -181,6 +183,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connected(Deadline deadlin
       }
     }
     if (current == nullptr) return Connect(deadline);
+    current->GiveUpAfter(Silence());
     if (current->Usable()) return current;
     Forget(current);
   }
@@ -198,6 +201,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::ConnectedAtOnce(Deadline d
       was_used_ = true;
       if (current == nullptr && SystemClock().Now() < retry_at_) return Fail(last_failure_);
     }
+    if (current != nullptr) current->GiveUpAfter(Silence());
     if (current == nullptr || current->Usable()) return current;
     Forget(current);
   }
@@ -271,7 +275,6 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline dead
     return Fail(from_map ? ErrorCode::kUnavailable : ErrorCode::kWrongPort, "{} is a gRPC port: {}",
                 name_, kPortsExplained);
   }
-  stream->GiveUpAfter(options_.silence);
   round_trip_ = stream->RoundTrip();
   v1::Hello hello = options_.hello;
   // A mount makes its first channels before it knows its cluster. They must not lead it into
@@ -282,6 +285,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline dead
   }
   auto connection = std::make_shared<Connection>(
       std::move(stream), Connection::Options{name_, hello, poller_, options_.faults});
+  connection->GiveUpAfter(Silence());
   RETURN_IF_ERROR(connection->Start());
   return connection;
 }

@@ -105,6 +105,9 @@ struct ChannelOptions {
   // A peer whose host acknowledges nothing for so long is connected to anew. TCP repeats what was
   // lost at intervals that double, so this is also how late a network may be noticed to be back.
   Duration silence = std::chrono::seconds(10);
+  // Returns whether the owner's own transfers fill its link. Seconds of delay then mean a queue and
+  // not a cut, so a connection is kept longer. May be null.
+  std::function<bool()> is_link_busy = nullptr;
   // If set, only CallRaw waits for a TCP connection. The other calls queue up for a thread that
   // connects, and a call that cannot be sent is answered there. The owner must call Close().
   bool connects_in_background = false;

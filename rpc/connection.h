@@ -54,6 +54,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
     absl::MutexLock lock(&mu_);
     return !pending_.empty();
   }
+  // See Stream::GiveUpAfter. Repeating a value costs no system call.
+  void GiveUpAfter(Duration silence) {
+    if (silence_.exchange(silence) != silence) stream_->GiveUpAfter(silence);
+  }
   // Fails all calls with `why`; the first reason stays.
   void Break(Status why);
 
@@ -137,6 +141,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   FrameWriter writer_;
   std::atomic<bool> saw_hello_{false};
   std::atomic<bool> received_bulk_data_{false};  // since the last review
+  std::atomic<Duration> silence_{Duration::zero()};
   std::atomic<int> writable_descriptor_{-1};  // a dup, watched for writing only
 
   mutable absl::Mutex mu_;

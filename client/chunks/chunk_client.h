@@ -114,6 +114,8 @@ class ChunkClient {
   WriteWindow WindowOf(const v1::Layout& layout, uint32_t index) const;
   // Returns how many bytes the mount should buffer at most. It takes only leaf locks.
   uint64_t DirtyLimit() const;
+  // Returns whether a backlog of writes is draining to other hosts.
+  bool IsLinkBusy() const { return !map_->IsSingleHost() && scheduler_.IsDraining(); }
 
   ReadBalancer& balancer() { return *balancer_; }
   SendScheduler& scheduler() { return scheduler_; }

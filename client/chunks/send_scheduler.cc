@@ -10,6 +10,8 @@ constexpr Duration kMinStallTime = std::chrono::seconds(2);
 constexpr Duration kStallCheckPeriod = std::chrono::milliseconds(500);
 // A frame that takes this long has waited in a queue, however little the mount has in flight.
 constexpr Duration kSaturatedLatency = std::chrono::milliseconds(250);
+// When a link collapses, the frames in flight share it and all finish late.
+constexpr Duration kMaxAcknowledgementGap = std::chrono::seconds(20);
 
 }  // namespace
 
@@ -133,7 +135,7 @@ uint32_t SendScheduler::RateToReport() const {
 
 bool SendScheduler::IsDraining() const {
   absl::MutexLock lock(&mu_);
-  return HasBacklog() && SystemClock().Now() - last_acknowledged() < timing::kRecall;
+  return HasBacklog() && SystemClock().Now() - last_acknowledged() < kMaxAcknowledgementGap;
 }
 
 bool SendScheduler::HasQueuedFrames() const {

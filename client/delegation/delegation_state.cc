@@ -30,7 +30,7 @@ constexpr size_t kTokensPerBatch = 1024;
 // The leader keeps a lease for each delegated inode, so a larger delegation is returned.
 constexpr uint64_t kMaxDelegatedInodes = 200'000;
 // Closed files are dropped whenever the rows have grown by so much.
-constexpr uint64_t kMaxQueuedBatches = 16;
+constexpr uint64_t kMaxQueuedBatches = 8;
 constexpr size_t kTrimStepBytes = 64u << 20;
 // A direct request may wait for another mount, and the changes of this one are not to wait with it.
 constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);

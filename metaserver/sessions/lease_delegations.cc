@@ -207,6 +207,7 @@ void LeaseTable::FindSilentDelegates(std::vector<SessionId>& to_shut_out) {
     if (!delegation.is_urgent || shut_out_.contains(session)) continue;
     const std::optional<Duration> gone = notices_.GoneFor(session);
     const bool dead = gone && *gone >= timing::kRecallClosed;
+    if (!dead && draining_.contains(session)) continue;
     if (!dead && clock_.Now() - delegation.recalled < timing::kRecall) continue;
     shut_out_.insert(session);
     to_shut_out.push_back(session);

@@ -227,6 +227,7 @@ void LeaseTable::ExtendRecalls(SessionId session, bool is_draining) {
   constexpr Duration kSlowRecall = std::chrono::seconds(2);
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
+  if (is_draining) draining_[session] = now;
   for (auto& [number, question] : questions_) {
     if (question.holder != session) continue;
     question.asked = now;
@@ -269,6 +270,8 @@ std::vector<SessionId> LeaseTable::Tick() {
     ready.swap(left_over_);
     const BootTime now = clock_.Now();
     if (!held_back_.empty()) WakeHeldBack(ready);
+    absl::erase_if(draining_,
+                   [now](const auto& entry) { return now - entry.second >= timing::kSessionLife; });
     FindSilentDelegates(to_shut_out);
     std::vector<uint64_t> void_ones;
     for (auto& [number, question] : questions_) {
@@ -288,7 +291,8 @@ std::vector<SessionId> LeaseTable::Tick() {
         void_ones.push_back(number);
       } else if (!awaited) {
         question.asked = now;  // patience is for those who wait
-      } else if ((writes && dead) || now - question.asked >= patience) {
+      } else if ((writes && dead) ||
+                 (now - question.asked >= patience && !draining_.contains(question.holder))) {
         shut_out_.insert(question.holder);
         to_shut_out.push_back(question.holder);
       }

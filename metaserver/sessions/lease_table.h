@@ -101,7 +101,8 @@ class LeaseTable {
   void Drop(SessionId session);
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
-  // `is_draining`: its writes are only slow, and make progress.
+  // `is_draining`: its writes are only slow, and make progress. Its link may then delay everything,
+  // so no recall shuts it out for a session timeout unless its connection closes.
   void ExtendRecalls(SessionId session, bool is_draining = false);
   // Returns whether any recall has been waiting for seconds for a session that is draining.
   bool AwaitsBacklog() const;
@@ -324,6 +325,7 @@ class LeaseTable {
   uint64_t ranges_granted_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t last_recall_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Question> questions_ ABSL_GUARDED_BY(mu_);    // recalls under way, by number
+  absl::flat_hash_map<SessionId, BootTime> draining_ ABSL_GUARDED_BY(mu_);  // Time of each report.
   BootTime awaits_backlog_until_ ABSL_GUARDED_BY(mu_);
   std::set<std::pair<InodeId, uint64_t>> asked_ ABSL_GUARDED_BY(mu_);  // their inodes and numbers
   absl::flat_hash_set<SessionId> shut_out_ ABSL_GUARDED_BY(mu_);   // told by Tick, not yet dropped

@@ -77,6 +77,15 @@ TEST_F(LeaseTableTest, AWriterThatKeepsWritesForAbsentServersIsNotShutOut) {
   EXPECT_THAT(TickAfter(timing::kRecall), ElementsAre(kA));  // It has fallen silent.
 }
 
+TEST_F(LeaseTableTest, ADrainingWriterMayBeSilentForASessionTimeout) {
+  Write("a", kA, kThis);
+  End("a");
+  table_.ExtendRecalls(kA, /*is_draining=*/true);
+  Change("b", kB, {kThis});
+  EXPECT_THAT(TickAfter(timing::kSessionLife - std::chrono::seconds(1)), IsEmpty());
+  EXPECT_THAT(TickAfter(std::chrono::seconds(1)), ElementsAre(kA));
+}
+
 TEST_F(LeaseTableTest, OnlyALongRecallOfADrainingWriterTellsOthersToWaitOn) {
   Write("a", kA, kThis);
   End("a");
