@@ -108,7 +108,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     request_.set_may_create(!exists);
     request_.set_mount_rate_kib(client_->scheduler_.RateToReport());
     // On a slow link a stream consists of small frames, which must not delay reads and syncs.
-    const bool streams = write_.data.size() >= SendWindow::kMinFrameBytes && !write_.sync &&
+    const bool streams = write_.data.size() >= SendWindow::kChainedFrameBytes && !write_.sync &&
                          client_->map_->GetDistance(target.route.server) != Distance::kOwnHost;
     const std::shared_ptr<Channel> channel =
         client_->ChannelTo(target.route, streams ? Traffic::kBulk : TrafficOf(write_.data.size()));

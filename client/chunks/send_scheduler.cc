@@ -113,8 +113,8 @@ void SendScheduler::Stop() {
 WriteWindow SendScheduler::WindowOf(WriteLane lane) const {
   absl::MutexLock lock(&mu_);
   WriteWindow window = window_.ForLane(lane);
-  if (pacer_.IsPacing(SystemClock().Now())) {
-    window.frame_bytes = std::max(window.frame_bytes / 4, SendWindow::kMinFrameBytes);
+  if (window.frame_bytes > SendWindow::kChainedFrameBytes && pacer_.IsPacing(SystemClock().Now())) {
+    window.frame_bytes = std::max(window.frame_bytes / 4, SendWindow::kChainedFrameBytes);
   }
   return window;
 }

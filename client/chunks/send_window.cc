@@ -33,7 +33,7 @@ uint64_t ScaleBytes(uint64_t bytes, double factor) {
 
 void SendWindow::SetSingleHost(bool is_single_host) {
   if (std::exchange(is_single_host_, is_single_host) == is_single_host) return;
-  meter_ = ThroughputMeter(is_single_host ? kSingleHostFirstRate : 0);
+  meter_ = ThroughputMeter(is_single_host ? kSingleHostFirstRate : kFirstRate);
 }
 
 void SendWindow::NoteRoundTrip(Duration round_trip) {
@@ -51,6 +51,12 @@ double SendWindow::FairnessFactor() const {
   return std::clamp(shortfall_ * shortfall_, kMinFairnessFactor, kMaxFairnessFactor);
 }
 
+// Below about 1 Mbit/s a single frame would delay the mount's leases.
+uint64_t SendWindow::MinFrameBytes() const {
+  return std::clamp(std::bit_floor(meter_.BytesIn(kMaxWindowTime)), kChainedFrameBytes / 4,
+                    kChainedFrameBytes);
+}
+
 uint64_t SendWindow::BytesOnTheWire() const {
   return meter_.BytesIn(2 * min_round_trip_.value_or(Duration::zero()));
 }
@@ -62,18 +68,18 @@ uint64_t SendWindow::MountBytes() const {
   const auto by_root =
       static_cast<uint64_t>(kWindowPerRootOfRate * std::sqrt(static_cast<double>(rate())));
   const uint64_t queued = std::min(by_root + meter_.BytesIn(kBaseWindowTime),
-                                   kMinFrameBytes + meter_.BytesIn(kMaxWindowTime));
+                                   MinFrameBytes() / 2 + meter_.BytesIn(kMaxWindowTime));
   return std::clamp(ScaleBytes(queued, FairnessFactor()) + BytesOnTheWire(),
-                    fixed_lane_bytes_.value_or(kMinFrameBytes), kMaxBytes);
+                    fixed_lane_bytes_.value_or(MinFrameBytes()), kMaxBytes);
 }
 
 uint64_t SendWindow::LaneBytes() const {
   if (fixed_lane_bytes_) return *fixed_lane_bytes_;
   if (is_single_host_) return kSingleHostLaneBytes;
   if (!is_contended_) return MountBytes();
-  const uint64_t queued = kMinFrameBytes / 2 + meter_.BytesIn(kContendedLaneTime);
+  const uint64_t queued = MinFrameBytes() / 2 + meter_.BytesIn(kContendedLaneTime);
   return std::clamp(ScaleBytes(queued, FairnessFactor() * FairnessFactor()) + BytesOnTheWire(),
-                    kMinFrameBytes, MountBytes());
+                    MinFrameBytes(), MountBytes());
 }
 
 uint64_t SendWindow::DirtyBytes() const {
@@ -84,7 +90,8 @@ WriteWindow SendWindow::ForLane(WriteLane lane) const {
   if (is_single_host_ && !fixed_lane_bytes_) lane.second = PgId();  // More would only cost memory.
   const uint64_t frame_bytes = std::min(fixed_lane_bytes_.value_or(MountBytes()) / kFramesPerWindow,
                                         LaneBytes() / kFramesPerLane);
-  return {lane, LaneBytes(), std::clamp(std::bit_floor(frame_bytes), kMinFrameBytes, kWindowBytes)};
+  return {lane, LaneBytes(),
+          std::clamp(std::bit_floor(frame_bytes), MinFrameBytes(), kWindowBytes)};
 }
 
 }  // namespace cairn::client

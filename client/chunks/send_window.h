@@ -26,7 +26,8 @@ struct WriteWindow {
 class SendWindow {
  public:
   // Smaller writes are not chained, so their primary would send them twice.
-  static constexpr uint64_t kMinFrameBytes = 32U << 10;
+  static constexpr uint64_t kChainedFrameBytes = 32U << 10;
+  static constexpr uint64_t kFirstRate = 128U << 10;
   static constexpr uint64_t kMaxBytes = 128U << 20;
   // Enough for one full-size write of the kernel while the previous one finishes.
   static constexpr uint64_t kMinDirtyBytes = 1280U << 10;
@@ -51,12 +52,13 @@ class SendWindow {
 
  private:
   double FairnessFactor() const;
+  uint64_t MinFrameBytes() const;
   uint64_t BytesOnTheWire() const;
 
   const std::optional<uint64_t> fixed_lane_bytes_;
   bool is_single_host_ = false;
   std::optional<Duration> min_round_trip_;
-  ThroughputMeter meter_;
+  ThroughputMeter meter_{kFirstRate};
   bool is_contended_ = false;
   double shortfall_ = 1;  // Moving average of the fair rate divided by the own one.
 };
