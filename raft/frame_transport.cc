@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "raft/appends_in_flight.h"
 #include "raft/raft_wire.h"
 #include "rpc/peer_trust.h"
 #include "rpc/refusal_log.h"
@@ -55,6 +56,7 @@ struct FrameTransport::Peer {
   std::shared_ptr<Channel> channel ABSL_GUARDED_BY(mu);  // null: the address does not parse
   absl::CondVar changed;
   std::deque<raft::Message> queue ABSL_GUARDED_BY(mu);
+  AppendsInFlight appends ABSL_GUARDED_BY(mu);
   bool sending ABSL_GUARDED_BY(mu) = false;  // somebody empties the queue
   bool answers ABSL_GUARDED_BY(mu) = false;  // it answered the last time
   bool stopping ABSL_GUARDED_BY(mu) = false;
@@ -129,7 +131,7 @@ void FrameTransport::Drain(Peer& peer) {
       peer.queue.pop_front();
       channel = peer.channel;
     }
-    if (channel != nullptr) SendNow(peer, *channel, message);
+    if (channel != nullptr) SendNow(peer, *channel, std::move(message));
   }
 }
 
@@ -146,16 +148,27 @@ void FrameTransport::Run(Peer& peer) {
   }
 }
 
-void FrameTransport::SendNow(Peer& peer, Channel& channel, const raft::Message& message) {
+void FrameTransport::SendNow(Peer& peer, Channel& channel, raft::Message message) {
   {
     absl::MutexLock lock(&mu_);
     if (stopped_) return;
     ++under_way_;
   }
+  std::optional<AppendsInFlight::Range> sent;
+  if (auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
+    absl::MutexLock lock(&peer.mu);
+    sent = peer.appends.Begin(message.term, *append);
+  }
   v1::RaftStepRequest request;
   *request.mutable_message() = ToProto(message);
-  channel.CallAsync(v1::RAFT_STEP, request, {}, Deadline::After(PatienceFor(message)),
-                    [this, &peer](const Result<RawReply>& reply) { Answered(peer, reply); });
+  channel.CallAsync(v1::RAFT_STEP, request, {}, Deadline::WithoutProgress(PatienceFor(message)),
+                    [this, &peer, sent](const Result<RawReply>& reply) {
+                      if (sent) {
+                        absl::MutexLock lock(&peer.mu);
+                        peer.appends.End(*sent);
+                      }
+                      Answered(peer, reply);
+                    });
 }
 
 void FrameTransport::Answered(Peer& peer, const Result<RawReply>& reply) {

@@ -39,7 +39,7 @@ class FrameTransport final : public RaftTransport {
  private:
   struct Peer;
   void Drain(Peer& peer);
-  void SendNow(Peer& peer, Channel& channel, const raft::Message& message);
+  void SendNow(Peer& peer, Channel& channel, raft::Message message);
   void Answered(Peer& peer, const Result<RawReply>& reply);
   void Run(Peer& peer);
 

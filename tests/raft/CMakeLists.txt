@@ -10,5 +10,5 @@ cairn_test(cairn_raft_core_test
   SOURCES core/membership_test.cc core/raft_log_test.cc core/reads_test.cc
   DEPS cairn_raft_core)
 cairn_test(cairn_raft_test
-  SOURCES frame_transport_test.cc node_group.cc raft_node_test.cc raft_wire_test.cc snapshot_sender_test.cc
+  SOURCES appends_in_flight_test.cc frame_transport_test.cc node_group.cc raft_node_test.cc raft_wire_test.cc snapshot_sender_test.cc
   DEPS cairn_raft)
