@@ -224,11 +224,12 @@ void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
   parts_.peer_health.Answered(*flight.group, server);
   parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
   parts_.peer_health.writer_rates().NotePeer(server, response.writers());
-  const bool was_relayed = flight.write->IsRelayedTo(server);
+  const bool held_others_back =
+      flight.write->IsRelayedTo(server) || !flight.write->ordered().is_bulk;
   flight.write->NoteConfirmed(server, response.synced());
   Settle(flight);
   const auto waits = [server](const PendingWritePtr& other) { return other->HasFailedAt(server); };
-  if (was_relayed && std::ranges::any_of(flight.gate->Writes(), waits)) {
+  if (held_others_back && std::ranges::any_of(flight.gate->Writes(), waits)) {
     Resend(*flight.group, flight.gate, server);
   }
 }
@@ -277,6 +278,7 @@ void WriteForwarder::ResendLater(const WriteInFlight& flight, ServerId server, i
 
 void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, ServerId server) {
   gate->OrderResend([this, &group, gate, server] {
+    bool follows_small_write = false;
     for (const PendingWritePtr& write : gate->Writes()) {
       // Only a faulty client writes one chunk in two groups. That write has timers of its own.
       if (PgId(write->ordered().request.chunk().group()) != group.id()) continue;
@@ -284,6 +286,11 @@ void WriteForwarder::Resend(PlacementGroup& group, const ChunkGatePtr& gate, Ser
       if (required.assignment.role != OwnRole::kPrimary) continue;
       if (std::ranges::count(required.servers, server) == 0) continue;
       if (write->IsRelayedTo(server)) return;  // The later ones are sent when its relay has ended.
+      // A small write takes another connection, which may be stalled. The member would refuse this
+      // one until then, and be reported for it. The confirmation of the small one resumes here.
+      if (follows_small_write && write->ordered().is_bulk) return;
+      follows_small_write |= !write->ordered().is_bulk && write->IsUnconfirmedAt(server) &&
+                             required.assignment.row->IsActive(server);
       if (!write->BeginResend(server)) continue;
       Send({write, gate, &group}, {server}, v1::ReplicateRequest::SYNC_NONE, nullptr);
     }

@@ -66,6 +66,23 @@ TEST_F(ChainTest, RuleC7TheAnswerWaitsForTheLastMemberAndASmallWriteDoesNotOvert
   EXPECT_EQ(cluster_.store(kC).write_count(), 2);
 }
 
+TEST_F(ChainTest, ALargeWriteThatHasOvertakenASmallOneIsResentOnlyAfterIt) {
+  Hold(kA, kC);
+  const AnswerPtr small = cluster_.Write(kA, kChunk, 0, Block('y'), 1);
+  ASSERT_TRUE(AreHeld(kA, kC, 1));
+  const AnswerPtr large = cluster_.Write(kA, kChunk, 0, Large('x'), 2);
+  const ReplicationParts& parts = cluster_.replication(kA).parts();
+  ASSERT_TRUE(
+      Eventually([&] { return parts.disk.GateOf(kChunk)->Writes().back()->HasFailedAt(kC); }));
+  absl::Notification resend_was_due;
+  parts.workers.urgent.RunAfter(std::chrono::milliseconds(50), [&] { resend_was_due.Notify(); });
+  resend_was_due.WaitForNotification();
+  EXPECT_EQ(cluster_.network().Held(kA, kC), 1);
+  cluster_.network().ReleaseAll();
+  ASSERT_EQ(large->code(), ErrorCode::kOk);
+  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk), Large('x'));
+}
+
 TEST_F(ChainTest, ABrokenLinkBetweenReplicasIsBridgedAndBlamesNobody) {
   cluster_.network().Cut(kB, kC);
   ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Large('x'), 1)->code(), ErrorCode::kOk);
