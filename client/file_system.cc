@@ -86,7 +86,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.keeps_writes = [chunks] {
     return chunks->kept().Any() || chunks->scheduler().IsDraining();
   };
-  session.drains_backlog = [chunks] { return !chunks->kept().Any() && chunks->IsLinkBusy(); };
+  session.drains_backlog = [chunks] { return chunks->IsLinkBusy(); };
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();

@@ -15,6 +15,7 @@ namespace {
 constexpr double kWindowPerRootOfRate = 800;
 constexpr Duration kBaseWindowTime = std::chrono::milliseconds(20);
 constexpr Duration kMaxWindowTime = std::chrono::milliseconds(300);
+constexpr Duration kMaxFrameTime = std::chrono::milliseconds(400);
 // With longer queues at one group, TCP would divide its links by connections instead of by mounts.
 constexpr Duration kContendedLaneTime = std::chrono::milliseconds(100);
 constexpr double kMinFairnessFactor = 0.3;
@@ -53,7 +54,7 @@ double SendWindow::FairnessFactor() const {
 
 // Below about 1 Mbit/s a single frame would delay the mount's leases.
 uint64_t SendWindow::MinFrameBytes() const {
-  return std::clamp(std::bit_floor(meter_.BytesIn(kMaxWindowTime)), kChainedFrameBytes / 4,
+  return std::clamp(std::bit_floor(meter_.BytesIn(kMaxFrameTime)), kChainedFrameBytes / 4,
                     kChainedFrameBytes);
 }
 

@@ -44,7 +44,7 @@ TEST_F(SendWindowTest, TheLimitsFollowALinkThatSlowsDown) {
   EXPECT_LE(window_.ForLane({}).frame_bytes, 64U << 10);
   EXPECT_LT(window_.MountBytes(), kMib);
   EXPECT_LT(window_.DirtyBytes(), 6 * kMib);
-  Share({&window_}, 40U << 10, 15s);
+  Share({&window_}, 36U << 10, 15s);
   EXPECT_LT(window_.MountBytes(), 20U << 10);
 }
 
