@@ -9,7 +9,7 @@ raft::AppendRequest AppendOfEntries(uint64_t first, uint64_t last) {
   raft::AppendRequest request;
   request.previous_index = LogIndex(first - 1);
   for (uint64_t index = first; index <= last; ++index) {
-    raft::LogEntry& entry = request.entries.emplace_back();
+    LogEntry& entry = request.entries.emplace_back();
     entry.index = LogIndex(index);
     entry.term = Term(index);
   }
