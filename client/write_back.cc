@@ -111,20 +111,27 @@ Status WriteBack::SyncBelow(InodeId directory, Duration timeout) {
   if (writers.size() <= kMaxHurriedFiles) {
     for (const FileWriterPtr& writer : writers) mount_.chunks.scheduler().Hurry(writer->id());
   }
-  return SyncFiles(files, AwaitBacklogOf(writers, timeout));
+  return SyncFiles(files, AwaitBacklogOf(writers, timeout, SystemClock().Now()));
 }
 
-Deadline WriteBack::AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout) {
+Deadline WriteBack::AwaitBacklog(Duration timeout) {
+  const BootTime began = SystemClock().Now();
+  // Mapped pages join the backlog. The sync that follows reports those that do not.
+  std::ignore = WritePages(Deadline::After(timeout / 8));
+  return AwaitBacklogOf(mount_.files.Dirty(), timeout, began);
+}
+
+Deadline WriteBack::AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,
+                                   BootTime began) {
   std::vector<std::pair<FileWriter*, uint64_t>> left;
   left.reserve(files.size());
   for (const FileWriterPtr& file : files) left.emplace_back(file.get(), file->StartFlush());
-  for (BootTime progress = SystemClock().Now();;) {
+  for (BootTime progress = began;;) {
     const Deadline recheck = Deadline::After(kBacklogRecheck);
     while (!left.empty() &&
            left.back().first->AwaitCommittedUntil(left.back().second, recheck).ok()) {
       left.pop_back();
     }
-    if (left.empty()) return Deadline::After(timeout);
     // A file that is written continuously must not prolong the wait for another.
     std::erase_if(left, [](const auto& file) { return file.first->IsCommitted(file.second); });
     if (std::ranges::any_of(left, [](const auto& file) { return file.first->IsSending(); })) {
@@ -132,7 +139,7 @@ Deadline WriteBack::AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Dura
     }
     // In an outage most of the time is left for the files whose servers are online.
     const Duration idle = SystemClock().Now() - progress;
-    if (idle >= timeout / 4 || Cancellation::IsThreadCancelled())
+    if (left.empty() || idle >= timeout / 4 || Cancellation::IsThreadCancelled())
       return Deadline::After(timeout - idle);
   }
 }

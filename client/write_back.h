@@ -29,7 +29,7 @@ class WriteBack {
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncBelow(InodeId directory, Duration timeout);
   // See MountedFileSystem::AwaitBacklog.
-  Deadline AwaitBacklog(Duration timeout) { return AwaitBacklogOf(mount_.files.Dirty(), timeout); }
+  Deadline AwaitBacklog(Duration timeout);
 
   // Schedules the background sync. It does not block.
   void OnFileAdded(size_t unsynced_files);
@@ -41,7 +41,8 @@ class WriteBack {
   using File = UnsyncedFiles::File;
 
   std::vector<FileStatePtr> MappableFiles() const;
-  Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout);
+  Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,
+                          BootTime began);
   Status WritePages(Deadline deadline);
   // Syncs all files and the queued changes, but leaves the kernel's pages alone.
   Status SyncAccepted(Deadline deadline);

@@ -10,7 +10,8 @@ namespace cairn::client {
 namespace {
 
 constexpr int kRecallThreads = 8;
-// No drop of pages begins later than this, so that the last ends before the leader's patience.
+// No drop of pages begins after the earlier ones have taken this long. The flushes between them do
+// not count, because the leader waits while a backlog drains.
 constexpr Duration kMaxRedropTime = std::chrono::seconds(20);
 
 bool IsDirty(const RecallableFile& file) {
@@ -65,7 +66,7 @@ void RecallHandler::Handle(const v1::Recall& recall) {
   if (file == nullptr || closed) return Answer(recall);
   if (!Enqueue(recall)) return;
   ThreadPool& pool = IsDirty(*file) ? dirty_pool_ : clean_pool_;
-  pool.Submit([this, inode, file] { GiveBack(inode, file, Deadline::After(kMaxRedropTime)); });
+  pool.Submit([this, inode, file] { GiveBack(inode, file, kMaxRedropTime); });
 }
 
 bool RecallHandler::Enqueue(const v1::Recall& recall) {
@@ -77,17 +78,19 @@ bool RecallHandler::Enqueue(const v1::Recall& recall) {
   return pending.size() == 1;
 }
 
-void RecallHandler::GiveBack(InodeId inode, const FilePtr& file, Deadline last_drop) {
+void RecallHandler::GiveBack(InodeId inode, const FilePtr& file, Duration drop_time) {
   file->AwaitRestOfAppend();
   FlushUntilClean(*file);
   const v1::LeaseMode kept = LowestRequested(inode);
+  const BootTime began = SystemClock().Now();
   const bool has_pages_left = kept == v1::LEASE_NONE && !file->DropContents();
+  drop_time -= SystemClock().Now() - began;
   if (!IsDirty(*file)) return AnswerPending(inode, *file, kept);
-  dirty_pool_.Submit([this, inode, file, kept, has_pages_left, last_drop] {
+  dirty_pool_.Submit([this, inode, file, kept, has_pages_left, drop_time] {
     FlushUntilClean(*file);
     // Those pages may have waited for room in the buffer, and it is empty now.
-    if (has_pages_left && !file->HasKeptWrites() && !last_drop.Passed()) {
-      return GiveBack(inode, file, last_drop);
+    if (has_pages_left && !file->HasKeptWrites() && drop_time > Duration::zero()) {
+      return GiveBack(inode, file, drop_time);
     }
     AnswerPending(inode, *file, kept);
   });

@@ -57,7 +57,7 @@ class RecallHandler {
  private:
   // Returns whether this is the inode's only pending recall.
   bool Enqueue(const v1::Recall& recall);
-  void GiveBack(InodeId inode, const FilePtr& file, Deadline last_drop);
+  void GiveBack(InodeId inode, const FilePtr& file, Duration drop_time);
   v1::LeaseMode LowestRequested(InodeId inode);
   void AnswerPending(InodeId inode, RecallableFile& file, v1::LeaseMode kept);
   void Answer(const v1::Recall& recall,

@@ -101,7 +101,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
                                   std::optional<Charge>& quota_charge, QuotaNeed& need) {
   BootTime began = SystemClock().Now();
   const uint64_t charge = MaxChargeOf(data.size());
-  RETURN_IF_ERROR(AcquireBudget(offset, data.size(), began));
+  RETURN_IF_ERROR(AcquireBudget(offset, kind, data.size(), began));
   const uint64_t assumed = offset;
   bool first = false;
   {
@@ -140,7 +140,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
   return OkStatus();
 }
 
-Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime& began) {
+Status FileWriter::AcquireBudget(uint64_t offset, WriteKind kind, size_t length, BootTime& began) {
   const uint64_t charge = MaxChargeOf(length);
   bool file_is_full = false;
   {
@@ -150,8 +150,13 @@ Status FileWriter::AcquireBudget(uint64_t offset, size_t length, BootTime& began
   if (file_is_full) StartFlush();
   if (context_.budget->TryAcquire(charge)) return OkStatus();
   const SendScheduler& scheduler = context_.chunks->scheduler();
+  // A recall must get past the pages that this write has locked (rule L4).
+  std::optional<KernelPages::LeaseWait> wait;
+  if (!kind.writeback) wait.emplace(owner_.kernel_pages(), ByteRange{offset, offset + length});
   WriteBudget::Request request(*context_.budget, charge);
   for (bool first = true; !progress_.Expiry(began).Passed(); first = false) {
+    // A mapped page is dirty already. Left in the kernel, it could miss a recall or an unmount.
+    if (kind.writeback && context_.budget->TryAcquireMemory(charge)) return OkStatus();
     const Deadline deadline = progress_.Expiry(began);
     const bool may_overdraw = MayOverdraw(offset, length, Earlier(deadline, kBudgetRecheck));
     if (may_overdraw && context_.budget->TryOverdraw(charge)) return OkStatus();

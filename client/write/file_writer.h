@@ -251,7 +251,7 @@ class FileWriter final : public ReadableFile {
   Status TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<const std::byte> data,
                         std::optional<Charge>& charge, QuotaNeed& need);
   // Moves `began` forward while other files drain.
-  Status AcquireBudget(uint64_t offset, size_t length, BootTime& began);
+  Status AcquireBudget(uint64_t offset, WriteKind kind, size_t length, BootTime& began);
   bool MayOverdraw(uint64_t offset, size_t length, Deadline deadline);
   Status Admit(uint64_t& offset, WriteKind kind, size_t length, BootTime began)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -59,9 +59,9 @@ bool WriteBudget::TryAcquire(uint64_t bytes) {
   return true;
 }
 
-bool WriteBudget::TryOverdraw(uint64_t bytes) {
+bool WriteBudget::TryAcquireUpTo(uint64_t bytes, uint64_t limit) {
   absl::MutexLock lock(&mu_);
-  if (used_ + bytes > memory_bytes_ + memory_bytes_ / 4) return false;
+  if (used_ + bytes > limit) return false;
   used_ += bytes;
   return true;
 }

@@ -40,8 +40,12 @@ class WriteBudget {
 
   // Returns false if the write would have to wait.
   bool TryAcquire(uint64_t bytes);
-  // Ignores the drain limit and the queue, and may exceed the memory limit by a quarter.
-  bool TryOverdraw(uint64_t bytes);
+  // Ignores the drain limit and the queue.
+  bool TryAcquireMemory(uint64_t bytes) { return TryAcquireUpTo(bytes, memory_bytes_); }
+  // Does the same, and may exceed the memory limit by a quarter.
+  bool TryOverdraw(uint64_t bytes) {
+    return TryAcquireUpTo(bytes, memory_bytes_ + memory_bytes_ / 4);
+  }
   void Release(uint64_t bytes);
 
   uint64_t used() const;
@@ -49,6 +53,7 @@ class WriteBudget {
   bool Tight() const { return used() > memory_bytes_ / 2; }
 
  private:
+  bool TryAcquireUpTo(uint64_t bytes, uint64_t limit);
   void FollowTarget(uint64_t target, uint64_t released_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayTake(uint64_t bytes, const Request* request) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void Take(uint64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -7,6 +7,7 @@ and events, and no times. It needs root.
 import concurrent.futures
 import contextlib
 import json
+import mmap
 import os
 import random
 
@@ -148,6 +149,21 @@ def a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer():
         net.check_files()
 
 
+def mapped_pages_behind_a_slow_link_do_not_undo_a_later_write():
+    with network(chunkservers=1, copies=1) as net:
+        paths = [mount / "mapped" for mount in net.cluster.mounts]
+        data = random.Random(1).randbytes(8 * MIB)
+        net.hosts.limit("mount1", 1)
+        with open(paths[0], "w+b") as file:
+            file.truncate(len(data))
+            with mmap.mmap(file.fileno(), 0) as pages, open(paths[1], "r+b", buffering=0) as other:
+                pages[:] = data
+                os.pwrite(other.fileno(), b"later", len(data) - 5)
+                os.fsync(other.fileno())
+                pages.flush()
+        assert paths[1].read_bytes() == data[:-5] + b"later"
+
+
 def stored_bytes(cluster, number):
     return sum(path.stat().st_blocks * 512 for path in cluster.chunk_files(number))
 
@@ -159,4 +175,5 @@ if __name__ == "__main__":
          small_files_over_a_slow_link_reach_the_metaserver_once,
          a_chain_with_slow_links_forwards_each_byte_once,
          a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer,
+         mapped_pages_behind_a_slow_link_do_not_undo_a_later_write,
          a_repair_over_slow_links_copies_each_byte_once)
