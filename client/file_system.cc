@@ -83,10 +83,11 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
                                  const ConnectFailures* troubles, ActivitySource activity,
                                  ChunkClient* chunks) {
   SessionOptions session;
-  session.keeps_writes = [chunks] {
-    return chunks->kept().Any() || chunks->scheduler().IsDraining();
+  session.write_delay = [chunks] {
+    if (chunks->IsLinkBusy()) return WriteDelay::kDrainsBacklog;
+    const bool waits = chunks->kept().Any() || chunks->scheduler().IsDraining();
+    return waits ? WriteDelay::kWaitsForServers : WriteDelay::kNone;
   };
-  session.drains_backlog = [chunks] { return chunks->IsLinkBusy(); };
   session.troubles = troubles;
   session.report_activity = std::move(activity);
   session.tls = options.transport.tls.get();

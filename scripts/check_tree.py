@@ -167,7 +167,7 @@ COVERED_BY = {
     "metaserver/search/tree_walk.cc": "tests/metaserver/search/file_search_test.cc",
     "client/cache/recall_handler.cc": "tests/client/cache/leases_test.cc",
     "client/chunks/chunk_client.cc": "tests/client/file_system_test.cc",
-    "client/chunks/chunk_client_write.cc": "tests/client/chunks/chunk_client_test.cc",
+    "client/chunks/chunk_client_write.cc": "tests/client/chunks/kept_writes_test.cc",
     "client/chunks/chunk_client_sync.cc": "tests/client/write_back_test.cc",
     "client/delegation/change_queue.cc": "tests/client/delegation/delegation_state_test.cc",
     "client/delegation/commands.cc": "tests/client/delegation/delegation_state_test.cc",

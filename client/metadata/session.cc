@@ -281,7 +281,7 @@ void Session::RunRenewalLoop() {
     }
     bool has_news = false;
     if (look.Passed()) {
-      has_news = UpdateActivity() || (options_.keeps_writes && options_.keeps_writes());
+      has_news = UpdateActivity() || options_.write_delay() != WriteDelay::kNone;
       look = Deadline::After(look_interval);
     }
     if (check || renew.Passed()) {
@@ -341,8 +341,9 @@ bool Session::Renew() {
   if (delegation_->halted()) {
     request.add_troubles("it has lost changes and refuses further ones until `cairn resume`");
   }
-  request.set_keeps_writes(options_.keeps_writes && options_.keeps_writes());
-  request.set_drains_backlog(options_.drains_backlog && options_.drains_backlog());
+  const WriteDelay delay = options_.write_delay();
+  request.set_keeps_writes(delay != WriteDelay::kNone);
+  request.set_drains_backlog(delay == WriteDelay::kDrainsBacklog);
   if (auto loss = losses_.NextReport(/*at_once=*/false)) *request.mutable_loss() = *std::move(loss);
   const BootTime sent = SilenceClockNow();
   auto response = FetchAndSyncClock<v1::RenewSessionResponse>(

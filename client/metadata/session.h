@@ -26,6 +26,9 @@
 
 namespace cairn::client {
 
+// Why the mount may be slow to answer a recall. Every renewal reports it.
+enum class WriteDelay { kNone, kWaitsForServers, kDrainsBacklog };
+
 class Delegation;
 
 struct SessionOptions {
@@ -37,9 +40,8 @@ struct SessionOptions {
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.
   const TlsContext* tls = nullptr;            // Every renewal reports its expiry.
   std::function<v1::ActivityReport()> report_activity = nullptr;  // It may be null.
-  std::function<bool()> keeps_writes = nullptr;    // Every renewal reports it. It may be null.
-  std::function<bool()> drains_backlog = nullptr;  // The same.
-  const Clock* silence_clock = nullptr;            // Null means the system's clock.
+  std::function<WriteDelay()> write_delay = [] { return WriteDelay::kNone; };
+  const Clock* silence_clock = nullptr;  // Null means the system's clock.
   bool takes_leases = true;
   bool hard = false;
 };

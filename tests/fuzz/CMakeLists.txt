@@ -22,7 +22,8 @@ cairn_decoders(fuzz_common
   SOURCES common/file_presence.cc common/mount_id.cc
           common/boot_id.cc common/cancellation.cc common/clock.cc common/config.cc common/crc32c.cc common/data_directory.cc common/file.cc
           common/format.cc common/hash.cc common/leveldb_log.cc common/mount_table.cc common/posix_file.cc common/printable.cc
-          common/range_crcs.cc common/retry.cc common/run_apart.cc common/status.cc common/system_clock.cc common/utab.cc tests/common/forgetful_files.cc
+          common/range_crcs.cc common/retry.cc common/run_apart.cc
+          common/status.cc common/system_clock.cc common/utab.cc tests/common/forgetful_files.cc
   DEPS absl::synchronization absl::flat_hash_map spdlog::spdlog tl::expected tomlplusplus::tomlplusplus PkgConfig::ISAL)
 cairn_decoders(fuzz_raft
   SOURCES raft/core/membership.cc raft/storage/durable_file.cc raft/storage/log_facts.cc raft/storage/log_format.cc

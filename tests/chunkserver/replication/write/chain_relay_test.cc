@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "absl/synchronization/notification.h"
 #include "common/crc32c.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
 
