@@ -20,6 +20,7 @@ bool HasSoundBlock(const v1::ListBlocksResponse& blocks, uint32_t block) {
 
 constexpr size_t kDiskSectorBytes = 512;
 constexpr size_t kMaxGapInDamage = 16;
+constexpr size_t kChecksumBytes = sizeof(uint32_t);
 
 bool HasSameCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& source) {
   return source.blocks.crcs(static_cast<int>(block)) == own.crcs[block];
@@ -38,19 +39,52 @@ bool IsUniform(std::span<const std::byte> bytes) {
   return std::ranges::adjacent_find(bytes, std::not_equal_to()) == bytes.end();
 }
 
-// Data that ends with its CRC32C has one of three CRCs, unless it uses a seed.
-bool CarriesOwnCrc(std::span<const std::byte> block) {
+size_t CountDiffering(std::span<const std::byte> one, std::span<const std::byte> other) {
+  size_t count = 0;
+  for (size_t at = 0; at < one.size(); ++at) count += one[at] != other[at] ? 1 : 0;
+  return count;
+}
+
+// Data that ends with its CRC32C has one of three CRCs, unless it uses a seed. A write would have
+// changed that checksum, so the candidate is current if the remains still have it.
+bool HasUnconfirmedChecksum(std::span<const std::byte> candidate,
+                            std::span<const std::byte> remains) {
   static constexpr std::array<std::byte, kBlockSize> kBlank{};
   constexpr uint32_t kResidue = 0x48674bc7;
   for (size_t size = kDiskSectorBytes; size <= kBlockSize; size *= 2) {
     const uint32_t zero_crc = Crc32c(std::span(kBlank).first(size));
     for (size_t at = 0; at < kBlockSize; at += size) {
-      if (size < kBlockSize && IsUniform(block.subspan(at, size))) continue;
-      const uint32_t crc = Crc32c(block.subspan(at, size));
+      const auto part = candidate.subspan(at, size);
+      const auto left = remains.subspan(at, size);
+      if (CountDiffering(part.last(kChecksumBytes), left.last(kChecksumBytes)) <= 1) continue;
+      // Zeros carry no checksum, but data with their CRC may have replaced the whole block.
+      if (IsUniform(part) && (size < kBlockSize || IsUniform(left.last(kDiskSectorBytes))))
+        continue;
+      const uint32_t crc = Crc32c(part);
       if (crc == kResidue || crc == UINT32_MAX || crc == zero_crc) return true;
     }
   }
   return false;
+}
+
+// A write under a seeded checksum changes that field and something else. Damage wipes sectors,
+// garbles one region, or flips single bytes.
+bool LooksRewritten(std::span<const std::byte> candidate, std::span<const std::byte> remains) {
+  std::optional<size_t> last;
+  bool is_scattered = false;
+  bool has_changed_field = false;
+  for (size_t sector = 0; sector < kBlockSize; sector += kDiskSectorBytes) {
+    if (IsUniform(remains.subspan(sector, kDiskSectorBytes))) continue;
+    for (size_t at = sector; at < sector + kDiskSectorBytes; ++at) {
+      if (candidate[at] == remains[at]) continue;
+      is_scattered = is_scattered || at - last.value_or(at) > kMaxGapInDamage;
+      last = at;
+      const size_t size = std::min(kChecksumBytes, kBlockSize - at);
+      const size_t changed = CountDiffering(candidate.subspan(at, size), remains.subspan(at, size));
+      has_changed_field = has_changed_field || changed >= kChecksumBytes - 1;
+    }
+  }
+  return is_scattered && has_changed_field;
 }
 
 }  // namespace
@@ -85,22 +119,10 @@ bool HasExpectedCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& s
 
 Resemblance CompareWithRemains(std::span<const std::byte> candidate,
                                std::span<const std::byte> remains) {
-  size_t differing = 0;
-  std::optional<size_t> last;
-  bool is_scattered = false;
-  for (size_t sector = 0; sector < kBlockSize; sector += kDiskSectorBytes) {
-    const bool is_wiped = IsUniform(remains.subspan(sector, kDiskSectorBytes));
-    for (size_t at = sector; at < sector + kDiskSectorBytes; ++at) {
-      if (candidate[at] == remains[at]) continue;
-      ++differing;
-      if (is_wiped) continue;
-      is_scattered = is_scattered || at - last.value_or(at) > kMaxGapInDamage;
-      last = at;
-    }
-  }
-  if (differing <= sizeof(uint32_t)) return Resemblance::kSame;
-  return is_scattered || CarriesOwnCrc(candidate) ? Resemblance::kSuspicious
-                                                  : Resemblance::kUnknown;
+  if (CountDiffering(candidate, remains) <= kChecksumBytes) return Resemblance::kSame;
+  return HasUnconfirmedChecksum(candidate, remains) || LooksRewritten(candidate, remains)
+             ? Resemblance::kSuspicious
+             : Resemblance::kUnknown;
 }
 
 }  // namespace cairn

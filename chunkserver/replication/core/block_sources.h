@@ -31,8 +31,8 @@ bool HasExpectedCrc(const ChunkBlocks& own, uint32_t block, const BlockSource& s
 // What the remains of a damaged block say about such a candidate.
 enum class Resemblance {
   kSame,        // They differ in fewer bytes than a write needs to keep the CRC.
-  kUnknown,     // One damaged region explains the difference.
-  kSuspicious,  // The candidate carries its own CRC, or differs in several places.
+  kUnknown,     // Ordinary damage explains the difference.
+  kSuspicious,  // A checksum inside the block seems to differ, as after a write.
 };
 Resemblance CompareWithRemains(std::span<const std::byte> candidate,
                                std::span<const std::byte> remains);

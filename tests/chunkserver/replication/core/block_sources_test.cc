@@ -55,6 +55,13 @@ TEST(BlockSourcesTest, RuleC15AnOlderCopyIsComparedWithTheDamagedBytes) {
   EXPECT_EQ(compare(plain, wiped), Resemblance::kUnknown);
   EXPECT_EQ(compare(plain, flipped), Resemblance::kSuspicious);
   EXPECT_EQ(compare(EqualCrcBlock('a'), wiped), Resemblance::kSuspicious);
+  EXPECT_EQ(compare(wiped, EqualCrcBlock('a', CrcPattern::kCrcOfZeros)), Resemblance::kSuspicious);
+  for (const std::string& good : {plain, wiped, EqualCrcBlock('a')}) {
+    std::string remains = good;
+    for (size_t at = 100; at < kBlockSize; at += 500) remains[at] = '!';
+    EXPECT_EQ(compare(good, remains), Resemblance::kUnknown);
+    EXPECT_EQ(compare(good, std::string(good).replace(512, 512, 512, '!')), Resemblance::kUnknown);
+  }
 }
 
 }  // namespace
