@@ -128,14 +128,25 @@ Result<uint64_t> ReplicaComparer::Examine(ChunkId id, BlockRange range) {
   const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
   if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(row_->id, row_->epoch));
+  ASSIGN_OR_RETURN(v1::DivergedPiece whole, SaveOrDecide(id, range));
+  if (whole.blocks().empty()) return 0;
+  // A repair drops the last request, which is the evidence, so it must cover the whole chunk.
+  whole.clear_blocks();
+  const uint32_t count = whole.chunk_size() / kBlockSize;
+  for (uint32_t first = 0; first < count; first += kBlocksPerDivergedPiece) {
+    ASSIGN_OR_RETURN(const auto piece, SaveOrDecide(id, {first, first + kBlocksPerDivergedPiece}));
+    whole.mutable_blocks()->MergeFrom(piece.blocks());
+  }
+  if (whole.blocks().empty()) return 0;
+  RETURN_IF_ERROR(DivergencePath(parts_).InstallEverywhere(row_, whole));
+  return 1;
+}
+
+Result<v1::DivergedPiece> ReplicaComparer::SaveOrDecide(ChunkId id, BlockRange range) {
   ASSIGN_OR_RETURN(const std::vector<Replica> replicas, FetchReplicas(id, range));
-  if (replicas.size() < 2) return 0;
-  v1::DivergedPiece undecided;
-  undecided.set_inode(id.inode.value);
-  undecided.set_index(id.index);
-  undecided.set_group(row_->id.value);
-  undecided.set_chunk_size(replicas.front().copy.blocks.info.chunk_size);
-  undecided.set_number(range.first / kBlocksPerDivergedPiece);
+  if (replicas.size() < 2) return v1::DivergedPiece();
+  v1::DivergedPiece undecided =
+      MakeDivergedPiece(row_->id, replicas.front().copy.blocks.info, range.first);
   v1::DivergedPiece decided = undecided;
   for (uint32_t number = range.first; number < range.end; ++number) {
     if (!Differ(replicas, number)) continue;
@@ -149,15 +160,16 @@ Result<uint64_t> ReplicaComparer::Examine(ChunkId id, BlockRange range) {
                                   std::span(authority->copy.blocks.crcs).subspan(number, 1),
                                   std::as_writable_bytes(std::span(*block.mutable_data()))));
   }
-  DivergencePath divergence(parts_);
   if (!undecided.blocks().empty()) {
     LOG_ERROR("replicas differ, see 'cairn scrub diverged' chunk={} pg={} first_block={} blocks={}",
               id, row_->id, undecided.blocks(0).number(), undecided.blocks_size());
-    RETURN_IF_ERROR(divergence.SaveEverywhere(*row_, undecided));
+    const Status saved = DivergencePath(parts_).SaveEverywhere(*row_, undecided);
+    if (!saved.ok()) {
+      LOG_ERROR("a diverged version was not saved pg={} reason={}", row_->id, saved);
+      has_unsaved_ = true;
+    }
   }
-  if (decided.blocks().empty()) return 0;
-  RETURN_IF_ERROR(divergence.InstallEverywhere(row_, decided));
-  return 1;
+  return decided;
 }
 
 }  // namespace cairn

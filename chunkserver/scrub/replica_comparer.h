@@ -23,6 +23,8 @@ class ReplicaComparer {
   Result<uint64_t> ComparePiece(ChunkId id, BlockRange range, const BlockCheck& own);
   // Finds the blocks that only some members have.
   Result<uint64_t> CompareDigests();
+  // Whether some member has failed to save its version. The comparison continues after that.
+  bool has_unsaved() const { return has_unsaved_; }
 
  private:
   struct Replica {
@@ -31,6 +33,9 @@ class ReplicaComparer {
   };
   // Compares the range while no write is in flight.
   Result<uint64_t> Examine(ChunkId id, BlockRange range);
+  // Has the members save the differing blocks whose right version is unknown. Returns the others,
+  // with their data. REQUIRES: the chunk is held.
+  Result<v1::DivergedPiece> SaveOrDecide(ChunkId id, BlockRange range);
   // Returns this disk's copy and those of the same version.
   Result<std::vector<Replica>> FetchReplicas(ChunkId id, BlockRange range);
   static bool Differ(const std::vector<Replica>& replicas, uint32_t block);
@@ -40,6 +45,7 @@ class ReplicaComparer {
   const ReplicationParts& parts_;
   BlockRepair& repair_;
   const GroupRowPtr row_;
+  bool has_unsaved_ = false;
 };
 
 }  // namespace cairn

@@ -245,6 +245,7 @@ void Scrubber::CompareMembers(PgId id,
     if (!assignment.row->Syncing().empty()) incomplete_.insert(id);
     ReplicaComparer comparer(parts_, repair_, assignment.row);
     repaired = compare(comparer);
+    if (comparer.has_unsaved()) incomplete_.insert(id);
   }
   if (!repaired) {
     LOG_WARN("replicas were not compared pg={} reason={}", id, repaired.error());

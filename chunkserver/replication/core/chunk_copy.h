@@ -50,6 +50,14 @@ inline bool HaveSameHistory(const ChunkInfo& one, const ChunkInfo& other) {
          one.last_sequence == other.last_sequence;
 }
 
+// Returns whether both have applied the same last write, and yet have different CRCs. Nothing shows
+// which of them is right (rule C15).
+inline bool HaveDiverged(const ChunkInfo& one, const ChunkInfo& other) {
+  return Covers(one, other) && Covers(other, one) && one.digest != other.digest &&
+         one.last_session != SessionId() && one.last_session == other.last_session &&
+         one.last_sequence == other.last_sequence;
+}
+
 // Puts the newest copy first, which is the one that covers the most others. Among equals, a copy
 // that another member confirms goes first, then one with fewer suspect blocks, then that of `self`.
 void RankCopies(std::vector<ChunkCopy>& copies, ServerId self);

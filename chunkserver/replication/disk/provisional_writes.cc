@@ -28,7 +28,8 @@ Status ProvisionalWrites::Confirm(PgId group) {
     const HeldChunk held(gates_.Get(id), Deadline::After(kCompareHoldWait));
     if (!held.ok()) continue;
     ASSIGN_OR_RETURN(const std::optional<ChunkInfo> row, store_.Info(id));
-    if (!row || row->last_sequence != request.mark) continue;
+    // Unsealing costs an fsync for each chunk, and clients wait meanwhile.
+    if (!row || row->sealed || row->last_sequence != request.mark) continue;
     BlockInstall install;
     install.info = *row;
     install.info.last_session = request.session;

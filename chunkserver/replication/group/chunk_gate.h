@@ -15,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "chunkserver/replication/group/pending_write.h"
 #include "chunkserver/store/chunk_changes.h"
+#include "chunkserver/store/chunk_store.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
@@ -81,7 +82,15 @@ class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
   ChunkVersion newest_replicated;  // Unlike that, it stays when the chunk is removed.
   bool asked_store = false;        // The last request that the store knows is remembered here.
   Epoch kept_aside_in;             // A catch-up of this epoch has kept a copy; confined to holders.
-  std::atomic<bool> is_safe_from_old_primary{false};  // See EqualCrcGuard.
+  // The state of EqualCrcGuard.
+  struct FetchCursor {
+    Epoch epoch;
+    ChunkInfo source;  // The primary's row.
+    uint32_t next_block = 0;
+  };
+  std::unique_ptr<FetchCursor> fetch_cursor;  // Confined to holders.
+  std::atomic<uint64_t> slow_fetch_epoch{0};
+  std::atomic<bool> is_safe_from_old_primary{false};
   // So many blocks had data after the last write that this server ordered.
   std::atomic<uint32_t> present_blocks{0};
   // What the last trim that was carried out here knew of the file; confined to turns and holders.

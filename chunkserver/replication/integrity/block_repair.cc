@@ -62,6 +62,12 @@ Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest
   return store.FetchBlocks(id, request.first_block(), request.block_count());
 }
 
+Result<v1::ListBlocksResponse> BlockRepair::FetchBlockList(const GroupRow& group, ChunkId id,
+                                                           ServerId from) {
+  return parts_.peers.Call<v1::ListBlocksResponse>(
+      from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::WithoutProgress(kPeerWait));
+}
+
 BlockRepair::Copies BlockRepair::FindCopies(const GroupRow& group, ChunkId id, bool active_only,
                                             std::set<ServerId>& hung) {
   Copies copies;
@@ -69,9 +75,7 @@ BlockRepair::Copies BlockRepair::FindCopies(const GroupRow& group, ChunkId id, b
     if (member.server == parts_.table.self() || (active_only && !member.active)) continue;
     Status status(ErrorCode::kDeadlineExceeded, "it did not answer just before");
     if (!hung.contains(member.server)) {
-      auto answer = parts_.peers.Call<v1::ListBlocksResponse>(member.server, v1::CHUNK_LIST_BLOCKS,
-                                                              ListRequest(group, id),
-                                                              Deadline::WithoutProgress(kPeerWait));
+      auto answer = FetchBlockList(group, id, member.server);
       status = internal::StatusOf(answer);
       if (status.ok()) copies.found.push_back({member.server, std::move(*answer)});
     }
@@ -309,8 +313,7 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy,
 
 Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from,
                                 const std::optional<FileState>& trim) {
-  auto blocks = parts_.peers.Call<v1::ListBlocksResponse>(
-      from, v1::CHUNK_LIST_BLOCKS, ListRequest(group, id), Deadline::WithoutProgress(kPeerWait));
+  auto blocks = FetchBlockList(group, id, from);
   RETURN_IF_ERROR(blocks);
   if (blocks->absent()) return OkStatus();
   RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}, trim));

@@ -60,6 +60,7 @@ class BlockRepair {
   // The same for whatever the blocks hold, be they suspect or not.
   Status FetchUnverified(const GroupRow& group, ChunkId id, ServerId from, uint32_t first,
                          std::span<std::byte> out);
+  Result<v1::ListBlocksResponse> FetchBlockList(const GroupRow& group, ChunkId id, ServerId from);
   // Returns the primary's blocks, whatever their CRCs are. Fails as Fetch does.
   Result<ChunkRead> FetchFromPrimary(const GroupRow& group, ChunkId id, BlockRange range);
   // `from` may be this server.

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/replication/core/seeded_bug.h"
+#include "chunkserver/replication/integrity/divergence_path.h"
 #include "chunkserver/store/content_mark.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -57,6 +58,9 @@ Result<bool> ChunkMerge::Run() {
   std::sort(absent.begin(), absent.end());
   absent.erase(std::unique(absent.begin(), absent.end()), absent.end());
   if (!ChangesAnything()) return false;
+  if (own_ != nullptr) {
+    RETURN_IF_ERROR(DivergencePath(parts_).SaveIfDiverged(repair_, group_, own_->blocks, newest()));
+  }
   RETURN_IF_ERROR(Install());
   return true;
 }

@@ -19,7 +19,45 @@ namespace {
 
 constexpr Duration kSaveWait = std::chrono::seconds(2);
 
+// Returns the blocks of the range that are valid in both copies and differ.
+Result<v1::DivergedPiece> FetchDifferingBlocks(BlockRepair& repair, const GroupRow& group,
+                                               const ChunkCopy& own, const ChunkCopy& other,
+                                               BlockRange range) {
+  const ChunkId id = own.blocks.info.id;
+  ASSIGN_OR_RETURN(const BlockHashes here, repair.FetchHashes(group, id, own.server, range));
+  ASSIGN_OR_RETURN(const BlockHashes there, repair.FetchHashes(group, id, other.server, range));
+  v1::DivergedPiece piece = MakeDivergedPiece(group.id, own.blocks.info, range.first);
+  for (uint32_t i = 0; i < range.count(); ++i) {
+    if (!own.Has(range.first + i) || !other.Has(range.first + i)) continue;
+    if (here[i].empty() || there[i].empty() || here[i] == there[i]) continue;
+    v1::DivergedPiece::Block& block = *piece.add_blocks();
+    block.set_number(range.first + i);
+    block.add_variants(here[i]);
+    block.add_variants(there[i]);
+  }
+  return piece;
+}
+
+// A member of release 0.3 cannot save, and a full disk must not keep its group from serving.
+Status IgnoreIfUnableToSave(const GroupRow& group, Status saved) {
+  const bool is_unable = saved.code() == ErrorCode::kUnimplemented ||
+                         (saved.code() == ErrorCode::kNoSpace && !group.activated);
+  if (!is_unable) return saved;
+  LOG_ERROR("a diverged version was not saved pg={} reason={}", group.id, saved);
+  return OkStatus();
+}
+
 }  // namespace
+
+v1::DivergedPiece MakeDivergedPiece(PgId group, const ChunkInfo& chunk, uint32_t block) {
+  v1::DivergedPiece piece;
+  piece.set_inode(chunk.id.inode.value);
+  piece.set_index(chunk.id.index);
+  piece.set_group(group.value);
+  piece.set_chunk_size(chunk.chunk_size);
+  piece.set_number(block / kBlocksPerDivergedPiece);
+  return piece;
+}
 
 void DivergencePath::Handle(const DivergenceCall& call) {
   // APPLY waits for other members, and a primary waits for SAVE.
@@ -99,18 +137,72 @@ Status DivergencePath::Save(const v1::DivergedPiece& piece) {
   return parts_.disk.store().diverged().Save(std::move(own));
 }
 
-Status DivergencePath::SaveEverywhere(const GroupRow& group, const v1::DivergedPiece& piece) {
+Result<v1::DivergenceResponse> DivergencePath::CallMember(const GroupRow& group, ServerId member,
+                                                          v1::DivergenceRequest::Action action,
+                                                          const v1::DivergedPiece& piece) {
   v1::DivergenceRequest request;
-  request.set_action(v1::DivergenceRequest::SAVE);
+  request.set_action(action);
   request.set_epoch(group.epoch.value);
   *request.mutable_piece() = piece;
+  for (auto& block : *request.mutable_piece()->mutable_blocks()) block.clear_data();
+  auto response = parts_.peers.Call<v1::DivergenceResponse>(member, v1::CHUNK_DIVERGENCE, request,
+                                                            Deadline::WithoutProgress(kSaveWait));
+  if (response) return response;
+  // The failure of another disk must not stop this one.
+  const ErrorCode code = response.error().code();
+  return Fail(code == ErrorCode::kDiskFailed ? ErrorCode::kUnavailable : code,
+              "disk {} cannot save its version of chunk {}: {}", member, IdOf(piece),
+              response.error().message());
+}
+
+Status DivergencePath::SaveOn(const GroupRow& group, ServerId member,
+                              const v1::DivergedPiece& piece) {
+  if (member == parts_.table.self()) return Save(piece);
+  return internal::StatusOf(CallMember(group, member, v1::DivergenceRequest::SAVE, piece));
+}
+
+Status DivergencePath::SaveEverywhere(const GroupRow& group, const v1::DivergedPiece& piece) {
   Status result = Save(piece);
   for (const ServerId member : group.Active(parts_.table.self())) {
-    const auto saved = parts_.peers.Call<v1::DivergenceResponse>(
-        member, v1::CHUNK_DIVERGENCE, request, Deadline::WithoutProgress(kSaveWait));
-    if (!saved) result = saved.error();
+    if (Status saved = SaveOn(group, member, piece); !saved.ok()) result = std::move(saved);
   }
   return result;
+}
+
+Status DivergencePath::SaveIfDiverged(BlockRepair& repair, const GroupRow& group,
+                                      const ChunkBlocks& own, const ChunkCopy& other) {
+  if (!HaveDiverged(own.info, other.blocks.info)) return OkStatus();
+  const ChunkCopy here{.server = parts_.table.self(), .blocks = own};
+  const auto count = static_cast<uint32_t>(std::min(own.crcs.size(), other.blocks.crcs.size()));
+  for (uint32_t first = 0; first < count; first += kBlocksPerDivergedPiece) {
+    const BlockRange range{first, std::min(count, first + kBlocksPerDivergedPiece)};
+    ASSIGN_OR_RETURN(const auto piece, FetchDifferingBlocks(repair, group, here, other, range));
+    if (piece.blocks().empty()) continue;
+    LOG_ERROR("replicas differ, see 'cairn scrub diverged' chunk={} pg={} first_block={} blocks={}",
+              own.info.id, group.id, piece.blocks(0).number(), piece.blocks_size());
+    RETURN_IF_ERROR(IgnoreIfUnableToSave(group, Save(piece)));
+    if (group.primary() != here.server) continue;
+    RETURN_IF_ERROR(IgnoreIfUnableToSave(group, SaveOn(group, other.server, piece)));
+  }
+  return OkStatus();
+}
+
+Status DivergencePath::PreserveOn(const GroupRow& group, ServerId member,
+                                  const v1::DivergedPiece& piece) {
+  if (member == parts_.table.self()) {
+    DivergedPieces& saved = parts_.disk.store().diverged();
+    const bool was_reported = saved.Contains(IdOf(piece));
+    RETURN_IF_ERROR(Save(piece));
+    return was_reported ? OkStatus() : saved.Archive(IdOf(piece));
+  }
+  v1::DivergedPiece chunk;
+  chunk.set_inode(piece.inode());
+  chunk.set_index(piece.index());
+  ASSIGN_OR_RETURN(const auto report,
+                   CallMember(group, member, v1::DivergenceRequest::LOAD, chunk));
+  RETURN_IF_ERROR(SaveOn(group, member, piece));
+  if (report.has_piece()) return OkStatus();
+  return internal::StatusOf(CallMember(group, member, v1::DivergenceRequest::ARCHIVE, chunk));
 }
 
 Result<v1::DivergenceResponse> DivergencePath::Apply(const v1::DivergedPiece& chosen) {
@@ -129,7 +221,13 @@ Result<v1::DivergenceResponse> DivergencePath::Apply(const v1::DivergedPiece& ch
     if (std::count(variants.begin(), variants.end(), Sha256(own.blocks(i).data())) == 0) continue;
     *wanted.add_blocks() = chosen.blocks(i);
   }
-  if (!wanted.blocks().empty()) RETURN_IF_ERROR(InstallEverywhere(row, wanted));
+  if (!wanted.blocks().empty()) {
+    // A member may have been full, offline or of release 0.3 when the difference was found.
+    for (const GroupMember& member : row->members) {
+      if (member.active) RETURN_IF_ERROR(PreserveOn(*row, member.server, wanted));
+    }
+    RETURN_IF_ERROR(InstallEverywhere(row, wanted));
+  }
   v1::DivergenceResponse response;
   response.set_rewritten_blocks(static_cast<uint32_t>(own.blocks_size() - wanted.blocks_size()));
   return response;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/replication/core/chunk_copy.h"
 #include "chunkserver/replication/core/copy_cost.h"
 #include "chunkserver/replication/core/wire.h"
 #include "common/thread.h"
@@ -71,14 +72,19 @@ Result<ChunkCopier::SentAhead> ChunkCopier::SendAhead(ChunkId id, Lane& lane) {
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));
   if (!own.has_value()) return SentAhead();
   ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
+  // Both versions are saved first, which needs the chunk held.
+  if (HaveDiverged(own->info, InfoOf(theirs.summary()))) return SentAhead();
   RETURN_IF_ERROR(comparer_.sender().KeepIfOverruled(own->info, theirs));
   ASSIGN_OR_RETURN(const auto difference, comparer_.sender().FindDifference(*own, theirs));
   const ChunkInfo half = HalfCopiedRow(own->info, theirs);
-  Transfer transfer{.own = *std::move(own), .half = half, .lane = lane, .source = lane.source};
+  // A replica may be stale under equal CRCs, so what it sends is verified by hashes (rule C15).
+  const ServerId source = theirs.serves_hashes() ? lane.source : parts_.table.self();
+  Transfer transfer{.own = *std::move(own), .half = half, .lane = lane, .source = source};
   for (const BlockRange piece : PiecesOf(difference.copy, kBlocksPerBackfillPiece)) {
     RETURN_IF_ERROR(pacer_.Send([&] { return SendPiece(transfer, piece); }));
     if (transfer.is_broken_off) return SentAhead{transfer.sent_bytes, std::nullopt};
   }
+  if (source != parts_.table.self()) return SentAhead{transfer.sent_bytes, std::nullopt};
   return SentAhead{transfer.sent_bytes, transfer.own.info};
 }
 

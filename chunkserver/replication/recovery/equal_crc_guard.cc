@@ -2,11 +2,19 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 #include <vector>
 
+#include "chunkserver/replication/integrity/divergence_path.h"
 #include "chunkserver/store/content_mark.h"
 
 namespace cairn {
+namespace {
+
+// An old primary gives up its call after two seconds.
+constexpr Duration kSlowFetch = std::chrono::milliseconds(1500);
+
+}  // namespace
 
 void EqualCrcGuard::NoteCatchUp(const v1::BeginCatchUpRequest& request) {
   if (request.compares_hashes()) return;
@@ -25,8 +33,10 @@ bool EqualCrcGuard::DemandWholeCopy(PgId group, ChunkId id, ServerId caller) {
   const Assignment now = parts_.table.Current(group);
   if (now.row == nullptr || now.row->primary() != caller || !HasOldPrimary(*now.row)) return false;
   const bool is_backfill = now.role == OwnRole::kSyncing && now.row->activated;
-  parts_.disk.GateOf(id)->is_safe_from_old_primary = is_backfill;
-  return is_backfill;
+  const ChunkGatePtr gate = parts_.disk.GateOf(id);
+  const bool demands = is_backfill && gate->slow_fetch_epoch == now.row->epoch.value;
+  gate->is_safe_from_old_primary = demands;
+  return demands;
 }
 
 Status EqualCrcGuard::PrepareInstall(const GroupRow& group, const BlockInstall& install,
@@ -35,7 +45,7 @@ Status EqualCrcGuard::PrepareInstall(const GroupRow& group, const BlockInstall& 
   if (!must_fetch && (IsHalfCopy(install.info) || install.data.empty())) return OkStatus();
   ASSIGN_OR_RETURN(const auto own, parts_.disk.store().Blocks(install.info.id));
   if (must_fetch) {
-    if (own) RETURN_IF_ERROR(FetchSkippedBlocks(group, *own, install.info.generation, gate));
+    RETURN_IF_ERROR(CompareWithOldPrimary(group, own, install.info, gate));
     gate.is_safe_from_old_primary = true;
   }
   if (!own || gate.kept_aside_in == group.epoch) return OkStatus();
@@ -62,9 +72,36 @@ Result<std::vector<BlockRange>> EqualCrcGuard::FindHiddenChanges(const ChunkBloc
   return PiecesOf(changed, kWholeChunk.count());
 }
 
-// The primary holds the chunk meanwhile.
+// The primary holds the chunk until its call ends. A write after that invalidates the cursor.
+Status EqualCrcGuard::CompareWithOldPrimary(const GroupRow& group,
+                                            const std::optional<ChunkBlocks>& own,
+                                            const ChunkInfo& coming, ChunkGate& gate) {
+  const Deadline slow = Deadline::After(kSlowFetch);
+  ASSIGN_OR_RETURN(const auto list, repair_.FetchBlockList(group, coming.id, *group.primary()));
+  if (list.absent()) return OkStatus();
+  ASSIGN_OR_RETURN(const ChunkCopy primary, CopyOfListing(*group.primary(), list));
+  auto& cursor = gate.fetch_cursor;
+  if (!cursor || cursor->epoch != group.epoch ||
+      !HaveSameHistory(cursor->source, primary.blocks.info)) {
+    if (own) RETURN_IF_ERROR(DivergencePath(parts_).SaveIfDiverged(repair_, group, *own, primary));
+    cursor = std::make_unique<ChunkGate::FetchCursor>();
+    cursor->epoch = group.epoch;
+    cursor->source = primary.blocks.info;
+  }
+  if (own) RETURN_IF_ERROR(FetchSkippedBlocks(group, *own, primary, coming.generation, gate));
+  cursor->next_block = kWholeChunk.end;  // The primary sends all other blocks.
+  if (slow.Passed()) gate.slow_fetch_epoch = group.epoch.value;
+  return OkStatus();
+}
+
 Status EqualCrcGuard::FetchSkippedBlocks(const GroupRow& group, const ChunkBlocks& own,
-                                         uint64_t stamp, ChunkGate& gate) {
+                                         const ChunkCopy& primary, uint64_t stamp,
+                                         ChunkGate& gate) {
+  std::vector<bool> skipped_blocks(own.present.size());
+  for (uint32_t block = gate.fetch_cursor->next_block; block < own.present.size(); ++block) {
+    skipped_blocks[block] =
+        own.present[block] && primary.Has(block) && primary.blocks.crcs[block] == own.crcs[block];
+  }
   BlockInstall install;
   install.info = own.info;
   install.info.generation = std::min(own.info.generation, stamp);
@@ -72,7 +109,7 @@ Status EqualCrcGuard::FetchSkippedBlocks(const GroupRow& group, const ChunkBlock
   install.group = group.id;
   install.chunk_size = own.info.chunk_size;
   install.ordered = true;
-  for (const BlockRange span : SpansOf(own.present, kMaxTransferBytes / kBlockSize)) {
+  for (const BlockRange span : SpansOf(skipped_blocks, kMaxTransferBytes / kBlockSize)) {
     ASSIGN_OR_RETURN(const ChunkRead theirs, repair_.FetchFromPrimary(group, own.info.id, span));
     const auto select = [&](BlockRange run) {
       const size_t skipped = run.first - span.first;
@@ -88,6 +125,7 @@ Status EqualCrcGuard::FetchSkippedBlocks(const GroupRow& group, const ChunkBlock
       select(run);
       RETURN_IF_ERROR(parts_.disk.store().InstallBlocks(install));
     }
+    gate.fetch_cursor->next_block = span.end;
   }
   return OkStatus();
 }

@@ -5,6 +5,7 @@
 #include "chunkserver/replication/core/chunk_copy.h"
 #include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/wire.h"
+#include "chunkserver/replication/integrity/divergence_path.h"
 
 namespace cairn {
 
@@ -93,6 +94,10 @@ Result<uint64_t> MemberComparer::CompareHeld(ChunkId id, const std::optional<Chu
   uint64_t sent_bytes = 0;
   if (own.has_value()) {
     ASSIGN_OR_RETURN(const auto theirs, member_.FetchBlockList(id));
+    if (!theirs.absent()) {
+      ASSIGN_OR_RETURN(const ChunkCopy copy, CopyOfListing(member_.server(), theirs));
+      RETURN_IF_ERROR(DivergencePath(parts_).SaveIfDiverged(repair_, *member_.row(), *own, copy));
+    }
     const Result<BlockDifference> difference = sent && HaveSameHistory(*sent, own->info)
                                                    ? DifferenceOf(*own, theirs)
                                                    : sender_.FindDifference(*own, theirs);

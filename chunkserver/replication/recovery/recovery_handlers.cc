@@ -172,6 +172,12 @@ void RecoveryHandlers::FetchAndInstall(const InstallBlocksCall& call, const Arri
   if (!operation->assignment.row->IsActive(source)) {
     return call.Fail(Status::Error(ErrorCode::kInvalidArgument, "server {} is not active", source));
   }
+  // An old primary would not verify the source's bytes (rule C15), so it has to send its own.
+  if (guard_.HasOldPrimary(*operation->assignment.row)) {
+    v1::InstallBlocksResponse refusal;
+    refusal.set_source_failed(true);
+    return call.Reply(refusal);
+  }
   const auto fetched = [this, call, arrival, alive = call.KeepAlive()](Result<RawReply> reply) {
     parts_.workers.installs.Submit(
         call.deadline(), [this, call, arrival, reply = std::move(reply)] {

@@ -33,7 +33,7 @@ inline void PutBlock(ChunkStore& store, const ChunkInfo& row, uint32_t block,
   BlockInstall install;
   install.info = row;
   install.group = kGroup;
-  install.chunk_size = kTestChunkSize;
+  install.chunk_size = row.chunk_size;
   install.first_block = block;
   install.data = std::as_bytes(std::span(bytes));
   install.crcs = {&crc, 1};

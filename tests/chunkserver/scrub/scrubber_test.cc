@@ -128,6 +128,55 @@ TEST_F(RuleC6Scrub, NeitherDoTheyAfterAPartialWriteHasChangedTheCrcs) {
   EXPECT_TRUE(cluster_.store(kC).diverged().Contains(kChunk));
 }
 
+TEST_F(RuleC6Scrub, ABackfillSavesTheDivergedVersionThatItReplaces) {
+  LeaveTwoStale();
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 5 * kBlockSize + 9, "part", 4)->code(), ErrorCode::kOk);
+  cluster_.SetGroup({{kA}, {kB}, {kC, false}});
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kC); }));
+  cluster_.WaitReady(kA);
+  EXPECT_TRUE(cluster_.store(kA).diverged().Contains(kChunk));
+  ASSERT_TRUE(cluster_.store(kC).diverged().Contains(kChunk));
+  EXPECT_EQ(Keep(kC), ErrorCode::kOk);
+  EXPECT_EQ(Letters(), "nnn");
+  EXPECT_FALSE(cluster_.store(kB).diverged().Contains(kChunk));
+}
+
+TEST_F(RuleC6Scrub, AnOutvotedPrimarySavesItsVersion) {
+  LeaveTwoStale();
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 5 * kBlockSize + 9, "part", 4)->code(), ErrorCode::kOk);
+  cluster_.RestartAll();
+  cluster_.SetGroup({{kC}, {kA, false}, {kB, false}});
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActive(kA) && cluster_.IsActive(kB); }));
+  const auto saved = cluster_.store(kC).diverged().Load(kChunk, 0).value();
+  ASSERT_TRUE(saved.has_value());
+  EXPECT_EQ(saved->blocks(0).data()[0], 'n');
+}
+
+TEST_F(RuleC6Scrub, AFailedSaveStopsResolvingButNotTheComparison) {
+  LeaveTwoStale();
+  cluster_.store(kB).Diverge(kOther, 0, 'q');
+  cluster_.network().LoseAnswers(kA, kC, v1::CHUNK_DIVERGENCE, 1000);
+  EXPECT_EQ(Scrub(kA).uncompared_groups(), 1u);
+  EXPECT_TRUE(cluster_.store(kB).diverged().Contains(kOther));
+  EXPECT_NE(Keep(kA), ErrorCode::kOk);
+  EXPECT_EQ(Letters(), "oon");
+}
+
+TEST_F(RuleC6Scrub, AdoptedBlocksAreReplacedInEveryPieceOfAChunk) {
+  ChunkInfo row = **cluster_.store(kA).Info(kChunk);
+  row.id.index = 1;
+  row.chunk_size = 2 * kTestChunkSize;
+  for (const uint32_t block : {0u, kBlocksPerDivergedPiece}) {
+    for (const ServerId server : {kA, kB, kC}) {
+      PutBlock(cluster_.store(server), row, block, Block('x'));
+    }
+    cluster_.store(kB).MakeSuspect(row.id, block, 'q');
+  }
+  ASSERT_TRUE(cluster_.store(kB).Adopt(row.id).ok());
+  EXPECT_EQ(Scrub(kA).differing_chunks(), 1u);
+  EXPECT_TRUE(cluster_.store(kB).Bytes(row.id) == cluster_.store(kA).Bytes(row.id));
+}
+
 TEST_F(RuleC6Scrub, TheRightVersionSurvivesAMoveOfItsReplica) {
   LeaveTwoStale();
   Scrub(kA);

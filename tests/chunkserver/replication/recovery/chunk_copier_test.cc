@@ -7,6 +7,7 @@
 
 #include "chunkserver/replication/core/wire.h"
 #include "tests/chunkserver/replication/recovery_fixture.h"
+#include "tests/common/equal_crcs.h"
 
 namespace cairn {
 namespace {
@@ -55,7 +56,9 @@ class ChunkCopierTest : public RecoveryTest {
   void PlayPrimary() {
     cluster_.network().Cut(kA, kC);
     BeginBackfill();
-    ASSERT_TRUE(AskC(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()).has_value());
+    v1::BeginCatchUpRequest begin;
+    begin.set_compares_hashes(true);
+    ASSERT_TRUE(AskC(v1::CHUNK_BEGIN_CATCH_UP, begin).has_value());
   }
   v1::InstallChunksRequest BatchOfFirstChunk() {
     v1::InstallChunksRequest request;
@@ -101,6 +104,17 @@ TEST_F(ChunkCopierTest, OnlyOnePieceIsInFlightUntilOneWasQuick) {
   });
   EXPECT_TRUE(first.ok());
   EXPECT_FALSE(has_sent_second);
+}
+
+TEST_F(ChunkCopierTest, RuleC15AStaleReplicaDoesNotPassOnItsBlocks) {
+  PutChunks(2, kLargeBlocks);
+  for (const ChunkId id : {Nth(0), Nth(1)}) {
+    const ChunkInfo row = **cluster_.store(kA).Info(id);
+    PutBlock(cluster_.store(kA), row, 0, EqualCrcBlock('n'));
+    PutBlock(cluster_.store(kB), row, 0, EqualCrcBlock('o'));
+  }
+  BeginWithBothLanes();
+  ExpectCopied();
 }
 
 TEST_F(ChunkCopierTest, RuleC6BlocksOfAReplicaThatAreNotThePrimarysAreNotTaken) {

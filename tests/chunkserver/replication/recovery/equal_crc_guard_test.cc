@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "chunkserver/replication/core/chunk_copy.h"
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/store/content_mark.h"
 #include "tests/chunkserver/replication/recovery_fixture.h"
@@ -30,6 +31,26 @@ class RuleC15Recovery : public RecoveryTest {
     request.set_group(kGroup.value);
     request.set_epoch(cluster_.epoch());
     return cluster_.Call(kC, method, request, {}, kA)->Get();
+  }
+  void BeginOldBackfill() {
+    cluster_.network().Cut(kA, kC);
+    cluster_.SetGroup({{kA}, {kC, false}});
+    cluster_.WaitReady(kA);
+    ASSERT_TRUE(CallAsPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
+  }
+  ChunkCopy ListAtC() {
+    v1::ListBlocksRequest request;
+    request.set_inode(kChunk.inode.value);
+    const RawReply reply = CallAsPrimary(v1::CHUNK_LIST_BLOCKS, request).value();
+    return CopyOfListing(kC, reply.Parse<v1::ListBlocksResponse>().value()).value();
+  }
+  // What an old primary does if all CRCs are equal.
+  bool ListAndInstallRow() {
+    ListAtC();
+    v1::InstallBlocksRequest install;
+    *install.mutable_summary() = SummaryOf(RowAt(kA));
+    install.set_chunk_size(kTestChunkSize);
+    return CallAsPrimary(v1::CHUNK_INSTALL_BLOCKS, install).has_value();
   }
 };
 
@@ -96,6 +117,50 @@ TEST_F(RuleC15Recovery, AReplicaFetchesWhatAnOldPrimarySkips) {
   install.set_chunk_size(kTestChunkSize);
   ASSERT_TRUE(CallAsPrimary(v1::CHUNK_INSTALL_BLOCKS, install));
   EXPECT_EQ(Letters(), "non");
+}
+
+TEST_F(RuleC15Recovery, AnOldPrimaryCanRepairFromASyncingMember) {
+  WriteOnlyTo(kA);
+  BeginOldBackfill();
+  EXPECT_EQ(ListAtC().suspect_count(), 0u);
+  ASSERT_TRUE(ListAndInstallRow());
+  EXPECT_EQ(cluster_.store(kC).Bytes(kChunk)[0], 'n');
+}
+
+TEST_F(RuleC15Recovery, ARetryOfAnOldPrimaryFetchesAgainOnlyAfterAWrite) {
+  WriteOnlyTo(kA);
+  ASSERT_TRUE(CallAsPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
+  ASSERT_TRUE(ListAndInstallRow());
+  ASSERT_TRUE(ListAndInstallRow());
+  EXPECT_EQ(cluster_.network().Calls(kC, kA, v1::CHUNK_FETCH_BLOCKS), 1);
+  ChunkInfo row = RowAt(kA);
+  ++row.version.counter;
+  PutBlock(cluster_.store(kA), row, 0, EqualCrcBlock('w'));
+  ASSERT_TRUE(ListAndInstallRow());
+  EXPECT_EQ(Letters(), "wow");
+}
+
+TEST_F(RuleC15Recovery, AMemberSavesItsDivergedVersionUnderAnOldPrimary) {
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, Block('o'), 1)->code(), ErrorCode::kOk);
+  cluster_.store(kC).Diverge(kChunk, 0, 'n');
+  BeginOldBackfill();
+  ASSERT_TRUE(ListAndInstallRow());
+  EXPECT_TRUE(cluster_.store(kC).diverged().Contains(kChunk));
+}
+
+TEST_F(RuleC15Recovery, ConfirmingWritesLeavesSealedChunksAlone) {
+  WriteOnlyTo(kA);
+  ProvisionalWrites& provisional = cluster_.replication(kC).parts().disk.provisional();
+  ChunkWrite write;
+  write.id = kChunk;
+  write.group = kGroup;
+  ChunkInfo row = RowAt(kC);
+  row.last_session = SessionId();
+  row.last_sequence = provisional.Mark(write, kC).sequence;
+  PutBlock(cluster_.store(kC), row, 0, Block('x'));
+  cluster_.store(kC).SealAll();
+  ASSERT_TRUE(provisional.Confirm(kGroup).ok());
+  EXPECT_TRUE(HasContentMark(RowAt(kC)));
 }
 
 }  // namespace
