@@ -124,7 +124,7 @@ struct LayerCollector::Round {
 
 LayerCollector::LayerCollector(LayerCollectorParts parts)
     : parts_(std::move(parts)),
-      folder_(parts_.state, parts_.disks.maps, parts_.fold, parts_.clock) {}
+      folder_(parts_.state, parts_.disks.maps, parts_.disks.registry, parts_.fold, parts_.clock) {}
 
 void LayerCollector::Start() {
   folder_.Start();

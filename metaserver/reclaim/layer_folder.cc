@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "common/logging.h"
@@ -26,6 +27,33 @@ bool IsLastingFoldError(const Status& status) {
   return status.code() == ErrorCode::kIoError || status.code() == ErrorCode::kCorruption ||
          status.code() == ErrorCode::kNoSpace || status.code() == ErrorCode::kInvalidArgument;
 }
+
+// The layers in which some disk has reported diverged replicas, or may yet report them.
+class DivergedLayers {
+ public:
+  DivergedLayers(const MapSnapshot& map, const ServerRegistry& registry) {
+    for (const auto& server : map.servers) {
+      const bool is_awaited = registry.Silence(server.first) < kFirstReportWait;
+      registry.ReadCounters(server.first, [&](const ServerCounters& counters) {
+        if (!counters.known && is_awaited) unknown_from_ = 0;
+        for (const v1::LostChunk& chunk : counters.diverged) reported_.insert(chunk.inode());
+        if (counters.diverged.size() < kFullReport) return;
+        unknown_from_ = std::min<uint64_t>(unknown_from_, counters.diverged.back().inode());
+      });
+    }
+  }
+
+  bool MayContain(InodeId layer) const {
+    return layer.value >= unknown_from_ || reported_.contains(layer.value);
+  }
+
+ private:
+  static constexpr Duration kFirstReportWait = std::chrono::seconds(5);
+  static constexpr size_t kFullReport = 1000;  // A disk lists only its first chunks.
+
+  std::set<uint64_t> reported_;
+  uint64_t unknown_from_ = UINT64_MAX;
+};
 
 }  // namespace
 
@@ -80,7 +108,9 @@ std::optional<Duration> LayerFolder::RunOnce() {
 }
 
 // A layer that has failed gets a round to itself.
-std::vector<LayerFolder::Share> LayerFolder::FillRound(const ReadView& view, FoldRound& round) {
+std::vector<LayerFolder::Share> LayerFolder::FillRound(const ReadView& view, const MapSnapshot& map,
+                                                       FoldRound& round) {
+  const DivergedLayers diverged(map, registry_);
   std::vector<Share> shares;
   const BootTime now = clock_.Now();
   for (size_t left = work_.size(); left > 0 && !work_.empty() && !round.is_full(); --left) {
@@ -95,6 +125,11 @@ std::vector<LayerFolder::Share> LayerFolder::FillRound(const ReadView& view, Fol
     if (!plan || plan->step.kind() != v1::LayerCommand::END_FOLD ||
         plan->step.version() != work.version) {
       work_.erase(layer);
+      continue;
+    }
+    // A fold keeps only the primary's version, and another disk may have saved the right one.
+    if (diverged.MayContain(plan->upper)) {
+      PutOff(layer, Status(ErrorCode::kBusy, "replicas of the upper layer may differ"));
       continue;
     }
     const auto rest = round.Add(FoldOfPlan(*plan), work.next_chunk, layer.value);
@@ -115,7 +150,7 @@ Status LayerFolder::RunRound() {
   v1::FoldChunksRequest head;
   head.set_era(state.books().era());
   FoldRound round(*map, std::move(head), chunks_per_frame_);
-  const std::vector<Share> shares = FillRound(*view, round);
+  const std::vector<Share> shares = FillRound(*view, *map, round);
   if (shares.empty()) return OkStatus();
   has_worked_ = true;
   const BootTime began = clock_.Now();

@@ -10,6 +10,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "common/periodic_thread.h"
+#include "metaserver/cluster/server_registry.h"
 #include "metaserver/layers/layer_steps.h"
 #include "metaserver/reclaim/fold_round.h"
 
@@ -21,8 +22,9 @@ LayerFold FoldOfPlan(const LayerPlan& plan);
 // Thread-safe, except RunOnce(). Its parts must outlive it.
 class LayerFolder {
  public:
-  LayerFolder(ReplicatedState& state, MapCache& maps, FoldCall call, const Clock& clock)
-      : state_(state), maps_(maps), call_(std::move(call)), clock_(clock) {}
+  LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry, FoldCall call,
+              const Clock& clock)
+      : state_(state), maps_(maps), registry_(registry), call_(std::move(call)), clock_(clock) {}
 
   void Start();
   void Stop() { thread_.Stop(); }
@@ -49,11 +51,12 @@ class LayerFolder {
 
   void TakeAdded();
   Status RunRound();
-  std::vector<Share> FillRound(const ReadView& view, FoldRound& round);
+  std::vector<Share> FillRound(const ReadView& view, const MapSnapshot& map, FoldRound& round);
   void PutOff(InodeId layer, const Status& why);
 
   ReplicatedState& state_;
   MapCache& maps_;
+  const ServerRegistry& registry_;
   const FoldCall call_;
   const Clock& clock_;
   absl::Mutex mu_;

@@ -71,6 +71,7 @@ class ClusterFixture : public ::testing::Test {
     uint64_t fences_finished = 0;
     uint64_t hung_ms = 0;
     uint32_t max_cluster_version = 0;
+    uint64_t diverged_inode = 0;
     std::optional<v1::SlowFinding> slow;  // as an earlier leader has told it
   };
 
@@ -128,6 +129,9 @@ class ClusterFixture : public ::testing::Test {
       *request.mutable_slow() = *slow;
     }
     if (const auto stored = servers_[number].stored_bytes) request.set_stored_bytes(*stored);
+    if (const uint64_t inode = servers_[number].diverged_inode; inode != 0) {
+      request.add_diverged()->set_inode(inode);
+    }
     if (group_bytes_) AddUsage(request);
     return membership_->Heartbeat(request);
   }

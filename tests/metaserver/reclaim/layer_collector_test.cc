@@ -100,6 +100,19 @@ TEST_F(LayerCollectorTest, AHugeLayerLetsOthersGoFirst) {
   EXPECT_THAT(removed_[100], SizeIs(2500));
 }
 
+TEST_F(LayerCollectorTest, RuleC15ALayerIsNotFoldedWhileAnyDiskReportsItDiverged) {
+  servers_[3].diverged_inode = 101;
+  Pass(1s);
+  MakeLayer(100, 5);
+  MakeLayer(101, 3, 100);
+  SaveFile(100, 101, 1, 1);
+  EXPECT_TRUE(Collect(10s));
+  EXPECT_THAT(folded_, IsEmpty());
+  servers_[3].diverged_inode = 0;
+  EXPECT_FALSE(Collect(20s));
+  EXPECT_THAT(folded_[101], ElementsAre(0, 1, 2));
+}
+
 TEST_F(LayerCollectorTest, RuleS6AFoldTrimsFirstAndEndsOnlyWhenTheDisksHaveDoneIt) {
   MakeLayer(100, 5);
   MakeLayer(101, 3, 100);
