@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "absl/strings/escaping.h"
 #include "cli/repair/diverged_chunks.h"
@@ -37,6 +38,22 @@ Result<SavedBlocks> FetchSavedBlocks(AdminClient& client, ChunkId id, uint32_t d
   return blocks;
 }
 
+// Tracks which variants of a chunk's blocks some disk has saved.
+class VariantTally {
+ public:
+  void Add(const v1::DivergedPiece::Block& block) {
+    saved_.emplace(block.number(), Sha256(block.data()));
+    for (const std::string& hash : block.variants()) {
+      if (!hash.empty()) found_.emplace(block.number(), hash);  // A damaged block has no hash.
+    }
+  }
+  bool AreAllSaved() const { return std::ranges::includes(saved_, found_); }
+
+ private:
+  std::set<std::pair<uint32_t, std::string>> found_;
+  std::set<std::pair<uint32_t, std::string>> saved_;
+};
+
 Status ListVersions(AdminClient& client, const DivergedChunks& diverged, bool json,
                     const Console& console) {
   constexpr size_t kShownDigits = 16;
@@ -44,12 +61,20 @@ Status ListVersions(AdminClient& client, const DivergedChunks& diverged, bool js
   Json rows = Json::array();
   for (const DivergedChunk& chunk : diverged.chunks) {
     std::map<std::pair<uint64_t, uint32_t>, std::string> hashes;
+    VariantTally variants;
     for (const uint32_t disk : chunk.disks) {
       ASSIGN_OR_RETURN(const SavedBlocks blocks, FetchSavedBlocks(client, chunk.id, disk));
       for (const auto& [offset, block] : blocks) {
+        variants.Add(block);
         hashes[{offset, disk}] =
             block.data().empty() ? "absent" : absl::BytesToHexString(Sha256(block.data()));
       }
+    }
+    if (!variants.AreAllSaved()) {
+      console.err << fmt::format(
+          "cairn: chunk {} has another version that is not listed: its disk was full, offline or "
+          "older than 0.4; scrub again before you choose\n",
+          chunk.id.index);
     }
     for (const auto& [place, hash] : hashes) {
       const auto& [offset, disk] = place;

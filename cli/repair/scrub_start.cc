@@ -36,13 +36,14 @@ struct ScrubLook {
   uint64_t damaged_chunks = 0;
   uint64_t uncompared_groups = 0;
   bool has_diverged = false;
-  bool has_old_server = false;  // It does not compare the bytes of replicas.
+  bool has_old_server = false;  // It does not compare bytes, or leads and drops the findings.
   bool has_findings = false;  // A server has met bad blocks or differing copies since its start.
   std::string text;
   ProgressStep step{"scrubbing", "bytes"};
 
   bool IsWell() const {
-    return silent_servers == 0 && damaged_chunks == 0 && uncompared_groups == 0 && !has_diverged;
+    return silent_servers == 0 && damaged_chunks == 0 && uncompared_groups == 0 && !has_diverged &&
+           !has_old_server;
   }
 };
 
@@ -100,23 +101,36 @@ std::string ScrubVerdict(const ScrubLook& look) {
   if (look.uncompared_groups > 0) {
     troubles.emplace_back("some replicas were not compared; scrub again when all are active");
   }
+  if (look.has_old_server) {
+    troubles.emplace_back("servers older than 0.4 miss diverged replicas; upgrade and scrub again");
+  }
   if (troubles.empty()) troubles.emplace_back("all is well");
   return fmt::format("read {} on {}: {}", FormatBytes(look.step.done),
                      CountText(look.up_servers, "server"), fmt::join(troubles, ", and "));
 }
 
-Result<ExitCode> TellScrubbed(const ScrubStartOptions& options, const ScrubLook& look,
-                              const Console& console) {
-  DivergedChunks diverged;
-  if (look.has_diverged) {
-    ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
-    ASSIGN_OR_RETURN(diverged, FetchDiverged(client));
+// The leader is always asked, because one of release 0.3 shows no findings in its status.
+Result<DivergedChunks> AddDiverged(const ScrubStartOptions& options, ScrubLook& look) {
+  ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  Result<DivergedChunks> diverged = FetchDiverged(client);
+  if (!diverged && diverged.error().code() == ErrorCode::kUnimplemented) {
+    look.has_old_server = true;
+    return DivergedChunks();
   }
-  if (look.has_old_server) {
+  RETURN_IF_ERROR(diverged);
+  if (options.server == 0 && !diverged->chunks.empty()) look.has_diverged = true;
+  if (!look.has_diverged) return DivergedChunks();
+  return diverged;
+}
+
+Result<ExitCode> TellScrubbed(const ScrubStartOptions& options, ScrubLook look,
+                              const Console& console) {
+  ASSIGN_OR_RETURN(const DivergedChunks diverged, AddDiverged(options, look));
+  if (look.has_old_server && options.cluster.json) {
     console.err << "cairn: servers older than 0.4 do not find diverged replicas\n";
   }
   if (options.cluster.json) {
-    PrintJson({{"done", look.silent_servers == 0},
+    PrintJson({{"done", look.silent_servers == 0 && !look.has_old_server},
                {"damaged_chunks", look.damaged_chunks},
                {"uncompared_groups", look.uncompared_groups},
                {"diverged", DivergedJson(diverged)}},

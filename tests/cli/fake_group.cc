@@ -86,6 +86,8 @@ void FakeGroup::ServeFleet(FakeMember& member) {
   Handle<v1::StartScrubRequest, v1::StartScrubResponse>(
       member, v1::ADMIN_START_SCRUB, true,
       [this](const auto& request) { return on_start_scrub(request); });
+  Handle<v1::ListDivergedRequest, v1::ListDivergedResponse>(
+      member, v1::ADMIN_LIST_DIVERGED, true, [this](const auto&) { return diverged; });
   Handle<v1::CheckChunksRequest, v1::CheckChunksResponse>(
       member, v1::ADMIN_CHECK_CHUNKS, true,
       [this](const auto& request) { return on_check_chunks(request); });

@@ -78,6 +78,7 @@ class FakeGroup {
   std::function<Status(const v1::SetSettingsRequest&)> on_set_settings;
   std::function<Status(const v1::SkipGraceRequest&)> on_skip_grace;
   std::function<Result<v1::StartScrubResponse>(const v1::StartScrubRequest&)> on_start_scrub;
+  Result<v1::ListDivergedResponse> diverged = v1::ListDivergedResponse();
   std::function<Result<v1::CheckChunksResponse>(const v1::CheckChunksRequest&)> on_check_chunks;
   v1::ListLocksResponse locks;
   std::function<Result<v1::BreakLockResponse>(const v1::BreakLockRequest&)> on_break_lock;

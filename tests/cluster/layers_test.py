@@ -264,6 +264,7 @@ def snapshots_outlast_flipped_bits_a_drain_and_the_loss_of_a_disk():
         for path in c.chunk_files(1):
             for offset in written_blocks(path)[:1]:
                 flip(path, offset)
+        wait_whole(c, "all replicas to be active")
         c.cairn("scrub", "start", "--wait")
         c.cairn("server", "drain", server_id(c, 2), "--wait")
         c.cairn("fsck", "--repair")

@@ -38,7 +38,8 @@ def replicas_that_the_old_release_left_diverged_are_found_and_resolved():
         create(mount / "healthy", "o")
         write_without(cluster, 3, image, "n", old)
         assert letters(cluster, image) == "nno"
-        assert not scrub(cluster), "the old release was expected to miss it"
+        missed = cluster.cairn("scrub", "start", "--wait", check=False)
+        assert missed.returncode == 7 and "older than 0.4" in missed.stdout, missed
         take(mount, "before")
         for server in SERVERS:
             cluster.replace(*server, NEW)

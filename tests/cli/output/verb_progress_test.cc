@@ -46,6 +46,7 @@ TEST_F(VerbProgressTest, ScrubShowsItsShareAndKeepsItWhileNoLeaderAnswers) {
     if (member.id != kLeader) return;
     v1::ScrubProgress& scrub = *ServerOf(member, 1).mutable_scrub();
     scrub.set_order(1);
+    scrub.set_uncompared_groups(0);
     scrub.set_running(!ShouldEnd());
     scrub.set_total_bytes(1000);
     scrub.set_done_bytes(420);

@@ -21,6 +21,7 @@ class ScrubVerbsTest : public FleetTest {
                        uint64_t found, uint64_t mended) {
     v1::ScrubProgress& scrub = *ServerOf(member, server).mutable_scrub();
     scrub.set_order(order);
+    scrub.set_uncompared_groups(0);
     scrub.set_running(running);
     scrub.set_total_bytes(1000);
     scrub.set_done_bytes(running ? 420 : 1000);
@@ -102,6 +103,26 @@ TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 7);
   EXPECT_EQ(out_.str(),
             "{\"done\":false,\"damaged_chunks\":0,\"uncompared_groups\":0,\"diverged\":[]}\n");
+}
+
+TEST_F(ScrubVerbsTest, StartIsPartialWithAnOldChunkserver) {
+  group_.on_start_scrub = [&](const v1::StartScrubRequest&) {
+    SetScrub(group_.Peek(kLeader), 1, 1, false, 0, 0);
+    ServerOf(group_.Peek(kLeader), 1).mutable_scrub()->clear_uncompared_groups();
+    return Orders({{1, 1}});
+  };
+  EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 7);
+  EXPECT_THAT(out_.str(), HasSubstr("older than 0.4"));
+}
+
+TEST_F(ScrubVerbsTest, StartIsPartialWithAnOldLeader) {
+  group_.on_start_scrub = [&](const v1::StartScrubRequest&) {
+    SetScrub(group_.Peek(kLeader), 1, 1, false, 0, 0);
+    group_.diverged = Fail(ErrorCode::kUnimplemented, "unknown method");
+    return Orders({{1, 1}});
+  };
+  EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 7);
+  EXPECT_THAT(out_.str(), HasSubstr("older than 0.4"));
 }
 
 TEST_F(ScrubVerbsTest, StartGivesUpWaitingAtItsTimeout) {
