@@ -57,9 +57,9 @@ bool HasUnconfirmedChecksum(std::span<const std::byte> candidate,
       const auto part = candidate.subspan(at, size);
       const auto left = remains.subspan(at, size);
       if (CountDiffering(part.last(kChecksumBytes), left.last(kChecksumBytes)) <= 1) continue;
-      // Zeros carry no checksum, but data with their CRC may have replaced the whole block.
-      if (IsUniform(part) && (size < kBlockSize || IsUniform(left.last(kDiskSectorBytes))))
-        continue;
+      // Zeros carry no checksum, but data with their CRC may have been written to a blank block.
+      const bool is_wiped = IsUniform(left.last(kDiskSectorBytes));
+      if (IsUniform(part) && (is_wiped || !IsUniform(candidate))) continue;
       const uint32_t crc = Crc32c(part);
       if (crc == kResidue || crc == UINT32_MAX || crc == zero_crc) return true;
     }

@@ -56,6 +56,10 @@ TEST(BlockSourcesTest, RuleC15AnOlderCopyIsComparedWithTheDamagedBytes) {
   EXPECT_EQ(compare(plain, flipped), Resemblance::kSuspicious);
   EXPECT_EQ(compare(EqualCrcBlock('a'), wiped), Resemblance::kSuspicious);
   EXPECT_EQ(compare(wiped, EqualCrcBlock('a', CrcPattern::kCrcOfZeros)), Resemblance::kSuspicious);
+  std::string one_sector = std::string(wiped).replace(0, 512, 512, 'a');
+  ApplyCrcPattern(CrcPattern::kCrcOfZeros,
+                  std::as_writable_bytes(std::span(one_sector)).first(512));
+  EXPECT_EQ(compare(wiped, one_sector), Resemblance::kSuspicious);
   for (const std::string& good : {plain, wiped, EqualCrcBlock('a')}) {
     std::string remains = good;
     for (size_t at = 100; at < kBlockSize; at += 500) remains[at] = '!';
