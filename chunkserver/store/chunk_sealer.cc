@@ -117,13 +117,25 @@ Result<bool> SealOne(StoreParts& parts, const Dirty& synced) {
   return true;
 }
 
-}  // namespace
-
-Status SyncChunks(StoreParts& parts, std::span<const ChunkId> ids) {
+std::vector<Dirty> FindUnsynced(const StoreParts& parts, std::span<const ChunkId> ids) {
   std::vector<Dirty> dirty;
   for (ChunkId id : ids) {
     std::optional<Dirty> chunk = parts.unsealed.Find(id);
     if (chunk && NeedsSync(*chunk)) dirty.push_back(*chunk);
+  }
+  return dirty;
+}
+
+}  // namespace
+
+Status SyncChunks(StoreParts& parts, std::span<const ChunkId> ids) {
+  std::vector<Dirty> dirty = FindUnsynced(parts, ids);
+  if (dirty.size() > kFewChunks / 4) {
+    // A mount's batch arrives through many primaries at once, and one syncfs covers all its parts.
+    absl::MutexLock lock(&parts.batch_sync);
+    RETURN_IF_ERROR(parts.health.Check());  // A failed syncfs reports its error only once.
+    dirty = FindUnsynced(parts, ids);
+    if (dirty.size() > kFewChunks) return SyncAllChunks(parts);
   }
   ASSIGN_OR_RETURN(const bool journaled, JournalAll(parts, dirty));
   return journaled ? parts.health.Fatal(parts.index->Sync()) : SyncDataAndIndex(parts, dirty);

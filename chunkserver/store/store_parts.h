@@ -48,6 +48,7 @@ struct StoreParts {
   UnsealedChunks unsealed;
   JournaledBlocks journal;
   WriteBehind write_behind;
+  absl::Mutex batch_sync;  // Serializes the syncs of many chunks. Acquired before Chunk::mu.
   GroupUsages usage;
   SealedSums sums{*index};
   RecentChanges recent{clock};

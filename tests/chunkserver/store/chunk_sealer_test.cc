@@ -156,6 +156,23 @@ TEST_F(RuleC5, ManyIdleChunksAreSyncedAtOnce) {
   EXPECT_EQ(Count("sync"), 0u);
 }
 
+TEST_F(RuleC5, OneSyncfsServesAllPartsOfABatchButNoLaterWrite) {
+  std::vector<ChunkId> ids;
+  for (uint32_t i = 0; i < 60; ++i) {
+    ids.push_back({InodeId(1), i});
+    ASSERT_OK(Fill(0, 10, 'a', ids.back()));
+  }
+  Record();
+  for (const size_t first : {0U, 20U, 40U}) {
+    ASSERT_OK(store_->Sync(std::span(ids).subspan(first, 20)));
+  }
+  EXPECT_EQ(Count("syncfs"), 1U);
+  EXPECT_EQ(Count("sync"), 0U);
+  for (const ChunkId id : ids) ASSERT_OK(Fill(0, 10, 'b', id));
+  ASSERT_OK(store_->Sync(ids));
+  EXPECT_EQ(Count("syncfs"), 2U);
+}
+
 class ChunkSealerTest : public RuleC5 {};
 
 TEST_F(ChunkSealerTest, SyncWritesEachChunkOnceUntilItChanges) {
