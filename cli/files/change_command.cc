@@ -16,21 +16,34 @@
 namespace cairn {
 namespace {
 
-// Commands that run their first operand, as a shell pattern.
+// Shell patterns: commands that run another program, those among them that take an operand before
+// it, and their options whose value is the next word.
 constexpr std::string_view kLaunchers =
-    "exec|command|time|env|nice|ionice|nohup|setsid|stdbuf|sudo|timeout|xargs";
+    "exec|command|time|env|nice|ionice|nohup|setsid|stdbuf|sudo|doas|timeout|xargs|chrt|"
+    "flock|chroot|taskset";
+constexpr std::string_view kLaunchersWithOperand = "flock|chroot|taskset";
+constexpr std::string_view kOptionsWithValue =
+    "env:-[uC]|timeout:-s|sudo:-[ugDhpRrt]|doas:-u|ionice:-c|stdbuf:-[ioe]|xargs:-[adEI]|"
+    "time:-[fo]|flock:-[wE]|*:--unset|*:--chdir|*:--signal|*:--user|*:--group|*:--timeout";
 
 // Defines `cairn_guard`, which runs its arguments unless the path comes directly after launchers
-// and their options, assignments and numbers. It is one line, to preserve the user's line numbers.
+// and their options, assignments and numbers. `cairn_eval` refuses text after which a new command
+// would begin: only there is `fi` a syntax error. It is one line, to preserve line numbers.
 std::string ShellGuardDefinition() {
   return fmt::format(
-      R"(cairn_path=$1; cairn_has_program() {{ while [ $# -gt 1 ]; do )"
-      R"(case ${{1%%/*}} in -*|*=*) ;; *) case ${{1#*/bin/}} in {}) ;; )"
-      R"([!0-9]*|*[!0-9.smhd]*) return 0;; esac;; esac; shift; done; )"
+      R"(cairn_path=$1; cairn_refuse() {{ )"
+      R"(echo 'cairn: --exec names no program to pass the path to' >&2; exit 127; }}; )"
+      R"(cairn_has_program() {{ cairn_in=; while [ $# -gt 1 ]; do )"
+      R"(case $cairn_in:${{1%%/*}} in env:-S?*|env:--split-string=?*) return 0;; {options}) shift;; )"
+      R"(*:-*|*=*) ;; *) case $cairn_in in {with_operand}) cairn_in=;; *) )"
+      R"(case ${{1#*/bin/}} in {launchers}) cairn_in=${{1##*/}};; )"
+      R"([!0-9]*|*[!0-9.smhd]*) return 0;; esac;; esac;; esac; shift; done; )"
       R"([ "${{1-}}" != "$cairn_path" ]; }}; )"
-      R"(cairn_guard() {{ if cairn_has_program "$@"; then "$@"; else )"
-      R"(echo 'cairn: --exec names no program to pass the path to' >&2; exit 127; fi; }}; )",
-      kLaunchers);
+      R"(cairn_guard() {{ cairn_has_program "$@" || cairn_refuse; "$@"; }}; )"
+      R"(cairn_eval() {{ /bin/sh -nc "$* fi" 2>/dev/null || cairn_refuse; )"
+      R"(eval 'set -- "$cairn_path";' "$@" '"$@"'; }}; )",
+      fmt::arg("options", kOptionsWithValue), fmt::arg("with_operand", kLaunchersWithOperand),
+      fmt::arg("launchers", kLaunchers));
 }
 
 // Whether the program is known only after expansion: `$HANDLER` may expand to nothing.
@@ -48,8 +61,13 @@ std::string ScriptWithPath(std::string script) {
   if (last.name.empty() || (last.is_terminated && uses_path)) return script;
   if (last.name == "eval") {
     // It parses its arguments again, so it gets a reference to the path instead of its text.
-    return last.has_arguments ? script.insert(last.end_offset, R"( '"$@"')") : script;
+    if (!last.has_arguments) return script;
+    return ShellGuardDefinition() + script.insert(last.name_offset, "cairn_");
   }
+  // As in `generate | sh;`, this shell reads its commands from standard input.
+  const std::string program = last.name.substr(last.name.rfind('/') + 1);
+  const bool is_shell = program == "sh" || program == "bash" || program == "dash";
+  if (is_shell && last.is_terminated && !last.has_arguments) return script;
   script.insert(last.end_offset, R"( "$@")");
   if (!NeedsShellGuard(last.name)) return script;
   return ShellGuardDefinition() + script.insert(last.name_offset, "cairn_guard ");

@@ -48,7 +48,8 @@ TEST_F(ChangeCommandTest, TheFinalCommandGetsThePathWhateverTerminatesIt) {
   for (const std::string command :
        {"./note", "true && ./note", "true |\n./note", ">log ./note 2>&1", "A='b c' ./note",
         "# it's\n./note", "H=./note; $H", "$NONE ./note", "$(echo ./note)", "'./note'",
-        "exec ./note", "env A=/b timeout 60 ./note", "eval ./note", "f() { ./note \"$2\"; }; f x",
+        "exec ./note", "env A=/b timeout 60 ./note", "eval ./note", "env -S./note",
+        "flock lock env -u A ./note", "f() { ./note \"$2\"; }; f x",
         "cat <<-'END'\n\tit's\n\tEND\n./note", "./note $(case a in a) true;; esac)"}) {
     for (const char* end : {"", " ", "\n", ";", " ;\n\n", "&", " \\\n", " &>log"}) {
       ExpectNotes(command + end, noted_);
@@ -73,7 +74,8 @@ TEST_F(ChangeCommandTest, ACompleteScriptFindsThePathInItsFirstParameter) {
   for (const char* command :
        {"./note \"$1\";", "exec ./note \"$CAIRN_PATH\"\n", "./note \"$1\" # comment",
         "if true; then ./note \"$1\"; fi", "{ ./note \"$@\"; } >log", "(./note \"$1\")",
-        "./note \"$1\"; A=1", "sh <<'END'\n./note \"$CAIRN_PATH\"\nEND"}) {
+        "./note \"$1\"; A=1", "echo './note \"$CAIRN''_PATH\"' | sh;",
+        "sh <<'END'\n./note \"$CAIRN_PATH\"\nEND"}) {
     ExpectNotes(command, noted_);
   }
 }
@@ -81,7 +83,9 @@ TEST_F(ChangeCommandTest, ACompleteScriptFindsThePathInItsFirstParameter) {
 TEST_F(ChangeCommandTest, ACommandWithoutAProgramFails) {
   for (const char* command :
        {"$NONE", "$(true)", "`true`", "A=1 $NONE ${NONE} >log", "exec $NONE", "command --", "env",
-        "/usr/bin/env A=/b", "nice -n 5 timeout 1.5m $NONE", "true &&", "true |", "echo '"}) {
+        "/usr/bin/env A=/b", "nice -n 5 timeout 1.5m $NONE", "true &&", "true |", "echo '",
+        "timeout -s KILL 5 $NONE", "env -u A $NONE", "flock -w 1 lock $NONE", "taskset -c 0-1 env",
+        "eval \"$NONE\"", "eval 'true;'", "eval 'true &&'"}) {
     EXPECT_THAT(Execute(command), StatusIs(ErrorCode::kIoError)) << command;
   }
 }
