@@ -85,6 +85,13 @@ std::optional<DirectoryNodes::Step> PathStepOf(uint32_t opcode) {
   }
 }
 
+// Returns whether no request of the same system call follows. An ACCESS can be a step of the path,
+// and the kernel may split a change of attributes into several requests.
+bool EndsPathCall(uint32_t opcode) {
+  return PathStepOf(opcode) == DirectoryNodes::Step::kResolved && opcode != FUSE_ACCESS &&
+         opcode != FUSE_SETATTR && opcode != FUSE_REMOVEXATTR && opcode != FUSE_LISTXATTR;
+}
+
 // Returns the file whose mapped pages the request writes back, or 0.
 InodeId WrittenBackBy(std::span<std::byte> message) {
   const auto& header = *reinterpret_cast<const fuse_in_header*>(message.data());
@@ -231,7 +238,7 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
 void KernelLink::NoteReply(uint32_t opcode, int error) {
   if (!PathStepOf(opcode)) return;
   if (error == ESTALE) return retries_.Begin(calling_thread);
-  retries_.OnReply(calling_thread, opcode == FUSE_OPEN || opcode == FUSE_CREATE);
+  retries_.OnReply(calling_thread, EndsPathCall(opcode));
 }
 
 void KernelLink::AdaptRequest(std::span<std::byte> message) {

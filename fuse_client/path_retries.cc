@@ -20,7 +20,7 @@ void PathRetries::Begin(uint32_t thread) {
   if (!is_active_) ScheduleSweep();
 }
 
-void PathRetries::OnReply(uint32_t thread, bool has_opened) {
+void PathRetries::OnReply(uint32_t thread, bool ends_call) {
   if (!is_active_) return;
   std::vector<PinnedInodePtr> released;
   const absl::MutexLock lock(&mu_);
@@ -28,7 +28,7 @@ void PathRetries::OnReply(uint32_t thread, bool has_opened) {
   if (found == retries_.end()) return;
   Retry& retry = found->second;
   retry.was_active = true;
-  const bool has_finished = thread != kUnknownThread && (has_opened || retry.files > kMaxFiles);
+  const bool has_finished = thread != kUnknownThread && (ends_call || retry.files > kMaxFiles);
   if (!has_finished && ++retry.requests < kMaxRequests) return;
   released.swap(retry.pins);
   retries_.erase(found);

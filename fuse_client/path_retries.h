@@ -15,8 +15,8 @@
 namespace cairn::fuse {
 
 // The kernel retries only once, so the lookups of a retry pin the inodes that they find. Nothing
-// marks the end of a system call. A retry counts as over when its thread has opened a file, has
-// sent more requests than one call needs, or is idle. Thread-safe.
+// marks the end of a system call. A retry counts as over when its thread has sent a final request
+// such as OPEN or RENAME, has sent more requests than one call needs, or is idle. Thread-safe.
 class PathRetries {
  public:
   static constexpr int kMaxRequests = 512;
@@ -28,7 +28,7 @@ class PathRetries {
       : is_waiting_(std::move(is_waiting)), idle_time_(idle_time) {}
 
   void Begin(uint32_t thread);
-  void OnReply(uint32_t thread, bool has_opened);
+  void OnReply(uint32_t thread, bool ends_call);
   bool IsRetrying(uint32_t thread) const;
 
   // Keeps the pin until the retry is over.

@@ -87,6 +87,12 @@ def a_working_directory_follows_it(here, there):
             assert os.getcwd() == str(here / "work/job/sub")
 
 
+def a_working_directory_follows_it_after_a_retried_call(here, there):
+    move(there)
+    (here / "work/job").rename(here / "in/job")
+    a_working_directory_follows_it(here, there)
+
+
 def a_working_directory_follows_a_lookup_that_does_not_use_it(here, there):
     with contextlib.chdir(here / "in/job/sub"):
         move(there)
@@ -152,6 +158,7 @@ if __name__ == "__main__":
                 it_can_be_renamed_from_inside, it_can_be_listed_beside_other_renames,
                 it_can_be_found_below_its_former_child, a_working_directory_follows_it,
                 a_working_directory_follows_a_lookup_that_does_not_use_it,
+                a_working_directory_follows_it_after_a_retried_call,
                 a_mount_below_follows_it, its_old_and_new_nodes_agree)))
         except SystemExit as end:  # The cluster prints its logs after any exception.
             if end.code != 0:
