@@ -290,7 +290,7 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
   const FileStatePtr file = mount_.files.Find(inode);
   // The commit of earlier writes may clear these bits, so it goes first.
   const bool sets_id_bits = change.mode && (*change.mode & (S_ISUID | S_ISGID)) != 0;
-  if (file != nullptr && sets_id_bits) RETURN_IF_ERROR(file->Flush());
+  if (file != nullptr && sets_id_bits) RETURN_IF_ERROR(file->writer().Flush());
   if (file != nullptr && mount_.session.allowances().any() && (change.uid || change.gid)) {
     const v1::Attributes now = file->writer().CommittedAttributes();
     const bool stays =

@@ -126,7 +126,7 @@ Status MetadataOperations::ChangeInode(const Identity& who, v1::Method method, I
   RETURN_IF_ERROR(CheckNotInSnapshot(inode));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   const FileStatePtr file = mount_.files.Find(inode);
-  if (file != nullptr && MustFollowWrites(request)) RETURN_IF_ERROR(file->Flush());
+  if (file != nullptr && MustFollowWrites(request)) RETURN_IF_ERROR(file->writer().Flush());
   ASSIGN_OR_RETURN(auto response, admitted.Change<v1::EntryResponse>(method, std::move(request)));
   if (file != nullptr) file->writer().LearnOwnChange(response);
   return OkStatus();

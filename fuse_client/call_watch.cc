@@ -107,6 +107,8 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   std::vector<uint64_t> abandoned;
   for (const auto& [id, call] : waiting) {
     if (WasKilled(call.caller).value_or(call.interrupted)) abandoned.push_back(id);
+    // Any signal ends the wait for a lock, even if a hard mount cannot reach a metaserver.
+    if (call.interrupted && call.request.opcode == FUSE_SETLKW) call.cancellation->Cancel();
   }
   absl::MutexLock lock(&mu_);
   // Those that were answered meanwhile are gone from the table.

@@ -5,6 +5,7 @@
 
 #include "client/open_file.h"
 #include "common/backoff.h"
+#include "common/cancellation.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -202,6 +203,8 @@ void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, co
   // replies.
   if (lost) Enqueue(wait);
   if (decided) {
+    const Status interrupted(ErrorCode::kCancelled, "a signal has interrupted the wait");
+    if (Cancellation::IsThreadCancelled()) return (void)decided(interrupted);
     (void)decided(lost ? reply.error() : MountEnds());
     return;
   }

@@ -1,6 +1,7 @@
 // The requests about locks. One that has to wait is answered "not yet". The mount is told when it
 // is decided, and asks again with the same id.
 #include <limits>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -103,11 +104,22 @@ void ProposeLockCommand(const HandlerParts& parts,
   });
 }
 
+// A silent hard mount keeps its byte-range locks only while nobody else locks the file.
+void NoteLocksWanted(const HandlerParts& parts, const v1::LockRecord& locks, SessionId asker) {
+  for (const v1::LockEntry& lock : locks.held()) {
+    if (lock.session() != asker.value) parts.sessions.NoteLockWanted(SessionId(lock.session()));
+  }
+}
+
 void HandleLock(const HandlerParts& parts, const LockCall& call) {
   if (const Status may = CheckMayLock(parts, call); !may.ok()) return call.Fail(may);
   if (IsInSnapshot(InodeId(call.request().inode())))
     return call.Finish(LockInSnapshot(call.request()));
-  const Result<LockStanding> standing = StandingOf(*parts.state.View(), call.request());
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  const Result<v1::LockRecord> locks = LocksOf(*view, call.request().inode());
+  if (!locks) return call.Fail(locks.error());
+  NoteLocksWanted(parts, *locks, call.session());
+  const Result<LockStanding> standing = StandingOf(*view, call.request());
   if (!standing) return call.Fail(standing.error());
   if (!standing->answer) return ProposeLockCommand(parts, call);
   if (!standing->is_only_in_line) return call.Reply(*standing->answer);
@@ -145,6 +157,7 @@ void HandleTestLock(const HandlerParts& parts,
   if (request.wants_token()) return call.Finish(FindOwnToken(*parts.state.View(), request));
   const Result<v1::LockRecord> locks = LocksOf(*parts.state.View(), request.inode());
   if (!locks) return call.Fail(locks.error());
+  NoteLocksWanted(parts, *locks, call.session());
   v1::LockEntry wanted;
   wanted.set_session(request.session());
   wanted.set_owner(request.owner());

@@ -55,6 +55,45 @@ Status LoadEarlierLeases(const ReadView& view, EarlierLeases& leases) {
   return ScanRows<v1::Fence>(view, schema::kFencePrefix, schema::kFencePrefix, add_fenced);
 }
 
+// Returns whether the session has a flock, or a lock on a file with waiters. Elections and queues
+// observe flocks without asking for them, to detect that their holder has failed.
+Result<bool> HasObservedLock(const ReadView& view, SessionId session) {
+  std::set<InodeId> files;
+  const std::string prefix = schema::LockOwnerPrefix(session);
+  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
+    files.insert(schema::LockedInode(key));
+    return true;
+  }));
+  const auto is_own_flock = [session](const v1::LockEntry& lock) {
+    return lock.flock() && lock.session() == session.value;
+  };
+  for (const InodeId file : files) {
+    ASSIGN_OR_RETURN(const auto locks, LoadRow<v1::LockRecord>(view, schema::LockKey(file)));
+    if (!locks) continue;
+    if (!locks->waiting().empty() || std::ranges::any_of(locks->held(), is_own_flock)) return true;
+  }
+  return false;
+}
+
+// Returns whether the same client has mounted the same directory again, as after a crash.
+Result<bool> HasSuccessor(const ReadView& view, SessionId session) {
+  ASSIGN_OR_RETURN(const auto old, LoadRow<v1::SessionRecord>(view, schema::SessionKey(session)));
+  if (!old) return false;
+  const auto opened = [](const v1::SessionRecord& record) {
+    return std::pair(record.opened().seconds(), record.opened().nanoseconds());
+  };
+  bool found = false;
+  const auto check = [&](std::string_view, const v1::SessionRecord& other) {
+    found = opened(other) > opened(*old) && other.host() == old->host() &&
+            other.mount_point() == old->mount_point() && other.user() == old->user() &&
+            other.certificate() == old->certificate();
+    return !found;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, schema::kSessionPrefix, check));
+  return found;
+}
+
 }  // namespace
 
 void SessionKeeper::OnLeadership(Term term) {
@@ -107,23 +146,17 @@ void SessionKeeper::CloseSilent(SessionId session) {
   });
 }
 
-// Every lock counts: programs rely on the session timeout to detect that its holder has failed.
 bool SessionKeeper::BlocksOthers(SessionId session) const {
-  if (leases_.IsRecallingWrites(session) || notices_.IsRecallingAllowance(session)) return true;
-  const std::string locks = schema::LockOwnerPrefix(session);
-  bool has_locks = false;
-  const Status scanned = state_.View()->Scan(locks, locks, [&](std::string_view, std::string_view) {
-    has_locks = true;
-    return false;
-  });
-  return has_locks || !scanned.ok();
+  return leases_.IsRecallingWrites(session) || notices_.IsRecallingAllowance(session) ||
+         HasObservedLock(*state_.View(), session).value_or(true);
 }
 
 void SessionKeeper::ExpireSilentSessions() {
   if (!state_.Serves()) return;
   std::set<SessionId> blocking;
   for (const SessionId session : sessions_.Overdue()) {
-    if (BlocksOthers(session)) blocking.insert(session);
+    const bool has_crashed = HasSuccessor(*state_.View(), session).value_or(false);
+    if (has_crashed || BlocksOthers(session)) blocking.insert(session);
   }
   for (const SessionId session : sessions_.TakeSilent(blocking)) CloseSilent(session);
 }

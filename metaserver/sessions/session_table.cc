@@ -248,7 +248,8 @@ std::vector<SessionId> SessionTable::TakeSilent(const std::set<SessionId>& block
     if (paused) entry.last_heard = now;
     const BootTime since =
         entry.reclaimed ? entry.last_heard : std::min(entry.last_heard, restored_);
-    const bool is_spared = entry.hard && !blocks_others.contains(session);
+    const bool is_lock_wanted = entry.lock_wanted && *entry.lock_wanted >= entry.last_heard;
+    const bool is_spared = entry.hard && !is_lock_wanted && !blocks_others.contains(session);
     const Duration life = is_spared ? kHardSessionLife : timing::kSessionLife;
     if (entry.ending || now - since < life) continue;
     entry.ending = true;
@@ -262,6 +263,12 @@ void SessionTable::SetHard(SessionId session, bool hard) {
   absl::MutexLock lock(&mu_);
   const auto entry = sessions_.find(session);
   if (entry != sessions_.end()) entry->second.hard = hard;
+}
+
+void SessionTable::NoteLockWanted(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.lock_wanted = clock_.Now();
 }
 
 std::vector<SessionId> SessionTable::Overdue() const {

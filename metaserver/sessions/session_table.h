@@ -96,7 +96,10 @@ class SessionTable {
   std::vector<SessionId> TakeSilent(const std::set<SessionId>& blocks_others = {});
   // From now on TakeSilent() allows the session kHardSessionLife, unless it `blocks_others`.
   void SetHard(SessionId session, bool hard);
-  // Returns the sessions that are alive only for that reason.
+  // Another session wants to lock a file that this one has locked. That counts as blocking others
+  // until this one is heard again.
+  void NoteLockWanted(SessionId session);
+  // Returns the sessions that are alive only because they are hard.
   std::vector<SessionId> Overdue() const;
   // It could not be closed; it is told again at once.
   void KeepAfterAll(SessionId session);
@@ -126,6 +129,7 @@ class SessionTable {
     bool reclaimed = false;
     bool ending = false;
     bool hard = false;
+    std::optional<BootTime> lock_wanted;
     uint64_t files_in_use = UINT64_MAX;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number

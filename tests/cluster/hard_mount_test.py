@@ -3,6 +3,7 @@
 import contextlib
 import os
 import select
+import signal
 import subprocess
 import sys
 
@@ -18,7 +19,7 @@ PAST_SESSION = 40
 OLD, NEW = b"o" * 100_000, b"n" * 200_000
 
 CALLER = """
-import fcntl, os, sys, threading
+import fcntl, os, signal, sys, threading
 path = sys.argv[1]
 OLD, NEW = b"o" * 100_000, b"n" * 200_000
 fd = os.open(path, os.O_RDWR)
@@ -34,6 +35,7 @@ DATA_CALLS = {
     "fsync": "os.write(fd, NEW); os.fsync(fd)",
     "close": "os.write(fd, NEW); os.close(fd)",
     "truncate": "os.write(fd, NEW + OLD); os.ftruncate(fd, len(NEW))",
+    "set-id": "os.write(fd, NEW); os.fchmod(fd, 0o4755)",
     "copy": "assert os.copy_file_range(fd, fd, 8192, 0, 1 << 20) == 8192",
 }
 METADATA_CALLS = {
@@ -128,9 +130,10 @@ def mount_on_its_own_host(options=HARD):
 
 
 def a_partition_beyond_the_session_timeout_loses_nothing():
+    lock_and_write = "fcntl.lockf(fd, fcntl.LOCK_EX); os.pwrite(fd, OLD, 0)"
     with mount_on_its_own_host() as (c, point), \
             Callers(c, point, ALL_CALLS) as callers, \
-            Callers(c, point, {"leased": DATA_CALLS["fsync"]}, "os.pwrite(fd, OLD, 0)") as writer:
+            Callers(c, point, {"leased": DATA_CALLS["fsync"]}, lock_and_write) as writer:
         c.network.cut("mount2")
         callers.start()
         writer.start()
@@ -140,6 +143,42 @@ def a_partition_beyond_the_session_timeout_loses_nothing():
         writer.assert_success()
         assert (c.mount / "leased/file").read_bytes() == NEW
         assert not loss_events(c)
+
+
+def a_partitioned_mount_loses_a_lock_that_another_one_tries_to_take():
+    with mount_on_its_own_host() as (c, point), \
+            Callers(c, point, {"holder": ""}, METADATA_CALLS["lockf"]):
+        c.network.cut("mount2")
+        take = f"import fcntl, sys; fd = open(sys.argv[1], 'r+'); {METADATA_CALLS['lockf']}"
+        command = [sys.executable, "-Sc", take, c.mount / "holder/file"]
+        assert run(*command, check=False).returncode != 0
+        wait_until(lambda: run(*command, check=False).returncode == 0, 90, "the lock to pass on")
+        c.network.heal()
+
+
+def the_session_of_a_crashed_mount_ends_once_it_is_mounted_again():
+    def sessions():
+        return c.cairn("session", "ls").stdout.count(str(point))
+
+    with cluster(**SHAPE) as c:
+        with extra_mount(c, HARD) as (point, pid):
+            os.kill(pid, signal.SIGKILL)
+        with extra_mount(c, HARD):
+            assert sessions() == 2
+            wait_until(lambda: sessions() == 1, 90, "the old session to end")
+
+
+def a_handled_signal_ends_the_wait_for_a_lock_during_an_outage():
+    call = ("signal.signal(signal.SIGALRM, lambda *_: sys.exit('interrupted')); signal.alarm(1); "
+            + METADATA_CALLS["flock"])
+    with cluster(**SHAPE) as c, extra_mount(c, HARD) as (point, _), \
+            Callers(c, point, {"flock": call}) as caller:
+        c.kill("meta", 1)
+        caller.start()
+        output = caller.processes["flock"].stdout
+        assert select.select([output], [], [], 60)[0] and output.readline() == "interrupted\n"
+        c.start("meta", 1)
+        run("flock", "-w", "60", c.mount / "flock/file", "true")
 
 
 def queued_changes_and_buffered_writes_survive_a_partition():
@@ -211,6 +250,9 @@ if __name__ == "__main__":
          calls_wait_for_chunkservers_and_can_be_killed,
          calls_wait_for_metaservers_beyond_the_session_timeout,
          a_partition_beyond_the_session_timeout_loses_nothing,
+         a_partitioned_mount_loses_a_lock_that_another_one_tries_to_take,
+         the_session_of_a_crashed_mount_ends_once_it_is_mounted_again,
+         a_handled_signal_ends_the_wait_for_a_lock_during_an_outage,
          queued_changes_and_buffered_writes_survive_a_partition,
          a_partitioned_writer_that_blocks_another_mount_is_fenced_and_reports_its_loss,
          thousands_of_callers_can_be_killed_and_their_calls_are_not_retried,

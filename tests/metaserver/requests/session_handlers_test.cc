@@ -69,8 +69,9 @@ TEST_F(HardSessionTest, ItEndsWhenItsAllowanceIsNeeded) {
   EXPECT_FALSE(Lives());
 }
 
-TEST_F(HardSessionTest, WithALockItHasTheOrdinaryTimeout) {
+TEST_F(HardSessionTest, WithAFlockItHasTheOrdinaryTimeout) {
   v1::LockRequest request;
+  request.set_flock(true);
   *request.mutable_id() = NextId(hard_);
   request.set_inode(inode_);
   request.set_type(v1::LOCK_EXCLUSIVE);
