@@ -420,7 +420,7 @@ class Mount final : public MountedFileSystem {
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_};
-  FileCalls file_calls_{leader_, delegation_, command_timeout_};
+  FileCalls file_calls_{leader_, session_, delegation_, command_timeout_};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
   PeekedTree peeked_{{options_, *channels_, leader_, session_, cache_, unleased_pool_,

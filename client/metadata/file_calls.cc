@@ -124,10 +124,18 @@ void FileCalls::Stop() {
   if (pool != nullptr) pool->Stop();
 }
 
+bool FileCalls::IsBehindBacklog(const Status& error) const {
+  return error.code() == ErrorCode::kDeadlineExceeded && session_.AwaitsBacklog();
+}
+
 Result<std::string> FileCalls::Read(v1::Method method, const Message& request) {
   const Deadline deadline = Deadline::After(timeout_);
   RETURN_IF_ERROR(delegation_.Flush(deadline));
-  return BodyOf(leader_.Call(method, request, deadline).reply);
+  Result<RawReply> reply = leader_.Call(method, request, deadline).reply;
+  while (!reply && IsBehindBacklog(reply.error())) {
+    reply = leader_.Call(method, request, Deadline::After(timeout_)).reply;
+  }
+  return BodyOf(std::move(reply));
 }
 
 Result<std::string> FileCalls::Change(v1::Method method, const Message& request,
@@ -140,6 +148,11 @@ Result<std::string> FileCalls::Change(v1::Method method, const Message& request,
     is_repeated = is_repeated || answer.repeated;
     const Status& error = answer.reply.error();
     if (error.code() == ErrorCode::kBusy && backoff.Sleep(deadline)) continue;
+    if (IsBehindBacklog(error)) {
+      is_repeated = true;
+      deadline = Deadline::After(timeout_);
+      continue;
+    }
     // An earlier try may have made what exists now, or have removed what is missing.
     const bool may_have_run = error.code() == ErrorCode::kNotFound ||
                               error.code() == ErrorCode::kExists || IsTransient(error.code());

@@ -12,6 +12,7 @@
 #include "client/file_system.h"
 #include "client/metadata/delegation.h"
 #include "client/metadata/leader_channel.h"
+#include "client/metadata/session.h"
 #include "common/thread_pool.h"
 
 namespace cairn::client {
@@ -22,8 +23,8 @@ class FileCalls {
   // It gets the serialized response, and may run on any thread.
   using Done = std::function<void(Result<std::string>)>;
 
-  FileCalls(LeaderChannel& leader, Delegation& delegation, Duration timeout)
-      : leader_(leader), delegation_(delegation), timeout_(timeout) {}
+  FileCalls(LeaderChannel& leader, const Session& session, Delegation& delegation, Duration timeout)
+      : leader_(leader), session_(session), delegation_(delegation), timeout_(timeout) {}
 
   // The caller, the inode and the barriers replace those of the serialized request. Returns
   // kUnimplemented for a method of any other service.
@@ -43,10 +44,12 @@ class FileCalls {
  private:
   using Message = google::protobuf::MessageLite;
 
+  bool IsBehindBacklog(const Status& error) const;
   Result<std::string> Read(v1::Method method, const Message& request);
   Result<std::string> Change(v1::Method method, const Message& request, Deadline deadline);
 
   LeaderChannel& leader_;
+  const Session& session_;
   Delegation& delegation_;
   const Duration timeout_;
   absl::Mutex mu_;

@@ -244,6 +244,11 @@ bool LeaseTable::AwaitsBacklog() const {
   return clock_.Now() < awaits_backlog_until_;
 }
 
+bool LeaseTable::IsDraining(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  return draining_.contains(session);
+}
+
 bool LeaseTable::IsRecallingWrites(SessionId session) const {
   absl::MutexLock lock(&mu_);
   const auto delegation = delegations_.find(session);

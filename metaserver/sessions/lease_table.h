@@ -106,6 +106,8 @@ class LeaseTable {
   void ExtendRecalls(SessionId session, bool is_draining = false);
   // Returns whether any recall has been waiting for seconds for a session that is draining.
   bool AwaitsBacklog() const;
+  // Returns whether the session has reported a draining backlog within a session timeout.
+  bool IsDraining(SessionId session) const;
   // Returns whether a write lease or the delegation of the session is recalled, even patiently.
   bool IsRecallingWrites(SessionId session) const;
   // Lets go for readers that cannot use their leases any more. Those that have to be shut out

@@ -14,6 +14,11 @@ namespace {
 constexpr Duration kLookAtRecalls = std::chrono::milliseconds(3);
 // The writers that have waited get so much time between two tries.
 constexpr Duration kRestBetweenPauses = std::chrono::milliseconds(500);
+// A mount whose link has slowed down can need minutes for what it has buffered. The other writers
+// then get longer breaks, and no pause comes near their timeout.
+constexpr Duration kBacklogPatience = std::chrono::minutes(10);
+constexpr Duration kRestDuringBacklog = std::chrono::seconds(5);
+constexpr Duration kLongestPause = std::chrono::seconds(24);
 
 // The rows decide whether a snapshot can be taken, so they also say whom to ask.
 Result<std::set<SessionId>> FindDelegatesOf(const ReadView& view, std::vector<InodeId> inodes) {
@@ -38,6 +43,7 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
         scope_(std::move(scope)),
         began_(parts.clock.Now()),
         deadline_(began_ + patience),
+        backlog_deadline_(began_ + (patience < kPausePatience ? Duration() : kBacklogPatience)),
         done_(std::move(done)) {
     quiet_.term = parts.LeadingTerm();
   }
@@ -64,12 +70,22 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
     if (now < try_ends_) {
       return parts_.loop.RunAfter(kLookAtRecalls, [self = shared_from_this()] { self->Look(); });
     }
-    if (now + kRestBetweenPauses >= deadline_) {
-      return GiveUp(Blame(*holders->begin(), "has not stored it in time"));
+    RetryLater(*holders, now);
+  }
+
+  void RetryLater(const std::set<SessionId>& holders, BootTime now) {
+    length_ = std::min(2 * length_, kLongestPause);
+    Duration rest = kRestBetweenPauses;
+    if (now + rest >= deadline_) {
+      for (const SessionId holder : holders) {
+        if (parts_.leases.IsDraining(holder) && now < backlog_deadline_) continue;
+        return GiveUp(Blame(holder, "has not stored it in time"));
+      }
+      rest = kRestDuringBacklog;
+      deadline_ = now + rest + length_;
     }
     EndTry();
-    length_ *= 2;
-    parts_.loop.RunAfter(kRestBetweenPauses, [self = shared_from_this()] { self->BeginTry(); });
+    parts_.loop.RunAfter(rest, [self = shared_from_this()] { self->BeginTry(); });
   }
 
   // Returns the sessions that may still buffer or queue something.
@@ -125,7 +141,8 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
   const SnapshotParts& parts_;
   const PauseScope scope_;
   const BootTime began_;
-  const BootTime deadline_;
+  BootTime deadline_;
+  const BootTime backlog_deadline_;
   const std::function<void(Result<QuietScope>)> done_;
   QuietScope quiet_;
   Duration length_ = kFirstPause;

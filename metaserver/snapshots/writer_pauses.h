@@ -12,7 +12,7 @@ namespace cairn {
 
 // The first try keeps writers waiting for so long at most, and each further one twice as long.
 inline constexpr Duration kFirstPause = std::chrono::milliseconds(1500);
-// No try for a snapshot or a clone lasts beyond this.
+// A snapshot or a clone fails after this time, unless it waits only for backlogs that are draining.
 inline constexpr Duration kPausePatience = std::chrono::seconds(20);
 
 // No session can buffer or queue a change in the scope while a copy of this exists.
@@ -27,7 +27,7 @@ struct QuietScope {
 };
 
 // Thread-safe. `done` runs once, as a task of the loop. kTextBusy: a mount is silent or has taken
-// too long, and the message names it.
+// too long, and the message names it. A `patience` below kPausePatience waits for no backlog.
 void PauseWriters(const SnapshotParts& parts, PauseScope scope, Duration patience,
                   std::function<void(Result<QuietScope>)> done);
 

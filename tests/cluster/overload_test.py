@@ -141,12 +141,24 @@ def a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer():
         with open(writer / "large", "wb", buffering=0) as file, \
                 concurrent.futures.ThreadPoolExecutor(1) as pool:
             assert file.write(data[:23 * MIB]) == 23 * MIB
-            net.hosts.limit("mount1", 2)  # The buffered writes now need about 50 s.
+            net.hosts.limit("mount1", 1.2)  # The buffered writes now need about 50 s.
             read = pool.submit((reader / "large").read_bytes)
             assert file.write(data[23 * MIB:]) == 2 * MIB
             assert read.result()[:23 * MIB] == data[:23 * MIB]
         run(binaries() / "cairn", "sync", writer)
         net.check_files()
+
+
+def a_snapshot_waits_for_a_backlog_that_outlasts_the_timeout():
+    with network(chunkservers=1, copies=1, mount_timeout=15) as net:
+        writer, other = (mount / "first" for mount in net.cluster.mounts)
+        data = random.Random(1).randbytes(23 * MIB)
+        net.hosts.limit("mount1", 20)
+        with open(writer / "large", "wb", buffering=0) as file:
+            assert file.write(data) == len(data)
+            net.hosts.limit("mount1", 1.2)
+            run(binaries() / "cairn", "snapshot", "create", other, "one", timeout=300)
+        assert (other / ".snapshots/one/large").read_bytes() == data
 
 
 def mapped_pages_behind_a_slow_link_do_not_undo_a_later_write():
@@ -175,5 +187,6 @@ if __name__ == "__main__":
          small_files_over_a_slow_link_reach_the_metaserver_once,
          a_chain_with_slow_links_forwards_each_byte_once,
          a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer,
+         a_snapshot_waits_for_a_backlog_that_outlasts_the_timeout,
          mapped_pages_behind_a_slow_link_do_not_undo_a_later_write,
          a_repair_over_slow_links_copies_each_byte_once)
