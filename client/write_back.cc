@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kBackgroundSyncTimeout = std::chrono::seconds(10);
 constexpr Duration kSyncAheadPause = std::chrono::milliseconds(20);
-constexpr Duration kSyncAheadBatchTime = std::chrono::milliseconds(1250);
+constexpr Duration kSyncAheadBatchTime = SendWindow::kDrainTime;
 constexpr Duration kBacklogRecheck = std::chrono::milliseconds(100);
 constexpr size_t kMaxReopenedFiles = 256;  // So many are open at a time.
 

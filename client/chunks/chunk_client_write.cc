@@ -54,8 +54,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
       self->deadline_ = Deadline::After(left);  // Time in the queue does not count.
       self->Start();
     };
+    // The other kept writes of the group wait for this one's outcome.
+    const bool is_urgent = write_.is_urgent || kept_in_.has_value();
     client_->scheduler_.SetSingleHost(client_->map_->IsSingleHost());
-    client_->scheduler_.Submit({load_, file_->id(), write_.is_urgent, start});
+    client_->scheduler_.Submit({load_, file_->id(), is_urgent, start});
   }
 
   void Probe(BootTime now, Deadline deadline) override {
@@ -63,8 +65,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     deadline_ = Deadline::After(patience_);
     Send();
   }
+  // The outage is over, however long the write now waits in the queue.
   void Resend() override {
     SetSending(true);
+    StopKeeping(/*answered=*/false);
     deadline_ = Deadline::After(patience_);
     Send();
   }
@@ -128,8 +132,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (reply.has_value()) {
       const auto response =
           reply->Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
-      scheduler.OnAcknowledged(
-          load_, {SystemClock().Now() - began_, round_trip, response.mean_mount_rate_kib()});
+      scheduler.OnAcknowledged(load_, {SystemClock().Now() - began_, round_trip,
+                                       response.mean_mount_rate_kib(), response.service_us()});
       return OnSuccess(response);
     }
     if (IsUnreachable(reply.error().code()) && SystemClock().Now() - began_ >= kAwayAfter) {
@@ -139,11 +143,15 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     OnFailure(reply.error());
   }
 
+  void StopKeeping(bool answered) {
+    if (!kept_in_) return;
+    file_->CountKeptWrites(-1);
+    client_->kept_.End(*kept_in_, answered);
+    kept_in_.reset();
+  }
+
   void End(const Status& status, const WriteAck& ack) {
-    if (kept_in_) {
-      file_->CountKeptWrites(-1);
-      client_->kept_.End(*kept_in_, /*answered=*/status.code() != ErrorCode::kCancelled);
-    }
+    StopKeeping(/*answered=*/status.code() != ErrorCode::kCancelled);
     SetSending(false);
     done_(status, ack);
   }

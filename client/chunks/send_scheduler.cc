@@ -62,6 +62,7 @@ void SendScheduler::OnAcknowledged(const FrameLoad& load, const FrameFeedback& f
   const bool is_full = HasBacklog();
   window_.meter().Add(load.bytes, now, is_full || feedback.latency >= kSaturatedLatency);
   window_.NoteRoundTrip(feedback.round_trip);
+  window_.NoteLatency(feedback.latency, feedback.service_us);
   window_.NoteFairRate(uint64_t{feedback.mean_mount_rate_kib} << 10);
   pacer_.NoteAcknowledged(load.bytes, now, is_full);
   last_acknowledged_ = now;
@@ -130,7 +131,7 @@ bool SendScheduler::HasBacklog() const {
 
 uint32_t SendScheduler::RateToReport() const {
   absl::MutexLock lock(&mu_);
-  return HasBacklog() ? static_cast<uint32_t>(window_.rate() >> 10) : 0;
+  return HasBacklog() && window_.IsCompeting() ? static_cast<uint32_t>(window_.rate() >> 10) : 0;
 }
 
 bool SendScheduler::IsDraining() const {

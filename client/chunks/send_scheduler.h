@@ -17,8 +17,10 @@ namespace cairn::client {
 
 struct FrameFeedback {
   Duration latency{0};
-  Duration round_trip{0};            // Of the network to the primary; zero if unknown.
-  uint32_t mean_mount_rate_kib = 0;  // From the WriteChunkResponse.
+  Duration round_trip{0};  // Of the network to the primary; zero if unknown.
+  // From the WriteChunkResponse.
+  uint32_t mean_mount_rate_kib = 0;
+  uint64_t service_us = 0;
 };
 
 // Thread-safe. Its lock is a leaf, and no frame is started under it.

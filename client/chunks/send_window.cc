@@ -18,8 +18,16 @@ constexpr Duration kMaxWindowTime = std::chrono::milliseconds(300);
 constexpr Duration kMaxFrameTime = std::chrono::milliseconds(400);
 // With longer queues at one group, TCP would divide its links by connections instead of by mounts.
 constexpr Duration kContendedLaneTime = std::chrono::milliseconds(100);
-constexpr double kMinFairnessFactor = 0.3;
+// A mount slows down only once its window is too small to keep a queue, so the factor falls
+// steeply: from 1 at 1.1 times the fair rate to its minimum at 1.45 times. A path that takes less
+// than kMinWindowTime has no queue, and keeps its rate whatever other mounts report.
+constexpr double kToleratedExcess = 1.1;
+constexpr double kYieldExponent = 12;
+constexpr Duration kMinWindowTime = std::chrono::milliseconds(15);
+constexpr double kMinFairnessFactor = 0.04;
 constexpr double kMaxFairnessFactor = 2;
+// A chain of three has a share of about 2/3 if all hops are equally busy.
+constexpr double kMinServiceShare = 0.3;
 // A member forwards only whole frames, so a window must hold several to keep a chain busy.
 constexpr uint64_t kFramesPerWindow = 8;
 constexpr uint64_t kFramesPerLane = 3;
@@ -42,6 +50,19 @@ void SendWindow::NoteRoundTrip(Duration round_trip) {
   min_round_trip_ = std::min(min_round_trip_.value_or(round_trip), round_trip);
 }
 
+void SendWindow::NoteLatency(Duration latency, uint64_t service_us) {
+  const std::chrono::duration<double, std::micro> service(static_cast<double>(service_us));
+  service_share_ += (std::min(service / (latency + Duration(1)), 1.0) - service_share_) / 4;
+}
+
+bool SendWindow::WaitsForServers() const {
+  return service_share_ >= kMinServiceShare;
+}
+
+bool SendWindow::IsCompeting() const {
+  return meter_.has_settled() && WaitsForServers();
+}
+
 void SendWindow::NoteFairRate(uint64_t bytes_per_second) {
   const double ratio = static_cast<double>(bytes_per_second) / static_cast<double>(rate() + 1);
   is_contended_ = bytes_per_second != 0;
@@ -49,17 +70,25 @@ void SendWindow::NoteFairRate(uint64_t bytes_per_second) {
 }
 
 double SendWindow::FairnessFactor() const {
-  return std::clamp(shortfall_ * shortfall_, kMinFairnessFactor, kMaxFairnessFactor);
+  if (shortfall_ >= 1) return std::min(shortfall_ * shortfall_, kMaxFairnessFactor);
+  return std::clamp(std::pow(shortfall_ * kToleratedExcess, kYieldExponent), kMinFairnessFactor,
+                    1.0);
 }
 
-// Below about 1 Mbit/s a single frame would delay the mount's leases.
+// On a link below about 1 Mbit/s a single frame would delay the mount's leases.
 uint64_t SendWindow::MinFrameBytes() const {
+  if (is_contended_ && WaitsForServers()) return kChainedFrameBytes;
   return std::clamp(std::bit_floor(meter_.BytesIn(kMaxFrameTime)), kChainedFrameBytes / 4,
                     kChainedFrameBytes);
 }
 
 uint64_t SendWindow::BytesOnTheWire() const {
   return meter_.BytesIn(2 * min_round_trip_.value_or(Duration::zero()));
+}
+
+uint64_t SendWindow::FairWindow(uint64_t queued_bytes) const {
+  return std::max(ScaleBytes(queued_bytes, FairnessFactor()), meter_.BytesIn(kMinWindowTime)) +
+         BytesOnTheWire();
 }
 
 // Mounts that share a bottleneck get rates in proportion to their windows. A window in proportion
@@ -70,8 +99,7 @@ uint64_t SendWindow::MountBytes() const {
       static_cast<uint64_t>(kWindowPerRootOfRate * std::sqrt(static_cast<double>(rate())));
   const uint64_t queued = std::min(by_root + meter_.BytesIn(kBaseWindowTime),
                                    MinFrameBytes() / 2 + meter_.BytesIn(kMaxWindowTime));
-  return std::clamp(ScaleBytes(queued, FairnessFactor()) + BytesOnTheWire(),
-                    fixed_lane_bytes_.value_or(MinFrameBytes()), kMaxBytes);
+  return std::clamp(FairWindow(queued), fixed_lane_bytes_.value_or(MinFrameBytes()), kMaxBytes);
 }
 
 uint64_t SendWindow::LaneBytes() const {
@@ -79,8 +107,7 @@ uint64_t SendWindow::LaneBytes() const {
   if (is_single_host_) return kSingleHostLaneBytes;
   if (!is_contended_) return MountBytes();
   const uint64_t queued = MinFrameBytes() / 2 + meter_.BytesIn(kContendedLaneTime);
-  return std::clamp(ScaleBytes(queued, FairnessFactor() * FairnessFactor()) + BytesOnTheWire(),
-                    MinFrameBytes(), MountBytes());
+  return std::clamp(FairWindow(queued), MinFrameBytes(), MountBytes());
 }
 
 uint64_t SendWindow::DirtyBytes() const {

@@ -31,7 +31,7 @@ class SendWindow {
   static constexpr uint64_t kMaxBytes = 128U << 20;
   // Enough for one full-size write of the kernel while the previous one finishes.
   static constexpr uint64_t kMinDirtyBytes = 1280U << 10;
-  static constexpr Duration kDrainTime = std::chrono::seconds(5);
+  static constexpr Duration kDrainTime = std::chrono::seconds(3);
 
   // `lane_bytes` is the mount option write_window.
   explicit SendWindow(std::optional<uint64_t> lane_bytes) : fixed_lane_bytes_(lane_bytes) {}
@@ -40,6 +40,11 @@ class SendWindow {
   // rate starts high.
   void SetSingleHost(bool is_single_host);
   void NoteRoundTrip(Duration round_trip);
+  // A frame has taken `latency`, of which `service_us` passed after it had reached its primary.
+  void NoteLatency(Duration latency, uint64_t service_us);
+  // Returns whether other mounts should take this one's rate into account. They cannot help a mount
+  // that has only just started, or whose own link is its bottleneck.
+  bool IsCompeting() const;
   // A primary has reported the mean rate of the mounts that compete for its group, or zero.
   void NoteFairRate(uint64_t bytes_per_second);
   ThroughputMeter& meter() { return meter_; }
@@ -51,7 +56,9 @@ class SendWindow {
   WriteWindow ForLane(WriteLane lane) const;
 
  private:
+  bool WaitsForServers() const;
   double FairnessFactor() const;
+  uint64_t FairWindow(uint64_t queued_bytes) const;
   uint64_t MinFrameBytes() const;
   uint64_t BytesOnTheWire() const;
 
@@ -59,6 +66,7 @@ class SendWindow {
   bool is_single_host_ = false;
   std::optional<Duration> min_round_trip_;
   ThroughputMeter meter_{kFirstRate};
+  double service_share_ = 0;  // Moving average of the servers' share of the latency.
   bool is_contended_ = false;
   double shortfall_ = 1;  // Moving average of the fair rate divided by the own one.
 };

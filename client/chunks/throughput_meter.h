@@ -28,8 +28,11 @@ class ThroughputMeter {
     const double change =
         (static_cast<double>(bytes) / time.count() - rate_) * -std::expm1(-time.count());
     if (is_saturated || change > 0) rate_ += change;
+    if (is_saturated) saturated_seconds_ += time.count();
   }
 
+  // Until then the rate mostly reflects its initial value.
+  bool has_settled() const { return saturated_seconds_ >= 1.5; }
   uint64_t bytes_per_second() const { return static_cast<uint64_t>(rate_); }
   uint64_t BytesIn(std::chrono::duration<double> time) const {
     return static_cast<uint64_t>(rate_ * time.count());
@@ -37,6 +40,7 @@ class ThroughputMeter {
 
  private:
   double rate_;
+  double saturated_seconds_ = 0;
   BootTime counted_until_;
 };
 

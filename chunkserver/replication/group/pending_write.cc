@@ -145,6 +145,8 @@ void PendingWrite::AnswerIfDue() {
   absl::ReleasableMutexLock lock(&mu_);
   if (!answer_.has_value() || syncing_here_) return;
   v1::WriteChunkResponse answer = *answer_;
+  const Duration service = SystemClock().Now() - began_;
+  answer.set_service_us(static_cast<uint64_t>(service / std::chrono::microseconds(1)));
   answer.set_index_synced(synced_here_ && synced_elsewhere_);
   answer.set_synced(answer.index_synced() && ordered_.sync == v1::ReplicateRequest::SYNC_CHUNK);
   const std::vector<WriteCall> calls = std::exchange(calls_, {});

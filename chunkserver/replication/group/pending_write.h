@@ -89,6 +89,7 @@ class PendingWrite {
   void AnswerIfDue() ABSL_LOCKS_EXCLUDED(mu_);
 
   const OrderedWrite ordered_;
+  const BootTime began_ = SystemClock().Now();  // Only for a hint to the mount.
   mutable absl::Mutex mu_;
   WriteProgress progress_ ABSL_GUARDED_BY(mu_);
   std::map<ServerId, BackfillHandle> counted_ ABSL_GUARDED_BY(mu_);

@@ -43,7 +43,7 @@ TEST_F(SendWindowTest, TheLimitsFollowALinkThatSlowsDown) {
   Share({&window_}, kMib, 15s);
   EXPECT_LE(window_.ForLane({}).frame_bytes, 64U << 10);
   EXPECT_LT(window_.MountBytes(), kMib);
-  EXPECT_LT(window_.DirtyBytes(), 6 * kMib);
+  EXPECT_LT(window_.DirtyBytes(), 4 * kMib);
   Share({&window_}, 36U << 10, 15s);
   EXPECT_LT(window_.MountBytes(), 20U << 10);
 }
@@ -73,8 +73,18 @@ TEST_F(SendWindowTest, AMountAboveTheFairRateYieldsAndOneBelowItSendsMore) {
   const uint64_t alone = window_at(0);
   EXPECT_LT(window_at(5 * kMib), alone / 3);
   EXPECT_GT(window_at(20 * kMib), alone * 3 / 2);
-  EXPECT_GT(window_at(1), alone / 10);
+  EXPECT_EQ(window_at(19 * kMib / 2), alone);
+  EXPECT_GE(window_at(1), window_.meter().BytesIn(15ms));
   EXPECT_LT(window_at(UINT64_MAX), alone * 5);
+}
+
+TEST_F(SendWindowTest, OnlyASettledMountThatWaitsForServersCompetes) {
+  for (int i = 0; i < 10; ++i) window_.NoteLatency(300ms, /*service_us=*/200'000);
+  EXPECT_FALSE(window_.IsCompeting());
+  Share({&window_}, kMib, 2s);
+  EXPECT_TRUE(window_.IsCompeting());
+  for (int i = 0; i < 10; ++i) window_.NoteLatency(300ms, /*service_us=*/20'000);
+  EXPECT_FALSE(window_.IsCompeting());
 }
 
 TEST_F(SendWindowTest, ALongLinkGetsMoreThanItsRoundTripHolds) {

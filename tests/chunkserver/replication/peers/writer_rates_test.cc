@@ -17,21 +17,30 @@ void NoteMountRate(WriterRates& rates, uint64_t session, uint32_t rate_kib, Boot
 TEST(WriterRatesTest, TheMeanCountsEachCompetingMountOnceUntilItStops) {
   WriterRates rates;
   NoteMountRate(rates, 1, 900);
-  NoteMountRate(rates, 1, 300);
+  NoteMountRate(rates, 1, 220);
   NoteMountRate(rates, 2, 0);
   EXPECT_EQ(rates.MeanWith({}), 0U);
-  NoteMountRate(rates, 3, 100);
+  NoteMountRate(rates, 3, 180);
   EXPECT_EQ(rates.MeanWith({}), 200U);
-  NoteMountRate(rates, 1, 300, {2 * WriterRates::kLifetime});
+  NoteMountRate(rates, 1, 220, {2 * WriterRates::kLifetime});
   EXPECT_EQ(rates.MeanWith({}), 0U);
+}
+
+TEST(WriterRatesTest, ManyFastMountsDoNotHideASlowOneUnlessItIsAnOutlier) {
+  WriterRates rates;
+  for (uint64_t session = 1; session < 10; ++session) NoteMountRate(rates, session, 1600);
+  NoteMountRate(rates, 10, 400);
+  EXPECT_EQ(rates.MeanWith({}), 490U);
+  NoteMountRate(rates, 10, 40);
+  EXPECT_EQ(rates.MeanWith({}), 1600U);
 }
 
 TEST(WriterRatesTest, APrimaryReportsTheCompetitionAtItsReplicas) {
   WriterRates replica;
-  NoteMountRate(replica, 1, 300);
-  NoteMountRate(replica, 2, 100);
+  NoteMountRate(replica, 1, 220);
+  NoteMountRate(replica, 2, 180);
   WriterRates primary;
-  NoteMountRate(primary, 1, 300);
+  NoteMountRate(primary, 1, 220);
   primary.NotePeer(ServerId(2), replica.OwnLoad());
   EXPECT_EQ(primary.MeanWith(std::array{ServerId(2), ServerId(3)}), 200U);
   EXPECT_EQ(primary.MeanWith(std::array{ServerId(3)}), 0U);
