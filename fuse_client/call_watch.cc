@@ -66,10 +66,22 @@ std::shared_ptr<const Cancellation> CallWatch::Began(uint64_t call, uint32_t cal
 }
 
 std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
-  absl::MutexLock lock(&mu_);
+  absl::ReleasableMutexLock lock(&mu_);
   const auto answered = calls_.extract(call);
-  if (answered.empty()) return std::nullopt;
-  return answered.mapped().request;
+  if (!answered.empty()) return answered.mapped().request;
+  const auto abandoned = abandoned_.extract(call);
+  lock.Release();  // Its handles are destroyed without the lock.
+  return std::nullopt;
+}
+
+void CallWatch::KeepForAbandoned(InodeId inode, const std::shared_ptr<void>& handle) {
+  absl::MutexLock lock(&mu_);
+  for (auto& [id, call] : abandoned_) {
+    // A copy names only its source.
+    if (call.request.inode == inode || call.request.opcode == FUSE_COPY_FILE_RANGE) {
+      call.handles.push_back(handle);
+    }
+  }
 }
 
 bool CallWatch::IsWaiting(uint32_t caller) {
@@ -114,8 +126,10 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   // Those that were answered meanwhile are gone from the table.
   std::erase_if(abandoned, [this](uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const auto call = calls_.extract(id);
-    if (!call.empty()) call.mapped().cancellation->Cancel();
-    return call.empty();
+    if (call.empty()) return true;
+    call.mapped().cancellation->Cancel();
+    abandoned_[id].request = call.mapped().request;
+    return false;
   });
   return abandoned;
 }

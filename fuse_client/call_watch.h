@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -49,6 +50,9 @@ class CallWatch {
 
   // One look: the calls to be answered now. Each is told once.
   std::vector<uint64_t> TakeAbandoned();
+  // The kernel releases a killed caller's handles, perhaps before the thread of its call has looked
+  // at them. Keeps `handle` until the abandoned calls that may use it have been answered.
+  void KeepForAbandoned(InodeId inode, const std::shared_ptr<void>& handle);
 
  private:
   struct Call {
@@ -58,11 +62,16 @@ class CallWatch {
     Request request;
     std::shared_ptr<Cancellation> cancellation;
   };
+  struct Abandoned {
+    Request request;
+    std::vector<std::shared_ptr<void>> handles;
+  };
   void Run(int descriptor, std::function<void()> on_disconnect);
   void CancelAll();
 
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Call> calls_ ABSL_GUARDED_BY(mu_);
+  std::map<uint64_t, Abandoned> abandoned_ ABSL_GUARDED_BY(mu_);
   absl::Mutex stop_mu_;  // a lock of its own: one that somebody waits on costs every call more
   bool stopping_ ABSL_GUARDED_BY(stop_mu_) = false;
   std::thread thread_;

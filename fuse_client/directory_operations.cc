@@ -6,6 +6,7 @@
 
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/kernel_link.h"
 
 namespace cairn::fuse {
 
@@ -28,11 +29,12 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   if (fuse_reply_open(request, file) != 0) handles.Remove(file->fh);  // nobody will release it
 }
 
-void ReleaseDirectory(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
+void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   DescriptorCalls& calls = (*StreamOf(file))->calls();
   calls.is_closed = true;
   if (calls.may_change) FileSystemOf(request).EndTransactions(calls.owner());
-  HandlesOf(request).Remove(file->fh);
+  KernelLinkOf(request).calls().KeepForAbandoned(InodeOf(inode),
+                                                 HandlesOf(request).Remove(file->fh));
   fuse_reply_err(request, 0);
 }
 

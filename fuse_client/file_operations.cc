@@ -20,9 +20,10 @@ void PutHandle(HandleOwner& handles, MountedFileSystem::Opened& opened, fuse_fil
 }
 
 // Also called when the reply to an open was refused (the caller was killed): no release will come.
-void CloseHandle(HandleOwner& handles, MountedFileSystem& files, const fuse_file_info* file) {
-  files.Release(std::move(HandleOf(file)->file));
-  handles.Remove(file->fh);
+std::shared_ptr<void> CloseHandle(HandleOwner& handles, MountedFileSystem& files,
+                                  const fuse_file_info* file) {
+  files.Release(FileOf(file));
+  return handles.Remove(file->fh);
 }
 
 // Another mount has made the name since the kernel looked, for a file that programs here have open.
@@ -109,9 +110,10 @@ void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
   ReplyStatus(request, only_data != 0 ? files.Fdatasync(FileOf(file)) : files.Fsync(FileOf(file)));
 }
 
-void Release(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
+void Release(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   FileSystemOf(request).locks().ReleaseFile(HandleOf(file)->file);
-  CloseHandle(HandlesOf(request), FileSystemOf(request), file);
+  KernelLinkOf(request).calls().KeepForAbandoned(
+      InodeOf(inode), CloseHandle(HandlesOf(request), FileSystemOf(request), file));
   fuse_reply_err(request, 0);
 }
 

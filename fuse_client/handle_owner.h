@@ -22,10 +22,11 @@ class HandleOwner {
     return handle;
   }
 
-  void Remove(uint64_t handle) {
-    absl::ReleasableMutexLock lock(&mu_);
-    const auto removed = objects_.extract(handle);
-    lock.Release();  // The object is destroyed without the lock.
+  // Returns the object, so that it is destroyed without the lock.
+  std::shared_ptr<void> Remove(uint64_t handle) {
+    const absl::MutexLock lock(&mu_);
+    auto removed = objects_.extract(handle);
+    return removed.empty() ? nullptr : std::move(removed.mapped());
   }
 
  private:

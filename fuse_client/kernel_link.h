@@ -57,6 +57,7 @@ class KernelLink {
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
   DirectoryNodes& nodes() { return nodes_; }
+  CallWatch& calls() { return calls_; }
   PathRetries& retries() { return retries_; }
   LockFence& lock_fence() { return lock_fence_; }
   // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller

@@ -74,6 +74,19 @@ TEST_F(CallWatchTest, OnlyAnAbandonedCallIsCancelled) {
   EXPECT_TRUE(abandoned->cancelled());
 }
 
+TEST_F(CallWatchTest, AReleasedHandleLivesUntilItsAbandonedCallIsAnswered) {
+  watch_.Began(2, 0, FUSE_FLUSH, InodeId(7));
+  watch_.Interrupted(2);
+  LookAround(watch_);
+  const auto handle = std::make_shared<int>();
+  watch_.KeepForAbandoned(InodeId(8), handle);
+  EXPECT_EQ(handle.use_count(), 1);
+  watch_.KeepForAbandoned(InodeId(7), handle);
+  EXPECT_EQ(handle.use_count(), 2);
+  watch_.Answered(2);
+  EXPECT_EQ(handle.use_count(), 1);
+}
+
 TEST_F(CallWatchTest, OfCallersThatCannotBeSeenAnySignalCounts) {
   EXPECT_EQ(WasKilled(0), std::nullopt);
   watch_.Began(2, 0, FUSE_GETATTR);
