@@ -15,7 +15,9 @@ OwnDisk::OwnDisk(ChunkStore& store, GroupTable& table, ChunkChanges& changes, in
       queue_(clock_, queue_depth) {}
 
 void OwnDisk::StopIfFailed(const Status& status) {
-  if (status.code() != ErrorCode::kDiskFailed || failed_.exchange(true)) return;
+  if (status.code() != ErrorCode::kDiskFailed) return;
+  // The error may have come from another member. A store that has failed refuses every call.
+  if (store_.Space().has_value() || failed_.exchange(true)) return;
   table_.Revoke("its disk is out of use");
 }
 

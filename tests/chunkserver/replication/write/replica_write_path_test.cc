@@ -46,6 +46,13 @@ TEST_F(ReplicaWriteTest, AVersionItHasIsConfirmedAndNotWrittenAgain) {
   EXPECT_EQ(cluster_.store(kB).write_count(), 2);
 }
 
+TEST_F(ReplicaWriteTest, TheFailureOfAnotherDiskDoesNotStopThisOne) {
+  OwnDisk& disk = cluster_.replication(kB).parts().disk;
+  disk.StopIfFailed(Status(ErrorCode::kDiskFailed, "the answer of a member"));
+  EXPECT_FALSE(disk.has_failed());
+  EXPECT_EQ(Replicate(1, 0, 'a'), ErrorCode::kOk);
+}
+
 TEST_F(ReplicaWriteTest, NothingIsAppliedOverAGap) {
   EXPECT_EQ(Replicate(2, 1, 'b'), ErrorCode::kBusy);
   EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
