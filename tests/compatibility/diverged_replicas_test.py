@@ -58,6 +58,23 @@ def replicas_that_the_old_release_left_diverged_are_found_and_resolved():
         assert not scrub(cluster)
 
 
+def a_rolling_upgrade_overwrites_no_good_replica_whichever_is_the_primary():
+    with old_cluster() as (cluster, mount, old):
+        images = [mount / f"image{number}" for number in range(24)]
+        for image in images:
+            create(image, "o")
+        cluster.stop("chunk", 3)
+        for image in images:
+            overwrite(image, "n")
+        with using(old):
+            cluster.start("chunk", 3)
+        cluster.wait_full()
+        for server in SERVERS:
+            cluster.replace(*server, NEW)
+        assert {letters(cluster, image) for image in images} == {"nno"}
+        assert len(scrub(cluster)) == len(images)
+
+
 def a_backfill_between_the_releases_copies_blocks_with_equal_crcs():
     with old_cluster() as (cluster, mount, old):
         image = mount / "image"
@@ -72,4 +89,5 @@ def a_backfill_between_the_releases_copies_blocks_with_equal_crcs():
 if __name__ == "__main__":
     isolate()
     main(replicas_that_the_old_release_left_diverged_are_found_and_resolved,
+         a_rolling_upgrade_overwrites_no_good_replica_whichever_is_the_primary,
          a_backfill_between_the_releases_copies_blocks_with_equal_crcs)

@@ -80,6 +80,8 @@ Status EqualCrcGuard::CompareWithOldPrimary(const GroupRow& group,
   ASSIGN_OR_RETURN(const auto list, repair_.FetchBlockList(group, coming.id, *group.primary()));
   if (list.absent()) return OkStatus();
   ASSIGN_OR_RETURN(const ChunkCopy primary, CopyOfListing(*group.primary(), list));
+  // This copy has missed nothing, and the primary's may be the outdated one.
+  if (own && HaveSameHistory(own->info, primary.blocks.info)) return OkStatus();
   auto& cursor = gate.fetch_cursor;
   if (!cursor || cursor->epoch != group.epoch ||
       !HaveSameHistory(cursor->source, primary.blocks.info)) {

@@ -98,9 +98,11 @@ Result<uint64_t> MemberComparer::CompareHeld(ChunkId id, const std::optional<Chu
       ASSIGN_OR_RETURN(const ChunkCopy copy, CopyOfListing(member_.server(), theirs));
       RETURN_IF_ERROR(DivergencePath(parts_).SaveIfDiverged(repair_, *member_.row(), *own, copy));
     }
-    const Result<BlockDifference> difference = sent && HaveSameHistory(*sent, own->info)
-                                                   ? DifferenceOf(*own, theirs)
-                                                   : sender_.FindDifference(*own, theirs);
+    // If copies with one history differ, either may be right. A scrub reports them (rule C15).
+    const bool trusts_crcs = (sent && HaveSameHistory(*sent, own->info)) ||
+                             HaveSameHistory(own->info, InfoOf(theirs.summary()));
+    const Result<BlockDifference> difference =
+        trusts_crcs ? DifferenceOf(*own, theirs) : sender_.FindDifference(*own, theirs);
     RETURN_IF_ERROR(difference);
     ASSIGN_OR_RETURN(sent_bytes, sender_.SendDifferences(*own, theirs, *difference));
   }

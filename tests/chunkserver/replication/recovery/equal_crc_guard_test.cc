@@ -119,6 +119,14 @@ TEST_F(RuleC15Recovery, AReplicaFetchesWhatAnOldPrimarySkips) {
   EXPECT_EQ(Letters(), "non");
 }
 
+TEST_F(RuleC15Recovery, AReplicaWithTheSameHistoryKeepsItsBytesUnderAnOldPrimary) {
+  ASSERT_EQ(cluster_.Write(kA, kChunk, 0, EqualCrcBlock('n'), 1)->code(), ErrorCode::kOk);
+  PutBlock(cluster_.store(kA), RowAt(kA), 0, EqualCrcBlock('o'));
+  ASSERT_TRUE(CallAsPrimary(v1::CHUNK_BEGIN_CATCH_UP, v1::BeginCatchUpRequest()));
+  ASSERT_TRUE(ListAndInstallRow());
+  EXPECT_EQ(Letters(), "onn");
+}
+
 TEST_F(RuleC15Recovery, AnOldPrimaryCanRepairFromASyncingMember) {
   WriteOnlyTo(kA);
   BeginOldBackfill();
