@@ -102,15 +102,15 @@ class ChunkGate : public std::enable_shared_from_this<ChunkGate> {
   }
   // Returns whether that trim came after this generation of the file.
   bool WasTrimmedSince(uint64_t generation) const { return KnowsTrim(generation + 1); }
-  // The file's generation when it was removed as a whole, or 0; confined to turns and holders.
-  uint64_t removed_generation = 0;
+  // The file's generation when it was removed as a whole; confined to turns and holders.
+  std::optional<uint64_t> removed_generation;
+  bool WasFileRemoved(uint64_t generation) const { return removed_generation >= generation; }
   // A caller that knows an earlier generation has missed a trim or a removal. Any thread may ask.
   std::atomic<uint64_t> least_generation{0};
   // Returns whether a removal or a trim that a caller in this generation has missed explains why
   // the chunk is absent.
   bool WasRemovedFor(uint64_t generation) const {
-    return (removed_generation != 0 && removed_generation >= generation) ||
-           WasTrimmedSince(generation);
+    return WasFileRemoved(generation) || WasTrimmedSince(generation);
   }
 
  private:

@@ -92,7 +92,7 @@ Status ChunkCollector::CollectOne(ChunkId id) {
   if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", id);
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(group_.id, group_.epoch));
   // Its file is being removed, which goes on while this disk has no room.
-  if (held.gate().removed_generation != 0 && parts_.disk.LacksChunk(id)) return OkStatus();
+  if (held.gate().removed_generation && parts_.disk.LacksChunk(id)) return OkStatus();
   if (!restarted_) {  // A chunk that is sealed here was not listed here.
     ASSIGN_OR_RETURN(const std::optional<ChunkInfo> own, parts_.disk.store().Info(id));
     if (own.has_value() && !disputes_.IsDisputed(*own, false)) return OkStatus();

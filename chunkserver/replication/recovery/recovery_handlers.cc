@@ -285,7 +285,13 @@ Status RecoveryHandlers::Install(const InstallBlocksCall& call, const Payload& d
   if (request.remove()) return parts_.disk.store().DropAside(install.info.id);
   install.chunk_size = request.chunk_size();
   install.ordered = assignment.role != OwnRole::kSyncing;
+  // The primary refuses that removal until it has peered, which a copy would only delay.
+  if (install.ordered && held.gate().WasFileRemoved(install.info.generation) &&
+      parts_.disk.LacksChunk(install.info.id)) {
+    return OkStatus();
+  }
   if (install.ordered && IsHalfCopy(install.info)) {
+    const auto alive = call.KeepAlive();
     return FetchIfMissing(*assignment.row, install.info.id);
   }
   if (request.only_mend() || !install.ordered) RETURN_IF_ERROR(KeepIfOverruled(request));

@@ -20,6 +20,7 @@ class RelayedCall final : public ServerCall {
   const Payload& payload() const override { return call_.payload(); }
   const PeerIdentity& peer() const override { return call_.peer(); }
   Deadline deadline() const override { return call_.deadline(); }
+  std::shared_ptr<void> KeepAlive() override { return call_.KeepAlive(); }
   void Fail(const Status& status) override { call_.Fail(status); }
 
   void Reply(const google::protobuf::MessageLite& response, Payload /*payload*/) override {

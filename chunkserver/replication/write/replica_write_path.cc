@@ -22,7 +22,7 @@ ChunkWrite WriteOf(const ReplicateCall& call, const std::vector<uint32_t>& crcs)
 
 // Returns whether a removal or a trim that the writer did not know has taken the whole chunk.
 bool IsRemoved(const ChunkGate& gate, const ChunkWrite& write) {
-  if (gate.removed_generation != 0 && gate.removed_generation >= write.file.generation) return true;
+  if (gate.WasFileRemoved(write.file.generation)) return true;
   return gate.WasTrimmedSince(write.file.generation) && EndAfterTrim(*gate.trim, write) == 0;
 }
 
@@ -180,6 +180,7 @@ Status ReplicaWritePath::FetchFromPrimary(const ReplicateCall& call, const Chunk
   RETURN_IF_ERROR(CheckSentByPrimary(operation.assignment, primary));
   if (IsRemoved(*gate, WriteOf(call, {})) || !parts_.disk.LacksChunk(id)) return OkStatus();
   gate->NoteChanged();
+  const auto alive = call.KeepAlive();
   // The primary may not have heard of a trim that has come here (rule C9).
   return repair_.CopyMissing(*operation.assignment.row, id, primary, gate->trim);
 }

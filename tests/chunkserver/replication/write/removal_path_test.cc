@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "common/crc32c.h"
 #include "tests/chunkserver/replication/replication_cluster.h"
 
 namespace cairn {
@@ -86,6 +87,24 @@ TEST_F(RemovalPathTest, ABlockThatARefusedWriteHasTornIsHealedBeforeATrim) {
   ASSERT_TRUE(Eventually(
       [&] { return cluster_.Call(kA, v1::CHUNK_REMOVE, request)->code() == ErrorCode::kOk; }));
   EXPECT_EQ(cluster_.store(kA).Bytes(kChunk).substr(0, 100), std::string(100, 'a'));
+}
+
+// A file that was never truncated has generation 0.
+TEST_F(RemovalPathTest, PeeringDoesNotCopyAChunkBackToAMemberThatHasRemovedIt) {
+  cluster_.SetGroup({{kA}, {kB}});
+  cluster_.WaitReady(kA);
+  v1::WriteChunkRequest write;
+  *write.mutable_chunk() = cluster_.Address(kChunk);
+  write.mutable_chunk()->set_generation(0);
+  write.add_crcs(Crc32c(Block('a').data(), kBlockSize));
+  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, write, Payload::CopyOf(Block('a')))->code(), ErrorCode::kOk);
+  v1::RemoveChunksRequest removal;
+  *removal.add_chunks() = write.chunk();
+  removal.set_whole(true);
+  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, removal)->code(), ErrorCode::kOk);
+  cluster_.SetGroup({{kB}, {kA}});
+  cluster_.WaitReady(kB);
+  EXPECT_FALSE(cluster_.store(kA).Has(kChunk));
 }
 
 TEST_F(RemovalPathTest, ARemovalUnderAnOldEpochIsRefused) {
