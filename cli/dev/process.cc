@@ -64,6 +64,13 @@ std::optional<pid_t> ParsePid(const std::string& text) {
   if (error != std::errc() || end != text.data() + text.size() || pid <= 0) return std::nullopt;
   return pid;
 }
+// The main thread of a killed process can be a zombie while others still hold its files and locks.
+bool HasOtherThreads(pid_t pid) {
+  std::error_code error;
+  std::filesystem::directory_iterator task(fmt::format("/proc/{}/task", pid), error);
+  return task != end(task) && task.increment(error) != end(task);
+}
+
 }  // namespace
 
 const char* ProcessStateName(ProcessState state) {
@@ -104,7 +111,7 @@ Result<ProcessIdentity> IdentityOf(pid_t pid) {
 ProcessState StateOf(const ProcessIdentity& identity) {
   const auto stat = ReadProcStat(identity.pid);
   if (!stat || stat->start_time != identity.start_time || identity.boot_id != BootId() ||
-      stat->state == 'Z' || stat->state == 'X') {
+      (stat->state == 'Z' && !HasOtherThreads(identity.pid)) || stat->state == 'X') {
     return ProcessState::kDown;
   }
   return stat->state == 'T' ? ProcessState::kPaused : ProcessState::kRunning;
