@@ -1,5 +1,6 @@
 #include "metaserver/diagnosis/mount_health.h"
 
+#include <map>
 #include <set>
 
 #include "common/printable.h"
@@ -50,13 +51,18 @@ std::vector<v1::HealthItem> DiagnoseLostWrites(const ReadView& view, WallTime no
   constexpr int64_t kShownSeconds = 3600;
   std::vector<v1::HealthItem> items;
   std::set<std::string> mounts;
+  std::map<std::string, size_t> single_reports;  // Indexes in `items`.
   const Result<v1::StateRecord> state = LoadState(view);
   for (uint64_t sequence = state ? state->next_event() : 0; sequence > 0; --sequence) {
     const auto row = LoadRow<v1::EventRecord>(view, schema::EventKey(sequence));
     if (!row || !*row || (*row)->time().seconds() <= now.seconds - kShownSeconds) break;
     const v1::EventRecord& event = **row;
-    if (event.code() != kWritesLostCode || !mounts.insert(event.subject()).second) continue;
-    if (items.size() == kMostItems) continue;
+    if (event.code() != kWritesLostCode) continue;
+    if (const auto later = single_reports.extract(event.subject())) {
+      items[later.mapped()].mutable_text()->append(", which also lists earlier losses");
+    }
+    if (!mounts.insert(event.subject()).second || items.size() == kMostItems) continue;
+    single_reports[event.subject()] = items.size();
     items.push_back(LostWritesItem(event.subject(), event.text() + "; see `cairn events`"));
   }
   if (const size_t left_out = mounts.size() - items.size(); left_out > 0) {

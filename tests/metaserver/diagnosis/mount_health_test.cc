@@ -51,7 +51,8 @@ TEST_F(MountHealthTest, ALossShowsForAnHourOnceForEachMountAndWithoutItsPaths) {
   const auto items = DiagnoseLostWrites(*state_.View(), {lost_at + 3599});
   ASSERT_EQ(items.size(), 1u);
   EXPECT_EQ(items.front().code(), "WRITES_LOST");
-  EXPECT_EQ(items.front().text(), "it lost 2 files; see `cairn events`");
+  EXPECT_EQ(items.front().text(),
+            "it lost 2 files; see `cairn events`, which also lists earlier losses");
   EXPECT_TRUE(DiagnoseLostWrites(*state_.View(), {lost_at + 3600}).empty());
 }
 
