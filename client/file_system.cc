@@ -228,9 +228,10 @@ class Mount final : public MountedFileSystem {
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
       return file_operations_.Write(uid, handle, offset, data, flags);
     });
-    if (flags == kOfPage && !written.ok()) {
-      file_operations_.OnPageRefused(FileHandle::Of(reopener_.Newest(file)), written);
-    }
+    if (written.ok()) return written;
+    const OpenFilePtr newest = reopener_.Newest(file);
+    kernel_.OnWriteFailed(*FileHandle::Of(newest).file().pages());
+    if (flags == kOfPage) file_operations_.OnPageRefused(FileHandle::Of(newest), written);
     return written;
   }
   Status Flush(const OpenFilePtr& file) override {

@@ -281,6 +281,15 @@ void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
   });
 }
 
+void KernelInvalidator::OnWriteFailed(KernelPages& pages) {
+  {
+    absl::MutexLock lock(&pages.mu_);
+    pages.version_ = 0;
+    ++pages.requested_;
+  }
+  DropAttributes(pages.inode_);
+}
+
 void KernelInvalidator::OnWritten(const KernelPagesPtr& pages, uint64_t size_bytes) {
   {
     absl::MutexLock lock(&pages->mu_);

@@ -125,6 +125,9 @@ class KernelInvalidator {
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
+  // The pages may hold bytes that were refused or lost. The next open or read drops them. It does
+  // not block.
+  void OnWriteFailed(KernelPages& pages);
   // A write(2) has left pages, which the kernel drops when it next sees the time of modification.
   // So that no stat(2) waits for gigabytes of them, they go in the background as they add up.
   void OnWritten(const KernelPagesPtr& pages, uint64_t size_bytes);

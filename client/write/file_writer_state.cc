@@ -69,6 +69,7 @@ void FileWriter::OnPageRefused(const Status& cause) {
 }
 
 void FileWriter::RecordLoss(const Status& cause) {
+  context_.kernel->OnWriteFailed(owner_.kernel_pages());
   if (abandoned()) return;
   errors_.Record(cause);
   if (references_.unlinked()) return;
@@ -77,6 +78,7 @@ void FileWriter::RecordLoss(const Status& cause) {
 
 void FileWriter::RecordPowerLoss(const Status& cause) {
   LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), cause);
+  context_.kernel->OnWriteFailed(owner_.kernel_pages());
   errors_.Record(cause);
   if (!references_.unlinked()) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
 }

@@ -4,6 +4,7 @@ removed."""
 import contextlib
 import errno
 import itertools
+import mmap
 import os
 import pathlib
 import signal
@@ -56,6 +57,35 @@ def the_write_that_finds_no_room_says_so():
         wait_until(lambda: not c.health_codes() & {"FULL", "NEAR_FULL"}, 60, "the room to be back")
         (c.mount / "small").write_bytes(b"x" * 100_000)
         assert (c.mount / "small").read_bytes() == b"x" * 100_000
+
+
+def refused_bytes_are_not_read_back_from_the_page_cache():
+    size = 200_000
+
+    def write(file):
+        os.pwrite(file, b"n" * size, 0)
+        os.fsync(file)
+
+    def store(file):
+        with mmap.mmap(file, size) as pages:
+            pages[:] = b"n" * size
+            pages.flush()
+
+    with small_disk("600m"), cluster(meta=1, chunkservers=1, copies=1, trash="1d") as c:
+        changes = {c.mount / f"{change.__name__}{number}": change
+                   for change in (write, store) for number in range(3)}
+        for path in changes:
+            path.touch()
+            os.truncate(path, size)
+        with open(c.mount / "big", "wb") as big:
+            assert_no_room(lambda: [(big.write(PIECE), os.fsync(big)) for _ in itertools.count()])
+        wait_until(lambda: "FULL" in c.health_codes(), 10, "health to say so")
+        for path, change in changes.items():
+            with open(path, "r+b", buffering=0) as file:
+                assert file.read() == bytes(size)
+                assert_no_room(change, file.fileno())
+                assert os.pread(file.fileno(), size, 0) == bytes(size), path
+            assert path.read_bytes() == bytes(size), path
 
 
 @contextlib.contextmanager
@@ -154,6 +184,7 @@ def the_ballast_has_room_for_the_store_to_merge_its_buffers():
 
 if __name__ == "__main__":
     main(the_write_that_finds_no_room_says_so,
+         refused_bytes_are_not_read_back_from_the_page_cache,
          files_can_be_removed_while_the_metaservers_disk_is_full,
          a_metaserver_that_fills_a_large_disk_itself_goes_on_removing,
          the_ballast_has_room_for_the_store_to_merge_its_buffers)
