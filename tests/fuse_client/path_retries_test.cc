@@ -31,16 +31,16 @@ class PathRetriesTest : public ::testing::Test {
 
 TEST_F(PathRetriesTest, APinServesOnlyItsThreadAndEndsWithItsOpen) {
   BeginAndPin(retries_, 1);
-  retries_.OnReply(2, /*has_opened=*/true);
+  retries_.OnReply(2, /*ends_call=*/true);
   EXPECT_NE(retries_.FindPin(1, kFile), nullptr);
   EXPECT_EQ(retries_.FindPin(2, kFile), nullptr);
-  retries_.OnReply(1, /*has_opened=*/true);
+  retries_.OnReply(1, /*ends_call=*/true);
   EXPECT_EQ(OpenFiles(), 0);
 }
 
 TEST_F(PathRetriesTest, ABusyThreadReturnsToOrdinaryLookups) {
   BeginAndPin(retries_, 1);
-  for (int i = 0; i < PathRetries::kMaxRequests; ++i) retries_.OnReply(1, /*has_opened=*/false);
+  for (int i = 0; i < PathRetries::kMaxRequests; ++i) retries_.OnReply(1, /*ends_call=*/false);
   EXPECT_FALSE(retries_.IsRetrying(1));
   EXPECT_EQ(OpenFiles(), 0);
 }
