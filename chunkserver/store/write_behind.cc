@@ -7,7 +7,12 @@ namespace cairn {
 
 void WriteBehind::NoteWritten(const std::shared_ptr<File>& file, uint64_t offset, uint64_t length,
                               bool keep_cached) {
-  if (length < kMinBytes) return;
+  if (length < kMinBytes) {
+    const uint64_t step_end = (offset + length) / kStreamStepBytes * kStreamStepBytes;
+    if (length < kMinStreamedBytes || step_end <= offset) return;
+    offset = step_end - kStreamStepBytes;
+    length = kStreamStepBytes;
+  }
   file->StartWriteOut(offset, length);
   if (keep_cached) return;
   std::vector<Range> due;

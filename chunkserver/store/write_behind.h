@@ -16,6 +16,9 @@ namespace cairn {
 class WriteBehind {
  public:
   static constexpr uint64_t kMinBytes = 128u << 10;
+  // Mounts with small windows stream in frames from this size on.
+  static constexpr uint64_t kMinStreamedBytes = 32u << 10;
+  static constexpr uint64_t kStreamStepBytes = 256u << 10;
   // Pages are dropped when so much was written after them. The kernel keeps those that are dirty.
   static constexpr uint64_t kLagBytes = 32u << 20;
 

@@ -40,6 +40,17 @@ TEST(WriteBehindTest, LargeWritesLeaveAtOnceAndOnlyAMemberDropsThemLater) {
   }
 }
 
+TEST(WriteBehindTest, AStreamOfSmallFramesLeavesTooButSmallWritesDoNot) {
+  for (const uint64_t frame : {WriteBehind::kMinStreamedBytes, uint64_t{4096}}) {
+    WriteBehind behind;
+    const auto file = std::make_shared<HintedFile>();
+    for (uint64_t offset = 0; offset < kMebibyte; offset += frame) {
+      behind.NoteWritten(file, offset, frame, /*keep_cached=*/true);
+    }
+    EXPECT_EQ(file->written_out, frame == 4096 ? 0 : kMebibyte);
+  }
+}
+
 TEST(WriteBehindTest, ItKeepsNoFileOpen) {
   WriteBehind behind;
   auto closed = std::make_shared<HintedFile>();
