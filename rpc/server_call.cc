@@ -16,8 +16,10 @@ FrameCall::FrameCall(std::shared_ptr<ServerConnection> connection, Frame request
 
 FrameCall::~FrameCall() {
   if (answered_) return;
-  SendFailure(Status::Error(ErrorCode::kInternal, "method {} was dropped unanswered",
-                            request_.header.method));
+  // Queues drop the work of a call that has expired. That is overload, and no fault of the server.
+  const bool has_expired = FrameCall::deadline().Passed();
+  SendFailure(Status::Error(has_expired ? ErrorCode::kDeadlineExceeded : ErrorCode::kInternal,
+                            "method {} was dropped unanswered", request_.header.method));
 }
 
 Deadline FrameCall::deadline() const {

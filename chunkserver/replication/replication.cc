@@ -16,7 +16,7 @@ Replication::Replication(ChunkStore& store, GroupTable& table, Peers& peers,
     : disk_(store, table, changes, queue_depth),
       groups_(table),
       eras_(table),
-      peer_health_(reports, peers, workers_.urgent),
+      peer_health_(reports, peers, workers_.urgent, disk_.queue()),
       parts_{table, fences_, eras_, reports, groups_, disk_, peers, peer_health_, workers_} {}
 
 void Replication::Start() {

@@ -1,5 +1,6 @@
 #include "chunkserver/replication/disk/disk_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/await.h"
@@ -10,6 +11,8 @@ namespace {
 // So many quarters of the threads may do each kind of DiskWork.
 constexpr std::array<int, 3> kQuartersOfThreads = {2, 1, 3};
 constexpr Duration kIdleWait = std::chrono::hours(1);
+constexpr Duration kOverloadLatency = std::chrono::seconds(1);
+constexpr Duration kOverloadMemory = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -55,6 +58,7 @@ void DiskQueue::StartJobs() {
       worker.thread = Thread("chunk-io", [this, &worker] { Work(worker); });
       idle_.push_back(&worker);
     }
+    idle_.back()->running_due = job->due;
     idle_.back()->job = std::move(job);
     idle_.pop_back();
   }
@@ -78,11 +82,26 @@ std::optional<DiskQueue::Job> DiskQueue::AwaitJob(Worker& worker) {
 }
 
 void DiskQueue::EndJob(Worker& worker, DiskWork kind) {
+  const BootTime now = clock_.Now();
   absl::MutexLock lock(&mu_);
+  if (now - worker.running_due.value_or(now) >= kOverloadLatency)
+    overloaded_until_ = now + kOverloadMemory;
+  worker.running_due.reset();
   --lanes_[static_cast<size_t>(kind)].running;
   --running_;
   idle_.push_back(&worker);
   StartJobs();
+}
+
+bool DiskQueue::IsOverloaded() const {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  return now < overloaded_until_ ||
+         std::ranges::any_of(
+             workers_,
+             [now](const Worker& worker) {
+               return now - worker.running_due.value_or(now) >= kOverloadLatency;
+             });
 }
 
 bool DiskQueue::AwaitIdle(Deadline deadline) {

@@ -39,6 +39,9 @@ class DiskQueue {
   // REQUIRES: the caller is a task of this queue.
   void SubmitFromTask(DiskWork kind, Task task);
 
+  // Returns whether a task has taken a second or more since its submission, now or recently.
+  bool IsOverloaded() const;
+
   // Waits until no task runs. Returns false if the deadline passes first.
   bool AwaitIdle(Deadline deadline);
   // Repair and scrub have threads of their own, and call this before each step. It waits while a
@@ -56,6 +59,7 @@ class DiskQueue {
   };
   struct Worker {
     std::optional<Job> job;
+    std::optional<BootTime> running_due;  // Of the job that it is working on.
     Thread thread;
   };
   struct Lane {
@@ -77,6 +81,7 @@ class DiskQueue {
   mutable absl::Mutex mu_;
   std::array<Lane, 3> lanes_ ABSL_GUARDED_BY(mu_);  // by DiskWork
   int running_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime overloaded_until_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::list<Worker> workers_ ABSL_GUARDED_BY(mu_);
   std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);  // The last has the warmest caches.

@@ -24,10 +24,9 @@ void PeerHealth::Failed(PlacementGroup& group, Epoch epoch, ServerId server, con
   }
   if (!group.NoteFailure(server, status, clock_.Now())) return;
   // A connection that is full refuses like a broken one, and kBusy says that an earlier write is
-  // late.
-  const bool may_be_busy =
-      (unreachable || (status.code() == ErrorCode::kBusy && WasBusy(server))) &&
-      !group.IsPastExcuse(server, clock_.Now());
+  // late. The epoch can also change while a call waits for the disk.
+  const bool may_be_busy = (unreachable || (IsPeerLagging(status.code()) && WasBusy(server))) &&
+                           !group.IsPastExcuse(server, clock_.Now());
   const v1::MemberFault fault = unreachable ? v1::FAULT_UNREACHABLE : v1::FAULT_ANSWERED_ERROR;
   workers_.Submit(
       [this, id = group.id(), epoch, server, fault, may_be_busy, reason = status.ToString()] {
@@ -47,7 +46,7 @@ bool PeerHealth::IsOnlyBusy(ServerId server) {
   }
   const auto answer = network_.Call<v1::SyncChunksResponse>(
       server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(), Deadline::After(kAskBusyDeadline));
-  const bool is_busy = answer.has_value() && answer->busy();
+  const bool is_busy = answer.has_value() && (answer->busy() || own_queue_.IsOverloaded());
   absl::MutexLock lock(&mu_);
   Peer& peer = peers_[server];
   peer.busy_until = is_busy ? clock_.Now() + kRememberedFor : BootTime();

@@ -7,6 +7,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/replication/disk/disk_queue.h"
 #include "chunkserver/replication/group/placement_group.h"
 #include "chunkserver/replication/map/cluster_reports.h"
 #include "chunkserver/replication/peers/peers.h"
@@ -27,13 +28,14 @@ class PeerHealth {
   // What was found out about a busy server, a latency or a broken chain holds for this long.
   static constexpr Duration kRememberedFor = std::chrono::seconds(10);
 
-  PeerHealth(ClusterReports& reports, Peers& peers, ThreadPool& workers)
-      : reports_(reports), network_(peers), workers_(workers) {}
+  PeerHealth(ClusterReports& reports, Peers& peers, ThreadPool& workers, const DiskQueue& own_queue)
+      : reports_(reports), network_(peers), workers_(workers), own_queue_(own_queue) {}
 
   // The server has done what it was asked in this group.
   void Answered(PlacementGroup& group, ServerId server);
   // An ordered operation has failed at `server`. One that has no room counts as full until it says
-  // otherwise. One that is late is not reported if it says that its disk is only busy.
+  // otherwise. One that is late is not reported if it says that its disk is only busy, or if it
+  // answers while this disk is overloaded too.
   void Failed(PlacementGroup& group, Epoch epoch, ServerId server, const Status& status);
   // The last call did not reach the server, so nobody should wait while it is tried again.
   bool WasUnreachable(ServerId server) const;
@@ -78,6 +80,7 @@ class PeerHealth {
   ClusterReports& reports_;
   Peers& network_;
   ThreadPool& workers_;
+  const DiskQueue& own_queue_;
   SystemClock clock_;
   WriterRates writer_rates_;
   mutable absl::Mutex mu_;

@@ -180,6 +180,17 @@ TEST_F(LateMemberTest, IsNotReportedWhileItsDiskFinishesWrites) {
   EXPECT_TRUE(cluster_.reports().empty());
 }
 
+TEST_F(LateMemberTest, IsNotReportedWhileThePrimarysDiskIsSlowToo) {
+  const ReplicationParts& parts = cluster_.replication(kA).parts();
+  const auto release = std::make_shared<absl::Notification>();
+  EXPECT_FALSE(parts.disk.queue().IsOverloaded());
+  parts.disk.queue().Submit(DiskWork::kSync, [release] { release->WaitForNotification(); });
+  EXPECT_TRUE(Eventually([&] { return parts.disk.queue().IsOverloaded(); }));
+  release->Notify();
+  EXPECT_TRUE(TimeOutUntil([&] { return parts.peer_health.WasBusy(kB); }));
+  EXPECT_TRUE(cluster_.reports().empty());
+}
+
 TEST_F(LateMemberTest, IsReportedIfItsDiskFinishesNone) {
   cluster_.store(kB).FailWrites(Status(ErrorCode::kBusy, "for ever"));
   const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('n'), 1);

@@ -38,7 +38,9 @@ class PeerHealthTest : public testing::Test {
   ThreadPool workers_{"test", 1};
   Network network_;
   InProcessPeers peers_{network_, kA};
-  PeerHealth health_{reports_, peers_, workers_};
+  SystemClock disk_clock_;
+  DiskQueue disk_queue_{disk_clock_, DiskQueue::kMinDepth};
+  PeerHealth health_{reports_, peers_, workers_, disk_queue_};
 };
 
 TEST_F(PeerHealthTest, ThePatienceFollowsTheLongestRecentLatency) {

@@ -86,7 +86,9 @@ class MemberProbesTest : public testing::Test {
   ScriptedPeers peers_;
   NoReports reports_;
   ThreadPool workers_{"test"};
-  PeerHealth health_{reports_, peers_, workers_};
+  SystemClock disk_clock_;
+  DiskQueue disk_queue_{disk_clock_, DiskQueue::kMinDepth};
+  PeerHealth health_{reports_, peers_, workers_, disk_queue_};
   MemberProbes probes_{health_};
 };
 
