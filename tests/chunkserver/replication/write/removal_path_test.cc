@@ -97,7 +97,8 @@ TEST_F(RemovalPathTest, PeeringDoesNotCopyAChunkBackToAMemberThatHasRemovedIt) {
   *write.mutable_chunk() = cluster_.Address(kChunk);
   write.mutable_chunk()->set_generation(0);
   write.add_crcs(Crc32c(Block('a').data(), kBlockSize));
-  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, write, Payload::CopyOf(Block('a')))->code(), ErrorCode::kOk);
+  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, write, Payload::CopyOf(Block('a')))->code(),
+            ErrorCode::kOk);
   v1::RemoveChunksRequest removal;
   *removal.add_chunks() = write.chunk();
   removal.set_whole(true);
