@@ -19,6 +19,8 @@ from .traffic import PayloadCounter, Sample
 DROP_FACTOR = 1 / 20
 MAX_PAYLOAD_RATIO = 1.05
 MIN_FAIR_SHARE = 0.5
+# With less, TLS handshakes are a percent of the payload, and a rate is only a few frames.
+MIN_MIB_PER_MOUNT = 3
 BAD_EVENTS = {"SERVER_SLOW", "SERVER_DOWN", "SHUNNED", "COPIES_MISSING", "WRITES_LOST",
               "SESSION_SHUT_OUT"}
 
@@ -99,6 +101,8 @@ class CellRun:
         self.outcome = Outcome(cell, time.strftime("%H:%M:%S"))
 
     def run(self, seconds: float, sync_timeout: float) -> Outcome:
+        seconds = max(seconds, MIN_MIB_PER_MOUNT * max(
+            1, self.cell.mounts * COPIES / len(self.rack.servers)) / self.rack.link_mib_s)
         events = self.target.count_events()
         with self._recording_errors():
             at_once(lambda host: self._add_writer(host, seconds), self.hosts)
