@@ -82,6 +82,11 @@ uint64_t SendWindow::MinFrameBytes() const {
                     kChainedFrameBytes);
 }
 
+// No mount can yield its last frame, so a slow one must have several to catch up.
+uint64_t SendWindow::BaseBytes() const {
+  return is_contended_ && WaitsForServers() ? MinFrameBytes() * 3 / 2 : MinFrameBytes() / 2;
+}
+
 uint64_t SendWindow::BytesOnTheWire() const {
   return meter_.BytesIn(2 * min_round_trip_.value_or(Duration::zero()));
 }
@@ -98,7 +103,7 @@ uint64_t SendWindow::MountBytes() const {
   const auto by_root =
       static_cast<uint64_t>(kWindowPerRootOfRate * std::sqrt(static_cast<double>(rate())));
   const uint64_t queued = std::min(by_root + meter_.BytesIn(kBaseWindowTime),
-                                   MinFrameBytes() / 2 + meter_.BytesIn(kMaxWindowTime));
+                                   BaseBytes() + meter_.BytesIn(kMaxWindowTime));
   return std::clamp(FairWindow(queued), fixed_lane_bytes_.value_or(MinFrameBytes()), kMaxBytes);
 }
 
@@ -106,7 +111,7 @@ uint64_t SendWindow::LaneBytes() const {
   if (fixed_lane_bytes_) return *fixed_lane_bytes_;
   if (is_single_host_) return kSingleHostLaneBytes;
   if (!is_contended_) return MountBytes();
-  const uint64_t queued = MinFrameBytes() / 2 + meter_.BytesIn(kContendedLaneTime);
+  const uint64_t queued = BaseBytes() + meter_.BytesIn(kContendedLaneTime);
   return std::clamp(FairWindow(queued), MinFrameBytes(), MountBytes());
 }
 

@@ -60,6 +60,7 @@ class SendWindow {
   double FairnessFactor() const;
   uint64_t FairWindow(uint64_t queued_bytes) const;
   uint64_t MinFrameBytes() const;
+  uint64_t BaseBytes() const;
   uint64_t BytesOnTheWire() const;
 
   const std::optional<uint64_t> fixed_lane_bytes_;

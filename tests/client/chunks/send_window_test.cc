@@ -87,6 +87,19 @@ TEST_F(SendWindowTest, OnlyASettledMountThatWaitsForServersCompetes) {
   EXPECT_FALSE(window_.IsCompeting());
 }
 
+TEST_F(SendWindowTest, OnSlowLinksTheSlowestMountHasMoreFramesThanTheOthers) {
+  Share({&window_}, 64U << 10, 10s);
+  const auto lane_at = [&](uint64_t fair_rate) {
+    for (int i = 0; i < 100; ++i) {
+      window_.NoteLatency(500ms, /*service_us=*/400'000);
+      window_.NoteFairRate(fair_rate);
+    }
+    return window_.LaneBytes();
+  };
+  EXPECT_GT(lane_at(76U << 10), 2 * SendWindow::kChainedFrameBytes);
+  EXPECT_EQ(lane_at(40U << 10), SendWindow::kChainedFrameBytes);
+}
+
 TEST_F(SendWindowTest, ALongLinkGetsMoreThanItsRoundTripHolds) {
   window_.NoteRoundTrip(200ms);
   Share({&window_}, 100 * kMib, 10s);
