@@ -285,8 +285,8 @@ void KernelInvalidator::OnWriteFailed(KernelPages& pages) {
   {
     absl::MutexLock lock(&pages.mu_);
     pages.version_ = 0;
-    ++pages.requested_;
   }
+  OnPagesWithoutLease(pages.shared_from_this());
   DropAttributes(pages.inode_);
 }
 

@@ -20,7 +20,7 @@ namespace cairn::client {
 inline constexpr uint64_t kMostWrittenBytesCached = uint64_t{1} << 30;
 
 // Whether the kernel's pages of one open file are current. Thread-safe. Its lock is a leaf.
-class KernelPages {
+class KernelPages : public std::enable_shared_from_this<KernelPages> {
  public:
   explicit KernelPages(InodeId inode) : inode_(inode) {}
 
@@ -125,8 +125,8 @@ class KernelInvalidator {
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
-  // The pages may hold bytes that were refused or lost. The next open or read drops them. It does
-  // not block.
+  // The pages may hold bytes that were refused or lost. They are dropped in the background, and
+  // at the latest by the next open or read.
   void OnWriteFailed(KernelPages& pages);
   // A write(2) has left pages, which the kernel drops when it next sees the time of modification.
   // So that no stat(2) waits for gigabytes of them, they go in the background as they add up.

@@ -86,6 +86,10 @@ def refused_bytes_are_not_read_back_from_the_page_cache():
                 assert_no_room(change, file.fileno())
                 assert os.pread(file.fileno(), size, 0) == bytes(size), path
             assert path.read_bytes() == bytes(size), path
+        with open(path, "r+b", buffering=0) as file, mmap.mmap(file.fileno(), size) as mapping:
+            assert mapping[:] == bytes(size)
+            assert_no_room(write, file.fileno())
+            wait_until(lambda: mapping[:] == bytes(size), 10, "the mapping to show the file")
 
 
 @contextlib.contextmanager
