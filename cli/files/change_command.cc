@@ -20,11 +20,12 @@ namespace {
 // it, and their options whose value is the next word.
 constexpr std::string_view kLaunchers =
     "exec|command|time|env|nice|ionice|nohup|setsid|stdbuf|sudo|doas|timeout|xargs|chrt|"
-    "flock|chroot|taskset";
+    "runuser|setpriv|prlimit|strace|flock|chroot|taskset";
 constexpr std::string_view kLaunchersWithOperand = "flock|chroot|taskset";
 constexpr std::string_view kOptionsWithValue =
     "env:-[uC]|timeout:-s|sudo:-[ugDhpRrt]|doas:-u|ionice:-c|stdbuf:-[ioe]|xargs:-[adEI]|"
-    "time:-[fo]|flock:-[wE]|*:--unset|*:--chdir|*:--signal|*:--user|*:--group|*:--timeout";
+    "time:-[fo]|flock:-[wE]|*:--unset|*:--chdir|*:--signal|*:--user|*:--group|*:--timeout|"
+    "runuser:-[ugG]|strace:-[eo]|*:--class|*:--input|*:--output|*:--error|*:--re[ug]id";
 
 // Defines `cairn_guard`, which runs its arguments unless the path comes directly after launchers
 // and their options, assignments and numbers. `cairn_eval` refuses text after which a new command
@@ -38,7 +39,7 @@ std::string ShellGuardDefinition() {
       R"({options}) shift;; )"
       R"(*:-*|*=*) ;; *) case $cairn_in in {with_operand}) cairn_in=;; *) )"
       R"(case ${{1#*/bin/}} in {launchers}) cairn_in=${{1##*/}};; )"
-      R"([!0-9]*|*[!0-9.smhd]*) return 0;; esac;; esac;; esac; shift; done; )"
+      R"(inf) ;; [!0-9.]*|*[!0-9.smhd]*) return 0;; esac;; esac;; esac; shift; done; )"
       R"([ "${{1-}}" != "$cairn_path" ]; }}; )"
       R"(cairn_guard() {{ cairn_has_program "$@" || cairn_refuse; "$@"; }}; )"
       R"(cairn_eval() {{ /bin/sh -nc "$* fi" 2>/dev/null || cairn_refuse; )"

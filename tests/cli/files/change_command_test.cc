@@ -81,11 +81,30 @@ TEST_F(ChangeCommandTest, ACompleteScriptFindsThePathInItsFirstParameter) {
 }
 
 TEST_F(ChangeCommandTest, ACommandWithoutAProgramFails) {
-  for (const char* command :
-       {"$NONE", "$(true)", "`true`", "A=1 $NONE ${NONE} >log", "exec $NONE", "command --", "env",
-        "/usr/bin/env A=/b", "nice -n 5 timeout 1.5m $NONE", "true &&", "true |", "echo '",
-        "timeout -s KILL 5 $NONE", "env -u A $NONE", "flock -w 1 lock $NONE", "taskset -c 0-1 env",
-        "eval \"$NONE\"", "eval 'true;'", "eval 'true &&'"}) {
+  for (const char* command : {"$NONE",
+                              "$(true)",
+                              "`true`",
+                              "A=1 $NONE ${NONE} >log",
+                              "exec $NONE",
+                              "command --",
+                              "env",
+                              "/usr/bin/env A=/b",
+                              "nice -n 5 timeout 1.5m $NONE",
+                              "true &&",
+                              "true |",
+                              "echo '",
+                              "timeout -s KILL 5 $NONE",
+                              "env -u A $NONE",
+                              "timeout .5 $NONE",
+                              "timeout inf $NONE",
+                              "ionice --class idle $NONE",
+                              "runuser -u root -- $NONE",
+                              "prlimit $NONE",
+                              "flock -w 1 lock $NONE",
+                              "taskset -c 0-1 env",
+                              "eval \"$NONE\"",
+                              "eval 'true;'",
+                              "eval 'true &&'"}) {
     EXPECT_THAT(Execute(command), StatusIs(ErrorCode::kIoError)) << command;
   }
 }
