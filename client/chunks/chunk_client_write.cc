@@ -164,7 +164,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     refreshed_after_.reset();
     deadline_ = Deadline::After(patience_);
     if (!first_failed_try_) {
-      first_failed_try_ = began_;
+      // A refusal may have taken long only because the link is slow.
+      first_failed_try_ = IsUnreachable(status.code()) ? began_ : SystemClock().Now();
       // One failure proves no outage, however long the try has taken.
       if (IsAbandoned()) return RetryAfter(backoff_.Next(), status);
     }
