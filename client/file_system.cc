@@ -719,7 +719,7 @@ Mount::~Mount() {
   recalls_.Stop();
   kernel_.Stop();
   pool_.Stop();
-  chunks_.scheduler().Stop();
+  chunks_.StopSending();
   // Callbacks of the channels use the other parts, so the channels go first.
   event_channels_.reset();
   channels_.reset();

@@ -112,10 +112,16 @@ class ChunkClient {
 
   // Returns the window of the chunk's primary. It takes only leaf locks.
   WriteWindow WindowOf(const v1::Layout& layout, uint32_t index) const;
+  // Returns the length for the next frame of a copy between servers.
+  uint64_t CopyFrameBytes() const;
+  // Drops the queued frames.
+  void StopSending();
   // Returns how many bytes the mount should buffer at most. It takes only leaf locks.
   uint64_t DirtyLimit() const;
   // Returns whether a backlog of writes is draining to other hosts.
-  bool IsLinkBusy() const { return !map_->IsSingleHost() && scheduler_.IsDraining(); }
+  bool IsLinkBusy() const {
+    return !map_->IsSingleHost() && (scheduler_.IsDraining() || copy_scheduler_.IsDraining());
+  }
 
   ReadBalancer& balancer() { return *balancer_; }
   SendScheduler& scheduler() { return scheduler_; }
@@ -170,6 +176,8 @@ class ChunkClient {
   static inline const SystemClock clock_{};
   const std::shared_ptr<ReadBalancer> balancer_ = std::make_shared<ReadBalancer>(clock_);
   SendScheduler scheduler_;
+  // Copies between servers do not cross this host's link, so they have a rate of their own.
+  SendScheduler copy_scheduler_{std::nullopt};
 };
 
 }  // namespace cairn::client

@@ -4,6 +4,7 @@
 
 #include "client/chunks/chunk_client.h"
 #include "client/chunks/token_renewal.h"
+#include "client/window.h"
 #include "common/backoff.h"
 #include "common/retry.h"
 #include "rpc/attempt_deadline.h"
@@ -26,6 +27,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   PendingWrite(ChunkClient* client, ChunkFilePtr file, ChunkWrite write, Deadline deadline,
                WriteDone done)
       : client_(client),
+        scheduler_(write.source != nullptr ? client->copy_scheduler_ : client->scheduler_),
         file_(std::move(file)),
         write_(std::move(write)),
         patience_(deadline.Left()),
@@ -46,8 +48,9 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     began_ = SystemClock().Now();
     const Result<Target> target = FindTarget();
     if (!target.has_value()) return OnFailure(target.error());
+    const uint64_t bytes = write_.source != nullptr ? write_.length : write_.data.size();
     load_ = {target->route.group, client_->map_->GetMembers(target->route),
-             std::max<uint64_t>(write_.data.size(), kBlockSize)};
+             std::max<uint64_t>(bytes, kBlockSize)};
     const auto start = [self = shared_from_this(), left = deadline_.Left()](const Status& status) {
       self->began_ = SystemClock().Now();
       if (!status.ok()) return self->OnFailure(status);
@@ -56,8 +59,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     };
     // The other kept writes of the group wait for this one's outcome.
     const bool is_urgent = write_.is_urgent || kept_in_.has_value();
-    client_->scheduler_.SetSingleHost(client_->map_->IsSingleHost());
-    client_->scheduler_.Submit({load_, file_->id(), is_urgent, start});
+    scheduler_.SetSingleHost(client_->map_->IsSingleHost());
+    scheduler_.Submit({load_, file_->id(), is_urgent, start});
   }
 
   void Probe(BootTime now, Deadline deadline) override {
@@ -98,7 +101,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
         write_.fill != v1::WriteChunkRequest::FILL_HOLE &&
         file_->NeedsReservation(write_.offset, write_.offset + write_.length);
     if (found.ok() && !was_cut && !needs_reservation) return Transmit(*std::move(target));
-    client_->scheduler_.OnFailed(load_);
+    scheduler_.OnFailed(load_);
     if (was_cut) return End(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
     found.ok() ? End(OkStatus(), {.needs_reservation = true}) : OnFailure(found);
   }
@@ -110,14 +113,14 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
                         write_.chunk_made_in == request_.chunk().generation();
     request_.set_must_exist(exists || write_.is_shared);
     request_.set_may_create(!exists);
-    request_.set_mount_rate_kib(client_->scheduler_.RateToReport());
+    request_.set_mount_rate_kib(scheduler_.RateToReport());
     // On a slow link a stream consists of small frames, which must not delay reads and syncs.
     const bool streams = write_.data.size() >= SendWindow::kChainedFrameBytes && !write_.sync &&
                          client_->map_->GetDistance(target.route.server) != Distance::kOwnHost;
     const std::shared_ptr<Channel> channel =
         client_->ChannelTo(target.route, streams ? Traffic::kBulk : TrafficOf(write_.data.size()));
     // The connection shows no progress while the write waits for a disk behind other mounts.
-    const Duration timeout = std::max(kLongestWrite, 4 * client_->scheduler_.latency());
+    const Duration timeout = std::max(kLongestWrite, 4 * scheduler_.latency());
     channel->CallAsync(
         v1::CHUNK_WRITE, request_, write_.data,
         write_.keep ? Deadline::WithoutProgress(timeout) : AttemptDeadline(deadline_, timeout),
@@ -128,18 +131,17 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   }
 
   void OnReply(const Result<RawReply>& reply, ServerId primary, Duration round_trip) {
-    SendScheduler& scheduler = client_->scheduler_;
     if (reply.has_value()) {
       const auto response =
           reply->Parse<v1::WriteChunkResponse>().value_or(v1::WriteChunkResponse());
-      scheduler.OnAcknowledged(load_, {SystemClock().Now() - began_, round_trip,
-                                       response.mean_mount_rate_kib(), response.service_us()});
+      scheduler_.OnAcknowledged(load_, {SystemClock().Now() - began_, round_trip,
+                                        response.mean_mount_rate_kib(), response.service_us()});
       return OnSuccess(response);
     }
     if (IsUnreachable(reply.error().code()) && SystemClock().Now() - began_ >= kAwayAfter) {
-      scheduler.OnUnreachable(primary, reply.error());
+      scheduler_.OnUnreachable(primary, reply.error());
     }
-    scheduler.OnFailed(load_);
+    scheduler_.OnFailed(load_);
     OnFailure(reply.error());
   }
 
@@ -295,6 +297,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   }
 
   ChunkClient* const client_;
+  SendScheduler& scheduler_;
   const ChunkFilePtr file_;
   const ChunkWrite write_;
   const Duration patience_;
@@ -321,6 +324,16 @@ void ChunkClient::Write(ChunkFilePtr file, ChunkWrite write, Deadline deadline, 
 WriteWindow ChunkClient::WindowOf(const v1::Layout& layout, uint32_t index) const {
   const Result<Route> route = map_->Get(layout, index);
   return scheduler_.WindowOf(route ? WriteLane(route->server, route->group) : WriteLane());
+}
+
+uint64_t ChunkClient::CopyFrameBytes() const {
+  if (map_->IsSingleHost()) return kWindowBytes;
+  return std::max(copy_scheduler_.WindowOf({}).frame_bytes, SendWindow::kChainedFrameBytes);
+}
+
+void ChunkClient::StopSending() {
+  scheduler_.Stop();
+  copy_scheduler_.Stop();
 }
 
 // Kept writes do not drain. They must not stop other files while the links have capacity.

@@ -97,10 +97,10 @@ class CopyFrames {
         chunk_size_(chunk_size),
         written_(std::move(written)) {}
 
-  Result<std::optional<ChunkWrite>> Next() {
+  Result<std::optional<ChunkWrite>> Next(uint64_t max_bytes) {
     while (done_ < copying_.length) {
       if (done_ >= stretch_end_) RETURN_IF_ERROR(FindStretch());
-      ChunkWrite frame = NextPiece();
+      ChunkWrite frame = NextPiece(max_bytes);
       // Copying a hole to a chunk that was never written changes nothing.
       const bool changes = is_data_ || written_.Contains(frame.offset / chunk_size_);
       if (changes) return std::optional<ChunkWrite>(std::move(frame));
@@ -123,7 +123,7 @@ class CopyFrames {
     stretch_end_ = std::min(end, limit) - copying_.source_offset;
     return OkStatus();
   }
-  ChunkWrite NextPiece() {
+  ChunkWrite NextPiece(uint64_t max_bytes) {
     const uint64_t from = copying_.source_offset + done_;
     const uint64_t to = copying_.offset + done_;
     ChunkWrite frame;
@@ -131,7 +131,7 @@ class CopyFrames {
     frame.length = std::min(stretch_end_ - done_, chunk_size_ - to % chunk_size_);
     if (is_data_) {
       frame.length =
-          std::min({frame.length, kWindowBytes, source_chunk_size_ - from % source_chunk_size_});
+          std::min({frame.length, max_bytes, source_chunk_size_ - from % source_chunk_size_});
       frame.source = copying_.source->Shared();
       frame.source_offset = from;
     } else {
@@ -207,7 +207,7 @@ Result<uint64_t> RangeWriter::Copy(FileWriter& file, const Copying& copying) {
     CopyFrames frames(holes_, copying, source.chunk_size(), file.chunk_size(),
                       file.CommittedChunks());
     RETURN_IF_ERROR(file.ReserveRange(copying.offset, end));
-    const auto next = [&] { return frames.Next(); };
+    const auto next = [&] { return frames.Next(chunks_->CopyFrameBytes()); };
     RangeOutcome outcome = SendFrames(*chunks_, file, next, timeout_);
     // Frames after the failed one may have been stored beyond the file's size.
     if (!outcome.status.ok()) file.TaintIntent();

@@ -114,6 +114,20 @@ def a_chain_with_slow_links_forwards_each_byte_once():
         net.check_files()
 
 
+def copies_between_servers_with_slow_links_send_each_byte_once():
+    def copy(number):
+        root = net.cluster.mounts[number % 2]
+        run("cp", root / "source/0", root / f"copy{number}", timeout=600)
+
+    with network(chunkservers=3, copies=3) as net:
+        net.copy_in("source", 1, 6 * MIB)  # It is too small for a clone.
+        # A primary receives the source too, over loopback if it holds it.
+        with net.overloaded(net.servers, 4, net.servers, 8 * 3 * 6 * MIB):
+            in_parallel(copy, range(8), 8)
+        for number in range(8):
+            assert (net.cluster.mount / f"copy{number}").read_bytes() == net.contents("source/0")
+
+
 def a_repair_over_slow_links_copies_each_byte_once():
     with network(chunkservers=4, copies=3) as net:
         c, survivors = net.cluster, net.servers[:3]
@@ -189,4 +203,5 @@ if __name__ == "__main__":
          a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer,
          a_snapshot_waits_for_a_backlog_that_outlasts_the_timeout,
          mapped_pages_behind_a_slow_link_do_not_undo_a_later_write,
+         copies_between_servers_with_slow_links_send_each_byte_once,
          a_repair_over_slow_links_copies_each_byte_once)
