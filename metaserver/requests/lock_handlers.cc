@@ -1,7 +1,6 @@
 // The requests about locks. One that has to wait is answered "not yet". The mount is told when it
 // is decided, and asks again with the same id.
 #include <limits>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -53,6 +52,13 @@ bool IsOnlyInLine(const v1::LockRecord& locks, const v1::LockEntry& waiting, int
   return CanHave(locks, waiting, ahead, end);
 }
 
+// A silent hard mount keeps its byte-range locks only while nobody else locks the file.
+void NoteLocksWanted(const HandlerParts& parts, const v1::LockRecord& locks, SessionId asker) {
+  for (const v1::LockEntry& lock : locks.held()) {
+    if (lock.session() != asker.value) parts.sessions.NoteLockWanted(SessionId(lock.session()));
+  }
+}
+
 struct LockStanding {
   std::optional<v1::LockResponse> answer;  // It is unset if the request is new, or was refused.
   bool is_only_in_line = false;
@@ -60,9 +66,9 @@ struct LockStanding {
 
 // A mount may ask again for days, so its request is known by its place in the queue and not by its
 // number. If it has left the queue it was granted, for a cancel or the session's end is known.
-Result<LockStanding> StandingOf(const ReadView& view, const v1::LockRequest& request) {
+Result<LockStanding> StandingOf(const ReadView& view, const v1::LockRecord& locks,
+                                const v1::LockRequest& request) {
   const v1::RequestId& id = request.id();
-  ASSIGN_OR_RETURN(const v1::LockRecord locks, LocksOf(view, request.inode()));
   for (int i = 0; i < locks.waiting_size(); ++i) {
     if (!IsOf(locks.waiting(i), id)) continue;
     return LockStanding{v1::LockResponse(), IsOnlyInLine(locks, locks.waiting(i), i)};
@@ -75,6 +81,13 @@ Result<LockStanding> StandingOf(const ReadView& view, const v1::LockRequest& req
   const bool answered = session && id.sequence() < session->lowest_unanswered();
   if (!request.wait() || !answered) return LockStanding();
   return LockStanding{GrantedBefore(locks, id), false};
+}
+
+Result<LockStanding> NoteLockRequest(const HandlerParts& parts, const LockCall& call) {
+  const auto view = parts.state.View();
+  ASSIGN_OR_RETURN(const v1::LockRecord locks, LocksOf(*view, call.request().inode()));
+  NoteLocksWanted(parts, locks, call.session());
+  return StandingOf(*view, locks, call.request());
 }
 
 // An ordinary user's own mount locks only what it has open.
@@ -104,22 +117,11 @@ void ProposeLockCommand(const HandlerParts& parts,
   });
 }
 
-// A silent hard mount keeps its byte-range locks only while nobody else locks the file.
-void NoteLocksWanted(const HandlerParts& parts, const v1::LockRecord& locks, SessionId asker) {
-  for (const v1::LockEntry& lock : locks.held()) {
-    if (lock.session() != asker.value) parts.sessions.NoteLockWanted(SessionId(lock.session()));
-  }
-}
-
 void HandleLock(const HandlerParts& parts, const LockCall& call) {
   if (const Status may = CheckMayLock(parts, call); !may.ok()) return call.Fail(may);
   if (IsInSnapshot(InodeId(call.request().inode())))
     return call.Finish(LockInSnapshot(call.request()));
-  const std::unique_ptr<ReadView> view = parts.state.View();
-  const Result<v1::LockRecord> locks = LocksOf(*view, call.request().inode());
-  if (!locks) return call.Fail(locks.error());
-  NoteLocksWanted(parts, *locks, call.session());
-  const Result<LockStanding> standing = StandingOf(*view, call.request());
+  const Result<LockStanding> standing = NoteLockRequest(parts, call);
   if (!standing) return call.Fail(standing.error());
   if (!standing->answer) return ProposeLockCommand(parts, call);
   if (!standing->is_only_in_line) return call.Reply(*standing->answer);
@@ -129,7 +131,7 @@ void HandleLock(const HandlerParts& parts, const LockCall& call) {
   look.mutable_lock()->set_inode(call.request().inode());
   parts.proposer.Propose(std::move(look), [&parts, call](const Result<v1::Outcome>& outcome) {
     if (!outcome) return call.Fail(outcome.error());
-    const Result<LockStanding> now = StandingOf(*parts.state.View(), call.request());
+    const Result<LockStanding> now = NoteLockRequest(parts, call);
     if (!now) return call.Fail(now.error());
     now->answer ? call.Reply(*now->answer) : HandleLock(parts, call);
   });
