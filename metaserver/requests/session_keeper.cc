@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -75,8 +76,9 @@ Result<bool> HasObservedLock(const ReadView& view, SessionId session) {
   return false;
 }
 
-// Returns whether the same client has mounted the same directory again, as after a crash.
-Result<bool> HasSuccessor(const ReadView& view, SessionId session) {
+// Returns whether the same client has mounted the same directory again, as after a crash. A later
+// mount that is silent too proves nothing: both may run on a host that is cut off.
+Result<bool> HasSuccessor(const ReadView& view, const Notices& notices, SessionId session) {
   ASSIGN_OR_RETURN(const auto old, LoadRow<v1::SessionRecord>(view, schema::SessionKey(session)));
   if (!old) return false;
   const auto opened = [](const v1::SessionRecord& record) {
@@ -84,6 +86,8 @@ Result<bool> HasSuccessor(const ReadView& view, SessionId session) {
   };
   bool found = false;
   const auto check = [&](std::string_view, const v1::SessionRecord& other) {
+    const std::optional<Duration> silence = notices.SilentFor(SessionId(other.id()));
+    if (!silence || *silence >= timing::kMountLeaseEnded) return true;
     found = opened(other) > opened(*old) && other.host() == old->host() &&
             other.mount_point() == old->mount_point() && other.user() == old->user() &&
             other.certificate() == old->certificate();
@@ -155,7 +159,7 @@ void SessionKeeper::ExpireSilentSessions() {
   if (!state_.Serves()) return;
   std::set<SessionId> blocking;
   for (const SessionId session : sessions_.Overdue()) {
-    const bool has_crashed = HasSuccessor(*state_.View(), session).value_or(false);
+    const bool has_crashed = HasSuccessor(*state_.View(), notices_, session).value_or(false);
     if (has_crashed || BlocksOthers(session)) blocking.insert(session);
   }
   for (const SessionId session : sessions_.TakeSilent(blocking)) CloseSilent(session);

@@ -54,6 +54,22 @@ TEST_F(HardSessionTest, ItSurvivesADayOfSilence) {
   EXPECT_FALSE(Lives());
 }
 
+// Containers of one host can have the same host name and mount point.
+TEST_F(HardSessionTest, ALaterMountOfTheSamePathEndsItOnlyIfThatOneIsReachable) {
+  RunFor(std::chrono::seconds(1));
+  v1::OpenSessionRequest request;
+  request.set_client_id("later");
+  request.set_leases(true);
+  request.set_hard(true);
+  const SessionId later(
+      Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)->session());
+  RunFor(timing::kSessionLife * 2);
+  EXPECT_TRUE(Lives());
+  notices_->Listen(later, {}, {[](const auto&) {}, [] { return false; }});
+  RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(Lives());
+}
+
 TEST_F(HardSessionTest, ItEndsWhenASnapshotNeedsItsFile) {
   RunFor(timing::kSessionLife * 2);
   ASSERT_THAT(leases_->AskToSettle({InodeId(inode_)}, {}), ::testing::SizeIs(1));
