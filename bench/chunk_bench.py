@@ -19,7 +19,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/cluster"))
 from harness import cluster, run, wait_until  # noqa: E402
 from mount_bench import timed, write_file  # noqa: E402
-from repair_test import is_whole  # noqa: E402
+from replication.repair_test import is_whole  # noqa: E402
 
 KIB, MIB = 1 << 10, 1 << 20
 

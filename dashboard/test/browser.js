@@ -1,5 +1,5 @@
-// Drives one page of headless Chromium for tests/cluster/dashboard_test.py. Each line of standard
-// input is a JSON list of a command and its arguments, and is answered by one line of JSON.
+// Drives one page of headless Chromium for tests/cluster/monitoring/dashboard_test.py. Each line
+// of standard input is a JSON list of a command and its arguments, and gets one line of JSON back.
 import {execFileSync} from 'node:child_process';
 import {createInterface} from 'node:readline';
 import {chromium} from 'playwright-core';

@@ -6,11 +6,11 @@ function(cairn_cluster_test name tier)
   if(NOT ARG_SCRIPT)
     set(ARG_SCRIPT ${name})
   endif()
-  add_test(NAME cluster_${name}
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT}_test.py ${ARG_CASES})
+  file(GLOB script */${ARG_SCRIPT}_test.py)
+  add_test(NAME cluster_${name} COMMAND ${Python3_EXECUTABLE} ${script} ${ARG_CASES})
   set_tests_properties(cluster_${name} PROPERTIES
     LABELS ${tier} TIMEOUT 900 RUN_SERIAL TRUE
-    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}")
 endfunction()
 cairn_cluster_test(smoke ci)
 cairn_cluster_test(clock ci)

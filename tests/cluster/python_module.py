@@ -13,7 +13,7 @@ cairn = importlib.import_module("cairn")
 
 
 def start_python(*words, **options):
-    environment = {**os.environ, "PYTHONPATH": str(SOURCE / "python")}
+    environment = {**os.environ, "PYTHONPATH": f"{SOURCE}/python:{SOURCE}/tests/cluster"}
     return subprocess.Popen([sys.executable, *map(str, words)], text=True, env=environment,
                             **{"stdout": subprocess.PIPE, **options})
 

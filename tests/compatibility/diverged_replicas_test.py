@@ -8,8 +8,8 @@ from released import HERE, NEW, old_programs
 from equal_crcs import create, disks_with_versions, letters, overwrite, scrub
 from harness import main, wait_until
 from mixed_cluster import SERVERS, isolate, mixed_cluster, using
-from repair_test import server_id
-from snapshot_test import take
+from replication.repair_test import server_id
+from snapshots.snapshot_test import take
 
 
 @contextlib.contextmanager

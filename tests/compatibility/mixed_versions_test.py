@@ -17,7 +17,7 @@ from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
 from quota_race import PIECE, race
 from sample_features import assert_features_whole, assert_features_work
 from sample_tree import assert_tree, describe, make_tree, pattern, write
-from snapshot_test import read_anew, take
+from snapshots.snapshot_test import read_anew, take
 
 RELEASE = next(release for release in RELEASES if release.name == sys.argv[1])
 OLD_VERSION = version_of(RELEASE)

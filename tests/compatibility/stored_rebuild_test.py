@@ -4,7 +4,7 @@
 from released import NEW, RELEASES, version_of
 from harness import main, run, wait_until
 from mixed_cluster import SERVERS, isolate, mixed_cluster
-from rebuild_test import newest_of, place, rebuild
+from recovery.rebuild_test import newest_of, place, rebuild
 from sample_features import assert_features_whole
 from sample_tree import assert_tree
 

@@ -21,7 +21,7 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 from hand_made import HandMadeCluster  # noqa: E402
 from harness import binaries, run, wait_until  # noqa: E402
 from metaservers import wait_whole  # noqa: E402
-from power_cut_test import EXT4_GOING_FLAGS_NOLOGFLUSH, EXT4_IOC_SHUTDOWN  # noqa: E402
+from recovery.power_cut_test import EXT4_GOING_FLAGS_NOLOGFLUSH, EXT4_IOC_SHUTDOWN  # noqa: E402
 
 SERVERS = [(kind, number) for kind in ("meta", "chunk") for number in (1, 2, 3)]
 FILES_PER_ROUND = 12

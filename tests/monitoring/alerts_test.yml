@@ -1,4 +1,4 @@
-# For `promtool test rules`; tests/cluster/prometheus_test.py runs it.
+# For `promtool test rules`; tests/cluster/monitoring/prometheus_test.py runs it.
 rule_files: [../../monitoring/prometheus/alerts.yml]
 evaluation_interval: 10s
 tests:

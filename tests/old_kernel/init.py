@@ -27,7 +27,8 @@ def load_module(name):
 
 def prepare():
     os.environ.update(PATH="/cairn/bin:/usr/sbin:/usr/bin:/sbin:/bin", CAIRN_BIN="/cairn/bin",
-                      HOME="/tmp", PYTHONDONTWRITEBYTECODE="1", PYTHONUNBUFFERED="1")
+                      HOME="/tmp", PYTHONDONTWRITEBYTECODE="1", PYTHONUNBUFFERED="1",
+                      PYTHONPATH="/cairn/source/tests/cluster")
     os.mkdir("/dev/shm")
     for kind, place in (("proc", "/proc"), ("sysfs", "/sys"), ("tmpfs", "/run"), ("tmpfs", "/var"),
                         ("tmpfs", "/dev/shm")):

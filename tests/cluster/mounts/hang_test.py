@@ -1,0 +1,118 @@
+"""Nobody is held for good by servers that are silent."""
+
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import time
+
+from hand_made import mount_processes
+from harness import cluster, is_running, main, run, wait_until
+from mounts.mount_test import source, tls_options
+
+CLOSE = "import os, sys; f = os.open(sys.argv[1], os.O_WRONLY); print(flush=True); input(); " \
+        "os.write(f, b'text' * 4096); os.close(f)"
+
+
+def pause_all(c):
+    for name in c.server_names():
+        c.pause(name[:-1], name[-1])
+
+
+def resume_all(c):
+    for name in c.server_names():
+        c.resume(name[:-1], name[-1])
+
+
+def waits(process):
+    """In the kernel, for the mount to answer."""
+    wait_until(lambda: "request_wait" in pathlib.Path(f"/proc/{process.pid}/wchan").read_text(),
+               20, f"{process.args} to wait")
+
+
+def start_until_it_waits(*words):
+    """What a lease answers ends at once, for some seconds."""
+    started = []
+
+    def one_waits():
+        started.append(start(*words))
+        try:
+            started[-1].wait(timeout=0.5)
+        except subprocess.TimeoutExpired:
+            return True
+        return False
+
+    wait_until(one_waits, 20, f"{words} to wait")
+    return started[-1]
+
+
+def has_pending_signal(pid):
+    lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
+    return any(line.startswith("ShdPnd") and int(line.split()[1], 16) for line in lines)
+
+
+def start(*words, **options):
+    return subprocess.Popen([str(word) for word in words], stdout=subprocess.PIPE,
+                            stderr=subprocess.DEVNULL, **options)
+
+
+def killed_processes_are_gone_and_the_mount_resumes():
+    with cluster() as c:
+        for name in ("read", "write", "close"):
+            (c.mount / name).write_bytes(os.urandom(4 << 20))
+        closing = c.root / "closing"
+        closing.mkdir()
+        c.cairn("mount", source(c), closing, "-o", tls_options(c, "sync=close"))
+        run("sync", c.mount / "read")
+        close = start(sys.executable, "-c", CLOSE, closing / "close", stdin=subprocess.PIPE)
+        assert close.stdout.readline() == b"\n"
+        pause_all(c)
+        close.stdin.write(b"\n")
+        close.stdin.flush()
+        callers = [
+            close,
+            start_until_it_waits("stat", c.mount / "read"),
+            start("ls", c.mount),
+            start("touch", c.mount / "new"),
+            start("dd", f"if={c.mount}/read", "of=/dev/null", "bs=1M", "iflag=direct"),
+            start("dd", "if=/dev/zero", f"of={c.mount}/write", "bs=1M", "count=4",
+                  "conv=notrunc,fsync"),
+        ]
+        for caller in callers:
+            waits(caller)
+        for caller in callers:
+            caller.kill()
+        killed = time.monotonic()
+        for caller in callers:
+            caller.wait(timeout=30)
+        took = time.monotonic() - killed
+        assert took < 1, f"the last one was gone after {took:.1f} s"
+        survivor = start_until_it_waits("stat", c.mount / "read")
+        resume_all(c)
+        resumed = time.monotonic()
+        assert survivor.wait(timeout=60) == 0
+        (c.mount / "after").write_text("text")
+        run("sync", c.mount / "after")
+        took = time.monotonic() - resumed
+        assert took < 5, f"resumed after {took:.1f} s"
+
+
+def a_second_signal_ends_a_mount_that_cannot_write_back():
+    with cluster(chunkservers=1, copies=1) as c:
+        [pid] = mount_processes(c.directory)
+        (c.mount / "file").write_bytes(os.urandom(4 << 20))
+        pause_all(c)
+        caller = start_until_it_waits("stat", c.mount / "file")
+        os.kill(pid, signal.SIGTERM)
+        wait_until(lambda: not has_pending_signal(pid), 5, "the signal to be heard")
+        os.kill(pid, signal.SIGTERM)
+        wait_until(lambda: not is_running(pid), 5, "the mount process to end")
+        assert caller.wait(timeout=5) != 0
+        wait_until(lambda: not os.path.ismount(c.mount), 5, "the mount to be taken away")
+        resume_all(c)
+
+
+if __name__ == "__main__":
+    main(killed_processes_are_gone_and_the_mount_resumes,
+         a_second_signal_ends_a_mount_that_cannot_write_back)
