@@ -1,4 +1,5 @@
 cairn_library(cairn_test_main SOURCES support/test_main.cc DEPS cairn_common GTest::gmock)
+include(Suites.cmake)
 
 # The folders mirror the tree; one test binary per library.
 file(GLOB test_folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
