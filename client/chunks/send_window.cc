@@ -31,6 +31,10 @@ constexpr double kMinServiceShare = 0.3;
 // A member forwards only whole frames, so a window must hold several to keep a chain busy.
 constexpr uint64_t kFramesPerWindow = 8;
 constexpr uint64_t kFramesPerLane = 3;
+// An fsync waits until the last frame has crossed every hop. Frames above kEfficientFrameBytes save
+// little CPU time, so they are used only where a hop takes less than kHopTime.
+constexpr uint64_t kEfficientFrameBytes = 256U << 10;
+constexpr Duration kHopTime = std::chrono::milliseconds(5);
 constexpr uint64_t kSingleHostLaneBytes = 8U << 20;
 constexpr uint64_t kSingleHostFirstRate = 64U << 20;
 
@@ -121,8 +125,11 @@ uint64_t SendWindow::DirtyBytes() const {
 
 WriteWindow SendWindow::ForLane(WriteLane lane) const {
   if (is_single_host_ && !fixed_lane_bytes_) lane.second = PgId();  // More would only cost memory.
-  const uint64_t frame_bytes = std::min(fixed_lane_bytes_.value_or(MountBytes()) / kFramesPerWindow,
-                                        LaneBytes() / kFramesPerLane);
+  uint64_t frame_bytes = std::min(fixed_lane_bytes_.value_or(MountBytes()) / kFramesPerWindow,
+                                  LaneBytes() / kFramesPerLane);
+  if (!is_single_host_ && !fixed_lane_bytes_) {
+    frame_bytes = std::min(frame_bytes, std::max(kEfficientFrameBytes, meter_.BytesIn(kHopTime)));
+  }
   return {lane, LaneBytes(),
           std::clamp(std::bit_floor(frame_bytes), MinFrameBytes(), kWindowBytes)};
 }

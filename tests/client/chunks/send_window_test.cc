@@ -36,6 +36,11 @@ TEST_F(SendWindowTest, AShortBurstDoesNotLookLikeAFastLink) {
   EXPECT_LE(window_.MountBytes(), 256U << 10);
 }
 
+TEST_F(SendWindowTest, FramesStaySmallWhileAHopTakesMilliseconds) {
+  Share({&window_}, 40 * kMib, 10s);
+  EXPECT_EQ(window_.ForLane({}).frame_bytes, 256U << 10);
+}
+
 TEST_F(SendWindowTest, TheLimitsFollowALinkThatSlowsDown) {
   Share({&window_}, 1000 * kMib, 10s);
   EXPECT_EQ(window_.ForLane({}).frame_bytes, kMib);
