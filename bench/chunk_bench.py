@@ -100,6 +100,7 @@ def many_chunks(options):
         look(c)
         started = time.monotonic()
         (c.mount / "wide" / "file").unlink()
+        c.empty_trash()
         wait_until(lambda: not c.chunk_files(1), 3600, "the chunks to be removed")
         print(f"removed in {time.monotonic() - started:.0f} s")
         look(c)

@@ -47,7 +47,7 @@ class HandMadeCluster(Cluster):
     configuration."""
 
     def __init__(self, root, metaservers=3, mounts=1, network=None, raft=None, chunkservers=1,
-                 copies=1, mount_timeout=60):
+                 copies=1, mount_timeout=None):
         self.mount_timeout = mount_timeout
         super().__init__(root, mounts=0)
         self.network, self.raft, self.copies = network, raft or {}, copies
@@ -156,11 +156,12 @@ class HandMadeCluster(Cluster):
         wait_until(lambda: sum(server.get("up", False) for server in
                                self.status().get("chunkservers", [])) == len(self.chunks), 60,
                    "the chunkservers to join")
+        timeout = f",timeout={self.mount_timeout}" if self.mount_timeout else ""
         for number, mount in enumerate(self.mounts, 1):
             mount.mkdir()
             run(*self.inside(f"mount{number}"), binaries() / "cairn", "mount", mount,
                 "--dir", self.directory,
-                "-o", f"log={self.directory}/log/mount{number}.log,timeout={self.mount_timeout}")
+                "-o", f"log={self.directory}/log/mount{number}.log{timeout}")
         return self
 
     def found(self):

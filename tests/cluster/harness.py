@@ -20,9 +20,6 @@ import tomllib
 import traceback
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-# Many tests wait for room or rows to return after a removal, so a cluster has no trash unless its
-# test asks for one. CAIRN_TRASH=1d runs any test with it.
-os.environ.setdefault("CAIRN_TRASH", "off")
 
 
 def binaries():
@@ -204,6 +201,10 @@ class Cluster:
     def add_metaserver(self):
         """Starts one more, empty: {"name", "number", "frames", "grpc"}; then `cairn meta add`."""
         return json.loads(self.cairn("dev", "add", "meta", "--json").stdout)
+
+    def empty_trash(self, mount=None):
+        """Removed files keep their chunks and inodes until this is called."""
+        run(binaries() / "cairn", "trash", "empty", mount or self.mount)
 
     def health(self):
         return json.loads(self.cairn("health", "--json").stdout)

@@ -106,7 +106,7 @@ def mounts_of(chosen, ranges=None):
     if chosen.on:
         yield [pathlib.Path(place) for place in chosen.on]
         return
-    with cluster(mounts=chosen.mounts, trash="1d") as c:
+    with cluster(mounts=chosen.mounts) as c:
         os.chmod(c.root, 0o755)
         striking = Faults(c, chosen.seed, ranges) if chosen.faults else contextlib.nullcontext()
         with striking as faults:

@@ -40,7 +40,6 @@ def fill(cluster, top, release):
 
 def make(release):
     programs = old_programs(release)
-    del os.environ["CAIRN_TRASH"]  # The cluster gets the default of its release.
     with using(programs), mixed_cluster() as cluster:
         # The cluster is always opened in another boot, also on the machine that made it.
         boot_id = cluster.root / "boot_id"

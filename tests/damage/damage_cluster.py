@@ -92,8 +92,8 @@ class DamageCluster(HandMadeCluster):
     def has_ended(self, kind, number):
         return self.processes[f"{kind}{number}"].poll() is not None
 
-    def attach(self, timeout=30):
-        self.cairn("mount", self.mount, "-o", f"log={self.root}/log/mount.log,timeout={timeout}")
+    def attach(self):
+        self.cairn("mount", self.mount, "-o", f"log={self.root}/log/mount.log")
 
     def detach(self):
         run(binaries() / "cairn", "umount", self.mount)

@@ -44,7 +44,7 @@ def mounted(root, *what):
 @contextlib.contextmanager
 def cairn_mount():
     """Copies on several servers, so that a file's chunks have different primaries."""
-    with harness.cluster(meta=1, chunkservers=2, copies=1, mounts=0, trash="1d") as cluster:
+    with harness.cluster(meta=1, chunkservers=2, copies=1, mounts=0) as cluster:
         point = cluster.root / "mnt"
         point.mkdir()
         cluster.cairn("mount", point)

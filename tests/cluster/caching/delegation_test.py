@@ -82,6 +82,7 @@ def a_mount_that_is_killed_in_an_untar_leaves_a_prefix_and_no_garbage():
         assert 0 < left < len(members)
         assert c.cairn("fsck", check=False).returncode == 0
         run("rm", "-rf", *c.mounts[1].iterdir())
+        c.empty_trash(c.mounts[1])
         wait_until(lambda: not any(c.chunk_files(number) for number in (1, 2, 3)), 120,
                    "every chunk to be removed")
         wait_until(lambda: int(c.status()["inodes"]) == 1, 60, "every inode to be removed")
@@ -89,7 +90,7 @@ def a_mount_that_is_killed_in_an_untar_leaves_a_prefix_and_no_garbage():
 
 
 def nothing_fsynced_is_missing_when_the_mount_and_all_metaservers_are_killed():
-    with cluster(mounts=2, trash="1d") as c:
+    with cluster(mounts=2) as c:
         members = make_archive(c.root / "tree.tar", 2000)
         tar = start_untar(c, members)
         synced = next(name for name in reversed(list(members)[:len(members) // 2 - 1])
@@ -106,7 +107,7 @@ def nothing_fsynced_is_missing_when_the_mount_and_all_metaservers_are_killed():
 
 
 def an_untar_is_whole_although_the_leader_dies():
-    with cluster(mounts=2, trash="1d") as c:
+    with cluster(mounts=2) as c:
         members = make_archive(c.root / "tree.tar", 1000)
         leader = c.pid(f"meta{c.leader()}")
         tar = start_untar(c, members)
@@ -137,7 +138,7 @@ def process_of(point):
 
 
 def names_are_safe_after_a_second_and_at_once_where_the_mount_asks_for_that():
-    with cluster(mounts=1, trash="1d") as c:
+    with cluster(mounts=1) as c:
         for options, patience in (("rw", 1), ("sync", 0), ("dirsync", 0), ("sync=all", 0)):
             point = c.root / options.replace("=", "-")
             point.mkdir()

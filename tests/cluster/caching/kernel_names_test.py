@@ -33,7 +33,7 @@ def assert_rename_is_seen(here, there):
 
 
 def a_rename_by_another_mount_is_seen_at_once():
-    with cluster(mounts=2, trash="1d") as c:
+    with cluster(mounts=2) as c:
         for here, there in rounds(c, "own"):
             (here / "old").stat()
             assert_rename_is_seen(here, there)
@@ -54,7 +54,7 @@ def a_rename_by_another_mount_is_seen_at_once():
 
 
 def a_recall_leaves_a_working_directory_and_a_mount_below_it_alone():
-    with cluster(mounts=2, trash="1d") as c:
+    with cluster(mounts=2) as c:
         here, there = next(rounds(c, "kept"))
         run("mount", "-t", "tmpfs", "none", here / "target")
         home = os.getcwd()

@@ -151,7 +151,7 @@ def on(c, check):
 
 
 if __name__ == "__main__":
-    with cluster(meta=1, chunkservers=1, copies=1, mounts=2, trash="1d") as shared:
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as shared:
         try:
             main(*(on(shared, check) for check in (
                 it_can_be_renamed, it_can_replace_another_moved_directory,

@@ -60,7 +60,7 @@ class Gate:
 
 @contextlib.contextmanager
 def gated_cluster():
-    with cluster(meta=1, chunkservers=1, copies=1, trash="1d") as c:
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
         c.root.chmod(0o755)
         (c.mount / "other").touch()
         try:

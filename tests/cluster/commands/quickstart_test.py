@@ -11,7 +11,6 @@ from harness import SOURCE, binaries, main, run
 def a_stranger_gets_a_mounted_file_system():
     root = pathlib.Path(tempfile.mkdtemp(prefix="cairn-"))
     directory = root / "quickstart"
-    del os.environ["CAIRN_TRASH"]
     try:
         for _ in range(2):
             said = run(SOURCE / "scripts/quickstart.sh", directory, timeout=3000).stdout

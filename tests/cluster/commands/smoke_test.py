@@ -73,6 +73,7 @@ def an_unlinked_file_lives_until_it_is_closed():
             file.flush()
             os.fsync(file.fileno())
             os.unlink(c.mount / "gone")
+            c.empty_trash()
             file.seek(0)
             assert file.read() == b"x" * 100_000
         wait_until(lambda: not c.chunk_files(1), 20, "the chunks of the closed file to be removed")

@@ -209,6 +209,7 @@ def a_file_in_chunks_of(size, length):
         # The free room is that for files with three copies.
         wait_until(lambda: before - room(c)[1] >= size // 3, 30, "df to count the chunk")
         os.unlink(pair[0])
+        c.empty_trash()
         wait_until(lambda: not any(c.chunk_files(n) for n in (1, 2, 3)), 30,
                    "the chunks to be removed")
 

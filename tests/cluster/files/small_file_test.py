@@ -32,6 +32,7 @@ def small_files_need_no_chunkserver():
         assert "kept by the metaservers" in where, where
         for name in written:
             (c.mounts[1] / name).unlink()
+        c.empty_trash(c.mounts[1])
         # No chunks to be removed first, by a server that is away.
         wait_until(lambda: int(c.status()["inodes"]) == 1, 5, "the inodes to go")
         c.start("chunk", 1)

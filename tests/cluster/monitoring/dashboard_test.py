@@ -204,7 +204,7 @@ def a_queue_shows_its_depth_and_age_and_its_name_as_text():
 
 
 def the_page_shows_what_the_trash_holds():
-    with cluster(meta=1, trash="1d") as made, open_page() as page:
+    with cluster(meta=1) as made, open_page() as page:
         store(made.mount / "file", MEBIBYTE)
         (made.mount / "file").unlink()
         page.do("open", origins(made)["meta1"])

@@ -240,7 +240,7 @@ def a_dead_mount_is_unmounted_with_a_warning():
 
 def a_mount_with_the_client_id_of_a_crashed_one_does_not_resume_its_session():
     options = "client_id=" + "x" * 256
-    with cluster(**SMALL, trash="1d") as c:
+    with cluster(**SMALL) as c:
         with extra_mount(c, options) as (point, pid):
             file = os.open(point / "file", os.O_WRONLY | os.O_CREAT)
             fcntl.flock(file, fcntl.LOCK_EX)

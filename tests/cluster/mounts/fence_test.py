@@ -63,6 +63,7 @@ def a_mount_that_was_stopped_for_too_long_writes_no_more():
              str(CHUNK)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert writer.stdout.readline() == "written\n"
         (c.mounts[1] / "gone").unlink()
+        c.empty_trash(c.mounts[1])
         print("go on", file=writer.stdin, flush=True)
         assert writer.stdout.readline() == "late\n"
         with stopped(c.pid("client1")):

@@ -12,7 +12,7 @@ from harness import cluster, is_running, main, run, wait_until
 from hosts import Hosts
 from mounts.accepted_writes_test import extra_mount, is_mounted, loss_events, lost_paths
 
-SHAPE = {"meta": 1, "chunkservers": 1, "copies": 1, "trash": "1d"}
+SHAPE = {"meta": 1, "chunkservers": 1, "copies": 1}
 HARD = "hard,timeout=2,no_local_reads,sync=all"
 PAST_TIMEOUT = 8  # seconds; a soft mount would have failed every call
 PAST_SESSION = 40

@@ -195,7 +195,6 @@ def stored_bytes(cluster, number):
 
 
 if __name__ == "__main__":
-    del os.environ["CAIRN_TRASH"]  # The harness turns the trash off.
     main(a_copy_over_a_slow_link_sends_each_byte_once,
          parallel_reads_over_a_slow_link_fetch_each_byte_once,
          small_files_over_a_slow_link_reach_the_metaserver_once,

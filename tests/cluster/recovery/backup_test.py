@@ -122,6 +122,7 @@ def a_restore_lists_a_deleted_file_and_brings_back_the_rest():
         assert verify(file).stdout == line and file.stat().st_mode & 0o777 == 0o600
         assert run(binaries() / "cairn", "meta", "snapshot", "verify", file).stdout == line
         (c.mount / "deleted").unlink()
+        c.empty_trash()
         wait_until(lambda: not is_stored(c, inode), 30, "the chunk to be removed")
         run("umount", c.mount)
         assert "needs empty ones" in restore(c, file, code=6).stderr
@@ -200,6 +201,7 @@ def move_on(c, files):
     (c.mount / "later").mkdir()
     c.cairn("layout", "set", c.mount / "later", "--copies", 1)
     write_at(c.mount / "later/file", 0, os.urandom(9000))
+    c.empty_trash()
     wait_until(lambda: not is_stored(c, inode), 30, "the chunks to be removed")
     c.start("chunk", add_chunkserver(c))
     wait_for_disks(c, 4)
@@ -274,6 +276,7 @@ def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
             (mount / name).unlink()
             del files[name]
         assert_contents(mount, files)
+        c.empty_trash(mount)
         grow_files(mount, files)
         assert subprocess.run(["touch", c.mount / "from-the-old-mount"], timeout=200,
                               capture_output=True).returncode != 0

@@ -156,6 +156,7 @@ def a_survivor_that_is_behind_names_what_is_lost():
         c.kill("meta", survivor)
         deleted = (c.mount / "deleted").stat().st_ino
         (c.mount / "deleted").unlink()
+        c.empty_trash()
         write_at(c.mount / "appended", 20000, bytes(MIB))
         write_at(c.mount / "overwritten", 0, b"newer")
         write_at(c.mount / "inline", 100, bytes(9000))
@@ -180,6 +181,7 @@ def a_survivor_that_is_behind_names_what_is_lost():
         mount = mount_again(c)
         assert errno_of_reading(mount / "deleted") == errno.EIO
         (mount / "deleted").unlink()
+        c.empty_trash(mount)
         del files["deleted"]
         files["overwritten"] = b"newer" + files["overwritten"][5:]
         assert (assert_serves(c, files) / "after").stat().st_ino > later

@@ -8,7 +8,7 @@ from replication.repair_test import server_id
 
 
 def two_stale_replicas_are_reported_and_the_operator_chooses():
-    with cluster(meta=1, trash="1d") as c:
+    with cluster(meta=1) as c:
         c.wait_healthy()
         image, other, copy = c.mounts[0] / "image", c.mounts[0] / "other", c.root / "copy"
         for path in (image, other):

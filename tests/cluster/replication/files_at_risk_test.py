@@ -113,6 +113,7 @@ def a_file_that_the_walk_misses_is_not_called_safe():
                    "the disk to report its chunk")
         with open(c.mount / "secret0", "rb"):
             (c.mount / "secret0").unlink()
+            c.empty_trash()
             answer = c.cairn("disk", "remove", server_id(c, 1), "--dry-run", check=False)
         assert answer.returncode == 6 and "no file was found" in answer.stdout, answer
 

@@ -154,6 +154,7 @@ def what_belongs_to_no_file_is_set_aside_and_nothing_else():
         c.start("chunk", 1)
         c.wait_healthy(60)
         gone.unlink()
+        c.empty_trash()
         wait_until(lambda: int(c.status()["inodes"]) == 2, 60, "the file's chunks to go")
         code, report = fsck(c)
         assert code == 0 and not report["findings"], report

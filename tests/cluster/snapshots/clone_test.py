@@ -53,7 +53,7 @@ def copy_extents(source, target):
 def the_count_of_every_copy_fits_an_int():
     size = (5 << 30) + 4
     marks = [0, (2 << 30) - BLOCK - 2, (4 << 30) - 2 * BLOCK - 2, size - 4]
-    with cluster(**SMALL, trash="1d") as c, open(c.mount / "source", "w+b", buffering=0) as source:
+    with cluster(**SMALL) as c, open(c.mount / "source", "w+b", buffering=0) as source:
         for at in marks:
             os.pwrite(source.fileno(), b"mark", at)
         for shift in (0, BLOCK):  # The first copy is a clone, and the chunkservers make the second.

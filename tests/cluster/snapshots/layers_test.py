@@ -32,6 +32,7 @@ def make_top(c):
     top = c.mount / "top"
     top.mkdir()
     c.cairn("layout", "set", top, "--chunk-size", "1M")
+    # The cases count the blocks that only snapshots hold.
     run(CAIRN, "trash", "set", top, "--keep", "off")
     return top
 

@@ -342,7 +342,7 @@ def a_silent_writer_is_named_and_keeps_its_session():
 
 
 def all_that_needs_a_flush_names_the_group_that_does_not_serve():
-    with cluster(meta=1, chunkservers=2, copies=1, trash="1d") as c:
+    with cluster(meta=1, chunkservers=2, copies=1) as c:
         top = c.mount / "top"
         (top / "removed").mkdir(parents=True)
         (top / "removed").rmdir()

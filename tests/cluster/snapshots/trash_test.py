@@ -87,7 +87,7 @@ def make_many(top, count):
 
 
 def a_removed_tree_comes_back_and_the_manual_is_true():
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         top = c.mount / "projects/vision"
         make_odd_tree(top)
         before = describe(top)
@@ -110,7 +110,7 @@ def a_removed_tree_comes_back_and_the_manual_is_true():
 
 
 def a_large_tree_equals_the_original():
-    with cluster(trash="1d", meta=3, chunkservers=1, copies=1) as c:
+    with cluster(meta=3, chunkservers=1, copies=1) as c:
         top = c.mount / "top"
         make_odd_tree(top)
         make_many(top / "many", ENTRIES)
@@ -142,7 +142,7 @@ def time_removals(mount, seconds):
 
 
 def removing_costs_no_more_and_the_purge_outruns_it():
-    with cluster(trash="1d", chunkservers=1, copies=1) as c:
+    with cluster(chunkservers=1, copies=1) as c:
         seconds = {"off": [], "1d": []}
         for _ in range(3):
             time_removals(c.mount, seconds)
@@ -175,7 +175,7 @@ def free_mebibytes(mount):
 
 
 def fill_remove_fill_meets_no_enospc():
-    with small_disk("2400m"), cluster(trash="1d", **SMALL) as c:
+    with small_disk("2400m"), cluster(**SMALL) as c:
         (c.mount / "note").write_text("small")
         (c.mount / "note").unlink()
         room = wait_until(lambda: free_mebibytes(c.mount), 10, "df to know the room")
@@ -212,7 +212,7 @@ def assert_large_files_stay(c, names):
 
 
 def other_data_on_a_disk_costs_the_trash_only_what_writes_need():
-    with cluster(trash="1d", meta=1, chunkservers=4) as c:
+    with cluster(meta=1, chunkservers=4) as c:
         c.give_disks(4000)
         fill(c.mount / "big", 40)
         (c.mount / "big").unlink()
@@ -221,7 +221,7 @@ def other_data_on_a_disk_costs_the_trash_only_what_writes_need():
             assert_large_files_stay(c, ["big"])
         fill(c.mount / "passes it by", 16)
         assert listed(c.mount) == ["big"]
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         c.give_disks(4000)
         fill(c.mount / "big", 100)
         (c.mount / "big").unlink()
@@ -233,7 +233,7 @@ def other_data_on_a_disk_costs_the_trash_only_what_writes_need():
 
 
 def a_full_metaserver_removes_and_keeps_nothing():
-    with small_disk("600m"), cluster(trash="1d", **SMALL) as c:
+    with small_disk("600m"), cluster(**SMALL) as c:
         for name in ("before", "during"):
             (c.mount / name).write_text(name)
         (c.mount / "before").unlink()
@@ -256,7 +256,7 @@ def as_user(uid, *words):
 
 
 def users_see_restore_and_empty_only_their_own():
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         c.root.chmod(0o755)
         top, other = c.mount / "shared", USER + 1
         top.mkdir()
@@ -281,7 +281,6 @@ def users_see_restore_and_empty_only_their_own():
 
 def a_client_sees_only_its_export_and_gets_back_what_was_still_buffered():
     with hand_made_cluster(metaservers=1) as c:
-        trash("set", c.mount, "--keep", "1d")
         web, data = export_test.make_web(c), os.urandom(3 * MIB)
         (web.parent / "outside").touch()
         (web.parent / "outside").unlink()
@@ -300,7 +299,7 @@ def a_client_sees_only_its_export_and_gets_back_what_was_still_buffered():
 
 
 def a_restore_respects_a_quota_and_overwrites_nothing():
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         top = c.mount / "top"
         (top / "tree").mkdir(parents=True)
         c.cairn("quota", "set", top, "--bytes", "3M")
@@ -328,7 +327,7 @@ def a_restore_respects_a_quota_and_overwrites_nothing():
 
 
 def open_and_linked_files_and_a_removal_that_was_interrupted():
-    with cluster(trash="1d", mounts=2, **SMALL) as c:
+    with cluster(mounts=2, **SMALL) as c:
         top, data = c.mount / "top", os.urandom(MIB)
         make_odd_tree(top)
         before = describe(top)
@@ -357,7 +356,7 @@ def open_and_linked_files_and_a_removal_that_was_interrupted():
 
 
 def a_snapshot_and_the_trash_keep_the_same_file_each_for_itself():
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         top = c.mount / "top"
         make_odd_tree(top / "tree")
         then = (top / "tree/twin").read_bytes()
@@ -380,7 +379,7 @@ def a_snapshot_and_the_trash_keep_the_same_file_each_for_itself():
 
 
 def what_goes_by_itself_is_not_kept():
-    with cluster(trash="1d", **SMALL) as c:
+    with cluster(**SMALL) as c:
         run(CAIRN, "put", c.mount / "short", "x", "--ttl", "1s")
         run(CAIRN, "register", c.mount / "service", "address", "true")
         run(CAIRN, "queue", "create", c.mount / "jobs")
@@ -394,7 +393,6 @@ def what_goes_by_itself_is_not_kept():
 
 def the_trash_outlasts_a_restore_of_the_metadata():
     with hand_made_cluster(metaservers=1) as c:
-        trash("set", c.mount, "--keep", "1d")
         make_odd_tree(c.mount / "top")
         before = describe(c.mount / "top")
         run(CAIRN, "sync", c.mount)

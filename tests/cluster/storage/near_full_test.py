@@ -71,7 +71,7 @@ def refused_bytes_are_not_read_back_from_the_page_cache():
             pages[:] = b"n" * size
             pages.flush()
 
-    with small_disk("600m"), cluster(meta=1, chunkservers=1, copies=1, trash="1d") as c:
+    with small_disk("600m"), cluster(meta=1, chunkservers=1, copies=1) as c:
         changes = {c.mount / f"{change.__name__}{number}": change
                    for change in (write, store) for number in range(3)}
         for path in changes:
