@@ -50,7 +50,7 @@ def catch_up(options):
                 time.sleep(0.05)
         written = written_bytes(c.pid("chunk3"))
         c.resume("chunk", 3)
-        wait_until(lambda: is_whole(c), 300, "the copies to be back")
+        wait_until(lambda: is_whole(c), 300, "the copies to be back", backs_off=False)
         moved = written_bytes(c.pid("chunk3")) - written
         print(f"changed {changed / MIB:.2f} MiB, moved {moved / MIB:.2f} MiB, "
               f"ratio {moved / changed:.2f}")
@@ -101,7 +101,7 @@ def many_chunks(options):
         started = time.monotonic()
         (c.mount / "wide" / "file").unlink()
         c.empty_trash()
-        wait_until(lambda: not c.chunk_files(1), 3600, "the chunks to be removed")
+        wait_until(lambda: not c.chunk_files(1), 3600, "the chunks to be removed", backs_off=False)
         print(f"removed in {time.monotonic() - started:.0f} s")
         look(c)
 
@@ -168,13 +168,15 @@ def latency_round(size_mib):
         time.sleep(10)
         idle_ms = idle.finish()
         c.kill("chunk", 2)
-        wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the loss to be seen")
+        wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the loss to be seen",
+                   backs_off=False)
         c.cairn("repair", "now")
-        wait_until(lambda: int(repair_of(c).get("done_bytes", 0)) > 0, 60, "the first byte")
+        wait_until(lambda: int(repair_of(c).get("done_bytes", 0)) > 0, 60, "the first byte",
+                   backs_off=False)
         busy = Prober(c.mount)
         busy.start()
         # Asking takes a fifth of a core while it lasts, so it is not done all the time.
-        wait_until(lambda: time.sleep(2) or is_whole(c), 900, "all copies")
+        wait_until(lambda: time.sleep(2) or is_whole(c), 900, "all copies", backs_off=False)
         busy_ms = busy.finish()
         return idle_ms, busy_ms, len(busy.times)
 

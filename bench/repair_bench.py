@@ -144,7 +144,8 @@ def lose_server(c, number, options, bare_mib_s):
     earlier = c.status().get("repair") or {}
     lost_at = time.monotonic()
     c.kill("chunk", number)
-    wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the loss to be seen")
+    wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the loss to be seen",
+               backs_off=False)
     with light_client(c.mount / "big") if options.throttled else contextlib.nullcontext():
         if options.throttled:
             c.cairn("repair", "now")

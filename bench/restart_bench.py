@@ -58,9 +58,10 @@ def restart(servers: Cluster, end: Callable[[str, int], None],
     began = time.monotonic()
     servers.start("chunk", number)
     wait_until(lambda: log.read_text().count("joined the cluster") > joins, PATIENCE_SECONDS,
-               "the disk to join")
+               "the disk to join", backs_off=False)
     joined = time.monotonic()
-    wait_until(lambda: is_whole(servers), PATIENCE_SECONDS, "the disk to catch up")
+    wait_until(lambda: is_whole(servers), PATIENCE_SECONDS, "the disk to catch up",
+               backs_off=False)
     return joined - began, time.monotonic() - joined
 
 

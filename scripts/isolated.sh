@@ -2,7 +2,7 @@
 # Runs a command in its own mount, network, PID, IPC and UTS namespaces, with only a loopback
 # interface. Its processes, mounts and temporary files ($TMPDIR) end with it, even if this script is
 # killed. The CPU time of the daemons that it starts and stops counts as this script's. Needs root.
-#   scripts/isolated.sh COMMAND...
+#   scripts/isolated.sh [--online] COMMAND...    --online: keeps the host's network
 set -euo pipefail
 
 clean_up() {
@@ -49,6 +49,12 @@ init() {
   env --default-signal=INT,QUIT "$@"
 }
 
+network=(--net)
+if [ "${1:-}" = --online ]; then
+  network=()
+  shift
+fi
+
 case ${1:-} in
   --supervise) supervise "${@:2}" ;;
   --init) init "${@:2}" ;;
@@ -57,7 +63,7 @@ case ${1:-} in
     read -r _ || clean_up
     ;;
   '' | -*)
-    echo "usage: $0 COMMAND..." >&2
+    echo "usage: $0 [--online] COMMAND..." >&2
     exit 2
     ;;
   *)
@@ -65,6 +71,6 @@ case ${1:-} in
       echo "skipped: only root can create the namespaces"
       exit 77
     fi
-    exec unshare --mount --net --ipc --uts "$0" --supervise "$@"
+    exec unshare --mount "${network[@]}" --ipc --uts "$0" --supervise "$@"
     ;;
 esac

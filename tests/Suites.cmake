@@ -1,18 +1,22 @@
 # Registers a Python suite that starts real servers. It can import the modules of tests/cluster.
-#   cairn_suite(NAME TIER WEIGHT [SCALES] [ON_HOST] [TIMEOUT SECONDS] [ENVIRONMENT NAME=VALUE...]
-#               COMMAND SCRIPT ARGUMENT...)
+#   cairn_suite(NAME TIER WEIGHT [SCALES] [ONLINE|ON_HOST] [TIMEOUT SECONDS]
+#               [ENVIRONMENT NAME=VALUE...] COMMAND SCRIPT ARGUMENT...)
 #
 # TIER     ci, full or nightly. The suite finds it in $CAIRN_TIER.
 # WEIGHT   Its mean load in quarters of a core, or ALONE if it asserts a time.
 # SCALES   Also registers NAME_nightly, in which harness.scaled() chooses the large sizes.
-# ON_HOST  Runs it without scripts/isolated.sh, because it downloads or boots containers.
+# ONLINE   Keeps the host's network, because it downloads packages.
+# ON_HOST  Runs it without scripts/isolated.sh, because it boots containers or changes the host.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 function(cairn_suite name tier weight)
-  cmake_parse_arguments(ARG "SCALES;ON_HOST" "TIMEOUT" "ENVIRONMENT;COMMAND" ${ARGN})
+  cmake_parse_arguments(ARG "SCALES;ONLINE;ON_HOST" "TIMEOUT" "ENVIRONMENT;COMMAND" ${ARGN})
   list(POP_FRONT ARG_COMMAND script)
   cmake_path(ABSOLUTE_PATH script)
   set(command ${Python3_EXECUTABLE} ${script} ${ARG_COMMAND})
+  if(ARG_ONLINE)
+    list(PREPEND command --online)
+  endif()
   if(NOT ARG_ON_HOST)
     list(PREPEND command ${PROJECT_SOURCE_DIR}/scripts/isolated.sh)
   endif()

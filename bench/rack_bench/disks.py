@@ -30,7 +30,7 @@ class SlowDisks:
         if not BLKIO.is_dir():
             raise Failure(f"slow disks need the cgroup controller {BLKIO}")
         self.rack = rack
-        self.group = BLKIO / rack.prefix.rstrip("-")
+        self.group = BLKIO / rack.root.name
         self.group.mkdir()
         rack.callback(self.group.rmdir)
         mount_loop_devices(rack)

@@ -1,157 +1,236 @@
-# Real processes, a real mount: needs /dev/fuse. They share the machine's cores: one at a time.
-#   cairn_cluster_test(NAME TIER [SCRIPT NAME] [CASES CASE...])
-find_package(Python3 COMPONENTS Interpreter REQUIRED)
-function(cairn_cluster_test name tier)
+# Registers cluster_NAME, which runs SUBJECT/SCRIPT_test.py. Without CASES it runs the cases that no
+# earlier line has named, so each case has one place. ../Suites.cmake explains the other arguments.
+#   cairn_cluster_test(NAME TIER WEIGHT [OPTION...] [SCRIPT SCRIPT CASES CASE...])
+function(cairn_cluster_test name tier weight)
   cmake_parse_arguments(ARG "" "SCRIPT" "CASES" ${ARGN})
-  if(NOT ARG_SCRIPT)
+  if(ARG_CASES)
+    set(taken_${ARG_SCRIPT} ${taken_${ARG_SCRIPT}} ${ARG_CASES} PARENT_SCOPE)
+  else()
     set(ARG_SCRIPT ${name})
+    if(taken_${name})
+      set(ARG_CASES --without ${taken_${name}})
+    endif()
   endif()
   file(GLOB script */${ARG_SCRIPT}_test.py)
-  add_test(NAME cluster_${name} COMMAND ${Python3_EXECUTABLE} ${script} ${ARG_CASES})
-  set_tests_properties(cluster_${name} PROPERTIES
-    LABELS ${tier} TIMEOUT 900 RUN_SERIAL TRUE
-    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}")
+  cairn_suite(cluster_${name} ${tier} ${weight} ${ARG_UNPARSED_ARGUMENTS} COMMAND ${script} ${ARG_CASES})
 endfunction()
-cairn_cluster_test(smoke ci)
-cairn_cluster_test(clock ci)
-cairn_cluster_test(command_help ci)
-cairn_cluster_test(verbs full)
-cairn_cluster_test(verbs_quick ci SCRIPT verbs CASES every_verb_is_listed_here_and_refuses_wrong_usage)
-cairn_cluster_test(one_failover ci SCRIPT failover CASES a_create_loop_goes_on_when_the_leader_dies)
-cairn_cluster_test(one_layout ci SCRIPT layout CASES a_directory_decides_for_what_is_made_in_it)
-cairn_cluster_test(linearizability_checker ci)
-cairn_cluster_test(linearizability_recorder ci)
-cairn_cluster_test(ailing full)
-cairn_cluster_test(any_copy full)
-cairn_cluster_test(backup full)
-cairn_cluster_test(backup_quick ci SCRIPT backup
-                   CASES a_restore_lists_a_deleted_file_and_brings_back_the_rest)
-cairn_cluster_test(transaction full)
-cairn_cluster_test(transaction_quick ci SCRIPT transaction CASES the_verbs_do_what_they_say)
-cairn_cluster_test(lock_run full)
-set_tests_properties(cluster_lock_run PROPERTIES TIMEOUT 2400)
-cairn_cluster_test(lock_run_quick ci SCRIPT lock_run CASES commands_run_only_while_they_hold_their_lock)
-cairn_cluster_test(queue full)
-cairn_cluster_test(queue_quick ci SCRIPT queue CASES the_verbs_do_what_they_say)
-cairn_cluster_test(frozen full)
-cairn_cluster_test(frozen_quick ci SCRIPT frozen CASES nothing_changes_it_and_it_reads_as_before)
-cairn_cluster_test(snapshot full)
-cairn_cluster_test(snapshot_quick ci SCRIPT snapshot CASES a_snapshot_has_what_was_buffered_and_nothing_changes_it)
-cairn_cluster_test(snapshot_load full)
-cairn_cluster_test(clone full)
-cairn_cluster_test(clone_quick ci SCRIPT clone
-                   CASES a_copy_takes_no_room_and_goes_its_own_way the_count_of_every_copy_fits_an_int)
-set_tests_properties(cluster_snapshot_load cluster_clone PROPERTIES TIMEOUT 2400)
-cairn_cluster_test(layers full)
-cairn_cluster_test(layer_speed full)
-cairn_cluster_test(layers_quick ci SCRIPT layers CASES removing_snapshots_frees_what_the_dry_run_says)
-cairn_cluster_test(trash full)
-set_tests_properties(cluster_trash PROPERTIES TIMEOUT 2400)
-cairn_cluster_test(trash_quick ci SCRIPT trash CASES a_removed_tree_comes_back_and_the_manual_is_true)
-cairn_cluster_test(lagging full)
-cairn_cluster_test(lagging_quick ci SCRIPT lagging
-                   CASES it_only_reads_follows_within_its_bound_and_holds_up_no_writer)
-cairn_cluster_test(books full)
-cairn_cluster_test(feed_faults full)
-cairn_cluster_test(books_quick ci SCRIPT books
-                   CASES written_comes_once_when_the_last_descriptor_is_closed
-                         an_ordinary_user_in_a_container_needs_no_certificate
-                         names_stay_text_and_a_cursor_goes_on_where_a_command_failed
-                         a_watch_follows_its_directory_and_ends_with_it)
-cairn_cluster_test(rebuild full)
-cairn_cluster_test(bad_input full)
-cairn_cluster_test(certificates full)
-cairn_cluster_test(certificates_quick ci SCRIPT certificates CASES bad_certificates_and_ports_are_explained)
-cairn_cluster_test(cycles full)
-cairn_cluster_test(dashboard full)
-cairn_cluster_test(delegation full)
-cairn_cluster_test(delegation_quick ci SCRIPT delegation CASES an_untar_is_whole_although_the_leader_dies)
-cairn_cluster_test(disks full)
-cairn_cluster_test(extend full)
-cairn_cluster_test(shared_file full)
-cairn_cluster_test(shared_file_quick ci SCRIPT shared_file CASES writers_go_on_when_the_leader_dies)
-cairn_cluster_test(fast_names full)
-cairn_cluster_test(fast_names_quick ci SCRIPT fast_names
-                   CASES confined_mounts_queue_their_changes a_listing_elsewhere_costs_few_entries)
-cairn_cluster_test(export full)
-cairn_cluster_test(export_quick ci SCRIPT export CASES the_verbs_say_what_they_did a_mount_gets_its_export_and_no_more)
-cairn_cluster_test(failover full)
-cairn_cluster_test(fence ci)
-cairn_cluster_test(first_steps full)
-cairn_cluster_test(fsck full)
-cairn_cluster_test(fault full)
-cairn_cluster_test(full full)
-cairn_cluster_test(kernel_names ci)
-cairn_cluster_test(moved_directories ci)
-cairn_cluster_test(replaced_paths ci)
-cairn_cluster_test(files_at_risk full)
-cairn_cluster_test(layout full)
-cairn_cluster_test(linearizability full)
-cairn_cluster_test(local_read full)
-cairn_cluster_test(local_read_quick ci SCRIPT local_read
-                   CASES truncating_and_extending_from_another_mount_shows_no_old_byte)
-cairn_cluster_test(lock full)
-cairn_cluster_test(lock_quick ci SCRIPT lock CASES everything_is_as_on_a_local_disk)
-cairn_cluster_test(loss full)
-cairn_cluster_test(lost_session full)
-cairn_cluster_test(membership full)
-cairn_cluster_test(hang ci)
-cairn_cluster_test(monitoring ci)
-cairn_cluster_test(mount full)
-cairn_cluster_test(mount_kinds full)
-cairn_cluster_test(near_full full)
-cairn_cluster_test(near_full_quick ci SCRIPT near_full CASES refused_bytes_are_not_read_back_from_the_page_cache)
-cairn_cluster_test(network_cut full)
-cairn_cluster_test(slow_link full)
-cairn_cluster_test(overload full)
-cairn_cluster_test(overload_quick ci SCRIPT overload CASES a_copy_over_a_slow_link_sends_each_byte_once)
-cairn_cluster_test(old_image full)
-cairn_cluster_test(old_image_quick ci SCRIPT old_image CASES a_restore_is_the_way_past_the_guard)
-cairn_cluster_test(operator_messages full)
-cairn_cluster_test(power_cut full)
-cairn_cluster_test(prometheus full)
-cairn_cluster_test(python ci)
-cairn_cluster_test(coordination_faults full)
-set_tests_properties(cluster_coordination_faults PROPERTIES TIMEOUT 1800)
-cairn_cluster_test(job full)
-cairn_cluster_test(job_quick ci SCRIPT job CASES a_clone_equals_its_source_takes_no_room_and_goes_its_own_way)
-cairn_cluster_test(quota full)
-cairn_cluster_test(quota_quick ci SCRIPT quota
-                   CASES every_call_that_takes_room_is_refused_itself_and_all_others_work
-                         creates_stay_in_the_queue_and_end_at_the_limit
-                         moves_links_and_owners_are_judged_with_what_is_still_buffered
-                         the_verbs_name_what_is_wrong_and_the_manual_is_true)
-cairn_cluster_test(quickstart full)
-cairn_cluster_test(ranges full)
-cairn_cluster_test(remount full)
-cairn_cluster_test(repair full)
-cairn_cluster_test(rights full)
-cairn_cluster_test(scrub full)
-cairn_cluster_test(shortage full)
-cairn_cluster_test(unmounted_disk full)
-cairn_cluster_test(file_systems full)
-add_dependencies(full_tests cairn_chunkstore_test)
-cairn_cluster_test(small_file full)
-cairn_cluster_test(sync_cost ci)
-cairn_cluster_test(write_back full)
-cairn_cluster_test(umount full)
-cairn_cluster_test(hard_mount full)
-cairn_cluster_test(hard_mount_quick ci SCRIPT hard_mount CASES calls_wait_for_all_servers_and_can_be_killed)
-cairn_cluster_test(accepted_writes full)
-cairn_cluster_test(accepted_writes_quick ci SCRIPT accepted_writes
-                   CASES moved_files_outlast_an_outage_and_umount_refuses_to_drop_them
-                         a_signal_and_cairn_sync_write_mapped_pages)
-cairn_cluster_test(small_file_quick ci SCRIPT small_file CASES small_files_need_no_chunkserver)
-cairn_cluster_test(diverged ci)
-cairn_cluster_test(lost_block ci SCRIPT scrub
-                   CASES a_block_that_matches_nowhere_is_an_error_and_its_neighbours_are_not)
-# The rack with tiny workloads. It checks every byte that it reads, and no time.
-add_test(NAME bench_rack COMMAND ${CMAKE_SOURCE_DIR}/bench/rack --bin ${CMAKE_BINARY_DIR}/bin --targets cairn --quick
-                                 --rounds 1 --only write,tree,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow,ingest
-                                 --source /usr/include/c++)
-set_tests_properties(bench_rack PROPERTIES LABELS full TIMEOUT 900 RUN_SERIAL TRUE ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-# The two benchmarks of size, at a small one. They fail if a call does, and check no time.
-add_test(NAME bench_scale COMMAND ${CMAKE_SOURCE_DIR}/bench/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
-add_test(NAME bench_many_files COMMAND ${CMAKE_SOURCE_DIR}/bench/many_files.py --files 200000)
-set_tests_properties(bench_scale bench_many_files PROPERTIES LABELS full TIMEOUT 900 RUN_SERIAL TRUE
-                     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;CAIRN_BIN=${CMAKE_BINARY_DIR}/bin")
+
+# access/
+cairn_cluster_test(certificates_quick ci 2 SCRIPT certificates CASES
+  bad_certificates_and_ports_are_explained)
+cairn_cluster_test(certificates full 2)
+cairn_cluster_test(export_quick ci 2 SCRIPT export CASES
+  the_verbs_say_what_they_did
+  a_mount_gets_its_export_and_no_more)
+cairn_cluster_test(export full 2)
+cairn_cluster_test(rights full 2)
+
+# accounting/
+cairn_cluster_test(books_quick ci 2 SCRIPT books CASES
+  written_comes_once_when_the_last_descriptor_is_closed
+  an_ordinary_user_in_a_container_needs_no_certificate
+  names_stay_text_and_a_cursor_goes_on_where_a_command_failed
+  a_watch_follows_its_directory_and_ends_with_it)
+cairn_cluster_test(books full 2)
+cairn_cluster_test(feed_faults full 2 SCALES)
+cairn_cluster_test(quota_quick ci 2 SCRIPT quota CASES
+  every_call_that_takes_room_is_refused_itself_and_all_others_work
+  creates_stay_in_the_queue_and_end_at_the_limit
+  moves_links_and_owners_are_judged_with_what_is_still_buffered
+  the_verbs_name_what_is_wrong_and_the_manual_is_true)
+cairn_cluster_test(quota full 2 SCALES)
+
+# caching/
+cairn_cluster_test(cycles full ALONE)
+cairn_cluster_test(delegation_quick ci 2 SCRIPT delegation CASES
+  an_untar_is_whole_although_the_leader_dies)
+cairn_cluster_test(delegation full 2)
+cairn_cluster_test(fast_names_quick ci 2 SCRIPT fast_names CASES
+  confined_mounts_queue_their_changes
+  a_listing_elsewhere_costs_few_entries)
+cairn_cluster_test(fast_names full 2)
+cairn_cluster_test(frozen_quick ci 2 SCRIPT frozen CASES
+  nothing_changes_it_and_it_reads_as_before)
+cairn_cluster_test(frozen full 2 SCALES)
+cairn_cluster_test(kernel_names ci 2)
+cairn_cluster_test(lagging_quick ci 2 SCRIPT lagging CASES
+  it_only_reads_follows_within_its_bound_and_holds_up_no_writer)
+cairn_cluster_test(lagging full 2 SCALES)
+cairn_cluster_test(moved_directories ci 2)
+cairn_cluster_test(replaced_paths ci 2)
+
+# commands/
+cairn_cluster_test(bad_input full 2)
+cairn_cluster_test(command_help ci 2)
+cairn_cluster_test(first_steps full 2)
+cairn_cluster_test(operator_messages full 2)
+cairn_cluster_test(quickstart full ALONE ON_HOST)
+cairn_cluster_test(smoke ci 2)
+cairn_cluster_test(verbs_quick ci 2 SCRIPT verbs CASES
+  every_verb_is_listed_here_and_refuses_wrong_usage)
+cairn_cluster_test(verbs full 2)
+
+# consensus/
+cairn_cluster_test(clock ci 2)
+cairn_cluster_test(failover_timed full ALONE SCRIPT failover CASES
+  ten_leaders_die_and_nobody_sees_an_error
+  a_handover_is_hardly_noticed
+  a_leader_that_is_stopped_in_order_hands_over)
+cairn_cluster_test(one_failover ci ALONE SCRIPT failover CASES
+  a_create_loop_goes_on_when_the_leader_dies)
+cairn_cluster_test(failover full 2)
+cairn_cluster_test(linearizability full 2 SCALES)
+cairn_cluster_test(linearizability_checker ci 2)
+cairn_cluster_test(linearizability_recorder ci 2)
+cairn_cluster_test(membership full 2)
+
+# coordination/
+cairn_cluster_test(coordination_faults full 2 SCALES)
+cairn_cluster_test(lock_quick ci 2 SCRIPT lock CASES
+  everything_is_as_on_a_local_disk)
+cairn_cluster_test(lock_timed full ALONE SCRIPT lock CASES
+  a_lock_goes_from_mount_to_mount_in_the_order_of_coming)
+cairn_cluster_test(lock full 2)
+cairn_cluster_test(lock_run_quick ci 2 SCRIPT lock_run CASES
+  commands_run_only_while_they_hold_their_lock)
+cairn_cluster_test(lock_run_speed nightly ALONE SCRIPT lock_run CASES
+  the_successor_of_a_killed_holder_runs_within_200_ms)
+cairn_cluster_test(lock_run full 2 SCALES)
+cairn_cluster_test(python ci 2)
+cairn_cluster_test(queue_quick ci 2 SCRIPT queue CASES
+  the_verbs_do_what_they_say)
+cairn_cluster_test(queue full 2)
+cairn_cluster_test(transaction_quick ci 2 SCRIPT transaction CASES
+  the_verbs_do_what_they_say)
+cairn_cluster_test(transaction full 2)
+
+# files/
+cairn_cluster_test(one_layout ci 2 SCRIPT layout CASES
+  a_directory_decides_for_what_is_made_in_it)
+cairn_cluster_test(layout full 2)
+cairn_cluster_test(local_read_quick ci 2 SCRIPT local_read CASES
+  truncating_and_extending_from_another_mount_shows_no_old_byte)
+cairn_cluster_test(local_read full 2)
+cairn_cluster_test(ranges full 2 SCALES)
+cairn_cluster_test(shared_file_quick ci 2 SCRIPT shared_file CASES
+  writers_go_on_when_the_leader_dies)
+cairn_cluster_test(shared_file full 2)
+cairn_cluster_test(small_file_quick ci 2 SCRIPT small_file CASES
+  small_files_need_no_chunkserver)
+cairn_cluster_test(small_file full 2)
+cairn_cluster_test(sync_cost ci 2)
+
+# monitoring/
+cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
+  the_page_shows_a_dead_chunkserver_and_its_repair
+  ten_thousand_chunkservers_draw_in_under_a_second
+  an_idle_cluster_stays_idle_also_with_the_page_open)
+cairn_cluster_test(dashboard full 2 ONLINE)
+cairn_cluster_test(monitoring ci 2)
+cairn_cluster_test(prometheus full 2)
+
+# mounts/
+cairn_cluster_test(accepted_writes_quick ci 2 SCRIPT accepted_writes CASES
+  moved_files_outlast_an_outage_and_umount_refuses_to_drop_them
+  a_signal_and_cairn_sync_write_mapped_pages)
+cairn_cluster_test(accepted_writes full 1)
+cairn_cluster_test(extend full 1)
+cairn_cluster_test(fence ci 1)
+cairn_cluster_test(hang_timed ci ALONE SCRIPT hang CASES
+  killed_processes_are_gone_and_the_mount_resumes)
+cairn_cluster_test(hang ci 2)
+cairn_cluster_test(hard_mount_quick ci 2 SCRIPT hard_mount CASES
+  calls_wait_for_all_servers_and_can_be_killed)
+cairn_cluster_test(hard_mount full 1)
+cairn_cluster_test(lost_session full 1)
+cairn_cluster_test(mount_timed full ALONE SCRIPT mount CASES
+  a_wipe_waits_for_nobody)
+cairn_cluster_test(mount full 2)
+cairn_cluster_test(mount_kinds full 2)
+cairn_cluster_test(umount full 2)
+
+# network/
+cairn_cluster_test(network_cut_timed full ALONE SCRIPT network_cut CASES
+  a_host_that_was_cut_off_is_back_at_once)
+cairn_cluster_test(network_cut full 2)
+cairn_cluster_test(overload_quick ci 2 SCRIPT overload CASES
+  a_copy_over_a_slow_link_sends_each_byte_once)
+cairn_cluster_test(overload full 1)
+cairn_cluster_test(slow_link full 1)
+
+# recovery/
+cairn_cluster_test(backup_quick ci 2 SCRIPT backup CASES
+  a_restore_lists_a_deleted_file_and_brings_back_the_rest)
+cairn_cluster_test(backup full 2)
+cairn_cluster_test(old_image_quick ci 2 SCRIPT old_image CASES
+  a_restore_is_the_way_past_the_guard)
+cairn_cluster_test(old_image full 2)
+cairn_cluster_test(power_cut full 2 SCALES)
+cairn_cluster_test(rebuild full 2)
+cairn_cluster_test(remount full 2)
+
+# replication/
+cairn_cluster_test(any_copy full ALONE)
+cairn_cluster_test(diverged ci 2)
+cairn_cluster_test(fault full 2)
+cairn_cluster_test(files_at_risk full 2 ONLINE)
+cairn_cluster_test(fsck full 2 SCALES)
+cairn_cluster_test(loss full 2)
+cairn_cluster_test(repair full 2 SCALES)
+cairn_cluster_test(lost_block ci 2 SCRIPT scrub CASES
+  a_block_that_matches_nowhere_is_an_error_and_its_neighbours_are_not)
+cairn_cluster_test(scrub full 2)
+
+# snapshots/
+cairn_cluster_test(clone_quick ci 2 SCRIPT clone CASES
+  a_copy_takes_no_room_and_goes_its_own_way
+  the_count_of_every_copy_fits_an_int)
+cairn_cluster_test(clone_speed nightly ALONE SCRIPT clone CASES
+  a_huge_file_is_copied_within_a_second)
+cairn_cluster_test(clone full 2 SCALES)
+cairn_cluster_test(job_quick ci 2 SCRIPT job CASES
+  a_clone_equals_its_source_takes_no_room_and_goes_its_own_way)
+cairn_cluster_test(job_speed nightly ALONE SCRIPT job CASES
+  a_job_is_quick_and_lets_others_through)
+cairn_cluster_test(job full 2 SCALES)
+cairn_cluster_test(layer_speed nightly ALONE)
+cairn_cluster_test(layers_quick ci 2 SCRIPT layers CASES
+  removing_snapshots_frees_what_the_dry_run_says)
+cairn_cluster_test(layers full 2 SCALES)
+cairn_cluster_test(snapshot_quick ci 2 SCRIPT snapshot CASES
+  a_snapshot_has_what_was_buffered_and_nothing_changes_it)
+cairn_cluster_test(snapshot_timed full ALONE SCALES SCRIPT snapshot CASES
+  open_files_go_on_through_many_snapshots)
+cairn_cluster_test(snapshot full 2)
+cairn_cluster_test(snapshot_load_speed nightly ALONE SCRIPT snapshot_load CASES
+  idle_files_cost_nothing
+  writers_in_the_tree_wait_briefly_and_others_not_at_all)
+cairn_cluster_test(snapshot_load full 2 SCALES)
+cairn_cluster_test(trash_quick ci 2 SCRIPT trash CASES
+  a_removed_tree_comes_back_and_the_manual_is_true)
+cairn_cluster_test(trash_speed nightly ALONE SCRIPT trash CASES
+  removing_costs_no_more_and_the_purge_outruns_it)
+cairn_cluster_test(trash full 2 SCALES)
+
+# storage/
+cairn_cluster_test(ailing full 1)
+cairn_cluster_test(disks full 2)
+cairn_cluster_test(file_systems full 2)
+cairn_cluster_test(full full 2 SCALES)
+cairn_cluster_test(near_full_quick ci 2 SCRIPT near_full CASES
+  refused_bytes_are_not_read_back_from_the_page_cache)
+cairn_cluster_test(near_full full 2)
+cairn_cluster_test(shortage full 2)
+cairn_cluster_test(unmounted_disk full 2)
+cairn_cluster_test(write_back full 2)
+
+# Each of these may install the npm packages.
+set_tests_properties(cluster_dashboard cluster_files_at_risk PROPERTIES RESOURCE_LOCK npm)
+
+# Benchmarks at small sizes. They fail if a call fails or a byte is wrong, and check no time.
+set(bench ${PROJECT_SOURCE_DIR}/bench)
+cairn_suite(bench_rack nightly ALONE
+  COMMAND ${bench}/rack --bin ${CMAKE_BINARY_DIR}/bin --targets cairn --quick --rounds 1 --source /usr/include/c++
+          --only write,tree,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow,ingest)
+cairn_suite(bench_scale nightly ALONE COMMAND ${bench}/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
+cairn_suite(bench_many_files nightly 8 COMMAND ${bench}/many_files.py --files 200000)

@@ -35,7 +35,8 @@ class Page:
 
     def wait_for(self, selector, words, seconds=30):
         try:
-            wait_until(lambda: words in self.text(selector), seconds, f"{words!r} in {selector}")
+            wait_until(lambda: words in self.text(selector), seconds, f"{words!r} in {selector}",
+                       backs_off=False)
         except AssertionError:
             print(self.text("body"), self.do("errors"))
             raise

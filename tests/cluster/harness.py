@@ -26,16 +26,25 @@ def binaries():
     return pathlib.Path(os.environ.get("CAIRN_BIN", SOURCE / "build/release/bin"))
 
 
-def wait_until(condition, seconds, what):
-    """Answers condition()'s first true value; fails loudly after `seconds`."""
-    deadline = time.monotonic() + seconds
+def scaled(small, large, variable=None):
+    """The size of a soak: `large` in the nightly tier. The environment variable overrides it."""
+    if variable and variable in os.environ:
+        return int(os.environ[variable])
+    return large if os.environ.get("CAIRN_TIER") == "nightly" else small
+
+
+def wait_until(condition, seconds, what, backs_off=True):
+    """Answers condition()'s first true value; fails loudly after `seconds`. Most conditions start
+    a program, so a long wait polls less often, unless it is measured or generates the load."""
+    began = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > seconds:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.05)
+        time.sleep(max(0.05, min(waited / 5, 1, seconds - waited)) if backs_off else 0.05)
 
 
 def is_running(pid):
@@ -266,12 +275,14 @@ def cluster(**shape):
 
 
 def main(*cases):
-    """Runs the cases named on the command line, all when none is; prints a closing line."""
-    wanted = sys.argv[1:]
+    """Runs the cases named on the command line, or all, or all but those after --without."""
+    named = set(sys.argv[1:]) - {"--without"}
+    if unknown := named - {case.__name__ for case in cases}:
+        sys.exit(f"no such case: {', '.join(sorted(unknown))}")
+    if named:
+        cases = [case for case in cases if (case.__name__ in named) != ("--without" in sys.argv)]
     failed = 0
     for case in cases:
-        if wanted and case.__name__ not in wanted:
-            continue
         started = time.monotonic()
         try:
             case()
@@ -280,6 +291,5 @@ def main(*cases):
             failed += 1
             print(f"FAIL {case.__name__}: {error}", flush=True)
             traceback.print_tb(error.__traceback__)
-    ran = len([case for case in cases if not wanted or case.__name__ in wanted])
-    print(f"{ran - failed} passed, {failed} failed")
-    sys.exit(1 if failed or not ran else 0)
+    print(f"{len(cases) - failed} passed, {failed} failed")
+    sys.exit(1 if failed or not cases else 0)

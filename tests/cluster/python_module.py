@@ -13,7 +13,8 @@ cairn = importlib.import_module("cairn")
 
 
 def start_python(*words, **options):
-    environment = {**os.environ, "PYTHONPATH": f"{SOURCE}/python:{SOURCE}/tests/cluster"}
+    paths = filter(None, [str(SOURCE / "python"), os.environ.get("PYTHONPATH")])
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(paths)}
     return subprocess.Popen([sys.executable, *map(str, words)], text=True, env=environment,
                             **{"stdout": subprocess.PIPE, **options})
 

@@ -1,21 +1,15 @@
-# Long and random tests of two mounts of one cluster; see README.md. Each ends within ten minutes.
-#   cairn_coherence_test(NAME TIER SCRIPT ARGUMENT...)
-find_package(Python3 COMPONENTS Interpreter REQUIRED)
-function(cairn_coherence_test name tier script)
-  add_test(NAME coherence_${name}
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py ${ARGN})
-  set_tests_properties(coherence_${name} PROPERTIES
-    LABELS ${tier} TIMEOUT 1200 RUN_SERIAL TRUE
-    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
-endfunction()
-cairn_coherence_test(model_checker ci model_checker)
-cairn_coherence_test(model_quick ci model --seed 1 --seconds 20)
-cairn_coherence_test(quick ci coherence --handovers 400 --seconds 20)
-cairn_coherence_test(model full model --seconds 480)
-cairn_coherence_test(model_faults full model --seconds 240 --faults)
-cairn_coherence_test(one_file full one_file --seconds 480)
-cairn_coherence_test(one_file_alone full one_file --seconds 300 --mounts 1)
-cairn_coherence_test(one_file_faults full one_file --seconds 240 --faults)
-cairn_coherence_test(handovers full coherence --seconds 480)
-cairn_coherence_test(late_pages full late_pages)
-cairn_coherence_test(programs full programs --seconds 420)
+# Random tests of two mounts of one cluster; see README.md.
+cairn_suite(coherence_model_checker ci 4 COMMAND model_checker_test.py)
+cairn_suite(coherence_model_quick ci 4 COMMAND model_test.py --seed 1 --seconds 15)
+cairn_suite(coherence_quick ci 4 COMMAND coherence_test.py --handovers 400 --seconds 20)
+cairn_suite(coherence_late_pages full 2 COMMAND late_pages_test.py)
+cairn_suite(coherence_programs full 4 COMMAND programs_test.py --without this_project_is_built)
+cairn_suite(coherence_build nightly 8 COMMAND programs_test.py this_project_is_built)
+
+# The nightly tier runs these ten times as long.
+cairn_suite(coherence_model full 4 SCALES COMMAND model_test.py --seconds 48)
+cairn_suite(coherence_model_faults full 4 SCALES COMMAND model_test.py --seconds 30 --faults)
+cairn_suite(coherence_one_file full 4 SCALES COMMAND one_file_test.py --seconds 48)
+cairn_suite(coherence_one_file_alone full 4 SCALES COMMAND one_file_test.py --seconds 30 --mounts 1)
+cairn_suite(coherence_one_file_faults full 4 SCALES COMMAND one_file_test.py --seconds 30 --faults)
+cairn_suite(coherence_handovers full 4 SCALES COMMAND coherence_test.py --seconds 48)

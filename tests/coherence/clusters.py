@@ -12,7 +12,8 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 import http_pages  # noqa: E402
-from harness import SOURCE, Cluster, binaries, cluster, main, run, wait_until  # noqa: E402, F401
+from harness import (  # noqa: E402, F401
+    SOURCE, Cluster, binaries, cluster, main, run, scaled, wait_until)
 
 FAULT_EVERY = 10.0  # seconds
 
@@ -23,8 +24,9 @@ def options(description):
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=int(os.environ.get("CAIRN_SEED",
                                                                        random.randrange(1 << 30))))
-    parser.add_argument("--seconds", type=float, default=float("inf"),
-                        help="begin nothing new after this time")
+    parser.add_argument("--seconds", type=lambda text: float(text) * scaled(1, 10),
+                        default=float("inf"),
+                        help="begin nothing new after this time, or ten times that in nightly")
     parser.add_argument("--mounts", type=int, choices=[1, 2], default=2)
     parser.add_argument("--faults", action="store_true",
                         help="kill the leading metaserver or a chunkserver every 10 s")

@@ -96,7 +96,8 @@ def smallest(game, steps, difference):
 
 def report(game, steps, difference, title):
     steps, difference, remark = smallest(game, steps, difference)
-    with tempfile.NamedTemporaryFile("w", prefix="cairn-steps-", delete=False) as file:
+    with tempfile.NamedTemporaryFile("w", prefix="cairn-steps-", dir="/var/tmp",
+                                     delete=False) as file:
         file.write(f"# {title}; {remark}\n{script(steps, difference)}")
     print(f"DIFFERENT: {title}; {remark}\n{script(steps, difference)}# --replay {file.name}\n",
           flush=True)

@@ -1,6 +1,6 @@
 """Real programs on a mount: what they keep there is what they would have on a local disk.
 
-  programs_test.py [CASE...] [--on MOUNT MOUNT] [--faults]
+  programs_test.py [CASE...] [--without CASE...] [--on MOUNT MOUNT] [--faults]
 """
 
 import pathlib
@@ -45,8 +45,10 @@ def passes(case, place):
 def main():
     parser = options(__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE")
+    parser.add_argument("--without", nargs="+", default=[], metavar="CASE")
     chosen = parser.parse_args()
-    wanted = [case for case in CASES if not chosen.cases or case.__name__ in chosen.cases]
+    wanted = [case for case in CASES if case.__name__ not in chosen.without
+              and (not chosen.cases or case.__name__ in chosen.cases)]
     clock, results = Clock(chosen.seconds), []
     with places(chosen) as (mounts, local):
         place = Place(small_chunks(mounts, chosen), local)

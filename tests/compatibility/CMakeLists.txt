@@ -1,16 +1,9 @@
-find_package(Python3 COMPONENTS Interpreter REQUIRED)
-function(cairn_compatibility_test name tier timeout)
-  string(JOIN _ test compatibility ${name} ${ARGN})
-  add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${ARGN})
-  set_tests_properties(${test} PROPERTIES
-    LABELS ${tier} TIMEOUT ${timeout} RUN_SERIAL TRUE SKIP_RETURN_CODE 77
-    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
-endfunction()
-cairn_compatibility_test(proto_contract ci 300)
-cairn_compatibility_test(stored_cluster ci 900)
-cairn_compatibility_test(stored_rebuild full 900)
-# The first run of each builds that release.
-cairn_compatibility_test(diverged_replicas full 4200)
-cairn_compatibility_test(mixed_versions full 4200 0.1)
-cairn_compatibility_test(mixed_versions full 4200 0.2)
-cairn_compatibility_test(mixed_versions full 4200 0.3)
+cairn_suite(compatibility_proto_contract ci 4 COMMAND proto_contract_test.py)
+cairn_suite(compatibility_stored_cluster ci 2 COMMAND stored_cluster_test.py)
+cairn_suite(compatibility_stored_rebuild full 2 COMMAND stored_rebuild_test.py)
+
+# The first run of each builds that release, so two of them must not run at once.
+cairn_suite(compatibility_diverged_replicas nightly ALONE COMMAND diverged_replicas_test.py)
+foreach(release 0.1 0.2 0.3)
+  cairn_suite(compatibility_mixed_versions_${release} nightly ALONE COMMAND mixed_versions_test.py ${release})
+endforeach()

@@ -4,7 +4,6 @@
   make_stored_cluster.py releases/VERSION
 """
 
-import os
 import pathlib
 import sys
 import time

@@ -153,7 +153,6 @@ class DamageCluster(HandMadeCluster):
 @contextlib.contextmanager
 def in_place(workspace, name):
     """A cluster whose files are in workspace/NAME, and which sees them as workspace/here."""
-    run("ip", "link", "set", "lo", "up")
     for folder in (name, "here"):
         (workspace / folder).mkdir(exist_ok=True)
     run("mount", "--bind", workspace / name, workspace / "here")

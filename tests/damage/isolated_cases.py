@@ -9,6 +9,7 @@ import tempfile
 import time
 
 from damage_cluster import copy_of_template, make_template
+from harness import SOURCE
 
 SKIPPED = 77
 AT_ONCE = int(os.environ.get("CAIRN_AT_ONCE", 3))
@@ -16,8 +17,7 @@ AT_ONCE = int(os.environ.get("CAIRN_AT_ONCE", 3))
 
 def run_isolated(workspace, name):
     started = time.monotonic()
-    result = subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc",
-                             "--kill-child", sys.executable, sys.argv[0]],
+    result = subprocess.run([SOURCE / "scripts/isolated.sh", sys.executable, sys.argv[0]],
                             env=dict(os.environ, CAIRN_WORKSPACE=workspace, CAIRN_CASE=name),
                             text=True, capture_output=True, timeout=800, check=False)
     passed = result.returncode == 0

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """One file of one server is damaged, and nothing is lost.
 
-  matrix_test.py --meta | --chunk   each pair of file and damage once
+  matrix_test.py --meta | --chunk   every fifth pair of file and damage; all in the nightly tier
   matrix_test.py --sample           one pair for each kind of server
   matrix_test.py CASE...            such as chunk-wal-middle-bit-power-1
 
@@ -20,6 +20,7 @@ import sys
 from damage_cluster import SERVERS, contents, is_inline, run, wait_until
 from damages import (DAMAGES, FILES, IMPOSSIBLE, assert_kinds_are_known, damage_file,
                      may_be_unnoticed)
+from harness import scaled
 from isolated_cases import main
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
@@ -260,7 +261,9 @@ def choose(_):
         if "--sample" in sys.argv:
             names.append(chance.choice(chosen))
         elif f"--{kind}" in sys.argv:
-            names += chosen
+            # The stride is below the number of damages, so each file gets at least one.
+            stride = scaled(5, 1)
+            names += chosen[chance.randrange(stride)::stride]
     assert names, __doc__
     return names
 

@@ -14,7 +14,7 @@ from image import SOURCE, run
 COLLECTION = SOURCE / "ansible"
 
 
-class CollectionTest(unittest.TestCase):
+class ToolTest(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
@@ -23,6 +23,8 @@ class CollectionTest(unittest.TestCase):
                        "LC_ALL": "C.UTF-8"}
         return run(*command, cwd=COLLECTION, env=environment, **options)
 
+
+class CollectionTest(ToolTest):
     def expect_refusal(self, text, playbook, inventory):
         (self.home / "hosts.ini").write_text(inventory)
         result = self.tool("ansible-playbook", "-i", self.home / "hosts.ini",
@@ -31,14 +33,6 @@ class CollectionTest(unittest.TestCase):
         self.assertNotEqual(result.returncode, 0)
         self.assertIn(text, result.stdout)
         self.assertEqual(result.stdout.count("PLAY ["), 1, result.stdout)
-
-    def metrics(self, answer, exit_code):
-        cairn = self.home / "cairn"
-        cairn.write_text(f"#!/bin/sh\necho '{answer}'\nexit {exit_code}\n")
-        cairn.chmod(0o755)
-        file = self.home / "cairn.prom"
-        self.tool(sys.executable, "roles/monitoring/files/health_textfile.py", "c", file)
-        return [line for line in file.read_text().splitlines() if line[0] != "#"][:-1]
 
     def test_ansible_lint_finds_nothing(self):
         self.tool("ansible-lint", "--offline", "--nocolor")
@@ -65,6 +59,16 @@ class CollectionTest(unittest.TestCase):
         self.expect_refusal(
             "Name one host of the group cairn_chunkservers with -e cairn_host=NAME", "drain",
             "[cairn_metaservers]\nnode1 cairn_cluster_name=c\n[cairn_chunkservers]\nnode1\n")
+
+
+class MetricsTest(ToolTest):
+    def metrics(self, answer, exit_code):
+        cairn = self.home / "cairn"
+        cairn.write_text(f"#!/bin/sh\necho '{answer}'\nexit {exit_code}\n")
+        cairn.chmod(0o755)
+        file = self.home / "cairn.prom"
+        self.tool(sys.executable, "roles/monitoring/files/health_textfile.py", "c", file)
+        return [line for line in file.read_text().splitlines() if line[0] != "#"][:-1]
 
     def test_problems_are_counted_by_code(self):
         problem = {"code": "DISK_DOWN", "severity": "warning", "subject": "disk", "text": "silent"}

@@ -1,14 +1,10 @@
-# Cairn as it is installed. All but `install` need root, and are reported as skipped without it.
-find_package(Python3 COMPONENTS Interpreter REQUIRED)
-function(cairn_packaging_test name tier timeout)
-  add_test(NAME packaging_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(packaging_${name} PROPERTIES
-    LABELS ${tier} TIMEOUT ${timeout} RUN_SERIAL TRUE SKIP_RETURN_CODE 77
-    ENVIRONMENT "CAIRN_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
-endfunction()
-cairn_packaging_test(install ci 900)
-cairn_packaging_test(defaults ci 900)
-cairn_packaging_test(debs full 3600)
-cairn_packaging_test(dependencies full 1800)
-cairn_packaging_test(services full 3600)
-cairn_packaging_test(source_build full 7200)
+# Cairn as it is installed.
+cairn_suite(packaging_install ci 3 COMMAND install_test.py)
+cairn_suite(packaging_defaults ci 2 COMMAND defaults_test.py)
+# Each installation rewrites install_manifest.txt in the build directory.
+set_tests_properties(packaging_install packaging_defaults PROPERTIES RESOURCE_LOCK install_manifest)
+
+# These download a Debian system and build packages or programs.
+foreach(name debs dependencies services source_build)
+  cairn_suite(packaging_${name} nightly ALONE ON_HOST COMMAND ${name}_test.py)
+endforeach()

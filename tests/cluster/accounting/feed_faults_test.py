@@ -9,12 +9,12 @@ import threading
 from accounting.books_test import watcher
 from caching.delegation_test import assert_same_outcomes
 from hand_made import hand_made_cluster
-from harness import SOURCE, main, run, wait_until
+from harness import SOURCE, main, run, scaled, wait_until
 from linearizability_network import Network
 from metaservers import leader_and_term, wait_whole
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
-OPERATIONS = int(os.environ.get("CAIRN_OPERATIONS", 100_000))
+OPERATIONS = scaled(20_000, 100_000, "CAIRN_OPERATIONS")
 SHORT_LOG = {"segment_bytes": 65536, "kept_log_bytes": 65536}
 DEEPEST = 4
 # The place does not suit the change, or the other mount has just changed it.

@@ -13,7 +13,7 @@ import time
 
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from caching.delegation_test import assert_same_outcomes
-from harness import SOURCE, cluster, main, run, wait_until
+from harness import SOURCE, cluster, main, run, scaled, wait_until
 from http_pages import get, get_json, metrics, origins
 from name_cases import mount_as_user
 from quota_race import PIECE, race
@@ -318,7 +318,7 @@ def what_a_dead_mount_held_comes_back():
 
 
 def four_mounts_race_for_a_quota_across_a_change_of_leader():
-    pieces = int(os.environ.get("CAIRN_QUOTA_MEBIBYTES", 1024))
+    pieces = scaled(256, 1024, "CAIRN_QUOTA_MEBIBYTES")
     with cluster(mounts=4, chunkservers=1, copies=1) as c:
         used, errors = race(c, c.mounts, pieces, lambda: c.kill("meta", "leader"))
         assert errors == ["EDQUOT"] * 4 and 0.99 * pieces * PIECE <= used <= pieces * PIECE

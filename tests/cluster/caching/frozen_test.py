@@ -15,7 +15,7 @@ import sys
 from accounting.books_test import CAIRN, SMALL, USER
 from accounting.quota_test import refused
 from hand_made import mount_processes
-from harness import SOURCE, cluster, main, run, wait_until
+from harness import SOURCE, cluster, main, run, scaled, wait_until
 
 LARGE = 3 << 20
 
@@ -209,7 +209,7 @@ def paused(place):
 
 
 def a_paused_mount_shows_no_old_byte_after_a_thaw():
-    rounds = int(os.environ.get("CAIRN_ROUNDS", 20))
+    rounds = scaled(2, 20, "CAIRN_ROUNDS")
     with cluster(mounts=2) as c:
         trees = [c.mount / "sets" / str(number) for number in range(50)]
         for tree in trees:

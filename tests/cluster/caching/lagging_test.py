@@ -13,7 +13,7 @@ from accounting.books_test import CAIRN, SMALL
 from accounting.quota_test import refused
 from caching.frozen_test import LARGE, make_data_set, paused
 from hand_made import hand_made_cluster
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, run, scaled, wait_until
 from linearizability_network import Network
 
 BOUND = 2  # seconds
@@ -141,7 +141,7 @@ def look(directory, seconds):
 def no_answer_is_older_than_the_bound_under_partitions():
     seed = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 32)))
     print(f"CAIRN_SEED={seed}")
-    chance, seconds = random.Random(seed), int(os.environ.get("CAIRN_SECONDS", 90))
+    chance, seconds = random.Random(seed), scaled(21, 90, "CAIRN_SECONDS")
     with Network(3) as network, hand_made_cluster(network=network) as c, \
             contextlib.ExitStack() as stack:
         for name, size in (("small", 8), ("large", 1 << 16), ("named", 0)):

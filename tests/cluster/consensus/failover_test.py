@@ -180,7 +180,8 @@ def a_leader_that_slept_ten_seconds_tells_nothing_old():
                     looks = reader.looks
                     wait_for_files(loop, 50)
                     wait_until(lambda: reader.looks > looks + 50, 30, "reads to go on")
-                    wait_until(lambda: time.monotonic() > struck + 10, 11, "ten seconds to pass")
+                    wait_until(lambda: time.monotonic() > struck + 10, 11, "ten seconds to pass",
+                               backs_off=False)
                 pause = loop.longest_pause(since=struck)
                 wait_whole(c)
                 tell_pauses("pause", [pause], "< 2 s")

@@ -240,9 +240,9 @@ def one_wrong_answer_is_mostly_found():
 
 def thousands_of_operations_take_seconds():
     history = linearizable_history(random.Random(SEED), operations=20_000, directories=4)
-    started = time.monotonic()
+    started = time.process_time()
     assert not (found := violations(history)), found[0]
-    took = time.monotonic() - started
+    took = time.process_time() - started
     assert took < 60, f"{took:.1f} s for {len(history)} operations (seed {SEED})"
 
 

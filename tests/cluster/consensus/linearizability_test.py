@@ -15,7 +15,6 @@ import random
 import signal
 import socket
 import sys
-import tempfile
 import threading
 import time
 
@@ -24,11 +23,11 @@ from consensus.linearizability_faults import FaultLog, assert_counts
 from consensus.linearizability_models import violations
 from consensus.linearizability_recorder import Recorder
 from hand_made import hand_made_cluster
-from harness import cluster, main, wait_until
+from harness import cluster, main, scaled, wait_until
 from linearizability_network import Network
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
-SECONDS = 60
+SECONDS = scaled(10, 60)
 PORT = 5000
 CLONE_NEWNET = 0x40000000
 
@@ -46,7 +45,7 @@ def check(recorder, faults, least_faults):
     found = violations(history)
     print(f"     checked in {time.monotonic() - started:.1f} s", flush=True)
     if found:
-        kept = pathlib.Path(tempfile.gettempdir()) / f"cairn-history-{SEED}.jsonl"
+        kept = pathlib.Path("/var/tmp") / f"cairn-history-{SEED}.jsonl"
         histories.save(history, kept)
         raise AssertionError(f"{len(found)} contradictions (seed {SEED}, history in {kept})\n" +
                              "\n".join(map(str, found[:3])))
@@ -67,7 +66,7 @@ def strike_until_the_end(c, kinds, chance):
 def rest(seconds):
     """Load goes on meanwhile; that is what is waited for."""
     until = time.monotonic() + seconds
-    wait_until(lambda: time.monotonic() >= until, seconds + 5, "time to pass")
+    wait_until(lambda: time.monotonic() >= until, seconds + 5, "time to pass", backs_off=False)
 
 
 @contextlib.contextmanager

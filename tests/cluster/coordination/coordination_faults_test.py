@@ -1,6 +1,6 @@
 """Swaps, transfers and jobs while leaders, mounts and workers die and sessions are evicted.
 
-CAIRN_SWAPS (1,000 for each of eight clients) and CAIRN_JOBS (100,000) set the sizes.
+CAIRN_SWAPS (for each of eight clients) and CAIRN_JOBS set the sizes.
 """
 
 import collections
@@ -14,14 +14,14 @@ import tempfile
 import time
 
 from coordination.coordination_clients import ACCOUNTS, TOTAL
-from harness import cluster, main, wait_until
+from harness import cluster, main, scaled, wait_until
 from linearizability import NEVER, Step, first_unexplained
 from metaservers import leader_and_term, wait_whole
 from python_module import cairn, running_python
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
-SWAPS = int(os.environ.get("CAIRN_SWAPS", 1000))
-JOBS = int(os.environ.get("CAIRN_JOBS", 100_000))
+SWAPS = scaled(200, 1000, "CAIRN_SWAPS")
+JOBS = scaled(8000, 100_000, "CAIRN_JOBS")
 CLIENT = pathlib.Path(__file__).with_name("coordination_clients.py")
 CLIENTS, WORKERS = 8, 16
 FAULTS = 12  # About so many strike in a run of any size, because they follow its progress.
@@ -66,7 +66,8 @@ def history_under_faults(c, mode, progress, end):
 
         for fault in itertools.cycle(["both at once", "evictions", "leader kills"]):
             goal = progress() + end // FAULTS
-            wait_until(lambda: have_ended() or progress() >= goal, 300, "the clients to go on")
+            wait_until(lambda: have_ended() or progress() >= goal, 300, "the clients to go on",
+                       backs_off=False)
             if have_ended():
                 break
             number = chance.randint(1, 4)
@@ -163,7 +164,7 @@ def work_under_faults(c, queue):
     with contextlib.ExitStack() as stack:
         for fault in itertools.cycle(["leader kills", "mount kills", "evictions"]):
             goal = max(jobs_left() - JOBS // (2 * FAULTS), 0)
-            wait_until(lambda: jobs_left() <= goal, 300, "the workers to go on")
+            wait_until(lambda: jobs_left() <= goal, 300, "the workers to go on", backs_off=False)
             if goal == 0:
                 return faults
             for number in chance.sample(range(WORKERS), 3):

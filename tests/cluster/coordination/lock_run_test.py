@@ -19,10 +19,10 @@ import time
 
 from accounting.books_test import CAIRN, SMALL, assert_fails, cairn
 from coordination.transaction_test import run_manual, started, told
-from harness import cluster, is_running, main, run, wait_until
+from harness import cluster, is_running, main, run, scaled, wait_until
 from mounts.lost_session_test import evict
 
-UPDATES = int(os.environ.get("CAIRN_LOCKED_UPDATES", 10_000))
+UPDATES = scaled(200, 10_000, "CAIRN_LOCKED_UPDATES")
 # It prints its pid and that of a grandchild, which has left its session and its parent.
 FAMILY = ("sh", "-c", "echo $$ $(setsid tail -f /dev/null >/dev/null 2>&1 & echo $!); read _")
 

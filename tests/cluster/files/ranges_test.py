@@ -11,7 +11,7 @@ import pathlib
 import random
 import shutil
 
-from harness import cluster, main, wait_until
+from harness import cluster, main, scaled, wait_until
 
 MIB = 1 << 20
 KEEP_SIZE, PUNCH_HOLE, COLLAPSE_RANGE, ZERO_RANGE, INSERT_RANGE = 1, 2, 8, 16, 32
@@ -198,7 +198,7 @@ def bytes_moved(pid):
 
 
 def a_copy_moves_no_bytes_through_the_mount():
-    size = int(os.environ.get("CAIRN_COPY_MIB", 1024)) * MIB
+    size = scaled(128, 1024, "CAIRN_COPY_MIB") * MIB
     with cluster(chunkservers=2, copies=1) as c:
         source, target = c.mount / "source", c.mount / "target"
         block = os.urandom(MIB)

@@ -263,7 +263,7 @@ def follow_repair(page):
         if len(values) > 1 and values[-2] < 50 <= values[-1] < 100:
             picture(page, "healing")
         return page.text("#repair-words").startswith("Done")
-    wait_until(is_done, 300, "the repair to end")
+    wait_until(is_done, 300, "the repair to end", backs_off=False)
     return values, promises
 
 

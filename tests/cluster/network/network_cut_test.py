@@ -110,7 +110,8 @@ def cut_for_a_while(c, names, caller):
     """(when it began, when it ended, when all of the hosts had been answered again)"""
     began = time.time()
     c.network.cut(*names)
-    wait_until(lambda: time.time() >= began + SECONDS, SECONDS + 5, "time to pass")
+    wait_until(lambda: time.time() >= began + SECONDS, SECONDS + 5, "time to pass",
+               backs_off=False)
     healed = time.time()
     c.network.heal()
     if names == ["mount1"]:

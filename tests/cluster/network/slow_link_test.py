@@ -33,7 +33,7 @@ class Network:
             for _ in range(3):
                 self.write()
             return condition()
-        wait_until(is_met_after_writes, 90, what)
+        wait_until(is_met_after_writes, 90, what, backs_off=False)
 
     def check_files(self) -> None:
         for name, digest in self.digests.items():

@@ -18,11 +18,11 @@ import time
 import uuid
 
 from durable_writers import Appender, Overwriter, PostgresWriter, Sqlite, SqliteWithWal
-from harness import Cluster, binaries, is_running, main, run, wait_until
+from harness import Cluster, binaries, is_running, main, run, scaled, wait_until
 from storage.full_test import assert_undamaged
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
-ROUNDS = int(os.environ.get("CAIRN_ROUNDS", 6))
+ROUNDS = scaled(3, 6, "CAIRN_ROUNDS")
 CHANGES_PER_ROUND = 60
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2

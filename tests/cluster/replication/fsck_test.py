@@ -10,9 +10,9 @@ import shutil
 import threading
 import time
 
-from harness import cluster, main, run, sha256, wait_until
+from harness import cluster, main, run, scaled, sha256, wait_until
 
-SECONDS = int(os.environ.get("CAIRN_SECONDS", 15))
+SECONDS = scaled(6, 15, "CAIRN_SECONDS")
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 32)))
 CHUNK = 16 << 20
 # So long a chunk is unchanged before it is set aside.

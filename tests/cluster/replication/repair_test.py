@@ -8,11 +8,11 @@ import time
 import tomllib
 
 from create_loop import FioLoop
-from harness import cluster, main, run, sha256, wait_until
+from harness import cluster, main, run, scaled, sha256, wait_until
 from replication.fault_test import Reader, assert_equal, make_tree
 
-FILES = int(os.environ.get("CAIRN_FILES", 600))
-BIG_MIB = int(os.environ.get("CAIRN_BIG_MIB", 128))
+FILES = scaled(200, 600, "CAIRN_FILES")
+BIG_MIB = scaled(32, 128, "CAIRN_BIG_MIB")
 REPAIR_SECONDS = int(os.environ.get("CAIRN_REPAIR_SECONDS", 300))
 
 

@@ -8,7 +8,7 @@ import time
 
 from accounting.books_test import SMALL
 from accounting.quota_test import limited
-from harness import cluster, main, run, sha256
+from harness import cluster, main, run, scaled, sha256
 from snapshots.snapshot_test import BLOCK, read_anew, seeded, take
 
 MIB = 1 << 20
@@ -140,7 +140,7 @@ def a_file_that_was_just_written_is_copied_with_all_its_bytes():
     generator = seeded()
     with cluster(mounts=2, **SMALL) as c:
         models = {"dense": bytearray(generator.randbytes(16 * MIB)), "sparse": bytearray(MIB)}
-        for number in range(int(os.environ.get("CAIRN_ROUNDS", 10_000))):
+        for number in range(scaled(200, 10_000, "CAIRN_ROUNDS")):
             writer, copier, reader = (generator.choice(c.mounts) for _ in range(3))
             if number % 50 == 0:
                 for name, model in models.items():

@@ -13,12 +13,12 @@ import time
 
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn, changes, newest
 from hand_made import hand_made_cluster
-from harness import SOURCE, cluster, main, run, sha256, wait_until
+from harness import SOURCE, cluster, main, run, scaled, sha256, wait_until
 from name_cases import mount_as_user, mount_export
 from recovery.backup_test import (backup, mount_again, restart_chunkservers, restore,
                                   swap_metaservers)
 
-INODES = int(os.environ.get("CAIRN_JOB_INODES", 100_000))
+INODES = scaled(40_000, 100_000, "CAIRN_JOB_INODES")
 MEBIBYTE = 1 << 20
 # It is user::rwx, user:9:rwx, group::---, mask::rwx, other::r-x.
 ACL = struct.pack("<I" + "HHi" * 5, 2, 1, 7, -1, 2, 7, 9, 4, 0, -1, 16, 7, -1, 32, 5, -1)

@@ -14,7 +14,7 @@ import time
 
 from accounting.books_test import CAIRN, SMALL
 from hand_made import hand_made_cluster
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, run, scaled, wait_until
 from recovery.backup_test import (backup, errno_of_reading, mount_again, restart_chunkservers,
                                   restore, swap_metaservers, write_at)
 from replication.repair_test import server_id, wait_whole
@@ -24,8 +24,8 @@ from storage.full_test import fill, write_synced
 
 BLOCK = 4096
 MIB = 1 << 20
-CHUNKS = int(os.environ.get("CAIRN_CHUNKS", 1000))
-FILES = int(os.environ.get("CAIRN_FILES", 20000))
+CHUNKS = scaled(200, 1000, "CAIRN_CHUNKS")
+FILES = scaled(2000, 20000, "CAIRN_FILES")
 
 
 def make_top(c):
@@ -254,7 +254,7 @@ def a_file_that_is_written_without_a_pause_gives_its_room_back():
                 data[offset:offset + 100] = os.urandom(100)
                 os.pwrite(file.fileno(), data[offset:offset + 100], offset)
                 return room(c)[1] < 5 * MIB
-            wait_until(write_and_look, 100, "the hidden blocks to go")
+            wait_until(write_and_look, 100, "the hidden blocks to go", backs_off=False)
             os.fsync(file.fileno())
         assert (mount_again(c) / "top/file").read_bytes() == data
 

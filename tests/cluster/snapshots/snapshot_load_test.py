@@ -16,7 +16,7 @@ import time
 from accounting.books_test import CAIRN
 from durable_writers import Postgres, PostgresWriter, Sqlite, SqliteWithWal, _assert_balanced
 from hand_made import mount_processes
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, run, scaled, wait_until
 from metaservers import wait_whole
 from snapshots.snapshot_test import BLOCK, listed, seeded, snapshot, take
 
@@ -64,7 +64,7 @@ def writers_in_the_tree_wait_briefly_and_others_not_at_all():
         try:
             for number in range(10):
                 wait_until(lambda: sum(file.stat().st_size for file in top.iterdir()) >
-                           (number + 1) * (30 << 20), 60, "the writers to go on")
+                           (number + 1) * (30 << 20), 60, "the writers to go on", backs_off=False)
                 take(top, str(number))
         finally:
             stop.set()
@@ -222,7 +222,7 @@ def relay_round(c, generator, name, victim):
 
 
 def each_snapshot_shows_a_prefix_while_processes_are_killed():
-    generator, wanted, checked = seeded(), int(os.environ.get("CAIRN_SNAPSHOTS", 1000)), 0
+    generator, wanted, checked = seeded(), scaled(30, 1000, "CAIRN_SNAPSHOTS"), 0
     with cluster(mounts=3) as c:
         for number, victim in enumerate(itertools.cycle(["meta", "chunk", "mount"])):
             checked += relay_round(c, generator, f"round{number}", victim)

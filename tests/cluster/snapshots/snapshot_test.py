@@ -14,7 +14,7 @@ import time
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails
 from accounting.quota_test import refused
 from caching.frozen_test import make_data_set, paused
-from harness import SOURCE, cluster, main, run, wait_until
+from harness import SOURCE, cluster, main, run, scaled, wait_until
 
 BLOCK = 4096
 
@@ -252,7 +252,7 @@ def open_files_go_on_through_many_snapshots():
         files = [os.open(top / "file", os.O_RDWR) for top in tops]
         past, slowest = {}, 0.0
         try:
-            for number in range(int(os.environ.get("CAIRN_ROUNDS", 300))):
+            for number in range(scaled(100, 300, "CAIRN_ROUNDS")):
                 began = time.monotonic()
                 change_at_random(generator, generator.choice(files), model)
                 offset, length = generator.randrange(size), generator.randrange(size)
@@ -439,7 +439,7 @@ def a_schedule_prunes_only_its_own_and_the_manual_is_true():
             seen.update(names)
             return len(seen) > 4 and len(names) == 3 and names[0] == "by hand"
 
-        wait_until(has_pruned, 60, "the schedule to take and prune")
+        wait_until(has_pruned, 60, "the schedule to take and prune", backs_off=False)
         assert "has no schedule" in snapshot("schedule", top, "--off").stdout
 
 

@@ -13,12 +13,12 @@ import time
 from access import export_test
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from hand_made import hand_made_cluster
-from harness import SOURCE, cluster, main, run, wait_until
+from harness import SOURCE, cluster, main, run, scaled, wait_until
 from recovery import backup_test
 from snapshots.job_test import kill_leader_during
 from storage.near_full_test import PIECE, filled_up, small_disk, write_until_full
 
-ENTRIES = int(os.environ.get("CAIRN_TRASH_ENTRIES", 100_000))
+ENTRIES = scaled(20_000, 100_000, "CAIRN_TRASH_ENTRIES")
 MIB = 1 << 20
 
 

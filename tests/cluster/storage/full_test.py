@@ -9,12 +9,12 @@ import json
 import os
 import random
 
-from harness import cluster, main, sha256, wait_until
+from harness import cluster, main, scaled, sha256, wait_until
 from replication.fault_test import Reader, assert_equal, make_tree
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
 DISK_MIB = int(os.environ.get("CAIRN_DISK_MIB", 512))
-ROUNDS = int(os.environ.get("CAIRN_ROUNDS", 3))
+ROUNDS = scaled(2, 3, "CAIRN_ROUNDS")
 MIB = 1 << 20
 SIZES = [8 * MIB, MIB, 64 << 10, 8 << 10]  # smaller ones take no room of chunkservers
 

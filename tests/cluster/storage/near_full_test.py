@@ -9,6 +9,7 @@ import os
 import pathlib
 import signal
 import tempfile
+import unittest.mock
 
 from harness import binaries, cluster, main, run, wait_until
 
@@ -17,13 +18,12 @@ PIECE = bytes(1 << 20)
 
 @contextlib.contextmanager
 def small_disk(size):
-    root = tempfile.mkdtemp(prefix="cairn-disk-", dir="/tmp")
+    root = tempfile.mkdtemp(prefix="cairn-disk-")
     run("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", root)
-    os.environ["CAIRN_TEST_ROOT"] = root
     try:
-        yield
+        with unittest.mock.patch.dict(os.environ, CAIRN_TEST_ROOT=root):
+            yield
     finally:
-        del os.environ["CAIRN_TEST_ROOT"]
         run("umount", "-l", root, check=False)
         os.rmdir(root)
 
