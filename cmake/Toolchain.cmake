@@ -50,10 +50,11 @@ endif()
 
 # For our own code only; generated code is compiled without. A newer compiler may find more to warn of, so warnings stop
 # no build: the test `no_warnings` fails instead. The exception is a missing row in a table of RPCs or commands.
+# g++ is the judge of conversions and shadowed names, but only clang checks which lock guards what.
+# It would also report the deprecated calls inside libstdc++ 12.
+set(CAIRN_CLANG_WARNINGS -Wall -Wthread-safety -Werror=switch -Wno-deprecated-declarations)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # g++ is the judge of conversions and shadowed names, but only clang checks which lock guards what.
-  # It would also report the deprecated calls inside libstdc++ 12.
-  set(CAIRN_WARNINGS -Wall -Wthread-safety -Werror=switch -Wno-deprecated-declarations)
+  set(CAIRN_WARNINGS ${CAIRN_CLANG_WARNINGS})
 else()
   set(CAIRN_WARNINGS -Wall -Wextra -Wshadow -Wconversion -Werror=switch)
 endif()

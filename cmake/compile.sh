@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # Runs a compiler's command line, through ccache if there is one. The compiler's messages are shown,
 # and also kept in OUTPUT.warnings: a warning stops no build, but it fails the test `no_warnings`.
-#   cmake/compile.sh COMPILER ARGUMENT...
+#   cmake/compile.sh [--use OTHER_COMPILER] COMPILER ARGUMENT...
 set -euo pipefail
+
+[ "$1" != --use ] || set -- "$2" "${@:4}"
 
 output='' dependencies='' previous=''
 for word in "$@"; do

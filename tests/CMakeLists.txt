@@ -1,4 +1,5 @@
 cairn_library(cairn_test_main SOURCES support/test_main.cc DEPS cairn_common GTest::gmock)
+cairn_test_code(cairn_test_main)
 include(Suites.cmake)
 
 # The folders mirror the tree; one test binary per library.

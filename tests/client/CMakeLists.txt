@@ -2,6 +2,7 @@ cairn_library(cairn_fake_cluster
   SOURCES ../support/fake_chunks.cc ../support/fake_cluster.cc ../support/fake_faults.cc
           ../support/fake_metaservers.cc ../support/scripted_metadata.cc
   DEPS cairn_client cairn_metadata)
+cairn_test_code(cairn_fake_cluster)
 # local_read/local_reads_test.cc needs a chunkserver, so tests/chunkserver/local builds it.
 cairn_test(cairn_client_test
   SOURCES file_operations_test.cc file_system_test.cc metadata_operations_test.cc range_operations_test.cc

@@ -18,7 +18,7 @@ file(GLOB core CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/raft/core/*.cc)
 # Not under sanitizers: what it compiles once more they have seen.
 cairn_executable(cairn_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts} ${core}
                  DEPS cairn_metadata GTest::gmock GTest::gtest_main)
-cairn_full_test(cairn_simulation_bugs_test 600)
+cairn_nightly_test(cairn_simulation_bugs_test 600)
 target_compile_definitions(cairn_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
 add_subdirectory(chunks)
 add_subdirectory(delegation)

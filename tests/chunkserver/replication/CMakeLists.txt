@@ -1,6 +1,7 @@
 cairn_library(cairn_replication_cluster
   SOURCES ../../support/fake_chunk_store.cc in_process_peers.cc replication_cluster.cc ../../common/forgetful_files.cc
   DEPS cairn_chunkreplication)
+cairn_test_code(cairn_replication_cluster)
 cairn_test(cairn_chunkreplication_test
   SOURCES ../chunkserver_config_test.cc ../heartbeat_batcher_test.cc
           ../metaserver_calls_test.cc ../service/chunk_service_test.cc

@@ -30,5 +30,5 @@ cairn_executable(chunk_simulation_bugs_test SOURCES seeded_bugs_test.cc ${chunk_
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/request_checks.cc
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/token_gate.cc
                  DEPS cairn_chunkstore cairn_metacluster GTest::gmock GTest::gtest_main)
-cairn_full_test(chunk_simulation_bugs_test 1800)
+cairn_nightly_test(chunk_simulation_bugs_test 1800)
 target_compile_definitions(chunk_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

@@ -14,5 +14,5 @@ foreach(library cairn_delegation cairn_metadata)
 endforeach()
 cairn_executable(delegation_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts}
                  DEPS cairn_delegation_with_bugs cairn_metadata_with_bugs cairn_metadata cairn_client cairn_test_main)
-cairn_full_test(delegation_simulation_bugs_test 600)
+cairn_nightly_test(delegation_simulation_bugs_test 600)
 target_compile_definitions(delegation_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

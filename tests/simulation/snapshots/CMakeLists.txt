@@ -7,5 +7,5 @@ set_tests_properties(snapshot_simulation_long PROPERTIES LABELS full TIMEOUT 240
 # The objects with bugs, which ../delegation makes, take precedence over the library's own.
 cairn_executable(snapshot_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts}
                  DEPS cairn_metadata_with_bugs cairn_metadata cairn_test_main)
-cairn_full_test(snapshot_simulation_bugs_test 1200)
+cairn_nightly_test(snapshot_simulation_bugs_test 1200)
 target_compile_definitions(snapshot_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
