@@ -546,7 +546,18 @@ def check_mirror(path, files):
         yield 1, "has a test of its own: take it out of COVERED_BY"
 
 
-def check_hiding(path, lines, lines_of):
+def shared_constants(lines_of: dict[str, list[str]]) -> dict[str, set[str]]:
+    """Returns the headers whose `inline constexpr` lines name each constant."""
+    headers: dict[str, set[str]] = {}
+    for path, lines in lines_of.items():
+        for line in lines if path.endswith(".h") else []:
+            if line.startswith("inline constexpr "):
+                for name in re.findall(r"\bk[A-Z]\w*", line):
+                    headers.setdefault(name, set()).add(path)
+    return headers
+
+
+def check_hiding(path, lines, headers_of):
     """Compiled together with others, a file's own constant hides a header's of that name."""
     if not path.endswith(".cc"):
         return
@@ -555,11 +566,10 @@ def check_hiding(path, lines, lines_of):
         match = OWN_CONSTANT.match(line)
         if not match:
             continue
-        shared = re.compile(r"^inline constexpr .*\b" + match.group(1) + r"\b")
-        for header, text in lines_of.items():
+        for header in headers_of.get(match.group(1), []):
             near = header.split("/")[0] in {path.split("/")[0], "common", "rpc"} and \
                 (not header.startswith("tests/") or os.path.dirname(header) == folder)
-            if header.endswith(".h") and near and any(shared.match(each) for each in text):
+            if near:
                 yield number, f"{match.group(1)} is also in {header}, which it would hide"
 
 
@@ -622,11 +632,12 @@ def check(root):
             continue  # an image, a socket, a broken link
         if lines_of[path][-1] == "":
             lines_of[path].pop()
+    headers_of = shared_constants(lines_of)
     problems = []
     for path, lines in lines_of.items():
         found = [check_includes(path, lines), check_lines(path, lines),
                  check_mirror(path, lines_of), check_script(root, path, lines),
-                 check_hiding(path, lines, lines_of), check_waits(path, lines),
+                 check_hiding(path, lines, headers_of), check_waits(path, lines),
                  check_functions(path, lines), check_readme_columns(path, lines),
                  check_client_includes(path, lines), check_public_state(path, lines),
                  check_replication_layers(path, lines)]
