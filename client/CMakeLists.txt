@@ -24,6 +24,7 @@ cairn_library(cairn_client
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
           chunks/send_pacer.cc chunks/send_queue.cc chunks/send_scheduler.cc chunks/send_window.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
+          metadata/call_requests.cc
           metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
           unleased/peeked_tree.cc unleased/promises.cc unleased/unleased_names.cc unleased/unleased_opens.cc
   DEPS cairn_delegation cairn_rpc cairn_common cairn_proto absl::flat_hash_map absl::synchronization)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/metadata/call_requests.h"
 #include "client/metadata/conversions.h"
 #include "client/metadata/delegation.h"
 #include "common/backoff.h"
@@ -13,11 +14,6 @@ namespace {
 constexpr Duration kEndLocksTimeout = std::chrono::seconds(1);
 // No leader proposes a request that it has had for so long.
 constexpr Duration kLateTransaction = std::chrono::seconds(10);
-
-bool OnlyGets(const v1::TransactRequest& request) {
-  return std::ranges::all_of(request.steps(),
-                             [](const v1::Step& step) { return step.kind() == v1::Step::GET; });
-}
 
 bool TakesLock(const v1::Step& step) {
   return step.is_ephemeral() || step.kind() == v1::Step::TAKE;
@@ -33,25 +29,10 @@ Status UnknownOutcome(const Status& cause) {
 Result<std::string> Transactions::Run(const Identity& who, const TransactionOrigin& origin,
                                       std::string_view bytes,
                                       const std::function<Status()>& admit) {
-  v1::TransactRequest request;
-  if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return Fail(ErrorCode::kInvalidArgument, "the request does not parse as a transaction");
-  }
-  request.DiscardUnknownFields();  // A later release may have one that names another file.
-  request.clear_id();
-  request.clear_path();
-  request.set_inode(origin.directory.value);
-  *request.mutable_caller() = ToCaller(who);
-  request.set_owner(origin.owner);
-  request.set_pid(origin.pid);
-  request.mutable_barriers()->Assign(origin.barriers.begin(), origin.barriers.end());
-  const bool only_gets = OnlyGets(request);
-  if (!only_gets && !origin.may_change) {
-    return Fail(ErrorCode::kReadOnly, "no changes are allowed through this descriptor");
-  }
+  ASSIGN_OR_RETURN(v1::TransactRequest request, PrepareTransaction(ToCaller(who), origin, bytes));
   const Deadline deadline = Deadline::After(timeout_);
   RETURN_IF_ERROR(session_.delegation().Flush(deadline));
-  ASSIGN_OR_RETURN(RawReply reply, only_gets
+  ASSIGN_OR_RETURN(RawReply reply, OnlyGets(request)
                                        ? leader_.Call(v1::FILES_TRANSACT, request, deadline).reply
                                        : Change(request, admit, deadline));
   return std::move(reply.body);
