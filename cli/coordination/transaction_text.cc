@@ -198,6 +198,9 @@ Result<v1::TransactRequest> ParseTransaction(std::string_view text) {
                 kLongestTransactionText >> 20);
   }
   const bool is_wide = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
+  if (is_wide && text.size() % 2 != 0) {
+    return Fail(ErrorCode::kInvalidArgument, "invalid UTF-16: the last character is incomplete");
+  }
   ASSIGN_OR_RETURN(nlohmann::json parsed,
                    is_wide ? ParseStrictJson(JsonOfUtf16(text)) : ParseStrictJson(text));
   if (!parsed.is_object()) {

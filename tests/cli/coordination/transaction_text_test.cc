@@ -70,6 +70,7 @@ TEST(TransactionText, WhatCouldHideAConditionIsRefused) {
       {"", "no valid JSON"},
       {"{\"steps\": [}", "line 1, column 12"},
       {std::string("{}\0{}", 5), "NUL bytes"},
+      {BytesOfUtf16(u"{}", /*is_big_endian=*/false) + "{", "invalid UTF-16"},
       {"[]", "no object"},
       {std::string(100'000, '['), "nested too deeply"},
       {std::string(5u << 20, ' '), "longer than 4 MiB"},
