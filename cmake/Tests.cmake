@@ -4,7 +4,6 @@ add_dependencies(ci_tests programs)
 add_custom_target(unit_tests)
 add_custom_target(simulator_tests)
 add_custom_target(nightly_tests)
-add_custom_target(full_tests)
 
 # Test code takes longer to compile than to run. It is therefore not optimised, and clang compiles it if it is installed,
 # in half the time of g++. The libraries under test remain those of the shipped programs (decision 0024).
@@ -38,9 +37,8 @@ function(cairn_test name)
   cairn_executable(${name} SOURCES ${ARG_SOURCES} DEPS ${ARG_DEPS} cairn_test_main)
   cairn_test_code(${name})
   if(ARG_SIMULATOR)
-    set(labels ci simulator sanitized_simulator)
+    set(labels simulator sanitized_simulator)
     set(weight 4)
-    add_dependencies(ci_tests ${name})
     add_dependencies(simulator_tests ${name})
   else()
     set(labels unit)

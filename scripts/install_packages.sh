@@ -4,7 +4,7 @@
 #   scripts/install_packages.sh --runtime  what building and running the programs take
 #   scripts/install_packages.sh --unit     also what the unit tests take
 #   scripts/install_packages.sh            also what the ci tier takes
-#   scripts/install_packages.sh --full     also what the full tier takes, and rclone in build/conda
+#   scripts/install_packages.sh --full     also what full and nightly take, with rclone
 set -euo pipefail
 
 runtime="g++ cmake ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3
@@ -17,11 +17,11 @@ unit="libgtest-dev libgmock-dev"
 # 19, but Debian 12 has it only in its security suite.
 ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
   flake8 mypy shellcheck python3-grpcio python3-protobuf
-  acl attr e2fsprogs git iproute2 libcap2-bin mount openssl procps sqlite3 strace
-  ansible-core ansible-lint fish man-db mandoc zsh"
+  acl attr e2fsprogs git iproute2 libcap2-bin make mount nftables openssl procps rsync
+  sqlite3 strace ansible-core ansible-lint fish man-db mandoc zsh"
 # Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the
 # builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
-full="dbench fio make nftables postgresql rsync libbenchmark-dev libcpp-httplib-dev
+full="dbench fio postgresql libbenchmark-dev libcpp-httplib-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
   btrfs-progs xfsprogs python3-etcd3 etcd-server
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"

@@ -17,42 +17,43 @@ def clock_text(seconds: float) -> str:
     return f"{minutes}:{rest:02}"
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass
 class Phase:
-    name: str
-    wall_seconds: float
-    cpu_seconds: float
+    started: float
+    ended: float
+    cpu_seconds: float = 0
 
 
 class Phases:
-    """Phases follow each other without gaps, so their times add up to that of the run. The CPU
-    time of a process counts in the phase in which it is waited for."""
+    """Phases overlap. Each lasts from the start of its first job to the end of its last one."""
 
     def __init__(self, seconds_before: float = 0) -> None:
-        self._done: list[Phase] = []
+        self._phases: dict[str, Phase] = {}
         self._started = time.monotonic() - seconds_before
 
     def elapsed_seconds(self) -> float:
         return time.monotonic() - self._started
 
-    def _total(self) -> Phase:
-        return Phase("all", sum(phase.wall_seconds for phase in self._done),
-                     sum(phase.cpu_seconds for phase in self._done))
+    def add(self, name: str, started: float, ended: float, cpu: float) -> None:
+        phase = self._phases.setdefault(name, Phase(started, ended))
+        phase.started = min(phase.started, started)
+        phase.ended = max(phase.ended, ended)
+        phase.cpu_seconds += cpu
 
     @contextlib.contextmanager
     def timed(self, name: str) -> Iterator[None]:
+        """Measures a phase beside which nothing else runs."""
         print(f"== {name}", flush=True)
-        try:
-            yield
-        finally:
-            before = self._total()
-            phase = Phase(name, self.elapsed_seconds() - before.wall_seconds,
-                          cpu_seconds() - before.cpu_seconds)
-            self._done.append(phase)
-            print(f"== {name} took {clock_text(phase.wall_seconds)}", flush=True)
+        started = time.monotonic() if self._phases else self._started
+        cpu_before = cpu_seconds()
+        yield
+        self.add(name, started, time.monotonic(), cpu_seconds() - cpu_before)
 
     def table(self) -> str:
-        rows = [("phase (minutes:seconds)", "wall", "CPU")]
-        rows += [(phase.name, clock_text(phase.wall_seconds), clock_text(phase.cpu_seconds))
-                 for phase in [*self._done, self._total()]]
-        return "\n".join(f"{name:42}{wall:>8}{cpu:>8}" for name, wall, cpu in rows)
+        phases = sorted(self._phases.items(), key=lambda item: item[1].started)
+        phases.append(("all", Phase(self._started, time.monotonic(), cpu_seconds())))
+        rows = [("phase (minutes:seconds)", "start", "wall", "CPU")]
+        rows += [(name, clock_text(phase.started - self._started),
+                  clock_text(phase.ended - phase.started), clock_text(phase.cpu_seconds))
+                 for name, phase in phases]
+        return "\n".join(f"{name:34}{start:>8}{wall:>8}{cpu:>8}" for name, start, wall, cpu in rows)

@@ -9,6 +9,8 @@ import sys
 import threading
 from collections.abc import Iterator
 
+from test_runner.suite import SETTING_PREFIXES
+
 # sudo forgets a password after some minutes, and a build takes longer.
 SUDO_REFRESH_SECONDS = 60
 
@@ -18,7 +20,7 @@ def as_root(command: list[str]) -> list[str]:
     if os.geteuid() == 0:
         return command
     settings = [f"{name}={value}" for name, value in os.environ.items()
-                if name.startswith(("CAIRN_", "GTEST_", "ASAN_", "UBSAN_"))]
+                if name.startswith(SETTING_PREFIXES)]
     # sudo resets PATH, but the user's Node.js may be known only there.
     path = f"/usr/local/sbin:/usr/sbin:/sbin:{os.environ['PATH']}"
     return ["sudo", "env", f"PATH={path}", "PYTHONDONTWRITEBYTECODE=1", *settings, *command]

@@ -5,29 +5,55 @@ import dataclasses
 
 @dataclasses.dataclass(frozen=True)
 class Stage:
-    """A build, and the tests that it makes possible."""
+    """A build, and the tests that it makes possible. Later builds run beside these tests."""
 
     title: str
     preset: str
     targets: list[str]
     labels: list[str]
     needs_root: bool = True
-    # Long suites run one by one, so that a time limit can end the run between two of them.
+    # A time limit applies only to long stages.
     is_long: bool = False
-    # The tests of the stage before this one mostly wait, so this build runs beside them.
-    builds_early: bool = False
+    # In other stages, a label without tests is an error.
+    may_be_empty: bool = False
+
+
+def sanitized_clusters(title: str, label: str) -> list[Stage]:
+    return [Stage(f"{title}, {preset}", preset, ["programs"], [label], is_long=True,
+                  may_be_empty=True) for preset in ("asan", "tsan")]
 
 
 UNIT = [Stage("unit tests", "release", ["unit_tests"], ["unit"], needs_root=False)]
 
+# The suites that wait most come first, while builds remain to use the idle time.
 CI = [
-    Stage("clusters and simulators", "release", ["ci_tests"], ["ci", "warnings"]),
-    Stage("unit tests and fuzzers, sanitized", "asan", ["unit_tests", "fuzzers"],
-          ["unit", "unit_as_root", "fuzz", "warnings"], builds_early=True),
+    Stage("programs", "release", ["ci_tests"], ["ci"]),
+    Stage("unit tests", "release", ["unit_tests"], ["unit", "unit_as_root"]),
+    Stage("simulators", "release", ["simulator_tests"], ["simulator"]),
+    Stage("warnings", "release", ["ci_tests", "unit_tests", "simulator_tests"], ["warnings"]),
+    Stage("fuzzers", "asan", ["fuzzers"], ["fuzz", "warnings"]),
 ]
 
-FULL = CI + [
-    Stage("unit tests, optimised", "release", ["unit_tests"], ["unit", "unit_as_root"]),
-    Stage("simulators, sanitized", "asan", ["simulator_tests"], ["simulator"]),
-    Stage("long suites", "release", ["all", "full_tests"], ["full"], is_long=True),
+SANITIZED = [
+    *sanitized_clusters("clusters", "sanitized_cluster"),
+    Stage("unit tests, asan", "asan", ["unit_tests"], ["unit", "unit_as_root", "unit_warnings"],
+          is_long=True),
 ]
+
+# Some long suites run Ninja in build/release, so no later stage may have work left in that tree.
+FULL = [*CI, Stage("long suites", "release", ["all"], ["full"], is_long=True), *SANITIZED]
+
+# The measurements come last, when no build runs beside them.
+NIGHTLY = [
+    *CI,
+    Stage("long suites", "release", ["all", "nightly_tests"], ["full"], is_long=True),
+    *SANITIZED,
+    Stage("simulators, asan", "asan", ["simulator_tests"], ["sanitized_simulator"], is_long=True),
+    *sanitized_clusters("long clusters", "sanitized_cluster_nightly"),
+    # In the other presets, clang compiles the tests.
+    Stage("unit tests, g++", "debug", ["unit_tests", "simulator_tests"], ["unit", "gcc_warnings"],
+          is_long=True),
+    Stage("nightly suites", "release", ["all", "nightly_tests"], ["nightly"], is_long=True),
+]
+
+STAGES = {"unit": UNIT, "ci": CI, "full": FULL, "nightly": NIGHTLY}

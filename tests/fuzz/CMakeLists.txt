@@ -71,7 +71,7 @@ target_link_libraries(fuzz_target PUBLIC protobuf::libprotobuf spdlog::spdlog tl
 add_custom_target(fuzzers DEPENDS cairn_fuzz_seeds)
 set(seeds ${CMAKE_BINARY_DIR}/seeds)
 add_test(NAME fuzz_seeds COMMAND cairn_fuzz_seeds ${seeds})
-set_tests_properties(fuzz_seeds PROPERTIES LABELS fuzz FIXTURES_SETUP fuzz_seeds)
+set_tests_properties(fuzz_seeds PROPERTIES LABELS fuzz FIXTURES_SETUP fuzz_seeds RESOURCE_LOCK seeds)
 
 # A test of so many inputs, the same ones each time, which take a few seconds in all. An input that takes 2 s, or for
 # which more than 48 MiB are allocated at once, is a finding: protobuf takes up to 50 MB for a string whose length is made
@@ -82,7 +82,7 @@ function(cairn_fuzzer name runs)
   add_dependencies(fuzzers fuzz_${name})
   add_test(NAME fuzz_${name}
            COMMAND fuzz_${name} -seed=1 -runs=${runs} -timeout=2 -malloc_limit_mb=48 -rss_limit_mb=1024 ${seeds}/${name})
-  set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz FIXTURES_REQUIRED fuzz_seeds TIMEOUT 300)
+  set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz FIXTURES_REQUIRED fuzz_seeds RESOURCE_LOCK seeds TIMEOUT 300)
 endfunction()
 cairn_fuzzer(acl 50000 fuzz_permissions)
 cairn_fuzzer(address 30000 fuzz_rpc)

@@ -3,26 +3,32 @@
 import json
 import os
 import pathlib
+import select
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from unittest import mock
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 
-# Each test leaves its name in the file "ran", and exits with the code in outcomes/NAME, if any.
+# Each test leaves its name in the file "ran", and then runs actions/NAME, if there is one. Each
+# build runs actions/TARGET.
 PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(small NONE)
 enable_testing()
-foreach(target ci_tests unit_tests fuzzers simulator_tests full_tests cairn_proto_sources)
-  add_custom_target(${target} COMMAND test ! -e ${CMAKE_SOURCE_DIR}/build/broken_${target})
+set(act ${CMAKE_SOURCE_DIR}/build/act)
+foreach(target ci_tests unit_tests fuzzers simulator_tests nightly_tests programs
+               cairn_proto_sources)
+  add_custom_target(${target} COMMAND ${act} ${target})
 endforeach()
+add_custom_target(compile ALL COMMAND cp ${CMAKE_SOURCE_DIR}/program.cc program)
 function(suite name label)
   add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/build COMMAND sh -c
-    "echo ${name} >>ran; echo 'FAIL the cause'; exit $(cat outcomes/${name} || echo 0)")
-  set_tests_properties(${name} PROPERTIES LABELS ${label} SKIP_RETURN_CODE 77)
+    "echo ${name} >>ran; echo 'FAIL the cause'; ./act ${name}" ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} SKIP_RETURN_CODE 77 TIMEOUT 60)
 endfunction()
 suite(plain unit)
 suite(mounting unit_as_root)
@@ -30,19 +36,25 @@ suite(quick ci)
 suite(fuzzer fuzz)
 suite(seeds simulator)
 suite(warnings warnings)
-suite(long_one full)
+suite(more_warnings unit_warnings)
+suite(long_one full ${CMAKE_BINARY_DIR}/program)
 suite(long_two full)
+suite(soak sanitized_cluster)
+suite(slow_seeds sanitized_simulator)
+suite(gcc gcc_warnings)
+suite(measurement nightly)
 """
-CI = ["fuzzer", "lint", "mounting", "plain", "quick", "warnings", "warnings"]
+CI = ["fuzzer", "lint", "mounting", "plain", "quick", "seeds", "warnings", "warnings"]
 
 
 class RunnerTest(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(SCRIPTS, self.root / "scripts")
-        (self.root / "build/outcomes").mkdir(parents=True)
+        (self.root / "build/actions").mkdir(parents=True)
+        (self.root / "program.cc").touch()
         (self.root / "CMakeLists.txt").write_text(PROJECT)
-        names = ["release", "asan"]
+        names = ["release", "asan", "tsan", "debug"]
         (self.root / "CMakePresets.json").write_text(json.dumps({
             "version": 6,
             "configurePresets": [{"name": name, "generator": "Ninja", "binaryDir": f"build/{name}"}
@@ -50,6 +62,10 @@ class RunnerTest(unittest.TestCase):
             "buildPresets": [{"name": name, "configurePreset": name} for name in names]}))
         self.write_script("scripts/install_packages.sh", 'echo "$*" >build/installed')
         self.write_script("scripts/lint.sh", "echo lint >>build/ran")
+        self.write_script("build/act", 'cd "${0%/*}"; [ ! -e actions/$1 ] || . actions/$1')
+        # On a busy machine, idle priority would starve this test.
+        self.write_script("build/chrt", 'echo "$*" >>build/idle; shift 2; exec setsid -w "$@"')
+        (self.root / "build/python3").symlink_to(sys.executable)
         # An ordinary user's run must not depend on the real sudo.
         self.write_script("build/sudo", 'echo "$*" >>build/sudone; exec "$@"')
 
@@ -69,14 +85,14 @@ class RunnerTest(unittest.TestCase):
         return sorted(ran.read_text().split())
 
     def set_outcome(self, name, code):
-        (self.root / "build/outcomes" / name).write_text(str(code))
+        self.write_script(f"build/actions/{name}", f"exit {code}")
 
     def test_the_ci_tier_runs_whole_every_time_and_times_each_phase(self):
         for _ in range(2):
             self.assertEqual(self.run_tests(), CI)
-        self.assertTrue(self.said.endswith("\n7 passed, 0 failed\n"), self.said)
-        for phase in ["install", "lint", "build: clusters and simulators", "all"]:
-            self.assertRegex(self.said, rf"\n{phase} +\d+:\d\d +\d+:\d\d\n")
+        self.assertTrue(self.said.endswith("\n8 passed, 0 failed\n"), self.said)
+        for phase in ["install", "lint", "build: programs", "test: fuzzers", "all"]:
+            self.assertRegex(self.said, rf"\n{phase}( +\d+:\d\d){{3}}\n")
 
     def test_the_unit_tier_installs_its_own_packages_and_runs_nothing_as_root(self):
         self.assertEqual(self.run_tests("--unit"), ["plain"])
@@ -87,27 +103,54 @@ class RunnerTest(unittest.TestCase):
         self.set_outcome("quick", 1)
         self.assertEqual(self.run_tests(code=1), CI)
         self.assertIn("== failed: release/quick (Failed)\nFAIL the cause\n", self.said)
-        self.assertIn("6 passed, 1 failed", self.said)
+        self.assertIn("7 passed, 1 failed", self.said)
 
     def test_a_failed_lint_or_build_fails_the_run(self):
         self.write_script("scripts/lint.sh", "echo 'lint: flake8 found faults'; exit 1")
         self.run_tests("lint", code=1)
         self.assertIn("== failed: lint (Failed)\nlint: flake8 found faults", self.said)
-        (self.root / "build/broken_fuzzers").touch()
+        self.set_outcome("fuzzers", 1)
         for words, ran in [(["fuzzer"], []), (["quick", "fuzzer"], ["quick"])]:
             self.assertEqual(self.run_tests(*words, code=1), ran)
             self.assertIn("the build of build/asan failed", self.said)
 
-    def test_the_full_tier_goes_on_where_it_stopped(self):
-        self.assertEqual(self.run_tests("--full", "--minutes", "0"),
-                         sorted(CI + ["mounting", "plain", "seeds"]))
-        self.assertIn("2 of 12 suites have not passed", self.said)
-        self.assertEqual(self.run_tests("--full", "long_two"), ["long_two"])
+    def test_each_tier_goes_on_where_the_last_run_stopped(self):
+        self.assertEqual(self.run_tests("--full", "--minutes", "0"), CI)
+        self.assertIn("7 of 15 suites have not passed", self.said)
+        self.assertEqual(self.run_tests("--full", "long_two", "san/"),
+                         ["long_two", "more_warnings", "mounting", "plain", "soak", "soak"])
         self.assertEqual(self.run_tests("--full", "--status", code=1), [])
         self.assertTrue(self.said.endswith("sources\nrelease/long_one\n"), self.said)
-        self.assertEqual(self.run_tests("--full"), ["long_one"])
+        self.assertEqual(self.run_tests("--nightly"),
+                         ["gcc", "long_one", "measurement", "plain", "slow_seeds"])
         self.run_tests("--full", "--status")
-        self.assertIn("all 12 suites have passed", self.said)
+        self.assertIn("all 15 suites have passed", self.said)
+
+    def test_suites_run_beside_each_other_and_beside_later_builds(self):
+        for first, second in [("long_one", "long_two"), ("quick", "fuzzers")]:
+            os.mkfifo(self.root / "build" / first)
+            self.write_script(f"build/actions/{first}", f"timeout 50 tee {first} </dev/null")
+            self.write_script(f"build/actions/{second}", f"timeout 50 cat {first}")
+        self.run_tests("--full", "long", "quick", "fuzzer")
+        idle = (self.root / "build/idle").read_text()
+        self.assertIn("fuzzers", idle)
+        self.assertNotIn("ci_tests", idle)
+
+    def test_a_signal_to_the_runner_ends_its_idle_jobs(self):
+        self.write_script("build/chrt", 'shift 2; exec "$@"')
+        os.mkfifo(self.root / "build/alive")
+        alive = os.open(self.root / "build/alive", os.O_RDONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, alive)
+        self.write_script("scripts/lint.sh", "exec >build/alive; : >build/begun; exec sleep 100")
+        os.mkfifo(self.root / "build/begun")
+        self.write_script("build/actions/quick", "cat begun; kill $(cat runner)")
+        self.write_script("scripts/install_packages.sh", "echo $PPID >build/runner")
+        self.run_tests("lint", "quick", code=130)
+        self.assertTrue(select.select([alive], [], [], 50)[0], "the pipe still has a writer")
+
+    def test_a_suite_cannot_print_its_own_verdict(self):
+        self.write_script("build/actions/quick", "echo '1/1 Test #3: quick ... Passed'; exit 1")
+        self.run_tests("quick", code=1)
 
     def test_a_suite_that_failed_or_was_skipped_has_not_passed(self):
         self.run_tests("--full", "long")
@@ -118,11 +161,15 @@ class RunnerTest(unittest.TestCase):
                              ["long_one", "long_two"])
             self.assertIn("0 passed, 1 failed, 1 skipped", self.said)
 
-    def test_a_changed_source_makes_every_suite_due_again(self):
-        self.assertEqual(self.run_tests("--full", "long_one"), ["long_one"])
-        self.assertEqual(self.run_tests("--full", "long_one"), [])
-        (self.root / "new.cc").write_text("int answer;\n")
-        self.assertEqual(self.run_tests("--full", "long_one"), ["long_one"])
+    def test_an_edit_makes_only_the_suites_due_that_depend_on_it(self):
+        self.run_tests("--full", "long")
+        (self.root / "README.md").write_text("A corrected word.\n")
+        self.run_tests("--full", "--status", code=1)
+        self.assertNotIn("long_one", self.said)
+        (self.root / "program.cc").write_text("int answer;\n")
+        self.run_tests("--full", "--status", code=1)
+        self.assertIn("long_one", self.said)
+        self.assertEqual(self.run_tests("--full", "long"), ["long_one"])
 
     def test_a_pass_under_a_filter_or_across_an_edit_does_not_count(self):
         with mock.patch.dict(os.environ, GTEST_FILTER="One.Case"):
@@ -145,7 +192,7 @@ class RunnerTest(unittest.TestCase):
             (self.root / name).touch()
         (self.root / "scripts/older_files.txt").write_text("# Comment.\nold.cc\n")
         self.assertEqual(subprocess.check_output([self.root / "scripts/new_files.sh", "*.cc"]),
-                         b"new.cc\n")
+                         b"new.cc\nprogram.cc\n")
 
 
 if __name__ == "__main__":

@@ -6,10 +6,16 @@ cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_metadata)
 cairn_executable(cairn_simulation SOURCES main.cc DEPS cairn_simulated)
 cairn_test(cairn_simulation_test SIMULATOR TIMEOUT 1500
            SOURCES simulation_test.cc log_shortage_test.cc state_shortage_test.cc DEPS cairn_simulated)
+set_tests_properties(cairn_simulation_test PROPERTIES REQUIRED_FILES ${CMAKE_CURRENT_SOURCE_DIR} PROCESSORS 8)
+if(NOT CAIRN_SANITIZE)
+  set_tests_properties(cairn_simulation_test PROPERTIES ENVIRONMENT CAIRN_SIMULATION_SEEDS=100)
+endif()
+add_test(NAME raft_seeds COMMAND cairn_simulation_test --gtest_filter=*.NoSeedBreaksAPromise)
+set_tests_properties(raft_seeds PROPERTIES LABELS full TIMEOUT 1500 PROCESSORS 8)
 add_test(NAME log_shortage_matrix COMMAND cairn_simulation_test --gtest_filter=LogShortageTest.*)
-set_tests_properties(log_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=3)
+set_tests_properties(log_shortage_matrix PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 4 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=3)
 add_test(NAME state_shortage_matrix COMMAND cairn_simulation_test --gtest_filter=StateShortageTest.*)
-set_tests_properties(state_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=10)
+set_tests_properties(state_shortage_matrix PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 4 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=10)
 target_compile_definitions(cairn_simulation_test PRIVATE CAIRN_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 
 # The core and the simulator once more, with bugs that can be switched on. Compiled in here, they

@@ -11,16 +11,19 @@ target_link_libraries(chunk_simulated PUBLIC cairn_chunkreplication cairn_metacl
 cairn_executable(chunk_simulation SOURCES main.cc DEPS chunk_simulated)
 cairn_executable(chunk_simulation_test SOURCES chunk_simulation_test.cc damage_matrix_test.cc shortage_matrix_test.cc
                  DEPS chunk_simulated GTest::gmock GTest::gtest_main)
-add_dependencies(ci_tests chunk_simulation_test)
+add_dependencies(simulator_tests chunk_simulation_test)
 add_test(NAME chunk_simulation_test COMMAND chunk_simulation_test --gtest_filter=-*.NoCaseLosesAnything)
-set_tests_properties(chunk_simulation_test PROPERTIES LABELS ci TIMEOUT 300 PROCESSORS 2)
+set_tests_properties(chunk_simulation_test PROPERTIES LABELS simulator TIMEOUT 300 PROCESSORS 8
+                     ENVIRONMENT CAIRN_SIMULATION_SEEDS=20 REQUIRED_FILES ${CMAKE_CURRENT_SOURCE_DIR})
+add_test(NAME chunk_seeds COMMAND chunk_simulation_test --gtest_filter=*.NoSeedBreaksAPromise)
+set_tests_properties(chunk_seeds PROPERTIES LABELS full TIMEOUT 900 PROCESSORS 8)
 target_compile_definitions(chunk_simulation_test PRIVATE CAIRN_CHUNK_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 add_test(NAME chunk_layer_seeds COMMAND chunk_simulation --first 1000000 --seeds 1000 --threads 2)
-set_tests_properties(chunk_layer_seeds PROPERTIES LABELS full TIMEOUT 1800 PROCESSORS 2)
+set_tests_properties(chunk_layer_seeds PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 8)
 add_test(NAME chunk_damage_matrix COMMAND chunk_simulation_test --gtest_filter=*.NoCaseLosesAnything)
-set_tests_properties(chunk_damage_matrix PROPERTIES LABELS full TIMEOUT 1800 PROCESSORS 2)
+set_tests_properties(chunk_damage_matrix PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 8)
 add_test(NAME chunk_shortage_matrix COMMAND chunk_simulation_test --gtest_filter=ChunkShortageTest.Each*)
-set_tests_properties(chunk_shortage_matrix PROPERTIES LABELS full TIMEOUT 1800 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=1)
+set_tests_properties(chunk_shortage_matrix PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 4 ENVIRONMENT CAIRN_SHORTAGE_SEEDS=1)
 
 # Replication once more, with bugs that can be switched on, in place of what the library has.
 file(GLOB_RECURSE replication CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/chunkserver/replication/*.cc
