@@ -210,7 +210,7 @@ COVERED_BY = {
     "namespace/rows/find_inode.cc": "tests/metaserver/requests/files_handlers_test.cc",
     "rpc/grpc_watch.cc": "tests/cluster/accounting/books_test.py",
     "client/metadata/conversions.cc": "tests/client/file_system_test.cc",
-    "client/metadata/call_requests.cc": "tests/cluster/accounting/books_test.py",
+    "client/metadata/call_requests.cc": "tests/fuzz/mount_ioctl_fuzz.cc",
     "client/metadata/event_listener.cc": "tests/client/cache/leases_test.cc",
     "client/write/file_writer_flush.cc": "tests/client/write/flush_test.cc",
     "client/write/file_writer_promotion.cc": "tests/client/write/small_files_test.cc",

@@ -13,12 +13,12 @@ seed=${2:-$(date +%s)}
 cmake --preset fuzz >/dev/null
 cmake --build build/fuzz --target fuzzers >/dev/null
 cd build/fuzz
-bin/cairn_fuzz_seeds seeds
 
 run() {
   local target=$1 seconds=$2 seed=$3 log="findings/$1.log"
   mkdir -p "corpus/$target"
-  bin/"fuzz_$target" -seed="$seed" -max_total_time="$seconds" -timeout=2 -malloc_limit_mb=48 \
+  bin/cairn_fuzz --target="$target" --seeds=seeds \
+    -seed="$seed" -max_total_time="$seconds" -timeout=2 -malloc_limit_mb=48 \
     -rss_limit_mb=1024 -artifact_prefix="findings/$target-" "corpus/$target" "seeds/$target" \
     >"$log" 2>&1 && return
   echo "$target seed=$seed: $(grep -aE 'broken promise|SUMMARY' "$log" | head -1)" \
@@ -28,6 +28,6 @@ run() {
 export -f run
 
 mkdir -p findings
-targets=$(ls seeds)
+targets=$(bin/cairn_fuzz --list)
 each=$((seconds * $(nproc) / $(wc -w <<<"$targets")))
 xargs -P "$(nproc)" -I{} bash -c "run {} $((each > 0 ? each : 1)) $seed" <<<"$targets" || exit 1

@@ -50,7 +50,7 @@ void TryAcl(std::string_view bytes, uint32_t bits) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(acl, std::string_view bytes) {
   const uint32_t bits = TakeByte(bytes) * 3u & 0777;
   TryAcl(bytes, bits);
   const v1::Attributes file = AttributesOf(S_IFREG | bits);

@@ -4,7 +4,7 @@
 
 namespace cairn {
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(address, std::string_view bytes) {
   const Result<Address> address = ParseAddress(bytes, 7400);
   if (address.has_value()) {
     CAIRN_CHECK(address->host.empty() != address->unix_path.empty());

@@ -25,7 +25,7 @@ void TryBackup(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(backup, std::string_view bytes) {
   TryBackup(bytes);
   EditedInput sealed(bytes);
   uint32_t crc = 0;

@@ -71,7 +71,7 @@ void TryFetch(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(chunk_request, std::string_view bytes) {
   const unsigned char which = TakeByte(bytes);
   const size_t payload_bytes = size_t{TakeByte(bytes)} * kBlockSize + size_t{TakeByte(bytes)} * 16;
   static const Payload zeros = Payload::CopyOf(std::string(size_t{2} * kMaxTransferBytes, '\0'));

@@ -52,7 +52,7 @@ void TryName(std::string_view name) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(chunk_rows, std::string_view bytes) {
   switch (TakeByte(bytes)) {
     case 'c':
       return TryRow(ChunkKey(kChunk), bytes, DecodeChunkRow, EncodeChunkRow);

@@ -56,7 +56,7 @@ void TryClient(std::string_view text) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(config, std::string_view bytes) {
   TryChunkserver(bytes);
   TryMetaserver(bytes);
   TryClient(bytes);

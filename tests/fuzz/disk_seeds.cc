@@ -1,5 +1,6 @@
 #include <leveldb/db.h>
 #include <leveldb/write_batch.h>
+#include <unistd.h>
 
 #include <filesystem>
 
@@ -23,7 +24,8 @@ const raft::Membership kThree{
 
 // Logs and manifests that LevelDB itself writes.
 std::vector<std::string> LevelDbLogs() {
-  const std::filesystem::path place = std::filesystem::temp_directory_path() / "cairn-fuzz-seeds";
+  const std::filesystem::path place =
+      std::filesystem::temp_directory_path() / fmt::format("cairn-fuzz-seeds-{}", getpid());
   std::filesystem::remove_all(place);
   std::vector<std::string> logs;
   {
@@ -86,7 +88,7 @@ std::string Facts(const std::string& founders) {
 }
 
 // As docs/formats/data_directory.md has it.
-std::string Identity(const std::string& cluster, int server, int format = 1) {
+std::string IdentitySeed(const std::string& cluster, int server, int format = 1) {
   return fmt::format(
       "cairn data directory\nformat {}\nrole chunkserver\ncluster {}\nserver {}\n"
       "disk 0f3a5b7c9d1e2f40718293a4b5c6d7e8\nincarnation 2\nboot boot\nclean 0\n"
@@ -117,12 +119,13 @@ std::vector<std::string> ChunkRows() {
 }  // namespace
 
 Seeds DiskSeeds() {
-  return {{"leveldb_log", LevelDbLogs()},
-          {"log_segment", {Segment(false), Segment(true)}},
-          {"log_facts", {Facts(""), Facts(Encode(kThree))}},
-          {"snapshot", {"\xff" + Snapshot(), "\x01" + Snapshot()}},
-          {"chunk_rows", ChunkRows()},
-          {"identity", {Identity("", 0), Identity("5d1f0c", 2), Identity("5d1f0c", 2, 3)}}};
+  return {
+      {"leveldb_log", LevelDbLogs()},
+      {"log_segment", {Segment(false), Segment(true)}},
+      {"log_facts", {Facts(""), Facts(Encode(kThree))}},
+      {"snapshot", {"\xff" + Snapshot(), "\x01" + Snapshot()}},
+      {"chunk_rows", ChunkRows()},
+      {"identity", {IdentitySeed("", 0), IdentitySeed("5d1f0c", 2), IdentitySeed("5d1f0c", 2, 3)}}};
 }
 
 }  // namespace cairn

@@ -82,7 +82,7 @@ void TryStream(std::string_view bytes, size_t piece_bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(frame, std::string_view bytes) {
   const size_t piece_bytes = size_t{TakeByte(bytes)} + 1;
   TryStream(bytes, piece_bytes);
   EditedInput sealed(bytes);

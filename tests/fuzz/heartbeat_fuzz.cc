@@ -5,7 +5,7 @@
 
 namespace cairn {
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(heartbeat, std::string_view bytes) {
   v1::HeartbeatResponse answer;
   if (!answer.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   ManualClock clock;

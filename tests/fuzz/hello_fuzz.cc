@@ -41,7 +41,7 @@ void TryDetail(unsigned char code, std::string_view body) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(hello, std::string_view bytes) {
   const unsigned char code = TakeByte(bytes);
   TryHello(bytes);
   TryDetail(code, bytes);

@@ -4,7 +4,7 @@
 
 namespace cairn {
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(http_request, std::string_view bytes) {
   const Result<HttpRequest> request = ParseHttpRequest(bytes);
   if (!request.has_value()) return;
   const std::string answer = SerializeHttpResponse(

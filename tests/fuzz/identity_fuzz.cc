@@ -54,7 +54,7 @@ void TryIdentity(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(identity, std::string_view bytes) {
   TryIdentity(bytes);
   EditedInput sealed(bytes);
   SealIdentity(sealed);

@@ -52,7 +52,7 @@ void TryLog(std::string_view log) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(leveldb_log, std::string_view bytes) {
   TryLog(bytes);
   const std::optional<SyncedMark> mark = DecodeSyncedMark(bytes);
   CAIRN_CHECK(!mark || DecodeSyncedMark(EncodeSyncedMark(*mark)) == mark);

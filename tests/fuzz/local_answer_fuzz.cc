@@ -65,7 +65,7 @@ class Neighbour {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(local_answer, std::string_view bytes) {
   static Neighbour neighbour;
   v1::ChunkAddress chunk;
   chunk.set_inode(1001);

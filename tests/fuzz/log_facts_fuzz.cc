@@ -28,7 +28,7 @@ void TryFacts(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(log_facts, std::string_view bytes) {
   TryFacts(bytes);
   EditedInput sealed(bytes);
   SealFacts(sealed);

@@ -69,7 +69,7 @@ void TrySegment(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(log_segment, std::string_view bytes) {
   TrySegment(bytes);
   EditedInput sealed(bytes);
   SealSegment(sealed);

@@ -20,7 +20,7 @@ v1::Hello ClientHello() {
   return WithVersions(hello);
 }
 
-std::string FrameOf(FrameKind kind, const std::string& body, const std::string& payload) {
+std::string SeedFrame(FrameKind kind, const std::string& body, const std::string& payload) {
   FrameHeader header;
   header.kind = kind;
   header.request_id = 7;
@@ -176,9 +176,9 @@ Seeds MessageSeeds() {
   const std::string hello = ClientHello().SerializeAsString();
   const Status error(ErrorCode::kWrongCluster, "the peer belongs to cluster a, this side to b");
   const std::string detail = MakeDetail(error).SerializeAsString();
-  const std::string stream = FrameOf(FrameKind::kHello, hello, "") +
-                             FrameOf(FrameKind::kRequest, "body", std::string(300, 'p')) +
-                             FrameOf(FrameKind::kGoodbye, detail, "");
+  const std::string stream = SeedFrame(FrameKind::kHello, hello, "") +
+                             SeedFrame(FrameKind::kRequest, "body", std::string(300, 'p')) +
+                             SeedFrame(FrameKind::kGoodbye, detail, "");
   return {{"frame", {'\xff' + stream, '\x06' + stream}},
           {"hello", {'\0' + hello, '\x30' + detail}},
           {"acl", Acls()},

@@ -25,7 +25,7 @@ bool Same(const MountArguments& a, const MountArguments& b) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(mount_options, std::string_view bytes) {
   const std::string_view source = bytes.substr(0, bytes.find('\n'));
   const std::string_view options = bytes.substr(std::min(source.size() + 1, bytes.size()));
   const Result<MountArguments> arguments = ParseMountArguments(source, options);

@@ -59,7 +59,7 @@ void TrySource(std::string_view text) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(mount_table, std::string_view bytes) {
   TryMountInfo(bytes);
   TryWords(bytes);
   TrySource(bytes);

@@ -99,7 +99,7 @@ class Member {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(raft_core, std::string_view bytes) {
   Member member;
   if (TakeByte(bytes) % 2 == 0) member.Lead();
   while (!bytes.empty()) {

@@ -19,7 +19,7 @@ void TryMembership(std::string_view bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(raft_message, std::string_view bytes) {
   TryMembership(bytes);
   v1::RaftMessage proto;
   if (!proto.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;

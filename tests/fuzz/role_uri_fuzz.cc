@@ -4,7 +4,7 @@
 
 namespace cairn {
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(role_uri, std::string_view bytes) {
   const Result<CertificateIdentity> identity = ParseCertificateIdentity("x", {std::string(bytes)});
   if (!identity.has_value()) return;
   if (identity->role == v1::ROLE_NONE) {

@@ -87,7 +87,7 @@ void TrySnapshot(std::string_view bytes, size_t piece_bytes) {
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(snapshot, std::string_view bytes) {
   const size_t piece_bytes = size_t{TakeByte(bytes)} + 1;
   TrySnapshot(bytes, piece_bytes);
   EditedInput sealed(bytes);

@@ -1,5 +1,5 @@
-// What the targets of libFuzzer here have in common. Each is one source that defines TryInput() and
-// checks with CAIRN_CHECK what its decoder promises.
+// What the fuzz targets have in common. Each is one source with a CAIRN_FUZZ_TARGET, which checks
+// the properties of its decoder with CAIRN_CHECK.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +9,16 @@
 
 namespace cairn {
 
-// Called with one input after the other. The bytes lie alone on the heap: AddressSanitizer sees who
-// reads past them.
-void TryInput(std::string_view bytes);
+using FuzzFunction = void (*)(std::string_view bytes);
+
+bool RegisterFuzzTarget(std::string_view name, FuzzFunction function);
+
+// Begins the function that gets the inputs of a target. Each input is a heap allocation of its own,
+// so AddressSanitizer detects a read past its end.
+#define CAIRN_FUZZ_TARGET(name, ...)                                        \
+  void Fuzz_##name(__VA_ARGS__);                                            \
+  const bool is_registered_##name = RegisterFuzzTarget(#name, Fuzz_##name); \
+  void Fuzz_##name(__VA_ARGS__)
 
 // A copy of an input to put right checksums into: nothing that is chosen by chance has one. It lies
 // alone on the heap, too.

@@ -36,6 +36,30 @@ constexpr char kMountInfo[] =
     "30 22 0:44 / /mnt/a rw shared:1 master:2 - fuse.cairn m1,m2:7400:/a\\134,b rw,user_id=0\n"
     "31 22 0:45 / /mnt/with\\040blank rw - fuse.cairn unix\\134:/run/x rw\n";
 
+// Every kind and key that there is.
+constexpr char kConditionsJson[] = R"({"conditions":[{"kind":"exists","path":"a"},
+{"kind":"absent","path":"\u00e4"},{"kind":"tag","path":"a","tag":"1-2-3"},
+{"kind":"locked","path":"l","token":"18446744073709551615"},{"kind":"locked","path":"l","token":7}],
+"steps":[{"kind":"remove","path":"a/b"}]})";
+constexpr char kPutsJson[] = R"({"steps":[
+{"kind":"put","path":"b/","data":"x\n","mode":"640","ttl":"2m","sequential":true},
+{"kind":"put","path":"c","data_base64":"/wA="},{"kind":"put","path":"d","source":"e"}]})";
+constexpr char kNamesJson[] = R"({"steps":[{"kind":"mkdir","path":"d","mode":"0755"},
+{"kind":"symlink","path":"s","target":"../t"},{"kind":"link","source":"a","path":"b"},
+{"kind":"rename","source":"c","path":"d/c"},{"kind":"exchange","source":"e","path":"f"}]})";
+constexpr char kKeepJson[] = R"({"steps":[{"kind":"keep","path":"a","ttl":"49710d"}]})";
+
+std::vector<std::string> TransactionTexts() {
+  std::string little_endian = "\xff\xfe";
+  std::string big_endian = "\xfe\xff";
+  for (const char ascii : std::string(kKeepJson)) {
+    little_endian += {ascii, '\0'};
+    big_endian += {'\0', ascii};
+  }
+  return {kConditionsJson, kPutsJson, kNamesJson, std::string("\xef\xbb\xbf") + kKeepJson,
+          little_endian,   big_endian};
+}
+
 }  // namespace
 
 Seeds TextSeeds() {
@@ -43,6 +67,7 @@ Seeds TextSeeds() {
       {"address", {"host", "10.0.0.1:1,[fe80::2]:9,host:7400", "unix:/run/x.sock", "[::1]"}},
       {"http_request", {"GET /a%20b?after=1&c=%2b+ HTTP/1.1\r\nAccept-Encoding: gzip\r\n\r\n"}},
       {"role_uri", {"cairn://metaserver/node1", "cairn://admin/ann@example.org", "spiffe://a/b"}},
+      {"txn_json", TransactionTexts()},
       {"config", {kChunkserver, kMetaserver}},
       {"mount_table", {kMountInfo, "m1,[::1]:/home/a,b", "unix:/a\\:/b\\,c:/sub", "ro,a=\\,b"}},
       {"mount_options",

@@ -35,7 +35,7 @@ bool IsAdmitted(const v1::TokenClaims& claims, std::string_view token, uint32_t 
 
 }  // namespace
 
-void TryInput(std::string_view bytes) {
+CAIRN_FUZZ_TARGET(token, std::string_view bytes) {
   const std::optional<UncheckedToken> token = UncheckedToken::Parse(bytes);
   if (token.has_value()) {
     const bool sealed = token->IsSealedWith(kSecret);
