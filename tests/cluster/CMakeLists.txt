@@ -141,6 +141,8 @@ cairn_cluster_test(hang_timed ci ALONE SCRIPT hang CASES
 cairn_cluster_test(hang ci 2)
 cairn_cluster_test(hard_mount_quick ci 2 SCRIPT hard_mount CASES
   calls_wait_for_all_servers_and_can_be_killed)
+cairn_cluster_test(hard_mount_timed full ALONE SCRIPT hard_mount CASES
+  thousands_of_callers_can_be_killed_and_their_calls_are_not_retried)
 cairn_cluster_test(hard_mount full 1)
 cairn_cluster_test(lost_session full 1)
 cairn_cluster_test(mount_timed full ALONE SCRIPT mount CASES

@@ -110,9 +110,10 @@ class HandMadeCluster(Cluster):
 
     def cairn(self, *words, check=True, timeout=120):
         return run(*self.inside("hub"), binaries() / "cairn", *words, "--dir", self.directory,
-                   check=check, timeout=timeout)
+                   check=check, timeout=timeout, start_new_session=True)
 
     def start(self, kind, number):
+        """The kernel shares the CPU by session, so each server gets one, as under `cairn dev`."""
         name = f"{kind}{number}"
         program = {"meta": "metaserver", "chunk": "chunkserver"}[kind]
         with open(self.directory / "log" / f"{name}.log", "ab") as log:
@@ -120,7 +121,7 @@ class HandMadeCluster(Cluster):
                 [*self.inside(name),
                  binaries() / f"cairn-{program}",
                  "--config", self.directory / name / f"{program}.toml"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def pid(self, name):
         return self.processes[name].pid

@@ -73,6 +73,16 @@ def run(*command, timeout=300, check=True, **options):
     return result
 
 
+def mount_image(image, place):
+    """`mount -o loop` would stat the image of every loop device, and so wait for any other suite
+    that keeps one on a cluster that is down. The device is released at the unmount."""
+    device = run("losetup", "--find", "--show", image).stdout.strip()
+    try:
+        run("mount", device, place)
+    finally:
+        run("losetup", "--detach", device)
+
+
 def apply_delegation_choice(mount):
     if os.environ.get("CAIRN_DELEGATION") == "off":
         end_delegations(mount)
@@ -118,7 +128,7 @@ class Cluster:
             run("mkfs.ext4", "-q", "-m", 0, image)
             moved = place.rename(self.root / place.name)
             place.mkdir()
-            run("mount", "-o", "loop", image, place)
+            mount_image(image, place)
             self.loops.append(place)
             run("cp", "-a", f"{moved}/.", place)
         return self.up()
@@ -132,8 +142,9 @@ class Cluster:
         return self.mounts[0]
 
     def cairn(self, *words, check=True, timeout=120):
+        """It runs in its own session, so that the test's load cannot starve it of the CPU."""
         return run(binaries() / "cairn", *words, "--dir", self.directory, check=check,
-                   timeout=timeout)
+                   timeout=timeout, start_new_session=True)
 
     def up(self):
         self.cairn("dev", "up", *self.shape)

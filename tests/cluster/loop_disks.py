@@ -5,7 +5,7 @@ import os
 import pathlib
 from collections.abc import Sequence
 
-from harness import Cluster, run
+from harness import Cluster, mount_image, run
 
 MKFS = {"ext4": ("mkfs.ext4", "-q", "-m", "0", "-b", "4096"), "xfs": ("mkfs.xfs", "-q"),
         "btrfs": ("mkfs.btrfs", "-q")}
@@ -16,7 +16,7 @@ def mount_new(image: pathlib.Path, place: pathlib.Path, kind: str = "ext4", mebi
     with open(image, "wb") as file:
         file.truncate(mebibytes << 20)
     run(*MKFS[kind], *options, image)
-    run("mount", "-o", "loop", image, place)
+    mount_image(image, place)
 
 
 def move_to_disk(c: Cluster, name: str, kind: str = "ext4", options: Sequence[str] = ()) -> None:

@@ -3,7 +3,7 @@ cairn_suite(coherence_model_checker ci 4 COMMAND model_checker_test.py)
 cairn_suite(coherence_model_quick ci 4 COMMAND model_test.py --seed 1 --seconds 15)
 cairn_suite(coherence_quick ci 4 COMMAND coherence_test.py --handovers 400 --seconds 20)
 cairn_suite(coherence_late_pages full 2 COMMAND late_pages_test.py)
-cairn_suite(coherence_programs full 4 COMMAND programs_test.py --without this_project_is_built)
+cairn_suite(coherence_programs full 4 SCALES COMMAND programs_test.py --without this_project_is_built)
 cairn_suite(coherence_build nightly 8 COMMAND programs_test.py this_project_is_built)
 
 # The nightly tier runs these ten times as long.

@@ -6,10 +6,10 @@ import pathlib
 import shutil
 import sqlite3
 
-from clusters import run
+from clusters import run, scaled
 from isolated import side_by_side
 
-WRITES = 150  # of each of two processes
+WRITES = scaled(50, 150)  # of each of two processes
 
 
 def sqlite_takes_two_writers(place):

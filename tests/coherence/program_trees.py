@@ -4,7 +4,7 @@ import os
 import shutil
 import stat
 
-from clusters import SOURCE, run
+from clusters import SOURCE, run, scaled
 from patterns import pattern
 
 # user::rwx user:2001:r-x group::r-x mask::r-x other::---, as the kernel has it.
@@ -139,7 +139,7 @@ def git_clones_commits_and_packs(place):
     source, clone, back = place.local / "source", place.mount / "clone", place.local / "clone"
     source.mkdir()
     _git(source, "init", "-q")
-    for folder in ("common", "client", "metaserver", "docs"):
+    for folder in ("common", "docs", *scaled((), ("client", "metaserver"))):
         shutil.copytree(SOURCE / folder, source / folder)
         _git(source, "add", "-A")
         _git(source, "commit", "-qm", folder)

@@ -51,11 +51,6 @@ class MixedCluster(HandMadeCluster):
             self.grpc[number] = f"127.0.0.1:{17500 + number}"
             self.chunks[number] = f"127.0.0.1:{17600 + number}"
 
-    def inside(self, name):
-        """Each server gets its own session, as under `cairn dev up`. The kernel shares the CPU by
-        session, so on a busy machine copying chunkservers would otherwise starve the rest."""
-        return [] if name == "hub" else ["setsid"]
-
     def mount_with(self, programs):
         place = self.root / f"mnt{len(self.mounts) + 1}"
         place.mkdir()

@@ -19,7 +19,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "cluster"))
 
 from hand_made import HandMadeCluster  # noqa: E402
-from harness import binaries, run, wait_until  # noqa: E402
+from harness import binaries, mount_image, run, wait_until  # noqa: E402
 from metaservers import wait_whole  # noqa: E402
 from recovery.power_cut_test import EXT4_GOING_FLAGS_NOLOGFLUSH, EXT4_IOC_SHUTDOWN  # noqa: E402
 
@@ -54,9 +54,8 @@ class DamageCluster(HandMadeCluster):
         self.rounds = 0
 
     def inside(self, name):
-        """The kernel shares the CPU by session, so each server gets its own."""
         library = self.root.parent / "bad_sectors.so"
-        return [] if name == "hub" else ["setsid", "env", f"LD_PRELOAD={library}"]
+        return [] if name == "hub" else ["env", f"LD_PRELOAD={library}"]
 
     def data(self, kind, number):
         return self.directory / f"{kind}{number}" / "data"
@@ -78,7 +77,7 @@ class DamageCluster(HandMadeCluster):
 
     def boot(self):
         (self.root / "boot_id").write_text(f"{uuid.uuid4()}\n")
-        run("mount", "-o", "loop", self.image, self.directory)
+        mount_image(self.image, self.directory)
 
     def start_all(self):
         for server in SERVERS:

@@ -19,22 +19,25 @@ def local_ext4():
         with open(image, "wb") as file:
             file.truncate(IMAGE_BYTES)
         harness.run("mkfs.ext4", "-q", "-O", "ea_inode", image)
-        with mounted(root, "-o", "loop", image) as point:
+        with mounted(root, image) as point:
             yield point
 
 
 @contextlib.contextmanager
 def local_tmpfs():
     with tempfile.TemporaryDirectory(prefix="cairn-tmpfs-") as root:
-        with mounted(root, "-t", "tmpfs", "tmpfs") as point:
+        with mounted(root) as point:
             yield point
 
 
 @contextlib.contextmanager
-def mounted(root, *what):
+def mounted(root, image=None):
     point = pathlib.Path(root) / "mnt"
     point.mkdir()
-    harness.run("mount", *what, point)
+    if image:
+        harness.mount_image(image, point)
+    else:
+        harness.run("mount", "-t", "tmpfs", "tmpfs", point)
     try:
         yield point
     finally:

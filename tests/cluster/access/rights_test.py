@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 
-from harness import cluster, main, run
+from harness import cluster, main, mount_image, run
 
 ACCESS = "system.posix_acl_access"
 DEFAULT = "system.posix_acl_default"
@@ -275,7 +275,7 @@ def local_ext4():
         with open(image, "wb") as file:
             file.truncate(64 << 20)
         run("mkfs.ext4", "-q", image)
-        run("mount", "-o", "loop", image, point)
+        mount_image(image, point)
         try:
             yield point
         finally:

@@ -14,7 +14,7 @@ from linearizability_network import Network
 from metaservers import leader_and_term, wait_whole
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
-OPERATIONS = scaled(20_000, 100_000, "CAIRN_OPERATIONS")
+OPERATIONS = scaled(3000, 100_000, "CAIRN_OPERATIONS")
 SHORT_LOG = {"segment_bytes": 65536, "kept_log_bytes": 65536}
 DEEPEST = 4
 # The place does not suit the change, or the other mount has just changed it.
@@ -78,11 +78,11 @@ def change_something(top, chance):
     return path.write_bytes(b"y" * chance.randrange(99)) if choice < 0.55 else path.unlink()
 
 
-def work_at_random(mount, own, chance, failures):
+def work_at_random(mount, own, chance, failures, has_had_faults):
     """It mostly stays in its own tree, where it has a delegation."""
     left = OPERATIONS // 2
     try:
-        while left > 0:
+        while left > 0 or not has_had_faults.is_set():
             top = own if chance.random() < 0.998 else chance.choice("AB")
             try:
                 change_something(mount / top, chance)
@@ -111,11 +111,12 @@ def a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree():
             hand_made_cluster(network=network, mounts=2, raft=SHORT_LOG) as c, \
             watcher(c.mounts[1], "--json") as watch:
         lines, failures, faults = [], [], 0
+        has_had_faults = threading.Event()
         threading.Thread(target=lambda: lines.extend(watch.stdout), daemon=True).start()
         for top in "AB":
             (c.mount / top).mkdir()
         workers = [threading.Thread(target=work_at_random, daemon=True, args=(
-            mount, top, random.Random(chance.random()), failures))
+            mount, top, random.Random(chance.random()), failures, has_had_faults))
             for mount, top in zip(c.mounts, "AB")]
         for worker in workers:
             worker.start()
@@ -125,10 +126,13 @@ def a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree():
             workers[0].join(3)
             mend()
             wait_whole(c)
+            if faults >= 3 and list(c.directory.glob("meta*/data/state-current")):
+                has_had_faults.set()
+            assert has_had_faults.is_set() or faults < 30, "no snapshot was sent"
             workers[0].join(3)
+        assert not failures, failures
         workers[1].join()
         assert not failures, failures
-        assert list(c.directory.glob("meta*/data/state-current")), "no snapshot was sent"
         found = tree_of(c.mount)
         (c.mount / "end").mkdir()
         wait_until(lambda: lines and "/end" in lines[-1], 60, "the watcher to see the end")
@@ -147,7 +151,7 @@ def a_tree_rebuilt_from_the_feed_equals_find_and_all_metaservers_agree():
         assert kept.pop("allocated_bytes") and kept == walked, (kept, walked)
         assert "all is well" in c.cairn("fsck").stdout
         assert_same_outcomes(c)
-        print(f"{OPERATIONS} operations, {len(live)} events, {faults} faults")
+        print(f"{len(live)} events, {faults} faults")
 
 
 if __name__ == "__main__":

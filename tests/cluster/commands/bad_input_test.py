@@ -10,7 +10,7 @@ import socket
 import subprocess
 import tempfile
 
-from harness import binaries, cluster, is_running, main, run, wait_until
+from harness import binaries, cluster, is_running, main, mount_image, run, wait_until
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
 UNAVAILABLE = 5
@@ -138,7 +138,7 @@ def small_disk(mebibytes):
     os.mkdir(place)
     run("truncate", "-s", f"{mebibytes}M", image)
     run("mkfs.ext4", "-q", "-m", "0", image)
-    run("mount", "-o", "loop", image, place)
+    mount_image(image, place)
     try:
         yield place
     finally:

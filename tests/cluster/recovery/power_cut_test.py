@@ -18,7 +18,7 @@ import time
 import uuid
 
 from durable_writers import Appender, Overwriter, PostgresWriter, Sqlite, SqliteWithWal
-from harness import Cluster, binaries, is_running, main, run, scaled, wait_until
+from harness import Cluster, binaries, is_running, main, mount_image, run, scaled, wait_until
 from storage.full_test import assert_undamaged
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
@@ -48,7 +48,7 @@ class Machine:
 
     def boot(self):
         self.change_boot_id()
-        run("mount", "-o", "loop", self._image, self._disk)
+        mount_image(self._image, self._disk)
         self.cluster.up().wait_healthy()
         run("sync", "-f", self._disk)  # The files of `cairn dev` are not what is tested.
 

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 from hand_made import hand_made_cluster
-from harness import binaries, main, run, wait_until
+from harness import binaries, main, mount_image, run, wait_until
 
 SIZE = 1 << 16
 FS_IOC_SHUTDOWN = 0x8004587D  # ext4 and XFS share it.
@@ -43,16 +43,16 @@ class Disk:
 
     def __init__(self, c, kind):
         self._cluster, self._place = c, c.directory / "chunk1/data"
-        self._source = ["-t", "tmpfs", "none"]
+        self._mount = lambda: run("mount", "-t", "tmpfs", "none", self._place)
         if kind != "tmpfs":
             image = c.root / "image"
             run("truncate", "-s", "512M", image)
             run(f"mkfs.{kind}", "-q", image)
-            self._source = ["-o", "loop", image]
+            self._mount = lambda: mount_image(image, self._place)
         c.kill("chunk", 1)
         kept = self._place.rename(c.root / "kept")
         self._place.mkdir()
-        run("mount", *self._source, self._place)
+        self._mount()
         run("cp", "-a", f"{kept}/.", self._place)
         run("sync", "-f", self._place)
         self.start()
@@ -76,7 +76,7 @@ class Disk:
     def mount_again(self):
         wait_until(lambda: run("umount", self._place, check=False).returncode == 0, 30,
                    "the disk to be free")
-        run("mount", *self._source, self._place)
+        self._mount()
 
     def remove(self):
         run("umount", "-l", self._place, check=False)

@@ -55,6 +55,7 @@ def a_server_with_the_only_copies_is_given_up():
         assert_equal(c.mount / "fresh", fresh)
         for name in lost:
             (c.mount / "tree" / name).unlink()
+        c.empty_trash()
         listed = json.loads(c.cairn("fsck", "--json", check=False, timeout=300).stdout)
         assert not [f for f in listed["findings"] if f["code"] == "LOST"], listed
         assert_equal(c.mount / "tree", whole)

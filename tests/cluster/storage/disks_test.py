@@ -9,7 +9,7 @@ import re
 import shutil
 import struct
 
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, mount_image, run, wait_until
 from replication.fault_test import Reader, assert_equal, make_tree
 
 # ext4's ioctl that makes a file system answer EIO to everything, as a disk that died.
@@ -73,7 +73,7 @@ def disk_of_its_own(c, number, disk):
     with open(image, "wb") as file:
         file.truncate(2 << 30)
     run("mkfs.ext4", "-q", "-F", image)
-    run("mount", "-o", "loop", image, place)
+    mount_image(image, place)
     try:
         for path in before.iterdir():
             (shutil.copytree if path.is_dir() else shutil.copy2)(path, place / path.name)

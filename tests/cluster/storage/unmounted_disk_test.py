@@ -3,7 +3,7 @@ disk, unless the operator gives the old one up. Needs root."""
 
 import contextlib
 
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, mount_image, run, wait_until
 from loop_disks import mount_new, move_to_disk
 from storage.shortage_test import assert_intact, put, readmit
 
@@ -44,7 +44,7 @@ def a_disk_that_is_mounted_late_is_taken_without_a_restart():
     with without_first_disk() as (c, files):
         before = disks(c)
         start_on_the_mount_point(c)
-        run("mount", "-o", "loop", c.root / "chunk1.img", c.directory / "chunk1")
+        mount_image(c.root / "chunk1.img", c.directory / "chunk1")
         c.wait_healthy(30)
         assert disks(c) == before
         assert_intact(c.mount, files)
@@ -89,7 +89,7 @@ def a_failed_disk_is_unmounted_for_a_repair_while_its_server_runs():
         run("umount", place)
         wait_until(lambda: down_seconds(c) > 12, 60, "the server to look at the mount point")
         assert list(place.iterdir()) == []
-        run("mount", "-o", "loop", image, place)
+        mount_image(image, place)
         assert readmit(place).returncode == 0
         c.wait_healthy(30)
         assert_intact(c.mount, files)

@@ -3,7 +3,7 @@
 import contextlib
 import os
 
-from harness import cluster, main, run, wait_until
+from harness import cluster, main, mount_image, run, wait_until
 
 FILES = 40
 FILE_BYTES = 100_000
@@ -23,7 +23,7 @@ def disk_in_a_pool(c, number):
         pool / "disk")
     place.rename(kept)
     place.mkdir()
-    run("mount", "-o", "loop", pool / "disk", place)
+    mount_image(pool / "disk", place)
     try:
         run("cp", "-a", f"{kept}/.", place)
         run("mount", "--bind", kept / "index", place / "index")
