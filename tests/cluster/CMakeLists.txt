@@ -18,12 +18,12 @@ endfunction()
 # access/
 cairn_cluster_test(certificates_quick ci 2 SCRIPT certificates CASES
   bad_certificates_and_ports_are_explained)
-cairn_cluster_test(certificates full 2)
+cairn_cluster_test(certificates full 1)
 cairn_cluster_test(export_quick ci 2 SCRIPT export CASES
   the_verbs_say_what_they_did
   a_mount_gets_its_export_and_no_more)
-cairn_cluster_test(export full 2)
-cairn_cluster_test(rights full 2)
+cairn_cluster_test(export full 3)
+cairn_cluster_test(rights full 1)
 
 # accounting/
 cairn_cluster_test(books_quick ci 2 SCRIPT books CASES
@@ -32,7 +32,7 @@ cairn_cluster_test(books_quick ci 2 SCRIPT books CASES
   names_stay_text_and_a_cursor_goes_on_where_a_command_failed
   a_watch_follows_its_directory_and_ends_with_it)
 cairn_cluster_test(books full 2)
-cairn_cluster_test(feed_faults full 2 SCALES)
+cairn_cluster_test(feed_faults full 3 SCALES)
 cairn_cluster_test(quota_quick ci 2 SCRIPT quota CASES
   every_call_that_takes_room_is_refused_itself_and_all_others_work
   creates_stay_in_the_queue_and_end_at_the_limit
@@ -48,25 +48,25 @@ cairn_cluster_test(delegation full 2)
 cairn_cluster_test(fast_names_quick ci 2 SCRIPT fast_names CASES
   confined_mounts_queue_their_changes
   a_listing_elsewhere_costs_few_entries)
-cairn_cluster_test(fast_names full 2)
-cairn_cluster_test(frozen_quick ci 2 SCRIPT frozen CASES
+cairn_cluster_test(fast_names full 4)
+cairn_cluster_test(frozen_quick ci 1 SCRIPT frozen CASES
   nothing_changes_it_and_it_reads_as_before)
 cairn_cluster_test(frozen full 2 SCALES)
 cairn_cluster_test(kernel_names ci 2)
 cairn_cluster_test(lagging_quick ci 2 SCRIPT lagging CASES
   it_only_reads_follows_within_its_bound_and_holds_up_no_writer)
-cairn_cluster_test(lagging full 2 SCALES)
+cairn_cluster_test(lagging full 3 SCALES)
 cairn_cluster_test(moved_directories ci 2)
 cairn_cluster_test(replaced_paths ci 2)
 
 # commands/
-cairn_cluster_test(bad_input full 2)
-cairn_cluster_test(command_help ci 2)
+cairn_cluster_test(bad_input full 1)
+cairn_cluster_test(command_help ci 4)
 cairn_cluster_test(first_steps full 2)
 cairn_cluster_test(operator_messages full 2)
 cairn_cluster_test(quickstart full ALONE ON_HOST)
 cairn_cluster_test(smoke ci 2)
-cairn_cluster_test(verbs_quick ci 2 SCRIPT verbs CASES
+cairn_cluster_test(verbs_quick ci 4 SCRIPT verbs CASES
   every_verb_is_listed_here_and_refuses_wrong_usage)
 cairn_cluster_test(verbs full 2)
 
@@ -79,19 +79,19 @@ cairn_cluster_test(failover_timed full ALONE SCRIPT failover CASES
 cairn_cluster_test(one_failover ci ALONE SCRIPT failover CASES
   a_create_loop_goes_on_when_the_leader_dies)
 cairn_cluster_test(failover full 2)
-cairn_cluster_test(linearizability full 2 SCALES)
-cairn_cluster_test(linearizability_checker ci 2)
+cairn_cluster_test(linearizability full 4 SCALES)
+cairn_cluster_test(linearizability_checker ci 4)
 cairn_cluster_test(linearizability_recorder ci 2)
-cairn_cluster_test(membership full 2)
+cairn_cluster_test(membership full 3)
 
 # coordination/
-cairn_cluster_test(coordination_faults full 2 SCALES)
+cairn_cluster_test(coordination_faults full 5 SCALES)
 cairn_cluster_test(lock_quick ci 2 SCRIPT lock CASES
   everything_is_as_on_a_local_disk)
 cairn_cluster_test(lock_timed full ALONE SCRIPT lock CASES
   a_lock_goes_from_mount_to_mount_in_the_order_of_coming)
-cairn_cluster_test(lock full 2)
-cairn_cluster_test(lock_run_quick ci 2 SCRIPT lock_run CASES
+cairn_cluster_test(lock full 1)
+cairn_cluster_test(lock_run_quick ci 1 SCRIPT lock_run CASES
   commands_run_only_while_they_hold_their_lock)
 cairn_cluster_test(lock_run_speed nightly ALONE SCRIPT lock_run CASES
   the_successor_of_a_killed_holder_runs_within_200_ms)
@@ -102,7 +102,7 @@ cairn_cluster_test(queue_quick ci 2 SCRIPT queue CASES
 cairn_cluster_test(queue full 2)
 cairn_cluster_test(transaction_quick ci 2 SCRIPT transaction CASES
   the_verbs_do_what_they_say)
-cairn_cluster_test(transaction full 2)
+cairn_cluster_test(transaction full 1)
 
 # files/
 cairn_cluster_test(one_layout ci 2 SCRIPT layout CASES
@@ -118,7 +118,7 @@ cairn_cluster_test(shared_file full 2)
 cairn_cluster_test(small_file_quick ci 2 SCRIPT small_file CASES
   small_files_need_no_chunkserver)
 cairn_cluster_test(small_file full 2)
-cairn_cluster_test(sync_cost ci 2)
+cairn_cluster_test(sync_cost ci 3)
 
 # monitoring/
 cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
@@ -127,7 +127,7 @@ cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
   an_idle_cluster_stays_idle_also_with_the_page_open)
 cairn_cluster_test(dashboard full 2 ONLINE)
 cairn_cluster_test(monitoring ci 2)
-cairn_cluster_test(prometheus full 2)
+cairn_cluster_test(prometheus full 1)
 
 # mounts/
 cairn_cluster_test(accepted_writes_quick ci 2 SCRIPT accepted_writes CASES
@@ -139,7 +139,7 @@ cairn_cluster_test(fence ci 1)
 cairn_cluster_test(hang_timed ci ALONE SCRIPT hang CASES
   killed_processes_are_gone_and_the_mount_resumes)
 cairn_cluster_test(hang ci 2)
-cairn_cluster_test(hard_mount_quick ci 2 SCRIPT hard_mount CASES
+cairn_cluster_test(hard_mount_quick ci 1 SCRIPT hard_mount CASES
   calls_wait_for_all_servers_and_can_be_killed)
 cairn_cluster_test(hard_mount_timed full ALONE SCRIPT hard_mount CASES
   thousands_of_callers_can_be_killed_and_their_calls_are_not_retried)
@@ -155,7 +155,7 @@ cairn_cluster_test(umount full 2)
 cairn_cluster_test(network_cut_timed full ALONE SCRIPT network_cut CASES
   a_host_that_was_cut_off_is_back_at_once)
 cairn_cluster_test(network_cut full 2)
-cairn_cluster_test(overload_quick ci 2 SCRIPT overload CASES
+cairn_cluster_test(overload_quick ci 1 SCRIPT overload CASES
   a_copy_over_a_slow_link_sends_each_byte_once)
 cairn_cluster_test(overload full 1)
 cairn_cluster_test(slow_link full 1)
@@ -164,21 +164,21 @@ cairn_cluster_test(slow_link full 1)
 cairn_cluster_test(backup_quick ci 2 SCRIPT backup CASES
   a_restore_lists_a_deleted_file_and_brings_back_the_rest)
 cairn_cluster_test(backup full 2)
-cairn_cluster_test(old_image_quick ci 2 SCRIPT old_image CASES
+cairn_cluster_test(old_image_quick ci 1 SCRIPT old_image CASES
   a_restore_is_the_way_past_the_guard)
-cairn_cluster_test(old_image full 2)
-cairn_cluster_test(power_cut full 2 SCALES)
+cairn_cluster_test(old_image full 1)
+cairn_cluster_test(power_cut full 3 SCALES)
 cairn_cluster_test(rebuild full 2)
 cairn_cluster_test(remount full 2)
 
 # replication/
 cairn_cluster_test(any_copy full ALONE)
 cairn_cluster_test(diverged ci 2)
-cairn_cluster_test(fault full 2)
+cairn_cluster_test(fault full 3)
 cairn_cluster_test(files_at_risk full 2 ONLINE)
 cairn_cluster_test(fsck full 2 SCALES)
 cairn_cluster_test(loss full 2)
-cairn_cluster_test(repair full 2 SCALES)
+cairn_cluster_test(repair full 4 SCALES)
 cairn_cluster_test(lost_block ci 2 SCRIPT scrub CASES
   a_block_that_matches_nowhere_is_an_error_and_its_neighbours_are_not)
 cairn_cluster_test(scrub full 2)
@@ -189,12 +189,12 @@ cairn_cluster_test(clone_quick ci 2 SCRIPT clone CASES
   the_count_of_every_copy_fits_an_int)
 cairn_cluster_test(clone_speed nightly ALONE SCRIPT clone CASES
   a_huge_file_is_copied_within_a_second)
-cairn_cluster_test(clone full 2 SCALES)
+cairn_cluster_test(clone full 3 SCALES)
 cairn_cluster_test(job_quick ci 2 SCRIPT job CASES
   a_clone_equals_its_source_takes_no_room_and_goes_its_own_way)
 cairn_cluster_test(job_speed nightly ALONE SCRIPT job CASES
   a_job_is_quick_and_lets_others_through)
-cairn_cluster_test(job full 2 SCALES)
+cairn_cluster_test(job full 4 SCALES)
 cairn_cluster_test(layer_speed nightly ALONE)
 cairn_cluster_test(layers_quick ci 2 SCRIPT layers CASES
   removing_snapshots_frees_what_the_dry_run_says)
@@ -203,28 +203,34 @@ cairn_cluster_test(snapshot_quick ci 2 SCRIPT snapshot CASES
   a_snapshot_has_what_was_buffered_and_nothing_changes_it)
 cairn_cluster_test(snapshot_timed full ALONE SCALES SCRIPT snapshot CASES
   open_files_go_on_through_many_snapshots)
-cairn_cluster_test(snapshot full 2)
+cairn_cluster_test(snapshot full 3)
 cairn_cluster_test(snapshot_load_speed nightly ALONE SCRIPT snapshot_load CASES
   idle_files_cost_nothing
   writers_in_the_tree_wait_briefly_and_others_not_at_all)
-cairn_cluster_test(snapshot_load full 2 SCALES)
+cairn_cluster_test(snapshot_load full 4 SCALES)
 cairn_cluster_test(trash_quick ci 2 SCRIPT trash CASES
   a_removed_tree_comes_back_and_the_manual_is_true)
 cairn_cluster_test(trash_speed nightly ALONE SCRIPT trash CASES
   removing_costs_no_more_and_the_purge_outruns_it)
-cairn_cluster_test(trash full 2 SCALES)
+cairn_cluster_test(trash full 3 SCALES)
 
 # storage/
 cairn_cluster_test(ailing full 1)
 cairn_cluster_test(disks full 2)
-cairn_cluster_test(file_systems full 2)
-cairn_cluster_test(full full 2 SCALES)
+cairn_cluster_test(file_systems full 3)
+cairn_cluster_test(full full 3 SCALES)
 cairn_cluster_test(near_full_quick ci 2 SCRIPT near_full CASES
   refused_bytes_are_not_read_back_from_the_page_cache)
-cairn_cluster_test(near_full full 2)
+cairn_cluster_test(near_full full 4)
 cairn_cluster_test(shortage full 2)
 cairn_cluster_test(unmounted_disk full 2)
-cairn_cluster_test(write_back full 2)
+cairn_cluster_test(write_back full 1)
+
+# The longest suites of each tier start first. A cost is roughly a time in seconds.
+set_tests_properties(cluster_overload PROPERTIES COST 600)
+set_tests_properties(cluster_accepted_writes cluster_ailing cluster_bad_input cluster_dashboard cluster_hard_mount
+                     cluster_layers cluster_shortage cluster_slow_link PROPERTIES COST 300)
+set_tests_properties(cluster_fence cluster_monitoring cluster_smoke PROPERTIES COST 40)
 
 # Each of these may install the npm packages.
 set_tests_properties(cluster_dashboard cluster_files_at_risk PROPERTIES RESOURCE_LOCK npm)
