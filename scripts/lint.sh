@@ -25,25 +25,32 @@ check() {
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# clang-tidy also runs clang's analysis of which lock guards what. It reports that in any file, so
+# it reads the older sources of the programs too if they or their headers have a mutex.
+older_sources_with_locks() {
+  local source
+  grep '\.cc$' scripts/older_files.txt | grep -vE '^(tests|bench)/' | while read -r source; do
+    if grep -qs Mutex "$source" "${source%.cc}.h"; then echo "$source"; fi
+  done
+}
+
 # The sources below a top-level folder are read as one file, and so are those below each folder of
-# tests/, because their headers take most of the time.
+# tests/, because their headers take most of the time. Small folders join others.
 make_batches() {
-  local source top below batch
+  local source below batch
   mkdir "$work/tests"
   cp .clang-tidy "$work"
   cp tests/.clang-tidy "$work/tests"
-  for source in "${sources[@]}"; do
-    IFS=/ read -r top below _ <<<"$source"
-    batch=$work/$top.cc
-    [ "$top" != tests ] || batch=$work/tests/$below.cc
-    # Each benchmark has a main of its own.
-    [ "$top" != bench ] || batch=$work/bench_${below%.cc}.cc
-    if [[ $source == tests/fuzz/*_fuzz.cc ]]; then
-      # Every fuzzer defines this function.
-      batch=$work/tests/fuzzers.cc
-      printf '#undef TryInput\n#define TryInput %s\n' "$(basename "$source" .cc)" >>"$batch"
-    fi
-    echo "#include \"$source\"" >>"$batch"
+  for source in "${sources[@]}" $(older_sources_with_locks); do
+    below=${source#tests/}
+    batch=${below%%/*}
+    case $batch in
+      health | monitoring | support) batch=common ;;
+      namespace | permissions) batch=raft ;;
+      bench) batch=bench_$(basename "$source" .cc) ;; # Each benchmark has a main of its own.
+    esac
+    [ "$below" = "$source" ] || batch=tests/$batch
+    echo "#include \"$source\"" >>"$work/$batch.cc"
   done
 }
 
@@ -54,7 +61,8 @@ tidy_one() {
   set -o pipefail
   read -ra flags < <(pkg-config --cflags fuse3 spdlog)
   # clang 22 refuses the checks of format strings in fmt 10. The compilers run them.
-  flags+=(-DFMT_CONSTEVAL= -std=c++20 -w -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"')
+  flags+=(-DFMT_CONSTEVAL= -std=c++20 -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"'
+    -Wno-everything -Werror=thread-safety)
   passed=$cache/$({
     "$clang_tidy" --version
     cat .clang-tidy tests/.clang-tidy scripts/lint.sh scripts/older_files.txt
@@ -77,10 +85,14 @@ export build cache clang_tidy ours
 # clang-tidy is quicker with its heap in huge pages.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 # The largest batches go first, so that all cores finish together.
+# Each takes up to 2 GiB, and half of the memory is left to a build that runs at the same time.
 tidy() {
+  local jobs
+  jobs=$(awk '/^MemTotal/ { print int($2 / 4194304) + 1 }' /proc/meminfo)
+  [ "$jobs" -le "$(nproc)" ] || jobs=$(nproc)
   make_batches
   find "$work" -name '*.cc' -printf '%s %p\n' | sort -rn | cut -d ' ' -f 2- |
-    xargs -d '\n' -n 1 -P "$(nproc)" bash -c 'tidy_one "$1"' tidy_one
+    xargs -d '\n' -n 1 -P "$jobs" bash -c 'tidy_one "$1"' tidy_one
 }
 
 check clang-format clang-format-19 --dry-run --Werror "${sources[@]}" "${headers[@]}"
