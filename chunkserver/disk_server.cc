@@ -24,6 +24,7 @@
 #include "chunkserver/speed/timed_peers.h"
 #include "chunkserver/store/diverged_pieces.h"
 #include "chunkserver/store/index_database.h"
+#include "chunkserver/store/store_features.h"
 #include "common/ballast_files.h"
 #include "common/cluster_version.h"
 #include "common/crc32c.h"
@@ -192,11 +193,7 @@ Status LocalDisk::OpenStore() {
 
 // The store changes its format only when programs that do not know the new one are locked out.
 Status LocalDisk::FollowDirectoryFormat() {
-  const uint32_t format = directory_->format();
-  if (format >= kJournalClusterVersion) RETURN_IF_ERROR(store_->EnableJournal());
-  if (format < kFaultRecordsClusterVersion) return OkStatus();
-  RETURN_IF_ERROR(store_->EnableFaultRecords());
-  return store_->EnableSums();
+  return EnableStoreFeatures(*store_, directory_->format());
 }
 
 Status LocalDisk::RememberDamage(const Status& cause) {

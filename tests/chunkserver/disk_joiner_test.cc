@@ -19,9 +19,9 @@ class DiskJoinerTest : public ::testing::Test {
  protected:
   DiskJoinerTest() {
     Start();
-    RequireOk(directory_->RaiseFormat(kFaultRecordsClusterVersion));
+    RequireOk(directory_->RaiseFormat(kMaxClusterVersion));
     Start();
-    answer_.set_cluster_version(kFaultRecordsClusterVersion);
+    answer_.set_cluster_version(kMaxClusterVersion);
   }
   void Start() {
     joiner_.reset();

@@ -52,7 +52,7 @@ class DiskKeeperTest : public ::testing::Test {
     config_.directories = {place_ / "disk", place_ / "other"};
     const auto directory = DataDirectory::Open(PosixFiles(), path(), kChunkserverRole).value();
     RequireOk(directory->SetIdentity("c1", ServerId(9)));
-    RequireOk(directory->RaiseFormat(kFaultRecordsClusterVersion));
+    RequireOk(directory->RaiseFormat(kMaxClusterVersion));
     RequireOk(directory->MarkCleanStop());
   }
 

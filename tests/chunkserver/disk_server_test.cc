@@ -23,6 +23,9 @@ class JoinRecorder final : public MetaserverCaller {
  public:
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite& response, Deadline) override {
+    if (auto* beat = dynamic_cast<v1::HeartbeatResponse*>(&response)) {
+      beat->set_cluster_version(kMaxClusterVersion);
+    }
     if (method != "/cairn.v1.Cluster/Join") return OkStatus();
     absl::MutexLock lock(&mu_);
     asked_ = dynamic_cast<const v1::JoinRequest&>(request);

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "chunkserver/store/store_features.h"
 #include "common/faulty_file.h"
 
 namespace cairn::crash {
@@ -55,10 +56,7 @@ Status DamageMachine::Start(const Status& answer) {
   };
   ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
   booted_ = false;
-  RETURN_IF_ERROR(store_->EnableJournal());
-  if (!fault_records_) return OkStatus();
-  RETURN_IF_ERROR(store_->EnableFaultRecords());
-  return store_->EnableSums();
+  return EnableStoreFeatures(*store_, fault_records_ ? kMaxClusterVersion : kJournalClusterVersion);
 }
 
 void DamageMachine::Kill() {

@@ -13,7 +13,7 @@ namespace {
 constexpr PgId kDamageGroup{3};
 
 FileState UncutFile() {
-  return {.chunk_size = kMinChunkSize, .generation = 1, .cuts = {}};
+  return {.chunk_size = kMinChunkSize, .generation = 0, .cuts = {}};
 }
 
 }  // namespace

@@ -81,7 +81,7 @@ Workload::Workload(const Plan& plan, CrashBug bug)
     : plan_(plan), bug_(bug), machine_(bug, plan.ballast_bytes), random_(~plan.seed) {
   for (uint32_t file = 0; file < kFiles; ++file) {
     const InodeId inode(kFirstInode + file);
-    files_[inode] = {.chunk_size = kMinChunkSize, .generation = 1, .cuts = {}};
+    files_[inode] = {.chunk_size = kMinChunkSize, .generation = 0, .cuts = {}};
     for (uint32_t index = 0; index < plan.chunks_per_file; ++index) {
       chunks_[ChunkId{inode, index}].group = PgId(1 + index % kGroups);
     }

@@ -20,7 +20,7 @@ struct Plan {
   size_t ballast_bytes = 0;
   int steps = 0;
   int journal_from_step = 0;  // The store is of format 2 until then.
-  bool fault_records = false;  // They come with the journal.
+  bool fault_records = true;   // They come with the journal.
   bool has_lower_layer = false;  // It shows most blocks of every chunk (rule S5).
   CrcPattern pattern = CrcPattern::kOrdinary;  // Of most sectors that are written.
   bool trace = false;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "chunkserver/store/content_mark.h"
+#include "chunkserver/store/store_features.h"
 #include "tests/crash/workload.h"
 
 namespace cairn::crash {
@@ -204,11 +205,8 @@ Status Workload::Adopt(ChunkId id) {
 
 Status Workload::Step() {
   if (steps_done_++ >= plan_.journal_from_step) {
-    RETURN_IF_ERROR(Expect(machine_.store().EnableJournal(), "enable the journal"));
-    if (plan_.fault_records) {
-      RETURN_IF_ERROR(Expect(machine_.store().EnableFaultRecords(), "enable fault records"));
-      RETURN_IF_ERROR(Expect(machine_.store().EnableSums(), "enable the sums"));
-    }
+    const uint32_t version = plan_.fault_records ? kMaxClusterVersion : kJournalClusterVersion;
+    RETURN_IF_ERROR(Expect(EnableStoreFeatures(machine_.store(), version), "raise the format"));
     if (was_cut()) return OkStatus();
   }
   const uint64_t choice = Below(100);

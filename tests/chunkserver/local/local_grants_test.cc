@@ -36,7 +36,7 @@ TEST_F(LocalGrantsTest, ATopWithANumberOfItsOwnIsWatchedUnderThatAndBasesAreLeft
   Serve();
   ASSERT_EQ(Write(0, Block('a'), kTop), ErrorCode::kOk);
   v1::TokenClaims claims;
-  claims.set_generation(1);
+  claims.set_generation(0);
   claims.set_top(kTop.inode.value);
   v1::ChunkAddress chunk = cluster_.Address(kChunk);
   chunk.set_token(claims.SerializeAsString());
@@ -128,7 +128,7 @@ TEST_F(LocalGrantsTest, NoGrantWhileAWriteIsOnItsWayToAMember) {
 TEST_F(LocalGrantsTest, WhateverChangesInTheStoreIsCountedAndAReadIsNot) {
   Serve();
   ASSERT_EQ(Write(0, Block('a') + Block('b')), ErrorCode::kOk);
-  v1::ChunkAddress cut = At(2);
+  v1::ChunkAddress cut = At(1);
   cut.mutable_cuts(0)->set_length(kBlockSize);
   BlockInstall install;
   install.info = **store_->Info(kChunk);
@@ -145,12 +145,12 @@ TEST_F(LocalGrantsTest, WhateverChangesInTheStoreIsCountedAndAReadIsNot) {
     return store_->Read(kChunk, FileOf(chunk), 0, kBlockSize);
   };
   EXPECT_TRUE(counts([&] { return store_->InstallBlocks(install); }));
-  EXPECT_FALSE(counts([&] { return read(At(1)); }));
+  EXPECT_FALSE(counts([&] { return read(At(0)); }));
   EXPECT_TRUE(counts([&] { return store_->Adopt(kChunk); }));
   ASSERT_EQ(Write(0, Block('a') + Block('b')), ErrorCode::kOk);
   EXPECT_FALSE(counts([&] { return read(cut); }));
   EXPECT_TRUE(counts([&] { return store_->Remove(kChunk, FileOf(cut), false); }));
-  EXPECT_TRUE(counts([&] { return store_->Remove(kChunk, FileOf(At(3)), true); }));
+  EXPECT_TRUE(counts([&] { return store_->Remove(kChunk, FileOf(At(2)), true); }));
   EXPECT_TRUE(counts([&] { return store_->Drop(kChunk); }));
 }
 
@@ -158,13 +158,13 @@ TEST(RuleC9, AChunkThatMissedACutIsNotGivenNorOneOfALaterGeneration) {
   LocalStack stack;
   stack.Serve();
   ASSERT_EQ(stack.Write(0, Block('a') + Block('b')), ErrorCode::kOk);
-  EXPECT_THAT(stack.Grant(stack.At(2)), StatusIs(ErrorCode::kBusy));
+  EXPECT_THAT(stack.Grant(stack.At(1)), StatusIs(ErrorCode::kBusy));
   // The trimmer applies it.
-  v1::ChunkAddress cut = stack.At(2);
+  v1::ChunkAddress cut = stack.At(1);
   cut.mutable_cuts(0)->set_length(kBlockSize);
   ASSERT_THAT(stack.store_->Remove(kChunk, FileOf(cut), /*whole=*/false), IsOk());
   EXPECT_THAT(stack.Grant(cut), IsOk());
-  EXPECT_THAT(stack.Grant(stack.At(1)), StatusIs(ErrorCode::kStaleGeneration));
+  EXPECT_THAT(stack.Grant(stack.At(0)), StatusIs(ErrorCode::kStaleGeneration));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "chunkserver/store/store_features.h"
 #include "tests/common/require.h"
 
 namespace cairn {
@@ -25,6 +26,7 @@ void LocalStack::OpenStore() {
   auto store = ChunkStore::Open(options);
   RequireOk(store);
   store_ = *std::move(store);
+  RequireOk(EnableStoreFeatures(*store_, kMaxClusterVersion));
 }
 
 void LocalStack::OpenDoor() {
@@ -52,7 +54,7 @@ std::string LocalStack::ReadByFrames(uint32_t offset, uint32_t length, ChunkId i
 v1::ChunkAddress LocalStack::At(uint64_t generation, ChunkId id) const {
   v1::ChunkAddress address = cluster_.Address(id);
   address.set_generation(generation);
-  for (uint64_t cut = 2; cut <= generation; ++cut) address.add_cuts()->set_generation(cut);
+  for (uint64_t cut = 1; cut <= generation; ++cut) address.add_cuts()->set_generation(cut);
   return address;
 }
 

@@ -20,11 +20,9 @@ class LayersTest : public testing::Test {
   LayersTest() {
     cluster_.SetGroup({{kA}, {kB}, {kC}}, 2);
     cluster_.WaitReady(kA);
-    claims_.set_generation(1);
     claims_.set_top(kTop.inode.value);
     for (const ChunkId id : {kMiddle, kLowest}) {
       claims_.add_bases()->set_id(id.inode.value);
-      claims_.mutable_bases()->rbegin()->set_generation(1);
     }
   }
 
@@ -80,7 +78,7 @@ class LayersTest : public testing::Test {
 
   ReplicationCluster cluster_;
   v1::TokenClaims claims_;
-  uint64_t generation_ = 1;
+  uint64_t generation_ = 0;
   bool is_listed_ = true;  // The reader knows that the chunk was written.
   uint64_t sequence_ = 0;
 };

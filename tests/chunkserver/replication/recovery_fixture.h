@@ -11,7 +11,7 @@
 
 namespace cairn {
 
-inline v1::ChunkUse UseOfChunk(bool listed, uint64_t generation = 1) {
+inline v1::ChunkUse UseOfChunk(bool listed, uint64_t generation = 0) {
   v1::ChunkUse use;
   use.set_file_exists(true);
   use.set_listed(listed);
@@ -49,7 +49,7 @@ class RecoveryTest : public testing::Test {
   }
 
   // The server's disk has the chunk with one block for each letter, in version 1.`counter`.
-  void Put(ServerId server, const std::string& letters, uint64_t counter, uint64_t stamp = 1,
+  void Put(ServerId server, const std::string& letters, uint64_t counter, uint64_t stamp = 0,
            ChunkId id = kChunk) {
     const std::string bytes = BlocksOfLetters(letters);
     std::vector<uint32_t> crcs;

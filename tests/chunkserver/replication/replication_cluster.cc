@@ -361,7 +361,6 @@ v1::ChunkAddress ReplicationCluster::Address(ChunkId id, std::optional<uint64_t>
   address.set_group(kGroup.value);
   address.set_epoch(at_epoch.value_or(epoch()));
   address.set_chunk_size(kTestChunkSize);
-  address.set_generation(1);
   address.set_session(kSession);
   return address;
 }

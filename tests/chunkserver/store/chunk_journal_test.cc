@@ -23,7 +23,6 @@ class JournalTest : public StoreTest {
     };
     files_ = MakeWatchedFiles(disk_, count, &space_);
     Start();
-    EXPECT_OK(store_->EnableJournal());
   }
   ~JournalTest() override { store_.reset(); }
 
@@ -37,6 +36,7 @@ class JournalTest : public StoreTest {
       return index;
     };
     store_ = ChunkStore::Open(options).value();
+    EXPECT_OK(EnableStoreFeatures(*store_, cluster_version_));
   }
   // Closing the index syncs it. That is the worst case: all rows are there, and few of the bytes.
   void LosePower() {
@@ -194,6 +194,7 @@ TEST_F(JournalTest, BytesThatDoNotMatchTheirCrcGetNoRow) {
 }
 
 TEST_F(StoreTest, AStoreOfFormatTwoGetsAJournalOnlyWhenAskedAndKeepsIt) {
+  StartOverAt(kJournalClusterVersion - 1);
   int file_syncs = 0;
   watcher_ = [&](const DiskOperation& operation, bool after) {
     if (after && operation.name == "sync") ++file_syncs;

@@ -130,7 +130,6 @@ class KnownDamageTest : public ChunkRecoveryTest {
  protected:
   // A read has found block 1 of an unsealed chunk damaged.
   KnownDamageTest() {
-    EXPECT_OK(store_->EnableFaultRecords());
     EXPECT_OK(Fill(0, 3 * 4096, 'a'));
     FlipByte(4096 + 7);
     EXPECT_EQ(ReadText(4096, 10), "corruption");
@@ -178,6 +177,7 @@ TEST_F(KnownDamageTest, ItEndsWithItsChunk) {
 }
 
 TEST_F(ChunkRecoveryTest, DamageIsNotRecordedBeforeTheClusterVersionAllowsIt) {
+  StartOverAt(kFaultRecordsClusterVersion - 1);
   ASSERT_OK(Fill(0, 4096, 'a'));
   FlipByte(7);
   EXPECT_EQ(ReadText(0, 10), "corruption");
@@ -187,6 +187,7 @@ TEST_F(ChunkRecoveryTest, DamageIsNotRecordedBeforeTheClusterVersionAllowsIt) {
 }
 
 TEST_F(ChunkRecoveryTest, AFileThatNeverGotARowIsRemoved) {
+  StartOverAt(kJournalClusterVersion);  // Newer stores sweep after the start: see FileSweepTest.
   const ChunkId never{InodeId(77), 0};
   store_.reset();
   ASSERT_OK(PosixFiles().Open(PathOf(never), OpenMode::kCreate));
@@ -288,7 +289,7 @@ TEST_F(KillAtEveryStep, OfACutLeavesEachBlockOldOrNewAndTheCutIsMadeUpFor) {
   const std::string after = std::string(9000, 'a') + std::string(kBlocks * 4096 - 9000, '\0');
   for (int step = 0;; ++step) {
     ASSERT_OK(store_->Drop(kChunk));
-    file_ = {.chunk_size = kMinChunkSize, .generation = 1, .cuts = {}};
+    file_ = {.chunk_size = kMinChunkSize, .generation = 0, .cuts = {}};
     ASSERT_OK(Fill(0, kBlocks * 4096, 'a'));
     if (step % 2 == 0) {
       ASSERT_OK(SealAll());
@@ -309,6 +310,7 @@ TEST_F(KillAtEveryStep, OfTheFirstWriteLeavesNothingOrAllOfIt) {
     const bool died = KillAtStep(step, [this] { (void)Fill(0, kBlocks * 4096, 'b'); });
     std::string now = ReadText(0, kBlocks * kBlockSize);
     EXPECT_TRUE(now == "absent" || now == after);
+    while (store_->Counters().unswept_folders > 0) ASSERT_OK(store_->SealIdle());
     EXPECT_EQ(PosixFiles().Exists(PathOf(kChunk)), now == after);
     if (!died) break;
   }

@@ -52,8 +52,8 @@ TEST_F(RuleC5, AWriteDuringTheSyncPreventsTheSeal) {
 // The sync would open the doomed file, and the next write would go where no name leads.
 TEST_F(RuleC5, AChunkSealedAndRemovedDuringTheSyncOfOthersLeavesNoFileOpen) {
   const ChunkId first{InodeId(1), 0};
-  ASSERT_OK(Fill(0, 10, 'a', first));
-  ASSERT_OK(Fill(0, 10, 'a'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a', first));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
   bool removed = false;
   watcher_ = [&](const DiskOperation& operation, bool after) {
     if (operation.name != "sync" || after || removed) return;
@@ -65,18 +65,20 @@ TEST_F(RuleC5, AChunkSealedAndRemovedDuringTheSyncOfOthersLeavesNoFileOpen) {
   EXPECT_TRUE(removed);
   ASSERT_OK(SealAll());  // removes the file
   EXPECT_FALSE(PosixFiles().Exists(PathOf(kChunk)));
-  ASSERT_OK(Fill(0, 10, 'b'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'b'));
   ASSERT_OK(store_->Sync(std::vector{kChunk}));
   KillAndOpen();
   EXPECT_EQ(ReadText(0, 10), "bbbbbbbbbb");
 }
 
 TEST_F(RuleC5, ASyncBetweenRowAndErasureOfAnInstallIsNotEnoughToSeal) {
+  // With a journal the sync would wait for the chunk's lock, which this thread holds.
+  StartOverAt(kJournalClusterVersion - 1);
   ASSERT_OK(Fill(0, 2 * 4096, 'a'));
   BlockInstall install;
   install.info.id = kChunk;
   install.info.version = {Epoch(3), 9};
-  install.info.generation = 1;
+  install.info.generation = 0;
   install.group = kGroup;
   install.chunk_size = kMinChunkSize;
   install.absent_blocks = {3};  // never there: nothing to sync for
@@ -115,7 +117,7 @@ TEST_F(RuleC5, ACutDuringTheSyncPreventsTheSealAlthoughTheVersionIsTheSame) {
 }
 
 TEST_F(RuleC5, AReadGoesOnDuringTheSync) {
-  ASSERT_OK(Fill(0, 10, 'a'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
   watcher_ = [&](const DiskOperation& operation, bool after) {
     if (operation.name == "sync" && !after) {
       EXPECT_EQ(ReadText(0, 10), "aaaaaaaaaa");
@@ -177,12 +179,12 @@ class ChunkSealerTest : public RuleC5 {};
 
 TEST_F(ChunkSealerTest, SyncWritesEachChunkOnceUntilItChanges) {
   const ChunkId ids[] = {kChunk, ChunkId{InodeId(4), 4}};
-  ASSERT_OK(Fill(0, 10, 'a'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
   Record();
   EXPECT_OK(store_->Sync(ids));
   EXPECT_OK(store_->Sync(ids));
   EXPECT_EQ(Count("sync"), 1u);
-  ASSERT_OK(Fill(0, 10, 'b'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'b'));
   EXPECT_OK(store_->Sync(ids));
   EXPECT_EQ(Count("sync"), 2u);
   EXPECT_EQ(Count("syncdir"), 1u);
@@ -190,10 +192,10 @@ TEST_F(ChunkSealerTest, SyncWritesEachChunkOnceUntilItChanges) {
 
 TEST_F(ChunkSealerTest, SyncAfterRemovalAndReturnSyncsTheNewDirectoryEntry) {
   const ChunkId ids[] = {kChunk};
-  ASSERT_OK(Fill(0, 10, 'a'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
   EXPECT_OK(store_->Sync(ids));
   ASSERT_OK(store_->Drop(kChunk));
-  ASSERT_OK(Fill(0, 10, 'b'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'b'));
   Record();
   EXPECT_OK(store_->Sync(ids));
   EXPECT_THAT(seen_, Contains(Field(&DiskOperation::name, "syncdir")));
@@ -205,14 +207,14 @@ TEST_F(ChunkSealerTest, SyncAfterTheFirstBytesOfACopiedHoleSyncsTheNewDirectoryE
   BlockInstall holes;
   holes.info.id = kChunk;
   holes.info.version = {Epoch(1), ++version_};
-  holes.info.generation = 1;
+  holes.info.generation = 0;
   holes.group = kGroup;
   holes.chunk_size = kMinChunkSize;
   holes.absent_blocks = {3};
   ASSERT_OK(store_->InstallBlocks(holes));
   EXPECT_OK(store_->Sync(ids));
   ASSERT_FALSE(PosixFiles().Exists(PathOf(kChunk)));
-  ASSERT_OK(Fill(0, 10, 'a'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
   Record();
   EXPECT_OK(store_->Sync(ids));
   EXPECT_EQ(Count("syncdir"), 1u);

@@ -86,7 +86,7 @@ TEST_F(ChunkStoreTest, TellsVersionStampAndLastRequest) {
   ASSERT_OK(info);
   ASSERT_TRUE(*info);
   EXPECT_EQ((*info)->version, (ChunkVersion{Epoch(1), 2}));
-  EXPECT_EQ((*info)->generation, 1u);
+  EXPECT_EQ((*info)->generation, 0u);
   EXPECT_EQ((*info)->last_session, SessionId(5));
   EXPECT_EQ((*info)->last_sequence, 2u);
   EXPECT_FALSE((*info)->sealed);

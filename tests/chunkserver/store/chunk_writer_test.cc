@@ -190,7 +190,7 @@ TEST_F(ChunkWriterTest, OnlyANewChunkNeedsAnInodeAndAnOrderedOneMayUseTheReserve
   std::vector<uint32_t> crcs = PieceCrcs(0, data);
   BlockInstall install = Install(0, data, crcs);
   install.ordered = true;
-  install.info.generation = 1;  // that of Fill()
+  install.info.generation = 0;  // that of Fill()
   install.info.version = {};
   EXPECT_OK(store_->InstallBlocks(install));
   space_->available_inodes = 0;

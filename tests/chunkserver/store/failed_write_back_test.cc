@@ -113,6 +113,7 @@ class FailedWriteBackTest : public StoreTest {
                                    .max_open_files = open_files});
     ASSERT_OK(store);
     store_ = *std::move(store);
+    ASSERT_OK(EnableStoreFeatures(*store_, cluster_version_));
   }
   std::vector<ChunkId> WriteChunks(uint32_t count) {
     std::vector<ChunkId> ids;
@@ -134,16 +135,24 @@ TEST_F(FailedWriteBackTest, OfOneOfManyFilesIsToldAlthoughSomebodyElseHeardFirst
 
 TEST_F(FailedWriteBackTest, OfAFileThatWasClosedMeanwhileIsToldToo) {
   OpenWithRoomFor(1);
-  const std::vector<ChunkId> ids = WriteChunks(400);
-  kernel_.FailWriteBack(PathOf(ids[7]));
-  EXPECT_EQ(CodeOf(store_->Sync(std::span(ids).subspan(7, 1))), ErrorCode::kDiskFailed);
+  ASSERT_OK(Fill(0, kLargeWrite, 'a'));
+  WriteChunks(400);
+  kernel_.FailWriteBack(PathOf(kChunk));
+  EXPECT_EQ(CodeOf(store_->Sync(std::vector{kChunk})), ErrorCode::kDiskFailed);
+}
+
+TEST_F(FailedWriteBackTest, OfJournaledBlocksIsReportedBeforeTheChunkIsSealed) {
+  const std::vector<ChunkId> ids = WriteChunks(1);
+  kernel_.FailWriteBack(PathOf(ids[0]));
+  ASSERT_OK(store_->Sync(ids));
+  EXPECT_EQ(CodeOf(SealAll()), ErrorCode::kDiskFailed);
 }
 
 TEST_F(FailedWriteBackTest, IsHeardByTheFileThatStaysOpenHoweverManyOthersAreRead) {
   const std::vector<ChunkId> ids = WriteChunks(400);
   ASSERT_OK(store_->SyncAll());
   OpenWithRoomFor(64);
-  ASSERT_OK(Fill(0, 10, 'b'));
+  ASSERT_OK(Fill(0, kLargeWrite, 'b'));
   for (const ChunkId id : ids) EXPECT_EQ(ReadText(0, 10, id), "aaaaaaaaaa");
   kernel_.FailWriteBack(PathOf(kChunk));
   const size_t whole_syncs = kernel_.whole_syncs();

@@ -14,8 +14,6 @@ class FileSweepTest : public StoreTest {
   static constexpr ChunkId kOther{InodeId(7), 0};
 
   void SetUp() override {
-    ASSERT_OK(store_->EnableJournal());
-    ASSERT_OK(store_->EnableSums());
     ASSERT_OK(Fill(0, kBlockSize, 'k', kOther));
     ASSERT_OK(SealAll());
     std::ofstream(PathOf(kChunk)) << std::string(size_t{2} * kBlockSize, 'x');

@@ -12,8 +12,6 @@ class RecentChangesTest : public StoreTest {
  protected:
   static ChunkId Nth(uint64_t number) { return {InodeId(100 + number), 0}; }
   void PutFourLongAgo() {
-    ASSERT_OK(store_->EnableJournal());
-    ASSERT_OK(store_->EnableSums());
     for (uint64_t number = 0; number < 4; ++number) ASSERT_OK(Fill(0, 1, 'a', Nth(number)));
     ASSERT_OK(SealAll());
     clock_.Advance(2 * RecentChanges::kRememberedFor);
@@ -38,6 +36,7 @@ TEST_F(RecentChangesTest, OnlyTheNewestAreKept) {
 }
 
 TEST_F(RecentChangesTest, AStoreWithoutSumsListsNone) {
+  StartOverAt(kJournalClusterVersion);
   EXPECT_EQ(CodeOf(store_->ListChanges(kGroup, {})), ErrorCode::kNotSupported);
 }
 

@@ -23,7 +23,7 @@ class SalvageTest : public StoreTest {
       return answer;
     };
     ASSIGN_OR_RETURN(store_, ChunkStore::Open(options));
-    return OkStatus();
+    return EnableStoreFeatures(*store_, cluster_version_);
   }
   std::string LogPath() const {
     for (const std::string& name : ValueOf(PosixFiles().List(directory_ + "/index"))) {
@@ -109,6 +109,7 @@ TEST_F(SalvageTest, AnIndexThatHasLostItsOnlyLogIsNotTakenForAnEmptyDisk) {
 
 // Without fault records nothing shows that this log ever existed.
 TEST_F(SalvageTest, AFileWithoutARowIsKeptForADayEvenIfNoDamageShows) {
+  StartOverAt(kFirstClusterVersion);  // Newer stores notice a missing log.
   BeginLog();
   for (const char byte : {'a', 'b'}) {
     ASSERT_OK(Fill(0, 3, byte));

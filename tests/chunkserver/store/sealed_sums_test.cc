@@ -47,7 +47,6 @@ TEST(SumsOfChunkTest, TheHashesAreThoseOfTheFormat) {
 }
 
 TEST_F(SealedSumsTest, TheyFollowSealsChangesAndRemovals) {
-  EnableSums();
   PutSealed(4);
   ASSERT_OK(Fill(8192, 1, 'b', Nth(0)));
   ASSERT_OK(store_->Drop(Nth(1)));
@@ -58,6 +57,7 @@ TEST_F(SealedSumsTest, TheyFollowSealsChangesAndRemovals) {
 }
 
 TEST_F(SealedSumsTest, AnOlderStoreGetsThemFromOneScan) {
+  StartOverAt(kFirstClusterVersion);
   PutSealed(3);
   CloseAndOpen();
   ASSERT_OK(store_->Drop(Nth(1)));
@@ -67,7 +67,6 @@ TEST_F(SealedSumsTest, AnOlderStoreGetsThemFromOneScan) {
 }
 
 TEST_F(SealedSumsTest, AStartReadsNoRowOfASealedChunk) {
-  EnableSums();
   PutSealed(3);
   ASSERT_OK(store_->Close());
   store_.reset();
@@ -88,7 +87,7 @@ TEST_F(SealedSumsTest, AStartReadsNoRowOfASealedChunk) {
 TEST_F(SealedSumsTest, ChangesAtTheSameTimeAddUpWhileTheSumsAreEnabled) {
   constexpr uint64_t kThreads = 4;
   constexpr uint64_t kEach = 25;
-  ASSERT_OK(store_->EnableJournal());
+  StartOverAt(kJournalClusterVersion);
   PutSealed(kThreads * kEach);
   std::vector<std::thread> threads;
   for (uint64_t thread = 0; thread < kThreads; ++thread) {

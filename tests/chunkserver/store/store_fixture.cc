@@ -168,6 +168,15 @@ void StoreTest::Open(bool clean_stop) {
                                  }});
   ASSERT_OK(store);
   store_ = std::move(*store);
+  ASSERT_OK(EnableStoreFeatures(*store_, cluster_version_));
+}
+
+void StoreTest::StartOverAt(uint32_t cluster_version) {
+  store_.reset();
+  std::filesystem::remove_all(directory_);
+  std::filesystem::create_directory(directory_);
+  cluster_version_ = cluster_version;
+  Open();
 }
 
 void StoreTest::CloseAndOpen() {

@@ -14,6 +14,8 @@
 
 #include "chunkserver/store/chunk_format.h"
 #include "chunkserver/store/chunk_store.h"
+#include "chunkserver/store/journaled_blocks.h"
+#include "chunkserver/store/store_features.h"
 #include "common/fault_plan.h"
 #include "common/faulty_file.h"
 
@@ -53,11 +55,15 @@ class StoreTest : public testing::Test {
  protected:
   static constexpr PgId kGroup{7};
   static constexpr ChunkId kChunk{InodeId(1001), 0};
+  // A write of this size is too large for the journal, so a sync flushes the chunk's file.
+  static constexpr size_t kLargeWrite = (JournaledBlocks::kMaxPendingPerChunk + 1) * kBlockSize;
 
   StoreTest();
   ~StoreTest() override;
 
   void Open(bool clean_stop = false);
+  // Replaces the store with an empty one, for a test of an older cluster version.
+  void StartOverAt(uint32_t cluster_version);
   void CloseAndOpen();
   // As kill -9 does: nothing is synced, nothing sealed.
   void KillAndOpen();
@@ -86,13 +92,14 @@ class StoreTest : public testing::Test {
   void Cut(uint64_t length);
 
   std::string directory_ = MakeTestDirectory();
+  uint32_t cluster_version_ = kMaxClusterVersion;
   ManualClock clock_;
   FaultPlan plan_;
   std::unique_ptr<FileSystem> faulty_ = MakeFaultyFileSystem(PosixFiles(), plan_);
   std::function<void(const DiskOperation&, bool after)> watcher_;
   std::optional<DiskSpace> space_;  // as it is, or made up
   std::unique_ptr<FileSystem> files_;
-  FileState file_{.chunk_size = kMinChunkSize, .generation = 1, .cuts = {}};
+  FileState file_{.chunk_size = kMinChunkSize, .generation = 0, .cuts = {}};
   uint64_t version_ = 0;
   std::vector<std::string> disk_failures_;
   std::unique_ptr<ChunkStore> store_;

@@ -57,7 +57,7 @@ TEST_F(LocalReadsTest, AfterAWriteFramesAreAskedUntilTheChunkRests) {
 }
 
 TEST_F(LocalReadsTest, BlocksThatACutTookAreZeros) {
-  v1::ChunkAddress cut = At(2);
+  v1::ChunkAddress cut = At(1);
   cut.mutable_cuts(0)->set_length(kBlockSize);
   ASSERT_EQ(ReadHereTwice(0, 2 * kBlockSize), Block('a') + Block('b'));
   // The grant is of another generation, and the chunk has missed the cut.

@@ -58,7 +58,7 @@ struct ChunkPlan {
   Time scrub{};       // within so long everything is read once
   int passing = 0;    // of 1000 looks at blocks, so many meet a mismatch that passes
   int stalls = 0;     // of 1000 writes, so many wait for the disk for seconds
-  uint32_t cluster_version = kDataPathClusterVersion;
+  uint32_t cluster_version = kMaxClusterVersion;
   int replica_reads = 500;       // of 1000 reads, so many ask any active member first
   size_t min_bulk_bytes = 4096;  // writes from this size on go along a chain
   Time slow_members{};  // around so much between two times that a machine's link crawls; 0: never

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "chunkserver/service/chunk_service.h"
+#include "chunkserver/store/store_features.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 
 namespace cairn::simulation::chunks {
@@ -123,12 +124,11 @@ void ChunkProcess::Open() {
     return;
   }
   store_ = std::move(*store);
-  // One disk in four stays at format 2, as in a cluster that is being upgraded.
-  const bool has_journal = (world_.plan.seed + facts_.server.value) % 4 != 0;
-  Status raised = has_journal ? store_->EnableJournal() : OkStatus();
-  if (raised.ok() && world_.plan.cluster_version >= kFaultRecordsClusterVersion) {
-    raised = store_->EnableSums();
-  }
+  // In a cluster that is being upgraded, one disk in four still has the oldest format.
+  const uint32_t version = world_.plan.cluster_version;
+  const bool lags =
+      version < kMaxClusterVersion && (world_.plan.seed + facts_.server.value) % 4 == 0;
+  const Status raised = EnableStoreFeatures(*store_, lags ? kFirstClusterVersion : version);
   CAIRN_CHECK(raised.ok() || disk_.EndIfShort(raised));
   if (disk_.short_disk() != nullptr) disk_.short_disk()->NoteOpened();
   StartReplication();

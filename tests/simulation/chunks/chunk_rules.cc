@@ -173,7 +173,7 @@ void ChunkRules::CheckAtTheEnd() {
 void ChunkRules::CheckVersions(PgId group, ChunkStore& store) {
   for (const auto& [id, version] : acknowledged_) {
     const SimulatedFile& file = truth_.file(id.inode);
-    if (truth_.GroupOf(id) != group || file.removed || file.generation > 1) continue;
+    if (truth_.GroupOf(id) != group || file.removed || file.generation > 0) continue;
     const auto info = store.Info(id);
     if (info.has_value() && info->has_value() && (*info)->version >= version) continue;
     world_.violations.Add("C6", fmt::format("chunk {} was acknowledged at version {}.{}, it is "

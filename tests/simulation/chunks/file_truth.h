@@ -43,10 +43,10 @@ struct SimulatedLayer {
 
 struct SimulatedFile {
   InodeId inode;
-  uint64_t generation = 1;
+  uint64_t generation = 0;
   std::vector<v1::Cut> cuts;
   std::set<uint32_t> runs;  // chunks that hold written bytes
-  uint64_t trimmed = 1;     // generation up to which the chunks were trimmed
+  uint64_t trimmed = 0;     // generation up to which the chunks were trimmed
   // Sessions with operations under way, once for each; a write that was given up may still arrive,
   // and counts until its session has passed on.
   std::multiset<SessionId> holders;

@@ -115,6 +115,7 @@ void MapKeeper::ChangeLeader() {
 v1::ClusterMap MapKeeper::ChangesSince(uint64_t version) const {
   v1::ClusterMap map;
   map.set_version(version_);
+  map.set_cluster_version(world_.plan.cluster_version);
   v1::Pool& pool = *map.add_pools();
   pool.set_id(1);
   pool.set_min_active(static_cast<uint32_t>(world_.plan.min_active));
@@ -219,6 +220,7 @@ void MapKeeper::Look() {
 MapSnapshot MapKeeper::Snapshot() const {
   MapSnapshot map;
   map.version = version_;
+  map.cluster_version = world_.plan.cluster_version;
   for (const auto& [id, record] : servers_) map.PutServer(record);
   for (const auto& [id, group] : groups_) map.PutGroup(group);
   return map;

@@ -65,7 +65,7 @@ ChunkPlan WithNewChunks(ChunkPlan plan) {
 // Only a write that makes its chunk can bring it back, and only if its relay comes after the resend
 // and the removal.
 ChunkPlan WithChains(ChunkPlan plan, Runs runs) {
-  plan.cluster_version = kDataPathClusterVersion;
+  plan.cluster_version = kMaxClusterVersion;
   plan.copies = 3;
   plan.min_bulk_bytes = 1;
   plan.damage.reset();

@@ -26,9 +26,9 @@ TEST(RuleC9, ARepairBringsNothingBackFromBehindACut) {
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
   v1::ReadChunkRequest request;
   *request.mutable_chunk() = cluster.Address(kChunk);
-  request.mutable_chunk()->set_generation(2);
+  request.mutable_chunk()->set_generation(1);
   v1::Cut& cut = *request.mutable_chunk()->add_cuts();
-  cut.set_generation(2);
+  cut.set_generation(1);
   cut.set_length(100);
   request.set_length(kBlockSize);
   ASSERT_EQ(cluster.Call(kA, v1::CHUNK_READ, request)->code(), ErrorCode::kOk);

@@ -54,12 +54,12 @@ TEST_F(ChunkMergeTest, ADamagedBlockThatOnlyTheSourceHadIsReplacedByTheOneBefore
 }
 
 TEST_F(ChunkMergeTest, ABlockFromBeforeACutBringsTheOlderStamp) {
-  Put(kA, "w", 6, 2);
-  for (const ServerId server : {kB, kC}) Put(server, "n", 5, 1);
+  Put(kA, "w", 6, 1);
+  for (const ServerId server : {kB, kC}) Put(server, "n", 5, 0);
   cluster_.store(kA).MakeSuspect(kChunk, 0, 't');
   cluster_.CutPowerAndStartFrom(kA);
   ExpectAllEndWith("n");
-  EXPECT_EQ(cluster_.store(kA).Info(kChunk).value().value_or(ChunkInfo()).generation, 1U);
+  EXPECT_EQ(cluster_.store(kA).Info(kChunk).value().value_or(ChunkInfo()).generation, 0U);
 }
 
 TEST_F(ChunkMergeTest, ASourceThatDiffersFromTwoTwinsIsKeptAsideAndReplaced) {

@@ -36,6 +36,7 @@ class FakeMetaserver final : public MetaserverCaller {
     v1::ClusterMap& map = *dynamic_cast<v1::HeartbeatResponse&>(response).mutable_changes();
     map = map_;
     map.set_version(17);
+    dynamic_cast<v1::HeartbeatResponse&>(response).set_cluster_version(kMaxClusterVersion);
     dynamic_cast<v1::HeartbeatResponse&>(response).add_metaservers()->set_server(9);
     return OkStatus();
   }

@@ -31,11 +31,17 @@ TEST_F(LayeredRead, ALengthHidesItsLayerAndThoseBelowButNotTheTop) {
 }
 
 TEST_F(LayeredRead, AStaleBaseOrALaterGenerationNeedsANewToken) {
-  Put(kLowest, 0, "a");
-  claims_.mutable_bases(1)->set_generation(0);
+  Put(kLowest, 0, "aa");
+  v1::RemoveChunksRequest trim;
+  v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(kLowest);
+  chunk.set_generation(1);
+  chunk.add_cuts()->set_generation(1);
+  chunk.mutable_cuts(0)->set_length(kBlockSize);
+  ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kTokenRefused));
   claims_.mutable_bases(1)->set_generation(1);
-  generation_ = 2;
+  EXPECT_EQ(Read(1), Block('a'));
+  generation_ = 1;
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kTokenRefused));
 }
 
@@ -44,15 +50,15 @@ TEST_F(LayeredRead, AReaderThatHasMissedATruncationDoesNotSeeWhatTheTopHadReplac
   Put(kTop, 0, "c");
   v1::RemoveChunksRequest trim;
   v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(kTop);
-  chunk.set_generation(2);
-  chunk.add_cuts()->set_generation(2);
+  chunk.set_generation(1);
+  chunk.add_cuts()->set_generation(1);
   ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kStaleGeneration));
 }
 
 TEST_F(LayeredRead, AChunkIsNotFetchedBackFromAMemberThatATrimHasNotReachedYet) {
   is_listed_ = false;
-  claims_.set_generation(generation_ = 2);
+  claims_.set_generation(generation_ = 1);
   for (const uint64_t length : {kBlockSize, 100U, 0U}) {
     claims_.set_top(kTop.inode.value + length);
     const ChunkId top{InodeId(claims_.top()), 0};
@@ -60,8 +66,8 @@ TEST_F(LayeredRead, AChunkIsNotFetchedBackFromAMemberThatATrimHasNotReachedYet) 
     ASSERT_TRUE(cluster_.store(kA).Drop(top).ok());
     v1::RemoveChunksRequest trim;
     v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(top);
-    chunk.set_generation(2);
-    chunk.add_cuts()->set_generation(2);
+    chunk.set_generation(1);
+    chunk.add_cuts()->set_generation(1);
     chunk.mutable_cuts(0)->set_length(length);
     ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
     std::string kept(length, 'c');

@@ -27,7 +27,7 @@ class ReplicaReadTest : public testing::Test {
     return Eventually([&] { return ByteAt(server) == byte; });
   }
 
-  ReplicationCluster cluster_{kDataPathClusterVersion};
+  ReplicationCluster cluster_;
 };
 
 TEST_F(ReplicaReadTest, AReplicaFetchesTheMarkAndThenNeedsNoPrimary) {

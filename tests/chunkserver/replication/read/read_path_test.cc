@@ -108,8 +108,8 @@ TEST(RuleC9, ALateReadDoesNotFetchARemovedChunkBack) {
     v1::ChunkAddress& chunk = *removal.add_chunks() = cluster.Address(kChunk);
     removal.set_whole(whole);
     if (!whole) {
-      chunk.set_generation(2);
-      chunk.add_cuts()->set_generation(2);
+      chunk.set_generation(1);
+      chunk.add_cuts()->set_generation(1);
     }
     ASSERT_EQ(cluster.Call(kA, v1::CHUNK_REMOVE, removal)->code(), ErrorCode::kOk);
     EXPECT_EQ(cluster.Read(kA, kChunk, 0, kBlockSize, true)->code(), ErrorCode::kStaleGeneration);

@@ -19,7 +19,7 @@ class ChangedChunksTest : public RecoveryTest {
 
   ChangedChunksTest() {
     for (const ServerId server : {kA, kB, kC}) {
-      for (uint64_t number = 0; number < kChunks; ++number) Put(server, "o", 1, 1, Nth(number));
+      for (uint64_t number = 0; number < kChunks; ++number) Put(server, "o", 1, 0, Nth(number));
       cluster_.store(server).KeepSums();
     }
     cluster_.Kill(kC);
@@ -45,7 +45,7 @@ class ChangedChunksTest : public RecoveryTest {
 };
 
 TEST_F(ChangedChunksTest, AReturnListsOnlyWhatHasChanged) {
-  for (const ServerId server : {kA, kB}) Put(server, "s", 2, 1, Nth(0));
+  for (const ServerId server : {kA, kB}) Put(server, "s", 2, 0, Nth(0));
   ASSERT_EQ(cluster_.Remove(kA, Nth(1))->code(), ErrorCode::kOk);
   cluster_.store(kA).KeepSums({Nth(0), Nth(1)});
   ASSERT_EQ(cluster_.Write(kA, Nth(2), 0, Block('w'), 1)->code(), ErrorCode::kOk);
@@ -67,12 +67,13 @@ TEST_F(ChangedChunksTest, RuleC6AnUnsealedChunkOfTheMemberIsComparedThoughItsRow
 }
 
 TEST_F(ChangedChunksTest, RuleC6AChangeThatWasForgottenIsFoundByListingAll) {
-  for (const ServerId server : {kA, kB}) Put(server, "s", 2, 1, Nth(0));
+  for (const ServerId server : {kA, kB}) Put(server, "s", 2, 0, Nth(0));
   ExpectEqualAfterReturn();
   EXPECT_TRUE(ListedAll());
 }
 
 TEST_F(ChangedChunksTest, RuleC6ADiskFromBeforeACutIsFoundThoughItsVersionsAreEqual) {
+  for (const ServerId server : {kA, kB}) Put(server, "o", 1, 1, Nth(4));
   Put(kC, "ox", 1, 0, Nth(4));
   ExpectEqualAfterReturn();
   EXPECT_TRUE(ListedAll());

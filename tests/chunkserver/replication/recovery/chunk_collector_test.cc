@@ -69,7 +69,7 @@ TEST_F(RuleC3Witnesses, OneThatHasLostEverythingCostsOneLookUp) {
   for (uint32_t index = 0; index < 5; ++index) {
     const ChunkId id{kChunk.inode, index};
     cluster_.SetUse(id, UseOfChunk(true));
-    for (const ServerId server : {kA, kB}) Put(server, "x", 5, 1, id);
+    for (const ServerId server : {kA, kB}) Put(server, "x", 5, 0, id);
   }
   cluster_.CutPowerAndStartFrom(kA);
   ExpectAllEndWith("x");
@@ -248,17 +248,17 @@ TEST_F(RuleC12LoneSource, ItIsAdoptedOnceTheOthersAreGivenUp) {
 using RuleC9Witnesses = RecoveryTest;
 
 TEST_F(RuleC9Witnesses, ACutThatTheSourceHasForgottenStays) {
-  Put(kA, "abc", 5, 1);
-  for (const ServerId server : {kB, kC}) Put(server, "a", 5, 2);
+  Put(kA, "abc", 5, 0);
+  for (const ServerId server : {kB, kC}) Put(server, "a", 5, 1);
   cluster_.CutPowerAndStartFrom(kA);
   ExpectAllEndWith("a");
 }
 
 TEST_F(RuleC9Witnesses, AChunkThatWasCutOffItsFileIsSetAsideWhoeverHasIt) {
   const ChunkId other{InodeId(6), 0};
-  cluster_.SetUse(kChunk, UseOfChunk(false, 2));
+  cluster_.SetUse(kChunk, UseOfChunk(false, 1));
   Put(kA, "x", 5);
-  Put(kB, "y", 6, 1, other);
+  Put(kB, "y", 6, 0, other);
   cluster_.CutPowerAndStartFrom(kA);
   ExpectAllEndWith("");
   EXPECT_EQ(cluster_.store(kA).AsideBytes(kChunk), Block('x'));
@@ -321,7 +321,7 @@ TEST_F(RuleC6FullPrimary, ItDoesNotServeWithoutAListedChunk) {
 TEST_F(RuleC6FullPrimary, FilesCanBeRemovedWhileItWaits) {
   const ChunkId other{InodeId(6), 0};
   cluster_.SetUse(other, UseOfChunk(true));
-  for (const ServerId server : {kA, kB, kC}) Put(server, "x", 4, 1, other);
+  for (const ServerId server : {kA, kB, kC}) Put(server, "x", 4, 0, other);
   for (const ServerId server : {kB, kC}) Put(server, "a", 5);
   FillDiskOfA();
   cluster_.CutPowerAndStartFrom(kA);
@@ -348,7 +348,7 @@ TEST_F(RuleC6FullPrimary, WritesThatWereNeverAcknowledgedNeedNoRoom) {
   cluster_.SetUse(created, UseOfChunk(false));
   for (const ServerId server : {kA, kB}) Put(server, "a", 5);
   Put(kC, "ab", 6);
-  Put(kC, "x", 7, 1, created);
+  Put(kC, "x", 7, 0, created);
   cluster_.store(kB).FailInstalls(Status(ErrorCode::kNoSpace, "the disk is full"));
   cluster_.SetGroup({{kB}, {kA}, {kC}});
   cluster_.WaitReady(kB);

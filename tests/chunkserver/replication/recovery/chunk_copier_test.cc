@@ -22,7 +22,7 @@ class ChunkCopierTest : public RecoveryTest {
     chunks_ = count;
     for (uint64_t number = 0; number < count; ++number) {
       const std::string letters(blocks, static_cast<char>('a' + (number % 26)));
-      for (const ServerId server : {kA, kB}) Put(server, letters, 1, 1, Nth(number));
+      for (const ServerId server : {kA, kB}) Put(server, letters, 1, 0, Nth(number));
     }
   }
   void BeginBackfill() { cluster_.SetGroup({{kA}, {kB}, {kC, false}}); }
@@ -167,7 +167,7 @@ TEST_F(ChunkCopierTest, ASparseOrDamagedSmallChunkGoesByItself) {
 
 TEST_F(ChunkCopierTest, ABatchReplacesNoChunk) {
   PutChunks(1, 1);
-  Put(kC, "x", 9, 1, Nth(0));
+  Put(kC, "x", 9, 0, Nth(0));
   PlayPrimary();
   const Result<RawReply> reply = AskC(v1::CHUNK_INSTALL_CHUNKS, BatchOfFirstChunk(), Block('a'));
   ASSERT_TRUE(reply.has_value());

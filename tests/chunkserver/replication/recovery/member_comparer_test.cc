@@ -150,8 +150,8 @@ TEST_F(BackfillOfAnAbsentMember, ItsChunkIsTakenOverIfTheInodeListsItAndNobodyEl
 TEST_F(BackfillOfAnAbsentMember, RuleC9ItsChunkIsCutByATrimThatItHasMissed) {
   v1::RemoveChunksRequest trim;
   v1::ChunkAddress& chunk = *trim.add_chunks() = cluster_.Address(kChunk);
-  chunk.set_generation(2);
-  chunk.add_cuts()->set_generation(2);
+  chunk.set_generation(1);
+  chunk.add_cuts()->set_generation(1);
   chunk.mutable_cuts(0)->set_length(kBlockSize);
   for (const ServerId server : {kA, kB}) {
     ASSERT_EQ(cluster_.Call(server, v1::CHUNK_REMOVE, trim)->code(), ErrorCode::kOk);
@@ -182,9 +182,9 @@ TEST_F(BackfillOfAnAbsentMember, RuleS3ItsChunkOverALowerLayerComesOnlyFromAnAct
   use.set_may_lie_below(true);
   for (const ChunkId id : {kChunk, kept}) {
     cluster_.SetUse(id, use);
-    Put(kC, "x", 5, 1, id);
+    Put(kC, "x", 5, 0, id);
   }
-  Put(kB, "n", 6, 1, kept);
+  Put(kB, "n", 6, 0, kept);
   LetCReturn();
   ExpectAllEndWith("");
   EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));
@@ -204,10 +204,10 @@ TEST_F(BackfillOfAnAbsentMember, ANewerCopyIsKeptAsideBeforeItIsOverwrittenAndAn
   const ChunkId other{InodeId(6), 0};
   for (const ServerId server : {kA, kB}) {
     Put(server, "a", 5);
-    Put(server, "n", 4, 1, other);
+    Put(server, "n", 4, 0, other);
   }
   Put(kC, "x", 6);
-  Put(kC, "o", 2, 1, other);
+  Put(kC, "o", 2, 0, other);
   LetCReturn();
   ExpectAllEndWith("a");
   EXPECT_EQ(cluster_.store(kC).AsideBytes(kChunk), Block('x'));

@@ -30,7 +30,7 @@ class PeeringTest : public testing::Test {
     write.id = kChunk;
     write.group = kGroup;
     write.file.chunk_size = kTestChunkSize;
-    write.file.generation = 1;
+    write.file.generation = 0;
     write.version = {Epoch(1), counter};
     write.data = std::as_bytes(std::span(bytes));
     write.crcs = std::span(&crc, 1);

@@ -13,8 +13,7 @@ namespace {
 
 class ChainTest : public testing::Test {
  protected:
-  explicit ChainTest(uint32_t cluster_version = kDataPathClusterVersion)
-      : cluster_(cluster_version) {
+  explicit ChainTest(uint32_t cluster_version = kMaxClusterVersion) : cluster_(cluster_version) {
     cluster_.SetGroup({{kA}, {kB}, {kC}});
     cluster_.WaitReady(kA);
   }

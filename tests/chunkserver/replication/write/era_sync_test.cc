@@ -30,6 +30,7 @@ TEST_F(ErasOfADisk, RuleS3AnOlderTokenWritesNothingAndReadsNoBases) {
 TEST_F(ErasOfADisk, ATokenReadsALaterGenerationOnlyUntilTheFirstEra) {
   Put(kLowest, 0, "a");
   claims_.Clear();
+  generation_ = 1;
   EXPECT_EQ(Read(1), Block('a'));
   TellEra(1);
   EXPECT_EQ(Read(1), Refusal(ErrorCode::kTokenRefused));

@@ -12,9 +12,9 @@ class RuleS6Fold : public LayersTest {
     *fold_.mutable_upper() = claims_.bases(0);
   }
   void CutLowest(uint64_t length) {
-    fold_.mutable_chunk()->set_generation(2);
+    fold_.mutable_chunk()->set_generation(1);
     v1::Cut& cut = *fold_.mutable_chunk()->add_cuts();
-    cut.set_generation(2);
+    cut.set_generation(1);
     cut.set_length(length);
   }
   AnswerPtr Fold() { return cluster_.Call(kA, v1::CHUNK_FOLD, request_); }

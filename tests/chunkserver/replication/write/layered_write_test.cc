@@ -66,7 +66,7 @@ TEST_F(LayeredWriteTest, AHoleHidesTheBasesAndAnAllocationDoesNot) {
 
 TEST_F(LayeredWriteTest, ATokenWithoutATopOrAheadOfTheWriterWritesNothing) {
   Put(kLowest, 0, "a");
-  claims_.set_generation(2);
+  claims_.set_generation(1);
   EXPECT_EQ(Write(0, "x")->code(), ErrorCode::kStaleGeneration);
   claims_.set_top(0);
   EXPECT_EQ(Write(0, "x")->code(), ErrorCode::kTokenRefused);

@@ -89,13 +89,11 @@ TEST_F(RemovalPathTest, ABlockThatARefusedWriteHasTornIsHealedBeforeATrim) {
   EXPECT_EQ(cluster_.store(kA).Bytes(kChunk).substr(0, 100), std::string(100, 'a'));
 }
 
-// A file that was never truncated has generation 0.
 TEST_F(RemovalPathTest, PeeringDoesNotCopyAChunkBackToAMemberThatHasRemovedIt) {
   cluster_.SetGroup({{kA}, {kB}});
   cluster_.WaitReady(kA);
   v1::WriteChunkRequest write;
   *write.mutable_chunk() = cluster_.Address(kChunk);
-  write.mutable_chunk()->set_generation(0);
   write.add_crcs(Crc32c(Block('a').data(), kBlockSize));
   ASSERT_EQ(cluster_.Call(kA, v1::CHUNK_WRITE, write, Payload::CopyOf(Block('a')))->code(),
             ErrorCode::kOk);

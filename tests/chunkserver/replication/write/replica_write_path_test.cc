@@ -75,7 +75,7 @@ class TrimTest : public ReplicaWriteTest {
     ASSERT_TRUE(cluster_.reports().empty());
     Trim(kA, length);
   }
-  void Trim(ServerId at, uint64_t length, uint64_t generation = 2) {
+  void Trim(ServerId at, uint64_t length, uint64_t generation = 1) {
     v1::RemoveChunksRequest request;
     v1::ChunkAddress& chunk = *request.add_chunks();
     chunk = cluster_.Address(kChunk);
@@ -168,7 +168,7 @@ TEST_F(TrimTest, APieceOfACopyThatComesLateUndoesNeitherAWriteNorATrim) {
   EXPECT_EQ(install(), ErrorCode::kBusy);
   EXPECT_EQ(Install(kB, kA), ErrorCode::kBusy);
   EXPECT_TRUE(cluster_.store(kB).Bytes(kChunk) == Block('b'));
-  Trim(kB, 0, /*generation=*/3);
+  Trim(kB, 0, /*generation=*/2);
   EXPECT_EQ(install(), ErrorCode::kBusy);
   EXPECT_FALSE(cluster_.store(kB).Has(kChunk));
 }

@@ -33,24 +33,24 @@ class WriteForwarderTest : public testing::Test {
 };
 
 TEST_F(WriteForwarderTest, ATrimThatOneMemberRemembersIsMadeByAll) {
-  TrimAtB(2, kBlockSize + 100);
+  TrimAtB(1, kBlockSize + 100);
   EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x') + Block('x') + Block('x'), 1)->code(),
             ErrorCode::kOk);
-  ExpectOnAll(Block('x') + std::string(100, 'x') + std::string(kBlockSize - 100, '\0'), 2);
+  ExpectOnAll(Block('x') + std::string(100, 'x') + std::string(kBlockSize - 100, '\0'), 1);
 }
 
 TEST_F(WriteForwarderTest, AMemberWhoseAnswerCameBeforeMakesTheTrimToo) {
-  TrimAtB(2, 100);
+  TrimAtB(1, 100);
   cluster_.network().Hold(kA, kB, v1::CHUNK_REPLICATE);
   const AnswerPtr write = cluster_.Write(kA, kChunk, 0, Block('x'), 1);
   ASSERT_TRUE(Eventually([&] { return cluster_.store(kC).Has(kChunk); }));
   cluster_.network().ReleaseAll();
   EXPECT_EQ(write->code(), ErrorCode::kOk);
-  ExpectOnAll(std::string(100, 'x') + std::string(kBlockSize - 100, '\0'), 2);
+  ExpectOnAll(std::string(100, 'x') + std::string(kBlockSize - 100, '\0'), 1);
 }
 
 TEST_F(WriteForwarderTest, AChunkThatATrimRemovedComesBackNowhere) {
-  TrimAtB(2, 0);
+  TrimAtB(1, 0);
   EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
   for (const ServerId server : {kA, kB, kC}) EXPECT_FALSE(cluster_.store(server).Has(kChunk));
   EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 2)->code(), ErrorCode::kStaleGeneration);
