@@ -8,14 +8,12 @@
 #include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
-#include "metaserver/trash/trash_rows.h"
+#include "metaserver/service/founding_command.h"
 #include "metaserver/trash/trash_steps.h"
 #include "namespace/pools.h"
 
 namespace cairn {
 namespace {
-
-constexpr uint32_t kRootMode = 0755;
 
 bool IsClusterId(const std::string& id) {
   const bool plain =
@@ -40,18 +38,10 @@ Status CheckBirth(const v1::FoundClusterRequest& request) {
   return CheckRetention(request.trash_seconds());
 }
 
-v1::Command MakeBirthCommand(const v1::FoundClusterRequest& request,
+v1::Command MakeBirthCommand(const v1::FoundClusterRequest& request, uint32_t version,
                              const raft::Membership& members) {
-  v1::Command command;
+  v1::Command command = MakeFoundingCommand(request, version);
   v1::FoundClusterCommand& found = *command.mutable_found_cluster();
-  found.set_cluster_id(request.cluster_id());
-  found.set_copies(request.copies());
-  found.set_min_active(request.min_active() != 0 ? request.min_active()
-                                                 : DefaultMinActive(request.copies()));
-  found.set_chunk_size(kDefaultChunkSize);
-  found.set_root_uid(request.root_uid());
-  found.set_root_gid(request.root_gid());
-  found.set_root_mode(kRootMode);
   found.set_membership(raft::Encode(members));
   const std::vector<ServerId> ids = members.All();
   found.set_last_metaserver(ids.empty() ? 0 : ids.back().value);
@@ -70,7 +60,8 @@ void ProposeBirth(const BirthParts& parts, v1::Command command, std::function<vo
 void FoundAtVersion(const BirthParts& parts, const v1::FoundClusterRequest& request,
                     uint32_t version, std::function<void(Status)> done) {
   if (version == kFirstClusterVersion) {
-    return ProposeBirth(parts, MakeBirthCommand(request, parts.members()), std::move(done));
+    return ProposeBirth(parts, MakeBirthCommand(request, version, parts.members()),
+                        std::move(done));
   }
   parts.prepare(version, [parts, request, version, done](const Result<Term>& term) {
     if (!term) {
@@ -79,13 +70,8 @@ void FoundAtVersion(const BirthParts& parts, const v1::FoundClusterRequest& requ
                term.error().message());
       return FoundAtVersion(parts, request, version - 1, done);
     }
-    v1::Command command = MakeBirthCommand(request, parts.members());
+    v1::Command command = MakeBirthCommand(request, version, parts.members());
     command.set_only_in_term(term->value);
-    command.mutable_found_cluster()->set_cluster_version(version);
-    if (version >= kBooksClusterVersion) {
-      command.mutable_found_cluster()->set_trash_seconds(
-          request.has_trash_seconds() ? request.trash_seconds() : kDefaultTrashSeconds);
-    }
     ProposeBirth(parts, std::move(command), done);
   });
 }

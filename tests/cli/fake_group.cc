@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/cluster_version.h"
 #include "tests/common/require.h"
 
 namespace cairn {
@@ -32,6 +33,8 @@ FakeGroup::FakeGroup(const std::string& tls_directory, int count) : tls_director
   for (int i = 0; i < count; ++i) {
     members_.push_back(std::make_unique<FakeMember>());
     members_.back()->says.set_role("unborn");
+    members_.back()->says.set_max_cluster_version(kMaxClusterVersion);
+    members_.back()->status.set_cluster_version(kMaxClusterVersion);
     Serve(*members_.back());
   }
 }

@@ -132,7 +132,6 @@ TEST_F(DataSetTest, NamesThatWereListedWithoutAttributesGetThemByThePage) {
 }
 
 TEST_F(DataSetTest, AFileInADelegatedDirectoryCostsTwoRoundTripsToo) {
-  options_.buffers.queue_changes = true;
   options_.buffers.idle_delegation = std::chrono::hours(1);
   MakeDataSet(1, kSampleBytes);
   ASSERT_TRUE(Within(std::chrono::seconds(20), [&, made = 0]() mutable {
@@ -221,7 +220,6 @@ TEST_F(DataSetTest, RuleC11AnOwnUnlinkWaitsForTheReport) {
 }
 
 TEST_F(DataSetTest, RuleC11AFileThatIsDelegatedAfterItsOpenOutlivesAQueuedUnlink) {
-  options_.buffers.queue_changes = true;
   options_.buffers.idle_delegation = std::chrono::hours(1);
   MakeDataSet(10, kInlineSampleBytes);
   RefuseReports();

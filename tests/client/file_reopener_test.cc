@@ -179,6 +179,7 @@ TEST_F(RuleL1Sleep, AFileThatCameBackIsLockedAndUnlockedUnderTheNewSession) {
 }
 
 TEST_F(RuleL1Sleep, RuleL13AfterLostBytesOnlyReadersOfOtherFilesComeBack) {
+  MountWithoutDelegations();  // Refuses the CommitWrite RPC.
   const OpenFilePtr clean = Synced("clean");
   const OpenFilePtr reader = Open(inode_, O_RDONLY).file;
   const OpenFilePtr dirty = Synced("dirty");
@@ -288,6 +289,7 @@ TEST_F(RuleL1Sleep, AThousandFilesAreOpenedAgainWithoutACall) {
   KeepNothingInInodes(false);
   std::vector<OpenFilePtr> files;
   for (int i = 0; i < 1000; ++i) files.push_back(Create(std::to_string(i), O_RDONLY));
+  AwaitCommitted();
   cluster_.script().ForgetEvents();
   Sleep();
   EXPECT_TRUE(Within(60s, [&] { return cluster_.metadata().IsOpen(inode_); }));

@@ -9,8 +9,7 @@ namespace {
 
 class RuleL13 : public MountTest {
  protected:
-  void SetUp() override {
-    MountTest::SetUp();
+  void MakeFiles() {
     ASSERT_THAT(mount_->MakeDirectory(who_, kRootInode, "directory", 0755), IsOk());
     synced_ = Create("a");
     source_ = inode_;
@@ -55,6 +54,8 @@ class RuleL13 : public MountTest {
 };
 
 TEST_F(RuleL13, LostBytesFailEveryChangeUntilTheMountIsResumed) {
+  MountWithoutDelegations();  // A direct change discovers the end of the session.
+  MakeFiles();
   Copy();
   cluster_.metadata().DropSessions();
   cluster_.script().Clear();
@@ -71,7 +72,25 @@ TEST_F(RuleL13, LostBytesFailEveryChangeUntilTheMountIsResumed) {
   EXPECT_THAT(mount_->Unlink(who_, kRootInode, "a"), IsOk());
 }
 
+TEST_F(RuleL13, LostQueuedChangesFailEveryChangeUntilTheMountIsResumed) {
+  MountOptions options = cluster_.Options();
+  options.buffers.batch_delay = options.buffers.idle_delegation = std::chrono::hours(1);
+  Mount(options);
+  MakeFiles();
+  ASSERT_TRUE(Within(std::chrono::seconds(20), [&, made = 0]() mutable {
+    Close(Create("queued" + std::to_string(++made)));
+    return !cluster_.metadata().Inode(inode_).has_attributes();
+  }));
+  cluster_.metadata().DropSessions();
+  EXPECT_THAT(mount_->FsyncDirectory(kRootInode), StatusIs(ErrorCode::kIoError));
+  ExpectEveryChangeToFail();
+  EXPECT_TRUE(mount_->ResumeChanges());
+  EXPECT_THAT(mount_->Unlink(who_, kRootInode, "a"), IsOk());
+}
+
 TEST_F(RuleL13, AChangeThatFindsTheSessionGoneIsNotRepeatedUnderTheNextOne) {
+  MountWithoutDelegations();  // A direct change discovers the end of the session.
+  MakeFiles();
   Copy();
   Identity late;
   late.check_change = [&] {  // The mount has admitted the change when this runs.
@@ -83,6 +102,8 @@ TEST_F(RuleL13, AChangeThatFindsTheSessionGoneIsNotRepeatedUnderTheNextOne) {
 }
 
 TEST_F(RuleL13, AMountThatLostNothingGoesOnWithoutAnError) {
+  MountWithoutDelegations();  // A direct change discovers the end of the session.
+  MakeFiles();
   cluster_.metadata().DropSessions();
   EXPECT_THAT(mount_->Unlink(who_, kRootInode, "a"), IsOk());
   EXPECT_THAT(mount_->FsyncDirectory(kRootInode), IsOk());
@@ -90,6 +111,8 @@ TEST_F(RuleL13, AMountThatLostNothingGoesOnWithoutAnError) {
 }
 
 TEST_F(RuleL13, AMappedPageOfALostSessionHaltsTheMountOnce) {
+  MountWithoutDelegations();  // A direct change discovers the end of the session.
+  MakeFiles();
   cluster_.metadata().DropSessions();
   OpenFilePtr later = Create("later");
   EXPECT_THAT(WriteWith(kOfPage, synced_, 0, "stored"), StatusIs(ErrorCode::kIoError));

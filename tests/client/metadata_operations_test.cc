@@ -116,6 +116,7 @@ TEST_F(NamespaceTest, SetuidOutlivesTheCommitOfEarlierWrites) {
 }
 
 TEST_F(NamespaceTest, AWriteByAUserTakesTheSetIdBitsAwayBeforeItReturnsAndRootsDoesNot) {
+  MountWithoutDelegations();  // The commit must reach the leader without a flush.
   AttributeChanges change;
   change.mode = S_ISUID | 0755;
   for (uint32_t uid : {0u, 1000u}) {
@@ -132,6 +133,7 @@ TEST_F(NamespaceTest, AWriteByAUserTakesTheSetIdBitsAwayBeforeItReturnsAndRootsD
 }
 
 TEST_F(NamespaceTest, RenameOverAFilePublishesTheNewDataFirst) {
+  MountWithoutDelegations();  // Checks the order of the RPCs.
   KeepNothingInInodes();
   Close(Create("target"));
   OpenFilePtr file = Create("source");

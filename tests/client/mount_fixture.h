@@ -35,8 +35,16 @@ class MountTest : public ::testing::Test {
 
   void Mount(MountOptions options) {
     mount_.reset();
-    mount_ = ValueOf(MountedFileSystem::Mount(std::move(options)));
+    mounted_with_ = std::move(options);
+    mount_ = ValueOf(MountedFileSystem::Mount(mounted_with_));
     AwaitLeases(*mount_);
+  }
+  // A mount normally queues its changes from the second one on. After this each is an RPC of its
+  // own, as in a directory that other mounts use too, which the script can count and disturb.
+  void MountWithoutDelegations() {
+    mounted_with_.buffers.queue_changes = false;
+    Mount(mounted_with_);
+    cluster_.script().ForgetEvents();
   }
   std::unique_ptr<MountedFileSystem> MountAnother() {
     auto mount = ValueOf(MountedFileSystem::Mount(cluster_.Options()));
@@ -123,6 +131,7 @@ class MountTest : public ::testing::Test {
   InodeId inode_;  // of the file created last
 
  private:
+  MountOptions mounted_with_;
   bool cuts_new_files_ = false;
 };
 

@@ -121,6 +121,7 @@ TEST_F(RangeOperationsTest, ACopyReportsTheLossOfBytesThatItHasBuffered) {
 
 // Without a new version, other mounts would keep the old bytes in their caches.
 TEST_F(RangeOperationsTest, ACopyWhoseFirstFrameFailsCommitsWhatTheOthersChanged) {
+  MountWithoutDelegations();  // The commit must reach the leader without a flush.
   OpenFilePtr source = Create("source");
   ASSERT_TRUE(Write(source, 0, Pattern(kBlockSize)).ok());
   ASSERT_TRUE(Write(source, 64 * kBlockSize, Pattern(kBlockSize)).ok());
@@ -143,6 +144,7 @@ TEST_F(RangeOperationsTest, ACopyWhoseFirstFrameFailsCommitsWhatTheOthersChanged
 }
 
 TEST_F(RangeOperationsTest, ARefusedCommitFailsTheCallThatMadeIt) {
+  MountWithoutDelegations();  // The leader cannot refuse a queued commit.
   OpenFilePtr source = Create("source");
   ASSERT_TRUE(Write(source, 0, Pattern(8192)).ok());
   ASSERT_TRUE(mount_->Fsync(source).ok());

@@ -162,6 +162,7 @@ TEST_F(WriteBackTest, ASyncOpensNoFileWhileNoMetaserverAnswersForItsTokens) {
 }
 
 TEST_F(WriteBackTest, AFileThatWasReadSinceIsOpenedAgainAsItsWriterAndNotAsRoot) {
+  MountWithoutDelegations();  // An open that the mount checked itself is repeated as root.
   const Identity ann{1000, 1000, {}};
   const InodeId home(
       ValueOf(mount_->MakeDirectory(who_, kRootInode, "home", 0777)).attributes.st_ino);

@@ -6,7 +6,7 @@
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"
 
-// tests/cluster/remount_test.py mounts file systems, which needs root.
+// tests/cluster/recovery/remount_test.py mounts file systems, which needs root.
 namespace cairn {
 namespace {
 

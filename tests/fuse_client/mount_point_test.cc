@@ -1,4 +1,4 @@
-// What has no mount; dead and living ones are in tests/cluster/mount_test.py.
+// What has no mount; dead and living ones are in tests/cluster/mounts/mount_test.py.
 #include "fuse_client/mount_point.h"
 
 #include <gmock/gmock.h>

@@ -12,17 +12,11 @@
 #include "tests/common/require.h"
 #include "tests/metaserver/test_stores.h"
 #include "tests/support/memory_log.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
 namespace {
-
-v1::Command Found() {
-  v1::Command command;
-  command.mutable_found_cluster()->set_cluster_id("test");
-  command.mutable_found_cluster()->set_copies(1);
-  return command;
-}
 
 v1::Command MakeDirectory(const std::string& name) {
   v1::Command command;
@@ -76,7 +70,7 @@ TEST_F(ReplicatedStateTest, WhatWasAcknowledgedIsThereAfterARestart) {
   {
     auto state = OpenOnDisk();
     EXPECT_FALSE(state->IsBorn());
-    ASSERT_EQ(state->ProposeAndWait(Found())->code(), 0u);
+    ASSERT_EQ(state->ProposeAndWait(FoundingOf())->code(), 0u);
     EXPECT_TRUE(state->IsBorn());
     inode = state->ProposeAndWait(MakeDirectory("a"))->inode();
   }
@@ -102,7 +96,7 @@ TEST_F(ReplicatedStateTest, RuleM7AReplayedLogGivesTheSameRows) {
   auto first = MakeMemoryStore();
   {
     auto state = OpenOn(std::make_unique<Shared>(*first));
-    state->ProposeAndWait(Found()).value();
+    state->ProposeAndWait(FoundingOf()).value();
     for (int i = 0; i < 20; ++i) {
       clock_.Advance(std::chrono::seconds(1));
       state->ProposeAndWait(MakeDirectory(std::to_string(i))).value();
@@ -166,7 +160,7 @@ TEST_F(ReplicatedStateTest, WhoCannotReadItsRowsLetsSomebodyElseLead) {
 
 TEST_F(ReplicatedStateTest, ACommandPreparedInAnotherTermChangesNothing) {
   auto state = OpenOn(MakeMemoryStore());
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   v1::Command late = MakeDirectory("a");
   late.set_only_in_term(2);
   EXPECT_EQ(state->ProposeAndWait(late)->code(), static_cast<uint32_t>(ErrorCode::kUnavailable));
@@ -180,7 +174,7 @@ TEST_F(ReplicatedStateTest, RuleM7AMarkTellsOfTheCountersAsWell) {
   const auto hash_after = [&](const v1::Command& command) {
     entries_.clear();
     auto state = OpenOn(MakeMemoryStore());
-    state->ProposeAndWait(Found()).value();
+    state->ProposeAndWait(FoundingOf()).value();
     state->ProposeAndWait(command).value();
     v1::Command mark;
     mark.mutable_mark_hash();
@@ -196,7 +190,7 @@ TEST_F(ReplicatedStateTest, RuleM7AMarkTellsOfTheCountersAsWell) {
 TEST_F(ReplicatedStateTest, RuleM1IdsStayUniqueOverRestartsAndThreads) {
   auto store = MakeMemoryStore();
   auto state = OpenOn(std::move(store));
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   std::vector<std::thread> threads;
   for (int thread = 0; thread < 4; ++thread) {
     threads.emplace_back([&state, thread] {
@@ -226,7 +220,7 @@ TEST_F(ReplicatedStateTest, ObserversHearOfWhatIsAppliedAndOfTheMap) {
   state->Subscribe([&](const ReplicatedState::AppliedCommand&) { ++applied; });
   state->Subscribe([&](const ReplicatedState::AppliedCommand&) { applied += 10; });
   state->OnMapChanged([&](const RowChanges*) { ++map_changes; });
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   EXPECT_EQ(map_changes, 1);
   v1::Command reserve;
   reserve.mutable_reserve_inodes()->set_count(1);
@@ -247,8 +241,7 @@ TEST_F(ReplicatedStateTest, AVersionThatTheMapTellsMayBeUsedAtOnce) {
       if (!outcome) answer = outcome.error().code();
     });
   });
-  v1::Command found = Found();
-  found.mutable_found_cluster()->set_cluster_version(RequiredVersion(join));
+  const v1::Command found = FoundingOf({.version = RequiredVersion(join)});
   entries_.push_back({Term(1), LogIndex(1), found.SerializeAsString()});
   log_->Hold();
   machine_->Apply(entries_);
@@ -258,14 +251,14 @@ TEST_F(ReplicatedStateTest, AVersionThatTheMapTellsMayBeUsedAtOnce) {
 
 TEST_F(ReplicatedStateTest, AfterStopNothingIsProposed) {
   auto state = OpenOn(MakeMemoryStore());
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   EXPECT_TRUE(state->Stop().ok());
   EXPECT_EQ(state->ProposeAndWait(MakeDirectory("a")).error().code(), ErrorCode::kUnavailable);
 }
 
 TEST_F(ReplicatedStateTest, RuleM7TheHashIsThatOfAllRowsHoweverTheyCame) {
   auto state = OpenOnDisk();
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   state->ProposeAndWait(MakeDirectory("a")).value();
   v1::Command mark;
   mark.mutable_mark_hash();
@@ -282,7 +275,7 @@ TEST_F(ReplicatedStateTest, RuleM7TheHashIsThatOfAllRowsHoweverTheyCame) {
 
 TEST_F(ReplicatedStateTest, AMarkTellsTheHashOfJustWhatIsBeforeIt) {
   auto state = OpenOn(MakeMemoryStore());
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   v1::Command mark;
   mark.mutable_mark_hash();
   const uint64_t empty = state->ProposeAndWait(mark)->state_hash();
@@ -296,7 +289,7 @@ TEST_F(ReplicatedStateTest, AMarkTellsTheHashOfJustWhatIsBeforeIt) {
 
 TEST_F(ReplicatedStateTest, ASnapshotIsTheStateOfItsPointWhateverComesLater) {
   auto state = OpenOnDisk();
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   state->ProposeAndWait(MakeDirectory("before")).value();
   Result<StateSnapshot> snapshot = machine_->TakeSnapshot();
   ASSERT_TRUE(snapshot.has_value());
@@ -324,7 +317,7 @@ TEST_F(ReplicatedStateTest, ASnapshotIsTheStateOfItsPointWhateverComesLater) {
 
 TEST_F(ReplicatedStateTest, ASnapshotThatIsNotOfItsPointIsRefusedAndTheStateStays) {
   auto state = OpenOnDisk();
-  state->ProposeAndWait(Found()).value();
+  state->ProposeAndWait(FoundingOf()).value();
   Result<StateSnapshot> snapshot = machine_->TakeSnapshot();
   raft::SnapshotPoint other = snapshot->point;
   other.index = LogIndex(99);

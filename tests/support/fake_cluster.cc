@@ -22,14 +22,12 @@ std::string MakeDirectory() {
 
 FakeCluster::FakeCluster(const FakeClusterOptions& options)
     : servers_(options.chunkservers),
+      cluster_version_(options.cluster_version),
       directory_(MakeDirectory()),
-      metadata_(&script_, options.clock_offset),
+      metadata_(&script_, options.clock_offset, options.cluster_version),
       metaservers_(directory_, options.metaservers,
                    [this](Dispatcher& all) { metadata_.Register(all); }),
       chunks_(&script_) {
-  v1::Command raise;
-  raise.mutable_raise_cluster_version()->set_version(options.cluster_version);
-  metadata_.ApplySilently(raise);
   if (options.has_token_key) metadata_.RotateTokenKey();
   for (uint32_t server = 1; server <= servers_; ++server) {
     auto dispatcher = std::make_unique<Dispatcher>();
@@ -51,7 +49,6 @@ MountOptions FakeCluster::Options() const {
   MountOptions options;
   options.metaservers = metaservers_.Sockets();
   options.timeout = std::chrono::seconds(20);
-  options.buffers.queue_changes = false;
   return options;
 }
 
@@ -77,6 +74,7 @@ void FakeCluster::PublishMap() {
   ++map_version_;
   v1::ClusterMap map;
   map.set_version(map_version_);
+  map.set_cluster_version(cluster_version_);
   v1::Pool* pool = map.add_pools();
   pool->set_id(1);
   pool->set_generation(1);

@@ -23,7 +23,7 @@ struct FakeClusterOptions {
   uint32_t metaservers = 1;
   bool has_token_key = true;
   std::chrono::seconds clock_offset{0};  // The metaservers' clock is so far ahead of the mounts'.
-  uint32_t cluster_version = kMaxClusterVersion;  // It is at least 2.
+  uint32_t cluster_version = kMaxClusterVersion;
 };
 
 // Its chunks have kMinChunkSize bytes.
@@ -33,8 +33,7 @@ class FakeCluster {
   explicit FakeCluster(const FakeClusterOptions& options = {});
   ~FakeCluster();
 
-  // Options of a mount of this cluster. It queues no changes, so each is a call of its own that the
-  // script can count and disturb, as in a directory that other mounts use too.
+  // The default options of a mount, with the addresses of this cluster and a shorter timeout.
   MountOptions Options() const;
   FaultScript& script() { return script_; }
   ScriptedMetadata& metadata() { return metadata_; }
@@ -56,6 +55,7 @@ class FakeCluster {
   void PublishMap();
 
   const uint32_t servers_;
+  const uint32_t cluster_version_;
   const std::string directory_;
   FaultScript script_;
   ScriptedMetadata metadata_;

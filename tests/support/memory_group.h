@@ -14,6 +14,7 @@
 #include "metaserver/transactions/coordination.h"
 #include "namespace/rows/scan_rows.h"
 #include "tests/metaserver/requests/service_test.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
@@ -102,7 +103,7 @@ class MemoryGroup {
  public:
   static constexpr uint32_t kUnfounded = 0;
 
-  explicit MemoryGroup(uint32_t version = 3) {
+  explicit MemoryGroup(uint32_t version = kMaxClusterVersion) {
     for (std::unique_ptr<GroupMember>& member : members_) {
       member = std::make_unique<GroupMember>(clock_);
       member->service.coordination().freshness().SetLeaderQuery(
@@ -110,11 +111,7 @@ class MemoryGroup {
     }
     Elect();
     if (version == kUnfounded) return;
-    v1::Command command;
-    command.mutable_found_cluster()->set_cluster_id("test");
-    command.mutable_found_cluster()->set_copies(1);
-    command.mutable_found_cluster()->set_cluster_version(version);
-    Propose(command);
+    Propose(FoundingOf({.version = version}));
     CommitAll();
     Tend();
   }

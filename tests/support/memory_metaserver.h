@@ -8,16 +8,15 @@
 
 #include "metaserver/requests/metadata_service.h"
 #include "tests/support/memory_log.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
 // One life of a leader. It founds the cluster if `entries` is empty, and replays them otherwise.
-// The cluster has version 2 unless `found` names another.
 class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
  public:
   MemoryMetaserver(std::vector<LogEntry>& entries, const Clock& clock, Term term,
-                   std::unique_ptr<DiskReserve> reserve = nullptr,
-                   v1::FoundClusterCommand found = {})
+                   std::unique_ptr<DiskReserve> reserve = nullptr, const NewCluster& cluster = {})
       : state_(Open(entries, clock, std::move(reserve))),
         sessions_(clock),
         admission_(*state_),
@@ -30,12 +29,7 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
     service_.keeper().OnLeadership(term);
     service_.Register(dispatcher_);
     if (state_->IsBorn()) return;
-    found.set_cluster_id("test");
-    found.set_copies(1);
-    if (found.cluster_version() == 0) found.set_cluster_version(2);
-    v1::Command command;
-    *command.mutable_found_cluster() = std::move(found);
-    CAIRN_CHECK(state_->ProposeAndWait(command).value().code() == 0);
+    CAIRN_CHECK(state_->ProposeAndWait(FoundingOf(cluster)).value().code() == 0);
   }
   // Changes that are held back end first, because they refer to the other parts.
   ~MemoryMetaserver() override {

@@ -21,12 +21,6 @@ constexpr Duration kAnswerPatience = std::chrono::seconds(20);
 
 using Message = google::protobuf::MessageLite;
 
-v1::FoundClusterCommand SmallChunks() {
-  v1::FoundClusterCommand found;
-  found.set_chunk_size(kMinChunkSize);
-  return found;
-}
-
 // A call whose answer goes to a function. `response` is null if the call has failed.
 class CapturedCall final : public ServerCall {
  public:
@@ -86,11 +80,13 @@ class ScriptedMetadata::ShiftedClock final : public Clock {
   std::atomic<int64_t> offset_seconds_;
 };
 
-ScriptedMetadata::ScriptedMetadata(FaultScript* script, std::chrono::seconds clock_offset)
+ScriptedMetadata::ScriptedMetadata(FaultScript* script, std::chrono::seconds clock_offset,
+                                   uint32_t cluster_version)
     : script_(script),
       clock_(std::make_unique<ShiftedClock>(clock_offset)),
-      leader_(
-          std::make_unique<MemoryMetaserver>(entries_, *clock_, Term(1), nullptr, SmallChunks())) {
+      leader_(std::make_unique<MemoryMetaserver>(
+          entries_, *clock_, Term(1), nullptr,
+          NewCluster{.version = cluster_version, .chunk_size = kMinChunkSize})) {
   ticker_.Start("test-ticker", kTickInterval, [this] { Tick(); });
 }
 

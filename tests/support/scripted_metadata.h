@@ -33,7 +33,8 @@ class MemoryMetaserver;
 class ScriptedMetadata {
  public:
   // Its wall clock runs `clock_offset` ahead of the machine's. It begins without a token key.
-  ScriptedMetadata(FaultScript* script, std::chrono::seconds clock_offset);
+  ScriptedMetadata(FaultScript* script, std::chrono::seconds clock_offset,
+                   uint32_t cluster_version);
   ~ScriptedMetadata();
 
   void Register(Dispatcher& dispatcher);

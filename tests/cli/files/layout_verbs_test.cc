@@ -1,5 +1,5 @@
-// 'cairn layout': what is refused before a cluster is asked. tests/cluster/layout_test.py has a
-// mount.
+// 'cairn layout': what is refused before a cluster is asked. tests/cluster/files/layout_test.py
+// has a mount.
 #include "tests/cli/fleet_test.h"
 
 namespace cairn {

@@ -1,4 +1,4 @@
-// 'cairn lock'. tests/cluster/lock_test.py has a mount, and so paths.
+// 'cairn lock'. tests/cluster/coordination/lock_test.py has a mount, and so paths.
 #include "tests/cli/fleet_test.h"
 
 namespace cairn {

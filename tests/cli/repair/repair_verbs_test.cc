@@ -150,6 +150,7 @@ TEST_F(RepairVerbsTest, GraceIsShownAndSetInAFinalizedCluster) {
   };
   EXPECT_EQ(Ask({"repair", "grace"}), 0) << err_.str();
   EXPECT_THAT(out_.str(), HasSubstr("after 30 s, the default"));
+  group_.Change(kLeader, [](FakeMember& member) { member.status.set_cluster_version(2); });
   EXPECT_NE(Ask({"repair", "grace", "10m"}), 0);
   EXPECT_THAT(err_.str(), HasSubstr("cairn upgrade finalize"));
   group_.Change(kLeader, [](FakeMember& member) {

@@ -55,6 +55,7 @@ TEST_F(LeasedTest, AMountAloneAsksOnce) {
 }
 
 TEST_F(LeasedTest, OwnChangesAreKnownAtOnce) {
+  MountWithoutDelegations();  // Delegated rows would answer in place of the cache.
   EXPECT_FALSE(IsThere("a"));
   Close(Create("a"));
   EXPECT_TRUE(IsThere("a"));
@@ -80,6 +81,7 @@ TEST_F(LeasedTest, AnOpenReadAndCloseOfAFileThatIsKnownAskNobody) {
 }
 
 TEST_F(LeasedTest, ARenameIsOneRoundTrip) {
+  MountWithoutDelegations();  // Counts the RPCs of direct changes.
   MakeEmptyFile("a");
   ForgetRoundTrips();
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
@@ -87,6 +89,7 @@ TEST_F(LeasedTest, ARenameIsOneRoundTrip) {
 }
 
 TEST_F(LeasedTest, BothNamesAreKnownAfterARename) {
+  MountWithoutDelegations();  // Delegated rows would answer in place of the cache.
   MakeEmptyFile("a");
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
   ForgetRoundTrips();
@@ -97,6 +100,7 @@ TEST_F(LeasedTest, BothNamesAreKnownAfterARename) {
 
 // Another client changes the name after the mount has begun its rename.
 TEST_F(LeasedTest, ARenameDoesNotCacheAnInodeThatHadLostTheName) {
+  MountWithoutDelegations();  // Delays the Rename RPC.
   const InodeId target(mount_->MakeDirectory(who_, kRootInode, "to", 0755)->attributes.st_ino);
   Close(Create("newer"));
   const InodeId newer = inode_;
@@ -114,6 +118,7 @@ TEST_F(LeasedTest, ARenameDoesNotCacheAnInodeThatHadLostTheName) {
 }
 
 TEST_F(LeasedTest, ARenameBetweenTwoNamesOfOneFileLeavesBoth) {
+  MountWithoutDelegations();  // Delegated rows would answer in place of the cache.
   Close(Create("a"));
   ASSERT_TRUE(mount_->Link(who_, inode_, kRootInode, "b").has_value());
   ASSERT_TRUE(mount_->Rename(who_, kRootInode, "a", kRootInode, "b", 0).ok());
@@ -331,6 +336,7 @@ TEST_F(LeasedTest, AnAppendAfterTheRecallNeedsTheLeaseAgain) {
 
 // The kernel writes whole pages: later it would bring back what others have changed by then.
 TEST_F(LeasedTest, RuleL4WhatWasStoredInPagesGoesOutBeforeOthersWrite) {
+  MountWithoutDelegations();  // Counts the RPCs of direct changes.
   for (const size_t size : {size_t{10}, size_t{100000}}) {
     OpenFilePtr file = Create(std::to_string(size));
     ASSERT_TRUE(Write(file, 0, Pattern(size)).ok());
@@ -505,6 +511,7 @@ TEST_F(LeasedTest, AFileThatRestsIsClosedWhenOthersWantIt) {
 }
 
 TEST_F(LeasedTest, NothingIsKeptOfAFileThatWasRemovedAndThenClosed) {
+  MountWithoutDelegations();  // Delegated rows would answer in place of the cache.
   OpenFilePtr file = Create("x");
   ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "x").ok());
   EXPECT_EQ(Stat(inode_).st_nlink, 0u);
@@ -529,6 +536,7 @@ TEST_F(LeasedTest, AFileThatRestsWithoutALeaseIsClosed) {
 
 // The commit is tried again by itself (kBusy), or as another one.
 TEST_F(LeasedTest, AnAnswerFromBeforeTheLastCommitMakesNoWriter) {
+  MountWithoutDelegations();  // Reorders the replies of two direct changes.
   for (const ErrorCode refusal : {ErrorCode::kBusy, ErrorCode::kUnavailable}) {
     OpenFilePtr file = Create("x" + std::to_string(static_cast<int>(refusal)));
     ASSERT_TRUE(Write(file, 0, "first").ok());
@@ -588,6 +596,7 @@ class LossOfAnEarlierSessionTest : public LeasedTest {
  protected:
   void SetUp() override {
     LeasedTest::SetUp();
+    MountWithoutDelegations();  // The loss comes from a refused CommitWrite RPC.
     Close(Create("good"));
     old_ = Create("damaged");
     cluster_.script().Add({v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kIoError, "refused")});

@@ -15,6 +15,7 @@ class ClusterMapTest : public ::testing::Test {
   static v1::ClusterMap Map(uint64_t version, uint64_t epoch, uint32_t primary) {
     v1::ClusterMap map;
     map.set_version(version);
+    map.set_cluster_version(kMaxClusterVersion);
     v1::Pool* pool = map.add_pools();
     pool->set_id(1);
     pool->set_generation(1);
@@ -170,6 +171,7 @@ TEST_F(ClusterMapTest, ADiskIsSlowForAsLongAsTheLeaderListsIt) {
 
 TEST_F(ClusterMapTest, ReplicasAreOfferedOnlyInAFinalizedCluster) {
   v1::ClusterMap map = Map(1, 1, 1);
+  map.set_cluster_version(2);
   map.mutable_groups(0)->add_members()->set_server(3);
   map.mutable_groups(0)->mutable_members(2)->set_state(v1::MEMBER_SYNCING);
   map_.Apply(map);

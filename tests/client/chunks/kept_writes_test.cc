@@ -156,6 +156,7 @@ TEST_F(KeptWritesTest, CloseAndTruncateFailWhileServersAreKnownToBeAwayAndTheByt
 }
 
 TEST_F(KeptWritesTest, WritesWaitForAReservationAndAPromotionThatNoMetaserverAnswers) {
+  MountWithoutDelegations();  // Refuses the Extend RPC.
   const OpenFilePtr small = Create("small");
   ASSERT_TRUE(Write(small, 0, "inline").ok());
   ASSERT_TRUE(mount_->Fsync(small).ok());
@@ -236,6 +237,7 @@ TEST_F(KeptWritesTest, ARemovedFileOutlastsOneRefusalSoThatTheTrashHasItsBytes) 
 }
 
 TEST_F(KeptWritesTest, ALostSessionDropsKeptBytesAndReportsThem) {
+  MountWithoutDelegations();  // A direct change discovers the end of the session.
   TakeAway(v1::CHUNK_WRITE);
   for (int i = 0; i < 30; ++i) WriteAndClose(std::to_string(i));
   AwaitKept();

@@ -131,6 +131,7 @@ TEST_F(TokenRenewalTest, EachRightHasItsToken) {
 TEST_F(TokenRenewalTest, TokensOfFilesThatAreNotUsedAreRenewedToo) {
   MountOptions options = cluster_.Options();
   options.token_renewal = std::chrono::milliseconds(20);
+  options.buffers.queue_changes = false;  // A delegated file gets no token until it is used.
   Mount(options);
   KeepNothingInInodes(false);
   // So many renewals would keep the metaserver from making the files.

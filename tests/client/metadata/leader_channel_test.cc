@@ -207,7 +207,9 @@ TEST_F(LeaderChannelTest, ASlowLeaderThatLosesItsOfficeIsLeft) {
 
 // RuleM3: what a paused leader may still run is not run a second time by its successor.
 TEST_F(LeaderChannelTest, AChangeThatAPausedLeaderWasGivenRunsOnce) {
-  auto mounted = MountedFileSystem::Mount(cluster_.Options());
+  MountOptions options = cluster_.Options();
+  options.buffers.queue_changes = false;  // Holds the reply to a MakeDirectory RPC.
+  auto mounted = MountedFileSystem::Mount(options);
   ASSERT_TRUE(mounted.has_value());
   ASSERT_TRUE((*mounted)->MakeDirectory({}, kRootInode, "before", 0755).has_value());
   cluster_.script().Add({v1::METADATA_MAKE_DIRECTORY, OkStatus(), false, /*hold=*/true, 1});

@@ -32,6 +32,7 @@ TEST_F(SessionTest, ClosesAFileOnceItsLastHandleIsReleasedAndFlushed) {
 }
 
 TEST_F(SessionTest, NeverSendsACloseBehindANewerOpen) {
+  MountWithoutDelegations();  // A delegated file needs no Close RPC.
   for (int i = 0; i < 20; ++i) {
     OpenFilePtr file = Create("f" + std::to_string(i));
     InodeId inode = inode_;

@@ -23,6 +23,7 @@ class WriteBehindTest : public MountTest {
 };
 
 TEST_F(WriteBehindTest, CreateWriteCloseCostsTwoRoundTripsAndACommitAfterwards) {
+  MountWithoutDelegations();  // Counts the RPCs of direct changes.
   Close(Create("first"));  // fetches the session and whatever else comes once
   OpenFilePtr warm = Create("warm");
   ASSERT_TRUE(Write(warm, 0, "x").ok());

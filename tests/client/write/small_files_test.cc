@@ -62,6 +62,7 @@ class RuleL6 : public MountTest {
 };
 
 TEST_F(RuleL6, CreateWriteAndCloseAreTwoRoundTripsAndUnlinkIsOne) {
+  MountWithoutDelegations();  // Counts the RPCs of direct changes.
   Close(Create("first"));  // fetches whatever comes once
   cluster_.script().ForgetEvents();
   OpenFilePtr file = Create("a");
@@ -309,6 +310,7 @@ TEST_F(RuleL6, HoldsWhatWasWrittenWhateverTheOrder) {
   std::mt19937 engine(seed);
   auto random = [&] { return static_cast<unsigned>(engine()); };
   for (int round = 0; round < 40 && !HasFailure(); ++round) {
+    if (round == 20) MountWithoutDelegations();  // So that the faults of CommitWrite take effect.
     OpenFilePtr file = Create("f" + std::to_string(round));
     std::string model;
     for (int step = 0; step < 15; ++step) {

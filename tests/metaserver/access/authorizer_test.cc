@@ -13,9 +13,6 @@ namespace {
 class ExportTest : public ServiceTest {
  protected:
   ExportTest() {
-    v1::Command raise;
-    raise.mutable_raise_cluster_version()->set_version(2);
-    CAIRN_REQUIRE(state_->ProposeAndWait(raise)->code() == 0);
     tokens_->RotateIfDue();
     admin_ = session_ = OpenSession("admin");
     v1::MakeDirectoryRequest request;
@@ -245,7 +242,10 @@ TEST_F(ExportTest, AFileWithVeryManyNamesIsInsideOnlyOnceItWasFoundThere) {
   EXPECT_EQ(CodeOf(Stat(outside_)), Code::kOk);
 }
 
-class ExportVersionTest : public ServiceTest {};
+class ExportVersionTest : public ServiceTest {
+ protected:
+  ExportVersionTest() : ServiceTest(kFirstClusterVersion) {}
+};
 
 TEST_F(ExportVersionTest, NothingOfExportsEntersTheLogOfAVersionOneCluster) {
   peer_.role = v1::ROLE_CLIENT;
@@ -258,9 +258,6 @@ TEST_F(ExportVersionTest, NothingOfExportsEntersTheLogOfAVersionOneCluster) {
 }
 
 TEST_F(ExportTest, ABatchOfAccessTimesReachesOnlyWhatIsInside) {
-  v1::Command raise;
-  raise.mutable_raise_cluster_version()->set_version(3);
-  ASSERT_EQ(state_->ProposeAndWait(raise)->code(), 0u);
   constexpr int64_t kLater = 4'000'000'000;
   v1::CommitAccessTimesRequest request;
   for (const uint64_t inode : {outside_, uint64_t{999'999}, inside_}) {

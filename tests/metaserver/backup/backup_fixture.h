@@ -113,7 +113,6 @@ class BackupFixture : public ClusterFixture {
     ++servers_[disk].incarnation;
     v1::JoinRequest request = JoinRequestOf(disk);
     request.set_first_of_process(true);
-    request.set_max_cluster_version(kMaxClusterVersion);
     RETURN_IF_ERROR(JoinWith(request));
     return internal::StatusOf(Heartbeat(disk));
   }

@@ -44,6 +44,16 @@ TEST_F(BackupTest, ASnapshotHoldsOneMomentAndNoSecretsOrSessions) {
   EXPECT_FALSE(state_.Has(schema::TokenKeysKey()));
   EXPECT_FALSE(state_.Has(schema::SessionKey(SessionId(1))));
   EXPECT_EQ(state_.State().cluster_id(), "c2");
+  EXPECT_EQ(state_.State().cluster_version(), kMaxClusterVersion);
+  EXPECT_EQ(state_.State().books().trash().root_seconds(), kDefaultTrashSeconds);
+}
+
+TEST_F(BackupTest, ABackupOfVersionOneIsRaisedToTheVersionThatARestoreNeeds) {
+  LoseMetadata();
+  StartService("c1");
+  Found(3, kFirstClusterVersion);
+  SaveAll();
+  RestoreWith({});
   EXPECT_EQ(state_.State().cluster_version(), kRestoreClusterVersion);
 }
 

@@ -14,6 +14,7 @@
 #include "tests/common/require.h"
 #include "tests/common/status_matchers.h"
 #include "tests/common/temporary_directory.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn {
 namespace {
@@ -25,9 +26,7 @@ class DirectoryExportTest : public ::testing::Test {
     RequireOk(OpenAs(kMetaserverRole, directory_)->SetIdentity("c1", ServerId(2)));
     raft::Membership members;
     members.voters = {{ServerId(1), "a:1 a:2"}, {ServerId(2), "b:1 b:2"}};
-    v1::Command found;
-    found.mutable_found_cluster()->set_cluster_id("c1");
-    found.mutable_found_cluster()->set_copies(1);
+    v1::Command found = FoundingOf({.id = "c1"});
     found.mutable_found_cluster()->set_membership(raft::Encode(members));
     Log(found);
     v1::Command reserve;

@@ -106,7 +106,7 @@ class RandomBooks {
     }
   }
 
-  BooksNamespace fs_;
+  BooksNamespace fs_{kBooksClusterVersion - 1};  // The initial scan of an upgrade is under test.
   std::mt19937_64 random_;
   uint64_t session_;
   std::vector<std::string> directories_;
@@ -127,7 +127,7 @@ TEST(Bookkeeper, RuleM11SumsEqualAWalkAndTheFeedRebuildsTheTree) {
 }
 
 TEST(Bookkeeper, WritesNothingBeforeTheUpgradeAndTellsHowFarTheCountIs) {
-  BooksNamespace fs;
+  BooksNamespace fs(kBooksClusterVersion - 1);
   for (const char* path : {"/a", "/b", "/c"}) ASSERT_EQ(fs.MakeFile(path), Code::kOk);
   EXPECT_EQ(fs.Inode("/a").name(), "");
   EXPECT_THAT(CheckHasSums(fs.State()).message(), ::testing::HasSubstr("upgrade finalize"));

@@ -19,14 +19,10 @@ class BooksAdminTest : public ::testing::Test {
     dispatcher_.Dispatch(method, call);
     return call->Answer<Response>();
   }
-  void Finalize() {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(3);
-    ASSERT_EQ(books_.state().ProposeAndWait(command)->code(), 0u);
-  }
+  void Finalize() { ASSERT_EQ(books_.state().ProposeAndWait(UpgradeTo())->code(), 0u); }
   v1::StateRecord State() { return LoadState(*books_.state().View()).value(); }
 
-  ServedBooks books_{/*version=*/2};
+  ServedBooks books_{kBooksClusterVersion - 1};  // Both tests begin before the upgrade.
   BooksAdmin admin_{books_.state()};
   Dispatcher dispatcher_;
 };

@@ -1,4 +1,4 @@
-// A namespace that is upgraded to the books, and readers of them.
+// A namespace with accounting, and readers of its totals and its change feed.
 #pragma once
 
 #include <string>
@@ -13,13 +13,10 @@ namespace cairn::testing {
 
 class BooksNamespace : public Namespace {
  public:
-  BooksNamespace() : Namespace(MakeMemoryStore()) {}
+  explicit BooksNamespace(uint32_t cluster_version = kMaxClusterVersion)
+      : Namespace(MakeMemoryStore(), cluster_version) {}
 
-  void Finalize() {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(3);
-    CAIRN_REQUIRE(Run(command) == Code::kOk);
-  }
+  void Finalize() { CAIRN_REQUIRE(Run(UpgradeTo()) == Code::kOk); }
   void Keep(const v1::KeepBooksCommand& keep) {
     v1::Command command;
     *command.mutable_keep_books() = keep;
@@ -30,18 +27,12 @@ class BooksNamespace : public Namespace {
     keep.set_count_rows(rows);
     Keep(keep);
   }
-  void OpenBooks() {
-    Finalize();
-    Count(UINT32_MAX);
-  }
   uint64_t Revision() { return State().books().revision(); }
   std::string Fault() { return BooksWalk::FindFault(*store().View()); }
 };
 
 class BooksTest : public ::testing::Test {
  protected:
-  BooksTest() { fs_.OpenBooks(); }
-
   // Watches the directory from now on.
   void Watch(const std::string& path, const v1::Caller& caller = {}) {
     request_.set_inode(fs_.Resolve(path).value);

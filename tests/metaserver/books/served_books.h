@@ -10,8 +10,8 @@ namespace cairn::testing {
 
 class ServedBooks {
  public:
-  explicit ServedBooks(uint32_t version = 3)
-      : leader_(entries_, clock_, Term(1), nullptr, FoundingAt(version)) {}
+  explicit ServedBooks(uint32_t version = kMaxClusterVersion)
+      : leader_(entries_, clock_, Term(1), nullptr, {.version = version}) {}
 
   ReplicatedState& state() { return leader_.state(); }
   uint64_t MakeDirectory(uint64_t parent, const std::string& name) {
@@ -22,12 +22,6 @@ class ServedBooks {
   }
 
  private:
-  static v1::FoundClusterCommand FoundingAt(uint32_t version) {
-    v1::FoundClusterCommand found;
-    found.set_cluster_version(version);
-    return found;
-  }
-
   ManualClock clock_;
   std::vector<LogEntry> entries_;
   MemoryMetaserver leader_;

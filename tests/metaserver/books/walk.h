@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "metaserver/books/feed_reader.h"
 #include "metaserver/books/sum_check.h"
 #include "metaserver/books/sums.h"
 #include "metaserver/books/usage.h"
@@ -41,6 +42,21 @@ inline bool Replay(const v1::Change& change, PathTree& tree) {
   if (change.kind() != v1::CHANGE_EXCHANGED) return true;
   for (const auto& [rest, inode] : former) tree[from + rest] = inode;
   return true;
+}
+
+// The same for all changes after a revision.
+inline bool ReplayFeed(const ReadView& view, uint64_t after, PathTree& tree) {
+  v1::ReadChangesRequest request;
+  request.set_inode(kRootInode.value);
+  request.set_after(after);
+  while (true) {
+    const v1::ReadChangesResponse page = ReadFeed(view, request).value();
+    for (const v1::Change& change : page.changes()) {
+      if (!Replay(change, tree)) return false;
+    }
+    if (page.through() >= page.newest()) return true;
+    request.set_after(page.through());
+  }
 }
 
 class BooksWalk {

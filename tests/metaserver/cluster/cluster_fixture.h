@@ -18,6 +18,7 @@
 #include "metaserver/map/map_cache.h"
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_state.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn {
 
@@ -44,17 +45,14 @@ class ClusterFixture : public ::testing::Test {
         [this](bool shown) { shown ? admission_->EndChange() : admission_->BeginChange(); });
   }
 
-  void Found(uint32_t copies) {
-    v1::Command command;
-    command.mutable_found_cluster()->set_cluster_id("c1");
-    command.mutable_found_cluster()->set_copies(copies);
-    command.mutable_found_cluster()->set_min_active(1);
-    ASSERT_THAT(StatusOfPropose(std::move(command)), IsOk());
+  void Found(uint32_t copies, uint32_t version = kMaxClusterVersion) {
+    const NewCluster cluster{.id = "c1", .version = version, .copies = copies, .min_active = 1};
+    ASSERT_THAT(StatusOfPropose(FoundingOf(cluster)), IsOk());
   }
 
   // A cluster of `servers` joined chunkservers whose pool has its groups; past the first patience.
-  void Build(uint32_t servers, uint32_t copies) {
-    Found(copies);
+  void Build(uint32_t servers, uint32_t copies, uint32_t version = kMaxClusterVersion) {
+    Found(copies, version);
     for (uint32_t i = 1; i <= servers; ++i) ASSERT_THAT(Join(i), IsOk());
     Pass(7s);
     ASSERT_THAT(Ensure(), IsOk());
@@ -70,7 +68,7 @@ class ClusterFixture : public ::testing::Test {
     uint64_t fences_known = 0;
     uint64_t fences_finished = 0;
     uint64_t hung_ms = 0;
-    uint32_t max_cluster_version = 0;
+    uint32_t max_cluster_version = kMaxClusterVersion;
     uint64_t diverged_inode = 0;
     std::optional<v1::SlowFinding> slow;  // as an earlier leader has told it
   };
@@ -87,6 +85,7 @@ class ClusterFixture : public ::testing::Test {
     request.set_boot_id(server.boot);
     request.mutable_frames()->set_boot_id(server.boot);
     request.set_incarnation(server.incarnation);
+    request.set_max_cluster_version(server.max_cluster_version);
     return request;
   }
 

@@ -152,7 +152,7 @@ TEST_F(DiskGuardTest, AfterAPowerCutOfAllAnOldImageIsNeitherTheSourceNorWaitedFo
 }
 
 TEST_F(DiskGuardTest, BelowVersion3NothingNewIsCommitted) {
-  Build(3, 3);
+  Build(3, 3, kFaultRecordsClusterVersion - 1);
   ++servers_[1].incarnation;
   Disk disk = JoinRequestOf(1);
   disk.set_damage("bad log");

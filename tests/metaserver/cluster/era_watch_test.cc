@@ -30,6 +30,7 @@ class EraWatchTest : public ClusterFixture {
     v1::HeartbeatRequest request;
     request.set_server(disk);
     request.set_incarnation(servers_[disk].incarnation);
+    request.set_max_cluster_version(kMaxClusterVersion);
     request.set_passed_era(passed);
     request.set_synced_era(synced);
     const uint64_t flush = membership_->Heartbeat(request).value().sync_era();

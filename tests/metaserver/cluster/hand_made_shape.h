@@ -80,7 +80,11 @@ class HandMadeShape {
     copies_.clear();
   }
   void Sizes(GroupSizes sizes) { sizes_ = std::move(sizes); }
-  ClusterShape Shape() const { return {&pools_, &groups_, targets_, sizes_, copies_}; }
+  ClusterShape Shape() const {
+    ClusterShape shape{&pools_, &groups_, targets_, sizes_, copies_};
+    shape.replicas_send = true;
+    return shape;
+  }
 
  private:
   std::map<PoolId, v1::Pool> pools_;

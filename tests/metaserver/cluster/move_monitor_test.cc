@@ -10,14 +10,6 @@ class MoveMonitorTest : public ClusterFixture {
  protected:
   MoveMonitorTest() { group_bytes_ = 1; }
 
-  void Finalize() {
-    for (auto& [number, server] : servers_) server.max_cluster_version = kLargeMapClusterVersion;
-    for (uint32_t version = 2; version <= kLargeMapClusterVersion; ++version) {
-      v1::Command command;
-      command.mutable_raise_cluster_version()->set_version(version);
-      RequireOk(StatusOfPropose(command));
-    }
-  }
   int CountMembers(const std::function<bool(const v1::Member&)>& counts) {
     int count = 0;
     for (const auto& [id, group] : Map()->groups) {
@@ -51,7 +43,6 @@ TEST_F(MoveMonitorTest, OnlyTheGroupsOfADiskThatFallsSilentAreExamined) {
 
 TEST_F(MoveMonitorTest, TheGraceIsASettingOfAFinalizedCluster) {
   Build(4, 3);
-  Finalize();
   v1::Command command;
   command.mutable_set_settings()->mutable_settings()->set_grace_seconds(8);
   RequireOk(StatusOfPropose(command));
@@ -79,7 +70,6 @@ TEST_F(MoveMonitorTest, ANewDiskIsShownWithWhatItLacks) {
 
 TEST_F(MoveMonitorTest, AFullDiskIsPassedByIfItsGroupsHaveRoomElsewhere) {
   Build(4, 2);
-  Finalize();
   Pass(2s);
   servers_[1].available_bytes = 0;
   Pass(3s);
@@ -98,7 +88,6 @@ TEST_F(MoveMonitorTest, AFullDiskIsPassedByIfItsGroupsHaveRoomElsewhere) {
 
 TEST_F(MoveMonitorTest, AFullDiskThatNoOtherCanReplaceKeepsItsGroups) {
   Build(3, 3);
-  Finalize();
   Pass(2s);
   servers_[1].available_bytes = 0;
   Pass(3s);
@@ -109,7 +98,6 @@ TEST_F(MoveMonitorTest, AFullDiskThatNoOtherCanReplaceKeepsItsGroups) {
 
 TEST_F(MoveMonitorTest, MountsWriteThroughIfTheOtherDisksAreTooFullToTakeOver) {
   Build(4, 2);
-  Finalize();
   for (auto& [number, server] : servers_) server.available_bytes = 100;
   servers_[1].available_bytes = 40;
   Pass(3s);
@@ -133,7 +121,6 @@ TEST_F(MoveMonitorTest, ANewLeaderKeepsTheMovesUnderWay) {
 TEST_F(MoveMonitorTest, TheGroupsOfAFinalizedClusterAreMadeFromAShortCommand) {
   Found(3);
   for (const uint32_t server : {1u, 2u, 3u, 4u}) RequireOk(Join(server));
-  Finalize();
   servers_[4].available_bytes = 300;
   for (auto& [number, server] : servers_) server.stored_bytes = 0;
   Pass(7s);

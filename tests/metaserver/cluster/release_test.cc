@@ -14,6 +14,7 @@ class ReleaseTest : public ClusterFixture {
     v1::HeartbeatRequest request;
     request.set_server(server);
     request.set_incarnation(servers_[server].incarnation);
+    request.set_max_cluster_version(kMaxClusterVersion);
     for (const auto& [id, group] : Map()->groups) {
       v1::GroupUsage& usage = *request.add_usage();
       usage.set_group(id.value);

@@ -1,4 +1,4 @@
-// A cluster of version 3 whose disks keep stamps as a chunkserver does. A test takes an image of a
+// A cluster whose disks keep stamps as a chunkserver does. A test takes an image of a
 // disk or of the metaservers by copying it.
 #pragma once
 
@@ -21,14 +21,9 @@ class StampedCluster : public ClusterFixture {
   using Rows = std::map<std::string, std::string>;
 
   void BuildStamped(uint32_t copies) {
-    v1::Command command;
-    command.mutable_found_cluster()->set_cluster_id("c1");
-    command.mutable_found_cluster()->set_copies(copies);
-    command.mutable_found_cluster()->set_cluster_version(kFaultRecordsClusterVersion);
-    RequireOk(StatusOfPropose(std::move(command)));
+    RequireOk(StatusOfPropose(FoundingOf({.id = "c1", .copies = copies})));
     for (uint32_t number = 1; number <= 3; ++number) {
       disks_[number] = JoinRequestOf(number);
-      disks_[number].set_max_cluster_version(kMaxClusterVersion);
       disks_[number].set_incarnation(0);
       RequireOk(Start(disks_[number]));
     }

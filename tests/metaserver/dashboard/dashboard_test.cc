@@ -1,4 +1,4 @@
-// The routes are tested on real clusters, in tests/cluster/monitoring_test.py.
+// The routes are tested on real clusters, in tests/cluster/monitoring/monitoring_test.py.
 #include "metaserver/dashboard/dashboard.h"
 
 #include <gtest/gtest.h>

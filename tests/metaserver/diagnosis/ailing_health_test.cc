@@ -29,14 +29,6 @@ class AilingHealthTest : public ClusterFixture {
       Pass(5s);
     }
   }
-  void RaiseVersion() {
-    for (auto& [number, server] : servers_) server.max_cluster_version = kDataPathClusterVersion;
-    for (uint32_t version = 2; version <= kDataPathClusterVersion; ++version) {
-      v1::Command command;
-      command.mutable_raise_cluster_version()->set_version(version);
-      ASSERT_THAT(StatusOfPropose(command), IsOk());
-    }
-  }
   void MakeSlow(uint32_t server, v1::SpeedMeasure measure, uint64_t own, uint64_t peers) {
     v1::SlowFinding& finding = servers_[server].slow.emplace();
     finding.set_measure(measure);
@@ -143,7 +135,6 @@ TEST_F(AilingHealthTest, ANewLeaderHearsOfAHangButForgetsAProbation) {
 
 TEST_F(AilingHealthTest, ASlowDiskIsNamedWithItsFiguresAndPassedByAlsoByTheNextLeader) {
   Build(4, 3);
-  RaiseVersion();
   MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
   Pass(1s);
   EXPECT_THAT(Named(), ElementsAre("SERVER_SLOW chunkserver 2"));
@@ -163,7 +154,6 @@ TEST_F(AilingHealthTest, ASlowDiskIsNamedWithItsFiguresAndPassedByAlsoByTheNextL
 
 TEST_F(AilingHealthTest, HealthSaysThatWritesWaitForASlowDiskThatCannotBeReplaced) {
   Build(3, 3);
-  RaiseVersion();
   MakeSlow(2, v1::SPEED_READS, 100, 4000);
   Pass(1s);
   EXPECT_THAT(Text(), ::testing::StartsWith(fmt::format(
@@ -174,7 +164,7 @@ TEST_F(AilingHealthTest, HealthSaysThatWritesWaitForASlowDiskThatCannotBeReplace
 }
 
 TEST_F(AilingHealthTest, NoDiskIsSlowBeforeTheClusterVersionAllowsIt) {
-  Build(4, 3);
+  Build(4, 3, kDataPathClusterVersion - 1);
   MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
   Pass(5s);
   EXPECT_THAT(Named(), IsEmpty());
@@ -182,7 +172,6 @@ TEST_F(AilingHealthTest, NoDiskIsSlowBeforeTheClusterVersionAllowsIt) {
 
 TEST_F(AilingHealthTest, RuleC1ASlowDiskThatDoesNotConfirmItsLeavingLosesItsLease) {
   Build(4, 3);
-  RaiseVersion();
   primaries_serve_ = false;
   MakeSlow(2, v1::SPEED_LINK, 1 << 20, 24 << 20);
   Pass(10s);  // Nobody has asked it yet.

@@ -29,7 +29,7 @@ TEST_F(FaultHealthTest, TheFailureOfACopyIsForgottenWhenTheDiskIsHeard) {
 }
 
 TEST_F(FaultHealthTest, MetadataFromBeforeVersion3IsNamedAlthoughItCannotRecordThat) {
-  Build(3, 3);
+  Build(3, 3, kFaultRecordsClusterVersion - 1);
   disks_[1] = JoinRequestOf(1);
   disks_[1].mutable_stamp()->set_number(1);
   disks_[1].mutable_stamp()->set_token(7);

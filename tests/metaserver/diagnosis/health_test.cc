@@ -31,6 +31,7 @@ class HealthTest : public ClusterFixture {
     v1::HeartbeatRequest request;
     request.set_server(server);
     request.set_incarnation(servers_[server].incarnation);
+    request.set_max_cluster_version(kMaxClusterVersion);
     request.set_total_bytes(1000);
     request.set_available_bytes(900);
     set(request);

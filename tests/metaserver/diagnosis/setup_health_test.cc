@@ -24,6 +24,7 @@ class SetupHealthTest : public ClusterFixture {
     v1::HeartbeatRequest request;
     request.set_server(2);
     request.set_incarnation(1);
+    request.set_max_cluster_version(kMaxClusterVersion);
     request.mutable_time()->set_seconds(seconds);
     RequireOk(membership_->Heartbeat(request));
   }

@@ -59,6 +59,7 @@ TEST_F(ClusterShapeTest, SizesAndCopiesAreWhatPrimariesSaid) {
   v1::HeartbeatRequest beat;
   beat.set_server(1);
   beat.set_incarnation(1);
+  beat.set_max_cluster_version(kMaxClusterVersion);
   v1::GroupUsage& usage = *beat.add_usage();
   usage.set_group(5);
   usage.set_chunks(2);

@@ -17,6 +17,7 @@ class MapPagesTest : public ::testing::Test {
  protected:
   void Build(uint32_t disks, uint32_t groups) {
     map_.version = 1;
+    map_.cluster_version = kMaxClusterVersion;
     map_.pools[PoolId(1)].set_id(1);
     for (uint32_t id = 1; id <= disks; ++id) Restart(id);
     for (uint32_t id = 1; id <= groups; ++id) Place(id);
@@ -163,6 +164,7 @@ TEST_F(MapPagesTest, OlderReleasesGetOneMessage) {
 
 TEST_F(MapPagesTest, NothingIsAddedThatTheClusterCouldNotCarry) {
   Build(3, 10);
+  map_.cluster_version = kLargeMapClusterVersion - 1;
   EXPECT_THAT(CheckRoomForGroups(map_, 13'000, 3), IsOk());
   EXPECT_THAT(CheckRoomForGroups(map_, 14'200, 3), StatusIs(ErrorCode::kTooLarge));
   map_.cluster_version = kLargeMapClusterVersion;

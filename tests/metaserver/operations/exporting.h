@@ -7,11 +7,6 @@ namespace cairn::testing {
 
 class ExportingTest : public NamespaceTest {
  protected:
-  void SetUp() override {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(2);
-    ASSERT_EQ(fs_.Run(command), Code::kOk);
-  }
   v1::Outcome Export(const std::string& name, const std::string& path) {
     v1::Command command;
     v1::Export& rule = *command.mutable_set_export()->mutable_rule();

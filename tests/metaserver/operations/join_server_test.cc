@@ -20,6 +20,7 @@ TEST_P(JoinServerTest, ADiskKeepsItsServerId) {
 }
 
 TEST_P(JoinServerTest, AFirstJoinLeavesAnEventOnceNoOlderMetaserverCanApplyIt) {
+  fs_.StartOverAt(kFirstClusterVersion);
   (void)JoinAs("a", 0, 7);
   EXPECT_EQ(fs_.State().next_event(), 0u);
   v1::Command command;

@@ -4,12 +4,17 @@
 
 namespace cairn::testing {
 
-Namespace::Namespace(std::unique_ptr<KvStore> store) : store_(std::move(store)) {
-  v1::Command found;
-  found.mutable_found_cluster()->set_cluster_id("test");
-  found.mutable_found_cluster()->set_copies(3);
-  found.mutable_found_cluster()->set_chunk_size(kMinChunkSize);
-  CAIRN_REQUIRE(Run(std::move(found)) == Code::kOk);
+Namespace::Namespace(std::unique_ptr<KvStore> store, uint32_t cluster_version)
+    : store_(std::move(store)) {
+  StartOverAt(cluster_version);
+}
+
+void Namespace::StartOverAt(uint32_t cluster_version) {
+  RowChanges erased;
+  for (const auto& [key, row] : RowsOf(*store_)) erased[key] = std::nullopt;
+  RequireOk(store_->Write(erased, false));
+  const NewCluster cluster{.version = cluster_version, .copies = 3, .chunk_size = kMinChunkSize};
+  CAIRN_REQUIRE(Run(FoundingOf(cluster)) == Code::kOk);
 }
 
 v1::Command Namespace::Complete(v1::Command command) {

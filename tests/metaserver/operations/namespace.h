@@ -19,6 +19,7 @@
 #include "namespace/runs.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/test_stores.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
@@ -35,7 +36,10 @@ inline v1::Caller User(uint32_t uid, uint32_t gid, std::initializer_list<uint32_
 // A founded cluster with chunks of 1 MiB over one store.
 class Namespace {
  public:
-  explicit Namespace(std::unique_ptr<KvStore> store);
+  explicit Namespace(std::unique_ptr<KvStore> store, uint32_t cluster_version = kMaxClusterVersion);
+
+  // Erases all rows and founds the cluster again, for a test of an older version.
+  void StartOverAt(uint32_t cluster_version);
 
   // Sentences that follow are spoken by this user. Root at first.
   void As(v1::Caller caller) { caller_ = std::move(caller); }

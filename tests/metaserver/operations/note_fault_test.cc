@@ -11,7 +11,7 @@ class NoteFaultTest : public StampedCluster {
 };
 
 TEST_F(NoteFaultTest, ItAndTheNewFieldsOfAJoinNeedVersion3) {
-  Found(3);
+  Found(3, kFaultRecordsClusterVersion - 1);
   v1::Command command;
   command.mutable_note_fault()->set_newer_disk("disk 1");
   EXPECT_EQ(Apply(command), ErrorCode::kNotSupported);

@@ -15,11 +15,13 @@ class RaiseClusterVersionTest : public NamespaceTest {
 CAIRN_OVER_BOTH_STORES(RaiseClusterVersionTest);
 
 TEST_P(RaiseClusterVersionTest, VersionOneIsNeverWritten) {
+  fs_.StartOverAt(kFirstClusterVersion);
   EXPECT_EQ(RaiseTo(1), 1u);
   EXPECT_EQ(fs_.State().cluster_version(), 0u);
 }
 
 TEST_P(RaiseClusterVersionTest, TheVersionRisesOnceAndNeverFalls) {
+  fs_.StartOverAt(kFirstClusterVersion);
   const uint64_t map_version = fs_.State().map_version();
   EXPECT_EQ(RaiseTo(2), 1u);
   EXPECT_EQ(RaiseTo(2), 2u);

@@ -107,7 +107,7 @@ TEST_P(RuleC3GiveUp, NewFilesDoNotMeetLostGroups) {
 TEST_P(RuleC3GiveUp, ItIsOnTheTimeline) {
   ASSERT_EQ(Create({Group({1})}), Code::kOk);
   ASSERT_EQ(Namespace::CodeOf(GiveUp(1, 1)), Code::kOk);
-  const auto event = fs_.Find<v1::EventRecord>(schema::EventKey(1));
+  const auto event = fs_.Find<v1::EventRecord>(schema::EventKey(fs_.State().next_event()));
   ASSERT_TRUE(event.has_value());
   EXPECT_EQ(event->code(), "LOSS_ACCEPTED");
   EXPECT_EQ(event->severity(), "error");

@@ -78,6 +78,7 @@ TEST(CommandTableTest, EveryInodeThatAMountsChangeNamesIsRecalled) {
 }
 
 TEST_P(RequiredVersionTest, ANewFieldOfAnOldCommandWaitsForItsVersion) {
+  fs_.StartOverAt(kFirstClusterVersion);
   v1::Command open;
   open.mutable_open_session()->set_client_id("mount");
   open.mutable_open_session()->set_certificate("web");

@@ -11,10 +11,6 @@ using QuotaAdminTest = DelegationServiceTest;
 TEST_F(QuotaAdminTest, QuotasAreListedInPagesAndNoSubjectPassesForAnother) {
   RegisterQuotaAdmin(*dispatcher_,
                      {state_.get(), &service_->proposer(), leases_.get(), notices_.get()});
-  Finalize(3);
-  v1::Command count;
-  count.mutable_keep_books()->set_count_rows(100);
-  ASSERT_EQ(state_->ProposeAndWait(count)->code(), 0u);
   const auto set = [&](v1::QuotaSubject::Kind kind, uint64_t id) {
     v1::SetQuotaRequest request;
     request.mutable_subject()->set_kind(kind);

@@ -157,7 +157,7 @@ TEST_F(QuotaTest, BadLimitsAndSubjectsAreRefusedAndAQuotaEndsWithItsDirectory) {
 }
 
 TEST(QuotaVersionTest, QuotasWaitForTheUpgradeAndTheCount) {
-  BooksNamespace fs;
+  BooksNamespace fs(kBooksClusterVersion - 1);
   v1::Command command;
   command.mutable_set_quota()->set_quota(QuotaId::OfUser(1).value);
   command.mutable_set_quota()->mutable_change()->set_inodes(1);

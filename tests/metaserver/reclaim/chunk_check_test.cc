@@ -322,6 +322,7 @@ TEST_F(ChunkCheckTest, DamagedChunksOfFilesThatExistAreToldOnce) {
   v1::HeartbeatRequest beat;
   beat.set_server(servers_[2].id);
   beat.set_incarnation(1);
+  beat.set_max_cluster_version(kMaxClusterVersion);
   for (const uint64_t inode : {5, 66}) {
     v1::LostChunk& lost = *beat.add_damaged();
     lost.set_inode(inode);

@@ -20,10 +20,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
 
   void SetUp() override {
     Build(3, 3);
-    for (auto& [number, server] : servers_) server.max_cluster_version = kBooksClusterVersion;
     v1::StateRecord state = state_.State();
-    state.set_cluster_version(kBooksClusterVersion);
-    state.mutable_books()->set_has_names(true);
     state.mutable_books()->set_era(passed_era_);
     state_.Put(schema::StateKey(), state);
   }

@@ -60,6 +60,7 @@ TEST_F(RepairStateTest, TheThrottleOfAPrimaryBoundsTheTimeOnlyIfItSendsAlone) {
   shape_.AddSyncing(1, 4);
   shape_.Copying(1, 4, {100 * kMebi, kMebi, /*throttled=*/true});
   ClusterShape shape = shape_.Shape();
+  shape.replicas_send = false;  // As before cluster version 3.
   EXPECT_THAT(LookAtRepair(shape).throttled, ElementsAre(ServerId(1)));
   shape.replicas_send = true;
   EXPECT_THAT(LookAtRepair(shape).throttled, ::testing::IsEmpty());

@@ -15,6 +15,7 @@ class RepairWatchTest : public ClusterFixture {
  protected:
   void SetUp() override {
     Build(3, 3);
+    join_events_ = state_.State().next_event();
     StartWatch();
   }
   void StartWatch() { watch_ = std::make_unique<RepairWatch>(state_, *maps_, *registry_, clock_); }
@@ -25,7 +26,8 @@ class RepairWatchTest : public ClusterFixture {
   std::optional<v1::RepairRecord> Recorded() {
     return *LoadRow<v1::RepairRecord>(*state_.View(), schema::RepairKey());
   }
-  uint64_t Events() { return state_.State().next_event(); }
+  uint64_t Events() { return state_.State().next_event() - join_events_; }
+  uint64_t join_events_ = 0;
   std::unique_ptr<RepairWatch> watch_;
 };
 

@@ -20,7 +20,6 @@ constexpr uint32_t kUser = 54321;
 class BatchCheckTest : public DelegationServiceTest {
  protected:
   BatchCheckTest() : admin_(OpenSession("admin")) {
-    Finalize(3);
     tokens_->RotateIfDue();
     home_ = Make(kRootInode.value, "home", S_IFDIR | 0755, kUser);
     other_ = Make(kRootInode.value, "other", S_IFDIR | 0777, 0);

@@ -15,7 +15,8 @@ class DelegationGrantsTest : public DelegationServiceTest {
  protected:
   static constexpr int kFiles = 40;
 
-  DelegationGrantsTest() : other_(OpenWithLeases("other")) {
+  explicit DelegationGrantsTest(uint32_t cluster_version = kMaxClusterVersion)
+      : DelegationServiceTest(cluster_version), other_(OpenWithLeases("other")) {
     const uint64_t maker = OpenSession("maker");
     for (int i = 0; i < kFiles; ++i) {
       EXPECT_EQ(Close(Create(std::to_string(i), maker).attributes().inode(), maker), Code::kOk);
@@ -59,8 +60,12 @@ class DelegationGrantsTest : public DelegationServiceTest {
   const uint64_t other_;
 };
 
-TEST_F(DelegationGrantsTest, ALargeDirectoryNeedsVersion3AndAMountThatTakesItsHashes) {
-  Finalize(2);
+class DelegationGrantsAtVersion2Test : public DelegationGrantsTest {
+ protected:
+  DelegationGrantsAtVersion2Test() : DelegationGrantsTest(/*cluster_version=*/2) {}
+};
+
+TEST_F(DelegationGrantsAtVersion2Test, ALargeDirectoryNeedsVersion3AndAMountThatTakesItsHashes) {
   EXPECT_TRUE(Submit(AcquisitionOfLarge())->too_many_names());
   Finalize(3);
   EXPECT_TRUE(Submit(AcquisitionOfLarge(/*max_hashes=*/11))->too_many_names());
@@ -70,7 +75,6 @@ TEST_F(DelegationGrantsTest, ALargeDirectoryNeedsVersion3AndAMountThatTakesItsHa
 }
 
 TEST_F(DelegationGrantsTest, HashesAndFilesOfALargeDirectoryComeWithoutTheLog) {
-  Finalize(3);
   ASSERT_TRUE(Submit(AcquisitionOfLarge())->withholds_names());
   const size_t entries = entries_.size();
   std::vector<uint64_t> hashes;
@@ -97,7 +101,6 @@ TEST_F(DelegationGrantsTest, HashesAndFilesOfALargeDirectoryComeWithoutTheLog) {
 }
 
 TEST_F(DelegationGrantsTest, ReadersAreRecalledForTheNextGrantAndNoMoreThanAskedFor) {
-  Finalize(3);
   ReadAllFiles();
   v1::CommitChangesRequest request = Acquisition(kRootInode.value);
   request.mutable_acquire()->set_recall_files(30);
@@ -108,7 +111,6 @@ TEST_F(DelegationGrantsTest, ReadersAreRecalledForTheNextGrantAndNoMoreThanAsked
 }
 
 TEST_F(DelegationGrantsTest, RuleL12ANewLeaderThatCannotListTheFilesTakesAllForDelegated) {
-  Finalize(3);
   ASSERT_TRUE(Submit(AcquisitionOfLarge())->withholds_names());
   EXPECT_THAT(LoadDelegated(*state_->View())->with_unlisted_files, ::testing::IsEmpty());
   EXPECT_THAT(LoadDelegated(*state_->View(), kFiles - 1)->with_unlisted_files,

@@ -7,23 +7,31 @@
 namespace cairn::testing {
 namespace {
 
-TEST_F(DelegationServiceTest, NoneIsGrantedBeforeTheUpgradeIsFinalized) {
+class DelegationAtVersion1Test : public DelegationServiceTest {
+ protected:
+  DelegationAtVersion1Test() : DelegationServiceTest(/*cluster_version=*/1) {}
+};
+
+TEST_F(DelegationAtVersion1Test, NoneIsGrantedBeforeTheUpgradeIsFinalized) {
   const size_t entries = entries_.size();
   EXPECT_FALSE(AcquireRoot()->may_delegate());
   EXPECT_EQ(entries_.size(), entries);
-  Finalize();
+  Finalize(2);
   EXPECT_EQ(AcquireRoot()->granted_size(), 1);
 }
 
-TEST_F(DelegationServiceTest, AnOrdinaryUserGetsNoneAtClusterVersion2) {
-  Finalize();
+class DelegationAtVersion2Test : public DelegationServiceTest {
+ protected:
+  DelegationAtVersion2Test() : DelegationServiceTest(/*cluster_version=*/2) {}
+};
+
+TEST_F(DelegationAtVersion2Test, AnOrdinaryUserGetsNoneAtClusterVersion2) {
   peer_.kind = PeerIdentity::Kind::kUnixSocket;
   peer_.uid = 54321;
   EXPECT_EQ(CodeOf(AcquireRoot()), Code::kPermission);
 }
 
 TEST_F(DelegationServiceTest, AGrantLeavesOutWhatOthersHoldOpenAndRefusesTooManyNames) {
-  Finalize();
   const uint64_t other = OpenSession("other");
   (void)Create("held", other);
   const uint64_t closed = Create("closed", other).attributes().inode();
@@ -35,7 +43,6 @@ TEST_F(DelegationServiceTest, AGrantLeavesOutWhatOthersHoldOpenAndRefusesTooMany
 }
 
 TEST_F(DelegationServiceTest, AGrantLeavesOutAFileThatAnotherSessionLocksOrWaitsFor) {
-  Finalize();
   const uint64_t other = OpenSession("other");
   const auto lock = [&](uint64_t inode, uint64_t session) {
     v1::LockRequest request;
@@ -62,7 +69,6 @@ TEST_F(DelegationServiceTest, AGrantLeavesOutAFileThatAnotherSessionLocksOrWaits
 }
 
 TEST_F(DelegationServiceTest, RuleL12ANewLeaderKeepsOthersWaitingAndRunsARetryOnce) {
-  Finalize();
   const uint64_t first = AcquireRoot()->first_inode();
   v1::CommitChangesRequest batch = Batch();
   AddMakeDirectory(batch, "d", first);
@@ -80,7 +86,6 @@ TEST_F(DelegationServiceTest, RuleL12ANewLeaderKeepsOthersWaitingAndRunsARetryOn
 }
 
 TEST_F(DelegationServiceTest, ARecallWaitsWhileTheQueueKeepsArriving) {
-  Finalize();
   const uint64_t first = AcquireRoot()->first_inode();
   const auto lookup = SendLookup("d");
   for (uint64_t i = 0; i < 3; ++i) {
@@ -95,7 +100,6 @@ TEST_F(DelegationServiceTest, ARecallWaitsWhileTheQueueKeepsArriving) {
 }
 
 TEST_F(DelegationServiceTest, RuleL12AMountThatDoesNotReturnItIsFencedFirst) {
-  Finalize();
   ASSERT_EQ(AcquireRoot()->granted_size(), 1);
   const auto lookup = SendLookup("d");
   clock_.Advance(timing::kRecall);
@@ -108,7 +112,6 @@ TEST_F(DelegationServiceTest, RuleL12AMountThatDoesNotReturnItIsFencedFirst) {
 }
 
 TEST_F(DelegationServiceTest, ABatchThatFailsChangesNothingAndEndsTheSession) {
-  Finalize();
   const uint64_t first = AcquireRoot()->first_inode();
   v1::CommitChangesRequest batch = Batch();
   AddMakeDirectory(batch, "twice", first);
@@ -118,7 +121,6 @@ TEST_F(DelegationServiceTest, ABatchThatFailsChangesNothingAndEndsTheSession) {
 }
 
 TEST_F(DelegationServiceTest, ABatchCannotCarryCommandsOfOperators) {
-  Finalize();
   v1::Command command;
   command.mutable_set_pool()->set_pool(1);
   v1::CommitChangesRequest batch = Batch();
@@ -127,7 +129,6 @@ TEST_F(DelegationServiceTest, ABatchCannotCarryCommandsOfOperators) {
 }
 
 TEST_F(DelegationServiceTest, AnotherOutcomeThanTheMountsIsNamed) {
-  Finalize();
   const uint64_t first = AcquireRoot()->first_inode();
   v1::CommitChangesRequest batch = Batch();
   AddMakeDirectory(batch, "d", first);

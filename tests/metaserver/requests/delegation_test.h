@@ -11,7 +11,8 @@ namespace cairn::testing {
 
 class DelegationServiceTest : public ServiceTest {
  protected:
-  DelegationServiceTest() : mount_(OpenWithLeases("mount")) {}
+  explicit DelegationServiceTest(uint32_t cluster_version = kMaxClusterVersion)
+      : ServiceTest(cluster_version), mount_(OpenWithLeases("mount")) {}
 
   uint64_t OpenWithLeases(const std::string& client, uint32_t known_rules = kKnownRules) {
     v1::OpenSessionRequest request;
@@ -20,10 +21,8 @@ class DelegationServiceTest : public ServiceTest {
     request.set_known_rules(known_rules);
     return Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)->session();
   }
-  void Finalize(uint32_t version = 2) {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(version);
-    ASSERT_EQ(state_->ProposeAndWait(command)->code(), 0u);
+  void Finalize(uint32_t version = kMaxClusterVersion) {
+    ASSERT_EQ(state_->ProposeAndWait(UpgradeTo(version))->code(), 0u);
   }
   v1::CommitChangesRequest Batch() {
     v1::CommitChangesRequest request;

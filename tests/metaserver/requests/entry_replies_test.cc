@@ -12,6 +12,8 @@ namespace {
 // Two mounts that take leases, and answer recalls only when told to.
 class MetadataLeasesTest : public ServiceTest {
  protected:
+  using ServiceTest::ServiceTest;
+
   uint64_t Mount(const std::string& client) {
     v1::OpenSessionRequest request;
     request.set_client_id(client);
@@ -271,6 +273,9 @@ TEST_F(MetadataLeasesTest, ACreateThatComesAgainMakesNoSecondWriter) {
 TEST_F(MetadataLeasesTest, WhatIsRemovedAndHeldOpenByNobodyHasNoLease) {
   constexpr int kFiles = Rounds(10000);
   keeps_replies_ = false;
+  v1::Command short_feed;  // The store in memory copies all its rows for each change.
+  short_feed.mutable_keep_books()->set_feed_limit(200);
+  ASSERT_EQ(state_->ProposeAndWait(short_feed)->code(), 0u);
   v1::MakeDirectoryRequest make;
   make.set_parent(1);
   make.set_name("d");
@@ -367,7 +372,12 @@ TEST_F(MetadataLeasesTest, RuleM8OfTwoWhoWroteANewLeaderKnowsTheLast) {
   EXPECT_NE(leases_->ModeOf(SessionId(a_), InodeId(inode)), v1::LEASE_WRITE);
 }
 
-TEST_F(MetadataLeasesTest, NobodyOpensUnderLeaseBeforeClusterVersion3) {
+class MetadataLeasesAtVersion1Test : public MetadataLeasesTest {
+ protected:
+  MetadataLeasesAtVersion1Test() : MetadataLeasesTest(/*cluster_version=*/1) {}
+};
+
+TEST_F(MetadataLeasesAtVersion1Test, NobodyOpensUnderLeaseBeforeClusterVersion3) {
   const auto first = Listen(a_);
   Listen(a_);
   EXPECT_EQ(first->Answer<v1::ListenResponse>()->cluster_version(), 1u);
@@ -378,9 +388,6 @@ TEST_F(MetadataLeasesTest, NobodyOpensUnderLeaseBeforeClusterVersion3) {
 class OpenUnderLeaseServiceTest : public MetadataLeasesTest {
  protected:
   void SetUp() override {
-    v1::Command raise;
-    raise.mutable_raise_cluster_version()->set_version(3);
-    ASSERT_EQ(state_->ProposeAndWait(raise)->code(), 0u);
     tokens_->RotateIfDue();
     v1::MakeNodeRequest make;
     make.set_parent(1);

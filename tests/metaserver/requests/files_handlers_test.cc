@@ -10,10 +10,7 @@ namespace {
 class FilesHandlersTest : public DelegationServiceTest {
  protected:
   FilesHandlersTest() {
-    Finalize(3);
     v1::Command command;
-    command.mutable_keep_books()->set_count_rows(100);
-    Run(command);
     for (const char* name : {"web", "other"}) {
       command.mutable_make_directory()->set_parent(kRootInode.value);
       command.mutable_make_directory()->set_name(name);

@@ -15,13 +15,6 @@ namespace {
 
 class QuotaHandlersTest : public DelegationServiceTest {
  protected:
-  QuotaHandlersTest() {
-    Finalize(3);
-    v1::Command command;
-    command.mutable_keep_books()->set_count_rows(100);
-    CAIRN_REQUIRE(state_->ProposeAndWait(command)->code() == 0);
-  }
-
   void SetLimit(QuotaId quota, Room hard) {
     v1::Command command;
     command.mutable_set_quota()->set_quota(quota.value);

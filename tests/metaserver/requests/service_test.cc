@@ -26,10 +26,7 @@ void ServiceTest::Start() {
   service_->keeper().OnLeadership(Term(1));
   service_->Register(*dispatcher_);
   if (state_->IsBorn()) return;
-  v1::Command found;
-  found.mutable_found_cluster()->set_cluster_id("test");
-  found.mutable_found_cluster()->set_copies(1);
-  CAIRN_REQUIRE(state_->ProposeAndWait(found)->code() == 0);
+  CAIRN_REQUIRE(state_->ProposeAndWait(FoundingOf({.version = first_version_}))->code() == 0);
 }
 
 void ServiceTest::Restart() {

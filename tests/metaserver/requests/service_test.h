@@ -13,6 +13,7 @@
 #include "metaserver/requests/metadata_service.h"
 #include "namespace/rows/rows.h"
 #include "tests/support/memory_log.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
@@ -70,7 +71,10 @@ class FakeClusterView final : public ClusterSpace, public PlacementGroups {
 
 class ServiceTest : public ::testing::Test {
  protected:
-  ServiceTest() { Start(); }
+  explicit ServiceTest(uint32_t cluster_version = kMaxClusterVersion)
+      : first_version_(cluster_version) {
+    Start();
+  }
   ~ServiceTest() override { (void)state_->Stop(); }
 
   // A metaserver on what the log holds.
@@ -115,6 +119,7 @@ class ServiceTest : public ::testing::Test {
     }
   }
 
+  const uint32_t first_version_;
   ManualClock clock_;
   std::vector<LogEntry> entries_;
   FakeClusterView cluster_;

@@ -42,10 +42,6 @@ class SnapshotServiceTest : public DelegationServiceTest {
   using Call = std::shared_ptr<RecordedCall>;
 
   SnapshotServiceTest() {
-    Finalize(3);
-    v1::Command count;
-    count.mutable_keep_books()->set_count_rows(100);
-    Apply(count);
     tokens_->RotateIfDue();
     service_->snapshots().SetEras(&eras_);
     tree_ = MakeDirectory("tree");

@@ -11,6 +11,7 @@ namespace {
 // A has made the file and holds its write lease. Mounts answer recalls only when told to.
 class MetadataExtendTest : public ServiceTest {
  protected:
+  using ServiceTest::ServiceTest;
   using Pending = std::shared_ptr<RecordedCall>;
 
   uint64_t Mount(const std::string& client) {
@@ -18,11 +19,6 @@ class MetadataExtendTest : public ServiceTest {
     request.set_client_id(client);
     request.set_leases(true);
     return ValueOf(Ask<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request)).session();
-  }
-  void RaiseVersion(uint32_t version = kWriteRangesClusterVersion) {
-    v1::Command command;
-    command.mutable_raise_cluster_version()->set_version(version);
-    CAIRN_REQUIRE(ValueOf(state_->ProposeAndWait(command)).code() == 0);
   }
   // Returns how many recalls the session had.
   int AnswerRecalls(uint64_t session, uint64_t size = 0) {
@@ -59,10 +55,7 @@ class MetadataExtendTest : public ServiceTest {
     AnswerRecalls(a_);
     return ReplyTo(second);
   }
-  void Share() {
-    RaiseVersion();
-    ASSERT_EQ(Compete().range().end(), 200u);
-  }
+  void Share() { ASSERT_EQ(Compete().range().end(), 200u); }
   v1::EntryResponse CommitAt(uint64_t session, int64_t seconds) {
     v1::CommitWriteRequest request;
     *request.mutable_id() = NextId(session);
@@ -85,14 +78,17 @@ TEST_F(MetadataExtendTest, OnlyTheFirstRangeOfASessionCostsALogEntry) {
   EXPECT_EQ(entries_.size(), entries);
 }
 
-TEST_F(MetadataExtendTest, NoFileIsSharedBeforeTheUpgradeIsFinalized) {
-  RaiseVersion(2);
+class MetadataExtendAtVersion2Test : public MetadataExtendTest {
+ protected:
+  MetadataExtendAtVersion2Test() : MetadataExtendTest(/*cluster_version=*/2) {}
+};
+
+TEST_F(MetadataExtendAtVersion2Test, NoFileIsSharedBeforeTheUpgradeIsFinalized) {
   EXPECT_FALSE(Compete().has_range());
   EXPECT_EQ(leases_->ModeOf(SessionId(b_), InodeId(inode_)), v1::LEASE_WRITE);
 }
 
 TEST_F(MetadataExtendTest, RuleL6AFileWithInlineDataIsNotShared) {
-  RaiseVersion();
   v1::CommitWriteRequest commit;
   *commit.mutable_id() = NextId(a_);
   commit.set_inode(inode_);
@@ -166,7 +162,6 @@ TEST_F(MetadataExtendTest, RuleM8ANewLeaderKnowsEverySharer) {
 }
 
 TEST_F(MetadataExtendTest, RuleM8ARepeatedRequestGetsNoRangeThatItsRowDoesNotShow) {
-  RaiseVersion();
   const v1::ExtendRequest first = RangeOf(b_, 100, 200);
   Send(v1::METADATA_EXTEND, first);
   AnswerRecalls(a_);

@@ -20,11 +20,17 @@ class ClusterBirthTest : public ClusterFixture {
     request.set_copies(copies);
     request.set_min_active(min_active);
     std::optional<Status> status;
-    FoundCluster({&state_, maps_.get(), directory_.get(), [] { return raft::Membership(); }},
-                 request, [&](Status result) { status = std::move(result); });
+    const auto members = [] { return raft::Membership(); };
+    const auto prepare = [this](uint32_t version, const auto& done) {
+      if (version > supported_version_) return done(Fail(ErrorCode::kNotSupported, "too old"));
+      done(state_.serving_term);
+    };
+    FoundCluster({&state_, maps_.get(), directory_.get(), members, prepare}, request,
+                 [&](Status result) { status = std::move(result); });
     return status.value_or(Status(ErrorCode::kInternal, "no answer"));
   }
 
+  uint32_t supported_version_ = kMaxClusterVersion;  // Of the oldest founder.
   TemporaryDirectory place_;
   std::unique_ptr<DataDirectory> directory_;
 };
@@ -35,6 +41,25 @@ TEST_F(ClusterBirthTest, AClusterIsBornOnce) {
   EXPECT_THAT(Bear("one"), IsOk());
   EXPECT_EQ(state_.proposals(), 1);
   EXPECT_THAT(Bear("two"), StatusIs(ErrorCode::kWrongCluster));
+}
+
+TEST_F(ClusterBirthTest, FixturesStartFromTheClusterThatUsersGet) {
+  ASSERT_THAT(Bear("one"), IsOk());
+  FakeState fixture;
+  ASSERT_THAT(fixture.ProposeAndWait(FoundingOf({.id = "one", .copies = 3})), IsOk());
+  v1::StateRecord state = state_.State();
+  state.clear_metaservers();
+  EXPECT_EQ(fixture.State().DebugString(), state.DebugString());
+  EXPECT_EQ(state.cluster_version(), kMaxClusterVersion);
+  EXPECT_TRUE(state.books().has_names());
+  EXPECT_EQ(state.books().trash().root_seconds(), kDefaultTrashSeconds);
+}
+
+TEST_F(ClusterBirthTest, AnOlderFounderLimitsTheVersion) {
+  supported_version_ = kFirstClusterVersion;
+  ASSERT_THAT(Bear("one"), IsOk());
+  EXPECT_EQ(Map()->cluster_version, kFirstClusterVersion);
+  EXPECT_FALSE(state_.State().has_books());
 }
 
 TEST_F(ClusterBirthTest, MostCopiesMustBeThereToWriteByDefault) {

@@ -22,6 +22,7 @@ class ClusterServiceTest : public ClusterFixture {
       v1::HeartbeatRequest& heartbeat = *request.add_heartbeats();
       heartbeat.set_server(disk);
       heartbeat.set_incarnation(1);
+      heartbeat.set_max_cluster_version(kMaxClusterVersion);
     }
     return Ask<v1::HeartbeatsResponse>(dispatcher_, v1::CLUSTER_HEARTBEATS, request);
   }
@@ -47,7 +48,10 @@ TEST_F(ClusterServiceTest, TheReplyToALargeBatchStillFitsAFrame) {
   EXPECT_LT(reply->ByteSizeLong(), 3u << 20);
 }
 
-TEST_F(ClusterServiceTest, NoDiskOmitsItsUsageBeforeTheUpgradeIsFinalized) {
+class UnfinalizedClusterTest : public ClusterFixture {};
+
+TEST_F(UnfinalizedClusterTest, NoDiskOmitsItsUsageBeforeTheUpgradeIsFinalized) {
+  Build(3, 3, kLargeMapClusterVersion - 1);
   EXPECT_EQ(Beat(1)->usage_pause_ms(), 0u);
 }
 

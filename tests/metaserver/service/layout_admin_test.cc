@@ -19,8 +19,9 @@ class LayoutAdminTest : public ClusterFixture {
   LayoutAdminTest() {
     RegisterLayoutAdmin(dispatcher_, {&state_, maps_.get(), registry_.get(), &leases_});
   }
-  void SetUp() override {
-    Build(3, 3);
+  void SetUp() override { BuildWithDirectory(kMaxClusterVersion); }
+  void BuildWithDirectory(uint32_t version) {
+    Build(3, 3, version);
     v1::InodeRecord directory;
     directory.mutable_attributes()->set_inode(kDirectory.value);
     directory.mutable_attributes()->set_mode(S_IFDIR | 0755);
@@ -130,7 +131,13 @@ TEST_F(LayoutAdminTest, WhatIsNotCommittedIsNotAnsweredWithOk) {
   EXPECT_EQ(Policy().pool(), 0u);
 }
 
-TEST_F(LayoutAdminTest, APoolThatTheMapHasNoRoomForIsRefused) {
+// Only here must the whole map fit into one message.
+class UnfinalizedLayoutTest : public LayoutAdminTest {
+ protected:
+  void SetUp() override { BuildWithDirectory(kLargeMapClusterVersion - 1); }
+};
+
+TEST_F(UnfinalizedLayoutTest, APoolThatTheMapHasNoRoomForIsRefused) {
   v1::PlacementGroup large = Group(1);
   large.mutable_members(0)->set_boot_id(std::string(4u << 20, 'b'));
   state_.Put(schema::GroupKey(PgId(1)), large);

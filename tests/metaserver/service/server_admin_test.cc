@@ -264,7 +264,7 @@ TEST_F(ServerAdminTest, WhoDoesNotLeadTellsOnlyWhatIsRecordedOfARepair) {
 }
 
 TEST_F(ServerAdminTest, EventsAreListedInOrderFromWhereTheAskerIs) {
-  Build(3, 3);
+  Found(3);
   EXPECT_EQ(Events(0, 0), "");
   v1::Command command;
   for (int i = 0; i < 12; ++i) command.mutable_note_repair()->add_events()->set_code("C");

@@ -8,6 +8,7 @@
 #include "tests/common/status_matchers.h"
 #include "tests/metaserver/cluster/fake_call.h"
 #include "tests/metaserver/cluster/fake_state.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn {
 namespace {
@@ -24,10 +25,7 @@ class ServiceGateTest : public ::testing::Test {
     }
   }
   void Bear() {
-    v1::Command command;
-    command.mutable_found_cluster()->set_cluster_id("c1");
-    command.mutable_found_cluster()->set_copies(1);
-    ASSERT_TRUE(state_.ProposeAndWait(std::move(command)).has_value());
+    ASSERT_TRUE(state_.ProposeAndWait(FoundingOf({.id = "c1"})).has_value());
   }
   Status Try(v1::Method method) {
     const auto call = std::make_shared<FakeCall>("", peer_);

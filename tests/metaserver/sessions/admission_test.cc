@@ -4,6 +4,7 @@
 
 #include "rpc/chunk_token.h"
 #include "tests/support/memory_log.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
@@ -78,10 +79,7 @@ TEST(AdmissionCache, ShowsWhatIsAppliedAndReadsItOncePerChange) {
   auto state = *OpenReplicatedState(MakeMemoryHome(), open_log, clock);
   AdmissionCache cache(*state);
   state->OnAdmissionChange([&](bool shown) { shown ? cache.EndChange() : cache.BeginChange(); });
-  v1::Command found;
-  found.mutable_found_cluster()->set_cluster_id("test");
-  found.mutable_found_cluster()->set_copies(1);
-  ASSERT_EQ(state->ProposeAndWait(found)->code(), 0u);
+  ASSERT_EQ(state->ProposeAndWait(FoundingOf())->code(), 0u);
   const auto before = *cache.Get();
   EXPECT_TRUE(before->keys.empty());
 

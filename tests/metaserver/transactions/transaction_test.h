@@ -20,7 +20,7 @@ using CallPtr = std::shared_ptr<RecordedCall>;
 
 class TransactionTest : public ::testing::Test {
  protected:
-  explicit TransactionTest(uint32_t version = 3)
+  explicit TransactionTest(uint32_t version = kMaxClusterVersion)
       : group_(std::make_unique<MemoryGroup>(version)), session_(OpenSession("own")) {}
 
   // The follower applies the log in other batches than the leader, and must get the same rows.

@@ -102,9 +102,10 @@ TEST_F(TrashTest, OnlyTheOldestLargeFilesGiveWayToAFullDisk) {
 }
 
 TEST(TrashOfUpgradeTest, ItIsRefusedUntilTheCountHasEndedAndIsOffThen) {
-  BooksNamespace fs;
+  BooksNamespace fs(kBooksClusterVersion - 1);
   EXPECT_EQ(CheckHasTrash(fs.State()).code(), Code::kNotSupported);
-  fs.OpenBooks();
+  fs.Finalize();
+  fs.Count(UINT32_MAX);
   fs.MakeFile("/f");
   fs.Unlink("/f");
   EXPECT_TRUE(CheckHasTrash(fs.State()).ok());

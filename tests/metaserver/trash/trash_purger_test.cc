@@ -14,12 +14,6 @@ class TrashPurgerTest : public ::testing::Test {
  protected:
   static constexpr uint64_t kDiskBytes = uint64_t{100} << 30;
 
-  static v1::FoundClusterCommand Founding() {
-    v1::FoundClusterCommand found;
-    found.set_cluster_version(3);
-    found.set_trash_seconds(3600);
-    return found;
-  }
   void MakeAndRemove(const std::string& name, uint64_t bytes = 0) {
     v1::Command command;
     command.mutable_create()->set_parent(kRootInode.value);
@@ -48,7 +42,7 @@ class TrashPurgerTest : public ::testing::Test {
   uint64_t excess_bytes_ = 0;
   uint64_t metadata_bytes_ = kDiskBytes;
   std::optional<uint64_t> room_;
-  MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, Founding()};
+  MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, {.trash_seconds = 3600}};
   TrashPurger purger_{{leader_.state(), clock_, [this] { return excess_bytes_; },
                        [this] {
                          DiskSpace space;

@@ -15,10 +15,7 @@ class TrashTest : public ::testing::Test {
  protected:
   using Paths = std::vector<std::string>;
 
-  TrashTest() {
-    fs_.OpenBooks();
-    CAIRN_REQUIRE(Keep("/", 3600) == Code::kOk);
-  }
+  TrashTest() { CAIRN_REQUIRE(Keep("/", 3600) == Code::kOk); }
 
   // Entries are written without a look at what their keys had, which the hash must not notice.
   void TearDown() override {

@@ -9,6 +9,7 @@
 
 #include "client/cache/metadata_cache.h"
 #include "client/delegation/delegation_state.h"
+#include "common/cluster_version.h"
 #include "tests/simulation/delegation/network.h"
 #include "tests/simulation/delegation/oracle.h"
 
@@ -16,7 +17,7 @@ namespace cairn::delegation_simulation {
 
 // What a seed chooses before the run.
 struct Setup {
-  uint32_t cluster_version = 2;
+  uint32_t cluster_version = kMaxClusterVersion;
   // All programs run as this user. Unless that is root, two mounts in three are the user's own.
   uint32_t user = 0;
   client::DelegationSizes sizes;

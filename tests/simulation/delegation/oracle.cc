@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "client/delegation/commands.h"
-#include "metaserver/books/feed_reader.h"
 #include "metaserver/operations/apply.h"
 #include "metaserver/operations/replies.h"
 #include "namespace/operations/delegable.h"
@@ -176,17 +175,8 @@ void Oracle::CheckBooks() {
   const std::unique_ptr<ReadView> view = committed_->View();
   const std::string fault = testing::BooksWalk::FindFault(*view);
   if (!fault.empty()) Violate(fault);
-  v1::ReadChangesRequest request;
-  request.set_inode(kRootInode.value);
-  request.set_after(0);
   testing::PathTree rebuilt;
-  for (v1::ReadChangesResponse page; page.cluster_id().empty() || page.through() < page.newest();) {
-    page = ReadFeed(*view, request).value();
-    request.set_after(page.through());
-    for (const v1::Change& change : page.changes()) {
-      if (!testing::Replay(change, rebuilt)) Violate("wrong path: " + change.ShortDebugString());
-    }
-  }
+  if (!testing::ReplayFeed(*view, 0, rebuilt)) Violate("the feed has a wrong path");
   if (rebuilt != testing::BooksWalk::FindPaths(*view)) Violate("the feed gives another tree");
 }
 

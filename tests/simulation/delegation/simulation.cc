@@ -143,12 +143,10 @@ class Simulation {
   void ReplaceLeader() {
     leader_.reset();
     world_.network.OnLeaderLost();
-    v1::FoundClusterCommand found;
-    found.set_cluster_version(world_.setup.cluster_version);
-    found.set_root_uid(world_.setup.user);
-    found.set_root_gid(world_.setup.user);
+    const NewCluster cluster{.version = world_.setup.cluster_version,
+                             .root_owner = world_.setup.user};
     leader_ = std::make_unique<testing::MemoryMetaserver>(entries_, world_.clock, Term(++term_),
-                                                          nullptr, found);
+                                                          nullptr, cluster);
     leader_->log().Hold();
     world_.oracle.FollowLog(entries_);
   }

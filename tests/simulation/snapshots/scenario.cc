@@ -10,6 +10,7 @@
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/diff.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/trash_rows.h"
 #include "namespace/operations/queries.h"
 #include "namespace/snapshot_ids.h"
 #include "tests/simulation/snapshots/world.h"
@@ -62,6 +63,7 @@ class SnapshotRun {
     const int reclaims = world_.random.Between(1, 6);
     for (int i = 0; i < kOperations && world_.violation.empty(); ++i) {
       Operate();
+      if (world_.random.Chance(40)) PurgeTrash();
       for (int n = world_.random.Between(0, reclaims); n > 0; --n) world_.Reclaim();
       RepeatLastWrites();
       if (world_.random.Chance(100)) world_.disks.era = world_.books().era();
@@ -261,6 +263,14 @@ class SnapshotRun {
     Try(command, "removals");
   }
 
+  void PurgeTrash() {
+    v1::Command command;
+    command.mutable_trash()->mutable_purge()->set_entries(1 + world_.random.Below(3));
+    const v1::Outcome outcome = world_.Apply(command);
+    world_.Require(outcome.code() == 0, "a purge fails: " + outcome.message());
+    world_.counts["purged entries"] += outcome.purged().entries();
+  }
+
   void ChangeName() {
     const std::vector<Name> names = AllNames();
     if (names.empty()) return;
@@ -402,7 +412,20 @@ class SnapshotRun {
     }
   }
 
+  void CheckTrash() {
+    for (const auto& [inode, blocks] : world_.contents) {
+      const std::optional<v1::TrashedInode> kept = FindTrashedInode(world_.rows, inode);
+      if (!kept || !kept->has_inode()) continue;
+      const v1::InodeRecord& file = kept->inode();
+      const auto read =
+          world_.disks.Read(world_.TokenFor(file), EntryOf(file).file(), file.attributes().size());
+      world_.Require(read == blocks, "a file in the trash has changed");
+      ++world_.counts["reads in the trash"];
+    }
+  }
+
   void CheckAll() {
+    CheckTrash();
     world_.Require(world_.Read(kRootInode) == world_.Expected(kRootInode),
                    "rule S6: a live file has other bytes");
     for (const Taken& taken : taken_) {
@@ -445,9 +468,20 @@ class SnapshotRun {
     }
   }
 
+  void EmptyTrashAndSettle() {
+    Settle();
+    CheckTrash();
+    for (int purges = 0; !world_.rows.KeysOf("V").empty() && world_.violation.empty(); ++purges) {
+      world_.Require(purges < 10 * kOperations, "the trash does not become empty");
+      PurgeTrash();
+      world_.Reclaim();
+    }
+    Settle();
+  }
+
   void CheckRoomComesBack() {
     while (!taken_.empty()) Remove();
-    Settle();
+    EmptyTrashAndSettle();
     CheckAll();
     size_t blocks = 0;
     std::set<InodeId> seen;
@@ -461,9 +495,9 @@ class SnapshotRun {
       world_.Reclaim();
       if (world_.random.Chance(300)) CheckAll();
     }
-    Settle();
+    EmptyTrashAndSettle();
     world_.Require(world_.disks.CountChunks() == 0, "chunks are left");
-    for (const char* kind : {"Y", "y", "z", "n", "m", "O", "h", "I"}) {
+    for (const char* kind : {"Y", "y", "z", "n", "m", "O", "h", "I", "r", "M", "K"}) {
       world_.Require(world_.rows.KeysOf(kind).empty(), std::string("rows are left: ") + kind);
     }
   }

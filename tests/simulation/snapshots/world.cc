@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/layers/layer_steps.h"
@@ -14,6 +13,7 @@
 #include "namespace/pools.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::testing {
 
@@ -48,14 +48,7 @@ void SortedRowView::Write(const RowChanges& changes) {
 }
 
 SnapshotWorld::SnapshotWorld(uint64_t seed) : random(seed, 0) {
-  v1::Command command;
-  v1::FoundClusterCommand& found = *command.mutable_found_cluster();
-  found.set_cluster_id("simulated");
-  found.set_copies(1);
-  found.set_min_active(1);
-  found.set_chunk_size(kModelChunkSize);
-  found.set_root_mode(0755);
-  found.set_cluster_version(kMaxClusterVersion);
+  v1::Command command = FoundingOf({.chunk_size = kModelChunkSize});
   Require(Apply(command).code() == 0, "the cluster is not founded");
   command.mutable_open_session()->set_client_id("mount");
   command.mutable_open_session()->set_leases(true);
