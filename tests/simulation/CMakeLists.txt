@@ -1,6 +1,6 @@
 set(parts client.cc client_files.cc client_rules.cc disk_files.cc disk_promises.cc faults.cc file_disk.cc log_rules.cc
     machine.cc message_hash.cc model_disk.cc network.cc operator.cc plan.cc process.cc seed_runner.cc seeds.cc service.cc simulation.cc
-    snapshot_traffic.cc state.cc ../common/forgetful_files.cc
+    administration.cc feature_rules.cc snapshot_traffic.cc state.cc ../common/forgetful_files.cc
     shortage_simulation.cc ../common/short_disk.cc ../common/shortage_episode.cc ../common/shortage_matrix.cc)
 cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_metadata)
 cairn_executable(cairn_simulation SOURCES main.cc DEPS cairn_simulated)

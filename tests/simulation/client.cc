@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "metaserver/operations/replies.h"
+#include "tests/simulation/administration.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/process.h"
 #include "tests/simulation/request_id.h"
+#include "tests/support/new_cluster.h"
 
 namespace cairn::simulation {
 
@@ -29,9 +31,11 @@ void Client::Start() {
 }
 
 void Client::FoundCluster() {
-  v1::Command command;
-  command.mutable_found_cluster()->set_cluster_id("simulation");
-  command.mutable_found_cluster()->set_copies(1);
+  v1::Command command = FoundingOf({.id = "simulation", .version = world_.plan.first_version});
+  // Unset, these have the same values. The seeds in regressions.txt depend on the entry's size.
+  command.mutable_found_cluster()->clear_min_active();
+  command.mutable_found_cluster()->clear_chunk_size();
+  command.mutable_found_cluster()->clear_root_mode();
   Ask({std::move(command), {}, [this](const Reply&) {
          OpenSession();
          return std::string();
@@ -89,10 +93,21 @@ void Client::Think() {
   world_.scheduler.After(random_.Around(think_time_), [this, sessions = sessions_had_] {
     if (stopped_ || session_ == 0 || sessions != sessions_had_) return;
     if (outstanding_.size() < kMaxOutstandingRequests) {
-      if (std::optional<Work> work = files_.Next(random_)) Ask(*std::move(work));
+      if (std::optional<Work> work = NextWork()) Ask(*std::move(work));
     }
     Think();
   });
+}
+
+std::optional<Work> Client::NextWork() {
+  const Plan& plan = world_.plan;
+  if (plan.administration == 0 || !random_.Chance(plan.administration)) return files_.Next(random_);
+  const std::vector<ServerId> all = members_.Ids();
+  const State& state = members_.Find(all[random_.Below(all.size())])->state();
+  const bool may_finalize = world_.scheduler.now() >= plan.finalize_after;
+  auto command = DrawAdministration(*state.View(), files_, may_finalize, random_);
+  if (!command) return files_.Next(random_);
+  return Work{*std::move(command), {}, [](const Reply&) { return std::string(); }};
 }
 
 void Client::Ask(Work work) {

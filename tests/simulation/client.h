@@ -46,6 +46,7 @@ class Client {
   void MakeDirectories();
   void FindShared(uint64_t own);
   void Think();
+  std::optional<Work> NextWork();
   // Asks until there is an answer.
   void Ask(Work work);
   void Send(uint64_t id);

@@ -36,6 +36,9 @@ class ClientFiles {
   // Nobody knows whether it was run; it will not be any more.
   void GiveUp(const Work& work);
   std::string DirectoryName() const;
+  InodeId own() const { return InodeId(own_); }
+  InodeId shared() const { return InodeId(shared_); }
+  size_t name_count() const { return names_.size(); }
 
  private:
   struct Name {

@@ -65,6 +65,7 @@ void Machine::LosePower() {
   EndProcess();
   disk_->LosePower(random_);
   state_.LosePower(random_);
+  world_.feature_rules.Recovered(state_, "power loss");
   next_sync_fails_ = false;
   // Boot time begins anew.
   clock_base_ = random_.Between(1s, 100s);

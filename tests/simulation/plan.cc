@@ -60,10 +60,17 @@ void DrawIdleness(Plan& plan, Random& random) {
   if (plan.rocks) plan.transfers = random.Between(800ms, 2500ms);
 }
 
-// This is drawn last, so that the seeds in regressions.txt keep their other faults.
+// These two are drawn last, so that the seeds in regressions.txt keep their other faults.
 void DrawOldImages(Plan& plan, Random& random) {
   if (!random.Chance(600)) return;
   plan.faults[static_cast<size_t>(Fault::kOldImage)] = random.Between(1s, 8s);
+}
+
+void DrawVersion(Plan& plan, Random& random) {
+  if (!random.Chance(250)) return;
+  const uint64_t older = random.Below(kMaxClusterVersion - kFirstClusterVersion);
+  plan.first_version = kFirstClusterVersion + static_cast<uint32_t>(older);
+  plan.finalize_after = random.Between(Time(0), plan.length * 2 / 3);
 }
 
 void DrawLimits(raft::CoreOptions& core, Random& random) {
@@ -131,6 +138,7 @@ Plan DrawPlan(uint64_t seed, Time length) {
   DrawSegments(plan, random);
   DrawIdleness(plan, random);
   DrawOldImages(plan, random);
+  DrawVersion(plan, random);
   return plan;
 }
 
@@ -150,6 +158,9 @@ std::string ToString(const Plan& plan) {
   if (plan.transfers != Time(0)) text += plan.rocks ? ", leadership rocks" : ", transfers";
   if (plan.idle_think_time != Time(0)) text += ", an idle client";
   if (plan.grows) text += ", members come and go";
+  if (plan.first_version < kMaxClusterVersion) {
+    text += fmt::format(", version {} for {} s", plan.first_version, plan.finalize_after / 1s);
+  }
   return text;
 }
 

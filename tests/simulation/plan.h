@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "common/cluster_version.h"
 #include "raft/core/raft_core.h"
 #include "tests/common/shortage_episode.h"
 #include "tests/simulation/scheduler.h"
@@ -37,6 +38,10 @@ struct Plan {
   int clients = 3;
   Time think_time{};       // of a client, between two requests
   Time idle_think_time{};  // of one more client; 0: there is none
+
+  uint32_t first_version = kMaxClusterVersion;
+  Time finalize_after{};     // An older cluster is upgraded at about this time.
+  int administration = 150;  // Share of administrative commands among the requests, in 1/1000.
 
   // How messages fare, in 1/1000 where nothing else is said.
   int loss = 0;

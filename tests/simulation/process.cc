@@ -225,6 +225,7 @@ void Process::ApplyBatch(const std::vector<LogEntry>& batch) {
   const LogIndex applied = state.applied().index;
   world_.trace.Add(7, machine_.id().value, applied.value, state.hash());
   world_.log_rules.Applied(machine_, applied, state.hash());
+  world_.feature_rules.Applied(state, done);
   core_->Applied(applied);
   for (size_t i = 0; i < batch.size(); ++i) {
     world_.trace.Line([&] {

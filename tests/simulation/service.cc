@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "metaserver/operations/replies.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/machine.h"
@@ -90,6 +91,12 @@ void Service::Complete(v1::Command& command) {
   command.mutable_time()->set_nanoseconds(now.nanoseconds);
   if (command.has_unlink() || command.has_rename()) {
     command.set_expected_victim(VictimOf(command, *machine_.state().View()));
+  }
+  // These clients buffer nothing, so every writer counts as recalled.
+  for (const v1::SnapshotCommand::Step& step : command.snapshot().steps()) {
+    if (step.kind() != v1::SnapshotCommand::TAKE) continue;
+    const auto written = FindBusyInodes(*machine_.state().View(), InodeId(step.directory()));
+    for (const InodeId file : written.value()) command.add_recalled(file.value);
   }
 }
 

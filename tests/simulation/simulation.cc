@@ -113,6 +113,7 @@ RunResult Simulation::Run() {
   result.acknowledged = world_.client_rules.acknowledged();
   result.committed = world_.log_rules.committed().value;
   result.segments = CountSegments();
+  result.coverage = world_.feature_rules.coverage();
   result.violation = world_.violations.first();
   return result;
 }

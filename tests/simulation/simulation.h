@@ -22,6 +22,7 @@ struct RunResult {
   uint64_t acknowledged = 0;  // changes
   uint64_t committed = 0;     // entries
   SegmentCounts segments;     // of all disks; none if these are models
+  Coverage coverage;
   std::optional<Violation> violation;
 };
 

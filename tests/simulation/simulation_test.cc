@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 #include <fstream>
+#include <set>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -47,8 +48,12 @@ TEST_F(SimulationTest, SeedsThatOnceFailedPass) {
     if (line.empty() || line[0] == '#') continue;
     const uint64_t seed = std::strtoull(line.c_str(), nullptr, 10);
     Plan plan = DrawPlan(seed, 60s);
-    // A seed reaches its fault only with the timing under which it was found.
+    // A seed reaches its fault only with the timing and the workload under which it was found.
     if (line.find("(heartbeat 100 ms)") != std::string::npos) plan.core.heartbeat = 100ms;
+    if (line.find("(version 1)") != std::string::npos) {
+      plan.first_version = kFirstClusterVersion;
+      plan.administration = 0;
+    }
     const RunResult result = Simulation(plan).Run();
     EXPECT_FALSE(result.violation) << Describe(seed, result) << "\n  it was: " << line;
   }
@@ -81,6 +86,23 @@ TEST_F(SimulationTest, SomeSeedsHaveDisksOfFilesAndTheirSegmentsAreRolledAndRecy
   EXPECT_GT(segments.made, 200u);
   EXPECT_GT(segments.recycled, 50u);
   EXPECT_GT(segments.removed, 50u);
+}
+
+TEST_F(SimulationTest, FaultsMeetEveryFeatureInNewAndInUpgradedClusters) {
+  for (const uint32_t version : {kFirstClusterVersion, kMaxClusterVersion}) {
+    std::set<std::string> missing{"quota refusal", "trash purge", "snapshot check", "feed replay"};
+    for (const std::string event : {"power loss", "snapshot transfer"}) {
+      missing.insert({event + " during a scan", event + " with all features"});
+    }
+    for (uint64_t seed = 1; seed <= 40 && !missing.empty(); ++seed) {
+      Plan plan = DrawPlan(seed, 60s);
+      plan.first_version = version;
+      const RunResult result = Simulation(plan).Run();
+      EXPECT_FALSE(result.violation) << Describe(seed, result);
+      for (const std::string& situation : result.coverage) missing.erase(situation);
+    }
+    EXPECT_EQ(missing, std::set<std::string>()) << "from version " << version;
+  }
 }
 
 TEST_F(SimulationTest, AQuietGroupServesItsClients) {

@@ -90,6 +90,7 @@ void SnapshotTraffic::ReplaceState() {
     return fmt::format("{} installs a snapshot at {}", machine_.id(), state.applied().index);
   });
   world_.log_rules.Applied(machine_, state.applied().index, state.hash());
+  world_.feature_rules.Recovered(state, "snapshot transfer");
 }
 
 void SnapshotTraffic::DiskIsIdle() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/simulation/client_rules.h"
+#include "tests/simulation/feature_rules.h"
 #include "tests/simulation/log_rules.h"
 #include "tests/simulation/plan.h"
 #include "tests/simulation/random.h"
@@ -31,6 +32,7 @@ struct World {
   Violations violations;
   LogRules log_rules{violations};
   ClientRules client_rules{violations};
+  FeatureRules feature_rules{violations};
 };
 
 }  // namespace cairn::simulation
