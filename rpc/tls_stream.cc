@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -45,6 +46,7 @@ class TlsStream final : public Stream {
       : Stream(descriptor), credentials_(std::move(credentials)), ssl_(ssl) {
     SSL_set_app_data(ssl, this);
     SSL_set_verify(ssl, SSL_get_verify_mode(ssl), OnVerify);
+    if (SSL_is_server(ssl) == 1) SSL_set_cert_cb(ssl, OnClientHello, this);
   }
   ~TlsStream() override { SSL_free(ssl_); }
 
@@ -103,6 +105,13 @@ class TlsStream final : public Stream {
   }
 
  private:
+  // Skips the key exchange for a client that has given up. Otherwise an overloaded server would
+  // spend its time on abandoned handshakes, while their retries time out in the queue behind them.
+  static int OnClientHello(SSL*, void* stream) {
+    pollfd peer{static_cast<TlsStream*>(stream)->descriptor(), POLLRDHUP, 0};
+    return ::poll(&peer, 1, 0) == 1 ? 0 : 1;
+  }
+
   // OpenSSL calls this during the handshake, for each certificate of the peer's chain.
   static int OnVerify(int verified, X509_STORE_CTX* verification) {
     const auto* ssl = static_cast<const SSL*>(
@@ -222,7 +231,9 @@ class TlsStream final : public Stream {
     const char* text = ERR_reason_error_string(error);
     if (text == nullptr) text = "unknown failure";
     if (IsCertificateAlert(reason)) return credentials_->ExplainRefusal(text);
-    if (reason == SSL_R_UNEXPECTED_EOF_WHILE_READING) return ClosedDuringHandshake();
+    if (reason == SSL_R_UNEXPECTED_EOF_WHILE_READING || reason == SSL_R_CERT_CB_ERROR) {
+      return ClosedDuringHandshake();
+    }
     if (reason == SSL_R_NO_APPLICATION_PROTOCOL) {
       return Status::Error(ErrorCode::kWrongPort, "the peer speaks gRPC: {}", kPortsExplained);
     }

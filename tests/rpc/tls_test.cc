@@ -169,6 +169,22 @@ TEST_F(TlsPairTest, AStreamThatHasFailedKeepsACauseAtEveryLaterCall) {
   }
 }
 
+TEST_F(TlsTest, AClientThatHasGivenUpCostsNoKeyExchange) {
+  int pair[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+  auto client = Stream::Tls(pair[0], *authority_.Context("x"), Stream::Side::kClient);
+  auto server = Stream::Tls(pair[1], *authority_.Context("y"), Stream::Side::kServer);
+  ASSERT_TRUE(client.has_value() && server.has_value());
+  ASSERT_EQ((*client)->Handshake().state, IoState::kWantRead);
+  ASSERT_EQ(shutdown(pair[0], SHUT_WR), 0);
+
+  EXPECT_EQ((*server)->Handshake().state, IoState::kFailed);
+  EXPECT_THAT((*server)->error().message(), HasSubstr("closed during the handshake"));
+  constexpr ssize_t kAlertBytes = 7;
+  std::array<char, 4096> answer{};
+  EXPECT_LE(read(pair[0], answer.data(), answer.size()), kAlertBytes);
+}
+
 TEST_F(TlsTest, TlsOnAPlainPortFailsWithinTheDeadline) {
   StopServer();
   options_.tls = nullptr;
