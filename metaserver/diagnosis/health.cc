@@ -165,6 +165,22 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   }
 }
 
+// A new leader assumes that disks serve until their leases must have expired. That is no reason to
+// call the cluster healthy: after a power cut, none of them may be running.
+void DiagnoseUnheard(const MapSnapshot& map, const ServersHealth& servers,
+                     const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
+  std::vector<ServerId> unheard;
+  for (const auto& [server, health] : servers) {
+    const bool is_unheard = health.view.presence == Presence::kQuiet && !health.counters.known;
+    if (is_unheard && !map.GroupsOfDisk(server).empty()) unheard.push_back(server);
+  }
+  if (unheard.empty()) return;
+  const std::string others =
+      unheard.size() > 1 ? fmt::format(" and {} more", unheard.size() - 1) : "";
+  items.push_back(MakeHealthItem(HealthCode::kNotUpYet, disks.NameOf(unheard.front()) + others,
+                                 "no heartbeat has reached the new leader yet"));
+}
+
 void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
                     std::vector<v1::HealthItem>& items) {
   std::map<std::pair<uint64_t, uint32_t>, ServerId> damaged;
@@ -299,6 +315,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   std::vector<v1::HealthItem> items;
   const ChunkserverDisks disks(map);
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
+  if (!map.restoring && items.empty()) DiagnoseUnheard(map, servers, disks, items);
   DiagnoseDivergence(servers, items);
   DiagnoseDamage(servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);

@@ -7,6 +7,7 @@
 
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "health/item.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/diagnosis/disk_status.h"
 #include "metaserver/diagnosis/health.h"
@@ -135,7 +136,13 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   v1::GetHealthResponse response;
   for (v1::HealthItem& item : JudgeCertificates(*map)) *response.add_items() = std::move(item);
-  if (!parts_.state->Serves()) return response;  // chunkservers speak to the leader alone
+  if (!parts_.state->Serves()) {  // chunkservers speak to the leader alone
+    if (parts_.group->List().role() == "leader") {
+      *response.add_items() = MakeHealthItem(HealthCode::kNotUpYet, "metaservers",
+                                             "the new leader is not serving requests yet");
+    }
+    return response;
+  }
   const ClusterShape shape = LookAtShape(*map, *parts_.registry, parts_.clock->WallNow());
   const ServersHealth servers = LookAtServers(*map, *parts_.registry);
   for (v1::HealthItem& item : DiagnoseCluster(*map, servers, shape)) {

@@ -135,6 +135,14 @@ TEST_F(HealthTest, OneDiskOfSeveralThatIsAwayIsNotItsChunkserver) {
   EXPECT_THAT(Codes(), testing::Not(testing::Contains("DISK_DOWN")));
 }
 
+TEST_F(HealthTest, ANewLeaderIsNotHealthyBeforeItHasHeardTheDisks) {
+  Build(3, 3);
+  RestartMetaserver();
+  EXPECT_THAT(Codes(), UnorderedElementsAre("NOT_UP_YET"));
+  Pass(1s);
+  EXPECT_THAT(Codes(), IsEmpty());
+}
+
 TEST_F(HealthTest, AMetaserverThatJustStartedSaysWhoIsAway) {
   Build(3, 3);
   RestartMetaserver();
