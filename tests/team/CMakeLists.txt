@@ -1,0 +1,18 @@
+# The ci tier has a fixed seed. The longer runs print the one that they have drawn.
+function(cairn_soak name label minutes weight)
+  math(EXPR seconds "${minutes} * 60 + 90")
+  math(EXPR timeout "${seconds} * 2 + 900")
+  cairn_suite(${name} ${label} ${weight} TIMEOUT ${timeout}
+              COMMAND team_test.py --minutes ${minutes} --logs ${CMAKE_CURRENT_BINARY_DIR}/logs ${ARGN})
+  set_tests_properties(${name} PROPERTIES COST ${seconds})
+endfunction()
+
+if(CAIRN_SANITIZE)
+  cairn_soak(team_sanitized sanitized_cluster 4 6)
+  cairn_soak(team_sanitized_nightly sanitized_cluster_nightly 20 6)
+else()
+  cairn_soak(team_quick ci 2 2 --seed 1)
+  cairn_soak(team full 20 2)
+  cairn_soak(team_nightly nightly 60 2)
+  cairn_suite(team_verdicts ci 1 ON_HOST COMMAND verdicts_test.py)
+endif()

@@ -1,0 +1,51 @@
+"""Reads the chunkservers' disks directly. docs/formats/chunk_store.md describes the layout."""
+
+import collections
+import hashlib
+import pathlib
+from collections.abc import Iterable
+
+from machines import Disk
+
+CHUNK_BYTES = 16 << 20
+
+
+def chunk_files(disk: Disk) -> list[pathlib.Path]:
+    return list(disk.data.glob("chunks/*/*"))
+
+
+def differing_replicas(disks: dict[str, Disk]) -> list[str]:
+    """Compares the chunk files. Zeros at the end of one are the same as no bytes there."""
+    replicas: dict[str, dict[str, str]] = collections.defaultdict(dict)
+    for server, disk in disks.items():
+        for path in chunk_files(disk):
+            try:
+                data = path.read_bytes().rstrip(b"\0")
+            except FileNotFoundError:
+                continue
+            replicas[path.name][server] = f"{len(data)}:{hashlib.sha256(data).hexdigest()[:16]}"
+    if not replicas:
+        return ["there are no chunk files"]
+    return [f"the replicas of {chunk} are {digests}" for chunk, digests in replicas.items()
+            if len(set(digests.values())) > 1 or len(digests) not in (1, 3)]
+
+
+def mix_bits(value: int) -> int:
+    value = (value + 0x9E3779B97F4A7C15) % 2 ** 64
+    value = (value ^ value >> 30) * 0xBF58476D1CE4E5B9 % 2 ** 64
+    value = (value ^ value >> 27) * 0x94D049BB133111EB % 2 ** 64
+    return value ^ value >> 31
+
+
+def stored_bytes(disks: dict[str, Disk], layers: Iterable[int], file_size: int) -> int:
+    """The space that one copy of a file takes on the disks that are mounted now."""
+    def allocated(disk: Disk, layer: int, index: int) -> int:
+        folder = mix_bits(mix_bits(layer) + index) % 256
+        path = disk.data / f"chunks/{folder:02x}/{layer:016x}-{index:08x}"
+        try:
+            return path.stat().st_blocks * 512
+        except OSError:
+            return 0
+
+    return sum(max(allocated(disk, layer, index) for disk in disks.values())
+               for layer in layers for index in range(file_size // CHUNK_BYTES + 1))

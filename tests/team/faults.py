@@ -1,0 +1,128 @@
+"""What happens to the servers. Each fault ends by itself, and says which errors it explains."""
+
+import random
+import signal
+import time
+from collections.abc import Callable, Iterator
+
+from chunk_files import chunk_files
+from loop_disks import take_all_room
+from machines import ServerHost
+from recovery import await_healthy, eventually
+from report import Report
+from team_cluster import METASERVERS, SERVER_MBIT, TeamCluster
+from workload import SCRATCH
+
+LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes"
+NO_SPACE = r"No space left|disk is full|the trash"
+
+
+class Faults:
+    """One fault at a time. Every outage is shorter than the timeout of the mounts."""
+
+    NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
+             "freeze", "slow_link", "long_outage")
+
+    def __init__(self, cluster: TeamCluster, report: Report, seed: int) -> None:
+        self._cluster, self._report = cluster, report
+        self._random = random.Random(f"{seed} faults")
+
+    def schedule(self, names: list[str]) -> Iterator[Callable[[], None]]:
+        """Each fault occurs once before any is repeated. The first round has a fixed order."""
+        while names:
+            yield from (getattr(self, name) for name in names)
+            names = self._random.sample(names, len(names))
+
+    def restart(self) -> None:
+        self._take_down(self._choose_host(), signal.SIGTERM, 5, 10)
+
+    def crash(self) -> None:
+        self._take_down(self._choose_host(), signal.SIGKILL, 0, 8)
+
+    def long_outage(self) -> None:
+        """The host returns after the repair has begun."""
+        self._take_down(self._choose_host(), signal.SIGKILL, 35, 40)
+
+    def power_cut(self) -> None:
+        with self._report.explaining(LOST_WRITES, below=SCRATCH):
+            self._cut_power([self._choose_host()])
+
+    def blackout(self) -> None:
+        """All servers lose power, while the mounts keep running."""
+        with self._report.explaining(LOST_WRITES):
+            self._cut_power(self._cluster.hosts)
+
+    def full_disk(self) -> None:
+        """Another program takes all free space of a chunkserver's disk."""
+        host = self._choose_host()
+        disk = host.disks[host.chunkserver]
+        with self._report.explaining(NO_SPACE):
+            take_all_room(disk.path)
+            self._wait(5, 12)
+            (disk.path / "other-data").unlink()
+            await_healthy(self._cluster)
+
+    def replacement(self) -> None:
+        """A new server joins. An old one is drained and removed, and its disk is destroyed."""
+        cluster = self._cluster
+        old = next(host for host in cluster.hosts if host.number > METASERVERS)
+        number, disk = cluster.await_up(old), old.disks[old.chunkserver]
+        cluster.await_up(cluster.add_host())
+        cluster.admin("server", "drain", number, "--wait", "--timeout", 600)
+        eventually(lambda: [f"the drained disk holds {path.name}" for path in chunk_files(disk)])
+        cluster.admin("server", "remove", number)
+        cluster.stop(old.chunkserver)
+        cluster.hosts.remove(old)
+        disk.destroy()
+
+    def partition(self) -> None:
+        self._cluster.network.cut(self._choose_host().name)
+        self._wait(2, 15)
+        self._cluster.network.heal()
+
+    def freeze(self) -> None:
+        host = self._choose_host()
+        self._signal(host, signal.SIGSTOP)
+        self._wait(1, 12)
+        self._signal(host, signal.SIGCONT)
+
+    def slow_link(self) -> None:
+        host = self._choose_host()
+        self._cluster.network.limit(host.name, SERVER_MBIT / 20)
+        self._wait(10, 25)
+        self._cluster.network.limit(host.name, SERVER_MBIT)
+
+    def _take_down(self, host: ServerHost, how: signal.Signals, least: int, most: int) -> None:
+        for name in host.servers:
+            self._cluster.stop(name, how)
+        self._wait(least, most)
+        for name in host.servers:
+            self._cluster.start(host, name)
+
+    def _cut_power(self, hosts: list[ServerHost]) -> None:
+        cluster = self._cluster
+        cluster.network.cut(*(host.name for host in hosts))  # No connection is closed in order.
+        for host in hosts:
+            self._signal(host, signal.SIGSTOP)
+        for host in hosts:
+            for name, disk in host.disks.items():
+                disk.drop_unsynced_writes()
+                cluster.stop(name, signal.SIGKILL)
+        self._wait(1, 8)
+        cluster.network.heal()
+        for host in self._random.sample(hosts, len(hosts)):
+            host.boot()
+            for name in host.servers:
+                cluster.start(host, name)
+
+    def _signal(self, host: ServerHost, number: signal.Signals) -> None:
+        for name in host.servers:
+            self._cluster.processes[name].send_signal(number)
+
+    def _choose_host(self) -> ServerHost:
+        host = self._random.choice(self._cluster.hosts)
+        self._report.log(f"  on {host.name}")
+        return host
+
+    def _wait(self, least_seconds: float, most_seconds: float) -> None:
+        time.sleep(self._random.uniform(least_seconds, most_seconds))

@@ -1,0 +1,98 @@
+"""What the servers and mounts occupy, measured without asking them."""
+
+import collections
+import contextlib
+import ctypes
+import ctypes.util
+import os
+import pathlib
+import re
+import shutil
+import tempfile
+from collections.abc import Iterator
+
+from chunk_files import chunk_files
+from harness import wait_until
+from team_cluster import TeamCluster
+
+# Kinds of rows that outlive all files (docs/formats). Metadata: the cluster map, the last repair,
+# and the bounded histories of events, changes and jobs. Chunk index: the marks of the whole disk.
+LASTING_ROWS = {"meta": "pgvuPEFB", "chunk": "sw"}
+# These end with the mounts: sessions, their replies, delegations and allowances of quotas.
+SESSION_ROWS = [f"rows {kind}" for kind in "ScRwaH"]
+# Connections are opened on demand, and write buffers and caches fill as they are used.
+ALLOWED_GROWTH = {"sockets": 48, "other descriptors": 8, "MiB of memory": 96,
+                  **dict.fromkeys(SESSION_ROWS, 16)}
+
+
+def leveldb_keys(directory: pathlib.Path) -> Iterator[bytes]:
+    library = ctypes.CDLL(ctypes.util.find_library("leveldb"))
+
+    def call(name: str, *arguments: object) -> ctypes.c_void_p:
+        function = getattr(library, f"leveldb_{name}")
+        function.restype = ctypes.c_void_p
+        return ctypes.c_void_p(function(*arguments))
+
+    library.leveldb_iter_valid.restype = ctypes.c_bool
+    error, size = ctypes.c_char_p(), ctypes.c_size_t()
+    database = call("open", call("options_create"), bytes(directory), ctypes.byref(error))
+    if error.value:
+        raise OSError(error.value.decode())
+    rows = call("create_iterator", database, call("readoptions_create"))
+    call("iter_seek_to_first", rows)
+    while library.leveldb_iter_valid(rows):
+        yield ctypes.string_at(call("iter_key", rows, ctypes.byref(size)), size.value)
+        call("iter_next", rows)
+    call("iter_destroy", rows)
+    call("close", database)
+
+
+def count_rows(data: pathlib.Path) -> collections.Counter[str]:
+    """Reads a copy of a running server's database, and copies again if a compaction interferes."""
+    def attempt() -> collections.Counter[str] | None:
+        with tempfile.TemporaryDirectory() as copy, contextlib.suppress(OSError):
+            current = max([*data.glob("index/CURRENT"), *data.glob("state*/CURRENT")],
+                          key=os.path.getmtime)
+            shutil.copytree(current.parent, copy, dirs_exist_ok=True)
+            return collections.Counter(chr(key[0]) for key in leveldb_keys(pathlib.Path(copy)))
+        return None
+
+    return wait_until(attempt, 30, f"a readable copy of the database in {data}")
+
+
+def measure_process(pid: int) -> collections.Counter[str]:
+    usage: collections.Counter[str] = collections.Counter()
+    for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            is_socket = os.readlink(descriptor).startswith("socket:")
+            usage["sockets" if is_socket else "other descriptors"] += 1
+    status = pathlib.Path(f"/proc/{pid}/status").read_text()
+    usage["MiB of memory"] = sum(map(int, re.findall(r"(?:RssAnon|VmSwap):\s*(\d+)", status))) >> 10
+    return usage
+
+
+class Footprint:
+    """The highest figures among the processes of each role, because servers get replaced."""
+
+    def __init__(self, cluster: TeamCluster) -> None:
+        self.usage: dict[str, collections.Counter[str]] = {}
+        for name, process in cluster.processes.items():
+            role, usage = name.rstrip("0123456789"), measure_process(process.pid)
+            if disk := cluster.disks().get(name):
+                usage["chunk files"] = len(chunk_files(disk))
+                usage.update({f"rows {kind}": count for kind, count in count_rows(disk.data).items()
+                              if kind not in LASTING_ROWS[role]})
+            self.usage[role] = self.usage.get(role, collections.Counter()) | usage
+
+    def session_rows(self) -> list[str]:
+        return [f"{what} outlive the mounts" for what in SESSION_ROWS if self.usage["meta"][what]]
+
+    def leaks_since(self, before: "Footprint", with_memory: bool) -> list[str]:
+        return [f"{role}: {what} rose from {before.usage[role][what]} to {now}"
+                for role, usage in self.usage.items() for what, now in usage.items()
+                if now > before.usage[role][what] + ALLOWED_GROWTH.get(what, 0)
+                and (with_memory or "memory" not in what)]
+
+    def __str__(self) -> str:
+        return "".join(f"\n  {role}: " + ", ".join(f"{count} {what}" for what, count in use.items())
+                       for role, use in self.usage.items())

@@ -1,0 +1,26 @@
+"""Waits until the cluster has recovered by itself."""
+
+import time
+from collections.abc import Callable
+
+from team_cluster import TeamCluster
+
+# These describe the users and the past, not the state of the servers.
+NOTICES = {"QUOTA_FULL", "QUOTA_NEARLY_FULL", "WRITES_LOST", "SNAPSHOT_MISSED"}
+
+
+def eventually(check: Callable[[], list[str]], seconds: float = 180) -> None:
+    """Repeats a check until it returns no complaints."""
+    deadline, pause = time.monotonic() + seconds, 0.5
+    while complaints := check():
+        assert time.monotonic() < deadline, \
+            f"{len(complaints)} left after {seconds} s: " + "; ".join(complaints[:12])
+        time.sleep(pause)
+        pause = min(pause * 1.3, 5)
+
+
+def await_healthy(cluster: TeamCluster, ignore: set[str] = NOTICES) -> None:
+    def problems() -> list[str]:
+        cluster.check_running()
+        return [str(item) for item in cluster.query("health") if item["code"] not in ignore]
+    eventually(problems, 600)

@@ -1,0 +1,69 @@
+"""The timeline of a run, and the verdict on each error: explained, expected or a failure."""
+
+import collections
+import contextlib
+import dataclasses
+import math
+import re
+import threading
+import time
+from collections.abc import Iterator
+
+from expected_failures import EXPECTED_FAILURES
+
+
+@dataclasses.dataclass
+class Explanation:
+    errors: str  # A regular expression.
+    below: str  # It covers the workloads in this directory.
+    began: float
+    ended: float = math.inf
+
+
+class Report:
+    """Thread-safe."""
+
+    def __init__(self) -> None:
+        self.failures: list[str] = []
+        self._lock = threading.Lock()
+        self._counts: dict[str, collections.Counter[str]] = {}
+        self._explanations: list[Explanation] = []
+
+    def log(self, text: str) -> None:
+        print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
+
+    def count(self, kind: str, name: str) -> None:
+        with self._lock:
+            self._counts.setdefault(kind, collections.Counter())[name] += 1
+
+    @contextlib.contextmanager
+    def explaining(self, errors: str, below: str = "/") -> Iterator[None]:
+        """A step that overlaps this block may fail with one of these errors."""
+        explanation = Explanation(errors, below, time.monotonic())
+        self._explanations.append(explanation)
+        try:
+            yield
+        finally:
+            explanation.ended = time.monotonic()
+
+    def explains(self, error: str, directory: str, since: float) -> bool:
+        return any(one.ended >= since and directory.startswith(one.below)
+                   and re.search(one.errors, error) for one in self._explanations)
+
+    def fail(self, source: str, error: object) -> bool:
+        """Returns false for an expected failure."""
+        text = f"{source}: {error}"
+        known = next((name for name, pattern in EXPECTED_FAILURES.items()
+                      if re.match(pattern, text, re.DOTALL)), None)
+        if known:
+            self.count("expected failures", known)
+        else:
+            self.failures.append(text)
+        self.log(f"{'expected failure' if known else 'FAILURE'} in {text}")
+        return not known
+
+    def summary(self) -> str:
+        lines = [f"{kind}: " + ", ".join(f"{name} {count}" for name, count in sorted(all_.items()))
+                 for kind, all_ in self._counts.items()]
+        return "\n".join([*lines, *(f"FAIL {text}" for text in self.failures[:10]),
+                          f"{len(self.failures)} failures"])

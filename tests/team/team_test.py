@@ -1,0 +1,96 @@
+"""A team works with real programs on a cluster whose servers fail. See README.md."""
+
+import argparse
+import contextlib
+import importlib
+import os
+import pathlib
+import random
+import shutil
+import signal
+import sys
+import tempfile
+import traceback
+
+import sanitizers
+from faults import Faults
+from hosts import Hosts
+from report import Report
+from soak import Soak
+from team_cluster import MOUNTS, SERVER_HOSTS, TeamCluster
+from worker import Worker
+from workload import Workload
+
+WORKLOADS = sorted(file.stem for file in (pathlib.Path(__file__).parent / "workloads").glob("*.py"))
+SANITIZED_PAUSE_FACTOR = 4
+NICENESS = -10
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="tests/team/run.sh", description=__doc__)
+    parser.add_argument("--minutes", type=float, default=2, help="how long the team works (2)")
+    parser.add_argument("--seed", type=int, help="the default is $CAIRN_SEED, or a random one",
+                        default=os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
+    parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS,
+                        metavar="NAME", help="only these: %(choices)s")
+    parser.add_argument("--faults", nargs="*", choices=Faults.NAMES, default=list(Faults.NAMES),
+                        metavar="NAME", help="only these, or none: %(choices)s")
+    parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY",
+                        help="keep the logs and the sanitizers' reports in a new directory in it")
+    parser.add_argument("--keep-going", action="store_true",
+                        help="do not stop at the first audit after a failure")
+    parser.add_argument("--hold", action="store_true",
+                        help="after a failure, leave the cluster running until Ctrl-C")
+    arguments = parser.parse_args()
+    if not 0 < arguments.minutes < float("inf"):
+        parser.error("--minutes must be a positive number")
+    return arguments
+
+
+def load_workload(name: str) -> type[Workload]:
+    module = importlib.import_module(f"workloads.{name}")
+    return next(kind for kind in Workload.__subclasses__() if kind.__module__ == module.__name__)
+
+
+def raise_priority() -> None:
+    """Seven hosts need more of a busy machine than one suite's share, or their leases expire."""
+    with contextlib.suppress(OSError):
+        os.nice(NICENESS)
+        pathlib.Path("/proc/self/autogroup").write_text(str(NICENESS))
+
+
+def main() -> int:
+    arguments, report = parse_arguments(), Report()
+    raise_priority()
+    os.umask(0o022)
+    os.environ.pop("CAIRN_TRASH", None)
+    root = pathlib.Path(tempfile.mkdtemp(prefix="team-"))
+    root.chmod(0o755)
+    logs = (arguments.logs or root).resolve() / root.name
+    logs.mkdir(parents=True)
+    report.log(f"CAIRN_SEED={arguments.seed}, cluster in {root}, logs in {logs}")
+    sanitizers.report_into(root / "sanitizers")
+    is_sanitized = sanitizers.is_sanitized()
+    with Hosts(SERVER_HOSTS, len(MOUNTS)) as network:
+        cluster = TeamCluster(root, logs, network)
+        workers = [Worker(load_workload(name)(cluster, arguments.seed), report,
+                          SANITIZED_PAUSE_FACTOR if is_sanitized else 1)
+                   for name in dict.fromkeys(arguments.workloads)]
+        faults = Faults(cluster, report, arguments.seed).schedule(arguments.faults)
+        try:
+            # The sanitizers keep freed memory, and LeakSanitizer has its own check at the exit.
+            Soak(cluster, report, workers, faults).run(
+                arguments.minutes * 60, not is_sanitized, arguments.keep_going)
+        except Exception:
+            report.fail("the cluster", traceback.format_exc())
+        shutil.copytree(root / "sanitizers", logs / "sanitizers")
+        for finding in sanitizers.findings(logs / "sanitizers"):
+            report.fail("a sanitized program", finding)
+        print(report.summary(), flush=True)
+        if report.failures and arguments.hold:
+            signal.pause()
+    return 1 if report.failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

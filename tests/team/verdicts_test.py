@@ -1,0 +1,80 @@
+"""The soak's checks fail when they should."""
+
+import contextlib
+import io
+import pathlib
+import tempfile
+import types
+import unittest
+
+import sanitizers
+from chunk_files import differing_replicas
+from report import Report
+from worker import Worker
+from workload import ProgramError, Workload
+
+NO_SPACE = ProgramError("cp a b", 1, "No space left on device")
+
+
+class Failing(Workload):
+    def __init__(self, in_step=None, in_verify=None):
+        super().__init__(types.SimpleNamespace(root=pathlib.Path()), 1)
+        self.in_step, self.in_verify = in_step, in_verify
+
+    def step(self, number):
+        if self.in_step:
+            raise self.in_step
+
+    def verify(self):
+        if self.in_verify:
+            raise self.in_verify
+
+
+class VerdictsTest(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.report = Report()
+
+    def fails(self, **errors):
+        self.report.failures.clear()
+        Worker(Failing(**errors), self.report, 1).step()
+        return bool(self.report.failures)
+
+    def compare(self, *replicas):
+        disks = {}
+        for number, data in enumerate(replicas):
+            disk = disks[f"chunk{number}"] = types.SimpleNamespace(data=self.root / str(number))
+            (disk.data / "chunks/00").mkdir(parents=True, exist_ok=True)
+            (disk.data / "chunks/00/chunk").write_bytes(data)
+        return differing_replicas(disks)
+
+    def test_a_fault_explains_only_its_errors_and_only_while_it_lasts(self):
+        with self.report.explaining("No space"):
+            self.assertFalse(self.fails(in_step=NO_SPACE))
+            self.assertTrue(self.fails(in_step=ProgramError("echo No space", 1, "timed out")))
+        self.assertTrue(self.fails(in_step=NO_SPACE))
+
+    def test_a_fault_explains_nothing_outside_its_directory(self):
+        with self.report.explaining("No space", below="/scratch"):
+            self.assertTrue(self.fails(in_step=NO_SPACE))
+
+    def test_no_fault_explains_wrong_or_unreadable_data(self):
+        with self.report.explaining("No space"):
+            self.assertTrue(self.fails(in_step=AssertionError("No space")))
+            self.assertTrue(self.fails(in_step=NO_SPACE, in_verify=NO_SPACE))
+
+    def test_a_different_or_missing_replica_is_found(self):
+        self.assertFalse(self.compare(b"ab", b"ab", b"ab\0"))
+        self.assertTrue(self.compare(b"ab", b"ab", b"aB"))
+        self.assertTrue(self.compare(b"ab", b"ab"))
+        self.assertTrue(self.compare())
+
+    def test_a_report_counts_once_and_also_when_it_was_cut_short(self):
+        for name, text in (("a", "SUMMARY: race\n"), ("b", "SUMMARY: race\n"), ("c", "ERROR")):
+            (self.root / f"report.{name}").write_text(text)
+        self.assertEqual(sanitizers.findings(self.root), ["race (report.a)", "ERROR (report.c)"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,64 @@
+"""Runs one workload, and judges its errors."""
+
+import random
+import subprocess
+import threading
+import time
+import traceback
+
+from report import Report
+from workload import ProgramError, Workload
+
+
+class Worker:
+    def __init__(self, workload: Workload, report: Report, pause_factor: float) -> None:
+        self.workload = workload
+        self._report = report
+        self._mean_pause = workload.pause_seconds * pause_factor
+        self._pauses = random.Random(workload.random.random())
+        self._steps = 0
+        self._was_excused = False
+        self._is_broken = False  # It has stopped, so that its files can be examined.
+
+    def work_until(self, stop: threading.Event) -> None:
+        while not self._is_broken:
+            self.step()
+            if stop.wait(self._pauses.uniform(0, 2 * self._mean_pause)):
+                return
+
+    def step(self) -> None:
+        name, began = self.workload.name, time.monotonic()
+        self._steps += 1
+        self._was_excused = False
+        try:
+            self.workload.step(self._steps)
+            self._report.count("steps", name)
+        except ProgramError as error:
+            if self._report.explains(error.message, self.workload.directory, began):
+                self._was_excused = True
+                self._report.count("explained errors", name)
+                self._report.log(f"explained error in {name}: {error}")
+            else:
+                self._fail(error)
+        except Exception as error:
+            self._fail(error)
+        self.verify()
+
+    def audit(self) -> None:
+        """A workload whose last error was explained must show that it works without the fault."""
+        if self._was_excused and not self._is_broken:
+            self.step()
+        else:
+            self.verify()
+
+    def verify(self) -> None:
+        try:
+            if not self._is_broken:
+                self.workload.verify()
+        except Exception as error:
+            self._fail(error)
+
+    def _fail(self, error: Exception) -> None:
+        is_clear = isinstance(error, (AssertionError, ProgramError, subprocess.TimeoutExpired))
+        if self._report.fail(self.workload.name, error if is_clear else traceback.format_exc()):
+            self._is_broken = not isinstance(error, ProgramError)

@@ -1,0 +1,36 @@
+"""A user takes a snapshot, changes a tree and a clone of it, and restores the snapshot."""
+
+from team_cluster import LOGIN_NODE, WORKSTATION
+from workload import BEN, KIB, Workload, expect
+
+
+class Experiment(Workload):
+    owner = BEN
+    pause_seconds = 12
+
+    def set_up(self):
+        self.trees = {}
+
+    def step(self, number):
+        ben = self.shell(self.random.choice([WORKSTATION, LOGIN_NODE]))
+        self.trees = {}
+        self.generate_tree("model", 12, (KIB, 30 * KIB, 300 * KIB))
+        original = ben.manifest("~/model")
+        ben("""for name in $(ls .snapshots 2>/dev/null); do cairn snapshot rm . $name; done
+               rm -rf ./* ~/trial; cp -a ~/model .; cp -a ~/model ~/trial; sync .""")
+        ben(f"cairn snapshot create . before-{number}")
+        self.trees[f".snapshots/before-{number}/model"] = original
+        ben("cairn clone model trial")
+        offset = self.random.randrange(100 * KIB)
+        for tree in ("model", "trial", "~/trial"):
+            ben(f"""cd {tree}; rm -r 'part 1'; truncate -s {offset} 'part 2'/*
+                    for file in 'part 3'/*; do
+                      seq 3000 | dd of="$file" seek={offset}B bs=8k conv=notrunc status=none
+                    done; sync .""")
+        self.trees["trial"] = ben.manifest("~/trial")
+        ben(f"cairn snapshot restore model before-{number} --replace")
+        self.trees["model"] = original
+
+    def verify(self):
+        for tree, manifest in self.trees.items():
+            expect(tree, self.shell(LOGIN_NODE).manifest(tree), manifest)

@@ -1,0 +1,40 @@
+"""A snapshot catches the start of a long recording, and is removed when the file is complete."""
+
+import hashlib
+import json
+import time
+
+from chunk_files import stored_bytes
+from team_cluster import LOGIN_NODE, WORKSTATION
+from workload import MIB, Workload, expect
+
+SIZE = 40 * MIB
+MERGE_SPACE = 16 * MIB  # One chunk.
+WATCH_SECONDS = 25
+
+
+class Recording(Workload):
+    pause_seconds = 60
+    digest = None
+
+    def step(self, number):
+        ada, data = self.shell(WORKSTATION), self.random.randbytes(SIZE)
+        self.digest = None
+        ada("rm -f take; [ ! -d .snapshots/hourly ] || cairn snapshot rm . hourly")
+        start = ada.write("take", data[:MIB])
+        ada("cairn snapshot create . hourly")
+        ada("cat >> take; sync take", data[MIB:])
+        self.digest = hashlib.sha256(data).hexdigest()
+        expect("the snapshot", ada.sha256(".snapshots/hourly/take"), start)
+        layers = json.loads(ada("cairn where take --json"))["layers"]
+        ada("cairn snapshot rm . hourly")
+        end = time.monotonic() + WATCH_SECONDS
+        while time.monotonic() < end:
+            stored = stored_bytes(self.cluster.disks("chunk"), map(int, layers), SIZE)
+            assert stored <= SIZE + MERGE_SPACE, \
+                f"removing a snapshot raised a copy from {SIZE // MIB} to {stored // MIB} MiB"
+            time.sleep(0.05)
+
+    def verify(self):
+        if self.digest:
+            expect("the recording", self.shell(LOGIN_NODE).sha256("take"), self.digest)
