@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "rpc/grpc_deadline.h"
+#include "rpc/grpc_handover.h"
 #include "rpc/grpc_status.h"
 #include "rpc/refusal_log.h"
 #include "rpc/roles.h"
@@ -46,13 +47,15 @@ class UnaryReactor final : public grpc::ServerGenericBidiReactor {
                grpc::GenericCallbackServerContext& context)
       : dispatcher_(dispatcher), method_(method), context_(context) {
     StartRead(&request_);
+    NoteReactorConstructed(this);
   }
 
   void OnReadDone(bool ok) override;
   void OnCancel() override {
+    NoteReactorCallback(this);
     if (claim_->Take()) Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client went away"));
   }
-  void OnDone() override { delete this; }
+  void OnDone() override { DeleteReactor(this); }
 
   // REQUIRES: the caller took the claim.
   void Succeed(const google::protobuf::MessageLite& response) {
@@ -112,6 +115,7 @@ class GrpcServerCall final : public ServerCall {
 };
 
 void UnaryReactor::OnReadDone(bool ok) {
+  NoteReactorCallback(this);
   auto body = Flatten(request_);
   Result<PeerIdentity> peer = IdentityOf(context_);
   if (!peer.has_value()) {
@@ -129,7 +133,7 @@ void UnaryReactor::OnReadDone(bool ok) {
 class RefusingReactor final : public grpc::ServerGenericBidiReactor {
  public:
   explicit RefusingReactor(grpc::Status status) { Finish(std::move(status)); }
-  void OnDone() override { delete this; }
+  void OnDone() override { DeleteReactor(this); }
 };
 }  // namespace
 

@@ -11,7 +11,7 @@ SUPPRESSIONS = pathlib.Path(__file__).parent / "tsan.supp"
 
 
 def is_sanitized() -> bool:
-    program = (binaries() / "cairn-fuse").read_bytes()
+    program = (binaries() / "cairn-chunkserver").read_bytes()
     return b"__asan_init" in program or b"__tsan_init" in program
 
 
