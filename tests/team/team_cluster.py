@@ -67,6 +67,10 @@ class TeamCluster:
         return {name: disk for host in list(self.hosts) for name, disk in host.disks.items()
                 if name.startswith(role)}
 
+    def sent_bytes(self, mount: Mount) -> int:
+        counters = pathlib.Path(f"/proc/{self.processes[mount.name].pid}/net/dev").read_text()
+        return int(counters.split("eth0:")[1].split()[8])
+
     def admin(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         return run(*self.network.enter("admin"), self.bin / "cairn", *words,
                    "--dir", self.root / "admin", check=check, timeout=900)

@@ -3,6 +3,8 @@
 from team_cluster import BRANCH_OFFICE, WORKSTATION
 from workload import ADA, CHO, MIB, PROJECTS, Workload, expect
 
+FILES = 60
+
 
 class Rsync(Workload):
     area = PROJECTS
@@ -12,13 +14,18 @@ class Rsync(Workload):
 
     def step(self, number):
         cho = self.shell(BRANCH_OFFICE)
-        if not self.uploaded:
-            cho("rm -rf set")
+        if self.uploaded and number % 4 != 0:
+            how = self.random.choice(["", "--inplace", "--delay-updates"])
+            upload = f"rsync -rlpt --modify-window=-1 --delete {how} ~/set ."
+        else:
+            upload = "rm -rf set; cp -a ~/set ."
         self.uploaded = None
-        self.generate_tree("set", 60, (MIB,))
-        how = self.random.choice(["", "--inplace", "--delay-updates"])
-        cho(f"rsync -rlpt --modify-window=-1 --delete {how} ~/set .; sync set")
+        self.generate_tree("set", FILES, (MIB,))
+        before = self.cluster.sent_bytes(BRANCH_OFFICE)
+        cho(f"{upload}; sync set")
         self.uploaded = cho.manifest("~/set")
+        sent = (self.cluster.sent_bytes(BRANCH_OFFICE) - before) // MIB
+        assert sent < 2 * FILES, f"the host has sent {sent} MiB to upload {FILES} MiB"
 
     def verify(self):
         if self.uploaded:
