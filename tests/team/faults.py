@@ -71,7 +71,7 @@ class Faults:
         cluster.admin("server", "drain", number, "--wait", "--timeout", 600)
         eventually(lambda: [f"the drained disk holds {path.name}" for path in chunk_files(disk)])
         cluster.admin("server", "remove", number)
-        cluster.stop(old.chunkserver)
+        cluster.await_exit(old.chunkserver, 1)  # It exits when the leader refuses it.
         cluster.hosts.remove(old)
         disk.destroy()
 

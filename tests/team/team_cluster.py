@@ -113,7 +113,11 @@ class TeamCluster:
     def stop(self, name: str, how: signal.Signals = signal.SIGTERM) -> None:
         self.check_running()
         self.processes[name].send_signal(how)
-        self._await_exit(name, -how if how == signal.SIGKILL else 0)
+        self.await_exit(name, -how if how == signal.SIGKILL else 0)
+
+    def await_exit(self, name: str, expected: int) -> None:
+        code = self.processes.pop(name).wait(120)
+        assert code == expected, f"{name} has exited with {code}"
 
     def check_running(self) -> None:
         for name, process in self.processes.items():
@@ -122,7 +126,7 @@ class TeamCluster:
     def unmount(self) -> None:
         for mount in MOUNTS:
             run(self.bin / "cairn", "umount", self.root / mount.name)
-            self._await_exit(mount.name, 0)
+            self.await_exit(mount.name, 0)
 
     def stop_servers(self) -> None:
         for name in [*self.disks("meta"), *self.disks("chunk")]:
@@ -155,10 +159,6 @@ class TeamCluster:
             self.processes[name] = subprocess.Popen(
                 [*self.network.enter(name), *map(str, command)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def _await_exit(self, name: str, expected: int) -> None:
-        code = self.processes.pop(name).wait(120)
-        assert code == expected, f"{name} has exited with {code}"
 
 
 def role_of(server: str) -> str:
