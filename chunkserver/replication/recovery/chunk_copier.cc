@@ -80,27 +80,44 @@ Result<ChunkCopier::SentAhead> ChunkCopier::SendAhead(ChunkId id, Lane& lane) {
   // A replica may be stale under equal CRCs, so what it sends is verified by hashes (rule C15).
   const ServerId source = theirs.serves_hashes() ? lane.source : parts_.table.self();
   Transfer transfer{.own = *std::move(own), .half = half, .lane = lane, .source = source};
+  transfer.compares_hashes = theirs.serves_hashes();
   for (const BlockRange piece : PiecesOf(difference.copy, kBlocksPerBackfillPiece)) {
     RETURN_IF_ERROR(pacer_.Send([&] { return SendPiece(transfer, piece); }));
     if (transfer.is_broken_off) return SentAhead{transfer.sent_bytes, std::nullopt};
   }
-  if (source != parts_.table.self()) return SentAhead{transfer.sent_bytes, std::nullopt};
+  if (source != parts_.table.self() || transfer.has_changed) {
+    return SentAhead{transfer.sent_bytes, std::nullopt};
+  }
   return SentAhead{transfer.sent_bytes, transfer.own.info};
 }
 
+// Writers wait for the whole final comparison, so it must have only their own changes left to send.
+Result<bool> ChunkCopier::FollowChanges(Transfer& transfer) {
+  const ChunkInfo known = transfer.own.info;
+  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, parts_.disk.store().Info(known.id));
+  if (!now || now->generation != known.generation) return false;
+  if (now->version == known.version) return true;
+  if (!transfer.compares_hashes) return false;
+  ASSIGN_OR_RETURN(std::optional<ChunkBlocks> blocks, parts_.disk.store().Blocks(known.id));
+  if (!blocks || blocks->present.size() < transfer.own.present.size()) return false;
+  transfer.own = *std::move(blocks);
+  transfer.has_changed = true;
+  return true;
+}
+
 Result<SentPiece> ChunkCopier::SendPiece(Transfer& transfer, BlockRange piece) {
-  const ChunkInfo& planned = transfer.own.info;
   const auto break_off = [&transfer] {
     transfer.is_broken_off = true;
     return SentPiece();
   };
-  const HeldChunk held(parts_.disk.GateOf(planned.id), Deadline::After(kCompareHoldWait));
+  const HeldChunk held(parts_.disk.GateOf(transfer.half.id), Deadline::After(kCompareHoldWait));
   if (!held.ok()) return break_off();
   RETURN_IF_ERROR(parts_.table.CheckLeaseAndEpoch(member_.row()->id, member_.row()->epoch));
-  ASSIGN_OR_RETURN(const std::optional<ChunkInfo> now, parts_.disk.store().Info(planned.id));
-  if (!now || now->version != planned.version || now->generation != planned.generation) {
-    return break_off();
-  }
+  ASSIGN_OR_RETURN(const bool continues, FollowChanges(transfer));
+  if (!continues) return break_off();
+  // A piece that has got a hole is left to the final comparison.
+  const auto present = transfer.own.present.begin();
+  if (std::count(present + piece.first, present + piece.end, false) > 0) return SentPiece();
   const uint64_t bytes = uint64_t{piece.count()} * kBlockSize;
   v1::InstallBlocksRequest request = comparer_.sender().MakeRequest(transfer.half, piece);
   *request.mutable_charge() = ChargeFor(bytes);

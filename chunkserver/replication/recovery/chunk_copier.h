@@ -41,7 +41,9 @@ class ChunkCopier {
     ChunkInfo half;  // The member records this row with each piece.
     Lane& lane;
     ServerId source;
+    bool compares_hashes = false;  // Otherwise a chunk that changes is copied whole again.
     uint64_t sent_bytes = 0;
+    bool has_changed = false;
     bool is_broken_off = false;
   };
   struct SentAhead {
@@ -59,7 +61,10 @@ class ChunkCopier {
   Status CopyChunk(const ChunkInfo& info, Lane& lane);
   // Sends the differing blocks piece by piece.
   Result<SentAhead> SendAhead(ChunkId id, Lane& lane);
-  // Breaks the transfer off if the chunk has changed, or if a block of the piece is damaged.
+  // Updates `transfer.own` after a write. Returns false if the transfer cannot continue.
+  // REQUIRES: the chunk is held.
+  Result<bool> FollowChanges(Transfer& transfer);
+  // Breaks the transfer off if the chunk was truncated, or if a block of the piece is damaged.
   Result<SentPiece> SendPiece(Transfer& transfer, BlockRange piece);
   Status CopyBatch(std::span<const ChunkInfo> chunks, Lane& lane);
   // Leaves out a chunk that is gone, damaged, sparse or too large by now.

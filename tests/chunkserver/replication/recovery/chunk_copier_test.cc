@@ -155,6 +155,22 @@ TEST_F(ChunkCopierTest, RuleC6WhatChangesWhileABatchTravelsIsNotMissed) {
   EXPECT_FALSE(cluster_.store(kC).Has(Nth(1)));
 }
 
+TEST_F(ChunkCopierTest, AChunkThatIsWrittenIsStillCopiedInPiecesBetweenItsWrites) {
+  constexpr int kPieces = 4;
+  PutChunks(1, size_t{kPieces} * kBlocksPerBackfillPiece);
+  for (const ServerId server : {kA, kB}) {
+    PutBlock(cluster_.store(server), **cluster_.store(server).Info(Nth(0)), 0, EqualCrcBlock('o'));
+  }
+  cluster_.network().Hold(kA, kC, v1::CHUNK_INSTALL_BLOCKS);
+  BeginBackfill();
+  ASSERT_TRUE(Eventually([this] { return cluster_.network().Held(kA, kC) > 0; }));
+  const auto write = cluster_.Write(kA, Nth(0), 0, EqualCrcBlock('n'), 1);
+  cluster_.network().ReleaseAll();
+  ASSERT_EQ(write->code(), ErrorCode::kOk);
+  ExpectCopied();
+  EXPECT_EQ(Calls(kA, kC, v1::CHUNK_INSTALL_BLOCKS), kPieces + 1);
+}
+
 TEST_F(ChunkCopierTest, ASparseOrDamagedSmallChunkGoesByItself) {
   PutChunks(3, 1);
   ASSERT_EQ(cluster_.Write(kA, Nth(0), 5 * kBlockSize, Block('s'), 1)->code(), ErrorCode::kOk);
