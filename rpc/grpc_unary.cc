@@ -82,7 +82,10 @@ class GrpcServerCall final : public ServerCall {
       : reactor_(reactor), claim_(std::move(claim)), body_(std::move(body)),
         peer_(std::move(peer)), deadline_(DeadlineOf(context)) {}
   ~GrpcServerCall() override {
-    Fail(Status(ErrorCode::kInternal, "the call was dropped without an answer"));
+    // Queues drop expired calls, and this answer may arrive before the client's own timer fires.
+    Fail(deadline_.Passed()
+             ? Status(ErrorCode::kDeadlineExceeded, "the call timed out in the server's queue")
+             : Status(ErrorCode::kInternal, "the call was dropped without an answer"));
   }
 
   std::string_view body() const override {
