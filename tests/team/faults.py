@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from chunk_files import chunk_files
 from loop_disks import take_all_room
 from machines import ServerHost
-from recovery import await_healthy, eventually
+from recovery import NOTICES, await_healthy, eventually
 from report import Report
 from team_cluster import METASERVERS, SERVER_MBIT, TeamCluster
 from workload import SCRATCH
@@ -18,7 +18,7 @@ NO_SPACE = r"No space left|disk is full|the trash"
 
 
 class Faults:
-    """One fault at a time. Every outage is shorter than the timeout of the mounts."""
+    """One fault at a time. Servers are started again within the timeout of the mounts."""
 
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
              "freeze", "slow_link", "long_outage")
@@ -41,7 +41,9 @@ class Faults:
 
     def long_outage(self) -> None:
         """The host returns after the repair has begun."""
-        self._take_down(self._choose_host(), signal.SIGKILL, 35, 40)
+        with self._report.unavailable(below=SCRATCH):
+            self._take_down(self._choose_host(), signal.SIGKILL, 35, 40)
+            await_healthy(self._cluster, ignore=NOTICES | {"UNDER_REPLICATED"})
 
     def power_cut(self) -> None:
         with self._report.explaining(LOST_WRITES, below=SCRATCH):

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 
 from expected_failures import EXPECTED_FAILURES
 
+MOUNT_TIMEOUT_SECONDS = 60
+
 
 @dataclasses.dataclass
 class Explanation:
@@ -28,6 +30,7 @@ class Report:
         self._lock = threading.Lock()
         self._counts: dict[str, collections.Counter[str]] = {}
         self._explanations: list[Explanation] = []
+        self._outage = ("", math.inf)
 
     def log(self, text: str) -> None:
         print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
@@ -49,6 +52,19 @@ class Report:
     def explains(self, error: str, directory: str, since: float) -> bool:
         return any(one.ended >= since and directory.startswith(one.below)
                    and re.search(one.errors, error) for one in self._explanations)
+
+    @contextlib.contextmanager
+    def unavailable(self, below: str) -> Iterator[None]:
+        """Files in this directory may have no copy online during the block."""
+        self._outage = (below, time.monotonic())
+        try:
+            yield
+        finally:
+            self._outage = ("", math.inf)
+
+    def is_offline_too_long(self, directory: str) -> bool:
+        below, began = self._outage
+        return directory.startswith(below) and time.monotonic() - began >= MOUNT_TIMEOUT_SECONDS
 
     def fail(self, source: str, error: object) -> bool:
         """Returns false for an expected failure."""

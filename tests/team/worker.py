@@ -33,15 +33,8 @@ class Worker:
         try:
             self.workload.step(self._steps)
             self._report.count("steps", name)
-        except ProgramError as error:
-            if self._report.explains(error.message, self.workload.directory, began):
-                self._was_excused = True
-                self._report.count("explained errors", name)
-                self._report.log(f"explained error in {name}: {error}")
-            else:
-                self._fail(error)
         except Exception as error:
-            self._fail(error)
+            self._judge(error, began)
         self.verify()
 
     def audit(self) -> None:
@@ -56,7 +49,20 @@ class Worker:
             if not self._is_broken:
                 self.workload.verify()
         except Exception as error:
+            self._judge(error, step_began=None)
+
+    def _judge(self, error: Exception, step_began: float | None) -> None:
+        if isinstance(error, ProgramError) and self._is_explained(error, step_began):
+            self._was_excused = True
+            self._report.count("explained errors", self.workload.name)
+            self._report.log(f"explained error in {self.workload.name}: {error}")
+        else:
             self._fail(error)
+
+    def _is_explained(self, error: ProgramError, step_began: float | None) -> bool:
+        report, directory = self._report, self.workload.directory
+        return report.is_offline_too_long(directory) or (
+            step_began is not None and report.explains(error.message, directory, step_began))
 
     def _fail(self, error: Exception) -> None:
         is_clear = isinstance(error, (AssertionError, ProgramError, subprocess.TimeoutExpired))

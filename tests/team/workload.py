@@ -113,7 +113,8 @@ class Workload:
         raise NotImplementedError
 
     def verify(self) -> None:
-        """Checks all that was acknowledged, from another mount. No fault excuses an error here."""
+        """Checks all that was acknowledged, from another mount. Only an outage beyond the
+        mounts' timeout excuses an error here."""
 
     def shell(self, mount: Mount, user: int | None = None) -> Shell:
         environment = {name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}
