@@ -63,7 +63,7 @@ class Run:
             for suite in tree.suites(stage.labels):
                 self._stage_of.setdefault(suite.name, stage)
                 unused -= set(suite.values("LABELS"))
-            if unused and not stage.may_be_empty:
+            if unused:
                 raise BuildError(f"{tree.directory} has no test with the label {min(unused)}")
         for word in self._choice.words:
             if not any(word in name for name in self.names()):

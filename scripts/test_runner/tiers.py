@@ -14,13 +14,11 @@ class Stage:
     needs_root: bool = True
     # A time limit applies only to long stages.
     is_long: bool = False
-    # In other stages, a label without tests is an error.
-    may_be_empty: bool = False
 
 
 def sanitized_clusters(title: str, label: str) -> list[Stage]:
-    return [Stage(f"{title}, {preset}", preset, ["programs"], [label], is_long=True,
-                  may_be_empty=True) for preset in ("asan", "tsan")]
+    return [Stage(f"{title}, {preset}", preset, ["programs"], [label], is_long=True)
+            for preset in ("asan", "tsan")]
 
 
 UNIT = [Stage("unit tests", "release", ["unit_tests"], ["unit"], needs_root=False)]

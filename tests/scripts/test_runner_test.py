@@ -40,6 +40,7 @@ suite(more_warnings unit_warnings)
 suite(long_one full ${CMAKE_BINARY_DIR}/program)
 suite(long_two full)
 suite(soak sanitized_cluster)
+suite(night sanitized_cluster_nightly)
 suite(slow_seeds sanitized_simulator)
 suite(gcc gcc_warnings)
 suite(measurement nightly)
@@ -122,7 +123,8 @@ class RunnerTest(unittest.TestCase):
         self.assertEqual(self.run_tests("--full", "--status", code=1), [])
         self.assertTrue(self.said.endswith("sources\nrelease/long_one\n"), self.said)
         self.assertEqual(self.run_tests("--nightly"),
-                         ["gcc", "long_one", "measurement", "plain", "slow_seeds"])
+                         ["gcc", "long_one", "measurement", "night", "night", "plain",
+                          "slow_seeds"])
         self.run_tests("--full", "--status")
         self.assertIn("all 15 suites have passed", self.said)
 
