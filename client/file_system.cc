@@ -541,6 +541,11 @@ Status Mount::Start() {
   RETURN_IF_ERROR(session_.Start(Deadline::After(command_timeout_)));
   const std::optional<v1::Export> rule = session_.export_rule();
   if (options_.read_only || (rule && rule->read_only())) access_times_.Disable();
+  // Nothing above an export is looked up. Files with an unknown ancestor count for every directory.
+  if (rule && rule->path().starts_with('/')) {
+    session_.names().Note(InodeId(rule->inode()), kRootInode, rule->path().substr(1),
+                          KnownNames::Kind::kDirectory);
+  }
   pool_.RunAfter(options_.token_renewal, [this] { RenewTokensOfOpenFiles(); });
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
   if (options_.cluster_id.empty() && !session_.cluster_id().empty()) {

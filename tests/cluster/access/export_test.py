@@ -194,8 +194,21 @@ def more_exports_than_one_page_are_listed():
         assert [export["name"] for export in listed] == names
 
 
+def syncing_a_directory_does_not_depend_on_the_rest_of_the_export():
+    with hand_made_cluster(metaservers=1) as cluster:
+        (make_web(cluster) / "other").mkdir()
+        cluster.cairn("export", "set", "web", "--path", "/srv/web")
+        place = mount(cluster, "web", "/srv/web", "timeout=5")
+        (place / "sub/unsynced").write_bytes(BYTES)
+        cluster.kill("chunk", 1)
+        run("sync", place / "other")
+        assert run("sync", place / "sub", check=False).returncode != 0
+        assert run("sync", place, check=False).returncode != 0
+
+
 if __name__ == "__main__":
     main(the_verbs_say_what_they_did, a_mount_gets_its_export_and_no_more,
          a_change_reaches_running_mounts_and_their_open_files,
          a_file_that_is_moved_out_stays_usable_while_it_is_open,
-         open_files_and_exports_outlive_the_leader, more_exports_than_one_page_are_listed)
+         open_files_and_exports_outlive_the_leader, more_exports_than_one_page_are_listed,
+         syncing_a_directory_does_not_depend_on_the_rest_of_the_export)
