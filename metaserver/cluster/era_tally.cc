@@ -83,7 +83,8 @@ EraProgress EraTally::Advance(EraProgress progress, uint64_t era, uint64_t sync_
   if (synced <= progress.synced) return progress;
   std::string unsynced = FindUnsyncedGroup(map, synced);
   if (unsynced.empty()) progress.synced = synced;
-  if (progress.obstacle.empty()) progress.obstacle = std::move(unsynced);
+  // The oldest era has the longest waiters. A disk that is late may only just have got the newest.
+  if (!unsynced.empty()) progress.obstacle = std::move(unsynced);
   return progress;
 }
 
