@@ -35,9 +35,11 @@ cairn_cluster_test(books full 2)
 cairn_cluster_test(feed_faults full 3 SCALES)
 cairn_cluster_test(quota_quick ci 2 SCRIPT quota CASES
   every_call_that_takes_room_is_refused_itself_and_all_others_work
-  creates_stay_in_the_queue_and_end_at_the_limit
   moves_links_and_owners_are_judged_with_what_is_still_buffered
   the_verbs_name_what_is_wrong_and_the_manual_is_true)
+# Mounts commit by a timer, so counts of log entries and flushes depend on the speed.
+cairn_cluster_test(quota_timed ci ALONE SCRIPT quota CASES
+  creates_stay_in_the_queue_and_end_at_the_limit)
 cairn_cluster_test(quota full 2 SCALES)
 
 # caching/
@@ -45,14 +47,14 @@ cairn_cluster_test(cycles full ALONE)
 cairn_cluster_test(delegation_quick ci 2 SCRIPT delegation CASES
   an_untar_is_whole_although_the_leader_dies)
 cairn_cluster_test(delegation full 2)
-cairn_cluster_test(fast_names_quick ci 2 SCRIPT fast_names CASES
+cairn_cluster_test(fast_names_quick ci ALONE SCRIPT fast_names CASES
   confined_mounts_queue_their_changes
   a_listing_elsewhere_costs_few_entries)
 cairn_cluster_test(fast_names full 4)
 cairn_cluster_test(frozen_quick ci 1 SCRIPT frozen CASES
   nothing_changes_it_and_it_reads_as_before)
 cairn_cluster_test(frozen full 2 SCALES)
-cairn_cluster_test(kernel_names ci 2)
+cairn_cluster_test(kernel_names ci ALONE)
 cairn_cluster_test(lagging_quick ci 2 SCRIPT lagging CASES
   it_only_reads_follows_within_its_bound_and_holds_up_no_writer)
 cairn_cluster_test(lagging full 3 SCALES)
@@ -118,7 +120,7 @@ cairn_cluster_test(shared_file full 2)
 cairn_cluster_test(small_file_quick ci 2 SCRIPT small_file CASES
   small_files_need_no_chunkserver)
 cairn_cluster_test(small_file full 2)
-cairn_cluster_test(sync_cost ci 3)
+cairn_cluster_test(sync_cost ci ALONE)
 
 # monitoring/
 cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
