@@ -37,7 +37,7 @@ class Git(Workload):
         self.pushed = developer(f"""
             cd {clone}; mkdir -p src{number % 5}; split -l 150 - src{number % 5}/file
             git add -A; git commit -q -m 'Change {number}'; sync .
-            git push -q origin HEAD:main; git rev-parse HEAD""", text.encode()).strip()
+            git push -q origin HEAD:main; sync .; git rev-parse HEAD""", text.encode()).strip()
         if number % 8 == 0:
             developer(f"git -C shared.git gc -q --prune=now; git -C {clone} gc -q; sync .")
         self.clean_clones.add(clone)
