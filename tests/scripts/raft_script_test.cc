@@ -1,8 +1,9 @@
-// Every transcript in tests/scripts/raft/ is one test. With --rewrite what is printed takes the
+// Each transcript in tests/scripts/raft/ is one test. With CAIRN_UPDATE_GOLDEN the output takes the
 // place of what was expected: read the difference before you believe it.
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -14,7 +15,7 @@
 
 namespace cairn::scripts {
 
-bool rewrite = false;  // set by main()
+const bool rewrite = std::getenv("CAIRN_UPDATE_GOLDEN") != nullptr;
 
 namespace {
 
@@ -77,11 +78,3 @@ TEST(ScriptLanguageTest, SaysWhatItDoesNotUnderstand) {
 
 }  // namespace
 }  // namespace cairn::scripts
-
-int main(int count, char** words) {
-  ::testing::InitGoogleTest(&count, words);
-  for (int i = 1; i < count; ++i) {
-    if (std::string(words[i]) == "--rewrite") cairn::scripts::rewrite = true;
-  }
-  return RUN_ALL_TESTS();
-}
