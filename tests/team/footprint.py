@@ -16,12 +16,13 @@ from harness import wait_until
 from team_cluster import TeamCluster
 
 # Kinds of rows that outlive all files (docs/formats). Metadata: the cluster map, the last repair,
-# and the bounded histories of events, changes and jobs. Chunk index: the marks of the whole disk.
-LASTING_ROWS = {"meta": "pgvuPEFB", "chunk": "sw"}
+# and the bounded histories of events, changes and jobs. Chunk index: the marks of the whole disk,
+# and the few partial sums of each group, which cancel out.
+LASTING_ROWS = {"meta": "pgvuPEFB", "chunk": "swt"}
 # These end with the mounts: sessions, their replies, delegations and allowances of quotas.
 SESSION_ROWS = [f"rows {kind}" for kind in "ScRwaH"]
-# Connections are opened on demand, and write buffers and caches fill as they are used.
-ALLOWED_GROWTH = {"sockets": 48, "other descriptors": 8, "MiB of memory": 96,
+# Connections are opened on demand, and buffers, caches and the Raft log fill as they are used.
+ALLOWED_GROWTH = {"sockets": 48, "other descriptors": 16, "MiB of memory": 128,
                   **dict.fromkeys(SESSION_ROWS, 16)}
 
 
