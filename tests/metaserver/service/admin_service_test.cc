@@ -110,7 +110,7 @@ TEST_F(AdminServiceTest, HealthIsEmptyWhenAllIsWell) {
 }
 
 // Chunkservers speak to the leader alone.
-TEST_F(AdminServiceTest, WhoDoesNotLeadSaysNothingOfChunkservers) {
+TEST_F(AdminServiceTest, ALeaderThatDoesNotServeYetSaysSoAndNothingOfChunkservers) {
   Build(3, 3);
   for (uint32_t server : {1, 2, 3}) Kill(server);
   Pass(1h);
@@ -118,7 +118,9 @@ TEST_F(AdminServiceTest, WhoDoesNotLeadSaysNothingOfChunkservers) {
   const auto health =
       Ask<v1::GetHealthResponse>(dispatcher_, v1::ADMIN_GET_HEALTH, v1::GetHealthRequest());
   ASSERT_THAT(health, IsOk());
-  EXPECT_EQ(health->items_size(), 0);
+  ASSERT_EQ(health->items_size(), 1);
+  EXPECT_EQ(health->items(0).code(), "NOT_UP_YET");
+  EXPECT_EQ(health->items(0).subject(), "metaservers");
   const auto status = GetStatus();
   ASSERT_THAT(status, IsOk());
   EXPECT_EQ(status->chunkservers_size(), 0);
