@@ -18,7 +18,7 @@ class Rsync(Workload):
             how = self.random.choice(["", "--inplace", "--delay-updates"])
             upload = f"rsync -rlpt --modify-window=-1 --delete {how} ~/set ."
         else:
-            upload = "rm -rf set; cp -a ~/set ."
+            upload = "rm -rf set; cp -r ~/set ."
         self.uploaded = None
         self.generate_tree("set", FILES, (MIB,))
         before = self.cluster.sent_bytes(BRANCH_OFFICE)
