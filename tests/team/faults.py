@@ -14,7 +14,8 @@ from team_cluster import METASERVERS, SERVER_MBIT, TeamCluster
 from workload import SCRATCH
 
 LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes"
-NO_SPACE = r"No space left|disk is full|the trash"
+# SQLite calls every failed fsync a "disk I/O error".
+NO_SPACE = r"No space left|disk is full|disk I/O error|the trash"
 
 
 class Faults:
