@@ -6,8 +6,8 @@ import pathlib
 import struct
 import uuid
 
-from harness import run, wait_until
-from loop_disks import MKFS
+from harness import mount_image, run, wait_until
+from loop_disks import mount_new
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
@@ -21,8 +21,7 @@ class Disk:
         self.data = path / "cairn"
         self._image = path.with_suffix(".img")
         path.mkdir()
-        run(*MKFS["ext4"], self._image, f"{mebibytes}M")
-        self._mount()
+        mount_new(self._image, path, mebibytes=mebibytes)
         self.data.mkdir()
 
     def drop_unsynced_writes(self) -> None:
@@ -33,19 +32,11 @@ class Disk:
 
     def remount(self) -> None:
         self._unmount()
-        self._mount()
+        mount_image(self._image, self.path)
 
     def destroy(self) -> None:
         self._unmount()
         self._image.unlink()
-
-    def _mount(self) -> None:
-        """`mount -o loop` would stat the files of all loop devices, and one of them is in Cairn."""
-        device = run("losetup", "--find", "--show", self._image).stdout.strip()
-        try:
-            run("mount", "-n", "-t", "ext4", device, self.path)
-        finally:
-            run("losetup", "--detach", device)  # Takes effect at the unmount.
 
     def _unmount(self) -> None:
         wait_until(lambda: run("umount", "-n", self.path, check=False).returncode == 0, 60,
