@@ -30,6 +30,8 @@ class QueueWorkers(Workload):
                 self.shell(LOGIN_NODE, CHO)(WORK)
             finally:
                 finish(other)
+        left = self.ada("ls jobs").split()
+        expect("jobs that the workers have left", [name for name in names if name in left], [])
 
     def verify(self):
         waiting = self.ada("ls jobs").split()
