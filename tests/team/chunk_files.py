@@ -3,9 +3,12 @@
 import collections
 import hashlib
 import pathlib
+import struct
 from collections.abc import Iterable
+from typing import Any
 
 from machines import Disk
+from store_rows import stored_keys
 
 CHUNK_BYTES = 16 << 20
 
@@ -14,7 +17,23 @@ def chunk_files(disk: Disk) -> list[pathlib.Path]:
     return list(disk.data.glob("chunks/*/*"))
 
 
-def differing_replicas(disks: dict[str, Disk]) -> list[str]:
+def orphaned_bytes(disk: Disk) -> int:
+    """Leaves out the files of recoveries, which a server deletes as soon as it needs the space."""
+    return sum(path.stat().st_blocks * 512 for path in disk.data.glob("aside/*")
+               if not path.name.endswith("-recovery"))
+
+
+def wanted_copies(disks: dict[str, Disk], pools: list[dict[str, Any]]) -> dict[str, int]:
+    """Maps the name of each chunk file to the number of copies of its pool."""
+    copies = {generation["first_group"] + number: pool["copies"]
+              for pool in pools for generation in [pool, *pool["earlier"]]
+              for number in range(generation["group_count"])}
+    listed = (struct.unpack(">xIQI", key) for disk in disks.values()
+              for key in stored_keys(disk.data) if key.startswith(b"g"))
+    return {f"{layer:016x}-{index:08x}": copies[group] for group, layer, index in listed}
+
+
+def differing_replicas(disks: dict[str, Disk], copies: dict[str, int]) -> list[str]:
     """Compares the chunk files. Zeros at the end of one are the same as no bytes there."""
     replicas: dict[str, dict[str, str]] = collections.defaultdict(dict)
     for server, disk in disks.items():
@@ -26,8 +45,9 @@ def differing_replicas(disks: dict[str, Disk]) -> list[str]:
             replicas[path.name][server] = f"{len(data)}:{hashlib.sha256(data).hexdigest()[:16]}"
     if not replicas:
         return ["there are no chunk files"]
-    return [f"the replicas of {chunk} are {digests}" for chunk, digests in replicas.items()
-            if len(set(digests.values())) > 1 or len(digests) not in (1, 3)]
+    return [f"the {copies.get(chunk, 0)} replicas of {chunk} are {digests}"
+            for chunk, digests in replicas.items()
+            if len(set(digests.values())) > 1 or len(digests) != copies.get(chunk)]
 
 
 def mix_bits(value: int) -> int:

@@ -1,12 +1,29 @@
 """Known faults of Cairn. The soak reports them and still passes. Delete an entry with its fix."""
 
-# Each pattern is matched against "WORKLOAD: ERROR".
-EXPECTED_FAILURES = {
-    "merging layers copies the whole file": r"recording: removing a snapshot raised",
-    "a snapshot depends on the one-copy files of others":
-        r"\w+: `cairn (snapshot|clone|trash) .*(whatever they hold|lost power before they had)",
-    "a restore succeeds without the files that were purged":
-        r"undo: the restored tree: .* surplus \[\]$",
-    "a job fails because another program has lost writes":
-        r"queue_workers: `cairn queue work .*(were lost|writes are kept for servers)",
-}
+import dataclasses
+
+POWER_LOSSES = ("power_cut", "blackout")
+OUTAGES = (*POWER_LOSSES, "restart", "crash", "partition", "freeze", "long_outage")
+
+
+@dataclasses.dataclass(frozen=True)
+class ExpectedFailure:
+    title: str
+    pattern: str  # It is matched against "WORKLOAD: ERROR".
+    # If there are any, one of these faults must overlap this step or the previous one.
+    during: tuple[str, ...] = ()
+
+
+EXPECTED_FAILURES = [
+    ExpectedFailure("merging layers copies the whole file",
+                    r"recording: removing a snapshot raised"),
+    ExpectedFailure("a snapshot depends on the one-copy files of others",
+                    r"\w+: `cairn (snapshot|clone|trash) .*(whatever they hold|lost power before)",
+                    OUTAGES),
+    ExpectedFailure("a restore succeeds without the files that were purged",
+                    r"undo: the restored tree: .* surplus \[\]$", ("full_disk",)),
+    ExpectedFailure("a job fails because another program has lost writes",
+                    r"queue_workers: `cairn queue work .*were lost", POWER_LOSSES),
+    ExpectedFailure("a job waits for the one-copy files of others",
+                    r"queue_workers: `cairn queue work .*writes are kept for", ("long_outage",)),
+]

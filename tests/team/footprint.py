@@ -2,17 +2,12 @@
 
 import collections
 import contextlib
-import ctypes
-import ctypes.util
 import os
 import pathlib
 import re
-import shutil
-import tempfile
-from collections.abc import Iterator
 
-from chunk_files import chunk_files
-from harness import wait_until
+from chunk_files import chunk_files, orphaned_bytes
+from store_rows import stored_keys
 from team_cluster import TeamCluster
 
 # Kinds of rows that outlive all files (docs/formats). Metadata: the cluster map, the last repair,
@@ -24,41 +19,6 @@ SESSION_ROWS = [f"rows {kind}" for kind in "ScRwaH"]
 # Connections are opened on demand, and buffers, caches and the Raft log fill as they are used.
 ALLOWED_GROWTH = {"sockets": 48, "other descriptors": 16, "MiB of memory": 128,
                   **dict.fromkeys(SESSION_ROWS, 16)}
-
-
-def leveldb_keys(directory: pathlib.Path) -> Iterator[bytes]:
-    library = ctypes.CDLL(ctypes.util.find_library("leveldb"))
-
-    def call(name: str, *arguments: object) -> ctypes.c_void_p:
-        function = getattr(library, f"leveldb_{name}")
-        function.restype = ctypes.c_void_p
-        return ctypes.c_void_p(function(*arguments))
-
-    library.leveldb_iter_valid.restype = ctypes.c_bool
-    error, size = ctypes.c_char_p(), ctypes.c_size_t()
-    database = call("open", call("options_create"), bytes(directory), ctypes.byref(error))
-    if error.value:
-        raise OSError(error.value.decode())
-    rows = call("create_iterator", database, call("readoptions_create"))
-    call("iter_seek_to_first", rows)
-    while library.leveldb_iter_valid(rows):
-        yield ctypes.string_at(call("iter_key", rows, ctypes.byref(size)), size.value)
-        call("iter_next", rows)
-    call("iter_destroy", rows)
-    call("close", database)
-
-
-def count_rows(data: pathlib.Path) -> collections.Counter[str]:
-    """Reads a copy of a running server's database, and copies again if a compaction interferes."""
-    def attempt() -> collections.Counter[str] | None:
-        with tempfile.TemporaryDirectory() as copy, contextlib.suppress(OSError):
-            current = max([*data.glob("index/CURRENT"), *data.glob("state*/CURRENT")],
-                          key=os.path.getmtime)
-            shutil.copytree(current.parent, copy, dirs_exist_ok=True)
-            return collections.Counter(chr(key[0]) for key in leveldb_keys(pathlib.Path(copy)))
-        return None
-
-    return wait_until(attempt, 30, f"a readable copy of the database in {data}")
 
 
 def measure_process(pid: int) -> collections.Counter[str]:
@@ -81,8 +41,9 @@ class Footprint:
             role, usage = name.rstrip("0123456789"), measure_process(process.pid)
             if disk := cluster.disks().get(name):
                 usage["chunk files"] = len(chunk_files(disk))
-                usage.update({f"rows {kind}": count for kind, count in count_rows(disk.data).items()
-                              if kind not in LASTING_ROWS[role]})
+                usage["MiB set aside"] = orphaned_bytes(disk) >> 20
+                kinds = (chr(key[0]) for key in stored_keys(disk.data))
+                usage.update(f"rows {kind}" for kind in kinds if kind not in LASTING_ROWS[role])
             self.usage[role] = self.usage.get(role, collections.Counter()) | usage
 
     def session_rows(self) -> list[str]:

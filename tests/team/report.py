@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Iterator
 
-from expected_failures import EXPECTED_FAILURES
+from expected_failures import EXPECTED_FAILURES, ExpectedFailure
 
 MOUNT_TIMEOUT_SECONDS = 60
 
@@ -18,7 +18,6 @@ MOUNT_TIMEOUT_SECONDS = 60
 class Explanation:
     errors: str  # A regular expression.
     below: str  # It covers the workloads in this directory.
-    began: float
     ended: float = math.inf
 
 
@@ -30,6 +29,7 @@ class Report:
         self._lock = threading.Lock()
         self._counts: dict[str, collections.Counter[str]] = {}
         self._explanations: list[Explanation] = []
+        self._fault_ends: dict[str, float] = {}
         self._outage = ("", math.inf)
 
     def log(self, text: str) -> None:
@@ -40,9 +40,17 @@ class Report:
             self._counts.setdefault(kind, collections.Counter())[name] += 1
 
     @contextlib.contextmanager
+    def injecting(self, fault: str) -> Iterator[None]:
+        self.log(f"fault: {fault}")
+        self._fault_ends[fault] = math.inf
+        yield
+        self._fault_ends[fault] = time.monotonic()
+        self.count("faults", fault)
+
+    @contextlib.contextmanager
     def explaining(self, errors: str, below: str = "/") -> Iterator[None]:
         """A step that overlaps this block may fail with one of these errors."""
-        explanation = Explanation(errors, below, time.monotonic())
+        explanation = Explanation(errors, below)
         self._explanations.append(explanation)
         try:
             yield
@@ -66,11 +74,11 @@ class Report:
         below, began = self._outage
         return directory.startswith(below) and time.monotonic() - began >= MOUNT_TIMEOUT_SECONDS
 
-    def fail(self, source: str, error: object) -> bool:
-        """Returns false for an expected failure."""
+    def fail(self, source: str, error: object, since: float = math.inf) -> bool:
+        """Returns false for a failure that is expected of the faults since that time."""
         text = f"{source}: {error}"
-        known = next((name for name, pattern in EXPECTED_FAILURES.items()
-                      if re.match(pattern, text, re.DOTALL)), None)
+        known = next((one.title for one in EXPECTED_FAILURES if self._applies(one, since)
+                      and re.match(one.pattern, text, re.DOTALL)), None)
         if known:
             self.count("expected failures", known)
         else:
@@ -83,3 +91,7 @@ class Report:
                  for kind, all_ in self._counts.items()]
         return "\n".join([*lines, *(f"FAIL {text}" for text in self.failures[:10]),
                           f"{len(self.failures)} failures"])
+
+    def _applies(self, failure: ExpectedFailure, since: float) -> bool:
+        return not failure.during or any(self._fault_ends.get(fault, -math.inf) >= since
+                                         for fault in failure.during)

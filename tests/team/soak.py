@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from chunk_files import differing_replicas
+from chunk_files import differing_replicas, wanted_copies
 from footprint import Footprint
 from harness import run
 from recovery import await_healthy, eventually
@@ -73,10 +73,9 @@ class Soak:
                 while time.monotonic() < end:
                     time.sleep(SECONDS_BETWEEN_FAULTS)
                     if fault := next(self._faults, None):
-                        self._report.log(f"fault: {fault.__name__}")
-                        fault()
-                        await_healthy(self._cluster)
-                        self._report.count("faults", fault.__name__)
+                        with self._report.injecting(fault.__name__):
+                            fault()
+                            await_healthy(self._cluster)
             finally:
                 stop.set()
 
@@ -85,7 +84,8 @@ class Soak:
         with self._in_parallel(Worker.audit):
             await_healthy(self._cluster)
         with self._checking("replicas"):
-            eventually(lambda: differing_replicas(self._cluster.disks("chunk")))
+            disks, pools = self._cluster.disks("chunk"), self._cluster.query("pool", "ls")
+            eventually(lambda: differing_replicas(disks, wanted_copies(disks, pools)))
         with self._checking("metadata"):
             self._cluster.admin("meta", "hash")
             self._cluster.admin("fsck")

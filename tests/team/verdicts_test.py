@@ -6,9 +6,11 @@ import pathlib
 import tempfile
 import types
 import unittest
+import unittest.mock
 
 import sanitizers
 from chunk_files import differing_replicas
+from expected_failures import ExpectedFailure
 from report import Report
 from worker import Worker
 from workload import ProgramError, Workload
@@ -41,13 +43,13 @@ class VerdictsTest(unittest.TestCase):
         Worker(Failing(**errors), self.report, 1).step()
         return bool(self.report.failures)
 
-    def compare(self, *replicas):
+    def compare(self, *replicas, copies=3):
         disks = {}
         for number, data in enumerate(replicas):
             disk = disks[f"chunk{number}"] = types.SimpleNamespace(data=self.root / str(number))
             (disk.data / "chunks/00").mkdir(parents=True, exist_ok=True)
             (disk.data / "chunks/00/chunk").write_bytes(data)
-        return differing_replicas(disks)
+        return differing_replicas(disks, {"chunk": copies})
 
     def test_a_fault_explains_only_its_errors_and_only_while_it_lasts(self):
         with self.report.explaining("No space"):
@@ -68,7 +70,18 @@ class VerdictsTest(unittest.TestCase):
         self.assertFalse(self.compare(b"ab", b"ab", b"ab\0"))
         self.assertTrue(self.compare(b"ab", b"ab", b"aB"))
         self.assertTrue(self.compare(b"ab", b"ab"))
+        self.assertTrue(self.compare(b"ab"))
+        self.assertFalse(self.compare(b"ab", copies=1))
         self.assertTrue(self.compare())
+
+    def test_a_failure_is_expected_only_of_its_faults(self):
+        known = [ExpectedFailure("known", ".*No space", during=("crash",))]
+        self.enterContext(unittest.mock.patch("report.EXPECTED_FAILURES", known))
+        with self.report.injecting("restart"):
+            self.assertTrue(self.fails(in_step=NO_SPACE))
+        with self.report.injecting("crash"):
+            self.assertFalse(self.fails(in_step=NO_SPACE))
+        self.assertTrue(self.fails(in_step=NO_SPACE))
 
     def test_a_report_counts_once_and_also_when_it_was_cut_short(self):
         for name, text in (("a", "SUMMARY: race\n"), ("b", "SUMMARY: race\n"), ("c", "ERROR")):

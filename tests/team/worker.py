@@ -1,5 +1,6 @@
 """Runs one workload, and judges its errors."""
 
+import collections
 import random
 import subprocess
 import threading
@@ -17,6 +18,7 @@ class Worker:
         self._mean_pause = workload.pause_seconds * pause_factor
         self._pauses = random.Random(workload.random.random())
         self._steps = 0
+        self._last_starts = collections.deque([time.monotonic()], maxlen=2)
         self._was_excused = False
         self._is_broken = False  # It has stopped, so that its files can be examined.
 
@@ -29,6 +31,7 @@ class Worker:
     def step(self) -> None:
         name, began = self.workload.name, time.monotonic()
         self._steps += 1
+        self._last_starts.append(began)
         self._was_excused = False
         try:
             self.workload.step(self._steps)
@@ -66,5 +69,6 @@ class Worker:
 
     def _fail(self, error: Exception) -> None:
         is_clear = isinstance(error, (AssertionError, ProgramError, subprocess.TimeoutExpired))
-        if self._report.fail(self.workload.name, error if is_clear else traceback.format_exc()):
+        if self._report.fail(self.workload.name, error if is_clear else traceback.format_exc(),
+                             since=self._last_starts[0]):
             self._is_broken = not isinstance(error, ProgramError)

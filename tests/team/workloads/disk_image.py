@@ -7,10 +7,11 @@ BLOCK = 4 * KIB
 FILES = 100
 EXTENTS = 6  # More than an inode holds, so each file has a block of extents with a checksum.
 # The loop device hides the causes of errors, but an fsync of a second descriptor reports them.
+# A device that is detached while it is open lasts until its last user ends.
 ATTACH = """exec 3<> disk.img
             trap 'umount -qn ~/guest || true; dd count=0 conv=fsync status=none >&3' EXIT
             device=$(losetup --find --show disk.img)
-            (trap 'losetup --detach $device' EXIT; mount -n -t ext4 $device ~/guest)"""
+            { losetup --detach $device; mount -n -t ext4 $device ~/guest; } < $device"""
 
 
 class DiskImage(Workload):
