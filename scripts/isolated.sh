@@ -5,8 +5,17 @@
 #   scripts/isolated.sh [--online] COMMAND...    --online: keeps the host's network
 set -euo pipefail
 
+# A killed FUSE server cannot exit while one of its threads waits for a page of its own mount.
+abort_fuse_connections() {
+  findmnt --list --noheadings --output FSTYPE,TARGET | while read -r type target; do
+    [[ $type == fuse* && $target == "$scratch"/* ]] || continue
+    umount --no-mtab --internal-only --no-canonicalize --force --lazy "$target" || true
+  done
+}
+
 clean_up() {
   [ -e /proc/self ] || mount -n -t proc proc /proc
+  abort_fuse_connections
   findmnt --list --noheadings --output FSTYPE,TARGET | tac | while read -r type target; do
     [[ $target == "$scratch"/* ]] || continue
     # A frozen file system would keep its writers and its loop device forever.
@@ -46,6 +55,8 @@ supervise() {
 # Runs as process 1. The shell reaps the orphans, which adds their CPU time to its own.
 init() {
   mount -n -t proc proc /proc
+  scratch=$CAIRN_TEST_ROOT
+  trap abort_fuse_connections EXIT
   env --default-signal=INT,QUIT "$@"
 }
 
