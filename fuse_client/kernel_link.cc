@@ -192,6 +192,8 @@ bool KernelLink::HasQueuedRequests() const {
 ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_data) {
   KernelLink& link = LinkOf(user_data);
   link.page_writes_.BeforeRead();
+  // libfuse cancels its threads inside read(2), after which TSan misses their synchronization.
+  Cancellation::BindToThread(nullptr);
   const ssize_t count = ::read(descriptor, buffer, size);
   if (count < static_cast<ssize_t>(sizeof(fuse_in_header))) return count;
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
