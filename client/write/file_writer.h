@@ -313,6 +313,7 @@ class FileWriter final : public ReadableFile {
   LossLog& losses() const { return context_.metadata->session().losses(); }
   // The error says what the mount waits for.
   Status TimedOut(std::string_view what) const;
+  Status TimedOutUnstored() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   void Update(const v1::EntryResponse& entry, Origin origin = Origin::kUnknown)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

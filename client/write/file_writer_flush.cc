@@ -28,7 +28,7 @@ Status FileWriter::AwaitProgress(const Predicate& done) {
   const BootTime began = SystemClock().Now();
   while (!progress_.Await(mu_, done, began)) {
     if (!HasKeptWrites() && AwaitUntil(mu_, done, Deadline::After(kWaitSlack))) break;
-    if (progress_.Expiry(began).Passed()) return TimedOut("its writes are not stored yet");
+    if (progress_.Expiry(began).Passed()) return TimedOutUnstored();
   }
   return OkStatus();
 }
@@ -38,6 +38,12 @@ Status FileWriter::TimedOut(std::string_view what) const {
   return Status::Error(
       ErrorCode::kDeadlineExceeded, "inode {}: {}{}{}", id(), what,
       outage.ok() ? "" : "; writes are kept for servers that are away: ", outage.message());
+}
+
+Status FileWriter::TimedOutUnstored() const {
+  if (intent_.has_waiting()) return TimedOut("no metaserver has reserved its chunks yet");
+  if (contents_.buffer().in_flight() == 0) return TimedOut("its writes are not stored yet");
+  return TimedOut("the chunkservers have not stored its writes yet");
 }
 
 bool FileWriter::ServersAreAway() const {
@@ -161,8 +167,8 @@ Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
   const bool committed = AwaitUntil(mu_, done, deadline);
   --waiters_;
   if (committed) return OkStatus();
-  return TimedOut(rounds_.IsAcknowledged(write) ? "no metaserver has committed its writes yet"
-                                                : "its writes are not stored yet");
+  if (!rounds_.IsAcknowledged(write)) return TimedOutUnstored();
+  return TimedOut("no metaserver has committed its writes yet");
 }
 
 Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) const {
