@@ -9,6 +9,7 @@
 
 #include "chunkserver/chunkserver_config.h"
 #include "chunkserver/server.h"
+#include "common/allocator.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
 #include "common/server_command_line.h"
@@ -65,6 +66,7 @@ int main(int argc, char** argv) {
       {argv, argv + argc});
   if (line.exit_code) return *line.exit_code;
   cairn::ServiceNotifier notifier;
+  cairn::ReleaseFreedMemoryInBackground();
   const cairn::Status status = cairn::Run(line.config_file, notifier);
   notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;

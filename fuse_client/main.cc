@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "common/allocator.h"
 #include "common/await.h"
 #include "common/exit_code.h"
 #include "common/logging.h"
@@ -171,6 +172,7 @@ Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options,
 
 Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
   RETURN_IF_ERROR(InitLogging(arguments.log));
+  ReleaseFreedMemoryInBackground();
   if (!arguments.tls.empty()) {
     auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
     if (!tls) ReportMissingCertificate(arguments.mount.metaservers);

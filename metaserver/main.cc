@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/allocator.h"
 #include "common/exit_code.h"
 #include "common/free_descriptors.h"
 #include "common/logging.h"
@@ -118,6 +119,7 @@ int main(int argc, char** argv) {
   if (line.exit_code) return *line.exit_code;
   if (!line.export_directory.empty()) return cairn::Export(line.export_directory);
   cairn::ServiceNotifier notifier;
+  cairn::ReleaseFreedMemoryInBackground();
   const cairn::Status status = cairn::Run(line.config_file, argv, notifier);
   notifier.SetStatus(status.ok() ? "stopped" : status.message());
   if (status.ok()) return 0;
