@@ -21,6 +21,7 @@
 #include "rpc/grpc_reflection.h"
 #include "rpc/grpc_server.h"
 #include "rpc/grpc_status.h"
+#include "tests/common/shifted_clocks.h"
 
 namespace {
 constexpr char kOnlyTheSystemKnows[] = "only-the-system-knows.invalid";
@@ -193,6 +194,13 @@ TEST_F(GrpcBridgeTest, RefusesMessagesOverTheLimitInBothDirections) {
 TEST_F(GrpcBridgeTest, ACallThatIsDroppedIsAnswered) {
   where_ = [](const auto&) {};
   EXPECT_EQ(Where().code(), ErrorCode::kInternal);
+}
+
+TEST_F(GrpcBridgeTest, ACallThatIsDroppedAfterItsDeadlineHasTimedOut) {
+  where_ = [](const auto&) { PretendSuspend(120s); };  // gRPC's own timers do not notice.
+  v1::WhereResponse response;
+  const Status status = Where(v1::WhereRequest(), response, 60s);
+  EXPECT_EQ(status.code(), ErrorCode::kDeadlineExceeded) << status.ToString();
 }
 
 TEST_F(GrpcBridgeTest, ACallEndsAtItsDeadlineAndALateAnswerIsHarmless) {

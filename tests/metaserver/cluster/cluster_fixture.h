@@ -46,7 +46,7 @@ class ClusterFixture : public ::testing::Test {
   }
 
   void Found(uint32_t copies, uint32_t version = kMaxClusterVersion) {
-    const NewCluster cluster{.id = "c1", .version = version, .copies = copies, .min_active = 1};
+    const NewCluster cluster{.id = "c1", .version = version, .copies = copies};
     ASSERT_THAT(StatusOfPropose(FoundingOf(cluster)), IsOk());
   }
 

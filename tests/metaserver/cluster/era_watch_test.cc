@@ -103,6 +103,16 @@ TEST_F(EraWatchTest, RuleS4AGroupThatHasLostPowerIsSyncedOnlyOnceTheMapSaysSo) {
   EXPECT_FALSE(watch_->LostPowerSince(Map()->version));
 }
 
+TEST_F(EraWatchTest, AGroupThatDoesNotServeIsNamedAlthoughTheDisksLackANewerEra) {
+  for (uint32_t disk = 1; disk <= 3; ++disk) Kill(disk);
+  Pass(timing::kMemberRemoved + 1s);
+  for (uint32_t disk = 1; disk <= 3; ++disk) ASSERT_THAT(Restart(disk, "boot-b"), IsOk());
+  AllSay(1, 1);
+  RaiseEra();
+  Await(Duration::zero());
+  EXPECT_THAT(told_.value().message(), ::testing::HasSubstr("does not serve"));
+}
+
 TEST_F(EraWatchTest, AWaitEndsWithTheLeadership) {
   Await();
   state_.serving_term = Term();
