@@ -1,7 +1,7 @@
 cairn_library(cairn_cli
   SOURCES
     app.cc command_tree.cc completion.cc help.cc manual.cc usage.cc version.cc
-    backup/backup_file.cc backup/backup_format.cc backup/backup_restore.cc
+    backup/backup_file.cc backup/backup_restore.cc
     backup/backup_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
     chunkservers/disk_ls.cc chunkservers/disk_remove.cc chunkservers/disk_table.cc
@@ -23,7 +23,7 @@ cairn_library(cairn_cli
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     files/change_command.cc files/shell_scanner.cc
-    files/change_text.cc files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
+    files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
     files/watch_changes.cc files/owner_names.cc
     jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc
     snapshots/retention.cc snapshots/snapshot_verbs.cc
@@ -32,7 +32,7 @@ cairn_library(cairn_cli
     trash/trash_verbs.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
-    monitoring/bench.cc monitoring/bench_workloads.cc monitoring/debug_bundle.cc
+    monitoring/bench.cc monitoring/debug_bundle.cc
     monitoring/events.cc monitoring/fsck.cc monitoring/fsck_ranges.cc monitoring/health.cc monitoring/log_level.cc
     monitoring/status.cc monitoring/top.cc
     mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
@@ -55,8 +55,8 @@ target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # The verbs wait for servers and for people, and optimising them would take a quarter of the whole build. Only the
 # sources that handle bulk data are optimised.
 cairn_cold_target(cairn_cli -O0)
-if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  set_source_files_properties(backup/backup_format.cc files/change_text.cc monitoring/bench_workloads.cc
-                              PROPERTIES COMPILE_OPTIONS -O2)
-endif()
+add_library(cairn_cli_bulk OBJECT backup/backup_format.cc files/change_text.cc monitoring/bench_workloads.cc)
+cairn_setup_target(cairn_cli_bulk)
+target_link_libraries(cairn_cli_bulk PRIVATE cairn_rpc nlohmann_json::nlohmann_json)
+target_link_libraries(cairn_cli PRIVATE cairn_cli_bulk)
 cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)

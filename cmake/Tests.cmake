@@ -14,9 +14,9 @@ function(cairn_test_code name)
   target_compile_options(${name} PRIVATE -O0)
   if(CAIRN_TEST_CLANG)
     get_target_property(options ${name} COMPILE_OPTIONS)
-    list(REMOVE_ITEM options ${CAIRN_WARNINGS} -fpch-preprocess)
+    list(REMOVE_ITEM options ${CAIRN_WARNINGS} ${CAIRN_GCC_HEAP} -fpch-preprocess)
     set_target_properties(${name} PROPERTIES
-      COMPILE_OPTIONS "${options};${CAIRN_CLANG_WARNINGS};-fpch-instantiate-templates"
+      COMPILE_OPTIONS "${options};${CAIRN_CLANG_WARNINGS};-g0;-fpch-instantiate-templates"
       CXX_COMPILER_LAUNCHER "${CMAKE_CXX_COMPILER_LAUNCHER};--use;${CAIRN_TEST_CLANG}")
   endif()
   if(CAIRN_PRECOMPILED AND NOT name STREQUAL cairn_precompiled_tests)

@@ -2,10 +2,17 @@
 # Checks every file that scripts/older_files.txt does not list. C++: clang-format and clang-tidy.
 # Shell: ShellCheck. Python: flake8 and, outside the tests, mypy. Needs the headers that a build
 # generates.
-#   scripts/lint.sh [BUILD]    BUILD: a build directory (build/release)
+#   scripts/lint.sh [--all-checks] [BUILD]    BUILD: a build directory (build/release)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# These three take a third of clang-tidy's time, so they run only in the nightly tier.
+skipped=-bugprone-forward-declaration-namespace,-bugprone-reserved-identifier
+skipped+=,-bugprone-standalone-empty
+if [ "${1:-}" = --all-checks ]; then
+  skipped=''
+  shift
+fi
 build=${1:-build/release}
 clang_tidy=$(command -v clang-tidy-22 || echo clang-tidy-19)
 
@@ -45,11 +52,14 @@ make_batches() {
     below=${source#tests/}
     batch=${below%%/*}
     case $batch in
-      health | monitoring | support) batch=common ;;
-      namespace | permissions) batch=raft ;;
-      bench) batch=bench_$(basename "$source" .cc) ;; # Each benchmark has a main of its own.
+      health | monitoring | namespace | permissions | raft | support) batch=common ;;
+      bench) batch=bench_$(cut -d / -f 2 <<<"${source%.cc}") ;; # Each has a main of its own.
     esac
     [ "$below" = "$source" ] || batch=tests/$batch
+    case $batch in
+      rpc) batch=common ;;
+      tests/cli | tests/fuse_client) batch=tests/common ;;
+    esac
     echo "#include \"$source\"" >>"$work/$batch.cc"
   done
 }
@@ -65,11 +75,12 @@ tidy_one() {
     -Wno-everything -Werror=thread-safety)
   passed=$cache/$({
     "$clang_tidy" --version
+    echo "$skipped"
     cat .clang-tidy tests/.clang-tidy scripts/lint.sh scripts/older_files.txt
     clang++-19 -E -frewrite-includes -P "${flags[@]}" "$batch"
   } | sha256sum | cut -d ' ' -f 1) || return
   [ ! -e "$passed" ] || return 0
-  if ! "$clang_tidy" --quiet --checks=-bugprone-suspicious-include \
+  if ! "$clang_tidy" --quiet --checks="-bugprone-suspicious-include,$skipped" \
     --header-filter="/($ours)\$" "$batch" -- "${flags[@]}" 2>/dev/null; then
     echo "lint: clang-tidy failed on" \
       "$(cut -s -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
@@ -81,7 +92,7 @@ export -f tidy_one
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/clang-tidy
 mkdir -p "$cache"
 ours=$(IFS='|'; echo "${sources[*]}|${headers[*]}")
-export build cache clang_tidy ours
+export build cache clang_tidy ours skipped
 # clang-tidy is quicker with its heap in huge pages.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 # The largest batches go first, so that all cores finish together.

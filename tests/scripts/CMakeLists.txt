@@ -14,6 +14,8 @@ add_test(NAME runner_parts COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOUR
 set_tests_properties(test_runner runner_parts PROPERTIES LABELS ci TIMEOUT 300)
 set_tests_properties(check_tree test_runner PROPERTIES PROCESSORS 4)
 set_tests_properties(test_runner PROPERTIES COST 20)
+add_test(NAME lint_all_checks COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.sh --all-checks ${CMAKE_BINARY_DIR})
+set_tests_properties(lint_all_checks PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 8 REQUIRED_FILES ${CMAKE_SOURCE_DIR})
 
 # Each stage that compiles more targets checks their warnings.
 function(cairn_warnings_test name label)
