@@ -56,10 +56,7 @@ make_batches() {
       bench) batch=bench_$(cut -d / -f 2 <<<"${source%.cc}") ;; # Each has a main of its own.
     esac
     [ "$below" = "$source" ] || batch=tests/$batch
-    case $batch in
-      rpc) batch=common ;;
-      tests/cli | tests/fuse_client) batch=tests/common ;;
-    esac
+    case $batch in tests/cli | tests/fuse_client) batch=tests/common ;; esac
     echo "#include \"$source\"" >>"$work/$batch.cc"
   done
 }
