@@ -1,6 +1,5 @@
 """Reads the chunkservers' disks directly. docs/formats/chunk_store.md describes the layout."""
 
-import collections
 import hashlib
 import pathlib
 import struct
@@ -35,14 +34,15 @@ def wanted_copies(disks: dict[str, Disk], pools: list[dict[str, Any]]) -> dict[s
 
 def differing_replicas(disks: dict[str, Disk], copies: dict[str, int]) -> list[str]:
     """Compares the chunk files. Zeros at the end of one are the same as no bytes there."""
-    replicas: dict[str, dict[str, str]] = collections.defaultdict(dict)
+    replicas: dict[str, dict[str, str]] = {chunk: {} for chunk in copies}
     for server, disk in disks.items():
         for path in chunk_files(disk):
             try:
                 data = path.read_bytes().rstrip(b"\0")
             except FileNotFoundError:
                 continue
-            replicas[path.name][server] = f"{len(data)}:{hashlib.sha256(data).hexdigest()[:16]}"
+            digest = f"{len(data)}:{hashlib.sha256(data).hexdigest()[:16]}"
+            replicas.setdefault(path.name, {})[server] = digest
     if not replicas:
         return ["there are no chunk files"]
     return [f"the {copies.get(chunk, 0)} replicas of {chunk} are {digests}"

@@ -3,5 +3,9 @@
 #   tests/team/run.sh [--minutes N] [--seed N] [--help]
 set -euo pipefail
 source=$(realpath "$(dirname "$0")/../..")
-PYTHONPATH=$source/tests/cluster exec "$source/scripts/isolated.sh" \
-  python3 -B "$source/tests/team/team_test.py" "$@"
+export PYTHONPATH=$source/tests/cluster
+soak=(python3 -B "$source/tests/team/team_test.py" "$@")
+case ${1:-} in
+  -h | --help) exec "${soak[@]}" ;;
+  *) exec "$source/scripts/isolated.sh" "${soak[@]}" ;;
+esac

@@ -19,6 +19,7 @@ from workload import DATA, DEV, HOME, PROJECTS, SCRATCH, TEAM_GROUP
 
 SHIFT_SECONDS = 400  # An audit follows each, before later writes can hide a difference.
 SECONDS_BETWEEN_FAULTS = 6
+RELEASE_SECONDS = 660  # The socket to a removed server is closed after up to 600 idle seconds.
 SCHEDULES = {HOME: "20s", PROJECTS: "60s"}
 
 
@@ -39,8 +40,10 @@ class Soak:
             if self._report.failures and not keeps_going:
                 return
         self._delete_everything()
+        self._report.log(f"waiting up to {RELEASE_SECONDS} s for the footprint to return")
         with self._checking("footprint"):
-            eventually(lambda: Footprint(self._cluster).leaks_since(before, checks_memory))
+            eventually(lambda: Footprint(self._cluster).leaks_since(before, checks_memory),
+                       RELEASE_SECONDS)
         self._report.log(f"footprint at the end:{Footprint(self._cluster)}")
         await_healthy(self._cluster, ignore={"WRITES_LOST"})
         self._cluster.unmount()

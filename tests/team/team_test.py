@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import importlib
+import inspect
 import os
 import pathlib
 import random
@@ -14,6 +15,7 @@ import traceback
 
 import sanitizers
 from faults import Faults
+from harness import binaries
 from hosts import Hosts
 from report import Report
 from soak import Soak
@@ -44,12 +46,20 @@ def parse_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if not 0 < arguments.minutes < float("inf"):
         parser.error("--minutes must be a positive number")
+    if arguments.logs and arguments.logs.is_file():
+        parser.error(f"--logs must be a directory, and {arguments.logs} is a file")
+    if not (binaries() / "cairn-chunkserver").is_file():
+        parser.error(f"the programs are not in {binaries()}: build them, or set CAIRN_BIN")
     return arguments
 
 
 def load_workload(name: str) -> type[Workload]:
     module = importlib.import_module(f"workloads.{name}")
-    return next(kind for kind in Workload.__subclasses__() if kind.__module__ == module.__name__)
+    kinds = [kind for _, kind in inspect.getmembers(module, inspect.isclass)
+             if issubclass(kind, Workload) and kind.__module__ == module.__name__]
+    if len(kinds) != 1:
+        sys.exit(f"{module.__file__} must define one subclass of Workload, and has {len(kinds)}")
+    return kinds[0]
 
 
 def raise_priority() -> None:

@@ -43,13 +43,13 @@ class VerdictsTest(unittest.TestCase):
         Worker(Failing(**errors), self.report, 1).step()
         return bool(self.report.failures)
 
-    def compare(self, *replicas, copies=3):
+    def compare(self, *replicas, copies=3, listed=("chunk",)):
         disks = {}
         for number, data in enumerate(replicas):
             disk = disks[f"chunk{number}"] = types.SimpleNamespace(data=self.root / str(number))
             (disk.data / "chunks/00").mkdir(parents=True, exist_ok=True)
             (disk.data / "chunks/00/chunk").write_bytes(data)
-        return differing_replicas(disks, {"chunk": copies})
+        return differing_replicas(disks, dict.fromkeys(listed, copies))
 
     def test_a_fault_explains_only_its_errors_and_only_while_it_lasts(self):
         with self.report.explaining("No space"):
@@ -66,13 +66,18 @@ class VerdictsTest(unittest.TestCase):
             self.assertTrue(self.fails(in_step=AssertionError("No space")))
             self.assertTrue(self.fails(in_step=NO_SPACE, in_verify=NO_SPACE))
 
+    def test_a_workload_that_exits_has_failed(self):
+        self.assertTrue(self.fails(in_step=SystemExit(0)))
+        self.assertTrue(self.fails(in_verify=SystemExit(0)))
+
     def test_a_different_or_missing_replica_is_found(self):
         self.assertFalse(self.compare(b"ab", b"ab", b"ab\0"))
         self.assertTrue(self.compare(b"ab", b"ab", b"aB"))
         self.assertTrue(self.compare(b"ab", b"ab"))
         self.assertTrue(self.compare(b"ab"))
         self.assertFalse(self.compare(b"ab", copies=1))
-        self.assertTrue(self.compare())
+        self.assertTrue(self.compare(b"ab", copies=1, listed=("chunk", "without any file")))
+        self.assertTrue(self.compare(listed=()))
 
     def test_a_failure_is_expected_only_of_its_faults(self):
         known = [ExpectedFailure("known", ".*No space", during=("crash",))]

@@ -36,7 +36,7 @@ class Worker:
         try:
             self.workload.step(self._steps)
             self._report.count("steps", name)
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             self._judge(error, began)
         self.verify()
 
@@ -51,10 +51,10 @@ class Worker:
         try:
             if not self._is_broken:
                 self.workload.verify()
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             self._judge(error, step_began=None)
 
-    def _judge(self, error: Exception, step_began: float | None) -> None:
+    def _judge(self, error: BaseException, step_began: float | None) -> None:
         if isinstance(error, ProgramError) and self._is_explained(error, step_began):
             self._was_excused = True
             self._report.count("explained errors", self.workload.name)
@@ -67,7 +67,7 @@ class Worker:
         return report.is_offline_too_long(directory) or (
             step_began is not None and report.explains(error.message, directory, step_began))
 
-    def _fail(self, error: Exception) -> None:
+    def _fail(self, error: BaseException) -> None:
         is_clear = isinstance(error, (AssertionError, ProgramError, subprocess.TimeoutExpired))
         if self._report.fail(self.workload.name, error if is_clear else traceback.format_exc(),
                              since=self._last_starts[0]):
