@@ -2,8 +2,8 @@
 # Installs what is missing, builds, runs the tests, and prints the time of each phase.
 #   scripts/test.sh          the ci tier; it needs root or sudo
 #   scripts/test.sh --unit   the unit tests that need neither root nor /dev/fuse
-#   scripts/test.sh --full   also the long suites and the sanitizers, unless they have passed
-#   scripts/test.sh --nightly  also the long seed runs and the measurements
+#   scripts/test.sh --full   also the long suites and a sanitized cluster, unless they have passed
+#   scripts/test.sh --nightly  also the other sanitized suites, long seed runs and measurements
 #   scripts/test.sh --help   how to run a part
 set -euo pipefail
 cd "$(dirname "$0")/.."

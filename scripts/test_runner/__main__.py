@@ -27,7 +27,7 @@ def parse_arguments() -> argparse.Namespace:
     tier.add_argument("--unit", dest="tier", action="store_const", const="unit", default="ci",
                       help="run only the unit tests that need neither root nor /dev/fuse")
     tier.add_argument("--full", dest="tier", action="store_const", const="full",
-                      help="add the long suites and the sanitizers; skip the suites that have "
+                      help="add the long suites and a sanitized cluster; skip those that have "
                            "passed on the same inputs")
     tier.add_argument("--nightly", dest="tier", action="store_const", const="nightly",
                       help="like --full, and add the long seed runs and the measurements")

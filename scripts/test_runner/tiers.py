@@ -16,11 +16,6 @@ class Stage:
     is_long: bool = False
 
 
-def sanitized_clusters(title: str, label: str) -> list[Stage]:
-    return [Stage(f"{title}, {preset}", preset, ["programs"], [label], is_long=True)
-            for preset in ("asan", "tsan")]
-
-
 UNIT = [Stage("unit tests", "release", ["unit_tests"], ["unit"], needs_root=False)]
 
 # The suites that wait most come first, while builds remain to use the idle time.
@@ -32,22 +27,22 @@ CI = [
     Stage("fuzzers", "asan", ["fuzzers"], ["fuzz", "warnings"]),
 ]
 
-SANITIZED = [
-    *sanitized_clusters("clusters", "sanitized_cluster"),
-    Stage("unit tests, asan", "asan", ["unit_tests"], ["unit", "unit_as_root", "unit_warnings"],
-          is_long=True),
-]
+SANITIZED_CLUSTER = Stage("clusters, asan", "asan", ["programs"], ["sanitized_cluster"],
+                          is_long=True)
 
 # Some long suites run Ninja in build/release, so no later stage may have work left in that tree.
-FULL = [*CI, Stage("long suites", "release", ["all"], ["full"], is_long=True), *SANITIZED]
+FULL = [*CI, Stage("long suites", "release", ["all"], ["full"], is_long=True), SANITIZED_CLUSTER]
 
 # The measurements come last, when no build runs beside them.
 NIGHTLY = [
     *CI,
     Stage("long suites", "release", ["all", "nightly_tests"], ["full"], is_long=True),
-    *SANITIZED,
+    SANITIZED_CLUSTER,
+    Stage("unit tests, asan", "asan", ["unit_tests"], ["unit", "unit_as_root", "unit_warnings"],
+          is_long=True),
+    *(Stage(f"long clusters, {preset}", preset, ["programs"], ["sanitized_cluster_nightly"],
+            is_long=True) for preset in ("asan", "tsan")),
     Stage("simulators, asan", "asan", ["simulator_tests"], ["sanitized_simulator"], is_long=True),
-    *sanitized_clusters("long clusters", "sanitized_cluster_nightly"),
     # In the other presets, clang compiles the tests.
     Stage("unit tests, g++", "debug", ["unit_tests", "simulator_tests"], ["unit", "gcc_warnings"],
           is_long=True),

@@ -117,16 +117,15 @@ class RunnerTest(unittest.TestCase):
 
     def test_each_tier_goes_on_where_the_last_run_stopped(self):
         self.assertEqual(self.run_tests("--full", "--minutes", "0"), CI)
-        self.assertIn("7 of 15 suites have not passed", self.said)
-        self.assertEqual(self.run_tests("--full", "long_two", "san/"),
-                         ["long_two", "more_warnings", "mounting", "plain", "soak", "soak"])
+        self.assertIn("3 of 11 suites have not passed", self.said)
+        self.assertEqual(self.run_tests("--full", "long_two", "san/"), ["long_two", "soak"])
         self.assertEqual(self.run_tests("--full", "--status", code=1), [])
         self.assertTrue(self.said.endswith("sources\nrelease/long_one\n"), self.said)
         self.assertEqual(self.run_tests("--nightly"),
-                         ["gcc", "long_one", "measurement", "night", "night", "plain",
-                          "slow_seeds"])
+                         ["gcc", "long_one", "measurement", "more_warnings", "mounting", "night",
+                          "night", "plain", "plain", "slow_seeds"])
         self.run_tests("--full", "--status")
-        self.assertIn("all 15 suites have passed", self.said)
+        self.assertIn("all 11 suites have passed", self.said)
 
     def test_suites_run_beside_each_other_and_beside_later_builds(self):
         for first, second in [("long_one", "long_two"), ("quick", "fuzzers")]:

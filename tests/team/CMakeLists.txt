@@ -9,7 +9,7 @@ endfunction()
 
 if(CAIRN_SANITIZE)
   # Ten sanitized processes miss their timeouts with less than two cores.
-  cairn_soak(team_sanitized sanitized_cluster 4 8)
+  cairn_soak(team_sanitized sanitized_cluster 2 8)
   cairn_soak(team_sanitized_nightly sanitized_cluster_nightly 20 8)
 else()
   cairn_soak(team_quick ci 2 3 --seed 1 --faults restart power_cut full_disk replacement crash)

@@ -16,7 +16,7 @@ add_test(NAME chunk_simulation_test COMMAND chunk_simulation_test --gtest_filter
 set_tests_properties(chunk_simulation_test PROPERTIES LABELS simulator TIMEOUT 300 PROCESSORS 8
                      ENVIRONMENT CAIRN_SIMULATION_SEEDS=20 REQUIRED_FILES ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME chunk_seeds COMMAND chunk_simulation_test --gtest_filter=*.NoSeedBreaksAPromise)
-set_tests_properties(chunk_seeds PROPERTIES LABELS full TIMEOUT 900 PROCESSORS 8)
+set_tests_properties(chunk_seeds PROPERTIES LABELS nightly TIMEOUT 900 PROCESSORS 8)
 target_compile_definitions(chunk_simulation_test PRIVATE CAIRN_CHUNK_SIMULATION="${CMAKE_CURRENT_SOURCE_DIR}")
 add_test(NAME chunk_layer_seeds COMMAND chunk_simulation --first 1000000 --seeds 1000 --threads 2)
 set_tests_properties(chunk_layer_seeds PROPERTIES LABELS nightly TIMEOUT 1800 PROCESSORS 8)
