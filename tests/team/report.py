@@ -70,9 +70,10 @@ class Report:
         finally:
             self._outage = ("", math.inf)
 
-    def is_offline_too_long(self, directory: str) -> bool:
+    def explains_timeout(self, error: str, directory: str) -> bool:
         below, began = self._outage
-        return directory.startswith(below) and time.monotonic() - began >= MOUNT_TIMEOUT_SECONDS
+        return ("timed out" in error and directory.startswith(below)
+                and time.monotonic() - began >= MOUNT_TIMEOUT_SECONDS)
 
     def fail(self, source: str, error: object, since: float = math.inf) -> bool:
         """Returns false for a failure that is expected of the faults since that time."""

@@ -4,8 +4,9 @@ import os
 import pathlib
 import re
 import shutil
+import tempfile
 
-from harness import binaries
+from harness import binaries, run
 
 SUPPRESSIONS = pathlib.Path(__file__).parent / "tsan.supp"
 
@@ -19,11 +20,13 @@ def report_into(directory: pathlib.Path) -> None:
     """Applies to all programs that are started later, by any user."""
     directory.mkdir()
     directory.chmod(0o1777)
-    common = f"log_path={directory}/report:log_exe_name=1"
+    public = tempfile.mkdtemp()  # The users may have no access to the directory's parents.
+    run("mount", "-n", "--bind", directory, public)
+    common = f"log_path={public}/report:log_exe_name=1"
     if symbolizer := shutil.which("llvm-symbolizer-19"):
         common += f":external_symbolizer_path={symbolizer}"
     # A race is reported at the end, and must not change the exit code of a user's command.
-    tsan = f"exitcode=0:suppressions={shutil.copy(SUPPRESSIONS, directory)}"
+    tsan = f"exitcode=0:suppressions={shutil.copy(SUPPRESSIONS, public)}"
     os.environ.update(ASAN_OPTIONS=f"{common}:malloc_context_size=12",
                       UBSAN_OPTIONS=f"{common}:print_stacktrace=1", TSAN_OPTIONS=f"{common}:{tsan}")
 

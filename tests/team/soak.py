@@ -55,6 +55,8 @@ class Soak:
         cluster = self._cluster
         for area in (HOME, DATA, SCRATCH):
             cluster.path(WORKSTATION, area).mkdir()
+        # The audit then has replicas to compare, even if all other files fit into their inodes.
+        run("cp", "/usr/bin/cp", cluster.path(WORKSTATION, DATA))
         cluster.admin("layout", "set", cluster.path(WORKSTATION, SCRATCH), "--copies", 1)
         cluster.admin("quota", "set", "--path", PROJECTS, "--bytes", "400M", "--inodes", 50000)
         cluster.admin("quota", "set", "--user", DEV, "--bytes", "400M")

@@ -7,7 +7,6 @@ import inspect
 import os
 import pathlib
 import random
-import shutil
 import signal
 import sys
 import tempfile
@@ -79,7 +78,7 @@ def main() -> int:
     logs = (arguments.logs or root).resolve() / root.name
     logs.mkdir(parents=True)
     report.log(f"CAIRN_SEED={arguments.seed}, cluster in {root}, logs in {logs}")
-    sanitizers.report_into(root / "sanitizers")
+    sanitizers.report_into(logs / "sanitizers")
     is_sanitized = sanitizers.is_sanitized()
     with Hosts(SERVER_HOSTS, len(MOUNTS)) as network:
         cluster = TeamCluster(root, logs, network)
@@ -93,11 +92,13 @@ def main() -> int:
                 arguments.minutes * 60, not is_sanitized, arguments.keep_going)
         except Exception:
             report.fail("the cluster", traceback.format_exc())
-        shutil.copytree(root / "sanitizers", logs / "sanitizers")
         for finding in sanitizers.findings(logs / "sanitizers"):
             report.fail("a sanitized program", finding)
         print(report.summary(), flush=True)
         if report.failures and arguments.hold:
+            report.log("the cluster keeps running until Ctrl-C. To inspect it:\n"
+                       f"  nsenter --all --target $(pgrep -of {root}/mount1) "
+                       f"{cluster.bin}/cairn health --dir {root}/admin")
             signal.pause()
     return 1 if report.failures else 0
 

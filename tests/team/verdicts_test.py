@@ -66,6 +66,14 @@ class VerdictsTest(unittest.TestCase):
             self.assertTrue(self.fails(in_step=AssertionError("No space")))
             self.assertTrue(self.fails(in_step=NO_SPACE, in_verify=NO_SPACE))
 
+    def test_a_long_outage_explains_only_timeouts(self):
+        timeout = ProgramError("cat a", 1, "cat: a: Connection timed out")
+        with self.report.unavailable(below="/"):
+            self.assertTrue(self.fails(in_verify=timeout))
+            self.enterContext(unittest.mock.patch("report.MOUNT_TIMEOUT_SECONDS", 0))
+            self.assertFalse(self.fails(in_verify=timeout))
+            self.assertTrue(self.fails(in_verify=ProgramError("cmp a b", 1, "a b differ")))
+
     def test_a_workload_that_exits_has_failed(self):
         self.assertTrue(self.fails(in_step=SystemExit(0)))
         self.assertTrue(self.fails(in_verify=SystemExit(0)))

@@ -64,7 +64,7 @@ class Worker:
 
     def _is_explained(self, error: ProgramError, step_began: float | None) -> bool:
         report, directory = self._report, self.workload.directory
-        return report.is_offline_too_long(directory) or (
+        return report.explains_timeout(error.message, directory) or (
             step_began is not None and report.explains(error.message, directory, step_began))
 
     def _fail(self, error: BaseException) -> None:
