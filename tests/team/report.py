@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from expected_failures import EXPECTED_FAILURES, ExpectedFailure
 
 MOUNT_TIMEOUT_SECONDS = 60
+TIMED_OUT = "timed out"
 
 
 @dataclasses.dataclass
@@ -38,6 +39,10 @@ class Report:
     def count(self, kind: str, name: str) -> None:
         with self._lock:
             self._counts.setdefault(kind, collections.Counter())[name] += 1
+
+    def total(self, kind: str) -> int:
+        with self._lock:
+            return sum(self._counts.get(kind, {}).values())
 
     @contextlib.contextmanager
     def injecting(self, fault: str) -> Iterator[None]:
@@ -68,11 +73,13 @@ class Report:
         try:
             yield
         finally:
+            if self.explains_timeout(TIMED_OUT, below):  # A step may report it later.
+                self._explanations.append(Explanation(TIMED_OUT, below, time.monotonic()))
             self._outage = ("", math.inf)
 
     def explains_timeout(self, error: str, directory: str) -> bool:
         below, began = self._outage
-        return ("timed out" in error and directory.startswith(below)
+        return (TIMED_OUT in error and directory.startswith(below)
                 and time.monotonic() - began >= MOUNT_TIMEOUT_SECONDS)
 
     def fail(self, source: str, error: object, since: float = math.inf) -> bool:

@@ -94,6 +94,10 @@ class Soak:
         with self._checking("metadata"):
             self._cluster.admin("meta", "hash")
             self._cluster.admin("fsck")
+        with self._checking("lost writes"):
+            unexplained = [f"{path}: {cause}" for path, cause in self._cluster.lost_writes()
+                           if not self._report.explains(cause, path, since=0)]
+            assert not unexplained, unexplained[:4]
 
     def _delete_everything(self) -> None:
         self._report.log("deleting everything")

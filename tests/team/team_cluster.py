@@ -4,6 +4,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -70,6 +71,12 @@ class TeamCluster:
     def sent_bytes(self, mount: Mount) -> int:
         counters = pathlib.Path(f"/proc/{self.processes[mount.name].pid}/net/dev").read_text()
         return int(counters.split("eth0:")[1].split()[8])
+
+    def lost_writes(self) -> list[tuple[str, str]]:
+        """The paths and causes in the mounts' logs, also of files that no program has synced."""
+        logs = "".join((self.logs / f"{mount.name}.log").read_text(errors="replace")
+                       for mount in MOUNTS)
+        return re.findall(r'file has lost writes path="(/.*)" inode=\d+ cause="(.*)"', logs)
 
     def admin(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         return run(*self.network.enter("admin"), self.bin / "cairn", *words,

@@ -13,7 +13,7 @@ from chunk_files import differing_replicas
 from expected_failures import ExpectedFailure
 from report import Report
 from worker import Worker
-from workload import ProgramError, Workload
+from workload import ProgramError, Workload, together
 
 NO_SPACE = ProgramError("cp a b", 1, "No space left on device")
 
@@ -73,6 +73,29 @@ class VerdictsTest(unittest.TestCase):
             self.enterContext(unittest.mock.patch("report.MOUNT_TIMEOUT_SECONDS", 0))
             self.assertFalse(self.fails(in_verify=timeout))
             self.assertTrue(self.fails(in_verify=ProgramError("cmp a b", 1, "a b differ")))
+
+    def test_an_explained_error_hides_no_error_of_a_concurrent_script(self):
+        def shell(message):
+            raise ProgramError("sqlite3", 1, message)
+
+        for messages in (["No space", "malformed"], ["malformed", "No space"], ["No space"] * 2):
+            with self.assertRaises(ExceptionGroup) as raised:
+                together(*((shell, message) for message in messages))
+            with self.report.explaining("No space"):
+                self.assertEqual(self.fails(in_step=raised.exception), "malformed" in messages)
+
+    def test_data_is_read_from_the_servers_after_a_fault_and_in_an_audit(self):
+        def pause_with_fault(_):
+            with self.report.injecting("crash"):
+                return False
+
+        workload = Failing()
+        workload.evict_pages = lambda: setattr(workload, "in_verify", AssertionError("lost"))
+        workload.step = unittest.mock.Mock(side_effect=[None])
+        Worker(workload, self.report, 1).work_until(types.SimpleNamespace(wait=pause_with_fault))
+        workload.in_verify = None
+        Worker(workload, self.report, 1).audit()
+        self.assertEqual(self.report.failures, [f"{workload.name}: lost"] * 2)
 
     def test_a_workload_that_exits_has_failed(self):
         self.assertTrue(self.fails(in_step=SystemExit(0)))

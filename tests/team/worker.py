@@ -24,9 +24,13 @@ class Worker:
 
     def work_until(self, stop: threading.Event) -> None:
         while not self._is_broken:
+            faults_before = self._report.total("faults")
             self.step()
             if stop.wait(self._pauses.uniform(0, 2 * self._mean_pause)):
                 return
+            # The next step may replace the data that a fault has damaged.
+            if self._report.total("faults") > faults_before:
+                self.verify(is_cold=True)
 
     def step(self) -> None:
         name, began = self.workload.name, time.monotonic()
@@ -44,18 +48,23 @@ class Worker:
         """A workload whose last error was explained must show that it works without the fault."""
         if self._was_excused and not self._is_broken:
             self.step()
-        else:
-            self.verify()
+        self.verify(is_cold=True)
 
-    def verify(self) -> None:
+    def verify(self, is_cold: bool = False) -> None:
+        if self._is_broken:
+            return
         try:
-            if not self._is_broken:
-                self.workload.verify()
+            if is_cold:
+                self.workload.evict_pages()
+            self.workload.verify()
         except (Exception, SystemExit) as error:
             self._judge(error, step_began=None)
 
     def _judge(self, error: BaseException, step_began: float | None) -> None:
-        if isinstance(error, ProgramError) and self._is_explained(error, step_began):
+        if isinstance(error, BaseExceptionGroup):
+            for each in error.exceptions:
+                self._judge(each, step_began)
+        elif isinstance(error, ProgramError) and self._is_explained(error, step_began):
             self._was_excused = True
             self._report.count("explained errors", self.workload.name)
             self._report.log(f"explained error in {self.workload.name}: {error}")
@@ -71,4 +80,4 @@ class Worker:
         is_clear = isinstance(error, (AssertionError, ProgramError, subprocess.TimeoutExpired))
         if self._report.fail(self.workload.name, error if is_clear else traceback.format_exc(),
                              since=self._last_starts[0]):
-            self._is_broken = not isinstance(error, ProgramError)
+            self._is_broken |= not isinstance(error, ProgramError)

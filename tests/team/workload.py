@@ -1,5 +1,6 @@
 """What a workload is, and how it runs programs as a user."""
 
+import concurrent.futures
 import contextlib
 import dataclasses
 import hashlib
@@ -10,7 +11,7 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from team_cluster import Mount, TeamCluster
+from team_cluster import MOUNTS, Mount, TeamCluster
 
 ROOT, ADA, BEN, CHO, DEV = 0, 2001, 2002, 2003, 2004
 TEAM_GROUP = 2000
@@ -22,6 +23,14 @@ SCRATCH = "/scratch"  # Has one copy.
 
 KIB, MIB = 1 << 10, 1 << 20
 HANG_SECONDS = 600
+EVICT_PAGES = b"""import os
+for directory, _, names in os.walk("."):
+    for name in names:
+        path = f"{directory}/{name}"
+        if os.path.isfile(path) and os.access(path, os.R_OK):
+            with open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+"""
 
 
 class ProgramError(Exception):
@@ -82,6 +91,14 @@ def finish(process: subprocess.Popen[bytes], stdin: bytes | None = None) -> str:
     return output.decode(errors="replace")
 
 
+def together(*jobs: tuple[Shell, str]) -> None:
+    """Runs scripts at the same time. The error of each is judged separately."""
+    with concurrent.futures.ThreadPoolExecutor(len(jobs)) as pool:
+        runs = [pool.submit(shell, script) for shell, script in jobs]
+    if errors := [error for run in runs if (error := run.exception())]:
+        raise BaseExceptionGroup("scripts have failed", errors)
+
+
 def expect(what: str, found: object, wanted: object) -> None:
     if found != wanted and isinstance(found, list) and isinstance(wanted, list):
         raise AssertionError(f"{what}: {len(found)} items for {len(wanted)}, "
@@ -115,6 +132,12 @@ class Workload:
     def verify(self) -> None:
         """Checks all that was acknowledged, from another mount. Only an outage beyond the
         mounts' timeout excuses an error here."""
+
+    def evict_pages(self) -> None:
+        """Makes the next reads of this workload's files go to the servers."""
+        for mount in MOUNTS:
+            if self.directory.startswith(mount.export):
+                self.shell(mount, ROOT)("python3 -IS -", EVICT_PAGES)
 
     def shell(self, mount: Mount, user: int | None = None) -> Shell:
         environment = {name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}

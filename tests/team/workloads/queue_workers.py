@@ -3,7 +3,7 @@
 import hashlib
 
 from team_cluster import BRANCH_OFFICE, LOGIN_NODE, WORKSTATION
-from workload import BEN, CHO, PROJECTS, Workload, expect, finish
+from workload import BEN, CHO, PROJECTS, Workload, expect, together
 
 # Each job has two outputs: its result, and a file that it writes without syncing.
 WORK = """cairn queue work jobs --results results --until-empty -- sh -ec \
@@ -25,11 +25,7 @@ class QueueWorkers(Workload):
         names = [name for name in self.ada("ls jobs").split() if name not in self.submitted]
         expect("the new jobs", self.ada(f"cd jobs; awk 1 {' '.join(names)}").split(), sizes)
         self.submitted.update(zip(names, sizes))
-        with self.shell(WORKSTATION, BEN).background(WORK) as other:
-            try:
-                self.shell(LOGIN_NODE, CHO)(WORK)
-            finally:
-                finish(other)
+        together((self.shell(WORKSTATION, BEN), WORK), (self.shell(LOGIN_NODE, CHO), WORK))
         left = self.ada("ls jobs").split()
         expect("jobs that the workers have left", [name for name in names if name in left], [])
 

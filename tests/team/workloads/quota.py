@@ -3,7 +3,7 @@
 import json
 
 from team_cluster import LOGIN_NODE, WORKSTATION
-from workload import ADA, DEV, MIB, PROJECTS, Workload, expect, finish
+from workload import ADA, DEV, MIB, PROJECTS, Workload, expect, together
 
 LIMIT = 4 * MIB
 FILL = """dd if=/dev/urandom of=$UID bs=100k count=60 status=none 2> ~/$UID && exit 1
@@ -20,11 +20,7 @@ class Quota(Workload):
     def step(self, number):
         ada, dev = self.shell(WORKSTATION, ADA), self.shell(LOGIN_NODE, DEV)
         try:
-            with dev.background(FILL) as other:
-                try:
-                    ada(FILL)
-                finally:
-                    finish(other)
+            together((dev, FILL), (ada, FILL))
             used = sum(map(int, ada("stat -c %s ./*").split()))
             assert used <= LIMIT, f"{used} bytes are stored under a quota of {LIMIT}"
             expect("cairn du", int(json.loads(dev("cairn du -s --json"))["bytes"]), used)

@@ -1,7 +1,7 @@
 """Two users on different hosts commit to one database, while a schedule takes snapshots of it."""
 
 from team_cluster import LOGIN_NODE, WORKSTATION
-from workload import ADA, BEN, HOME, Workload, expect, finish
+from workload import ADA, BEN, HOME, Workload, expect, together
 
 SQLITE = "sqlite3 -bail -cmd '.timeout 300000' -cmd 'PRAGMA synchronous = EXTRA'"
 TRANSACTIONS = 4
@@ -20,16 +20,12 @@ class Sqlite(Workload):
         self.committed = set()
 
     def step(self, number):
-        with self.ben.background(self.transactions(number)) as other:
-            try:
-                self.ada(self.transactions(number))
-            finally:
-                finish(other)
+        together((self.ben, self.transactions(number)), (self.ada, self.transactions(number)))
         self.committed.add(number)
         if number % 20 == 0:
             self.ada(f"{SQLITE} ledger.db VACUUM")
         if number % 4 == 0:
-            self.check_newest_snapshot()
+            self.check_newest_snapshot(must_exist=number >= 40)
 
     def transactions(self, number):
         body = f"x'{self.random.randbytes(self.random.randrange(600)).hex()}'"
@@ -37,8 +33,10 @@ class Sqlite(Workload):
                   UPDATE total SET n = n + 1; COMMIT;"""
         return f'{SQLITE} ledger.db "{one * TRANSACTIONS}"'
 
-    def check_newest_snapshot(self):
-        for name in self.ben("ls ../.snapshots | tail -1").split():
+    def check_newest_snapshot(self, must_exist):
+        names = self.ben("ls ../.snapshots").split()
+        assert names or not must_exist, "the schedule has kept no snapshot"
+        for name in names[-1:]:
             found = self.ben(f"""rm -f ~/ledger.db*; cp ../.snapshots/{name}/sqlite/* ~
                                  {SQLITE} ~/ledger.db {CHECK}""")
             expect(f"the database in snapshot {name}", found.split(), ["ok", "0", "0"])

@@ -16,9 +16,9 @@ class Undo(Workload):
         self.generate_tree("thesis", 16, (0, KIB, 50 * KIB))
         here("rm -rf thesis; cp -a ~/thesis .; sync .; rm -r thesis")
         there("cairn trash restore thesis")
-        original = here.manifest("~/thesis")
-        expect("the restored tree", there.manifest("thesis"), original)
-        self.restored = original
+        self.restored = original = here.manifest("~/thesis")
+        self.restored = there.manifest("thesis")  # A difference is reported only once.
+        expect("the restored tree", self.restored, original)
 
     def verify(self):
         if self.restored:
