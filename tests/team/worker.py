@@ -23,13 +23,14 @@ class Worker:
         self._is_broken = False  # It has stopped, so that its files can be examined.
 
     def work_until(self, stop: threading.Event) -> None:
+        checked_faults = self._report.total("faults")
         while not self._is_broken:
-            faults_before = self._report.total("faults")
             self.step()
             if stop.wait(self._pauses.uniform(0, 2 * self._mean_pause)):
                 return
             # The next step may replace the data that a fault has damaged.
-            if self._report.total("faults") > faults_before:
+            if (faults := self._report.total("faults")) > checked_faults:
+                checked_faults = faults
                 self.verify(is_cold=True)
 
     def step(self) -> None:

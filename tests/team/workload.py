@@ -24,7 +24,7 @@ SCRATCH = "/scratch"  # Has one copy.
 KIB, MIB = 1 << 10, 1 << 20
 HANG_SECONDS = 600
 EVICT_PAGES = b"""import os
-for directory, _, names in os.walk("."):
+for directory, _, names in [*os.walk("."), *os.walk(".snapshots")]:
     for name in names:
         path = f"{directory}/{name}"
         if os.path.isfile(path) and os.access(path, os.R_OK):

@@ -16,6 +16,7 @@ class Undo(Workload):
         self.generate_tree("thesis", 16, (0, KIB, 50 * KIB))
         here("rm -rf thesis; cp -a ~/thesis .; sync .; rm -r thesis")
         there("cairn trash restore thesis")
+        # If a fault interrupts the read, verify() compares with the original instead.
         self.restored = original = here.manifest("~/thesis")
         self.restored = there.manifest("thesis")  # A difference is reported only once.
         expect("the restored tree", self.restored, original)
