@@ -38,6 +38,8 @@ SyncResult SyncMount(fuse_req_t request, InodeId inode, bool before_unmount) {
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
   const uint32_t user = KernelLink::CallingUser();
+  // A mounted subdirectory stands for all that the mount has written, as it does in MountEnd.
+  if (context.link != nullptr && inode == context.link->root()) inode = kRootInode;
   if (before_unmount) return {synced, context.files.PeekLosses(user, inode)};
   return {synced, context.files.TakeLosses(user, inode)};
 }

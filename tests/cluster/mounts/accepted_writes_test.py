@@ -203,6 +203,34 @@ def what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount():
         assert not is_mounted(point)
 
 
+def a_subdirectory_mount_exits_cleanly_once_sync_has_reported_its_loss():
+    with cluster(**SMALL) as c:
+        c.wait_healthy()
+        (c.mount / "project").mkdir()
+        point = point_of(c, "point")
+        with subprocess.Popen([CAIRN, "mount", "-f", "--dir", c.directory, ":/project", point],
+                              stderr=subprocess.DEVNULL) as mount:
+            try:
+                wait_until(lambda: is_mounted(point), 30, "the mount")
+                (point / "warm").write_bytes(DATA)
+                run("sync", point)
+                c.kill("chunk", 1)
+                (point / "kept").write_bytes(DATA)
+                [session] = [each["session"] for each in c.status()["sessions"]
+                             if each["mount_point"] == str(point)]
+                c.cairn("session", "evict", session)
+                wait_until(lambda: "/project/kept" in lost_paths(c), 60, "the event")
+                c.start("chunk", 1)
+                run(CAIRN, "resume", point)
+                failed = run(CAIRN, "sync", point, check=False)
+                assert failed.returncode == 1 and "/project/kept" in failed.stderr, failed
+                run(CAIRN, "umount", point)
+                assert mount.wait(timeout=60) == 0
+            finally:
+                mount.kill()
+                run("umount", "-l", point, check=False)
+
+
 def root_syncs_a_mount_that_is_closed_to_it_before_it_unmounts():
     owner = ("setpriv", "--regid=1000", "--clear-groups")  # The kernel compares the group too.
     with cluster(**SMALL) as c, extra_mount(c, "timeout=2s,no_allow_other", *owner) as (point, _):
@@ -294,6 +322,7 @@ if __name__ == "__main__":
          each_way_to_sync_a_tree_survives_a_power_cut,
          a_forced_unmount_reports_its_loss_to_syslog_events_and_health,
          what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount,
+         a_subdirectory_mount_exits_cleanly_once_sync_has_reported_its_loss,
          root_syncs_a_mount_that_is_closed_to_it_before_it_unmounts,
          squashing_lets_no_other_user_resume_a_mount,
          a_dead_mount_is_unmounted_with_a_warning,
