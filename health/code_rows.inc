@@ -10,6 +10,7 @@
 {"NOT_UP_YET", "warning", "Some data waits for servers that are starting.", "Wait, and start the servers that the text names if they do not start by themselves."},
 {"LAST_COPY", "error", "Some data is down to its last copy.", "Stop no other server. Bring back those that are down; 'cairn repair ls' shows the progress."},
 {"FULL", "error", "A disk is full, and some writes fail.", "Delete files, or add a disk or a chunkserver."},
+{"NEW_LEADER", "warning", "A new leader is checking which servers are up.", "Wait a few seconds. Disks that stay silent are then reported as down."},
 {"UNDER_REPLICATED", "warning", "All data can be read, but some of it lacks a copy.", "Usually nothing: it is repaired. If the text says that the repair waits, start or add the servers that it needs."},
 {"CERT_EXPIRING", "warning", "", "Run 'cairn tls renew'; no restart is needed. For other hosts and for the CA, see certificates. Manual: operations/certificates.md"},
 {"CHECKSUM_ERROR", "warning", "", "Check the disk ('dmesg', 'smartctl') and run 'cairn scrub start --server D'. If the count grows, replace the disk. Manual: operations/chunkservers.md#replace-a-disk"},

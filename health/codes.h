@@ -15,6 +15,7 @@ enum class HealthCode {
   kNotUpYet,
   kLastCopy,
   kFull,
+  kNewLeader,
   kUnderReplicated,
   kCertExpiring,
   kChecksumError,

@@ -177,7 +177,7 @@ void DiagnoseUnheard(const MapSnapshot& map, const ServersHealth& servers,
   if (unheard.empty()) return;
   const std::string others =
       unheard.size() > 1 ? fmt::format(" and {} more", unheard.size() - 1) : "";
-  items.push_back(MakeHealthItem(HealthCode::kNotUpYet, disks.NameOf(unheard.front()) + others,
+  items.push_back(MakeHealthItem(HealthCode::kNewLeader, disks.NameOf(unheard.front()) + others,
                                  "no heartbeat has reached the new leader yet"));
 }
 

@@ -138,7 +138,7 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   for (v1::HealthItem& item : JudgeCertificates(*map)) *response.add_items() = std::move(item);
   if (!parts_.state->Serves()) {  // chunkservers speak to the leader alone
     if (parts_.group->List().role() == "leader") {
-      *response.add_items() = MakeHealthItem(HealthCode::kNotUpYet, "metaservers",
+      *response.add_items() = MakeHealthItem(HealthCode::kNewLeader, "metaservers",
                                              "the new leader is not serving requests yet");
     }
     return response;

@@ -214,6 +214,13 @@ groups:
         annotations:
           summary: "A disk is more than 95 % full."
           description: "Delete files, or add a disk or a chunkserver."
+      - alert: CairnNewLeader
+        expr: max by (job) (cairn_health_items{code="NEW_LEADER"}) > 0
+        for: 5m
+        labels: {code: NEW_LEADER, severity: warning}
+        annotations:
+          summary: "The leader does not know the state of the disks. Check for repeated elections."
+          description: "Wait a few seconds. Disks that stay silent are then reported as down."
       - alert: CairnNotUpYet
         expr: max by (job) (cairn_health_items{code="NOT_UP_YET"}) > 0
         for: 5m

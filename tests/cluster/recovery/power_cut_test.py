@@ -151,7 +151,7 @@ def two_hosts_of_three_are_enough_after_a_clean_shutdown():
         wait_until(lambda: c.cairn("mount", ":/", c.mount, check=False).returncode == 0, 60,
                    "a mount")
         wait_until(lambda: "UNDER_REPLICATED" in (codes := c.health_codes())
-                   and not codes & {"LOST", "NOT_UP_YET", "LAST_COPY"}, 60,
+                   and not codes & {"LOST", "NEW_LEADER", "NOT_UP_YET", "LAST_COPY"}, 60,
                    "two copies of all groups")
         assert all(path.read_bytes() == data for path, data in files.items())
         with open(c.mount / "new", "wb") as new:

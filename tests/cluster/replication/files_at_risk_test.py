@@ -33,9 +33,7 @@ def names_on(c, number, directory):
 
 def found_files(c, code):
     def finished():
-        # A new leader first reports the disks that it has not heard, and then their groups.
-        items = [item["files"] for item in c.health()
-                 if item["code"] == code and "placement group" in item["subject"]]
+        items = [item["files"] for item in c.health() if item["code"] == code]
         return items and items[0]["complete"] and not items[0]["searching"] and items[0]
     return wait_until(finished, 30, f"the files of {code}")
 

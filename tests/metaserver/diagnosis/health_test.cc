@@ -138,7 +138,7 @@ TEST_F(HealthTest, OneDiskOfSeveralThatIsAwayIsNotItsChunkserver) {
 TEST_F(HealthTest, ANewLeaderIsNotHealthyBeforeItHasHeardTheDisks) {
   Build(3, 3);
   RestartMetaserver();
-  EXPECT_THAT(Codes(), UnorderedElementsAre("NOT_UP_YET"));
+  EXPECT_THAT(Codes(), UnorderedElementsAre("NEW_LEADER"));
   Pass(1s);
   EXPECT_THAT(Codes(), IsEmpty());
 }

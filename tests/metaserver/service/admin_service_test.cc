@@ -119,7 +119,7 @@ TEST_F(AdminServiceTest, ALeaderThatDoesNotServeYetSaysSoAndNothingOfChunkserver
       Ask<v1::GetHealthResponse>(dispatcher_, v1::ADMIN_GET_HEALTH, v1::GetHealthRequest());
   ASSERT_THAT(health, IsOk());
   ASSERT_EQ(health->items_size(), 1);
-  EXPECT_EQ(health->items(0).code(), "NOT_UP_YET");
+  EXPECT_EQ(health->items(0).code(), "NEW_LEADER");
   EXPECT_EQ(health->items(0).subject(), "metaservers");
   const auto status = GetStatus();
   ASSERT_THAT(status, IsOk());

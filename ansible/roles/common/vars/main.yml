@@ -20,5 +20,5 @@ cairn_empty_directories: "{{ cairn_identities.stdout | regex_findall('(?m)^empty
 # Health codes, grouped by what their absence proves.
 cairn_quorum_codes: [META_NO_LEADER, META_NO_QUORUM, META_NOT_ASKED, META_UNBORN, META_CONFLICT, META_OUTDATED]
 cairn_metaserver_codes: "{{ cairn_quorum_codes + ['META_DOWN', 'META_BEHIND'] }}"
-cairn_copy_codes: "{{ cairn_quorum_codes + ['UNDER_REPLICATED', 'LAST_COPY', 'NOT_UP_YET', 'LOST'] }}"
+cairn_copy_codes: "{{ cairn_quorum_codes + ['UNDER_REPLICATED', 'LAST_COPY', 'NEW_LEADER', 'NOT_UP_YET', 'LOST'] }}"
 cairn_redundancy_codes: "{{ cairn_metaserver_codes + cairn_copy_codes + ['CHUNKSERVER_DOWN', 'DISK_DOWN'] }}"
