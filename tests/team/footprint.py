@@ -11,9 +11,9 @@ from store_rows import stored_keys
 from team_cluster import TeamCluster
 
 # Kinds of rows that outlive all files (docs/formats). Metadata: the cluster map, the last repair,
-# and the bounded histories of events, changes and jobs. Chunk index: the marks of the whole disk,
-# and the few partial sums of each group, which cancel out.
-LASTING_ROWS = {"meta": "pgvuPEFB", "chunk": "swt"}
+# and the bounded histories of events, changes, jobs and fences. Chunk index: the marks of the whole
+# disk, and the few partial sums of each group, which cancel out.
+LASTING_ROWS = {"meta": "pgvuPEFBf", "chunk": "swt"}
 # These end with the mounts: sessions, their replies, delegations and allowances of quotas.
 SESSION_ROWS = [f"rows {kind}" for kind in "ScRwaH"]
 # Connections are opened on demand, and buffers, caches and the Raft log fill as they are used.
@@ -42,6 +42,8 @@ class Footprint:
             if disk := cluster.disks().get(name):
                 usage["chunk files"] = len(chunk_files(disk))
                 usage["MiB set aside"] = orphaned_bytes(disk) >> 20
+                usage["salvaged files"] = len(list(disk.data.glob("salvaged/*")))
+                usage["diverged files"] = len(list(disk.data.glob("diverged/*")))
                 kinds = (chr(key[0]) for key in stored_keys(disk.data))
                 usage.update(f"rows {kind}" for kind in kinds if kind not in LASTING_ROWS[role])
             self.usage[role] = self.usage.get(role, collections.Counter()) | usage

@@ -7,12 +7,17 @@ from team_cluster import TeamCluster
 
 # These describe the users and the past, not the state of the servers.
 NOTICES = {"QUOTA_FULL", "QUOTA_NEARLY_FULL", "WRITES_LOST", "SNAPSHOT_MISSED"}
+NOTICE_SECONDS = 60
 
 
 def eventually(check: Callable[[], list[str]], seconds: float = 180) -> None:
     """Repeats a check until it returns no complaints."""
     deadline, pause = time.monotonic() + seconds, 0.5
+    next_notice = time.monotonic() + NOTICE_SECONDS
     while complaints := check():
+        if time.monotonic() > next_notice:
+            next_notice = time.monotonic() + NOTICE_SECONDS
+            print(f"{time.strftime('%T')}   still waiting: {complaints[0]}", flush=True)
         assert time.monotonic() < deadline, \
             f"{len(complaints)} left after {seconds} s: " + "; ".join(complaints[:12])
         time.sleep(pause)

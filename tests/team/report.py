@@ -27,6 +27,7 @@ class Report:
 
     def __init__(self) -> None:
         self.failures: list[str] = []
+        self.fault_phases = 0  # Rises when a fault begins, ends, and has been repaired.
         self._lock = threading.Lock()
         self._counts: dict[str, collections.Counter[str]] = {}
         self._explanations: list[Explanation] = []
@@ -40,15 +41,17 @@ class Report:
         with self._lock:
             self._counts.setdefault(kind, collections.Counter())[name] += 1
 
-    def total(self, kind: str) -> int:
+    def counted(self, kind: str) -> set[str]:
         with self._lock:
-            return sum(self._counts.get(kind, {}).values())
+            return set(self._counts.get(kind, ()))
 
     @contextlib.contextmanager
     def injecting(self, fault: str) -> Iterator[None]:
         self.log(f"fault: {fault}")
         self._fault_ends[fault] = math.inf
+        self.fault_phases += 1
         yield
+        self.fault_phases += 1
         self._fault_ends[fault] = time.monotonic()
         self.count("faults", fault)
 

@@ -1,5 +1,6 @@
 """The order of a run: set up, work through faults, audit, delete everything, and audit again."""
 
+import collections
 import contextlib
 import json
 import math
@@ -19,6 +20,7 @@ from workload import DATA, DEV, HOME, PROJECTS, SCRATCH, TEAM_GROUP
 
 SHIFT_SECONDS = 400  # An audit follows each, before later writes can hide a difference.
 SECONDS_BETWEEN_FAULTS = 6
+LOSS_IS_FOUND_SECONDS = 180  # A mount syncs a closed file within two minutes.
 RELEASE_SECONDS = 660  # The socket to a removed server is closed after up to 600 idle seconds.
 SCHEDULES = {HOME: "20s", PROJECTS: "60s"}
 
@@ -27,6 +29,7 @@ class Soak:
     def __init__(self, cluster: TeamCluster, report: Report, workers: list[Worker],
                  faults: Iterator[Callable[[], None]]) -> None:
         self._cluster, self._report, self._workers, self._faults = cluster, report, workers, faults
+        self._judged_losses: collections.Counter[tuple[str, str]] = collections.Counter()
 
     def run(self, seconds: float, checks_memory: bool, keeps_going: bool) -> None:
         self._cluster.create()
@@ -35,10 +38,16 @@ class Soak:
         self._set_up()
         shifts = math.ceil(seconds / SHIFT_SECONDS)
         for _ in range(shifts):
+            began = time.monotonic()
             self._work_shift(seconds / shifts)
             self._audit()
+            self._check_lost_writes(since=began - LOSS_IS_FOUND_SECONDS)
             if self._report.failures and not keeps_going:
                 return
+        self._report.log("scrub")  # No workload reads the trash, or every snapshot.
+        with self._checking("scrub"):
+            self._cluster.admin("scrub", "start", "--wait")
+        await_healthy(self._cluster)
         self._delete_everything()
         self._report.log(f"waiting up to {RELEASE_SECONDS} s for the footprint to return")
         with self._checking("footprint"):
@@ -78,8 +87,10 @@ class Soak:
                 while time.monotonic() < end:
                     time.sleep(SECONDS_BETWEEN_FAULTS)
                     if fault := next(self._faults, None):
+                        await_healthy(self._cluster)  # A restart would reset the error counters.
                         with self._report.injecting(fault.__name__):
                             fault()
+                            self._report.fault_phases += 1
                             await_healthy(self._cluster)
             finally:
                 stop.set()
@@ -94,9 +105,13 @@ class Soak:
         with self._checking("metadata"):
             self._cluster.admin("meta", "hash")
             self._cluster.admin("fsck")
+
+    def _check_lost_writes(self, since: float) -> None:
+        losses = collections.Counter(self._cluster.lost_writes()) - self._judged_losses
+        self._judged_losses += losses
         with self._checking("lost writes"):
-            unexplained = [f"{path}: {cause}" for path, cause in self._cluster.lost_writes()
-                           if not self._report.explains(cause, path, since=0)]
+            unexplained = [f"{path}: {cause}" for path, cause in losses
+                           if not self._report.explains(cause, path, since)]
             assert not unexplained, unexplained[:4]
 
     def _delete_everything(self) -> None:

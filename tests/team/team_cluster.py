@@ -76,7 +76,10 @@ class TeamCluster:
         """The paths and causes in the mounts' logs, also of files that no program has synced."""
         logs = "".join((self.logs / f"{mount.name}.log").read_text(errors="replace")
                        for mount in MOUNTS)
-        return re.findall(r'file has lost writes path="(/.*)" inode=\d+ cause="(.*)"', logs)
+        writes = re.findall(r'file has lost writes path="/?(.*)" inode=\d+ cause="(.*)"', logs)
+        changes = re.findall(r'queued change may be lost session=\S+ path="/?(.*)"', logs)
+        return [*((f"/{path}", cause) for path, cause in writes),
+                *((f"/{path}", "a queued change may be lost") for path in changes)]
 
     def admin(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         return run(*self.network.enter("admin"), self.bin / "cairn", *words,

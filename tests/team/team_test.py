@@ -92,6 +92,10 @@ def main() -> int:
                 arguments.minutes * 60, not is_sanitized, arguments.keep_going)
         except Exception:
             report.fail("the cluster", traceback.format_exc())
+        except KeyboardInterrupt:
+            report.fail("the run", "it was interrupted")
+        if skipped := [name for name in arguments.faults if name not in report.counted("faults")]:
+            report.log(f"the run ended before these faults: {' '.join(skipped)}")
         for finding in sanitizers.findings(logs / "sanitizers"):
             report.fail("a sanitized program", finding)
         print(report.summary(), flush=True)

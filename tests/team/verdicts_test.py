@@ -97,6 +97,14 @@ class VerdictsTest(unittest.TestCase):
         Worker(workload, self.report, 1).audit()
         self.assertEqual(self.report.failures, [f"{workload.name}: lost"] * 2)
 
+    def test_data_is_read_before_a_step_replaces_it_during_a_fault(self):
+        workload = Failing()
+        workload.evict_pages = lambda: setattr(workload, "in_verify", AssertionError("lost"))
+        workload.step = unittest.mock.Mock(side_effect=[None])
+        stop = types.SimpleNamespace(wait=lambda _: self.enterContext(self.report.injecting("a")))
+        Worker(workload, self.report, 1).work_until(stop)
+        self.assertEqual(self.report.failures, [f"{workload.name}: lost"])
+
     def test_a_workload_that_exits_has_failed(self):
         self.assertTrue(self.fails(in_step=SystemExit(0)))
         self.assertTrue(self.fails(in_verify=SystemExit(0)))

@@ -23,14 +23,14 @@ class Worker:
         self._is_broken = False  # It has stopped, so that its files can be examined.
 
     def work_until(self, stop: threading.Event) -> None:
-        checked_faults = self._report.total("faults")
+        checked_phases = self._report.fault_phases
         while not self._is_broken:
             self.step()
             if stop.wait(self._pauses.uniform(0, 2 * self._mean_pause)):
                 return
             # The next step may replace the data that a fault has damaged.
-            if (faults := self._report.total("faults")) > checked_faults:
-                checked_faults = faults
+            if self._report.fault_phases > checked_phases:
+                checked_phases = self._report.fault_phases
                 self.verify(is_cold=True)
 
     def step(self) -> None:
