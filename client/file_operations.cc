@@ -52,6 +52,12 @@ Status LossOr(FileHandle& handle, Status status) {
   return status;
 }
 
+// Such bytes would read as zeros. An empty range stands for the whole file.
+bool NeedsWriterToFlush(FileState& file, ByteRange bytes) {
+  const std::optional<uint64_t> unconfirmed = file.writer().UnconfirmedFrom();
+  return unconfirmed && (bytes.end == 0 || bytes.end > *unconfirmed);
+}
+
 }  // namespace
 
 // ---- Opening ----
@@ -272,21 +278,23 @@ void FileOperations::NoteRead(FileHandle& handle) {
 
 Status FileOperations::PrepareRead(FileState& file, ByteRange locked) {
   // With an outdated size the read would be short, and the kernel would cut its pages there.
-  if (mount_.cache.MayRead(file.id(), file.writer().ContentsVersion())) return OkStatus();
-  if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
-    return OkStatus();
+  if (!NeedsWriterToFlush(file, locked)) {
+    if (mount_.cache.MayRead(file.id(), file.writer().ContentsVersion())) return OkStatus();
+    if (!mount_.cache.IsRenewed() && SystemClock().Now() < skip_leases_until_.load()) {
+      return OkStatus();
+    }
   }
   Backoff backoff;
   const KernelPages::LeaseWait wait(*file.pages(), locked);
   for (int tries = 1;; ++tries) {
-    ASSIGN_OR_RETURN(const bool answered, RequestReadLease(file));
+    ASSIGN_OR_RETURN(const bool answered, RequestReadLease(file, locked));
     const bool refused = answered && !mount_.cache.MayRead(file.id());
     if (!refused || tries == kReadLeaseTries) return OkStatus();
     backoff.Sleep(Deadline::After(mount_.options.timeout));
   }
 }
 
-Result<bool> FileOperations::RequestReadLease(FileState& file) {
+Result<bool> FileOperations::RequestReadLease(FileState& file, ByteRange bytes) {
   v1::GetAttributesRequest request;
   request.set_inode(file.id().value);
   request.set_session(file.session().value);
@@ -303,7 +311,7 @@ Result<bool> FileOperations::RequestReadLease(FileState& file) {
     }
     if (mount_.session.AwaitsBacklog()) deadline = Deadline::After(mount_.options.timeout);
     if (!IsTransient(entry.error().code()) || deadline.Passed()) return Fail(entry.error());
-  } while (mount_.cache.IsRenewed());
+  } while (mount_.cache.IsRenewed() || NeedsWriterToFlush(file, bytes));
   skip_leases_until_ = SystemClock().Now() + kReadLeasePause;
   return false;
 }

@@ -39,8 +39,9 @@ class FileOperations {
   void BeforeSessionLoss(SessionId session);
 
   // Acquires the read lease, so that what other mounts wrote is committed and known here. A read
-  // goes on without the lease if that is refused or no metaserver answers. The kernel may have the
-  // pages of `locked` locked meanwhile.
+  // goes on without the lease if that is refused or no metaserver answers, unless it reaches bytes
+  // that another mount may still buffer. The kernel may have the pages of `locked` locked
+  // meanwhile.
   Status PrepareRead(FileState& file, ByteRange locked = {});
   // Updates the access time.
   void NoteRead(FileHandle& handle);
@@ -65,7 +66,7 @@ class FileOperations {
                             int flags);
   Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);
   // Returns false if no metaserver answers.
-  Result<bool> RequestReadLease(FileState& file);
+  Result<bool> RequestReadLease(FileState& file, ByteRange bytes);
 
   const MountParts mount_;
   MetadataOperations& names_;

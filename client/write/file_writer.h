@@ -232,6 +232,8 @@ class FileWriter final : public ReadableFile {
   BootTime ForeignWriteSeen() const;
   // Returns the version of the known contents, or 0 if a listing has shown a newer one.
   uint64_t ContentsVersion() const;
+  // See InodeTracker. No read is planned beyond this offset.
+  std::optional<uint64_t> UnconfirmedFrom() const;
   v1::Attributes CommittedAttributes() const;
   RunSet CommittedChunks() const;
   // Returns the attributes with the uncommitted writes on top, or nullopt if there are none.

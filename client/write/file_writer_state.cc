@@ -184,7 +184,14 @@ std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
 
 void FileWriter::Update(const v1::EntryResponse& entry, Origin origin) {
   const uint64_t known_version = contents_.attributes().version();
+  const uint64_t known_size = contents_.attributes().size();
   const InodeTracker::Changes changes = inode_.Apply(entry, origin);
+  // An entry from the cache does not say that it is leased.
+  if (origin != Origin::kUnknown || entry.lease() != v1::LEASE_NONE) {
+    inode_.ConfirmSize(entry.attributes());
+  } else if (entry.attributes().size() > known_size && !context_.metadata->leases().MayRead(id())) {
+    inode_.NoteUnconfirmedSize(known_size);
+  }
   if (origin == Origin::kOwnChange) owner_.OnOwnChange(entry.attributes().version());
   if (changes.foreign_resize) owner_.OnForeignResize();
   if (changes.foreign_permissions) owner_.OnForeignRights();
@@ -298,6 +305,11 @@ BootTime FileWriter::ForeignWriteSeen() const {
   return inode_.foreign_write_seen();
 }
 
+std::optional<uint64_t> FileWriter::UnconfirmedFrom() const {
+  absl::MutexLock lock(&mu_);
+  return inode_.UnconfirmedFrom();
+}
+
 uint64_t FileWriter::ContentsVersion() const {
   absl::MutexLock lock(&mu_);
   return inode_.ContentsVersion();
@@ -323,7 +335,7 @@ std::optional<v1::Attributes> FileWriter::DirtyAttributes() const {
 
 std::vector<ReadPiece> FileWriter::PlanRead(uint64_t offset, uint64_t length) {
   absl::MutexLock lock(&mu_);
-  const uint64_t size = contents_.Size();
+  const uint64_t size = std::min(contents_.Size(), inode_.UnconfirmedFrom().value_or(UINT64_MAX));
   if (offset >= size) return {};
   return contents_.PlanRead(offset, offset + std::min(length, size - offset));
 }

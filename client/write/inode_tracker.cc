@@ -1,5 +1,7 @@
 #include "client/write/inode_tracker.h"
 
+#include <algorithm>
+
 #include "client/metadata/conversions.h"
 
 namespace cairn::client {
@@ -29,6 +31,22 @@ void InodeTracker::ApplyAccessTime(uint64_t version, const v1::Time& time) {
   *entry.mutable_attributes()->mutable_access_time() = time;
   *entry.mutable_file() = contents_.map();
   contents_.Update(entry);
+}
+
+void InodeTracker::NoteUnconfirmedSize(uint64_t size_before) {
+  if (!confirmed_size_ && contents_.attributes().size() > size_before)
+    confirmed_size_ = size_before;
+}
+
+void InodeTracker::ConfirmSize(const v1::Attributes& committed) {
+  if (!confirmed_size_) return;
+  confirmed_size_ = std::max(*confirmed_size_, committed.size());
+  if (*confirmed_size_ >= contents_.attributes().size()) confirmed_size_.reset();
+}
+
+std::optional<uint64_t> InodeTracker::UnconfirmedFrom() const {
+  if (!confirmed_size_) return std::nullopt;
+  return std::max(*confirmed_size_, contents_.UncommittedEnd());
 }
 
 bool InodeTracker::Reconcile(v1::Attributes& attributes) {

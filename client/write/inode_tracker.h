@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "client/write/file_contents.h"
 
@@ -32,12 +33,20 @@ class InodeTracker {
   // Returns the version of the known contents, or 0 if a newer one exists.
   uint64_t ContentsVersion() const { return outdated_ ? 0 : contents_.attributes().version(); }
 
+  // The size in a reply without a lease may include bytes that another mount has not stored yet.
+  // Call one of these two after Apply.
+  void NoteUnconfirmedSize(uint64_t size_before);
+  void ConfirmSize(const v1::Attributes& committed);
+  // Returns where the bytes begin that may exist only in that mount's buffer, if there are any.
+  std::optional<uint64_t> UnconfirmedFrom() const;
+
   void NoteForeignWrite(BootTime now) { foreign_write_seen_ = now; }
   BootTime foreign_write_seen() const { return foreign_write_seen_; }
 
  private:
   FileContents& contents_;
   bool outdated_ = false;
+  std::optional<uint64_t> confirmed_size_;  // Unset if the whole size is confirmed.
   BootTime foreign_write_seen_{};
 };
 

@@ -101,6 +101,29 @@ TEST_F(KeptWritesTest, BytesWhoseTokenIsRefusedWaitForTheMetaservers) {
   ExpectStored(file, Pattern(kFileBytes));
 }
 
+TEST_F(KeptWritesTest, AReaderThatKnowsTheirSizeGetsNoZerosInTheirPlace) {
+  const std::string log = Pattern(2 * kFileBytes);
+  const OpenFilePtr written = Create("log");
+  RequireOk(Write(written, 0, log.substr(0, kFileBytes)));
+  RequireOk(mount_->Fsync(written));
+  MountOptions options = cluster_.Options();
+  options.timeout = std::chrono::seconds(3);  // A read tries for its lease for 2 s.
+  const auto reader = ValueOf(MountedFileSystem::Mount(options));
+  const OpenFilePtr followed = ValueOf(reader->Open({}, inode_, O_RDONLY)).file;
+  RequireOk(reader->Read(followed, 0, 1));  // This fetches the cluster map.
+  TakeAway(v1::CHUNK_WRITE);
+  RequireOk(Write(written, kFileBytes, log.substr(kFileBytes)));
+  ASSERT_EQ(static_cast<size_t>(ValueOf(reader->GetAttributes(inode_)).attributes.st_size),
+            log.size());
+
+  cluster_.StopMetaserver();
+  EXPECT_FALSE(reader->Read(followed, kFileBytes, kFileBytes).has_value());
+  EXPECT_TRUE(reader->Read(followed, 0, kFileBytes).has_value());
+  cluster_.script().Clear();
+  cluster_.StartMetaserver();
+  reader->Release(followed);
+}
+
 TEST_F(KeptWritesTest, BytesWaitForTokensThatALiveLeaderIsLateWith) {
   ExpectKeptWhileUnanswered(ErrorCode::kTokenRefused, v1::METADATA_RENEW_TOKENS);
 }

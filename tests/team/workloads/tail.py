@@ -13,14 +13,15 @@ class Tail(Workload):
     def step(self, number):
         writer, reader = self.shell(LOGIN_NODE), self.shell(BRANCH_OFFICE, ADA)
         lines = [self.random.randbytes(self.random.randrange(1, 400)).hex() for _ in range(30)]
+        text = "".join(f"{line}\n" for line in lines)
         self.synced_lines = None
         writer("[ ! -e job.log ] || mv job.log job.log.1; touch job.log")
         # SIGPIPE ends tail when head has enough.
-        follow = f"(tail -n +1 -s 0.3 -f job.log || [ $? = 141 ]) | head -n {len(lines)}"
+        follow = f"(tail -n +1 -s 0.3 -f job.log || [ $? = 141 ]) | head -c {len(text)}"
         with reader.background(follow) as tail:
             writer("""while read -r line; do echo "$line"; sleep 0.2; done |
                       dd of=job.log bs=4k oflag=append conv=notrunc,fsync status=none""",
-                   "".join(f"{line}\n" for line in lines).encode())
+                   text.encode())
             expect("the output of tail", finish(tail).splitlines(), lines)
         self.synced_lines = lines
 
