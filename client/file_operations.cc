@@ -364,7 +364,7 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
     Status written = writer.Write(offset, kind, data);
     if (written.code() != ErrorCode::kQuotaExceeded || append) return written;
     // Only its chunkservers know which blocks a sparse chunk has.
-    const HoleFinder holes(&mount_.chunks, mount_.options.timeout);
+    const HoleFinder holes(&mount_.chunks, mount_.options.timeout, /*zeros_are_data=*/true);
     kind.overwrites = holes.NextHole(writer, offset, bytes.end).value_or(0) >= bytes.end;
     return kind.overwrites ? writer.Write(offset, kind, data) : written;
   };

@@ -249,7 +249,7 @@ bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
 }
 
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
-                                                    Deadline deadline) {
+                                                    bool with_zeros, Deadline deadline) {
   Backoff backoff;
   for (;;) {
     const BootTime began = SystemClock().Now();
@@ -257,6 +257,7 @@ Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t in
     if (Result<Target> target = FindTarget(file, index, TokenUse::kSync, deadline);
         target.has_value()) {
       v1::MapChunkRequest request;
+      request.set_with_zeros(with_zeros);
       *request.mutable_chunk() = std::move(target->address);
       const uint32_t chunk_size = request.chunk().chunk_size();
       const auto map = ChannelTo(target->route)

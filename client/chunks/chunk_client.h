@@ -98,7 +98,8 @@ class ChunkClient {
   // Returns whether reads of the chunk will probably come from its file on this host.
   bool ReadsLocally(const ChunkFile& file, uint32_t index) const;
   // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
-  Result<std::vector<bool>> FetchPresent(ChunkFile& file, uint32_t index, Deadline deadline);
+  Result<std::vector<bool>> FetchPresent(ChunkFile& file, uint32_t index, bool with_zeros,
+                                         Deadline deadline);
 
   // Queues the write in the scheduler. Retries carry the same sequence number. A copy fails with
   // kNotSupported if the target's chunkserver cannot read the source.

@@ -11,7 +11,7 @@ Result<uint64_t> HoleFinder::FindBlock(ReadableFile& file, const KnownExtents& k
   const auto index =
       static_cast<uint32_t>(known.chunk_begin / (known.chunk_end - known.chunk_begin));
   ASSIGN_OR_RETURN(const std::vector<bool> blocks,
-                   chunks_->FetchPresent(file, index, Deadline::After(timeout_)));
+                   chunks_->FetchPresent(file, index, zeros_are_data_, Deadline::After(timeout_)));
   for (uint64_t at = offset; at < known.chunk_end; at = BlockStart(at) + kBlockSize) {
     const uint64_t block = (at - known.chunk_begin) / kBlockSize;
     if ((block < blocks.size() && blocks[block]) == present) return at;

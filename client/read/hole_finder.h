@@ -7,10 +7,12 @@
 
 namespace cairn::client {
 
-// A block is data or a hole as a whole. Room that was only allocated is a hole. Thread-safe.
+// A block is data or a hole as a whole. Thread-safe.
 class HoleFinder {
  public:
-  HoleFinder(ChunkClient* chunks, Duration timeout) : chunks_(chunks), timeout_(timeout) {}
+  // Allocated blocks of zeros are holes for lseek(2), but data for a quota.
+  HoleFinder(ChunkClient* chunks, Duration timeout, bool zeros_are_data = false)
+      : chunks_(chunks), timeout_(timeout), zeros_are_data_(zeros_are_data) {}
 
   // Returns the first byte of data from `offset` on, or kBeyondEnd if there is none.
   Result<uint64_t> NextData(ReadableFile& file, uint64_t offset) const;
@@ -26,6 +28,7 @@ class HoleFinder {
 
   ChunkClient* const chunks_;
   const Duration timeout_;
+  const bool zeros_are_data_;
 };
 
 }  // namespace cairn::client

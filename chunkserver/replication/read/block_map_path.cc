@@ -45,8 +45,9 @@ Result<std::vector<bool>> FindDataBlocks(ChunkStore& store, const ChunkBlocks& b
 // Blocks of zeros are holes, as room that was only allocated is one on a local disk. Cuts that the
 // chunk missed are shown, not made, as reads do it (rule C9).
 Result<std::vector<bool>> ShownBlocks(ChunkStore& store, const ChunkBlocks& blocks,
-                                      const FileState& file) {
-  ASSIGN_OR_RETURN(std::vector<bool> present, FindDataBlocks(store, blocks));
+                                      const FileState& file, bool with_zeros) {
+  ASSIGN_OR_RETURN(std::vector<bool> present,
+                   with_zeros ? blocks.present : FindDataBlocks(store, blocks));
   ChunkRow row;
   row.chunk_size = blocks.info.chunk_size;
   row.stamp = blocks.info.generation;
@@ -59,15 +60,15 @@ Result<std::vector<bool>> ShownBlocks(ChunkStore& store, const ChunkBlocks& bloc
 // Each returns nothing if there is no such chunk.
 using BlockMap = std::optional<std::vector<bool>>;
 
-Result<BlockMap> MapChunk(ChunkStore& store, ChunkId id, const FileState& file) {
+Result<BlockMap> MapChunk(ChunkStore& store, ChunkId id, const FileState& file, bool with_zeros) {
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, store.Blocks(id));
   if (!blocks) return BlockMap();
-  ASSIGN_OR_RETURN(std::vector<bool> shown, ShownBlocks(store, *blocks, file));
+  ASSIGN_OR_RETURN(std::vector<bool> shown, ShownBlocks(store, *blocks, file, with_zeros));
   return BlockMap(std::move(shown));
 }
 
 Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
-                           const Result<LayerView>& loaded) {
+                           const Result<LayerView>& loaded, bool with_zeros) {
   RETURN_IF_ERROR(loaded);
   const LayerView& view = *loaded;
   if (!view.AnyExists()) return BlockMap();
@@ -77,7 +78,7 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
     if (run.layer == nullptr) continue;
     BlockMap& map = maps[run.layer->id];
     if (!map) {
-      ASSIGN_OR_RETURN(map, MapChunk(store, run.layer->id, run.layer->file));
+      ASSIGN_OR_RETURN(map, MapChunk(store, run.layer->id, run.layer->file, with_zeros));
     }
     if (!map) return Fail(OutdatedLayer(*run.layer));
     const auto end = std::min<size_t>(run.blocks.end, map->size());
@@ -129,8 +130,10 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
   ChunkStore& store = parts_.disk.store();
   const Result<LayerView> view =
       access.is_layered() ? LayerView::Load(store, chunk, access) : LayerView();
-  const Result<BlockMap> map = access.is_layered() ? MapLayers(store, chunk, view)
-                                                   : MapChunk(store, IdOf(chunk), FileOf(chunk));
+  const bool with_zeros = call.request().with_zeros();
+  const Result<BlockMap> map = access.is_layered()
+                                   ? MapLayers(store, chunk, view, with_zeros)
+                                   : MapChunk(store, IdOf(chunk), FileOf(chunk), with_zeros);
   if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access, has_asked_members);
   // The lease must have held while the store was asked (rule C1), and the era (rule S3).
   const Result<Assignment> assignment = CheckPrimary(call);
