@@ -106,7 +106,10 @@ v1::HealthItem QuotaItem(HealthCode code, const v1::QuotaStatus& quota) {
   const v1::QuotaSubject& subject = quota.subject();
   const QuotaId id = QuotaId::Of(static_cast<QuotaId::Kind>(subject.kind()), subject.id());
   std::string text = fmt::format("{:.0f} % of its quota is used", 100 * quota.fullness());
-  if (quota.has_grace_seconds_left()) {
+  const bool has_grace_ended = quota.has_grace_seconds_left() && quota.grace_seconds_left() == 0;
+  if (quota.state() == v1::QuotaStatus::FULL && !has_grace_ended) {
+    text = "its hard limit is reached, so writes or new files fail";
+  } else if (quota.has_grace_seconds_left()) {
     const uint64_t minutes = (quota.grace_seconds_left() + 59) / 60;
     text += minutes == 0
                 ? ", and the grace has ended"

@@ -185,6 +185,8 @@ def a_soft_limit_turns_hard_and_health_metrics_and_the_page_tell():
         assert re.search(r'^cairn_quota_used_ratio{.*path="/q".*} 1\.99', scraped, re.M), scraped
         os.truncate(place / "f", 0)
         (place / "g").write_bytes(bytes(2 * PIECE))
+        c.cairn("quota", "set", place, "--bytes", "2M", "--grace", "1h")
+        wait_until(lambda: "hard limit is reached" in c.cairn("health").stdout, 30, "the limit")
         c.cairn("quota", "rm", place)
         wait_until(lambda: not any("QUOTA" in code for code in c.health_codes()), 30, "health")
 
@@ -325,6 +327,20 @@ def four_mounts_race_for_a_quota_across_a_change_of_leader():
         assert "all is well" in c.cairn("fsck").stdout
 
 
+def allocated_zeros_of_a_sparse_file_can_be_overwritten_at_the_limit():
+    with cluster(**SMALL) as c:
+        top = limited(c, "top", "--bytes", "4M")
+        run("sh", "-ec", "head -c 1M /dev/zero > zeros; fallocate -l 1M allocated;"
+            "truncate -s 4M *; sync *", cwd=top)
+        fill(top / "filler")
+        for name in ("zeros", "allocated"):
+            with open(top / name, "r+b", buffering=0) as file:
+                assert file.write(BLOCK * 256) == 1 << 20
+                os.fsync(file.fileno())
+                with refused():
+                    file.write(BLOCK)
+
+
 if __name__ == "__main__":
     main(every_call_that_takes_room_is_refused_itself_and_all_others_work,
          creates_stay_in_the_queue_and_end_at_the_limit,
@@ -333,6 +349,7 @@ if __name__ == "__main__":
          the_verbs_name_what_is_wrong_and_the_manual_is_true,
          a_large_request_gets_past_a_steady_writer,
          files_that_change_their_mode_or_their_names_stay_under_their_quotas,
+         allocated_zeros_of_a_sparse_file_can_be_overwritten_at_the_limit,
          pages_of_a_mapping_are_never_refused,
          what_a_dead_mount_held_comes_back,
          four_mounts_race_for_a_quota_across_a_change_of_leader)
