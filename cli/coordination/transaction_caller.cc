@@ -14,7 +14,7 @@ namespace cairn {
 
 Result<TransactionCaller> TransactionCaller::Open(const std::string& directory) {
   TransactionCaller caller;
-  // This never hangs, and with the slash it follows a symbolic link.
+  // With the slash, this follows a symbolic link.
   const Result<LocalFile> typed = FindLocalFile(directory.empty() ? "" : directory + "/");
   if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
   std::error_code error;

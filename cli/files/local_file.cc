@@ -5,32 +5,11 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "cli/connection/admin_client.h"
 #include "common/mount_table.h"
-#include "common/run_apart.h"
 
 namespace cairn {
 
 namespace {
-// A mount whose servers are away would hold us too.
-Status CheckAnswers(const std::string& path) {
-  const auto answer = RunApart(
-      [&] {
-        struct stat attributes {};
-        return ::lstat(path.c_str(), &attributes) == 0 ? 0 : 1;
-      },
-      kAskTime);
-  if (answer.has_value()) return OkStatus();
-  const std::vector<MountEntry> mounts = ListMounts();
-  std::error_code error;
-  const std::string absolute = std::filesystem::absolute(path, error).lexically_normal().string();
-  const MountEntry* mount = MountOf(mounts, absolute);
-  // Through a symbolic link it may be any.
-  const bool ours = mount != nullptr && mount->type == kCairnMountType;
-  return Status::Error(ErrorCode::kUnavailable, "{}: {} does not answer", path,
-                       ours ? "the mount at " + mount->mount_point : "it");
-}
-
 // A dev cluster's client names its sockets, D/run/meta1.sock first.
 std::string DevDirectoryOfMount(const std::string& source) {
   constexpr std::string_view kScheme = "unix:";
@@ -43,9 +22,11 @@ std::string DevDirectoryOfMount(const std::string& source) {
 }  // namespace
 
 Result<LocalFile> FindLocalFile(const std::string& path) {
-  RETURN_IF_ERROR(CheckAnswers(path));
   struct stat attributes {};
-  if (::lstat(path.c_str(), &attributes) != 0) return Fail(Status::FromErrno(errno, path));
+  if (::lstat(path.c_str(), &attributes) != 0) {
+    if (errno != ETIMEDOUT) return Fail(Status::FromErrno(errno, path));
+    return Fail(ErrorCode::kUnavailable, "{}: the mount timed out waiting for the cluster", path);
+  }
   std::error_code error;
   auto absolute = std::filesystem::absolute(path, error).lexically_normal();
   if (!absolute.has_filename()) absolute = absolute.parent_path();  // "dir/"

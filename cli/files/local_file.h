@@ -19,8 +19,8 @@ struct LocalFile {
   std::string mount_source;
 };
 
-// The path itself may be a symbolic link and is not followed; what leads to it is. Never hangs.
-// kInvalidArgument: it is not on a Cairn mount; kUnavailable: the mount does not answer.
+// The path itself may be a symbolic link and is not followed; what leads to it is. It waits as
+// lstat(2) does. kInvalidArgument: it is not on a Cairn mount; kUnavailable: the mount timed out.
 Result<LocalFile> FindLocalFile(const std::string& path);
 
 // kNotDirectory says what it is instead of a directory.

@@ -40,7 +40,7 @@ Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& 
 }
 
 Result<MountCaller> MountCaller::OpenDirectory(const std::string& path) {
-  // This never hangs, and with the slash it follows a symbolic link.
+  // With the slash, this follows a symbolic link.
   const Result<LocalFile> typed = FindLocalFile(path.empty() ? "" : path + "/");
   if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
   std::error_code error;
