@@ -28,8 +28,8 @@ cairn_library(cairn_cli
     jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc
     snapshots/retention.cc snapshots/snapshot_verbs.cc
     quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
-    trash/last_removal.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
-    trash/trash_verbs.cc
+    trash/deletions.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
+    trash/trash_verbs.cc trash/undo_choice.cc trash/undo_plan.cc trash/undo_run.cc trash/undo_scope.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
     monitoring/bench.cc monitoring/debug_bundle.cc

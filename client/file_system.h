@@ -34,6 +34,7 @@ struct Identity {
   // before the change has run (rule L14).
   std::function<Status()> check_change = nullptr;
   bool keeps_access_time = false;  // It lists a directory that it has opened with O_NOATIME.
+  std::optional<v1::Deletion> deletion{};  // For calls that may remove a name.
 };
 
 // Decides when a read updates st_atime.

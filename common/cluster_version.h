@@ -8,8 +8,8 @@ namespace cairn {
 
 // Release 0.1.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-// The newest version that this program supports. Version 2 came with release 0.2, and 3 with 0.3.
-inline constexpr uint32_t kMaxClusterVersion = 3;
+// The newest version that this program supports. Version N came with release 0.N.
+inline constexpr uint32_t kMaxClusterVersion = 4;
 // A restored cluster has at least this version, because its log begins with the restore.
 inline constexpr uint32_t kRestoreClusterVersion = 2;
 // From this version on a chunk store may keep a journal (decision 0021).
@@ -34,6 +34,10 @@ inline constexpr uint32_t kWideDelegationsClusterVersion = 3;
 // From this version on the metaservers keep sums, a change feed and quotas (decisions 0045 and
 // 0046).
 inline constexpr uint32_t kBooksClusterVersion = 3;
+// From this version on the trash records deletions and early purges (decision 0057).
+inline constexpr uint32_t kDeletionsClusterVersion = 4;
+// From this version on a snapshot schedule may follow a calendar, and spare existing snapshots.
+inline constexpr uint32_t kCalendarClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -111,9 +111,10 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   if (call.method == kAllowChangesMethod) {
     return done(AllowChanges(context, directory, *calls, *whole));
   }
-  const Identity who = CallerOf(request);
+  Identity who = CallerOf(request);
   // Only the directory itself is known to lie on a mount that may be changed.
   if (call.method == v1::FILES_TRANSACT) {
+    who.deletion = context.deletions.DeletionOf(KernelLink::CallingThread());
     if (call.name[0] == '\0') return done(RunTransaction(context, who, directory, *calls, *whole));
     return done(Fail(ErrorCode::kInvalidArgument, "a transaction is about the directory itself"));
   }

@@ -55,6 +55,7 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
           ? files.CreateUnnamed(CallerOf(request), InodeOf(parent), bits, file->flags)
           : CreateNamed(request, InodeOf(parent), name, bits, file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
+  DeletionsOf(request).OnCreated(KernelLink::CallingThread(), InodeOf(parent), name);
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
   BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);

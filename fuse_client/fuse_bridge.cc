@@ -33,6 +33,10 @@ KernelLink& KernelLinkOf(fuse_req_t request) {
   return *static_cast<MountContext*>(fuse_req_userdata(request))->link;
 }
 
+DeletionTracker& DeletionsOf(fuse_req_t request) {
+  return static_cast<MountContext*>(fuse_req_userdata(request))->deletions;
+}
+
 KernelNames& NamesOf(fuse_req_t request) {
   return KernelLinkOf(request).names();
 }

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "client/file_system.h"
+#include "fuse_client/deletion_tracker.h"
 #include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/handle_owner.h"
@@ -29,12 +30,15 @@ struct MountContext {
   HandleOwner handles{};
   std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
   ChangeKeys change_keys{};
+  SystemClock clock{};
+  DeletionTracker deletions{clock, ReadProcessInfo};
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
 HandleOwner& HandlesOf(fuse_req_t request);
 KernelLink& KernelLinkOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
+DeletionTracker& DeletionsOf(fuse_req_t request);
 
 // REQUIRES: `directory` is the handle of one.
 std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory);

@@ -102,7 +102,9 @@ void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const cha
 }
 
 void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](Identity who) {
+    who.deletion =
+        DeletionsOf(request).OnUnlink(KernelLink::CallingThread(), InodeOf(parent), name);
     return FileSystemOf(request).Unlink(who, InodeOf(parent), name);
   }));
 }
@@ -120,7 +122,8 @@ void ExpireNamesInOtherNodes(fuse_req_t request, InodeId directory) {
 }
 
 void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  const Status status = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
+  const Status status = AsCallerIn(request, InodeOf(parent), [&](Identity who) {
+    who.deletion = DeletionsOf(request).DeletionOf(KernelLink::CallingThread());
     return FileSystemOf(request).RemoveDirectory(who, InodeOf(parent), name);
   });
   if (status.ok()) ExpireNamesInOtherNodes(request, InodeOf(parent));
@@ -144,7 +147,9 @@ void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   const DirectoryNodes::Place to{KernelLink::RenameTargetNode(), new_name};
   const NodeId moved = nodes.Find(from);
   const NodeId exchanged = exchanges ? nodes.Find(to) : 0;
-  const Status status = FileSystemOf(request).Rename(CallerOf(request), InodeOf(parent), name,
+  Identity who = CallerOf(request);
+  if (flags == 0) who.deletion = DeletionsOf(request).DeletionOf(KernelLink::CallingThread());
+  const Status status = FileSystemOf(request).Rename(who, InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
   if (!status.ok()) return ReplyStatus(request, status);
 

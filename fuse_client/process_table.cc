@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <charconv>
 #include <filesystem>
+#include <sstream>
 
 #include "common/proc_file.h"
 #include "fuse_client/killed_caller.h"
@@ -33,6 +34,22 @@ std::vector<uint32_t> ListNumberedEntries(const std::string& directory, bool& co
 }
 
 }  // namespace
+
+// The name is the second field, and may itself contain spaces and parentheses (proc_pid_stat(5)).
+std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
+  constexpr int kStartTimeField = 22;
+  const std::optional<ProcessIds> ids = ProcDirectory().IdsOf(thread);
+  if (!ids) return std::nullopt;
+  const std::string stat = ReadProcFile(fmt::format("/proc/{}/stat", ids->process));
+  const size_t open = stat.find('(');
+  const size_t close = stat.rfind(')');
+  if (close == std::string::npos || open > close) return std::nullopt;
+  ProcessInfo info{.ids = *ids, .name = stat.substr(open + 1, close - open - 1)};
+  std::istringstream fields(stat.substr(close + 1));
+  std::string skipped;
+  for (int field = 3; field < kStartTimeField; ++field) fields >> skipped;
+  return fields >> info.start_ticks ? std::optional(info) : std::nullopt;
+}
 
 std::optional<ProcessIds> ProcDirectory::IdsOf(uint32_t thread) const {
   const std::string status = ReadProcFile(fmt::format("/proc/{}/status", thread));

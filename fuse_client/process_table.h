@@ -18,6 +18,15 @@ struct ProcessIds {
   uint32_t parent = 0;  // It is 0 for the first process of the namespace.
 };
 
+struct ProcessInfo {
+  ProcessIds ids;
+  uint64_t start_ticks = 0;  // Tells apart processes that have had the same id.
+  std::string name;
+};
+
+// Describes the thread's process. Returns nullopt if it has ended or is hidden.
+std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread);
+
 struct OpenInodes {
   std::set<InodeId> inodes;
   bool complete = true;  // It is false if some descriptors may not be looked at.

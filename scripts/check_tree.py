@@ -81,6 +81,10 @@ COVERED_BY = {
         ["cli/trash/trash_pages.cc", "cli/trash/trash_restore.cc", "cli/trash/trash_verbs.cc",
          "metaserver/trash/full_disks.cc", "metaserver/trash/trash_handlers.cc"],
         "tests/cluster/snapshots/trash_test.py"),
+    **dict.fromkeys(["cli/trash/undo_run.cc", "cli/trash/undo_scope.cc"],
+                    "tests/cluster/snapshots/undo_test.py"),
+    **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
+                    "tests/cli/trash/undo_plan_test.cc"),
     # The simulation compares all that these do with full copies.
     **dict.fromkeys(
         ["metaserver/layers/file_layers.cc", "metaserver/layers/layer_rows.cc",

@@ -101,13 +101,13 @@ Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneReques
                                  const JobOptions& options, const Console& console) {
   v1::TreeJobInfo job;
   const Status started = mount.Change(v1::FILES_CLONE, request, job);
-  if (started.ok()) return FollowJob(mount, std::move(job), options, console);
+  if (started.ok()) return FollowJob(mount, job, options, console);
   return Fail(started.code(), "cannot make {}: {}", Printable(request.shown_target()),
               CauseOfJob(started.code(), started.message()));
 }
 
-Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo job, const JobOptions& options,
-                           const Console& console) {
+Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
+                           const JobOptions& options, const Console& console) {
   RETURN_IF_ERROR(AwaitJob(mount, options.no_wait, job, console));
   if (job.code() != 0) {
     const auto code = static_cast<ErrorCode>(job.code());

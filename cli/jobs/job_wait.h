@@ -24,10 +24,11 @@ std::string ShownPath(const std::string& path);
 // and opens that. Returns kCrossDevice if they lie on different mounts.
 Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request);
 
-// Waits with a line of progress, and prints the result. A job that has failed is returned as its
-// error. Without waiting it still returns only when later changes of the source cannot count.
-Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo job, const JobOptions& options,
-                           const Console& console);
+// Waits with a line of progress, updates `job` and prints the result. A job that has failed is
+// returned as its error. Without waiting it still returns only when later changes of the source
+// cannot count.
+Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
+                           const JobOptions& options, const Console& console);
 // Starts the job, and follows it.
 Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneRequest& request,
                                  const JobOptions& options, const Console& console);

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "cairn/v1/trash.pb.h"
 #include "cli/files/mount_caller.h"
@@ -10,15 +11,21 @@
 namespace cairn {
 
 struct TrashPlace {
-  MountCaller mount;  // It is about the nearest directory that exists.
-  std::string below;  // The directory that is meant lies so below that.
+  MountCaller mount;  // Of the base.
+  std::string below;  // The directory that is meant, relative to the base.
 };
+
+// The last name is followed only if a slash ends the path.
+bool IsExistingDirectory(const std::string& path);
+
+// Returns the highest directory of the paths' mount that the caller may list, and makes them
+// relative to it. A removed directory whose name was reused is found only from above.
+Result<std::string> FindTrashBase(const std::vector<std::string*>& paths);
 
 Result<TrashPlace> OpenTrashPlace(const std::string& directory);
 
-// `take` gets each page, and returns false to end early.
 Status FetchTrashPages(const MountCaller& mount, v1::ListTrashRequest request,
-                       const std::function<bool(const v1::ListTrashResponse&)>& take);
+                       const std::function<void(const v1::ListTrashResponse&)>& take);
 
 // Returns the path of an item as the user would type it.
 std::string PathOfTrashItem(const std::string& directory, const std::string& relative);

@@ -1,230 +1,228 @@
 // `cairn trash restore` (docs/operations/trash.md).
-#include <sys/stat.h>
-
-#include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "cli/coordination/transaction_paths.h"
+#include "absl/strings/numbers.h"
 #include "cli/files/change_text.h"
-#include "cli/jobs/job_wait.h"
-#include "cli/trash/last_removal.h"
-#include "cli/trash/trash_pages.h"
 #include "cli/trash/trash_text.h"
-#include "common/hash.h"
+#include "cli/trash/undo_run.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
 
+constexpr int kMaxRestorePaths = 1 << 20;
+constexpr size_t kMaxDeletionLines = 10;
+
 struct TrashRestoreOptions {
-  std::string path;
+  std::vector<std::string> paths;
+  std::vector<std::string> ids;
   std::optional<std::string> since;
+  std::optional<std::string> program;
   std::optional<std::string> to;
-  uint64_t id = 0;
+  bool dry_run = false;
   JobOptions job;
 };
 
-v1::RestoreTrashRequest NewTrashRestore(const std::string& source, const std::string& target) {
-  v1::RestoreTrashRequest request;
-  request.set_source(source);
-  request.set_target(target);
-  request.set_shown_source(ShownPath(source));
-  request.set_shown_target(ShownPath(target));
-  request.set_nonce(RandomBits());
-  return request;
-}
+struct PathUndo {
+  std::unique_ptr<UndoScope> scope;
+  UndoChoice choice;
+  UndoPlan plan;
+};
 
-// Returns a line for each file that a restore would leave out now. It asks before the restore, as
-// a writer may end while the job runs. The restore itself tells of any failure.
-std::string FetchWarningsOfWriters(const std::string& directory, const std::string& name) {
-  std::string lines;
-  const Result<TrashPlace> place = OpenTrashPlace(directory);
-  if (!place) return lines;
-  v1::ListTrashRequest request;
-  request.set_below(place->below);
-  request.set_name(name);
-  request.set_depth(v1::ListTrashRequest::TREE);
-  request.set_only_written(true);
-  const auto add = [&](const v1::ListTrashResponse& page) {
-    for (const v1::TrashItem& item : page.items()) {
-      lines += fmt::format("cairn: {} stays in the trash, because a program was writing it\n",
-                           QuotedPath(PathOfTrashItem(directory, item.path())));
-    }
-    return true;
-  };
-  (void)FetchTrashPages(place->mount, request, add).ok();
-  return lines;
-}
-
-// ---- A removed name ----
-
-Status ExplainTrashRefusal(const Status& refusal, const v1::RestoreTrashRequest& request) {
-  const std::string target = Printable(request.shown_target());
-  if (refusal.code() == ErrorCode::kExists) {
-    return Status::Error(refusal.code(), "{} exists: restore to another place with --to PATH",
-                         target);
-  }
-  if (refusal.code() == ErrorCode::kNoData) {
-    return Status::Error(ErrorCode::kNotFound,
-                         "the directory of {} was removed too: restore that, or say --to PATH",
-                         target);
-  }
-  return Status::Error(refusal.code(), "{}: {}", Printable(request.shown_source()),
-                       refusal.message());
-}
-
-bool HasParentOnMount(const std::filesystem::path& directory) {
-  struct stat own{};
-  struct stat parent{};
-  return directory.has_relative_path() && ::stat(directory.c_str(), &own) == 0 &&
-         ::stat(directory.parent_path().c_str(), &parent) == 0 && own.st_dev == parent.st_dev;
-}
-
-// A directory on the way may have been made anew. The entry then lies in the former one, which is
-// found only from above.
-Result<ExitCode> RestoreTrashEntry(const TrashRestoreOptions& options,
-                                   std::optional<uint64_t> since_ms, const Console& console) {
-  v1::RestoreTrashRequest request =
-      NewTrashRestore(options.path, options.to.value_or(options.path));
-  request.set_id(options.id);
-  if (since_ms) request.set_since_ms(*since_ms);
-  ASSIGN_OR_RETURN(std::filesystem::path above,
-                   CommonDirectoryOf({request.mutable_source(), request.mutable_target()}));
-  ASSIGN_OR_RETURN(MountCaller mount, MountCaller::OpenDirectory(above.string()));
-  const std::filesystem::path source = above / request.source();
-  const std::string warnings =
-      FetchWarningsOfWriters(source.parent_path().string(), source.filename().string());
-  v1::TreeJobInfo job;
-  Status started = mount.Change(v1::FILES_RESTORE_TRASH, request, job);
-  while (started.code() == ErrorCode::kNotFound && HasParentOnMount(above)) {
-    Result<MountCaller> higher = MountCaller::OpenDirectory(above.parent_path().string());
-    if (!higher) break;
-    request.set_source((above.filename() / request.source()).string());
-    request.set_target((above.filename() / request.target()).string());
-    above = above.parent_path();
-    mount = *std::move(higher);
-    started = mount.Change(v1::FILES_RESTORE_TRASH, request, job);
-  }
-  if (!started.ok()) return Fail(ExplainTrashRefusal(started, request));
-  ASSIGN_OR_RETURN(const ExitCode code, FollowJob(mount, std::move(job), options.job, console));
-  console.err << warnings;
-  return code;
-}
-
-// ---- A directory that still exists ----
-
-Result<LastRemoval> FetchLastRemoval(const TrashRestoreOptions& options,
-                                     std::optional<uint64_t> since_ms) {
-  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options.path));
-  v1::ListTrashRequest request;
-  request.set_depth(v1::ListTrashRequest::LIVE_TREE);
-  std::vector<v1::TrashItem> items;
-  RETURN_IF_ERROR(FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) {
-    for (const v1::TrashItem& item : page.items()) {
-      if (item.may_restore() && (options.to || !item.is_taken())) items.push_back(item);
-    }
-    return true;
-  }));
-  return FindLastRemoval(std::move(items), since_ms);
-}
-
-// Returns 0 if the name has no entry that can be seen, as at the top of a mount.
-uint64_t FetchNewestEntryOf(std::string path) {
-  const Result<std::filesystem::path> above = CommonDirectoryOf({&path});
-  const Result<MountCaller> mount = MountCaller::OpenDirectory(above ? above->string() : "");
-  v1::ListTrashRequest request;
-  request.set_name(path);
-  v1::ListTrashResponse page;
-  const bool is_listed = mount && mount->Call(v1::FILES_LIST_TRASH, request, page).ok();
-  return is_listed && !page.items().empty() ? page.items(0).id() : 0;
-}
-
-// They get the modes of those that they stand for.
-Status MakeTargetDirectories(std::filesystem::path source, std::filesystem::path target,
-                             const std::filesystem::path& relative) {
-  std::error_code error;
-  std::filesystem::create_directory(target, source, error);
-  for (const std::filesystem::path& name : relative) {
-    if (!error) std::filesystem::create_directory(target /= name, source /= name, error);
-  }
-  return error ? Status::FromErrno(error.value(), Printable(target.string())) : OkStatus();
-}
-
-Result<ExitCode> MergeTrashOf(const std::string& relative, const LastRemoval& removal,
-                              const TrashRestoreOptions& options, const Console& console) {
-  if (options.to) RETURN_IF_ERROR(MakeTargetDirectories(options.path, *options.to, relative));
-  v1::RestoreTrashRequest request =
-      NewTrashRestore(PathOfTrashItem(options.path, relative),
-                      PathOfTrashItem(options.to.value_or(options.path), relative));
-  request.set_is_merge(true);
-  request.set_follows_merge(relative != *removal.directories.begin());
-  request.set_since_ms(removal.since_ms);
-  if (removal.remover) request.set_remover(*removal.remover);
-  // Each may be the top of the mount, so it is named by way of an entry that it could have.
-  const std::vector<std::string*> paths{request.mutable_source(), request.mutable_target()};
-  for (std::string* path : paths) *path += "/_";
-  ASSIGN_OR_RETURN(const std::filesystem::path above, CommonDirectoryOf(paths));
-  for (std::string* path : paths) path->pop_back();
-  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(above.string()));
-  v1::TreeJobInfo job;
-  const Status started = mount.Change(v1::FILES_RESTORE_TRASH, request, job);
-  if (!started.ok()) return Fail(ExplainTrashRefusal(started, request));
-  JobOptions waiting = options.job;
-  waiting.no_wait = waiting.no_wait && relative == *removal.directories.rbegin();
-  return FollowJob(mount, std::move(job), waiting, console);
-}
-
-Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Console& console) {
-  if (options.path.empty() || (options.to && options.to->empty())) {
+Result<UndoCriteria> ParseUndoCriteria(const TrashRestoreOptions& options) {
+  if (std::ranges::count(options.paths, "") > 0 || options.to == "") {
     return Fail(ErrorCode::kInvalidArgument, "a path is empty");
   }
-  std::optional<uint64_t> since_ms;
+  if (options.to && options.paths.size() > 1) {
+    return Fail(ErrorCode::kInvalidArgument, "--to takes only one path or pattern");
+  }
+  UndoCriteria criteria;
+  criteria.program = options.program;
   if (options.since) {
     const auto now_ms = static_cast<uint64_t>(SystemClock().WallNow().seconds) * 1000;
-    ASSIGN_OR_RETURN(since_ms, ParseRemovalTime(*options.since, now_ms));
+    ASSIGN_OR_RETURN(criteria.since_ms, ParseRemovalTime(*options.since, now_ms));
   }
-  const Result<LocalFile> live = FindLocalFile(options.path);
-  if (!live && live.error().code() == ErrorCode::kUnavailable) return Fail(live.error());
-  if (!live || !S_ISDIR(live->mode) || options.id != 0) {
-    return RestoreTrashEntry(options, since_ms, console);
+  for (const std::string& id : options.ids) {
+    if (id.starts_with('d')) {
+      criteria.deletions.push_back(id);
+    } else if (options.ids.size() > 1 || !absl::SimpleAtoi(id, &criteria.entry) ||
+               criteria.entry == 0) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  "invalid id '{}': give one entry or any deletions of 'cairn trash ls'",
+                  Printable(id));
+    }
   }
-  // A former directory of that name may be in the trash too. The later removal is meant.
-  ASSIGN_OR_RETURN(const LastRemoval removal, FetchLastRemoval(options, since_ms));
-  if (FetchNewestEntryOf(options.path) > removal.newest_id) {
-    return RestoreTrashEntry(options, since_ms, console);
+  if (!options.since || criteria.deletions.empty()) return criteria;
+  return Fail(ErrorCode::kInvalidArgument, "--since cannot be combined with the id of a deletion");
+}
+
+void PrintDeletions(const UndoScope& scope, const std::vector<TrashDeletion>& deletions,
+                    std::string_view prefix, std::ostream& out) {
+  for (size_t i = 0; i < std::min(deletions.size(), kMaxDeletionLines); ++i) {
+    const TrashDeletion& deletion = deletions[i];
+    const auto journal = std::ranges::find_if(deletion.items, IsJournalOrLock);
+    const bool warns = deletion.is_guessed() && journal != deletion.items.end();
+    out << fmt::format("{}{}, {} {}\n", prefix, DeletionText(deletion),
+                       warns ? "including the journal or lock" : "last",
+                       QuotedPath(scope.SourceOf((warns ? **journal : deletion.newest()).path())));
   }
-  if (removal.directories.empty()) {
-    return Fail(ErrorCode::kNotFound, "the trash has nothing of {} that you may restore{}",
-                Printable(options.path), options.to ? "" : " and whose name is free");
+  if (deletions.size() <= kMaxDeletionLines) return;
+  out << fmt::format("{}{} older ones, which 'cairn trash ls -r' lists\n", prefix,
+                     deletions.size() - kMaxDeletionLines);
+}
+
+// `--since` also chooses deletions whose files are all back.
+std::vector<TrashDeletion> FindUndoneDeletions(const PathUndo& undo) {
+  std::set<const v1::TrashItem*> planned;
+  for (const UndoStep& step : undo.plan.steps) planned.insert(step.items.begin(), step.items.end());
+  std::vector<TrashDeletion> undone = undo.choice.chosen;
+  std::erase_if(undone, [&](const TrashDeletion& each) {
+    return std::ranges::none_of(each.items,
+                                [&](const auto* item) { return planned.contains(item); });
+  });
+  return undone;
+}
+
+Status NothingToRestore(const std::string& path, const TrashTree& tree,
+                        const UndoCriteria& criteria) {
+  if (!tree.is_live_directory || criteria.entry != 0) {
+    return Status::Error(ErrorCode::kNotFound, "the trash has no {}{}",
+                         tree.items.empty() ? "" : "such entry of ",
+                         Printable(std::filesystem::path(ShownPath(path)).filename().string()));
   }
-  const std::string warnings = FetchWarningsOfWriters(options.path, "");
-  for (const std::string& relative : removal.directories) {
-    RETURN_IF_ERROR(MergeTrashOf(relative, removal, options, console));
+  return Status::Error(ErrorCode::kNotFound, "the trash has nothing of it that you may restore{}",
+                       tree.is_in_place ? " and whose name is free; see --to PATH" : "");
+}
+
+Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::string>& to,
+                             const UndoCriteria& criteria) {
+  PathUndo undo;
+  ASSIGN_OR_RETURN(undo.scope, UndoScope::Fetch(path, to));
+  const TrashTree& tree = undo.scope->tree();
+  ASSIGN_OR_RETURN(undo.choice, ChooseUndo(tree, criteria));
+  ASSIGN_OR_RETURN(undo.plan, PlanUndo(tree, criteria, undo.choice.chosen));
+  RETURN_IF_ERROR(undo.scope->target_status());
+  const bool is_unclear = undo.choice.chosen.empty() && !undo.choice.others.empty();
+  if (is_unclear || !undo.plan.steps.empty() || !undo.plan.missing.empty()) return undo;
+  return Fail(NothingToRestore(path, tree, criteria));
+}
+
+// Plans the restore of the journals that were deleted with a file, unless they are planned.
+Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
+                     const std::set<uint64_t>& planned, std::vector<PathUndo>& undos) {
+  for (const std::string_view suffix : kJournalSuffixes) {
+    const std::string path = scope.SourceOf(database.path()).append(suffix);
+    const std::string to = scope.TargetOf(database.path()).append(suffix);
+    const Result<std::unique_ptr<UndoScope>> journals = UndoScope::Fetch(path, to);
+    if (!journals && journals.error().code() == ErrorCode::kNameTooLong) continue;
+    RETURN_IF_ERROR(journals);
+    const TrashTree& tree = (*journals)->tree();
+    const auto journal = std::ranges::find_if(tree.items, [&](const v1::TrashItem& item) {
+      return item.path().empty() && WentWithDatabase(item, database);
+    });
+    if (journal == tree.items.end() || planned.contains(journal->id()) || tree.stat_target(""))
+      continue;
+    UndoCriteria criteria;
+    criteria.entry = journal->id();
+    ASSIGN_OR_RETURN(undos.emplace_back(), PrepareUndo(path, to, criteria));
   }
-  console.err << warnings;
-  return ExitCode::kOk;
+  return OkStatus();
+}
+
+// Committed transactions may be only in a database's write-ahead log.
+Status AddJournals(std::vector<PathUndo>& undos) {
+  std::set<uint64_t> planned;
+  std::vector<std::pair<const UndoScope*, const v1::TrashItem*>> databases;
+  for (const PathUndo& undo : undos) {
+    for (const UndoStep& step : undo.plan.steps) {
+      planned.insert(step.request.id());
+      if (step.request.is_merge() || !MayBeDatabase(*step.items.front())) continue;
+      databases.emplace_back(undo.scope.get(), step.items.front());
+    }
+  }
+  for (const auto& [scope, database] : databases) {
+    RETURN_IF_ERROR(AddJournalsOf(*scope, *database, planned, undos));
+  }
+  return OkStatus();
+}
+
+// Only the shell still knows the path of a working directory that was removed.
+std::string ResolveInRemovedDirectory(const std::string& path) {
+  std::error_code error;
+  const char* directory = std::getenv("PWD");  // NOLINT(concurrency-mt-unsafe)
+  if (directory == nullptr || !std::filesystem::current_path(error).empty()) return path;
+  return (std::filesystem::path(directory) / path).lexically_normal().string();
+}
+
+ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool json,
+                           const Console& console) {
+  const Status unclear = Status::Error(
+      ErrorCode::kInvalidArgument,
+      "{}: it is unclear which deletion to undo, so nothing was restored. Choose with --id ID[,ID] "
+      "or --since TIME, and check with --dry-run",
+      Printable(path));
+  PrintFailure(unclear, ExitCode::kRefused, json, console);
+  PrintDeletions(*undo.scope, undo.choice.others, "  ", console.err);
+  return ExitCode::kRefused;
+}
+
+// All paths are planned before any is restored.
+Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const UndoCriteria criteria, ParseUndoCriteria(options));
+  std::vector<PathUndo> undos;
+  for (const std::string& path : options.paths) {
+    Result<PathUndo> undo = PrepareUndo(ResolveInRemovedDirectory(path), options.to, criteria);
+    if (!undo) return Fail(undo.error().code(), "{}: {}", Printable(path), undo.error().message());
+    if (undo->choice.chosen.empty()) {
+      return RefuseUnclearUndo(path, *undo, options.job.json, console);
+    }
+    undos.push_back(*std::move(undo));
+  }
+  RETURN_IF_ERROR(AddJournals(undos));
+  UndoRun run(options.job, options.dry_run, console);
+  for (const PathUndo& undo : undos) {
+    if (!options.job.json) {
+      PrintDeletions(*undo.scope, FindUndoneDeletions(undo),
+                     options.dry_run ? "Would undo " : "Undoing ", console.out);
+    }
+    PrintDeletions(*undo.scope, undo.choice.others, "cairn: not undoing ", console.err);
+    RETURN_IF_ERROR(run.Run(*undo.scope, undo.plan, &undo == &undos.back()));
+  }
+  return run.Finish();
 }
 
 }  // namespace
 
 void AddTrashRestoreVerb(CLI::App& trash, Action& chosen) {
-  CLI::App& verb = *trash.add_subcommand("restore", "Bring a removed file or tree back");
+  CLI::App& verb = *trash.add_subcommand("restore", "Undo a deletion at or below a path");
   verb.footer(
-      "A directory comes with what the same user has removed from it, up to a pause of a minute.\n"
-      "One that still exists gets that back. Nothing is overwritten.");
+      "Nothing is overwritten. If several deletions could be meant, they are listed and the\n"
+      "exit code is 6. If some files cannot be restored, they are listed and it is 7.");
   auto options = std::make_shared<TrashRestoreOptions>();
-  verb.add_option("path", options->path, "Where it was")->required();
+  // With extra arguments, CLI11 would take a name such as [id] for a list, and drop the brackets.
+  verb.add_option("path", options->paths, "Files, directories or quoted patterns")
+      ->required()
+      ->expected(kMaxRestorePaths, -1)
+      ->allow_extra_args(false)
+      ->take_all();
   AddTextOption(verb, "--since", options->since,
-                "All that anybody has removed since then: 2h, '2026-11-26 12:30'")
+                "Undo all deletions since then: 2h, '2026-11-26 12:30'")
       ->type_name("TIME");
+  AddTextOption(verb, "--program", options->program, "Consider only this program's deletions")
+      ->type_name("NAME");
   AddTextOption(verb, "--to", options->to, "Put it here, on the same mount")->type_name("PATH");
-  verb.add_option("--id", options->id, "This entry of 'cairn trash ls' instead of the newest")
-      ->check(CLI::PositiveNumber);
+  verb.add_option("--id", options->ids, "An entry or deletions of 'cairn trash ls'")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("ID");
+  verb.add_flag("--dry-run", options->dry_run, "List what would be restored");
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunTrashRestore(*options, console); };

@@ -66,6 +66,30 @@ Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms) {
               Printable(text));
 }
 
+std::string DeletionText(const TrashDeletion& deletion, bool with_contents) {
+  uint64_t directories = 0;
+  uint64_t inside = 0;
+  uint64_t purged = 0;
+  for (const v1::TrashItem* item : deletion.items) {
+    if (S_ISDIR(item->mode())) ++directories;
+    if (item->is_purged()) ++purged;
+    inside += item->names_inside();
+  }
+  const uint64_t files = deletion.items.size() - directories;
+  const v1::TrashItem& last = deletion.newest();
+  std::string text = fmt::format(
+      "{}: {}, {}, {}", deletion.name, LocalTimeOfMs(last.removed_ms()),
+      OwnerName(last.remover(), /*is_user=*/true),
+      deletion.is_guessed() ? "unknown program" : QuotedPath(last.deletion().program()));
+  if (files > 0) {
+    text += ", " + CountText(files, deletion.is_temporary ? "temporary or replaced file" : "file");
+  }
+  if (purged > 0) text += fmt::format(" ({} purged)", purged);
+  if (directories > 0) text += ", " + CountText(directories, "directory", "directories");
+  if (with_contents && inside > 0) text += " with " + CountText(inside, "entry", "entries");
+  return text;
+}
+
 std::string TrashHeaderLine() {
   return fmt::format(kTrashColumns, "ID", "REMOVED", "EXPIRES", "BY", "SIZE", "PATH");
 }
@@ -77,14 +101,24 @@ std::string TrashItemLine(const v1::TrashItem& item, const std::string& path) {
                      QuotedPath(S_ISDIR(item.mode()) ? path + "/" : path));
 }
 
-std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path) {
+std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path,
+                              std::string_view deletion) {
   std::string line = fmt::format(R"({{"id":"{}")", item.id());
   AppendJsonPath("path", path, line);
+  if (!deletion.empty()) line += fmt::format(R"(,"deletion":"{}")", deletion);
+  AppendJsonPath("program", item.deletion().program(), line);
   return line + fmt::format(R"(,"type":"{}","size":"{}","uid":{},"remover":{},"removed":{},)"
                             R"("expires":{},"may_restore":{}}})"
                             "\n",
                             FileTypeName(item.mode()), item.size(), item.uid(), item.remover(),
                             item.removed_ms() / 1000, item.expires_ms() / 1000, item.may_restore());
+}
+
+std::string MissingItemJsonLine(const std::string& path, const std::string& cause) {
+  std::string line = R"({"state":"missing")";
+  AppendJsonPath("path", path, line);
+  AppendJsonPath("cause", cause, line);
+  return line + "}\n";
 }
 
 }  // namespace cairn

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "cairn/v1/trash.pb.h"
+#include "cli/trash/deletions.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -19,10 +20,15 @@ std::string TrashRetentionText(uint32_t seconds);
 // milliseconds since 1970.
 Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms);
 
-// A long list is printed page by page, so its columns have fixed widths. Each ends with a line
-// feed.
+// "d3fa92c1b0: 2026-11-26 12:30:05, ada, rm, 14 files". `with_contents` adds the names that were
+// removed below its directories, for a listing that lacks them.
+std::string DeletionText(const TrashDeletion& deletion, bool with_contents = false);
+
+// Each ends with a line feed.
 std::string TrashHeaderLine();
 std::string TrashItemLine(const v1::TrashItem& item, const std::string& path);
-std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path);
+std::string TrashItemJsonLine(const v1::TrashItem& item, const std::string& path,
+                              std::string_view deletion);
+std::string MissingItemJsonLine(const std::string& path, const std::string& cause);
 
 }  // namespace cairn

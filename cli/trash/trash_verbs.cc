@@ -1,4 +1,6 @@
 // `cairn trash ls`, `empty` and `set` (docs/operations/trash.md).
+#include <algorithm>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -29,28 +31,55 @@ std::string RetentionSentence(const std::string& directory, uint32_t seconds) {
                      TrashRetentionText(seconds));
 }
 
+void PrintDeletion(TrashDeletion deletion, const TrashOptions& options, const Console& console) {
+  console.out << fmt::format("Deletion {}\n", DeletionText(deletion, !options.recursive));
+  std::ranges::reverse(deletion.items);
+  std::ranges::stable_sort(deletion.items, {}, &v1::TrashItem::path);
+  for (const v1::TrashItem* item : deletion.items) {
+    if (item->is_purged()) continue;
+    console.out << TrashItemLine(*item, PathOfTrashItem(options.directory, item->path()));
+  }
+}
+
+// Keeps the order of the listing, in which the newest entry of a name comes first.
+void PrintTrashJson(const std::vector<v1::TrashItem>& items, const TrashOptions& options,
+                    const Console& console) {
+  std::map<const v1::TrashItem*, std::string> deletions;
+  for (const TrashDeletion& deletion : GroupDeletions(items)) {
+    for (const v1::TrashItem* item : deletion.items) deletions[item] = deletion.name;
+  }
+  for (const v1::TrashItem& item : items) {
+    if (item.is_purged()) continue;
+    console.out << TrashItemJsonLine(item, PathOfTrashItem(options.directory, item.path()),
+                                     deletions[&item]);
+  }
+}
+
 Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory));
   v1::ListTrashRequest request;
   request.set_below(place.below);
+  request.set_is_complete(true);
   if (options.recursive) request.set_depth(v1::ListTrashRequest::TREE);
-  bool has_any = false;
-  const auto print = [&](const v1::ListTrashResponse& page) {
-    for (const v1::TrashItem& item : page.items()) {
-      if (!std::exchange(has_any, true) && !options.json) console.out << TrashHeaderLine();
-      const std::string path = PathOfTrashItem(options.directory, item.path());
-      console.out << (options.json ? TrashItemJsonLine(item, path) : TrashItemLine(item, path));
-    }
-    if (!page.cursor().empty() || options.json) return console.out.good();
-    if (!has_any) console.out << "The trash has nothing here.\n";
-    if (page.is_suspended()) {
-      console.err << "cairn: nothing is kept now, because the leader's disk is nearly full\n";
-    } else if (place.below.empty() && (!has_any || page.keep_seconds() == 0)) {
-      console.out << RetentionSentence(options.directory, page.keep_seconds()) << "\n";
-    }
-    return true;
-  };
-  RETURN_IF_ERROR(FetchTrashPages(place.mount, request, print));
+  std::vector<v1::TrashItem> items;
+  v1::ListTrashResponse last;
+  RETURN_IF_ERROR(FetchTrashPages(place.mount, request, [&](const v1::ListTrashResponse& page) {
+    items.insert(items.end(), page.items().begin(), page.items().end());
+    if (page.cursor().empty()) last = page;
+  }));
+  if (options.json) {
+    PrintTrashJson(items, options, console);
+    return ExitCode::kOk;
+  }
+  console.out << (items.empty() ? "The trash has nothing here.\n" : TrashHeaderLine());
+  for (TrashDeletion& each : GroupDeletions(items))
+    PrintDeletion(std::move(each), options, console);
+  if (last.is_suspended()) {
+    console.err << "cairn: nothing is kept now, because the leader's disk is nearly full\n";
+  } else if ((items.empty() || last.keep_seconds() == 0) &&
+             IsExistingDirectory(options.directory + "/")) {
+    console.out << RetentionSentence(options.directory, last.keep_seconds()) << "\n";
+  }
   return ExitCode::kOk;
 }
 
@@ -124,7 +153,7 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
     });
     return verb;
   };
-  CLI::App& list = add("ls", "List what was removed from a directory", RunTrashLs);
+  CLI::App& list = add("ls", "List the deletions in a directory", RunTrashLs);
   AddTrashRestoreVerb(group, chosen);
   CLI::App& empty = add("empty", "Remove for good what the trash has of a tree", RunTrashEmpty);
   CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);

@@ -36,6 +36,7 @@ v1::Caller ToCaller(const Identity& who) {
   caller.set_uid(who.uid);
   caller.set_gid(who.gid);
   for (uint32_t group : who.groups) caller.add_groups(group);
+  if (who.deletion && who.deletion->id() != 0) *caller.mutable_deletion() = *who.deletion;
   return caller;
 }
 

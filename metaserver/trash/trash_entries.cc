@@ -13,7 +13,7 @@
 namespace cairn {
 namespace {
 
-// So many users can empty a directory at once, and have their removals told apart.
+// Number of concurrent deletions in a directory whose names are counted.
 constexpr int kMostBurstsOfDirectory = 4;
 
 LayerUser TrashAsUser(const v1::InodeRecord& file) {
@@ -55,9 +55,18 @@ void ReleaseTrashEntry(const v1::TrashEntry& entry, MetadataTransaction& txn) {
   std::string key = TrashQueueKey(entry);
   const auto queued = LoadRow<v1::QueuedTrash>(txn, key).value_or(std::nullopt);
   EraseQueuedTrash(entry.is_large(), std::move(key), txn);
+  if (entry.is_purged()) return;
   if (queued && queued->has_kept()) return ReleaseTrashedInode(queued->kept(), txn);
   DropEntryOfInode(InodeId(entry.inode()), txn);
   if (S_ISDIR(entry.mode())) AbandonTrashOf(InodeId(entry.inode()), txn);
+}
+
+void AddQueueRow(bool is_large, uint64_t due_ms, uint64_t id, const v1::QueuedTrash& queued,
+                 MetadataTransaction& txn) {
+  v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
+  queue.set_first_due_ms(queue.rows() == 0 ? due_ms : std::min(due_ms, queue.first_due_ms()));
+  queue.set_rows(queue.rows() + 1);
+  txn.PutNew(TrashQueueKey(is_large, due_ms, id), queued);
 }
 
 // Returns the id that it has given to the row.
@@ -65,17 +74,20 @@ uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queue
                     MetadataTransaction& txn) {
   v1::TrashBooks& trash = TrashBooksOf(txn);
   trash.set_last_entry(trash.last_entry() + 1);
-  v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
-  queue.set_first_due_ms(queue.rows() == 0 ? due_ms : std::min(due_ms, queue.first_due_ms()));
-  queue.set_rows(queue.rows() + 1);
-  txn.PutNew(TrashQueueKey(is_large, due_ms, trash.last_entry()), queued);
+  AddQueueRow(is_large, due_ms, trash.last_entry(), queued, txn);
   return trash.last_entry();
 }
 
-// Moves the user's burst to the end, or adds one there in place of the oldest.
-v1::TrashedDirectory::Burst& MakeLatestBurst(uint32_t remover, v1::TrashedDirectory& directory) {
+bool IsOfBurst(const v1::TrashEntry& entry, const v1::TrashedDirectory::Burst& burst) {
+  return burst.remover() == entry.remover() && burst.deletion() == entry.deletion().id();
+}
+
+// Moves the entry's burst to the end, or adds one there in place of the oldest.
+v1::TrashedDirectory::Burst& MakeLatestBurst(const v1::TrashEntry& entry,
+                                             v1::TrashedDirectory& directory) {
   auto& bursts = *directory.mutable_bursts();
-  auto burst = std::ranges::find(bursts, remover, &v1::TrashedDirectory::Burst::remover);
+  auto burst =
+      std::ranges::find_if(bursts, [&](const auto& each) { return IsOfBurst(entry, each); });
   if (burst == bursts.end()) {
     if (bursts.size() < kMostBurstsOfDirectory) return *bursts.Add();
     burst = bursts.begin();
@@ -89,17 +101,17 @@ v1::TrashedDirectory::Burst& MakeLatestBurst(uint32_t remover, v1::TrashedDirect
 // entry is restored, so `former` counts no longer.
 void AddToBurst(const v1::TrashEntry& entry, const v1::TrashEntry* former, const WallTime& modified,
                 v1::TrashedDirectory& directory) {
-  const bool is_under_way = FindBurst(directory, entry.remover(), entry.began_ms()) != nullptr;
-  v1::TrashedDirectory::Burst& burst = MakeLatestBurst(entry.remover(), directory);
+  const bool is_under_way = FindBurst(directory, entry) != nullptr;
+  v1::TrashedDirectory::Burst& burst = MakeLatestBurst(entry, directory);
   if (!is_under_way) {
     burst.Clear();
     burst.set_remover(entry.remover());
+    burst.set_deletion(entry.deletion().id());
     burst.set_began_ms(entry.began_ms());
     burst.mutable_modify_time()->set_seconds(modified.seconds);
     burst.mutable_modify_time()->set_nanoseconds(modified.nanoseconds);
   }
-  if (former != nullptr && former->remover() == entry.remover() &&
-      former->removed_ms() >= burst.began_ms()) {
+  if (former != nullptr && IsOfBurst(*former, burst) && former->removed_ms() >= burst.began_ms()) {
     burst.set_names(burst.names() - std::min(burst.names(), 1 + former->names_inside()));
   }
   burst.set_names(burst.names() + 1 + entry.names_inside());
@@ -199,6 +211,22 @@ void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id,
   EraseTrashEntry(directory, name, id, txn);
 }
 
+void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,
+                      MetadataTransaction& txn) {
+  v1::TrashedName row = FindTrashedName(txn, directory, name);
+  const auto entry = std::ranges::find(*row.mutable_entries(), id, &v1::TrashEntry::id);
+  if (entry == row.mutable_entries()->end() || !entry->is_large()) return;
+  EraseQueuedTrash(/*is_large=*/true, TrashQueueKey(*entry), txn);
+  DropEntryOfInode(InodeId(entry->inode()), txn);
+  entry->set_is_large(false);
+  entry->set_is_purged(true);
+  v1::QueuedTrash queued;
+  queued.set_directory(directory.value);
+  queued.set_name(std::string(name));
+  AddQueueRow(/*is_large=*/false, entry->due_ms(), id, queued, txn);
+  txn.Put(TrashedNameKey(directory, name), row);
+}
+
 void AbandonTrashOf(InodeId directory, MetadataTransaction& txn) {
   if (!FindTrashedDirectory(txn, directory)) return;
   v1::QueuedTrash remainder;
@@ -215,10 +243,11 @@ void EraseQueuedTrash(bool is_large, std::string key, MetadataTransaction& txn) 
 }
 
 const v1::TrashedDirectory::Burst* FindBurst(const v1::TrashedDirectory& directory,
-                                             uint32_t remover, uint64_t time_ms) {
+                                             const v1::TrashEntry& entry) {
   for (const v1::TrashedDirectory::Burst& burst : directory.bursts()) {
-    if (burst.remover() != remover) continue;
-    return time_ms <= burst.last_ms() + kLongestRemovalPauseMs ? &burst : nullptr;
+    if (!IsOfBurst(entry, burst)) continue;
+    if (burst.deletion() != 0) return &burst;
+    return entry.began_ms() <= burst.last_ms() + kLongestRemovalPauseMs ? &burst : nullptr;
   }
   return nullptr;
 }

@@ -47,13 +47,16 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
 // The same, but the entry of a directory stays while there are any inside it.
 void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id,
                     MetadataTransaction& txn);
+// Releases the file of a large entry, and keeps the entry as a record of that until it is due.
+void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,
+                      MetadataTransaction& txn);
 // Makes the entries of a directory due that nobody can reach any more.
 void AbandonTrashOf(InodeId directory, MetadataTransaction& txn);
 // Does nothing if there is no such row.
 void EraseQueuedTrash(bool is_large, std::string key, MetadataTransaction& txn);
 
-// Returns what the user has removed from the directory up to that time, without a long pause.
+// Returns what the entry's deletion has removed from the directory before it, or null.
 const v1::TrashedDirectory::Burst* FindBurst(const v1::TrashedDirectory& directory,
-                                             uint32_t remover, uint64_t time_ms);
+                                             const v1::TrashEntry& entry);
 
 }  // namespace cairn

@@ -8,6 +8,20 @@
 #include "metaserver/transactions/timers.h"
 
 namespace cairn {
+namespace {
+
+constexpr size_t kMaxProgramNameBytes = 16;  // As in Linux.
+
+// Copies field by field, because the message comes from a mount.
+void RecordDeletion(const v1::Deletion& deletion, v1::TrashEntry& entry) {
+  if (deletion.id() == 0) return;
+  v1::Deletion& recorded = *entry.mutable_deletion();
+  recorded.set_id(deletion.id());
+  recorded.set_program(deletion.program().substr(0, kMaxProgramNameBytes));
+  recorded.set_kind(deletion.kind());
+}
+
+}  // namespace
 
 void TrashKeeper::BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRecord* next) {
   // A directory that goes is still kept by the retention above it, so its own may end first.
@@ -42,7 +56,7 @@ void TrashKeeper::FollowDirectory(const v1::InodeRecord& stored) {
   if (!kept.has_inode()) return AbandonTrashOf(inode, txn_);
   v1::TrashEntry entry = NewEntry(stored, seconds);
   if (inside) entry.set_due_ms(std::max(entry.due_ms(), inside->last_due_ms()));
-  const auto* burst = inside ? FindBurst(*inside, entry.remover(), entry.removed_ms()) : nullptr;
+  const auto* burst = inside ? FindBurst(*inside, entry) : nullptr;
   if (burst != nullptr) {
     entry.set_began_ms(std::min(burst->began_ms(), entry.removed_ms()));
     entry.set_names_inside(burst->names());
@@ -73,7 +87,11 @@ void TrashKeeper::FollowFile(const v1::InodeRecord& stored, v1::InodeRecord* nex
     TrashBooksOf(txn_).set_awaited(trash().awaited() - 1);
     // A restore that is under way may have left the file out, and must not take it for restored.
     const uint64_t era = txn_.state().books().era();
-    if (stored.has_file()) kept.mutable_inode()->mutable_file()->set_write_era(era);
+    if (RecordsDeletions(txn_.state())) {
+      kept.set_closed_era(era);
+    } else if (stored.has_file()) {
+      kept.mutable_inode()->mutable_file()->set_write_era(era);
+    }
   } else if (!awaited && !ends) {
     TrashBooksOf(txn_).set_awaited(trash().awaited() + 1);
   }
@@ -122,7 +140,10 @@ v1::TrashEntry TrashKeeper::NewEntry(const v1::InodeRecord& stored, uint32_t sec
   entry.set_due_ms(SetTrashClock(command_.time(), txn_) + uint64_t{seconds} * 1000);
   entry.set_removed_ms(MillisecondsAfter(command_.time()));
   entry.set_began_ms(entry.removed_ms());
-  entry.set_remover(txn_.change().removal.value_or(NameRemoval()).uid);
+  if (const std::optional<NameRemoval>& removal = txn_.change().removal) {
+    entry.set_remover(removal->uid);
+    if (RecordsDeletions(txn_.state())) RecordDeletion(removal->deletion, entry);
+  }
   entry.set_inode(attributes.inode());
   entry.set_mode(attributes.mode());
   entry.set_uid(attributes.uid());
@@ -136,9 +157,9 @@ void TrashKeeper::AddEntry(v1::TrashEntry entry, const NameChange& name,
   queued.set_directory(name.directory.value);
   queued.set_name(name.name);
   if (kept) *queued.mutable_kept() = *std::move(kept);
-  const NameRemoval removal = txn_.change().removal.value_or(NameRemoval());
-  AddTrashEntry(std::move(entry), queued, removal.directory_modified, directories_[name.directory],
-                txn_);
+  const std::optional<NameRemoval>& removal = txn_.change().removal;
+  AddTrashEntry(std::move(entry), queued, removal ? removal->directory_modified : WallTime(),
+                directories_[name.directory], txn_);
 }
 
 }  // namespace cairn

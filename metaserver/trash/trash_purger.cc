@@ -152,7 +152,7 @@ void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
   *command.mutable_trash()->mutable_purge() = purge;
   const auto go_on = [this, last = std::move(purge)](const Result<v1::Outcome>& outcome) {
     const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
-    if (!outcome || !state || outcome->purged().entries() == 0) {
+    if (!outcome || !state || outcome->purged().entries() + outcome->purged().bytes() == 0) {
       is_purging_ = false;  // The next tick looks again.
       return;
     }

@@ -89,11 +89,17 @@ Status TrashReader::AddDirectories(const Directory& parent, std::string_view nam
   return OkStatus();
 }
 
-Result<TrashReader::Directory> TrashReader::FindTop(std::string_view path) {
+Result<TrashReader::Directory> TrashReader::FindTops(std::string_view path, bool with_former) {
   ASSIGN_OR_RETURN(std::vector<Directory> found, FindDirectories(path));
   const Directory& top = found.front();
   if (!MayList(top)) return Fail(ErrorCode::kAccessDenied, "the directory may not be listed");
-  places_ = {{top.inode, Place{"", top.is_live}}};
+  places_.clear();
+  tops_.clear();
+  for (const Directory& each : found) {
+    if (&each != &top && !(with_former && MayList(each))) continue;
+    places_[each.inode] = Place{"", each.is_live};
+    tops_.insert(each.inode);
+  }
   return top;
 }
 
@@ -136,15 +142,16 @@ Result<std::string> TrashReader::Walk(const Scope& scope, std::string_view curso
   }
   const InodeId first(cursor.empty() ? 0 : schema::KeyNumber(cursor));
   const std::string_view from = cursor.substr(std::min(cursor.size(), sizeof(uint64_t)));
-  if (scope.depth == v1::ListTrashRequest::DIRECTORY) {
-    return WalkNames(scope, scope.top, from, visit);
-  }
   std::vector<InodeId> directories;
   const auto add = [&](std::string_view key, std::string_view) {
     directories.emplace_back(schema::KeyNumber(key.substr(1)));
     return directories.size() <= kTrashRowsPerPage;
   };
-  RETURN_IF_ERROR(view_.Scan(kTrashedDirectoryPrefix, TrashedDirectoryKey(first), add));
+  if (scope.depth == v1::ListTrashRequest::DIRECTORY) {
+    directories.assign(tops_.lower_bound(first), tops_.end());
+  } else {
+    RETURN_IF_ERROR(view_.Scan(kTrashedDirectoryPrefix, TrashedDirectoryKey(first), add));
+  }
   for (const InodeId directory : directories) {
     if (work_ >= kTrashRowsPerPage && directory != directories.front()) {
       return TrashCursor(directory, "");
@@ -162,7 +169,7 @@ Result<std::string> TrashReader::WalkNames(const Scope& scope, InodeId directory
   const Place* place = FindPlace(directory);
   if (place == nullptr) return std::string();
   if (scope.depth == v1::ListTrashRequest::LIVE_TREE && !place->is_live) return std::string();
-  if (!scope.name.empty() && directory == scope.top) {
+  if (!scope.name.empty() && tops_.contains(directory)) {
     visit(directory, *place,
           {std::string(scope.name), FindTrashedName(view_, directory, scope.name)});
     return std::string();
@@ -197,6 +204,22 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   item.set_began_ms(entry.began_ms());
   item.set_may_restore(MayRestore(entry, caller_));
   item.set_is_taken(place.is_live && FindEntry(view_, directory, name).value_or(std::nullopt));
+  if (entry.has_deletion()) *item.mutable_deletion() = entry.deletion();
+  item.set_is_purged(entry.is_purged());
+  item.set_inode(entry.inode());
+  item.set_directory(directory.value);
+  item.set_is_in_removed_directory(!place.is_live);
+  item.set_names_inside(entry.names_inside());
+  if (!entry.is_large() && !S_ISDIR(entry.mode())) return item;
+
+  const InodeId inode(entry.inode());
+  v1::InodeRecord record = FindTrashedInode(view_, inode).value_or(v1::TrashedInode()).inode();
+  if (!record.has_attributes()) record = LoadInode(view_, inode).value_or(v1::InodeRecord());
+  if (S_ISDIR(entry.mode())) {
+    item.set_is_unlisted(!MayList({inode, record.attributes()}));
+  } else if (item.may_restore()) {
+    *item.mutable_modify_time() = record.attributes().modify_time();
+  }
   return item;
 }
 
@@ -204,15 +227,17 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
                                                 const v1::Time& now) {
   if (!request.name().empty()) RETURN_IF_ERROR(CheckName(request.name()));
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view_));
-  ASSIGN_OR_RETURN(const Directory top, FindTop(request.below()));
+  ASSIGN_OR_RETURN(const Directory top, FindTops(request.below(), request.is_complete()));
   const v1::TrashBooks& trash = state.books().trash();
   const uint64_t clock_ms = ReadTrashClock(trash, now);
   v1::ListTrashResponse response;
   response.set_keep_seconds(top.is_live ? FindRetention(view_, trash, top.inode) : 0);
   response.set_is_suspended(trash.is_suspended());
+  response.set_supports_filters(request.is_complete() && RecordsDeletions(state));
   if (request.only_written() && trash.awaited() == 0) return response;
   const auto add = [&](InodeId directory, const Place& place, const NameInTrash& name) {
     for (auto entry = name.row.entries().rbegin(); entry != name.row.entries().rend(); ++entry) {
+      if (entry->is_purged() && !request.is_complete()) continue;
       if (request.only_written() && !HasWriter(view_, InodeId(entry->inode())).value_or(false)) {
         continue;
       }
@@ -221,14 +246,14 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
     }
   };
   ASSIGN_OR_RETURN(*response.mutable_cursor(),
-                   Walk({top.inode, request.depth(), request.name()}, request.cursor(), add));
+                   Walk({request.depth(), request.name()}, request.cursor(), add));
   return response;
 }
 
 Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashRequest& request,
                                                          const v1::Time& now,
                                                          v1::TrashCommand::Erase& erase) {
-  ASSIGN_OR_RETURN(const Directory top, FindTop(request.below()));
+  RETURN_IF_ERROR(FindTops(request.below(), /*with_former=*/true));
   const uint64_t now_ms = MillisecondsAfter(now);
   v1::EmptyTrashResponse response;
   const auto add = [&](InodeId directory, const Place&, const NameInTrash& name) {
@@ -247,7 +272,7 @@ Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashReq
     }
   };
   ASSIGN_OR_RETURN(*response.mutable_cursor(),
-                   Walk({top.inode, v1::ListTrashRequest::TREE, ""}, request.cursor(), add));
+                   Walk({v1::ListTrashRequest::TREE, ""}, request.cursor(), add));
   return response;
 }
 

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,13 +51,13 @@ class TrashReader {
     bool is_live = false;
   };
   struct Scope {
-    InodeId top;
     v1::ListTrashRequest::Depth depth = v1::ListTrashRequest::TREE;
     std::string_view name;
   };
   using Visit = std::function<void(InodeId directory, const Place& place, const NameInTrash& name)>;
 
-  Result<Directory> FindTop(std::string_view path);
+  // Returns the first of the tops.
+  Result<Directory> FindTops(std::string_view path, bool with_former);
   Status AddDirectories(const Directory& parent, std::string_view name,
                         std::vector<Directory>& found) const;
   const Place* FindPlace(InodeId directory);
@@ -71,6 +72,7 @@ class TrashReader {
   const InodeId base_;
   const v1::Caller& caller_;
   const Barriers& barriers_;
+  std::set<InodeId> tops_;
   absl::node_hash_map<InodeId, std::optional<Place>> places_;
   size_t work_ = 0;  // The page has taken about so many rows.
 };

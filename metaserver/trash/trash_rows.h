@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cairn/v1/trash_records.pb.h"
+#include "common/cluster_version.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "namespace/rows/read_view.h"
@@ -23,7 +24,7 @@ namespace cairn {
 inline constexpr uint32_t kDefaultTrashSeconds = 24 * 3600;
 inline constexpr uint32_t kMostTrashSeconds = 3650 * kDefaultTrashSeconds;
 inline constexpr int kMostTrashEntriesOfName = 10;
-// Removals with no longer pause between them belong together.
+// Removals without a deletion id belong together if there is no longer pause between them.
 inline constexpr uint64_t kLongestRemovalPauseMs = 60'000;
 // The trash's clock advances by at most so much at once, however far the leader's has jumped.
 inline constexpr uint64_t kLongestTrashClockStepMs = uint64_t{15} * 60'000;
@@ -55,6 +56,10 @@ inline std::string AfterTrashedName(std::string_view name) {
 
 // Returns what the trash's clock shows when the leader's shows `now`.
 uint64_t ReadTrashClock(const v1::TrashBooks& trash, const v1::Time& now);
+
+inline bool RecordsDeletions(const v1::StateRecord& state) {
+  return state.cluster_version() >= kDeletionsClusterVersion;
+}
 
 // Returns whether some directory may have a retention.
 inline bool IsTrashInUse(const v1::TrashBooks& trash) {

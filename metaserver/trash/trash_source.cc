@@ -19,6 +19,7 @@ namespace {
 
 constexpr size_t kTrashNamesErasedAtOnce = 500;
 constexpr size_t kTrashNamesScannedAtOnce = 32;
+constexpr int kMaxTrashFilterItems = 1 << 15;
 // A page ends early when its small files and attributes are so large.
 constexpr size_t kTrashBytesPerSourcePage = 4u << 20;
 
@@ -29,6 +30,7 @@ struct InodeToRestore {
 
 Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashEntry& entry) {
   const InodeId inode(entry.inode());
+  if (entry.is_purged()) return Fail(ErrorCode::kNotFound, "it was purged because space was low");
   if (!entry.is_large() && !S_ISDIR(entry.mode())) {
     ASSIGN_OR_RETURN(auto queued, LoadRow<v1::QueuedTrash>(view, TrashQueueKey(entry)));
     if (queued && queued->has_kept()) return InodeToRestore{std::move(*queued->mutable_kept())};
@@ -56,6 +58,14 @@ bool IsAtRest(const ReadView& view, const InodeToRestore& file, uint64_t synced_
     return false;
   }
   return inode.file().runs().empty() || IsCold(inode.file(), synced_era);
+}
+
+bool PassesFilter(const v1::TrashFilter& filter, const v1::TrashEntry& entry) {
+  const auto has = [](const auto& sorted, uint64_t value) {
+    return std::binary_search(sorted.begin(), sorted.end(), value);
+  };
+  return (filter.deletions().empty() || has(filter.deletions(), entry.deletion().id())) &&
+         !has(filter.skipped_entries(), entry.id());
 }
 
 class TrashSource final : public TreeSource {
@@ -111,6 +121,10 @@ Status TrashSource::CheckTopIsThere() const {
 Result<SourceEntry> TrashSource::Top() {
   RETURN_IF_ERROR(CheckTopIsThere());
   if (!top_) {
+    if (auto removed =
+            selection_.has_filter() ? FindTrashedInode(view_, directory()) : std::nullopt) {
+      return SourceEntryOf("", *std::move(removed));
+    }
     v1::TrashedInode live;
     ASSIGN_OR_RETURN(*live.mutable_inode(), LoadDirectory(view_, directory()));
     return SourceEntryOf("", std::move(live));
@@ -126,7 +140,8 @@ Result<SourceEntry> TrashSource::Top() {
 const v1::TrashEntry* TrashSource::Choose(InodeId parent, const v1::TrashedName& row) const {
   for (auto entry = row.entries().rbegin(); entry != row.entries().rend(); ++entry) {
     if (entry->id() > selection_.last_entry() || entry->removed_ms() < selection_.since_ms() ||
-        (selection_.has_remover() && entry->remover() != selection_.remover())) {
+        (selection_.has_remover() && entry->remover() != selection_.remover()) ||
+        !PassesFilter(selection_.filter(), *entry)) {
       continue;
     }
     const bool went_with_top = top_ ? entry->remover() == top_->remover()
@@ -146,7 +161,7 @@ Result<SourcePage> TrashSource::List(std::string_view place, std::string_view cu
     if (bytes > kTrashBytesPerSourcePage) return page;
     page.next = AfterTrashedName(name.name);
     const v1::TrashEntry* entry = Choose(parent, name.row);
-    if (entry == nullptr) continue;
+    if (entry == nullptr || entry->is_purged()) continue;
     if (parent == directory()) {
       ASSIGN_OR_RETURN(const auto taken, FindEntry(view_, InodeId(order_.directory()), name.name));
       if (taken) continue;
@@ -169,6 +184,8 @@ bool TrashSource::WasRestored(InodeId parent, std::string_view name,
   // Even a small file that is not cold may have had a writer when the job came to it.
   const v1::InodeRecord& inode = found->kept.inode();
   if (IsRegularFile(inode) && !IsCold(inode.file(), selection_.synced_era())) return false;
+  const uint64_t closed_era = found->kept.closed_era();
+  if (closed_era != 0 && closed_era >= selection_.synced_era()) return false;
   if (!is_merge() || parent != directory()) return true;
   const Result<v1::DentryRecord> now = LoadEntry(view_, InodeId(order_.directory()), name);
   if (!now || now->inode() < selection_.first_inode()) return false;
@@ -185,7 +202,8 @@ Result<bool> TrashSource::EraseSome(Position& at, size_t& left, MetadataTransact
     left -= std::min<size_t>(left, 1);
     at.from = AfterTrashedName(name.name);
     const v1::TrashEntry* entry = Choose(at.directory, name.row);
-    if (entry == nullptr || !WasRestored(at.directory, name.name, *entry)) continue;
+    if (entry == nullptr) continue;
+    if (!entry->is_purged() && !WasRestored(at.directory, name.name, *entry)) continue;
     if (S_ISDIR(entry->mode()) && FindTrashedDirectory(txn, InodeId(entry->inode()))) {
       at = {InodeId(entry->inode()), ""};
       return true;
@@ -199,6 +217,9 @@ Result<bool> TrashSource::EraseSome(Position& at, size_t& left, MetadataTransact
 Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransaction& txn) {
   if (!CheckTopIsThere().ok()) return true;
   if (top_ && !S_ISDIR(top_->mode())) {
+    // A program may go on writing an open file, and only the entry keeps those bytes.
+    const Result<InodeToRestore> found = LoadInodeToRestore(view_, *top_);
+    if (RecordsDeletions(txn.state()) && found && found->is_live) return true;
     EraseTrashEntry(directory(), selection_.name(), top_->id(), txn);
     return true;
   }
@@ -258,9 +279,43 @@ Result<TrashReader::Directory> FindLiveDirectory(const TrashReader& reader, std:
   return Fail(ErrorCode::kNoData, "the directory {} was removed too", Printable(path));
 }
 
+Result<TrashReader::Directory> FindMergeSource(const TrashReader& reader,
+                                               const v1::RestoreTrashRequest& request) {
+  if (request.directory() == 0 || !request.has_filter()) {
+    return FindLiveDirectory(reader, request.source());
+  }
+  ASSIGN_OR_RETURN(const auto found, reader.FindDirectories(request.source()));
+  const auto source =
+      std::ranges::find(found, InodeId(request.directory()), &TrashReader::Directory::inode);
+  if (source != found.end()) return *source;
+  return Fail(ErrorCode::kNotFound, "the directory was moved or has left the trash");
+}
+
+// Every step of the job rewrites its row, and the filter with it.
+Status AdoptFilter(const v1::RestoreTrashRequest& request, const v1::StateRecord& state,
+                   v1::TrashSelection& selection) {
+  if (!RecordsDeletions(state)) {
+    return {ErrorCode::kNotSupported, "this needs cluster version 4: run 'cairn upgrade finalize'"};
+  }
+  v1::TrashFilter& filter = *selection.mutable_filter() = request.filter();
+  filter.DiscardUnknownFields();
+  if (filter.deletions_size() + filter.skipped_entries_size() > kMaxTrashFilterItems) {
+    return {ErrorCode::kTooLarge,
+            "too many other entries lie between the chosen ones: restore smaller parts"};
+  }
+  for (auto* list : {filter.mutable_deletions(), filter.mutable_skipped_entries()}) {
+    std::sort(list->begin(), list->end());
+  }
+  if (request.last_entry() != 0) {
+    selection.set_last_entry(std::min(selection.last_entry(), request.last_entry()));
+  }
+  if (request.has_remover()) selection.set_remover(request.remover());
+  return OkStatus();
+}
+
 Status PlanTrashMerge(const TrashReader& reader, const v1::RestoreTrashRequest& request,
                       v1::TrashSelection& selection, TrashRestorePlan& plan) {
-  ASSIGN_OR_RETURN(const auto source, FindLiveDirectory(reader, request.source()));
+  ASSIGN_OR_RETURN(const auto source, FindMergeSource(reader, request));
   if (!reader.MayList(source)) return {ErrorCode::kAccessDenied, "the directory may not be listed"};
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, request.target()));
   selection.set_directory(source.inode.value);
@@ -281,6 +336,10 @@ Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
   selection.set_entry(entry.id());
   selection.set_since_ms(request.has_since_ms() ? request.since_ms() : entry.began_ms());
   if (!request.has_since_ms()) selection.set_remover(entry.remover());
+  if (!request.has_since_ms() && !request.has_filter() && entry.has_deletion()) {
+    selection.mutable_filter()->add_deletions(entry.deletion().id());
+    selection.set_since_ms(0);  // The directory may have forgotten when the deletion began.
+  }
 
   const auto [above, name] = SplitOffLastName(request.target());
   RETURN_IF_ERROR(CheckName(name));
@@ -305,6 +364,7 @@ Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
   selection.set_last_entry(state.books().trash().last_entry());
   selection.set_synced_era(synced_era);
   selection.set_first_inode(state.next_inode());
+  if (request.has_filter()) RETURN_IF_ERROR(AdoptFilter(request, state, selection));
   TrashRestorePlan plan;
   const TrashReader reader(view, request);
   RETURN_IF_ERROR(request.is_merge() ? PlanTrashMerge(reader, request, selection, plan)

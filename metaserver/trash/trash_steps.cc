@@ -44,10 +44,13 @@ class TrashPurge {
     v1::QueuedTrash queued;
   };
 
+  const v1::TrashSums& sums() const { return txn_.state().books().trash().sums(); }
+  bool MustErase(const Row& row) const {
+    return row.due_ms <= clock_ms_ || before_.entries() - sums().entries() < order_.entries();
+  }
   bool IsWanted(const Row& row) const {
-    const v1::TrashSums& sums = txn_.state().books().trash().sums();
-    return row.due_ms <= clock_ms_ || before_.entries() - sums.entries() < order_.entries() ||
-           (row.is_large && before_.disk_bytes() - sums.disk_bytes() < order_.disk_bytes());
+    return MustErase(row) ||
+           (row.is_large && before_.disk_bytes() - sums().disk_bytes() < order_.disk_bytes());
   }
 
   // It also takes the first row that will stay, which tells when the queue is due again. The scan
@@ -80,6 +83,8 @@ class TrashPurge {
         txn_.Put(std::move(key), row.queued);
         return false;
       }
+    } else if (RecordsDeletions(txn_.state()) && !MustErase(row)) {
+      PurgeFileOfEntry(directory, row.queued.name(), row.id, txn_);
     } else {
       EraseTrashEntry(directory, row.queued.name(), row.id, txn_);
     }

@@ -21,7 +21,7 @@ Result<v1::Outcome> RemoveDirectory(const v1::Command& command, MetadataTransact
   }
 
   txn.RemoveEntry(parent_id, request.name(), InodeId(entry.inode()));
-  txn.NoteRemoval(request.caller().uid(), parent);
+  txn.NoteRemoval(request.caller(), parent);
   txn.RemoveInode(victim);
   parent.mutable_attributes()->set_links(parent.attributes().links() - 1);  // the victim's ".."
   MarkModified(parent, command.time());

@@ -164,7 +164,7 @@ Result<v1::Outcome> Replace(const v1::Command& command, Move& move, MetadataTran
   if (move.target) {
     outcome.set_inode(move.target->attributes().inode());
     txn.RemoveEntry(InodeId(request.new_parent()), request.new_name(), InodeId(outcome.inode()));
-    txn.NoteRemoval(request.caller().uid(), move.to_parent());
+    txn.NoteRemoval(request.caller(), move.to_parent(), /*is_replaced=*/true);
     if (IsDirectory(*move.target)) {
       AddLinks(move.to_parent(), -1);
       txn.RemoveInode(*move.target);

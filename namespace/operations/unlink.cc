@@ -19,7 +19,7 @@ Result<v1::Outcome> Unlink(const v1::Command& command, MetadataTransaction& txn)
   if (IsDirectory(victim)) return Fail(ErrorCode::kIsDirectory, "inode {}", entry.inode());
 
   txn.RemoveEntry(parent_id, request.name(), InodeId(entry.inode()));
-  txn.NoteRemoval(request.caller().uid(), parent);
+  txn.NoteRemoval(request.caller(), parent);
   RemoveParent(parent_id, request.name(), victim);
   MarkModified(parent, command.time());
   txn.StoreInode(parent);

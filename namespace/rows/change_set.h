@@ -67,6 +67,7 @@ struct TimerChange {
 struct NameRemoval {
   uint32_t uid = 0;
   WallTime directory_modified;  // The directory had this time before.
+  v1::Deletion deletion;
 };
 
 struct ChangeSet {

@@ -87,9 +87,11 @@ class MetadataTransaction final : public ReadView {
   }
   void NoteEvent(v1::ChangeKind kind, const v1::InodeRecord& inode);
   void NoteHidden() { change_.is_hidden = true; }
-  void NoteRemoval(uint32_t uid, const v1::InodeRecord& directory) {
+  void NoteRemoval(const v1::Caller& caller, const v1::InodeRecord& directory,
+                   bool is_replaced = false) {
     const v1::Time& time = directory.attributes().modify_time();
-    change_.removal = {uid, {time.seconds(), time.nanoseconds()}};
+    change_.removal = {caller.uid(), {time.seconds(), time.nanoseconds()}, caller.deletion()};
+    if (is_replaced) change_.removal->deletion.set_kind(v1::Deletion::REPLACED);
   }
   void NoteLocks(InodeId inode) { change_.locked.push_back(inode); }
   void NoteTimer(v1::TimerKind kind, uint64_t due_ms) { change_.timers.push_back({kind, due_ms}); }

@@ -215,6 +215,7 @@ cairn_cluster_test(trash_quick ci 2 SCRIPT trash CASES
 cairn_cluster_test(trash_speed nightly ALONE SCRIPT trash CASES
   removing_costs_no_more_and_the_purge_outruns_it)
 cairn_cluster_test(trash full 3 SCALES)
+cairn_cluster_test(undo ci 2)
 
 # storage/
 cairn_cluster_test(ailing full 1)

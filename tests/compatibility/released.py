@@ -19,7 +19,7 @@ RELEASES = sorted((HERE / "releases").iterdir(),
                   key=lambda path: [int(part) for part in path.name.split(".")])
 PROGRAMS = ["cairn", "cairn-metaserver", "cairn-chunkserver", "cairn-fuse"]
 NEW = binaries().resolve()
-NEW_VERSION = 3  # The cluster version of the current programs.
+NEW_VERSION = 4  # The cluster version of the current programs.
 
 
 def version_of(release):

@@ -56,7 +56,7 @@ cairn_decoders(user_decoders
   cli/backup/backup_format.cc cli/coordination/transaction_text.cc cli/output/quantities.cc client/inode_pins.cc
   client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
   client/metadata/call_requests.cc client/metadata/conversions.cc
-  fuse_client/call_operations.cc fuse_client/descriptor_calls.cc
+  fuse_client/call_operations.cc fuse_client/deletion_tracker.cc fuse_client/descriptor_calls.cc
   fuse_client/ioctl_operations.cc fuse_client/mount_options.cc metaserver/metaserver_config.cc
   metaserver/transactions/request_check.cc namespace/names.cc)
 

@@ -69,6 +69,10 @@ void ReplyStatus(fuse_req_t request, const Status& status) {
   fuse_reply_err(request, ErrnoFromCode(status.code()));
 }
 
+std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
+  return ProcessInfo{.ids = {.process = thread}, .name = "cairn"};
+}
+
 uint32_t KernelLink::CallingThread() {
   return kFakeThread;
 }

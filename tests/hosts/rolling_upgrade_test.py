@@ -79,7 +79,7 @@ def users_see_no_error_during_an_upgrade_and_a_step_back(cluster):
         cluster.play("rolling_upgrade")
         assert all(runs_packages_of(cluster.hosts[name], "/srv/packages") for name in SERVERS)
         finalized = cluster.ask("upgrade finalize")
-        assert (finalized["previous_version"], finalized["cluster_version"]) == (1, 3), finalized
+        assert (finalized["previous_version"], finalized["cluster_version"]) == (1, 4), finalized
         changed = cluster.play("rolling_upgrade")
         assert not changed, changed
     cluster.expect_full_copies()

@@ -18,13 +18,8 @@ EXPECTED_FAILURES = [
     ExpectedFailure("merging layers copies the whole file",
                     r"recording: removing a snapshot raised"),
     ExpectedFailure("a snapshot depends on the one-copy files of others",
-                    r"\w+: `cairn (snapshot|clone|trash) .*"
+                    r"\w+: `[^`]*cairn (snapshot|clone|trash) .*"
                     r"(whatever they hold|lost power before they had)", OUTAGES),
-    ExpectedFailure("a command does not wait through a failover",
-                    r"\w+: .* exited with 5: cairn: \S+ the mount at \S+ does not answer$",
-                    OUTAGES),
-    ExpectedFailure("a restore succeeds without the files that were purged",
-                    r"undo: the restored tree: .* surplus \[\]$", ("full_disk",)),
     ExpectedFailure("a job fails because another program has lost writes",
                     r"queue_workers: `cairn queue work .*were lost", POWER_LOSSES),
     ExpectedFailure("a job waits for the one-copy files of others",

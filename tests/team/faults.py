@@ -15,7 +15,7 @@ from workload import SCRATCH
 
 LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes"
 # SQLite calls every failed fsync a "disk I/O error".
-NO_SPACE = r"No space left|disk .*is full|disk I/O error|the trash has no|left the trash"
+NO_SPACE = r"No space left|disk .*is full|disk I/O error|purged"
 
 
 class Faults:

@@ -36,6 +36,7 @@ class TrashPurgerTest : public ::testing::Test {
   }
   v1::StateRecord State() { return ValueOf(LoadState(*leader_.state().View())); }
   uint64_t Entries() { return State().books().trash().sums().entries(); }
+  uint64_t LargeFiles() { return State().books().trash().large().rows(); }
 
   ManualClock clock_;
   std::vector<LogEntry> log_;
@@ -73,11 +74,11 @@ TEST_F(TrashPurgerTest, RuleS8FullDisksExpectRoomFromTheRemovalUntilTheChunksHav
   MakeAndRemove("second", 4096);
   excess_bytes_ = 4096;
   for (int tick = 0; tick < 3; ++tick) TickAfter(std::chrono::seconds(1));
-  EXPECT_EQ(Entries(), 1u);
+  EXPECT_EQ(LargeFiles(), 1u);
   EXPECT_EQ(room_, 8192u);
   TickAfter(std::chrono::seconds(10));
   TickAfter(std::chrono::seconds(10));
-  EXPECT_EQ(Entries(), 0u);
+  EXPECT_EQ(LargeFiles(), 0u);
   EXPECT_TRUE(room_);
   EXPECT_EQ(State().next_event(), 1u);
   TickAfter(std::chrono::minutes(1));
@@ -90,9 +91,9 @@ TEST_F(TrashPurgerTest, AShortageThatOnlyOneTickSeesCostsNothing) {
     excess_bytes_ = excess;
     TickAfter(std::chrono::seconds(1));
   }
-  EXPECT_EQ(Entries(), 1u);
+  EXPECT_EQ(LargeFiles(), 1u);
   TickAfter(std::chrono::seconds(1));
-  EXPECT_EQ(Entries(), 0u);
+  EXPECT_EQ(LargeFiles(), 0u);
 }
 
 TEST_F(TrashPurgerTest, ALeaderNearItsReserveKeepsNothingUntilItHasRoomAgain) {

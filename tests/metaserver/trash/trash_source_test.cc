@@ -78,6 +78,54 @@ TEST_F(TrashRestoreTest, WhatWentEarlierOrByAnotherUserComesOnlyWithATime) {
   EXPECT_TRUE(IsWhollyEmpty());
 }
 
+v1::Caller CallerOfDeletion(uint64_t id) {
+  v1::Caller caller;
+  caller.mutable_deletion()->set_id(id);
+  return caller;
+}
+
+TEST_F(TrashRestoreTest, ADirectoryComesWithItsOwnDeletionWhateverThePauses) {
+  fs_.MakeDirectory("/d");
+  fs_.As(CallerOfDeletion(1));
+  MakeAndRemove("/d/early");
+  Pass(61);
+  fs_.As(CallerOfDeletion(2));
+  MakeAndRemove("/d/journal");
+  fs_.As(CallerOfDeletion(1));
+  fs_.RemoveDirectory("/d");
+  ASSERT_EQ(Restore("d", "d"), Code::kOk);
+  EXPECT_EQ(fs_.List("/d"), Paths{"early"});
+}
+
+TEST(TrashOfUpgradeTest, NoDeletionIsStoredBeforeItsClusterVersion) {
+  BooksNamespace fs(kDeletionsClusterVersion - 1);
+  fs.As(CallerOfDeletion(1));
+  for (const bool is_finalized : {false, true}) {
+    if (is_finalized) fs.Finalize();
+    fs.MakeFile("/f");
+    fs.Unlink("/f");
+    const v1::TrashedName name = FindTrashedName(*fs.store().View(), kRootInode, "f");
+    ASSERT_FALSE(name.entries().empty());
+    EXPECT_EQ(name.entries().rbegin()->has_deletion(), is_finalized);
+  }
+}
+
+TEST_F(TrashRestoreTest, AnOlderVersionDoesNotStandInForAPurgedFile) {
+  MakeAndRemove("/f");
+  MakeLarge("/f");
+  fs_.Unlink("/f");
+  v1::TrashCommand::Purge purge;
+  purge.set_disk_bytes(1);
+  Purge(purge);
+  EXPECT_EQ(Restore("f", "f"), Code::kNotFound);
+  EXPECT_EQ(RowsOf("My"), 0u);
+  for (int round = 0; round < 6; ++round) {
+    Pass(600);
+    Purge();
+  }
+  EXPECT_TRUE(IsWhollyEmpty());
+}
+
 TEST_F(TrashRestoreTest, AMergeLeavesInTheTrashWhatItWouldOverwrite) {
   fs_.MakeDirectory("/d");
   MakeAndRemove("/d/free");

@@ -16,10 +16,8 @@ class Undo(Workload):
         self.generate_tree("thesis", 16, (0, KIB, 50 * KIB))
         here("rm -rf thesis; cp -a ~/thesis .; sync .; rm -r thesis")
         there("cairn trash restore thesis")
-        # If a fault interrupts the read, verify() compares with the original instead.
-        self.restored = original = here.manifest("~/thesis")
-        self.restored = there.manifest("thesis")  # A difference is reported only once.
-        expect("the restored tree", self.restored, original)
+        self.restored = here.manifest("~/thesis")
+        expect("the restored tree", there.manifest("thesis"), self.restored)
 
     def verify(self):
         if self.restored:

@@ -1,0 +1,101 @@
+#include "cli/trash/deletions.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <tuple>
+
+namespace cairn {
+namespace {
+
+constexpr uint64_t kPauseThatEndsGuessMs = 2000;
+
+std::string NameOfGuess(const v1::TrashItem* item) {
+  return fmt::format("d{}", item->id());
+}
+
+std::string NameOfDeletion(const TrashDeletion& deletion) {
+  if (deletion.is_guessed()) return NameOfGuess(&deletion.newest());
+  const uint64_t id = deletion.newest().deletion().id();
+  return fmt::format("d{:09x}", (deletion.is_temporary ? ~id : id) >> 28);
+}
+
+// Files such as MERGE_HEAD say that an operation is under way.
+bool IsStateOfGit(const v1::TrashItem* item) {
+  return item->deletion().program() == "git" && item->path().find(".git/") != std::string::npos;
+}
+
+// Once a program has begun to delete other files, its own are a part of that.
+bool IsTemporaryItem(const v1::TrashItem* item, bool has_begun_deleting) {
+  const v1::Deletion::Kind kind = item->deletion().kind();
+  if (IsStateOfGit(item)) return true;
+  if (kind == v1::Deletion::TEMPORARY) return !has_begun_deleting || IsJournalOrLock(item);
+  return kind == v1::Deletion::REPLACED;
+}
+
+}  // namespace
+
+// A guess may end at another entry in the listing of another directory.
+bool TrashDeletion::HasName(std::string_view text) const {
+  return is_guessed() ? std::ranges::find(items, text, NameOfGuess) != items.end() : text == name;
+}
+
+bool TrashDeletion::IsByCommand() const {
+  const std::string& program = newest().deletion().program();
+  return program == "rm" || program == "unlink" || program == "find" || program == "xargs";
+}
+
+bool TrashDeletion::IsRoutine() const {
+  return is_temporary || std::ranges::all_of(items, IsJournalOrLock);
+}
+
+std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& items) {
+  TrashItems sorted;
+  for (const v1::TrashItem& item : items) sorted.push_back(&item);
+  std::ranges::sort(sorted, {}, &v1::TrashItem::id);
+
+  std::vector<TrashDeletion> deletions;
+  std::map<std::tuple<uint32_t, uint64_t, bool>, size_t> indexes;  // User, id, is_temporary.
+  for (const v1::TrashItem* item : sorted) {
+    const uint64_t id = item->deletion().id();
+    const bool is_temporary = IsTemporaryItem(item, indexes.contains({item->remover(), id, false}));
+    size_t& index =
+        indexes.try_emplace({item->remover(), id, is_temporary}, deletions.size()).first->second;
+    if (id == 0 && index < deletions.size() &&
+        item->removed_ms() > deletions[index].newest().removed_ms() + kPauseThatEndsGuessMs) {
+      index = deletions.size();
+    }
+    if (index == deletions.size()) deletions.emplace_back().is_temporary = is_temporary;
+    deletions[index].items.push_back(item);
+  }
+  for (TrashDeletion& deletion : deletions) deletion.name = NameOfDeletion(deletion);
+  std::ranges::sort(deletions, std::greater(), [](const auto& each) { return each.newest().id(); });
+  return deletions;
+}
+
+std::string_view DatabaseOfJournal(std::string_view path) {
+  for (const std::string_view suffix : kJournalSuffixes) {
+    if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
+  }
+  return "";
+}
+
+bool MayBeDatabase(const v1::TrashItem& item) {
+  return S_ISREG(item.mode()) && item.size() > 0 && item.size() % 512 == 0;
+}
+
+bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database) {
+  return journal.deletion().id() != 0 && journal.deletion().id() == database.deletion().id() &&
+         journal.deletion().kind() == v1::Deletion::REMOVED;
+}
+
+bool IsJournalOrLock(const v1::TrashItem* item) {
+  const std::string& path = item->path();
+  return !DatabaseOfJournal(path).empty() || path.ends_with(".lock") || path.ends_with(".pid") ||
+         IsStateOfGit(item);
+}
+
+}  // namespace cairn

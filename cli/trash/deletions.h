@@ -1,0 +1,43 @@
+// Groups entries of the trash into deletions (decision 0057). Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cairn/v1/trash.pb.h"
+
+namespace cairn {
+
+using TrashItems = std::vector<const v1::TrashItem*>;
+
+struct TrashDeletion {
+  std::string name;           // As in `--id`: "d" and digits.
+  TrashItems items;           // Oldest first; never empty.
+  bool is_temporary = false;  // The program's own temporary files, or files that it replaced.
+
+  const v1::TrashItem& newest() const { return *items.back(); }
+  // Its process was not recorded, so it is what one user removed without a pause.
+  bool is_guessed() const { return newest().deletion().id() == 0; }
+  // Returns whether a program whose purpose is to delete has made it, such as rm.
+  bool IsByCommand() const;
+  bool HasName(std::string_view text) const;
+  // Returns whether it looks like a program's normal work rather than an accident.
+  bool IsRoutine() const;
+};
+
+// Returns the newest first. The result points into `items`.
+std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& items);
+
+inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
+
+// Returns the path of the database if `path` is named like its journal, and otherwise "".
+std::string_view DatabaseOfJournal(std::string_view path);
+// Judges by the size, which is a multiple of the smallest page.
+bool MayBeDatabase(const v1::TrashItem& item);
+// Returns whether the journal was deleted with the database, which is incomplete without it.
+bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database);
+// The absence of such a file has a meaning, so reviving it does harm.
+bool IsJournalOrLock(const v1::TrashItem* item);
+
+}  // namespace cairn

@@ -1,0 +1,206 @@
+#include "cli/trash/undo_choice.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr uint64_t kRelatedDeletionMs = 60'000;
+
+bool HasJournalOrLock(const TrashDeletion& deletion) {
+  return std::ranges::any_of(deletion.items, IsJournalOrLock);
+}
+
+bool HasItem(const TrashDeletion& deletion, const v1::TrashItem* item) {
+  return std::ranges::find(deletion.items, item) != deletion.items.end();
+}
+
+// A mistaken `rsync --delete` also replaces files.
+bool IsSideEffectOf(const TrashDeletion& chosen, const TrashDeletion& other) {
+  const v1::TrashItem& last = other.newest();
+  return other.is_temporary && !chosen.is_temporary &&
+         !std::ranges::all_of(other.items, IsJournalOrLock) &&
+         last.remover() == chosen.newest().remover() &&
+         last.deletion().program() == chosen.newest().deletion().program() &&
+         last.removed_ms() + kRelatedDeletionMs >= chosen.items.front()->removed_ms() &&
+         other.items.front()->removed_ms() <= chosen.newest().removed_ms() + kRelatedDeletionMs;
+}
+
+class UndoChooser {
+ public:
+  UndoChooser(const TrashTree& tree, const UndoCriteria& criteria)
+      : tree_(tree), criteria_(criteria), deletions_(GroupDeletions(tree.items)) {
+    if (const std::optional<std::string>& program = criteria.program) {
+      KeepItems([&](const v1::TrashItem* item) { return item->deletion().program() == *program; });
+    }
+  }
+
+  Result<UndoChoice> Choose() {
+    if (!criteria_.deletions.empty()) return ChooseNamed();
+    const v1::TrashItem* top = nullptr;
+    if (criteria_.entry != 0 || (!tree_.is_live_directory && tree_.named_depth == 0)) {
+      top = FindTop();
+      if (top == nullptr) return UndoChoice();
+      if (!top->may_restore()) {
+        return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
+      }
+      if (criteria_.entry != 0 || !criteria_.since_ms) KeepItemsOf(*top);
+    }
+    if (const std::optional<uint64_t> since_ms = criteria_.since_ms) {
+      return ChooseSince(*since_ms, top);
+    }
+    NoteNewestEntries();
+    UndoChoice choice = top != nullptr ? ChooseDeletionOf(*top) : ChooseOnlyCandidate();
+    for (const TrashDeletion& other : deletions_) {
+      if (choice.chosen.empty() || !IsSideEffectOf(choice.chosen.front(), other)) continue;
+      choice.others.push_back(other);
+    }
+    return choice;
+  }
+
+ private:
+  template <typename Predicate>
+  void KeepItems(const Predicate& is_kept) {
+    for (TrashDeletion& deletion : deletions_) std::erase_if(deletion.items, std::not_fn(is_kept));
+    std::erase_if(deletions_, [](const TrashDeletion& each) { return each.items.empty(); });
+  }
+
+  // Drops the entries of other directories that have had the same path.
+  void KeepItemsOf(const v1::TrashItem& top) {
+    std::multimap<uint64_t, const v1::TrashItem*> children;
+    for (const v1::TrashItem& item : tree_.items) children.emplace(item.directory(), &item);
+    std::set<const v1::TrashItem*> inside;
+    for (TrashItems pending{&top}; !pending.empty();) {
+      const v1::TrashItem* item = pending.back();
+      pending.pop_back();
+      if (!inside.insert(item).second) continue;
+      for (auto [child, end] = children.equal_range(item->inode()); child != end; ++child) {
+        pending.push_back(child->second);
+      }
+    }
+    KeepItems([&](const v1::TrashItem* item) { return inside.contains(item); });
+  }
+
+  const v1::TrashItem* FindTop() const {
+    const v1::TrashItem* top = nullptr;
+    for (const TrashDeletion& deletion : deletions_) {
+      for (const v1::TrashItem* item : deletion.items) {
+        const bool is_meant = criteria_.entry == 0 || criteria_.entry == item->id();
+        const bool is_newer = top == nullptr || item->id() > top->id();
+        if (tree_.IsNamed(*item) && is_meant && is_newer) top = item;
+      }
+    }
+    return top;
+  }
+
+  void NoteNewestEntries() {
+    for (const TrashDeletion& deletion : deletions_) {
+      if (deletion.IsRoutine()) continue;
+      for (const v1::TrashItem* item : deletion.items) {
+        uint64_t& newest = newest_entries_[item->path()];
+        newest = std::max(newest, item->id());
+      }
+    }
+  }
+
+  bool IsSuperseded(const v1::TrashItem* item) const {
+    const auto newest = newest_entries_.find(item->path());
+    return newest != newest_entries_.end() && newest->second > item->id();
+  }
+
+  bool WouldAppear(const v1::TrashItem* item) const {
+    if (!item->may_restore() || IsSuperseded(item)) return false;
+    const bool has_place = !tree_.is_in_place || tree_.IsNamed(*item) ||
+                           tree_.HasTargetDirectory(ParentInTrashTree(item->path()));
+    return has_place && !tree_.FindAtTarget(*item);
+  }
+
+  Result<UndoChoice> ChooseNamed() const {
+    UndoChoice choice;
+    for (const std::string& name : criteria_.deletions) {
+      const auto has_name = [&](const TrashDeletion& each) { return each.HasName(name); };
+      const auto found = std::ranges::find_if(deletions_, has_name);
+      if (found == deletions_.end()) {
+        return Fail(ErrorCode::kNotFound, "the trash has no deletion {} there", Printable(name));
+      }
+      choice.chosen.push_back(*found);
+    }
+    return choice;
+  }
+
+  UndoChoice ChooseSince(uint64_t since_ms, const v1::TrashItem* top) {
+    KeepItems([&](const auto* item) { return item == top || item->removed_ms() >= since_ms; });
+    UndoChoice choice;
+    for (const TrashDeletion& deletion : deletions_) {
+      TrashDeletion wanted = deletion;
+      const bool is_routine = deletion.IsRoutine() && !deletion.IsByCommand();
+      std::erase_if(wanted.items, [&](const v1::TrashItem* item) {
+        return (is_routine && IsJournalOrLock(item)) ||
+               (deletion.is_temporary && !item->may_restore());
+      });
+      if (!wanted.items.empty()) {
+        choice.chosen.push_back(std::move(wanted));
+      } else if (!deletion.is_temporary) {
+        choice.others.push_back(deletion);
+      }
+    }
+    return choice;
+  }
+
+  // After `rm -r d/*; rmdir d`, the deletion of the directory itself is hardly what is meant.
+  UndoChoice ChooseDeletionOf(const v1::TrashItem& top) const {
+    const TrashDeletion& own =
+        *std::ranges::find_if(deletions_, [&](const auto& each) { return HasItem(each, &top); });
+    bool is_unclear = own.is_guessed() && HasJournalOrLock(own);
+    UndoChoice choice;
+    for (const TrashDeletion& other : deletions_) {
+      if (&other == &own || other.IsRoutine()) continue;
+      const auto entries = static_cast<size_t>(std::ranges::count_if(
+          other.items, [&](const v1::TrashItem* item) { return !IsSuperseded(item); }));
+      if (entries == 0) continue;
+      choice.others.push_back(other);
+      const bool is_related =
+          other.newest().remover() == top.remover() &&
+          other.newest().removed_ms() + kRelatedDeletionMs >= own.items.front()->removed_ms();
+      if (is_related && (own.is_guessed() || entries >= own.items.size())) is_unclear = true;
+    }
+    auto& list = is_unclear && criteria_.entry == 0 ? choice.others : choice.chosen;
+    list.insert(list.begin(), own);
+    return choice;
+  }
+
+  // The newest deletion may be a running job's, so age decides nothing.
+  UndoChoice ChooseOnlyCandidate() const {
+    std::vector<TrashDeletion> candidates = deletions_;
+    std::erase_if(candidates, [&](const TrashDeletion& each) {
+      return std::ranges::none_of(each.items, [&](const auto* item) { return WouldAppear(item); });
+    });
+    const bool are_routine = std::ranges::all_of(candidates, &TrashDeletion::IsRoutine);
+    if (!are_routine) std::erase_if(candidates, std::mem_fn(&TrashDeletion::IsRoutine));
+    const bool is_clear =
+        candidates.size() == 1 &&
+        !((are_routine || candidates.front().is_guessed()) && HasJournalOrLock(candidates.front()));
+    UndoChoice choice;
+    (is_clear ? choice.chosen : choice.others) = std::move(candidates);
+    return choice;
+  }
+
+  const TrashTree& tree_;
+  const UndoCriteria& criteria_;
+  std::vector<TrashDeletion> deletions_;
+  std::map<std::string_view, uint64_t> newest_entries_;  // By path, without routine deletions.
+};
+
+}  // namespace
+
+Result<UndoChoice> ChooseUndo(const TrashTree& tree, const UndoCriteria& criteria) {
+  return UndoChooser(tree, criteria).Choose();
+}
+
+}  // namespace cairn

@@ -1,0 +1,241 @@
+#include "cli/trash/undo_plan.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "cli/output/output.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMaxDeletionsInFilter = 1024;
+constexpr char kNameIsTaken[] = "the name is taken: restore to another place with --to PATH";
+constexpr char kDirectoryDiffers[] =
+    "a directory with another owner or a wider mode has the name: change that, or use --to PATH";
+constexpr char kIsOfEarlierDirectory[] =
+    "it was in an earlier directory of this path: repeat the command to add it";
+
+// A directory that was created again must not expose the files of the removed one.
+bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item) {
+  return S_ISDIR(existing.st_mode) && S_ISDIR(item.mode()) && existing.st_uid == item.uid() &&
+         (existing.st_mode & ~item.mode() & (S_IXGRP | S_IXOTH)) == 0;
+}
+
+// The entry of a file that was open, or has other names, outlasts its restore.
+bool IsRestoredAlready(const struct stat& existing, const v1::TrashItem& item) {
+  return item.has_modify_time() && existing.st_mtim.tv_sec == item.modify_time().seconds() &&
+         existing.st_mtim.tv_nsec == item.modify_time().nanoseconds() &&
+         static_cast<uint64_t>(existing.st_size) == item.size();
+}
+
+bool MayBeEarlierVersion(const v1::TrashItem& item) {
+  if (item.deletion().id() != 0) return item.deletion().kind() != v1::Deletion::REMOVED;
+  return !item.is_in_removed_directory() && !S_ISDIR(item.mode());
+}
+
+class UndoPlanner {
+ public:
+  UndoPlanner(const TrashTree& tree, const UndoCriteria& criteria)
+      : tree_(tree), criteria_(criteria) {
+    for (const v1::TrashItem& item : tree.items) children_[item.directory()].push_back(&item);
+  }
+
+  Result<UndoPlan> Plan(const std::vector<TrashDeletion>& chosen) {
+    std::map<std::string_view, const v1::TrashItem*> wanted;
+    for (const TrashDeletion& deletion : chosen) {
+      for (const v1::TrashItem* item : deletion.items) {
+        const v1::TrashItem*& newest = wanted[item->path()];
+        if (newest == nullptr || item->id() > newest->id()) newest = item;
+      }
+    }
+    for (const auto& [path, item] : wanted) RETURN_IF_ERROR(Place(*item));
+    for (UndoStep& step : plan_.steps) {
+      RETURN_IF_ERROR(Select(step));
+      std::erase_if(step.items, std::mem_fn(&v1::TrashItem::is_purged));
+    }
+    std::erase_if(plan_.steps, [](const UndoStep& step) { return step.items.empty(); });
+    return std::move(plan_);
+  }
+
+ private:
+  struct Placed {
+    const v1::TrashItem* item = nullptr;
+    size_t step = 0;
+  };
+
+  // REQUIRES: the item's parent was placed before.
+  Status Place(const v1::TrashItem& item) {
+    const std::string directory = ParentInTrashTree(item.path());
+    if (left_out_.contains(directory)) return LeaveOut(item, "");
+    const auto parent = placed_.find(directory);
+    if (parent == placed_.end()) return PlaceInExistingDirectory(item);
+    const auto [parent_item, step] = parent->second;
+    if (parent_item->inode() != item.directory()) {  // Two directories have had this path.
+      if (!item.is_in_removed_directory()) return Add(item, StepFor(item));
+      return LeaveOut(item, MayBeEarlierVersion(item) ? "" : kIsOfEarlierDirectory);
+    }
+    if (item.may_restore() || item.remover() == parent_item->remover()) return Add(item, step);
+    return LeaveOut(item, "another user has removed it");
+  }
+
+  Status PlaceInExistingDirectory(const v1::TrashItem& item) {
+    if (const std::optional<struct stat> existing = tree_.FindAtTarget(item)) {
+      if (MayMergeInto(*existing, item) && tree_.supports_filters) return OkStatus();
+      const bool differs =
+          S_ISDIR(existing->st_mode) && S_ISDIR(item.mode()) && tree_.supports_filters;
+      const char* cause = differs ? kDirectoryDiffers : kNameIsTaken;
+      if (item.path().empty()) return {ErrorCode::kExists, cause};
+      const bool is_expected = criteria_.since_ms && MayBeEarlierVersion(item);
+      return LeaveOut(item, is_expected || IsRestoredAlready(*existing, item) ? "" : cause);
+    }
+    if (!item.may_restore()) {
+      return LeaveOut(item, "only root, its owner and its remover may restore it");
+    }
+    if (tree_.is_in_place && !tree_.IsNamed(item) &&
+        !tree_.HasTargetDirectory(ParentInTrashTree(item.path()))) {
+      return LeaveOut(item, "another deletion has removed its directory");
+    }
+    if (S_ISREG(item.mode()) && tree_.has_foreign_partner(item)) {
+      return LeaveOut(item, "a database would meet a journal that is not its own: use --to PATH");
+    }
+    return Add(item, StepFor(item));
+  }
+
+  // What lies below the item is left out with it. An empty cause is not reported.
+  Status LeaveOut(const v1::TrashItem& item, std::string_view cause) {
+    if (S_ISDIR(item.mode())) left_out_.insert(item.path());
+    if (!cause.empty()) plan_.missing[item.path()] = cause;
+    return OkStatus();
+  }
+
+  size_t StepFor(const v1::TrashItem& item) {
+    if (tree_.IsNamed(item)) {
+      plan_.steps.push_back({item.path(), {}, {}});
+      plan_.steps.back().request.set_id(item.id());
+      return plan_.steps.size() - 1;
+    }
+    const auto [merge, is_new] = merges_.try_emplace(item.directory(), plan_.steps.size());
+    if (is_new) {
+      plan_.steps.push_back({ParentInTrashTree(item.path()), {}, {}});
+      plan_.steps.back().request.set_is_merge(true);
+    }
+    return merge->second;
+  }
+
+  Status Add(const v1::TrashItem& item, size_t step) {
+    plan_.steps[step].items.push_back(&item);
+    placed_[item.path()] = {&item, step};
+    if (item.is_purged()) plan_.missing[item.path()] = "it was purged early because space was low";
+    if (const uint64_t gone = CountVanished(item); gone > 0) {
+      plan_.missing[item.path()] =
+          fmt::format("{} below it left the trash earlier (expired, purged or restored)",
+                      CountText(gone, "entry", "entries"));
+    }
+    return OkStatus();
+  }
+
+  // A directory's entry has the number of names that were removed with it.
+  uint64_t CountVanished(const v1::TrashItem& directory) {
+    if (directory.names_inside() == 0 || directory.is_unlisted()) return 0;
+    std::map<std::string_view, uint64_t> found;
+    for (const v1::TrashItem* item : children_[directory.inode()]) {
+      if (item->remover() != directory.remover() || item->removed_ms() < directory.began_ms() ||
+          item->deletion().id() != directory.deletion().id()) {
+        continue;
+      }
+      found[item->path()] = std::max(found[item->path()], 1 + item->names_inside());
+    }
+    uint64_t left = directory.names_inside();
+    for (const auto& [path, names] : found) left -= std::min(left, names);
+    return left;
+  }
+
+  // Sets the bounds that all items of the step are within. Returns their deletions.
+  std::set<uint64_t> SetBounds(UndoStep& step) const {
+    v1::RestoreTrashRequest& request = step.request;
+    request.set_since_ms(UINT64_MAX);
+    std::set<uint32_t> removers;
+    std::set<uint64_t> deletions;
+    for (const v1::TrashItem* item : step.items) {
+      const uint64_t first_ms = item->is_unlisted() ? item->began_ms() : item->removed_ms();
+      request.set_since_ms(std::min(request.since_ms(), first_ms));
+      request.set_last_entry(std::max(request.last_entry(), item->id()));
+      removers.insert(item->remover());
+      deletions.insert(item->deletion().id());
+    }
+    if (removers.size() == 1 && (tree_.supports_filters || request.is_merge())) {
+      request.set_remover(*removers.begin());
+    }
+    if (!tree_.supports_filters) request.clear_last_entry();
+    if (!tree_.supports_filters || deletions.size() > kMaxDeletionsInFilter) deletions.clear();
+    return deletions;
+  }
+
+  // The job takes the newest entry of each free name. A journal's name may be free at any moment.
+  bool IsUnwantedChoice(const v1::TrashItem& item) const {
+    if (tree_.is_in_place && item.is_taken() && !IsJournalOrLock(&item)) return false;
+    const auto placed = placed_.find(item.path());
+    return placed == placed_.end() || placed->second.item->id() < item.id() ||
+           placed->second.item->directory() != item.directory();
+  }
+
+  TrashItems FindUnwanted(const UndoStep& step, const std::set<uint64_t>& deletions) {
+    const v1::RestoreTrashRequest& request = step.request;
+    std::vector<uint64_t> directories;
+    if (request.is_merge()) directories.push_back(step.items.front()->directory());
+    for (const v1::TrashItem* item : step.items) {
+      if (S_ISDIR(item->mode())) directories.push_back(item->inode());
+    }
+    TrashItems unwanted;
+    for (const uint64_t directory : directories) {
+      for (const v1::TrashItem* item : children_[directory]) {
+        const bool is_within = item->removed_ms() >= request.since_ms() &&
+                               (request.last_entry() == 0 || item->id() <= request.last_entry()) &&
+                               (!request.has_remover() || item->remover() == request.remover()) &&
+                               (deletions.empty() || deletions.contains(item->deletion().id()));
+        if (is_within && IsUnwantedChoice(*item)) unwanted.push_back(item);
+      }
+    }
+    return unwanted;
+  }
+
+  Status Select(UndoStep& step) {
+    const std::set<uint64_t> deletions = SetBounds(step);
+    const TrashItems unwanted = FindUnwanted(step, deletions);
+    const v1::TrashItem& first = *step.items.front();
+    if (tree_.supports_filters) {
+      v1::TrashFilter& filter = *step.request.mutable_filter();
+      filter.mutable_deletions()->Assign(deletions.begin(), deletions.end());
+      for (const v1::TrashItem* item : unwanted) filter.add_skipped_entries(item->id());
+      step.request.set_directory(first.directory());
+      return OkStatus();
+    }
+    const bool merges_removed = step.request.is_merge() && first.is_in_removed_directory();
+    if (unwanted.empty() && !merges_removed) return OkStatus();
+    return Status::Error(ErrorCode::kNotSupported,
+                         "{} {} needs cluster version 4 and a mount of 0.4: name the files to "
+                         "restore, or finish the upgrade",
+                         merges_removed ? "restoring" : "leaving out",
+                         Printable(merges_removed ? first.path() : unwanted.front()->path()));
+  }
+
+  const TrashTree& tree_;
+  const UndoCriteria& criteria_;
+  std::map<uint64_t, TrashItems> children_;  // By directory.
+  std::map<std::string_view, Placed> placed_;
+  std::set<std::string_view> left_out_;  // Directories.
+  std::map<uint64_t, size_t> merges_;    // The step of each directory.
+  UndoPlan plan_;
+};
+
+}  // namespace
+
+Result<UndoPlan> PlanUndo(const TrashTree& tree, const UndoCriteria& criteria,
+                          const std::vector<TrashDeletion>& chosen) {
+  return UndoPlanner(tree, criteria).Plan(chosen);
+}
+
+}  // namespace cairn

@@ -1,0 +1,137 @@
+#include "cli/trash/undo_run.h"
+
+#include <cerrno>
+#include <set>
+
+#include "cli/files/change_text.h"
+#include "cli/trash/trash_text.h"
+#include "common/hash.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr char kIsBeingWritten[] = "a program is still writing it: restore it when it is closed";
+
+Status ExplainTrashRefusal(const Status& refusal, const v1::RestoreTrashRequest& request) {
+  const std::string target = Printable(request.shown_target());
+  if (refusal.code() == ErrorCode::kExists) {
+    return Status::Error(refusal.code(), "{} exists: restore to another place with --to PATH",
+                         target);
+  }
+  if (refusal.code() == ErrorCode::kNoData) {
+    return Status::Error(ErrorCode::kNotFound,
+                         "the directory of {} was removed too: restore that, or use --to PATH",
+                         target);
+  }
+  return Status::Error(refusal.code(), "{}: {}", Printable(request.shown_source()),
+                       refusal.message());
+}
+
+// Each gets the mode of the directory that it stands for, or is private if that is gone.
+Status MakeTargetDirectories(const UndoScope& scope, const std::string& path) {
+  if (!path.empty()) RETURN_IF_ERROR(MakeTargetDirectories(scope, ParentInTrashTree(path)));
+  struct stat source{};
+  const mode_t mode = ::stat(scope.SourceOf(path).c_str(), &source) == 0 ? source.st_mode : S_IRWXU;
+  const std::string target = scope.TargetOf(path);
+  if (::mkdir(target.c_str(), mode) == 0 || errno == EEXIST) return OkStatus();
+  return Status::FromErrno(errno, Printable(target));
+}
+
+}  // namespace
+
+Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_plan) {
+  for (const auto& [path, cause] : plan.missing) missing_[scope.SourceOf(path)] = cause;
+  has_merged_ = false;
+  for (const UndoStep& step : plan.steps) {
+    const bool waits = !(options_.no_wait && is_last_plan && &step == &plan.steps.back());
+    const Status ran = RunStep(scope, step, waits);
+    if (ran.ok()) {
+      has_restored_ = true;
+      continue;
+    }
+    const ExitCode code = ExitCodeOf(ran);
+    if (code == ExitCode::kInterrupted || code == ExitCode::kUnavailable) return ran;
+    if (first_failure_.ok()) first_failure_ = ran;
+    missing_[scope.SourceOf(step.path)] = ran.message();
+  }
+  return OkStatus();
+}
+
+Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits) {
+  if (is_dry_) {
+    PrintStep(scope, step);
+    NoteWrittenFiles(scope, step);
+    return OkStatus();
+  }
+  v1::RestoreTrashRequest request = step.request;
+  if (!scope.tree().is_in_place && (request.is_merge() || !step.path.empty())) {
+    RETURN_IF_ERROR(MakeTargetDirectories(scope, ParentInTrashTree(step.items.front()->path())));
+  }
+  request.set_nonce(RandomBits());
+  request.set_follows_merge(has_merged_);
+  ASSIGN_OR_RETURN(const MountCaller mount, scope.Address(step.path, request));
+  v1::TreeJobInfo job;
+  const Status started = mount.Change(v1::FILES_RESTORE_TRASH, request, job);
+  if (!started.ok()) return ExplainTrashRefusal(started, request);
+  has_merged_ = has_merged_ || request.is_merge();
+  RETURN_IF_ERROR(FollowJob(mount, job, {.no_wait = !waits, .json = options_.json}, console_));
+  job.has_ended() ? CheckResult(scope, step, job) : NoteWrittenFiles(scope, step);
+  return OkStatus();
+}
+
+void UndoRun::PrintStep(const UndoScope& scope, const UndoStep& step) const {
+  for (const v1::TrashItem* item : step.items) {
+    if (scope.IsWritten(*item)) continue;
+    const std::string target = scope.TargetOf(item->path());
+    console_.out << (options_.json ? TrashItemJsonLine(*item, target, "")
+                                   : fmt::format("Would restore {}\n", QuotedPath(target)));
+  }
+}
+
+void UndoRun::NoteWrittenFiles(const UndoScope& scope, const UndoStep& step) {
+  for (const v1::TrashItem* item : step.items) {
+    if (scope.IsWritten(*item)) missing_[scope.SourceOf(item->path())] = kIsBeingWritten;
+  }
+}
+
+// A job leaves out what is written, purged or created while it runs. Its count of inodes shows
+// that, and only then are the names looked up.
+void UndoRun::CheckResult(const UndoScope& scope, const UndoStep& step,
+                          const v1::TreeJobInfo& job) {
+  std::set<uint64_t> inodes;
+  uint64_t others = step.request.is_merge() ? 1 : 0;
+  for (const v1::TrashItem* item : step.items) {
+    inodes.insert(item->inode());
+    if (item->is_unlisted()) others += item->names_inside();
+  }
+  if (job.done_inodes() >= inodes.size() + others) return;
+  for (const v1::TrashItem* item : step.items) {
+    if (struct stat found{}; ::lstat(scope.TargetOf(item->path()).c_str(), &found) == 0) continue;
+    inodes.erase(item->inode());
+    missing_[scope.SourceOf(item->path())] =
+        scope.IsWritten(*item) ? kIsBeingWritten
+                               : "it was written, closed or purged during the restore: try again";
+  }
+  if (job.done_inodes() >= inodes.size() + others || !scope.knows_inodes()) return;
+  missing_[scope.SourceOf(step.path)] = fmt::format(
+      "{} below it did not come back: their names were taken meanwhile, or they left the trash",
+      CountText(inodes.size() + others - job.done_inodes(), "entry", "entries"));
+}
+
+Result<ExitCode> UndoRun::Finish() const {
+  if (missing_.empty()) return ExitCode::kOk;
+  if (!has_restored_ && missing_.size() == 1 && !first_failure_.ok()) return Fail(first_failure_);
+  for (const auto& [path, cause] : missing_) {
+    if (options_.json) console_.out << MissingItemJsonLine(path, cause);
+    console_.err << fmt::format("cairn: missing {}: {}\n", QuotedPath(path), cause);
+  }
+  if (!has_restored_) {
+    return Fail(first_failure_.ok() ? ErrorCode::kNotFound : first_failure_.code(),
+                "nothing could be restored");
+  }
+  console_.err << fmt::format("cairn: the restore {} incomplete\n", is_dry_ ? "would be" : "is");
+  return ExitCode::kPartial;
+}
+
+}  // namespace cairn

@@ -1,0 +1,163 @@
+#include "cli/trash/undo_scope.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "cli/jobs/job_wait.h"
+#include "cli/trash/deletions.h"
+#include "cli/trash/trash_pages.h"
+#include "common/hash.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+// A leader of 0.3 names no inodes. An entry lay in the next directory of its path to be removed.
+void GuessDirectories(std::vector<v1::TrashItem>& items) {
+  constexpr uint64_t kLiveBit = uint64_t{1} << 63;
+  std::ranges::sort(items, std::greater(), &v1::TrashItem::id);
+  std::map<std::string, uint64_t> removed;
+  for (v1::TrashItem& item : items) {
+    const std::string parent = item.path().empty() ? "/" : ParentInTrashTree(item.path());
+    const auto directory = removed.find(parent);
+    item.set_inode(item.id());
+    item.set_is_in_removed_directory(directory != removed.end());
+    item.set_directory(directory != removed.end() ? directory->second
+                                                  : NameHash(parent) | kLiveBit);
+    if (S_ISDIR(item.mode())) removed[item.path()] = item.id();
+  }
+}
+
+// An earlier restore may have brought the partner back. It is then younger than its contents.
+bool IsForeignPartner(const std::string& path, const v1::TrashItem& item) {
+  struct statx file{};
+  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_MTIME | STATX_BTIME, &file) != 0) {
+    return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
+  }
+  const auto ms_of = [](const statx_timestamp& time) {
+    return static_cast<uint64_t>(time.tv_sec) * 1000 + time.tv_nsec / 1'000'000;
+  };
+  const bool is_restored =
+      (file.stx_mask & STATX_BTIME) != 0 &&
+      ms_of(file.stx_btime) > std::max(ms_of(file.stx_mtime), item.removed_ms());
+  return !is_restored || item.deletion().id() == 0 ||
+         item.deletion().kind() != v1::Deletion::REMOVED;
+}
+
+bool HasForeignPartner(const std::string& target, const v1::TrashItem& item) {
+  const std::string database(DatabaseOfJournal(target));
+  if (!database.empty()) return !IsExistingDirectory(database) && IsForeignPartner(database, item);
+  return MayBeDatabase(item) && std::ranges::any_of(kJournalSuffixes, [&](std::string_view suffix) {
+           return IsForeignPartner(target + std::string(suffix), item);
+         });
+}
+
+}  // namespace
+
+Result<std::unique_ptr<UndoScope>> UndoScope::Fetch(const std::string& path,
+                                                    const std::optional<std::string>& to) {
+  auto scope = std::make_unique<UndoScope>();
+  const Status loaded = scope->Load(path, to);
+  const size_t wildcard = path.find_first_of("*?[");
+  const bool is_literal = scope->tree_.is_live_directory || !scope->tree_.items.empty();
+  if (wildcard == std::string::npos || is_literal) {
+    RETURN_IF_ERROR(loaded);
+    return scope;
+  }
+  const size_t slash = path.rfind('/', wildcard);
+  const size_t begin = slash == std::string::npos ? 0 : slash + 1;
+  scope = std::make_unique<UndoScope>();
+  RETURN_IF_ERROR(scope->Load(begin == 0 ? "." : path.substr(0, begin), to));
+  scope->KeepMatches(path.substr(begin, path.find_last_not_of('/') + 1 - begin));
+  return scope;
+}
+
+Status UndoScope::Load(const std::string& path, const std::optional<std::string>& to) {
+  const Result<LocalFile> live = FindLocalFile(path);
+  if (!live && live.error().code() == ErrorCode::kUnavailable) return live.error();
+  source_ = typed_source_ = path;
+  target_ = typed_target_ = to.value_or(path);
+  ASSIGN_OR_RETURN(base_, FindTrashBase({&source_, &target_}));
+  tree_.is_live_directory = IsExistingDirectory(path);
+  tree_.is_in_place = source_ == target_;
+  tree_.stat_target = [this](const std::string& below) { return StatTarget(below); };
+  tree_.has_foreign_partner = [this](const v1::TrashItem& item) {
+    return HasForeignPartner(TargetOf(item.path()), item);
+  };
+  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(base_));
+  RETURN_IF_ERROR(LoadItems(mount));
+  knows_inodes_ = tree_.items.empty() || tree_.items.front().inode() != 0;
+  if (!knows_inodes_) GuessDirectories(tree_.items);
+  return OkStatus();
+}
+
+Status UndoScope::LoadItems(const MountCaller& mount) {
+  v1::ListTrashRequest request;
+  request.set_is_complete(true);
+  request.set_below(ParentInTrashTree(source_));
+  request.set_name(source_.substr(source_.rfind('/') + 1));
+  const size_t prefix = request.name().empty() ? 0 : request.name().size() + 1;
+  const auto add = [&](const v1::ListTrashResponse& page) {
+    tree_.supports_filters = page.supports_filters();
+    for (const v1::TrashItem& item : page.items()) {
+      tree_.items.emplace_back(item).mutable_path()->erase(0, prefix);
+    }
+  };
+  // Listing a tree scans all directories that have entries, which a single file does not need.
+  if (!tree_.is_live_directory) RETURN_IF_ERROR(FetchTrashPages(mount, request, add));
+  const auto is_directory = [](const v1::TrashItem& item) { return S_ISDIR(item.mode()); };
+  if (tree_.is_live_directory || std::ranges::any_of(tree_.items, is_directory)) {
+    tree_.items.clear();
+    request.set_depth(v1::ListTrashRequest::TREE);
+    RETURN_IF_ERROR(FetchTrashPages(mount, request, add));
+  }
+  request.set_only_written(true);
+  return FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) {
+    for (const v1::TrashItem& item : page.items()) written_.insert(item.id());
+  });
+}
+
+void UndoScope::KeepMatches(const std::string& pattern) {
+  tree_.named_depth = 1 + static_cast<size_t>(std::ranges::count(pattern, '/'));
+  std::erase_if(tree_.items, [&](const v1::TrashItem& item) {
+    return item.path().empty() || ::fnmatch(pattern.c_str(), item.path().c_str(),
+                                            FNM_PATHNAME | FNM_PERIOD | FNM_LEADING_DIR) != 0;
+  });
+}
+
+// It follows no symbolic link below the top, because the job does not either.
+std::optional<struct stat> UndoScope::StatTarget(const std::string& path) {
+  if (!path.empty() && !tree_.HasTargetDirectory(ParentInTrashTree(path))) return std::nullopt;
+  const auto [known, is_new] = targets_.try_emplace(path);
+  if (!is_new) return known->second;
+  const std::string target = TargetOf(path);
+  if (struct stat found{}; ::lstat(target.c_str(), &found) == 0) {
+    known->second = found;
+  } else if (errno != ENOENT && errno != ENOTDIR && errno != EACCES) {
+    target_status_ = Status::FromErrno(errno, Printable(target));
+  }
+  return known->second;
+}
+
+std::string UndoScope::SourceOf(const std::string& path) const {
+  return PathOfTrashItem(typed_source_, path);
+}
+
+std::string UndoScope::TargetOf(const std::string& path) const {
+  return PathOfTrashItem(typed_target_, path);
+}
+
+Result<MountCaller> UndoScope::Address(const std::string& path,
+                                       v1::RestoreTrashRequest& request) const {
+  request.set_source(PathOfTrashItem(source_, path));
+  request.set_target(PathOfTrashItem(target_, path));
+  request.set_shown_source(ShownPath(SourceOf(path)));
+  request.set_shown_target(ShownPath(TargetOf(path)));
+  return MountCaller::OpenDirectory(base_);
+}
+
+}  // namespace cairn

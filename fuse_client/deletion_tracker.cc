@@ -1,0 +1,122 @@
+#include "fuse_client/deletion_tracker.h"
+
+#include <algorithm>
+#include <bit>
+#include <initializer_list>
+
+namespace cairn::fuse {
+namespace {
+
+// A thread's id is not reused within this time.
+constexpr Duration kActorLife = std::chrono::milliseconds(200);
+// Longer than the default timeout, so that an outage does not split a deletion.
+constexpr Duration kPauseThatEndsDeletion = std::chrono::seconds(70);
+constexpr int kMaxShellsBelowLauncher = 2;
+
+bool IsNamed(const ProcessInfo& process, std::initializer_list<std::string_view> names) {
+  return std::ranges::find(names, process.name) != names.end();
+}
+
+bool IsLauncher(const ProcessInfo& process) {
+  return IsNamed(process, {"find", "xargs", "parallel", "fd", "fdfind"});
+}
+
+uint64_t HashOfPlace(InodeId directory, std::string_view name) {
+  return MixBits(directory.value) ^ NameHash(name);
+}
+
+// Call it before each insertion. It scans the map only when that has reached a power of two.
+template <typename Map>
+void EraseOlderThan(Duration age, BootTime now, Map& map) {
+  if (map.size() < 256 || !std::has_single_bit(map.size())) return;
+  absl::erase_if(map, [&](const auto& entry) { return now - entry.second.seen > age; });
+}
+
+}  // namespace
+
+void DeletionTracker::OnCreated(uint32_t thread, InodeId directory, std::string_view name) {
+  const uint64_t place = HashOfPlace(directory, name);
+  const absl::MutexLock lock(&mu_);
+  creations_[place % kSlots] = {place, listings_[MixBits(directory.value) % kSlots], thread};
+}
+
+void DeletionTracker::OnListed(InodeId directory) {
+  const absl::MutexLock lock(&mu_);
+  ++listings_[MixBits(directory.value) % kSlots];
+}
+
+// `find -exec rm` and `xargs rm` start many processes for one act, so the launcher is the actor.
+DeletionTracker::Actor DeletionTracker::ReadActor(uint32_t thread) const {
+  const std::optional<ProcessInfo> caller = read_process_(thread);
+  if (!caller) return {};
+  const auto key_of = [this](const ProcessInfo& process) {
+    return MixBits(MixBits(salt_ ^ process.ids.process) ^ process.start_ticks);
+  };
+  const bool is_remover = IsNamed(*caller, {"rm", "rmdir", "unlink"});
+  Actor actor{caller->ids.process, key_of(*caller), caller->name,
+              is_remover || IsLauncher(*caller)};
+  uint32_t next = caller->ids.parent;
+  for (int shells = 0; is_remover && shells <= kMaxShellsBelowLauncher; ++shells) {
+    const std::optional<ProcessInfo> parent = read_process_(next);
+    if (parent && IsLauncher(*parent)) {
+      actor.key = key_of(*parent);
+      actor.program = parent->name;
+    }
+    if (!parent || !IsNamed(*parent, {"sh", "bash", "dash", "zsh", "sudo"})) break;
+    next = parent->ids.parent;
+  }
+  return actor;
+}
+
+DeletionTracker::Actor DeletionTracker::FindActor(uint32_t thread) {
+  const BootTime now = clock_.Now();
+  {
+    const absl::MutexLock lock(&mu_);
+    const auto known = actors_.find(thread);
+    if (known != actors_.end() && now - known->second.seen < kActorLife) return known->second;
+  }
+  Actor actor = ReadActor(thread);  // This may wait for an execve(2) that waits for the mount.
+  actor.seen = now;
+  const absl::MutexLock lock(&mu_);
+  EraseOlderThan(kActorLife, now, actors_);
+  return actors_[thread] = actor;
+}
+
+v1::Deletion DeletionTracker::DeletionOf(uint32_t thread) {
+  const Actor actor = FindActor(thread);
+  v1::Deletion deletion;
+  if (actor.process == 0) return deletion;
+  deletion.set_program(actor.program);
+  deletion.set_id(actor.key);
+  if (actor.is_command) return deletion;
+
+  const BootTime now = clock_.Now();
+  const absl::MutexLock lock(&mu_);
+  if (!runs_.contains(actor.key)) EraseOlderThan(kPauseThatEndsDeletion, now, runs_);
+  Run& run = runs_[actor.key];
+  if (run.id == 0 || now - run.seen > kPauseThatEndsDeletion) run.id = RandomBits();
+  run.seen = now;
+  deletion.set_id(run.id);
+  return deletion;
+}
+
+// A program that deletes a tree lists it first. One that cleans up knows the name.
+v1::Deletion DeletionTracker::OnUnlink(uint32_t thread, InodeId directory, std::string_view name) {
+  v1::Deletion deletion = DeletionOf(thread);
+  const uint64_t place = HashOfPlace(directory, name);
+  absl::ReleasableMutexLock lock(&mu_);
+  const Creation creation = creations_[place % kSlots];
+  const bool is_unlisted =
+      creation.place == place && creation.listings == listings_[MixBits(directory.value) % kSlots];
+  lock.Release();
+  if (!is_unlisted) return deletion;
+  const Actor actor = FindActor(thread);
+  if (actor.is_command) return deletion;
+  if (creation.thread == thread ||
+      read_process_(creation.thread).value_or(ProcessInfo()).ids.process == actor.process) {
+    deletion.set_kind(v1::Deletion::TEMPORARY);
+  }
+  return deletion;
+}
+
+}  // namespace cairn::fuse

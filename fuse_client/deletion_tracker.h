@@ -1,0 +1,72 @@
+// Assigns each removal to a deletion, which is what a trash restore undoes (decision 0057).
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "cairn/v1/common.pb.h"
+#include "common/clock.h"
+#include "common/hash.h"
+#include "common/ids.h"
+#include "fuse_client/process_table.h"
+
+namespace cairn::fuse {
+
+// Thread-safe. It reads /proc only for removals, and a few times a second for a busy thread.
+class DeletionTracker {
+ public:
+  using ProcessReader = std::function<std::optional<ProcessInfo>(uint32_t thread)>;
+
+  DeletionTracker(const Clock& clock, ProcessReader read_process)
+      : clock_(clock), read_process_(std::move(read_process)) {}
+
+  void OnCreated(uint32_t thread, InodeId directory, std::string_view name);
+  void OnListed(InodeId directory);
+
+  // The id of the result is 0 if the mount cannot see the thread's process.
+  v1::Deletion DeletionOf(uint32_t thread);
+  // Also finds out whether the file is a temporary one of that process.
+  v1::Deletion OnUnlink(uint32_t thread, InodeId directory, std::string_view name);
+
+ private:
+  static constexpr size_t kSlots = 4096;
+
+  struct Actor {
+    uint32_t process = 0;  // Of the calling thread. The key may be that of an ancestor.
+    uint64_t key = 0;
+    std::string program;
+    bool is_command = false;  // All its removals are one deletion, whatever its pauses.
+    BootTime seen{};
+  };
+  struct Run {
+    uint64_t id = 0;
+    BootTime seen{};
+  };
+  struct Creation {
+    uint64_t place = 0;  // Hash of the directory and the name.
+    uint64_t listings = 0;
+    uint32_t thread = 0;
+  };
+
+  Actor FindActor(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
+  Actor ReadActor(uint32_t thread) const;
+
+  const Clock& clock_;
+  const ProcessReader read_process_;
+  const uint64_t salt_ = RandomBits();  // Other hosts have the same process ids.
+
+  absl::Mutex mu_;
+  absl::flat_hash_map<uint32_t, Actor> actors_ ABSL_GUARDED_BY(mu_);  // By thread.
+  absl::flat_hash_map<uint64_t, Run> runs_ ABSL_GUARDED_BY(mu_);      // By the actor's key.
+  // A collision in these two only makes a temporary file count as an ordinary one.
+  std::array<Creation, kSlots> creations_ ABSL_GUARDED_BY(mu_){};
+  std::array<uint64_t, kSlots> listings_ ABSL_GUARDED_BY(mu_){};
+};
+
+}  // namespace cairn::fuse

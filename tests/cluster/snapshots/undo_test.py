@@ -1,0 +1,200 @@
+"""A trash restore undoes one deletion beside real programs, and reports what it leaves out."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import sqlite3
+import subprocess
+
+from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
+from harness import cluster, main, run, wait_until
+from snapshots.trash_test import as_user, fill, listed, take_all_but, trash
+
+
+def shell(script, directory):
+    return run("sh", "-ec", script, cwd=directory).stdout
+
+
+def names(top):
+    return sorted(str(path.relative_to(top)) for path in top.rglob("*"))
+
+
+def make(top, *paths):
+    for path in paths:
+        (top / path).parent.mkdir(parents=True, exist_ok=True)
+        (top / path).write_text(path)
+    return top
+
+
+def candidates(top):
+    before = names(top)
+    refused = cairn("trash", "restore", top)
+    assert refused.returncode == 6 and names(top) == before, refused
+    return re.findall(r"^  (d\w+): ", refused.stderr, re.M)
+
+
+def journals_and_lock_files_stay_removed():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "docs/a", "Cargo.lock")
+        shell("""sqlite3 db 'CREATE TABLE t(n); INSERT INTO t VALUES (1)'; git init -q; git add docs
+                 git -c user.name=user -c user.email=user@example.org commit -qm one""", top)
+        before = names(top)
+        for words in ([], ["--since", "1h", "--program", "rm"]):
+            shell("rm -r docs Cargo.lock; sqlite3 db 'INSERT INTO t VALUES (1)'", top)
+            trash("restore", top, *words)
+            assert names(top) == before
+        assert candidates(top)  # A restore too many revives nothing.
+        run("rm", "-rf", top)
+        trash("restore", top)
+        assert names(top) == before
+
+        with contextlib.closing(sqlite3.connect(top / "db")) as database, database:
+            database.execute("INSERT INTO t VALUES (1)")
+        shutil.rmtree(top)  # The same process has just removed the journal.
+        trash("restore", top)
+        assert names(top) == before
+
+        shell("sqlite3 db 'INSERT INTO t VALUES (1)'; rm docs/a", top)
+        trash("restore", top, "--since", "1h")
+        assert not [name for name in {*names(top)} - {*before} if re.search("journal|lock", name)]
+        assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "5\n"
+
+
+def a_database_comes_back_with_its_own_log_and_no_other():
+    with_log = ("sqlite3 db '.dbconfig no_ckpt_on_close on' 'CREATE TABLE t(n)' "
+                "'PRAGMA journal_mode = WAL' 'INSERT INTO t VALUES (1)' >/dev/null")
+    restore = f"{CAIRN} trash restore"
+    with cluster(**SMALL) as c:
+        for number, script in enumerate((
+                f"rm db*; {restore} db", f"rm db*; {restore} 'd?'", f"rm db*; {restore} db db-wal",
+                f"for name in *; do rm $name; done; {restore} . --since 1h --program rm",
+                f"rm -r $PWD; {restore} .")):
+            top = make(c.mount / str(number), "Cargo.lock")
+            shell(f"{with_log}; {script}", top)
+            assert shell("sqlite3 db 'SELECT n FROM t'; cat *.lock", top) == "1\nCargo.lock", script
+        shell(f"rm db; {with_log}; mv db moved", top)
+        assert_fails(cairn("trash", "restore", top / "db"), 3, "not its own")
+        shell("rm db-*; sqlite3 db 'CREATE TABLE other(n)'", top)
+        assert_fails(cairn("trash", "restore", top / "db-wal"), 3, "not its own")
+
+
+def what_a_restore_leaves_in_the_trash_is_named_and_stays_there():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "right/a", "right/b", "wrong/a")
+        shell("rsync -aI --delete wrong/ right", top)
+        assert re.search("not undoing .*right/a", trash("restore", top / "right").stderr)
+
+        shell("rm -r right; mkdir right; touch right/c; rm -r right", top)
+        partial = cairn("trash", "restore", top / "right", "--since", "1h")
+        assert partial.returncode == 7 and "right/b: it was in an earlier" in partial.stderr
+        cairn("trash", "restore", top / "right", "--since", "1h")
+        assert names(top / "right") == ["a", "b", "c"]
+
+        run(CAIRN, "sync", top)
+        with open(top / "wrong/a", "a") as log:
+            run("rm", log.name)
+            wait_until(lambda: cairn("trash", "restore", log.name).returncode == 0, 20, "a clone")
+            log.write(" and more")
+        wait_until(lambda: cairn("trash", "restore", log.name, "--to", top / "all").returncode == 0,
+                   20, "the close")
+        assert (top / "all").read_text() == "wrong/a and more"
+
+
+def find_and_xargs_are_one_deletion_and_a_loop_is_several():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a/1", "a/2", "b/3")
+        before = names(top)
+        for script in (r"find . -type f -exec rm {} \;", "find . -type f | xargs -n 1 -P 2 rm",
+                       "find . -type f | xargs -I{} sh -c 'rm {}; true'", "find . -type f -delete"):
+            shell(script, top)
+            assert re.search(r"root, (find|xargs), 3 files", trash("ls", "-r", top).stdout)
+            assert trash("restore", top, "--dry-run").stdout.count("Would restore") == 3
+            trash("restore", top / "a")
+            assert names(top) == ["a", "a/1", "a/2", "b"]
+            trash("restore", top)
+            assert names(top) == before
+        shell("for name in */*; do rm $name; done", top)
+        third, _, first = candidates(top)
+        trash("restore", "--id", f"{first},{third}", top)
+        assert names(top) == ["a", "a/1", "b", "b/3"]
+
+
+def a_user_restores_patterns_several_paths_and_into_recreated_directories():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        top = make(c.mount / "home/top", "a.tex", "b.tex", "c.pdf", "[id]/page", "tmp/state")
+        run("chown", "-R", USER, top.parent)
+        before = names(top)
+
+        def succeeds(script):
+            done = as_user(USER, f"set -e; cd {top.parent}; {script}")
+            assert done.returncode == 0, done
+
+        succeeds("rm -r top/*; cairn trash restore 'top/*.tex'")
+        assert_fails(cairn("trash", "restore", top / "c.pdf", top / "never"), 3, "has no never")
+        assert names(top) == ["a.tex", "b.tex"]
+        succeeds("cd top; cairn trash restore c.pdf '[id]' tmp")
+        assert names(top) == before
+
+        succeeds("rm -r top; mkdir -p top/tmp; touch top/tmp/part; rm top/tmp/part")
+        assert "c.pdf" in listed(top)
+        succeeds(f"cairn trash restore top --id {candidates(top)[1]}")
+        assert names(top) == before
+
+        succeeds("rm -r top; mkdir top; echo new > top/a.tex")
+        os.chown(top, USER + 1, -1)
+        assert_fails(cairn("trash", "restore", top), 1, "--to PATH")
+        os.chown(top, USER, -1)
+        partial = cairn("trash", "restore", top)
+        assert partial.returncode == 7 and "a.tex: the name is taken" in partial.stderr, partial
+        assert names(top) == before and (top / "a.tex").read_text() == "new\n"
+
+
+def purged_and_emptied_files_are_reported():
+    with cluster(**SMALL) as c:
+        c.give_disks(4000)
+        top = make(c.mount / "top", "small", "emptied/1", "emptied/2")
+        fill(top / "large", 16)
+        run("rm", "-r", top)
+        trash("empty", top / "emptied")
+        take_all_but(c.loops[0], 1)
+        wait_until(lambda: "large" not in listed(top), 30, "the purge")
+        (c.loops[0] / "other").unlink()
+        assert "(1 purged)" in trash("ls", top).stdout
+        assert cairn("trash", "restore", top / "large").returncode == 3
+        for words in (["--dry-run"], []):
+            partial = cairn("trash", "restore", top, "--json", *words)
+            causes = {os.path.basename(line["path"]): line["cause"]
+                      for line in map(json.loads, partial.stdout.splitlines()) if "cause" in line}
+            assert partial.returncode == 7 and len(causes) == 2, partial
+            assert "purged early" in causes["large"] and "2 entries" in causes["emptied"], causes
+        assert names(top) == ["emptied", "small"]
+        c.cairn("fsck")
+
+
+def files_that_a_reader_closes_meanwhile_come_back():
+    with cluster(mounts=2, **SMALL) as c:
+        top = c.mount / "top"
+        top.mkdir()
+        for number in range(300):
+            (top / str(number)).write_bytes(b"x" * 16384)
+        run(CAIRN, "sync", top)
+        files = [path.open("rb") for path in (c.mounts[1] / "top").iterdir()]
+        run("rm", "-r", top)
+        with subprocess.Popen([CAIRN, "trash", "restore", top], stdout=subprocess.PIPE) as restore:
+            for file in files:
+                file.close()
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    restore.wait(0.005)
+            assert restore.wait(60) == 0
+        assert [path.read_bytes() for path in top.iterdir()] == [b"x" * 16384] * 300
+
+
+if __name__ == "__main__":
+    main(journals_and_lock_files_stay_removed, a_database_comes_back_with_its_own_log_and_no_other,
+         what_a_restore_leaves_in_the_trash_is_named_and_stays_there,
+         find_and_xargs_are_one_deletion_and_a_loop_is_several,
+         a_user_restores_patterns_several_paths_and_into_recreated_directories,
+         purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
