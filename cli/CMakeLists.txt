@@ -26,7 +26,7 @@ cairn_library(cairn_cli
     files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
     files/watch_changes.cc files/owner_names.cc
     jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc
-    snapshots/retention.cc snapshots/snapshot_verbs.cc
+    snapshots/retention.cc snapshots/schedule.cc snapshots/snapshot_verbs.cc
     quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
     trash/deletions.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
     trash/trash_verbs.cc trash/undo_choice.cc trash/undo_plan.cc trash/undo_run.cc trash/undo_scope.cc

@@ -85,6 +85,7 @@ COVERED_BY = {
                     "tests/cluster/snapshots/undo_test.py"),
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),
+    "cli/snapshots/schedule.cc": "tests/cluster/snapshots/snapshot_test.py",
     # The simulation compares all that these do with full copies.
     **dict.fromkeys(
         ["metaserver/layers/file_layers.cc", "metaserver/layers/layer_rows.cc",

@@ -7,7 +7,7 @@
 #   scripts/install_packages.sh --full     also what full and nightly take, with rclone
 set -euo pipefail
 
-runtime="g++ cmake ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3
+runtime="g++ cmake ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3 tzdata
   libfuse3-dev libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
   libleveldb-dev libisal-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
   libasio-dev libexpected-dev libabsl-dev libssl-dev libjemalloc-dev libsystemd-dev

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <ctime>
 #include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "cli/output/output.h"
+#include "common/calendar.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -15,20 +18,47 @@ namespace {
 constexpr size_t kLongestQuotedRetention = 60;
 
 struct PeriodUnit {
-  char letter;
+  std::string_view symbol;
+  std::string_view noun;
+  std::string_view alias;
   uint64_t seconds;
+
+  bool IsSpelled(std::string_view word) const {
+    return word == symbol || word == alias || word == noun || word == fmt::format("{}s", noun);
+  }
 };
-constexpr std::array<PeriodUnit, 6> kPeriodUnits = {
-    {{'y', 31'536'000}, {'w', 604'800}, {'d', 86'400}, {'h', 3600}, {'m', 60}, {'s', 1}}};
+constexpr uint64_t kMinuteSeconds = 60;
+constexpr uint64_t kHourSeconds = 3600;
+constexpr std::array<PeriodUnit, 7> kPeriodUnits = {
+    {{"y", "year", "yearly", kCalendarYearSeconds},
+     {"mo", "month", "monthly", kCalendarMonthSeconds},
+     {"w", "week", "weekly", kCalendarWeekSeconds},
+     {"d", "day", "daily", kCalendarDaySeconds},
+     {"h", "hour", "hourly", kHourSeconds},
+     {"m", "minute", "min", kMinuteSeconds},
+     {"s", "second", "sec", 1}}};
+
+const PeriodUnit* FindPeriodUnit(absl::string_view word) {
+  word = absl::StripAsciiWhitespace(word);
+  const auto* unit = std::ranges::find_if(kPeriodUnits, [&](const PeriodUnit& each) {
+    return each.IsSpelled({word.data(), word.size()});
+  });
+  return unit == kPeriodUnits.end() ? nullptr : unit;
+}
+
+std::string PeriodsInWords(const v1::SnapshotSchedule::Keep& keep) {
+  const auto* unit = std::ranges::find(kPeriodUnits, keep.period_seconds(), &PeriodUnit::seconds);
+  if (unit != kPeriodUnits.end()) return CountText(keep.count(), unit->noun);
+  return fmt::format("{} of {}", CountText(keep.count(), "period"),
+                     SnapshotIntervalText(keep.period_seconds()));
+}
 
 std::optional<v1::SnapshotSchedule::Keep> ParsePeriods(absl::string_view text) {
   text = absl::StripAsciiWhitespace(text);
-  if (text.size() < 2) return std::nullopt;
-  const auto* unit = std::ranges::find(kPeriodUnits, text.back(), &PeriodUnit::letter);
   uint32_t count = 0;
-  const char* end = text.data() + text.size() - 1;
-  const auto [stopped, error] = std::from_chars(text.data(), end, count);
-  if (unit == kPeriodUnits.end() || error != std::errc() || stopped != end) return std::nullopt;
+  const auto [stopped, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  const PeriodUnit* unit = FindPeriodUnit(text.substr(static_cast<size_t>(stopped - text.data())));
+  if (unit == nullptr || error != std::errc()) return std::nullopt;
   v1::SnapshotSchedule::Keep periods;
   periods.set_count(count);
   periods.set_period_seconds(unit->seconds);
@@ -48,7 +78,7 @@ Result<v1::SnapshotSchedule> ParseRetention(std::string_view text) {
   v1::SnapshotSchedule schedule;
   for (const absl::string_view part : absl::StrSplit(std::string(text), ',')) {
     const std::optional<v1::SnapshotSchedule::Keep> periods = ParsePeriods(part);
-    if (!periods) return refuse("is no list of counts with the units s, m, h, d, w or y");
+    if (!periods) return refuse("is not a list of counts with the units s, min, h, d, w, mo or y");
     if (periods->count() == 0) return refuse("has a part that would keep nothing");
     for (const v1::SnapshotSchedule::Keep& earlier : schedule.keep()) {
       if (earlier.period_seconds() == periods->period_seconds()) return refuse("has a unit twice");
@@ -66,7 +96,7 @@ std::string RetentionText(const v1::SnapshotSchedule& schedule) {
     // A program may have set any period.
     text += unit == kPeriodUnits.end()
                 ? fmt::format("{}x{}", keep.count(), SnapshotIntervalText(keep.period_seconds()))
-                : fmt::format("{}{}", keep.count(), unit->letter);
+                : fmt::format("{}{}", keep.count(), unit->symbol);
   }
   return text;
 }
@@ -74,14 +104,70 @@ std::string RetentionText(const v1::SnapshotSchedule& schedule) {
 Result<uint64_t> ParseSnapshotInterval(std::string_view text) {
   const std::optional<v1::SnapshotSchedule::Keep> time = ParsePeriods({text.data(), text.size()});
   if (time && time->count() > 0) return time->count() * time->period_seconds();
-  return Fail(ErrorCode::kInvalidArgument, "'{}' is no interval: 15m, 1h, 1d or 1w",
+  const PeriodUnit* unit = FindPeriodUnit({text.data(), text.size()});
+  if (unit != nullptr && text != unit->symbol) return unit->seconds;
+  return Fail(ErrorCode::kInvalidArgument,
+              "invalid interval '{}' (examples: 15min, 1h, daily, 1mo)",
               Printable(text, kLongestQuotedRetention));
 }
 
 std::string SnapshotIntervalText(uint64_t seconds) {
   const auto* unit = std::ranges::find_if(
       kPeriodUnits, [&](const PeriodUnit& each) { return seconds % each.seconds == 0; });
-  return fmt::format("{}{}", seconds / unit->seconds, unit->letter);
+  return fmt::format("{}{}", seconds / unit->seconds, unit->symbol);
+}
+
+Result<uint32_t> ParseTimeOfDay(const std::string& text) {
+  std::tm parts{};
+  const char* end = ::strptime(text.c_str(), "%H:%M", &parts);
+  if (end == text.c_str() + text.size()) {
+    return static_cast<uint32_t>((parts.tm_hour * 60 + parts.tm_min) * 60);
+  }
+  return Fail(ErrorCode::kInvalidArgument, "invalid time of day '{}' (examples: 02:00, 23:30)",
+              Printable(text, kLongestQuotedRetention));
+}
+
+std::string TimeOfDayText(uint32_t seconds) {
+  return fmt::format("{:02}:{:02}", seconds / kHourSeconds, seconds / kMinuteSeconds % 60);
+}
+
+std::string ScheduleInWords(const v1::SnapshotSchedule& schedule) {
+  std::string text = "A snapshot is taken every " + SnapshotIntervalText(schedule.every_seconds());
+  if (schedule.has_at_seconds()) {
+    text += fmt::format(" at {} {}", TimeOfDayText(schedule.at_seconds()),
+                        Printable(schedule.time_zone()));
+  }
+  text += ".\nThe newest one of each of the last ";
+  uint64_t most = 1;  // Every part keeps the newest snapshot.
+  for (int i = 0; i < schedule.keep_size(); ++i) {
+    if (i > 0) text += i + 1 < schedule.keep_size() ? ", " : " and ";
+    text += PeriodsInWords(schedule.keep(i));
+    most += std::max(schedule.keep(i).count(), 1u) - 1;
+  }
+  return fmt::format("{} is kept: at most {}.\n", text, CountText(most, "snapshot"));
+}
+
+bool MayMeanMonths(const v1::SnapshotSchedule& schedule) {
+  const auto has_short_period = [](const v1::SnapshotSchedule::Keep& keep) {
+    return keep.period_seconds() < kCalendarMonthSeconds;
+  };
+  const auto& parts = schedule.keep();
+  const auto minutes =
+      std::ranges::find(parts, kMinuteSeconds, &v1::SnapshotSchedule::Keep::period_seconds);
+  if (minutes == parts.end()) {
+    return schedule.every_seconds() < kHourSeconds && !parts.empty() &&
+           std::ranges::none_of(parts, has_short_period);
+  }
+  return schedule.every_seconds() >= kHourSeconds ||
+         (minutes != parts.begin() && std::prev(minutes)->period_seconds() >= kCalendarDaySeconds);
+}
+
+bool KeepsAtLeast(const v1::SnapshotSchedule& schedule, const v1::SnapshotSchedule& other) {
+  return std::ranges::all_of(other.keep(), [&](const v1::SnapshotSchedule::Keep& wanted) {
+    return std::ranges::any_of(schedule.keep(), [&](const v1::SnapshotSchedule::Keep& keep) {
+      return keep.period_seconds() == wanted.period_seconds() && keep.count() >= wanted.count();
+    });
+  });
 }
 
 }  // namespace cairn

@@ -11,7 +11,7 @@
 #include "cli/files/mount_caller.h"
 #include "cli/files/owner_names.h"
 #include "cli/output/quantities.h"
-#include "cli/snapshots/retention.h"
+#include "cli/snapshots/schedule.h"
 #include "cli/verb.h"
 #include "common/hash.h"
 
@@ -22,10 +22,8 @@ struct TreeSnapshotOptions {
   std::string directory;
   std::optional<std::string> name;
   std::optional<std::string> newer;
-  std::optional<std::string> every;
-  std::optional<std::string> keep;
+  ScheduleOptions schedule;
   bool dry_run = false;
-  bool off = false;
   bool json = false;
 };
 
@@ -52,22 +50,6 @@ Json JsonOfSnapshot(const v1::SnapshotInfo& snapshot) {
   object["directories"] = std::to_string(snapshot.sums().directories());
   object["revision"] = std::to_string(snapshot.revision());
   return object;
-}
-
-Json JsonOfSchedule(const v1::ListSnapshotsResponse& list) {
-  if (!list.has_schedule()) return nullptr;
-  return {{"every_seconds", list.schedule().every_seconds()},
-          {"keep", RetentionText(list.schedule())},
-          {"trouble", list.schedule_trouble()}};
-}
-
-void PrintSnapshotSchedule(const v1::ListSnapshotsResponse& list, const Console& console) {
-  console.out << fmt::format("A snapshot is taken every {}, and {} are kept.\n",
-                             SnapshotIntervalText(list.schedule().every_seconds()),
-                             RetentionText(list.schedule()));
-  if (list.schedule_trouble().empty()) return;
-  console.out << Paint(console, Colour::kWarning, "The last try failed: " + list.schedule_trouble())
-              << "\n";
 }
 
 Result<ExitCode> RunSnapshotCreate(const TreeSnapshotOptions& options, const MountCaller& mount,
@@ -119,7 +101,7 @@ Result<ExitCode> RunSnapshotLs(const TreeSnapshotOptions& options, const MountCa
   }
   if (table.empty()) console.out << QuotedPath(options.directory) << " has no snapshots.\n";
   if (!table.empty()) table.Print(console);
-  if (list.has_schedule()) PrintSnapshotSchedule(list, console);
+  if (list.has_schedule()) PrintSnapshotSchedule(list, /*unkept_snapshots=*/0, console);
   if (list.removing() > 0) {
     console.out << fmt::format("The room of {} is still being freed.\n",
                                CountText(list.removing(), "removed snapshot"));
@@ -196,40 +178,19 @@ Result<ExitCode> RunSnapshotDiff(const TreeSnapshotOptions& options, const Mount
 
 Result<ExitCode> RunSnapshotSchedule(const TreeSnapshotOptions& options, const MountCaller& mount,
                                      const Console& console) {
-  v1::ScheduleSnapshotsRequest request;
-  if (options.every) {
-    ASSIGN_OR_RETURN(*request.mutable_schedule(), ParseRetention(options.keep.value_or("")));
-    ASSIGN_OR_RETURN(const uint64_t seconds, ParseSnapshotInterval(*options.every));
-    request.mutable_schedule()->set_every_seconds(seconds);
-  }
-  if (options.every || options.off) {
-    v1::ScheduleSnapshotsResponse response;
-    RETURN_IF_ERROR(
-        AboutDirectory(options, mount.Change(v1::FILES_SCHEDULE_SNAPSHOTS, request, response)));
-  }
+  const Result<uint32_t> unkept = ChangeSchedule(options.schedule, mount, console);
+  if (!unkept) return Fail(AboutDirectory(options, unkept.error()));
   ASSIGN_OR_RETURN(const v1::ListSnapshotsResponse list, FetchSnapshotList(options, mount));
   if (options.json) {
-    PrintJson({{"schedule", JsonOfSchedule(list)}}, console);
+    Json answer = {{"schedule", JsonOfSchedule(list)}};
+    if (*unkept > 0) answer["prunes"] = *unkept;
+    PrintJson(answer, console);
   } else if (list.has_schedule()) {
-    PrintSnapshotSchedule(list, console);
+    PrintSnapshotSchedule(list, *unkept, console);
   } else {
     console.out << QuotedPath(options.directory) << " has no schedule.\n";
   }
   return ExitCode::kOk;
-}
-
-void AddScheduleOptions(CLI::App& verb, TreeSnapshotOptions& options) {
-  CLI::Option* every = AddTextOption(verb, "--every", options.every, "How often: 15m, 1h, 1d");
-  CLI::Option* keep = AddTextOption(verb, "--keep", options.keep, "Which ones stay: 24h,7d,4w");
-  every->needs(keep);
-  keep->needs(every);
-  verb.add_flag("--off", options.off, "End the schedule; its snapshots stay")
-      ->excludes(every)
-      ->excludes(keep);
-  verb.footer(
-      "24h,7d,4w keeps the newest snapshot of each of the last 24 hours, 7 days and 4 weeks that\n"
-      "have one. The units are s, m, h, d, w and y. Snapshots that were taken by hand always "
-      "stay.");
 }
 
 }  // namespace
@@ -260,7 +221,7 @@ void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
   AddTextOption(diff, "older", options->name, "The name of a snapshot")->required();
   AddTextOption(diff, "newer", options->newer, "A later one (default: the directory as it is)");
   AddScheduleOptions(add("schedule", "Show or set when they are taken", RunSnapshotSchedule),
-                     *options);
+                     options->schedule);
   AddRestoreFromSnapshotVerb(group, chosen);
 }
 

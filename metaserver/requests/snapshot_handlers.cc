@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cairn/v1/snapshots.pb.h"
+#include "common/cluster_version.h"
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/requests/pipeline.h"
@@ -75,6 +76,11 @@ void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& c
       [call](const Result<v1::SnapshotRow>& taken) { call.Finish(taken.map(DescribeSnapshot)); });
 }
 
+bool SupportsCalendar(const ReadView& view) {
+  const Result<v1::StateRecord> state = LoadState(view);
+  return state && state->cluster_version() >= kCalendarClusterVersion;
+}
+
 Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
                                                 const v1::ListSnapshotsRequest& request) {
   const std::unique_ptr<ReadView> view = parts.state.View();
@@ -82,6 +88,7 @@ Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
   const InodeId directory(request.inode());
   ASSIGN_OR_RETURN(const std::vector<v1::SnapshotRow> snapshots, FindSnapshots(*view, directory));
   v1::ListSnapshotsResponse response;
+  response.set_supports_calendar(request.asks_for_calendar() && SupportsCalendar(*view));
   for (const v1::SnapshotRow& snapshot : snapshots) {
     if (IsShown(snapshot)) *response.add_snapshots() = DescribeSnapshot(snapshot);
     if (snapshot.state() == v1::SnapshotRow::REMOVING)
@@ -184,6 +191,30 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
   return {ErrorCode::kPermission, "only root schedules snapshots less than a minute apart"};
 }
 
+// Fills in what the leader decides.
+Result<v1::ScheduleSnapshotsResponse> CompleteSchedule(const ReadView& view,
+                                                       const v1::ScheduleSnapshotsRequest& request,
+                                                       const v1::Time& now,
+                                                       v1::SnapshotSchedule& schedule) {
+  const InodeId directory(request.inode());
+  schedule.DiscardUnknownFields();  // A later release would apply them otherwise (rule M7).
+  schedule.set_uid(request.caller().uid());
+  schedule.clear_spared_era();
+  schedule.clear_spared_until_seconds();
+  if (!SupportsCalendar(view) && !schedule.time_zone().empty()) {
+    return Fail(ErrorCode::kNotSupported,
+                "this needs cluster version 4: run 'cairn upgrade finalize'");
+  }
+  ASSIGN_OR_RETURN(const auto snapshots, FindSnapshots(view, directory));
+  ASSIGN_OR_RETURN(const auto before, LoadRow<v1::SnapshotSchedule>(view, ScheduleKey(directory)));
+  if (SupportsCalendar(view) && !request.skips_grace()) {
+    SpareExisting(snapshots, before.value_or(v1::SnapshotSchedule()), now, schedule);
+  }
+  v1::ScheduleSnapshotsResponse response;
+  response.set_unkept_snapshots(static_cast<uint32_t>(ChooseToPrune(snapshots, schedule).size()));
+  return response;
+}
+
 void HandleScheduleSnapshots(const HandlerParts& parts, const ScheduleCall& call) {
   const Status may = CheckScheduleRequest(*parts.state.View(), call);
   if (!may.ok()) return call.Fail(may);
@@ -192,15 +223,17 @@ void HandleScheduleSnapshots(const HandlerParts& parts, const ScheduleCall& call
   v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
   step.set_kind(v1::SnapshotCommand::SCHEDULE);
   step.set_directory(request.inode());
+  Result<v1::ScheduleSnapshotsResponse> response = v1::ScheduleSnapshotsResponse();
   if (request.has_schedule()) {
     *step.mutable_schedule() = request.schedule();
-    step.mutable_schedule()->set_uid(request.caller().uid());
-    step.DiscardUnknownFields();  // A later release would apply them otherwise (rule M7).
+    response =
+        CompleteSchedule(*parts.state.View(), request, parts.state.Now(), *step.mutable_schedule());
+    if (!response) return call.Fail(response.error());
   }
-  parts.proposer.Propose(std::move(command), [&parts, call](const Result<v1::Outcome>& outcome) {
+  parts.proposer.Propose(std::move(command), [&parts, call, response](const auto& outcome) {
     if (!outcome) return call.Fail(outcome.error());
     parts.snapshots.schedules().NoteChange(InodeId(call.request().inode()));
-    call.Reply({});
+    call.Finish(response);
   });
 }
 

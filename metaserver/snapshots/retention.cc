@@ -4,6 +4,8 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "common/calendar.h"
+#include "common/printable.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 
 namespace cairn {
@@ -18,17 +20,42 @@ bool IsValidPeriod(uint64_t seconds) {
 
 // `own` has the newest first.
 void MarkKept(const std::vector<const v1::SnapshotRow*>& own,
-              const v1::SnapshotSchedule::Keep& keep, std::vector<bool>& is_kept) {
-  std::optional<uint64_t> last;
+              const v1::SnapshotSchedule::Keep& keep, const std::optional<Calendar>& calendar,
+              std::vector<bool>& is_kept) {
+  const auto length = static_cast<int64_t>(std::max<uint64_t>(keep.period_seconds(), 1));
+  std::optional<int64_t> last;
   uint32_t periods = 0;
   for (size_t i = 0; i < own.size() && periods < keep.count(); ++i) {
-    const uint64_t period = static_cast<uint64_t>(own[i]->time().seconds()) /
-                            std::max<uint64_t>(keep.period_seconds(), 1);
+    const int64_t time = own[i]->time().seconds();
+    const int64_t period = calendar ? calendar->PeriodOf(time, length) : time / length;
     if (period == last) continue;
     last = period;
     ++periods;
     is_kept[i] = true;
   }
+}
+
+Status CheckCalendar(const v1::SnapshotSchedule& schedule) {
+  if (schedule.time_zone().empty() && !schedule.has_at_seconds()) return OkStatus();
+  if (!Calendar::Load(schedule.time_zone())) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "the leader does not know the time zone '{}': install tzdata there",
+                         Printable(schedule.time_zone(), Calendar::kMaxZoneBytes));
+  }
+  if (!schedule.has_at_seconds()) return OkStatus();
+  if (schedule.at_seconds() >= kCalendarDaySeconds) {
+    return {ErrorCode::kInvalidArgument, "the time of day is out of range"};
+  }
+  if (Calendar::IsWholeDays(static_cast<int64_t>(schedule.every_seconds()))) return OkStatus();
+  return {ErrorCode::kInvalidArgument, "a time of day needs an interval of days, weeks or months"};
+}
+
+bool KeepsTheSame(const v1::SnapshotSchedule& one, const v1::SnapshotSchedule& other) {
+  const auto equal = [](const auto& left, const auto& right) {
+    return left.count() == right.count() && left.period_seconds() == right.period_seconds();
+  };
+  return one.every_seconds() == other.every_seconds() && one.time_zone() == other.time_zone() &&
+         one.uid() == other.uid() && std::ranges::equal(one.keep(), other.keep(), equal);
 }
 
 }  // namespace
@@ -37,6 +64,7 @@ Status CheckSchedule(const v1::SnapshotSchedule& schedule) {
   if (!IsValidPeriod(schedule.every_seconds())) {
     return {ErrorCode::kInvalidArgument, "snapshots must be between a second and ten years apart"};
   }
+  RETURN_IF_ERROR(CheckCalendar(schedule));
   if (schedule.keep_size() > kMostKeepRules) {
     return Status::Error(ErrorCode::kInvalidArgument, "a retention has at most {} parts",
                          kMostKeepRules);
@@ -77,12 +105,41 @@ std::vector<v1::SnapshotRow> ChooseToPrune(const std::vector<v1::SnapshotRow>& s
   }
   std::ranges::reverse(own);
   std::vector<bool> is_kept(own.size());
-  for (const v1::SnapshotSchedule::Keep& keep : schedule.keep()) MarkKept(own, keep, is_kept);
+  const std::optional<Calendar> calendar = Calendar::Load(schedule.time_zone());
+  for (const auto& keep : schedule.keep()) MarkKept(own, keep, calendar, is_kept);
   std::vector<v1::SnapshotRow> pruned;
   for (size_t i = own.size(); i > 1; --i) {  // The newest stays in any case.
     if (!is_kept[i - 1]) pruned.push_back(*own[i - 1]);
   }
   return pruned;
+}
+
+void SpareExisting(const std::vector<v1::SnapshotRow>& snapshots,
+                   const v1::SnapshotSchedule& before, const v1::Time& now,
+                   v1::SnapshotSchedule& schedule) {
+  if (KeepsTheSame(before, schedule)) {
+    schedule.set_spared_era(before.spared_era());
+    schedule.set_spared_until_seconds(before.spared_until_seconds());
+    return;
+  }
+  for (const v1::SnapshotRow& snapshot : snapshots) {
+    if (!IsOfSchedule(snapshot, schedule)) continue;
+    schedule.set_spared_era(snapshot.era());
+    schedule.set_spared_until_seconds(now.seconds() + kCalendarDaySeconds);
+  }
+}
+
+bool IsSpared(const v1::SnapshotRow& snapshot, const v1::SnapshotSchedule& schedule,
+              const v1::Time& now) {
+  return snapshot.era() <= schedule.spared_era() && now.seconds() < schedule.spared_until_seconds();
+}
+
+int64_t NextSnapshotSeconds(const v1::SnapshotSchedule& schedule, int64_t last_seconds) {
+  constexpr int64_t kEarlyTimerSeconds = 10;  // Timers follow another clock.
+  const auto every = static_cast<int64_t>(schedule.every_seconds());
+  const std::optional<Calendar> calendar = Calendar::Load(schedule.time_zone());
+  if (!calendar || !schedule.has_at_seconds()) return last_seconds + every;
+  return calendar->NextStart(last_seconds + kEarlyTimerSeconds, every, schedule.at_seconds());
 }
 
 }  // namespace cairn

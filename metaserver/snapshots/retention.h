@@ -1,5 +1,5 @@
 // The rules of schedules: which are valid, what their snapshots are called, and which they keep.
-// Pure.
+// Only the leader applies them, because they depend on its time zone database.
 #pragma once
 
 #include <set>
@@ -23,5 +23,16 @@ bool IsOfSchedule(const v1::SnapshotRow& snapshot, const v1::SnapshotSchedule& s
 // first. Only periods that have a snapshot count, so the time that has passed prunes nothing.
 std::vector<v1::SnapshotRow> ChooseToPrune(const std::vector<v1::SnapshotRow>& snapshots,
                                            const v1::SnapshotSchedule& schedule);
+
+// Makes `schedule` spare the existing snapshots for a day, unless its retention is that of
+// `before`.
+void SpareExisting(const std::vector<v1::SnapshotRow>& snapshots,
+                   const v1::SnapshotSchedule& before, const v1::Time& now,
+                   v1::SnapshotSchedule& schedule);
+bool IsSpared(const v1::SnapshotRow& snapshot, const v1::SnapshotSchedule& schedule,
+              const v1::Time& now);
+
+// Returns when the snapshot after one at `last_seconds` is due. REQUIRES: a valid schedule.
+int64_t NextSnapshotSeconds(const v1::SnapshotSchedule& schedule, int64_t last_seconds);
 
 }  // namespace cairn

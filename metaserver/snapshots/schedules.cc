@@ -28,9 +28,9 @@ Duration TimeUntilNext(const std::vector<v1::SnapshotRow>& snapshots,
   const auto is_own = [&](const v1::SnapshotRow& row) { return IsOfSchedule(row, schedule); };
   const auto newest = std::find_if(snapshots.rbegin(), snapshots.rend(), is_own);
   if (newest == snapshots.rend()) return Duration::zero();
-  const auto every = static_cast<int64_t>(schedule.every_seconds());
-  const int64_t age = now.seconds() - newest->time().seconds();
-  return std::chrono::seconds(every - std::clamp<int64_t>(age, 0, every));
+  const int64_t last = std::min(newest->time().seconds(), now.seconds());
+  return std::chrono::seconds(
+      std::max<int64_t>(NextSnapshotSeconds(schedule, last) - now.seconds(), 0));
 }
 
 }  // namespace
@@ -123,7 +123,9 @@ void Schedules::Run(const Round& round) {
 void Schedules::Prune(const Round& round, const Status& taken) {
   const auto snapshots = FindSnapshots(*parts_.state.View(), round.directory);
   if (!snapshots || !IsCurrent(round)) return End(round, internal::StatusOf(snapshots));
-  const std::vector<v1::SnapshotRow> pruned = ChooseToPrune(*snapshots, round.schedule);
+  std::vector<v1::SnapshotRow> pruned = ChooseToPrune(*snapshots, round.schedule);
+  const v1::Time now = parts_.state.Now();
+  std::erase_if(pruned, [&](const auto& each) { return IsSpared(each, round.schedule, now); });
   if (pruned.empty()) return End(round, taken);
   taker_.Remove(pruned.front(), [this, round, taken](const Status& removed) {
     removed.ok() ? Prune(round, taken) : End(round, removed);
@@ -140,6 +142,10 @@ void Schedules::End(Round round, const Status& status) {
   const Duration interval = IntervalOf(round.schedule);
   round.due = status.ok() ? round.due + interval : now + std::min(interval, kScheduleRetry);
   round.due = round.due <= now ? now + interval : std::max(round.due, now + kShortestScheduleGap);
+  if (status.ok() && round.schedule.has_at_seconds()) {
+    const int64_t seconds = parts_.state.Now().seconds();
+    round.due = now + std::chrono::seconds(NextSnapshotSeconds(round.schedule, seconds) - seconds);
+  }
   Plan(std::move(round));
 }
 

@@ -36,7 +36,7 @@ This package contains the module for transactions, locks, queues and changes.")
 set(tools "cairn-tools (= ${CPACK_DEBIAN_PACKAGE_VERSION})")
 set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/conffiles)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_DEPENDS "${tools}, fuse3")
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${tools}, systemd | systemd-sysusers, systemd | systemd-tmpfiles")
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${tools}, tzdata, systemd | systemd-sysusers, systemd | systemd-tmpfiles")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/server/)
 

@@ -101,7 +101,7 @@ def assert_features_whole(top, release):
 def assert_snapshots_and_clones_work(top):
     project, snapshots = top / "project", top / "project/.snapshots"
     assert sorted(os.listdir(snapshots)) == SNAPSHOTS
-    assert "7d,4w" in cairn("snapshot", "schedule", top / "scheduled")
+    assert "7d,4w" in cairn("snapshot", "schedule", top / "scheduled", "--json")
     changes = map(json.loads, cairn("snapshot", "diff", project, *SNAPSHOTS, "--json").splitlines())
     assert {(change["kind"], os.path.basename(change["path"])) for change in changes} >= {
         ("modified", "large"), ("modified", "cut"), ("removed", "empty"), ("renamed", "moved")}

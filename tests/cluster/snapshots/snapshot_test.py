@@ -1,6 +1,7 @@
 """Snapshots as programs on real mounts see them (docs/operations/snapshots.md)."""
 
 import concurrent.futures
+import contextlib
 import errno
 import fcntl
 import json
@@ -148,7 +149,7 @@ def bad_names_and_retentions_are_refused_with_their_cause():
                 (1, "snapshot cannot", "create", top / ".snapshots/one"),
                 (2, "keep nothing", "schedule", top, "--every", "1h", "--keep", "0h"),
                 (2, "keep nothing", "schedule", top, "--every", "1h", "--keep", ""),
-                (2, "no interval", "schedule", top, "--every", "0s", "--keep", "1h"),
+                (2, "invalid interval", "schedule", top, "--every", "0s", "--keep", "1h"),
                 (2, "--keep", "schedule", top, "--every", "1h")):
             assert_fails(snapshot(*words, check=False), code, cause)
         assert snapshot("create", top, "x" * 256, check=False).returncode != 0
@@ -440,7 +441,27 @@ def a_schedule_prunes_only_its_own_and_the_manual_is_true():
             return len(seen) > 4 and len(names) == 3 and names[0] == "by hand"
 
         wait_until(has_pruned, 60, "the schedule to take and prune", backs_off=False)
+        changed = snapshot("schedule", top, "--every", "daily", "--at", "02:00", "--keep", "1y",
+                           env={**os.environ, "TZ": "Europe/Berlin"}).stdout
+        assert re.search(r"at 02:00 Europe/Berlin.*at most 1 snapshot.*prunes \d existing.*until",
+                         changed, re.S), changed
+        assert "minutes" in snapshot("schedule", top, "--every", "1h", "--keep", "4w,12m").stderr
         assert "has no schedule" in snapshot("schedule", top, "--off").stdout
+
+
+def commands_wait_for_the_metaserver_as_system_calls_do():
+    with cluster(mounts=2, **SMALL) as c:
+        (c.mount / "top").mkdir()
+        run("sync", c.mount)
+        top = c.mounts[1] / "top"
+        c.pause("meta", 1)
+        commands = [subprocess.Popen([CAIRN, *words], stdout=subprocess.DEVNULL)
+                    for words in (["snapshot", "create", top], ["du", top], ["trash", "ls", top],
+                                  ["clone", top, top.with_name("clone")])]
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            commands[0].wait(timeout=4)
+        c.resume("meta", 1)
+        assert [command.wait(timeout=60) for command in commands] == [0] * 4
 
 
 if __name__ == "__main__":
@@ -453,4 +474,5 @@ if __name__ == "__main__":
          a_silent_writer_is_named_and_keeps_its_session,
          all_that_needs_a_flush_names_the_group_that_does_not_serve,
          applying_the_diff_to_the_older_snapshot_gives_the_newer,
+         commands_wait_for_the_metaserver_as_system_calls_do,
          a_schedule_prunes_only_its_own_and_the_manual_is_true)

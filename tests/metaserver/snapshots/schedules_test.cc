@@ -46,6 +46,7 @@ class SchedulesTest : public SnapshotServiceTest {
   Code Schedule(const std::optional<v1::SnapshotSchedule>& schedule, uint32_t uid = 0) {
     v1::ScheduleSnapshotsRequest request;
     request.set_inode(tree_);
+    request.set_skips_grace(skips_grace_);
     request.mutable_caller()->set_uid(uid);
     if (schedule) *request.mutable_schedule() = *schedule;
     return CodeOf(Ask<v1::ScheduleSnapshotsResponse>(v1::FILES_SCHEDULE_SNAPSHOTS, request));
@@ -53,6 +54,8 @@ class SchedulesTest : public SnapshotServiceTest {
   void PassSeconds(int seconds) {
     for (int i = 0; i < seconds; ++i) Pass(1s, /*answers=*/true);
   }
+
+  bool skips_grace_ = false;
 };
 
 TEST_F(SchedulesTest, OneThatKeepsNothingOrTooMuchIsRefused) {
@@ -82,6 +85,31 @@ TEST_F(SchedulesTest, ItPrunesOnlyItsOwnAndGoesOnUnderANewLeader) {
   EXPECT_GT(service_->snapshots().loop().RunOnce(), 1h);
 }
 
+TEST_F(SchedulesTest, AChangedRetentionSparesExistingSnapshotsForADay) {
+  ASSERT_EQ(Schedule(Keeping(3, 10)), Code::kOk);
+  PassSeconds(25);
+  for (int repeated = 0; repeated < 2; ++repeated) {
+    ASSERT_EQ(Schedule(Keeping(1, 10)), Code::kOk);
+    PassSeconds(30);
+    EXPECT_EQ(List().snapshots_size(), 4);
+  }
+  Pass(24h, /*answers=*/true);
+  PassSeconds(10);
+  EXPECT_EQ(List().snapshots_size(), 1);
+}
+
+TEST_F(SchedulesTest, ATimeOfDayIsKeptAlsoByANewLeader) {
+  v1::SnapshotSchedule schedule = Keeping(7, 86'400);
+  schedule.set_time_zone("UTC");
+  const int64_t due = state_->Now().seconds() + 40;
+  schedule.set_at_seconds(static_cast<uint32_t>(due % 86'400));
+  ASSERT_EQ(Schedule(schedule), Code::kOk);
+  PassSeconds(5);
+  ChangeLeader();
+  PassSeconds(80);
+  EXPECT_NEAR(static_cast<double>(List().snapshots().rbegin()->time().seconds() - due), 0, 1);
+}
+
 TEST_F(SchedulesTest, AFailedTryShowsInHealthAndIsRepeated) {
   cluster_.available_bytes = 40;
   ASSERT_EQ(Schedule(Keeping(2, 3600)), Code::kOk);
@@ -102,6 +130,7 @@ TEST_F(SchedulesTest, OneThatCannotTakeASnapshotStillPrunes) {
   ASSERT_EQ(List().snapshots_size(), 3);
   const std::string newest = List().snapshots(2).name();
   cluster_.available_bytes = 0;
+  skips_grace_ = true;
   ASSERT_EQ(Schedule(Keeping(1, 10)), Code::kOk);
   PassSeconds(30);
   ASSERT_EQ(List().snapshots_size(), 1);
