@@ -43,8 +43,9 @@ Result<std::string> FindTrashBase(const std::vector<std::string*>& paths) {
   return base.string();
 }
 
-Result<TrashPlace> OpenTrashPlace(const std::string& directory) {
-  const Result<MountCaller> live = MountCaller::OpenDirectory(directory);
+Result<TrashPlace> OpenTrashPlace(const std::string& directory, bool with_former) {
+  Result<MountCaller> live = MountCaller::OpenDirectory(directory);
+  if (live && !with_former) return TrashPlace{*std::move(live), ""};
   const ErrorCode code = internal::StatusOf(live).code();
   if (!live && code != ErrorCode::kNotFound && code != ErrorCode::kNotDirectory) {
     return Fail(live.error());

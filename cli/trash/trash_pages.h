@@ -22,7 +22,8 @@ bool IsExistingDirectory(const std::string& path);
 // relative to it. A removed directory whose name was reused is found only from above.
 Result<std::string> FindTrashBase(const std::vector<std::string*>& paths);
 
-Result<TrashPlace> OpenTrashPlace(const std::string& directory);
+// Without `with_former`, an existing directory is its own base.
+Result<TrashPlace> OpenTrashPlace(const std::string& directory, bool with_former);
 
 Status FetchTrashPages(const MountCaller& mount, v1::ListTrashRequest request,
                        const std::function<void(const v1::ListTrashResponse&)>& take);

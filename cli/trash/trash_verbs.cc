@@ -56,7 +56,7 @@ void PrintTrashJson(const std::vector<v1::TrashItem>& items, const TrashOptions&
 }
 
 Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
-  ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory));
+  ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory, /*with_former=*/true));
   v1::ListTrashRequest request;
   request.set_below(place.below);
   request.set_is_complete(true);
@@ -90,7 +90,8 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
     ASSIGN_OR_RETURN(const std::chrono::seconds older, ParseDuration(*options.older));
     request.set_older_seconds(static_cast<uint64_t>(older.count()));
   }
-  ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory));
+  ASSIGN_OR_RETURN(const TrashPlace place,
+                   OpenTrashPlace(options.directory, /*with_former=*/false));
   request.set_below(place.below);
   const SystemClock clock;
   ProgressReport progress(console, clock, options.json);

@@ -143,7 +143,7 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
         succeeds(f"cairn trash restore top --id {candidates(top)[1]}")
         assert names(top) == before
 
-        succeeds("rm -r top; mkdir top; echo new > top/a.tex")
+        succeeds("rm -r top; mkdir top; echo new > top/a.tex; cairn trash empty top")
         os.chown(top, USER + 1, -1)
         assert_fails(cairn("trash", "restore", top), 1, "--to PATH")
         os.chown(top, USER, -1)
