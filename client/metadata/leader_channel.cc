@@ -90,7 +90,9 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
     // The bad certificate or the wrong port may be that of this one metaserver only.
     if (!reply.has_value() && IsHandshakeRefusal(reply.error().code()) && !refused) {
       refused = true;
-      if (ChannelPointer other = FindLeader(channel->address(), /*answered=*/true, deadline)) {
+      // The others may need several rounds: a handshake can be slow, or an election under way.
+      const Deadline search = Earlier(deadline, kLongestTry);
+      if (ChannelPointer other = Next(channel, /*answered=*/true, retry, search)) {
         channel = std::move(other);
         continue;
       }

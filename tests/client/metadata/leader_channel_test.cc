@@ -119,6 +119,19 @@ TEST_F(LeaderChannelTest, ARefusedCertificateIsFinalOnlyBeforeTheFirstAnswer) {
   EXPECT_TRUE(Answered(20s));
 }
 
+TEST_F(LeaderChannelTest, OneWrongPortIsNotFinalWhileTheLeaderTakesSeveralRoundsToFind) {
+  Link({1, 2, 3});
+  const Status wrong_port(ErrorCode::kWrongPort, "gRPC");
+  cluster_.script().Add({v1::METADATA_STATFS, wrong_port, false, /*hold=*/false, 1});
+  for (const uint32_t server : {1U, 2U, 3U}) metas().Misname(server, server % 3 + 1);
+  Thread election("election", [this] {
+    EXPECT_TRUE(Until([this] { return Questions() > 6; }));
+    for (const uint32_t server : {1U, 2U, 3U}) metas().Misname(server, 0);
+  });
+  EXPECT_TRUE(Answered(20s));
+  election.Join();
+}
+
 TEST_F(LeaderChannelTest, FollowsATransferWithoutARest) {
   Link({1, 2, 3});
   ASSERT_TRUE(Answered(5s));
