@@ -38,6 +38,12 @@ inline constexpr uint32_t kBooksClusterVersion = 3;
 inline constexpr uint32_t kDeletionsClusterVersion = 4;
 // From this version on a snapshot schedule may follow a calendar, and spare existing snapshots.
 inline constexpr uint32_t kCalendarClusterVersion = 4;
+// From this version on folds have a cursor, and retained space is measured (decision 0058).
+inline constexpr uint32_t kRetainedSpaceClusterVersion = 4;
+// From this version on a restore keeps directories and their settings (decision 0059).
+inline constexpr uint32_t kInPlaceRestoreClusterVersion = 4;
+// From this version on unused placement groups and pools can be retired.
+inline constexpr uint32_t kRetiredGroupsClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

@@ -60,6 +60,8 @@ struct ChunkVersion {
 inline constexpr uint32_t kBlockSize = 4096;                 // the unit of a CRC
 inline constexpr uint32_t kMinChunkSize = 1u << 20;
 inline constexpr uint32_t kMaxChunkSize = 64u << 20;
+// Folds use at most this much extra space on a disk, or one chunk if that is larger.
+inline constexpr uint64_t kMaxFoldBytes = 32u << 20;
 inline constexpr uint32_t kDefaultChunkSize = 16u << 20;
 inline constexpr uint32_t kMaxTransferBytes = 1u << 20;      // payload of one chunk read or write
 inline constexpr uint32_t kMaxNameBytes = 255;

@@ -118,6 +118,7 @@ MethodTraits TraitsOf(v1::Method method) {
     // Only an administrator calls the rest.
     case v1::ADMIN_FOUND_CLUSTER:       return {kAdmins, kAnyServer};
     case v1::ADMIN_WHERE:               return {kAdmins, kAnyServer};
+    case v1::ADMIN_REMOVE_POOL:         return {kAdmins, kAnyServer};
     case v1::ADMIN_SET_POOL:            return {kAdmins, kAnyServer};
     case v1::ADMIN_SET_FAULTS:          return {kAdmins, kAnyServer};
     case v1::ADMIN_ADD_METASERVER:      return {kAdmins, kAnyServer};
