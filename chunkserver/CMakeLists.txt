@@ -1,5 +1,6 @@
 cairn_library(cairn_chunkstore
   SOURCES store/block_doubts.cc store/chunk_change.cc store/chunk_cut.cc store/chunk_files.cc store/chunk_fill.cc
+          store/chunk_link.cc
           store/chunk_format.cc
           store/chunk_index.cc store/chunk_reader.cc store/chunk_recovery.cc store/chunk_sealer.cc
           store/chunk_store.cc store/chunk_table.cc store/chunk_writer.cc store/disk_health.cc store/group_usage.cc
@@ -40,6 +41,7 @@ cairn_library(cairn_chunkreplication
           replication/read/mark_exchange.cc replication/group/arrival_order.cc
           replication/core/layer_access.cc replication/map/era_list.cc replication/read/absence_check.cc
           replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fold_path.cc
+          replication/write/fold_plan.cc
           replication/write/layered_write.cc
           replication/integrity/divergence_path.cc replication/peers/block_hashes.cc
           replication/recovery/equal_crc_guard.cc replication/disk/provisional_writes.cc scrub/replica_comparer.cc

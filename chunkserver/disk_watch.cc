@@ -83,6 +83,12 @@ class WatchedFileSystem final : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override {
     return Watched(calls_, [&] { return below_.Rename(from, to); });
   }
+  Status Link(const std::string& from, const std::string& to) override {
+    return Watched(calls_, [&] { return below_.Link(from, to); });
+  }
+  Result<bool> HasOtherLinks(const std::string& path) override {
+    return Watched(calls_, [&] { return below_.HasOtherLinks(path); });
+  }
   Result<std::vector<std::string>> List(const std::string& directory) override {
     return Watched(calls_, [&] { return below_.List(directory); });
   }

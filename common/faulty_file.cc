@@ -129,6 +129,12 @@ class FaultyFileSystem final : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override {
     return Do(FaultOperation::kWrite, from, [&] { return below_.Rename(from, to); });
   }
+  Status Link(const std::string& from, const std::string& to) override {
+    return Do(FaultOperation::kWrite, to, [&] { return below_.Link(from, to); });
+  }
+  Result<bool> HasOtherLinks(const std::string& path) override {
+    return below_.HasOtherLinks(path);
+  }
   Result<std::vector<std::string>> List(const std::string& directory) override {
     RETURN_IF_ERROR(Consult(plan_, FaultOperation::kRead, directory).status);
     return below_.List(directory);

@@ -90,6 +90,12 @@ class FileSystem {
   virtual Status MakeDirectory(const std::string& path) = 0;  // parents too; present is ok
   virtual Status Remove(const std::string& path) = 0;
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
+  // Creates a hard link. kNotSupported: the file system has none.
+  virtual Status Link(const std::string& /*from*/, const std::string& to) {
+    return Status::Error(ErrorCode::kNotSupported, "{} cannot be a hard link", to);
+  }
+  // Returns false for an absent file.
+  virtual Result<bool> HasOtherLinks(const std::string& /*path*/) { return false; }
   virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;  // sorted names
   // Also true if memory was too short to look, so that nothing is taken for lost because of that.
   virtual bool Exists(const std::string& path) = 0;

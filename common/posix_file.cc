@@ -231,6 +231,20 @@ class PosixFileSystem final : public FileSystem {
     return ::rename(from.c_str(), to.c_str()) == 0 ? OkStatus() : Failure("rename", from);
   }
 
+  Status Link(const std::string& from, const std::string& to) override {
+    if (::link(from.c_str(), to.c_str()) == 0) return OkStatus();
+    const bool is_refused =
+        errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS || errno == EXDEV;
+    return is_refused ? FileSystem::Link(from, to) : Failure("link", to);
+  }
+
+  Result<bool> HasOtherLinks(const std::string& path) override {
+    struct stat attributes {};
+    if (::stat(path.c_str(), &attributes) == 0) return attributes.st_nlink > 1;
+    if (errno == ENOENT) return false;
+    return Fail(Failure("stat", path));
+  }
+
   Result<std::vector<std::string>> List(const std::string& directory) override {
     std::unique_ptr<DIR, int (*)(DIR*)> stream(opendir(directory.c_str()), closedir);
     if (stream == nullptr) return Fail(Failure("list", directory));

@@ -128,6 +128,14 @@ Status ShortageWatch::Rename(const std::string& from, const std::string& to) {
   return Note(below_.Rename(from, to));
 }
 
+Status ShortageWatch::Link(const std::string& from, const std::string& to) {
+  return Note(below_.Link(from, to));
+}
+
+Result<bool> ShortageWatch::HasOtherLinks(const std::string& path) {
+  return Note(below_.HasOtherLinks(path));
+}
+
 Result<std::vector<std::string>> ShortageWatch::List(const std::string& directory) {
   return Note(below_.List(directory));
 }

@@ -41,6 +41,8 @@ class ShortageWatch final : public FileSystem {
   Status MakeDirectory(const std::string& path) override;
   Status Remove(const std::string& path) override;
   Status Rename(const std::string& from, const std::string& to) override;
+  Status Link(const std::string& from, const std::string& to) override;
+  Result<bool> HasOtherLinks(const std::string& path) override;
   Result<std::vector<std::string>> List(const std::string& directory) override;
   bool Exists(const std::string& path) override;
   Status SyncDirectory(const std::string& directory) override;

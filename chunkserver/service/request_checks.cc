@@ -162,6 +162,9 @@ Status CheckRequest(const v1::FoldChunksRequest& request) {
     if (fold.upper().id() == fold.chunk().inode()) {
       return Invalid("a fold of layer {} into itself", fold.upper().id());
     }
+    if (request.prune() && !request.only_count() && fold.viewers().empty()) {
+      return Invalid("a prune of layer {} without viewers", fold.chunk().inode());
+    }
   }
   return OkStatus();
 }
@@ -222,7 +225,7 @@ Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payl
       (request.remove() || request.only_mend() || !payload.empty() || request.crcs().empty())) {
     return Invalid("a source for something else than blocks that are not sent");
   }
-  if (request.remove()) return OkStatus();
+  if (request.remove() || (request.link_from() != 0 && !has_source)) return OkStatus();
   RETURN_IF_ERROR(CheckRun(request.chunk_size(), request.first_block(), request.crcs_size()));
   if (!has_source && payload.size() != BytesOfBlocks(request.crcs_size())) {
     return Invalid("{} CRCs for {} bytes", request.crcs_size(), payload.size());

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/chunk_link.h"
 #include "chunkserver/store/content_mark.h"
 #include "chunkserver/store/file_sweep.h"
 #include "common/crc32c.h"
@@ -205,6 +206,7 @@ Status BeginChange(StoreParts& parts, Chunk& chunk) {
     chunk.Reset();
   }
   if (!row) return SweepBeforeCreation(parts, chunk);
+  RETURN_IF_ERROR(UnshareFile(parts, chunk));
   if (!row->sealed) return OkStatus();
   parts.recent.Note(row->group, chunk.id());
   const SumRow change = -SumsOfChunk(chunk.id(), *row);
@@ -226,6 +228,7 @@ Result<std::shared_ptr<File>> OpenToChange(StoreParts& parts, Chunk& chunk) {
   if (file) return file;
   RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncRemoval(chunk.id())));
   ASSIGN_OR_RETURN(file, chunk.OpenFile(/*create=*/true));
+  chunk.may_share_file = false;
   parts.unsealed.NoteNewFile(chunk.id());
   return file;
 }

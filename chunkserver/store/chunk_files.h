@@ -58,6 +58,9 @@ class ChunkFiles {
   // unless the file is doomed.
   Status RemoveDoomed(ChunkId id);
 
+  Status Link(ChunkId from, ChunkId to) { return files_.Link(Path(from), Path(to)); }
+  Result<bool> HasOtherLinks(ChunkId id) { return files_.HasOtherLinks(Path(id)); }
+
   Result<bool> Exists(ChunkId id) { return HasFile(files_, Path(id)); }
   // The chunk's file becomes the file set aside, or the other way round. False: there was none.
   // Neither name is on disk before SyncMove.

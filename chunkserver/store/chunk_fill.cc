@@ -101,9 +101,23 @@ Result<FillPlan> PlanFill(Chunk& chunk, const ChunkWrite& write) {
 }
 
 Status AdmitFill(StoreParts& parts, Chunk& chunk, const ChunkWrite& write, const FillPlan& plan) {
-  if (!write.below.empty()) return parts.room.Admit(plan.added.size() * kBlockSize, write.ordered);
   if (write.fill == FillKind::kHole) return OkStatus();
+  if (!write.below.empty()) return parts.room.Admit(plan.added.size() * kBlockSize, write.ordered);
   return AdmitBlocks(parts, chunk, write.offset, write.fill_bytes, write.ordered);
+}
+
+// A hole over a lower layer stays present, so that it hides that layer, but takes no space.
+Status PunchPresent(StoreParts& parts, Chunk& chunk, const FillPlan& plan) {
+  // A chunk without blocks is not an absent one (rule C10), and has a file as any other.
+  ASSIGN_OR_RETURN(const std::shared_ptr<File> file, OpenToChange(parts, chunk));
+  RETURN_IF_ERROR(EraseBlocks(parts, chunk, plan.added));
+  const uint64_t end = plan.added.empty() ? 0 : (uint64_t{plan.added.back()} + 1) * kBlockSize;
+  ASSIGN_OR_RETURN(const uint64_t size, chunk.FileSize());
+  if (size < end) {
+    RETURN_IF_ERROR(file->Truncate(end));
+    chunk.NoteWritten(end);
+  }
+  return EraseBlocks(parts, chunk, plan.zeroed);
 }
 
 // In the order of cuts: blocks stop being present before their bytes go, and those are gone from
@@ -136,17 +150,18 @@ Status FillChunk(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
   ASSIGN_OR_RETURN(FillPlan plan, PlanFill(chunk, write));
   RETURN_IF_ERROR(AdmitFill(parts, chunk, write, plan));
   RETURN_IF_ERROR(BeginChange(parts, chunk));
-  if (!plan.added.empty()) {
+  const bool is_hole = write.fill == FillKind::kHole;
+  if (!is_hole && !plan.added.empty()) {
     RETURN_IF_ERROR(Reserve(parts, chunk, plan.added, plan.added.back() + 1));
-  } else if (write.fill == FillKind::kHole || !write.below.empty()) {
-    // A chunk without blocks is not an absent one (rule C10), and has a file as any other.
+  } else if (!write.below.empty()) {
     RETURN_IF_ERROR(OpenToChange(parts, chunk));
   }
   BlockEdits edits(chunk);
   for (const uint32_t block : plan.added) RETURN_IF_ERROR(edits.Set(block, zero_crc));
   for (const uint32_t block : plan.zeroed) RETURN_IF_ERROR(edits.Set(block, zero_crc));
   for (const uint32_t block : plan.cleared) RETURN_IF_ERROR(edits.Clear(block));
-  RETURN_IF_ERROR(WriteExtents(parts, chunk, ZerosOver(plan.zeroed)));
+  RETURN_IF_ERROR(is_hole ? PunchPresent(parts, chunk, plan)
+                          : WriteExtents(parts, chunk, ZerosOver(plan.zeroed)));
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowAfter(write), edits));
   return EraseCleared(parts, chunk, write.group, std::move(plan.cleared));
 }

@@ -52,6 +52,20 @@ Status Mismatch(StoreParts& parts, ChunkId id, uint32_t block, bool settle) {
   return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is damaged", id, block);
 }
 
+// REQUIRES: rows are added in ascending order.
+void AddToPresence(size_t row_number, const CrcRow& crcs, ChunkPresence& presence) {
+  static const uint32_t crc_of_zeros = Crc32c(std::array<std::byte, kBlockSize>{});
+  presence.rows.resize(row_number + 1);
+  presence.rows.back() = crcs.present;
+  uint64_t zeros = 0;
+  for (uint32_t bit = 0; bit < kBlocksPerRow; ++bit) {
+    if (crcs.crcs[bit] == crc_of_zeros) zeros |= uint64_t{1} << bit;
+  }
+  if ((zeros & crcs.present) == 0) return;
+  presence.zero_rows.resize(row_number + 1);
+  presence.zero_rows.back() = zeros & crcs.present;
+}
+
 }  // namespace
 
 Result<ChunkRead> ReadBlocks(StoreParts& parts, Chunk& chunk, uint32_t first, uint32_t count,
@@ -180,8 +194,7 @@ Result<ChunkPresencePtr> PresenceOf(StoreParts& parts, Chunk& chunk) {
   if (row->sealed) {
     const auto add = [&](uint32_t row_number, const CrcRow& crcs) {
       if (row_number >= row_count) return OkStatus();
-      rows.resize(row_number + 1);
-      rows.back() = crcs.present;
+      AddToPresence(row_number, crcs, *presence);
       return OkStatus();
     };
     RETURN_IF_ERROR(parts.index->View().VisitCrcs(chunk.id(), 0, add));
@@ -190,7 +203,7 @@ Result<ChunkPresencePtr> PresenceOf(StoreParts& parts, Chunk& chunk) {
   // A scan of the index would step over every recent write of these rows.
   for (uint32_t found = 0; found < row->present_blocks && rows.size() < row_count;) {
     ASSIGN_OR_RETURN(const CrcRow crcs, chunk.Crcs(static_cast<uint32_t>(rows.size())));
-    rows.push_back(crcs.present);
+    AddToPresence(rows.size(), crcs, *presence);
     found += static_cast<uint32_t>(std::popcount(crcs.present));
   }
   return presence;

@@ -5,6 +5,7 @@
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_cut.h"
 #include "chunkserver/store/chunk_fill.h"
+#include "chunkserver/store/chunk_link.h"
 #include "chunkserver/store/chunk_reader.h"
 #include "chunkserver/store/chunk_recovery.h"
 #include "chunkserver/store/chunk_sealer.h"
@@ -85,6 +86,11 @@ class LocalChunkStore final : public ChunkStore {
         Change(id, [&](Chunk& chunk) { return RemoveByRule(parts_, chunk, file, whole); }));
     return LimitDoomedFiles();
   }
+  Status FreeRemoved() override {
+    RETURN_IF_ERROR(parts_.health.Check());
+    return parts_.health.Note(RemoveDoomedFiles(parts_));
+  }
+
   Status Drop(ChunkId id) override {
     RETURN_IF_ERROR(Change(id, [&](Chunk& chunk) { return DropChunk(parts_, chunk); }));
     return LimitDoomedFiles();
@@ -160,6 +166,18 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(CheckInstall(install));
     return ChangeMakingRoom(
         install.info.id, [&](Chunk& chunk) { return InstallChunkBlocks(parts_, chunk, install); });
+  }
+
+  // The two locks are taken in the order of the ids.
+  Status Link(ChunkId source, const ChunkInfo& wanted) override {
+    RETURN_IF_ERROR(CheckChunkId(wanted.id));
+    if (source == wanted.id || diverged_.Contains(source)) return ChunkStore::Link(source, wanted);
+    return Change(std::min(source, wanted.id), [&](Chunk& low) {
+      return Change(std::max(source, wanted.id), [&](Chunk& high) {
+        return low.id() == source ? LinkChunk(parts_, low, high, wanted)
+                                  : LinkChunk(parts_, high, low, wanted);
+      });
+    });
   }
 
   std::vector<ChunkId> Suspects(PgId group) override { return parts_.doubts.SuspectChunks(group); }

@@ -122,8 +122,18 @@ struct ChunkPresence {
   uint64_t stamp = 0;
   uint32_t chunk_size = 0;
   std::vector<uint64_t> rows;  // A bit for each block, as in CrcRow. It may end early.
+  // The same for the present blocks that have the CRC of zeros. Only a hint (rule C15).
+  std::vector<uint64_t> zero_rows;
   // The caller notes here that another member lacks the chunk too. The store ignores it.
   mutable std::atomic<bool> is_confirmed{false};
+
+  bool Has(uint32_t block) const { return IsSet(rows, block); }
+  bool MayBeZeros(uint32_t block) const { return IsSet(zero_rows, block); }
+
+ private:
+  static bool IsSet(const std::vector<uint64_t>& bits, uint32_t block) {
+    return block / 64 < bits.size() && (bits[block / 64] >> block % 64 & 1) != 0;
+  }
 };
 using ChunkPresencePtr = std::shared_ptr<const ChunkPresence>;
 
@@ -238,6 +248,8 @@ class ChunkStore {
   // Removes the chunk, or with `whole` false applies the cuts, unless it carries a later stamp
   // (equal too when removing by cut). Absent is ok.
   virtual Status Remove(ChunkId id, const FileState& file, bool whole) = 0;
+  // Frees the space of removed chunks now, and not at the next SealIdle().
+  virtual Status FreeRemoved() { return OkStatus(); }
   // Unconditionally, for catch-up.
   virtual Status Drop(ChunkId id) = 0;
   // Takes a chunk whose file does not exist out of the store, on disk on return; its data file is
@@ -304,6 +316,13 @@ class ChunkStore {
   // Puts blocks and version in place as they are on the source; clears suspicion of these blocks.
   // All or nothing for readers and for the next start.
   virtual Status InstallBlocks(const BlockInstall& install) = 0;
+
+  // Creates the chunk `wanted` from the file of `source`, without copying it. The source must have
+  // the wanted version and number of blocks. Idempotent, and durable after a Sync().
+  // kNotSupported: nothing has changed, and the caller has to copy the blocks.
+  virtual Status Link(ChunkId source, const ChunkInfo& /*wanted*/) {
+    return Status::Error(ErrorCode::kNotSupported, "chunk {} cannot be linked", source);
+  }
 
   // Chunks with suspect blocks in this group, after an unclean stop.
   virtual std::vector<ChunkId> Suspects(PgId group) = 0;

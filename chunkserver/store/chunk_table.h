@@ -25,6 +25,8 @@ class Chunk {
 
   ChunkId id() const { return id_; }
   absl::Mutex mu;
+  // *Exclusive.* False once its file is known to have no other hard link (chunk_link.h).
+  bool may_share_file = true;
 
   // Nothing when the chunk does not exist.
   Result<std::optional<ChunkRow>> Row();

@@ -11,6 +11,7 @@ FrozenLayer FrozenLayerOf(const v1::BaseLayer& base) {
   FrozenLayer layer;
   layer.id = InodeId(base.id());
   layer.generation = base.generation();
+  layer.first_chunk = base.first_chunk();
   for (const v1::Cut& cut : base.cuts()) layer.cuts.push_back({cut.generation(), cut.length()});
   return layer;
 }
@@ -37,7 +38,10 @@ void AddressHighestLayer(const LayerAccess& access, v1::ChunkAddress& chunk) {
   if (access.has_top()) {
     chunk.set_inode(access.top->value);
   } else if (access.bases != nullptr) {
-    chunk.set_inode(access.bases->front().id.value);
+    for (const FrozenLayer& base : *access.bases) {
+      chunk.set_inode(base.id.value);
+      if (base.first_chunk <= chunk.index()) break;
+    }
   }
 }
 

@@ -17,6 +17,7 @@ struct FrozenLayer {
   uint64_t generation = 0;
   std::vector<FileCut> cuts;
   uint64_t shown_bytes = UINT64_MAX;  // of the file. The lengths of the bases above it count too.
+  uint64_t first_chunk = 0;           // Earlier chunks were folded into the layer below.
 };
 
 // The default is a file that has only the chunks under its own number. Copies are cheap.

@@ -9,6 +9,10 @@ namespace {
 
 // A mount can accept so many small files before it hears that the disk is nearly full.
 constexpr uint64_t kInodesUnseen = 1000;
+// A fold that has failed may never repay.
+constexpr Duration kLoanLifetime = std::chrono::minutes(1);
+// The file system needs a moment to free the space of a removed file.
+constexpr Duration kRepaymentTime = std::chrono::seconds(1);
 
 bool HasFewInodes(const DiskSpace& space) {
   return space.total_inodes > 0 &&
@@ -35,6 +39,28 @@ bool OwnSpace::copies_on_write() {
   return room_.copies_on_write;
 }
 
+void OwnSpace::Lend(ChunkId upper, uint64_t size_bytes) {
+  absl::MutexLock lock(&mu_);
+  Loan& loan = loans_[upper];
+  loan = {std::clamp(size_bytes, loan.size_bytes, kMaxFoldBytes), clock_.Now() + kLoanLifetime};
+}
+
+bool OwnSpace::Repay(ChunkId upper) {
+  absl::MutexLock lock(&mu_);
+  const auto loan = loans_.find(upper);
+  if (loan == loans_.end()) return false;
+  loan->second.expiry = clock_.Now() + kRepaymentTime;
+  return true;
+}
+
+uint64_t OwnSpace::SumLoans(BootTime now) {
+  static_assert(kMaxFoldBytes <= kAdmittedUnseen / 2);
+  std::erase_if(loans_, [now](const auto& loan) { return loan.second.expiry < now; });
+  uint64_t sum = 0;
+  for (const auto& [upper, loan] : loans_) sum += loan.size_bytes;
+  return std::min(sum, kMaxFoldBytes);
+}
+
 OwnSpace::Room OwnSpace::Ask() {
   const BootTime now = clock_.Now();
   {
@@ -45,7 +71,7 @@ OwnSpace::Room OwnSpace::Ask() {
   const Result<DiskSpace> space = store_.Space();
   absl::MutexLock lock(&mu_);
   if (space.has_value()) {
-    const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen;
+    const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen - SumLoans(now);
     const uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
     const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
     room_.available_bytes = std::min(by_bytes, by_inodes);

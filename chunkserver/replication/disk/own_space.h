@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -24,6 +25,10 @@ class OwnSpace {
   uint64_t available_bytes();
   // A fold gives room back, so it may take half of the reserve too.
   uint64_t fold_bytes() { return Ask().fold_bytes; }
+  // A fold takes this space out of kAdmittedUnseen, and not from the writers, until the chunk
+  // `upper` is removed. Repay() returns whether there was such a loan.
+  void Lend(ChunkId upper, uint64_t size_bytes);
+  bool Repay(ChunkId upper);
   // Mounts that hear of it write through. They need not while the leader knows of room elsewhere.
   bool near_full();
   void SetHasRoomElsewhere(bool has_room) { has_room_elsewhere_ = has_room; }
@@ -42,7 +47,13 @@ class OwnSpace {
     bool short_of_inodes = false;
     bool copies_on_write = false;
   };
+  struct Loan {
+    uint64_t size_bytes = 0;
+    BootTime expiry;
+  };
+
   Room Ask();
+  uint64_t SumLoans(BootTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   ChunkStore& store_;
   SystemClock clock_;
@@ -51,6 +62,7 @@ class OwnSpace {
   absl::Mutex mu_;
   BootTime asked_ ABSL_GUARDED_BY(mu_);
   Room room_ ABSL_GUARDED_BY(mu_);
+  std::map<ChunkId, Loan> loans_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn

@@ -84,6 +84,9 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
     const auto end = std::min<size_t>(run.blocks.end, map->size());
     for (size_t block = run.blocks.first; block < end; ++block) shown[block] = (*map)[block];
   }
+  for (const BlockRange hole : view.FindHoles(store)) {
+    std::fill_n(shown.begin() + hole.first, hole.count(), false);
+  }
   return BlockMap(std::move(shown));
 }
 

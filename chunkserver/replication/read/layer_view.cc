@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/trimmed_write.h"
 #include "chunkserver/replication/core/wire.h"
@@ -87,6 +88,7 @@ std::optional<Result<LayerView>> LayerView::Load(ChunkStore& store, const v1::Ch
       const FrozenLayer& base = (*access.bases)[depth - 1];
       const uint64_t start = uint64_t{chunk.index()} * size;
       if (base.shown_bytes <= start) break;
+      if (chunk.index() < base.first_chunk) continue;
       const auto end = static_cast<uint32_t>(std::min<uint64_t>(base.shown_bytes - start, size));
       layer = {{base.id, chunk.index()}, {size, base.generation, base.cuts}, true, nullptr, end};
     }
@@ -144,6 +146,31 @@ uint32_t LayerView::CountShown() const {
     count += static_cast<uint32_t>(std::popcount(bits));
   }
   return count;
+}
+
+std::vector<BlockRange> LayerView::FindHoles(ChunkStore& store) const {
+  std::vector<BlockRange> holes;
+  for (auto layer = layers_.begin(); layer != layers_.end(); ++layer) {
+    const std::vector<uint64_t>& zeros = layer->presence->zero_rows;
+    if (zeros.empty() || layer + 1 == layers_.end()) continue;
+    std::vector<bool> candidates(zeros.size() * kBlocksPerRow);
+    for (uint32_t row = 0; row < zeros.size(); ++row) {
+      uint64_t above = 0;
+      uint64_t below = 0;
+      for (auto other = layers_.begin(); other != layers_.end(); ++other) {
+        if (other != layer) (other < layer ? above : below) |= ShownBits(*other, row);
+      }
+      for (uint64_t bits = zeros[row] & ShownBits(*layer, row) & below & ~above; bits != 0;
+           bits &= bits - 1) {
+        candidates[size_t{row} * kBlocksPerRow + static_cast<size_t>(std::countr_zero(bits))] =
+            true;
+      }
+    }
+    for (const BlockRange run : PiecesOf(candidates, block_count_)) {
+      if (store.IsHole(layer->id, run.first, run.count())) holes.push_back(run);
+    }
+  }
+  return holes;
 }
 
 std::string LayerView::ShownByBases(BlockRange range) const {

@@ -57,6 +57,8 @@ class LayerView {
 
   std::vector<LayerRun> RunsOf(BlockRange range) const;
   uint32_t CountShown() const;
+  // Returns the shown blocks that only hide a lower layer, and take no space.
+  std::vector<BlockRange> FindHoles(ChunkStore& store) const;
   // Returns a bit for each block of `range` that a base shows, or would without the top. It is
   // empty if there is none.
   std::string ShownByBases(BlockRange range) const;

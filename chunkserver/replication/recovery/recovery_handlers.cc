@@ -277,6 +277,12 @@ Status RecoveryHandlers::Install(const InstallBlocksCall& call, const Payload& d
   const Assignment& assignment = operation.assignment;
   RETURN_IF_ERROR(CheckTakesChanges(operation, ServerId(call.peer().hello.server())));
   if (assignment.role == OwnRole::kPrimary) return NoBackfillBegun(install.group);
+  if (request.link_from() != 0) {
+    held.gate().NoteChanged();
+    const ChunkId source{InodeId(request.link_from()), install.info.id.index};
+    install.info.present_blocks = request.summary().present_blocks();
+    return parts_.disk.store().Link(source, install.info);
+  }
   if (request.only_mend()) RETURN_IF_ERROR(CheckUnchanged(install.info));
   if (assignment.role != OwnRole::kSyncing && !request.only_mend()) {
     RETURN_IF_ERROR(CheckNotOvertaken(call, *assignment.row, held.gate()));

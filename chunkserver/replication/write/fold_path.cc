@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "chunkserver/replication/core/seeded_bug.h"
@@ -15,30 +17,26 @@ namespace cairn {
 namespace {
 
 constexpr Duration kFoldRoomWait = std::chrono::seconds(2);
-
-using FoldOrder = v1::FoldChunksRequest::Fold;
+constexpr Duration kFoldLinkWait = std::chrono::seconds(10);
+// Each hole costs a flush. A later prune frees the rest.
+constexpr size_t kMaxPrunedRuns = 256;
 
 v1::ChunkAddress UpperOf(const FoldOrder& fold) {
   return AddressIn(FrozenLayerOf(fold.upper()), fold.chunk());
 }
 
-// Returns the blocks of the upper chunk, in pieces that fit one write.
-std::deque<BlockRange> PiecesOf(const LayerView& both) {
-  constexpr uint32_t kPieceBlocks = kMaxTransferBytes / kBlockSize;
-  std::deque<BlockRange> pieces;
-  for (const LayerRun& run : both.RunsOf(BlocksOf(0, both.layers().back().file.chunk_size))) {
-    if (run.layer == nullptr || run.layer == &both.layers().back()) continue;
-    for (uint32_t first = run.blocks.first; first < run.blocks.end; first += kPieceBlocks) {
-      pieces.push_back({first, std::min(first + kPieceBlocks, run.blocks.end)});
-    }
-  }
-  return pieces;
+v1::WriteChunkRequest HoleRequest(BlockRange blocks, bool hides_lower_layers) {
+  v1::WriteChunkRequest hole;
+  hole.set_fill(v1::WriteChunkRequest::FILL_HOLE);
+  hole.set_offset(blocks.first * kBlockSize);
+  hole.set_length(blocks.count() * kBlockSize);
+  if (hides_lower_layers) hole.set_below(PackBits(std::vector<bool>(blocks.count(), true)));
+  return hole;
 }
 
-uint32_t CountBlocks(const std::deque<BlockRange>& pieces) {
-  uint32_t count = 0;
-  for (const BlockRange& piece : pieces) count += piece.count();
-  return count;
+bool IsAllZeros(std::span<const std::byte> bytes) {
+  return bytes.empty() || (bytes.front() == std::byte{0} &&
+                           std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
 uint32_t CountStored(const LayerChunk& layer) {
@@ -59,7 +57,8 @@ struct FoldPath::Operation {
   v1::FoldChunksResponse response;
   int current = -1;
   // The rest is about the current chunk.
-  std::deque<BlockRange> pieces;
+  std::map<uint64_t, v1::ChunkAddress> uppers;  // By layer. They are still to be synced.
+  std::deque<FoldPiece> pieces;
   bool lower_exists = false;
   bool must_trim = false;
 };
@@ -80,38 +79,57 @@ void FoldPath::NextChunk(const OperationPtr& operation) {
   const FoldCall& call = operation->call;
   if (++operation->current == call.request().folds_size()) return call.Reply(operation->response);
   parts_.workers.background.Submit([this, operation] {
-    const bool only_count = operation->call.request().only_count();
+    const v1::FoldChunksRequest& request = operation->call.request();
     Status status = CheckStillWanted(operation->call);
-    if (status.ok()) status = only_count ? Count(*operation) : Plan(*operation);
+    if (status.ok() && request.only_count()) {
+      status = Count(*operation);
+    } else if (status.ok()) {
+      status = request.prune() ? PlanPrune(*operation) : Plan(*operation);
+    }
     parts_.disk.StopIfFailed(status);
     if (!status.ok()) return operation->call.Fail(status);
-    if (only_count) return NextChunk(operation);
-    if (operation->fold().upper().id() == 0) return NextPiece(operation);
-    // A power cut may tear what the fold writes, so the upper chunk must be sure to hide that.
-    Sync(operation, UpperOf(operation->fold()), &FoldPath::NextPiece);
+    const bool is_done = request.only_count() || (request.prune() && operation->pieces.empty());
+    is_done ? NextChunk(operation) : NextPiece(operation);
   });
 }
 
-// The lower chunk comes last.
-Result<LayerView> FoldPath::LoadBoth(const FoldOrder& fold) {
-  std::vector<FrozenLayer> layers;
-  if (fold.upper().id() != 0) layers.push_back(FrozenLayerOf(fold.upper()));
-  FileState lower = FileOf(fold.chunk());
-  layers.push_back({InodeId(fold.chunk().inode()), lower.generation, std::move(lower.cuts)});
-  LayerAccess access;
-  access.top = InodeId();
-  access.bases = std::make_shared<const std::vector<FrozenLayer>>(std::move(layers));
-  return LayerView::Load(parts_.disk.store(), fold.chunk(), access);
-}
-
 Status FoldPath::Count(Operation& operation) {
-  RETURN_IF_ERROR(CheckPrimary(operation.fold().chunk()));
-  ASSIGN_OR_RETURN(const LayerView both, LoadBoth(operation.fold()));
-  const uint32_t stored = CountStored(both.layers().back());
-  const uint32_t shown = both.CountShown() - CountBlocks(PiecesOf(both));
+  const FoldOrder& fold = operation.fold();
+  ASSIGN_OR_RETURN(const Assignment assignment, CheckPrimary(fold.chunk()));
   v1::FoldChunksResponse& sums = operation.response;
+  v1::FoldChunksResponse::Count& count = *sums.add_counts();
+  if (operation.call.request().prune()) {
+    ASSIGN_OR_RETURN(const auto hidden, PlanPrunePieces(parts_.disk.store(), fold));
+    count.set_hidden_blocks(CountBlocks(hidden));
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const LayerView both, LoadFoldedChunks(parts_.disk.store(), fold));
+  const std::deque<FoldPiece> pieces = PlanFoldPieces(both, fold);
+  const uint32_t stored = CountStored(both.layers().back());
+  const uint32_t shown = both.CountShown() - CountBlocks(pieces);
   sums.set_lower_blocks(sums.lower_blocks() + stored);
   sums.set_hidden_blocks(sums.hidden_blocks() + stored - shown);
+  count.set_added_blocks(CountAddedBlocks(both, pieces, parts_.disk.space().copies_on_write()));
+  count.set_can_link(CanLink(both) && assignment.row->Syncing().empty());
+  return OkStatus();
+}
+
+// A block counts as hidden only if what hides it is durable on every member (rule S10).
+Status FoldPath::PlanPrune(Operation& operation) {
+  const FoldOrder& fold = operation.fold();
+  RETURN_IF_ERROR(CheckPrimary(fold.chunk()));
+  ASSIGN_OR_RETURN(operation.pieces, PlanPrunePieces(parts_.disk.store(), fold));
+  operation.pieces.resize(std::min(operation.pieces.size(), kMaxPrunedRuns));
+  operation.lower_exists = true;
+  operation.uppers.clear();
+  for (const v1::FoldChunksRequest::Viewer& viewer : fold.viewers()) {
+    for (const v1::BaseLayer& layer : viewer.layers()) {
+      v1::ChunkAddress upper = AddressIn(FrozenLayerOf(layer), fold.chunk());
+      const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(upper));
+      std::erase_if(operation.pieces, [&](auto& piece) { return !gate->IsClear(piece.blocks); });
+      operation.uppers[layer.id()] = std::move(upper);
+    }
+  }
   return OkStatus();
 }
 
@@ -124,7 +142,7 @@ Status FoldPath::Plan(Operation& operation) {
   if (const ChunkId upper = IdOf(UpperOf(fold)); parts_.disk.store().diverged().Contains(upper)) {
     return Status::Error(ErrorCode::kIoError, "the replicas of chunk {} differ", upper);
   }
-  ASSIGN_OR_RETURN(const LayerView here, LoadBoth(fold));
+  ASSIGN_OR_RETURN(const LayerView here, LoadFoldedChunks(parts_.disk.store(), fold));
   // The upper chunk is about to go, so it counts as absent only if all members lack it (rule S5).
   const std::vector<LayerChunk> absent = here.Absent();
   for (const LayerChunk& layer : absent) {
@@ -132,33 +150,65 @@ Status FoldPath::Plan(Operation& operation) {
     RETURN_IF_ERROR(
         repair_.RepairMissing(row.id, row.epoch, layer.id, layer.file.generation, may_be_new));
   }
-  ASSIGN_OR_RETURN(const LayerView both, LoadBoth(fold));
+  ASSIGN_OR_RETURN(const LayerView both, LoadFoldedChunks(parts_.disk.store(), fold));
   const LayerChunk& lower = both.layers().back();
   if (fold.must_exist() && !both.AnyExists()) {
     RETURN_IF_ERROR(repair_.RepairMissing(row.id, row.epoch, lower.id, lower.file.generation));
     return Status::Error(ErrorCode::kBusy, "chunk {} has just come back", lower.id);
   }
-  operation.pieces = PiecesOf(both);
+  if (fold.link()) return Link(row, fold, both);
+  operation.pieces = PlanFoldPieces(both, fold);
   operation.lower_exists = lower.presence->exists;
   // An upper chunk without blocks may be all that stands for a chunk which the file lists.
   const bool has_cuts = operation.lower_exists && !lower.file.cuts.empty();
   const bool must_begin = !operation.lower_exists && both.AnyExists();
   operation.must_trim = operation.pieces.empty() && (has_cuts || must_begin);
-  const uint32_t stored = CountStored(lower);
-  const uint32_t added = parts_.disk.space().copies_on_write()
-                             ? CountBlocks(operation.pieces)
-                             : both.CountShown() - std::min(stored, both.CountShown());
-  return added == 0 ? OkStatus() : CheckRoom(row, uint64_t{added} * kBlockSize);
+  if (fold.upper().id() != 0) operation.uppers[fold.upper().id()] = UpperOf(fold);
+  const uint32_t added =
+      CountAddedBlocks(both, operation.pieces, parts_.disk.space().copies_on_write());
+  return added == 0 ? OkStatus() : Borrow(row, IdOf(UpperOf(fold)), uint64_t{added} * kBlockSize);
+}
+
+// A link is no ordered write, so a backfill would miss it. If it reaches only some members, the
+// upper chunk still hides the difference, and the next attempt links or overwrites all of it.
+Status FoldPath::Link(const GroupRow& row, const FoldOrder& fold, const LayerView& both) {
+  const ChunkId upper = IdOf(UpperOf(fold));
+  ASSIGN_OR_RETURN(std::optional<ChunkInfo> wanted, parts_.disk.store().Info(upper));
+  if (!wanted || !CanLink(both) || !row.Syncing().empty()) {
+    return Status::Error(ErrorCode::kNotSupported, "chunk {} has to be copied", upper);
+  }
+  wanted->id = IdOf(fold.chunk());
+  wanted->generation = fold.chunk().generation();
+  v1::InstallBlocksRequest request;
+  request.set_group(row.id.value);
+  request.set_epoch(row.epoch.value);
+  request.set_link_from(upper.inode.value);
+  *request.mutable_summary() = SummaryOf(*wanted);
+  request.mutable_summary()->set_present_blocks(wanted->present_blocks);
+  for (const ServerId server : row.Active(parts_.table.self())) {
+    RETURN_IF_ERROR(parts_.peers.Call<v1::InstallBlocksResponse>(
+        server, v1::CHUNK_INSTALL_BLOCKS, request, Deadline::After(kFoldLinkWait)));
+  }
+  const HeldChunk held(parts_.disk.GateOf(wanted->id), Deadline::After(kHoldWait));
+  if (!held.ok()) return Status::Error(ErrorCode::kBusy, "chunk {} is being written", wanted->id);
+  ASSIGN_OR_RETURN(const EpochOperation in_epoch, parts_.groups.BeginOperation(row.id, row.epoch));
+  held.gate().NoteChanged();
+  return parts_.disk.store().Link(upper, *wanted);
 }
 
 // A member that cannot finish an ordered write leaves the group (rule C7).
-Status FoldPath::CheckRoom(const GroupRow& row, uint64_t size_bytes) {
+Status FoldPath::Borrow(const GroupRow& row, ChunkId upper, uint64_t size_bytes) {
+  v1::SyncChunksRequest loan;
+  loan.set_borrowed_bytes(size_bytes);
+  loan.mutable_borrowed_for()->set_inode(upper.inode.value);
+  loan.mutable_borrowed_for()->set_index(upper.index);
+  parts_.disk.space().Lend(upper, size_bytes);
   for (const ServerId server : row.Active(ServerId())) {
     uint64_t room_bytes = parts_.disk.space().fold_bytes();
     if (server != parts_.table.self()) {
-      ASSIGN_OR_RETURN(const auto disk, parts_.peers.Call<v1::SyncChunksResponse>(
-                                            server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(),
-                                            Deadline::After(kFoldRoomWait)));
+      ASSIGN_OR_RETURN(const auto disk,
+                       parts_.peers.Call<v1::SyncChunksResponse>(
+                           server, v1::CHUNK_SYNC_REPLICA, loan, Deadline::After(kFoldRoomWait)));
       room_bytes = disk.fold_bytes();
     }
     if (room_bytes < size_bytes) {
@@ -170,6 +220,11 @@ Status FoldPath::CheckRoom(const GroupRow& row, uint64_t size_bytes) {
 }
 
 void FoldPath::NextPiece(const OperationPtr& operation) {
+  // A power cut may tear what is written here, so the upper chunks must be sure to hide that.
+  if (!operation->uppers.empty()) {
+    auto upper = operation->uppers.extract(operation->uppers.begin());
+    return Sync(operation, std::move(upper.mapped()), &FoldPath::NextPiece);
+  }
   if (std::exchange(operation->must_trim, false)) {
     // This write changes no block. Like any other, it makes the chunk, or the cuts that it missed.
     v1::WriteChunkRequest trim;
@@ -182,18 +237,24 @@ void FoldPath::NextPiece(const OperationPtr& operation) {
     if (ReplicationBugIs(ReplicationBug::kFoldNotSynced)) return NextChunk(operation);
     return Sync(operation, operation->fold().chunk(), &FoldPath::NextChunk);
   }
-  const BlockRange piece = operation->pieces.front();
+  const FoldPiece piece = operation->pieces.front();
   operation->pieces.pop_front();
+  if (piece.kind == FoldPiece::Kind::kHole) {
+    return Write(operation, HoleRequest(piece.blocks, /*hides_lower_layers=*/false), {});
+  }
   v1::ReadChunkRequest read;
   *read.mutable_chunk() = UpperOf(operation->fold());
-  read.set_offset(piece.first * kBlockSize);
-  read.set_length(piece.count() * kBlockSize);
+  read.set_offset(piece.blocks.first * kBlockSize);
+  read.set_length(piece.blocks.count() * kBlockSize);
   read.set_must_exist(true);
   const auto on_read = [this, operation, piece](const Result<v1::ReadChunkResponse>& answer,
                                                 Payload bytes) {
     if (!answer.has_value()) return operation->call.Fail(answer.error());
+    if (piece.kind == FoldPiece::Kind::kHoleIfZeros && IsAllZeros(bytes.bytes())) {
+      return Write(operation, HoleRequest(piece.blocks, !operation->fold().is_lowest()), {});
+    }
     v1::WriteChunkRequest write;
-    write.set_offset(piece.first * kBlockSize);
+    write.set_offset(piece.blocks.first * kBlockSize);
     *write.mutable_crcs() = answer->crcs();
     Write(operation, std::move(write), std::move(bytes));
   };

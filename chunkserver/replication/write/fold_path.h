@@ -1,5 +1,6 @@
 // The primary folds the chunk of a frozen layer into that of the layer below (rule S6). It reads,
-// writes and syncs as a client would, so every rule for those holds for a fold too.
+// writes and syncs as a client would, so every rule for those holds for a fold too. A prune
+// frees the blocks of a shared layer that nobody shows, in the same way (rule S10).
 #pragma once
 
 #include <memory>
@@ -8,6 +9,7 @@
 #include "chunkserver/replication/parts.h"
 #include "chunkserver/replication/read/layer_view.h"
 #include "chunkserver/replication/read/read_path.h"
+#include "chunkserver/replication/write/fold_plan.h"
 #include "chunkserver/replication/write/sync_path.h"
 #include "chunkserver/replication/write/write_path.h"
 
@@ -32,11 +34,12 @@ class FoldPath {
 
   Result<Assignment> CheckPrimary(const v1::ChunkAddress& chunk) const;
   void NextChunk(const OperationPtr& operation);
-  // These four block.
-  Result<LayerView> LoadBoth(const v1::FoldChunksRequest::Fold& fold);
+  // These five block.
   Status Count(Operation& operation);
   Status Plan(Operation& operation);
-  Status CheckRoom(const GroupRow& row, uint64_t size_bytes);
+  Status PlanPrune(Operation& operation);
+  Status Link(const GroupRow& row, const FoldOrder& fold, const LayerView& both);
+  Status Borrow(const GroupRow& row, ChunkId upper, uint64_t size_bytes);
 
   void NextPiece(const OperationPtr& operation);
   void Write(const OperationPtr& operation, v1::WriteChunkRequest request, Payload bytes);

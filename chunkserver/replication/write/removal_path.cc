@@ -67,7 +67,11 @@ void RemovalPath::Remove(const RemoveCall& call) {
       ids.push_back(IdOf(chunk));
     }
     // Once this is answered nobody remembers what was to go: it must not come back with the power.
-    const Status synced = parts_.disk.store().Sync(ids);
+    Status synced = parts_.disk.store().Sync(ids);
+    // The leader lets the next fold use this space as soon as it has the answer.
+    bool was_lent = false;
+    for (const ChunkId id : ids) was_lent |= parts_.disk.space().Repay(id);
+    if (synced.ok() && was_lent) synced = parts_.disk.store().FreeRemoved();
     parts_.disk.StopIfFailed(synced);
     if (!synced.ok()) return call.Fail(synced);
     ForwardRemoval(call);

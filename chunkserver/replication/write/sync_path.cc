@@ -274,6 +274,11 @@ void SyncPath::SyncReplica(const SyncCall& call) {
     parts_.disk.NoteWritten();
     call.Reply(DescribeDisk());
   };
+  if (call.request().borrowed_bytes() > 0) {
+    const v1::ChunkName& upper = call.request().borrowed_for();
+    parts_.disk.space().Lend({InodeId(upper.inode()), upper.index()},
+                             call.request().borrowed_bytes());
+  }
   // A request without chunks only asks how the disk is, and must not wait for it.
   if (call.request().chunks().empty()) return call.Reply(DescribeDisk());
   parts_.disk.queue().Submit(DiskWork::kSync, work);

@@ -44,23 +44,24 @@ Status WriteAdmission::CheckSessionAndGroup(const Assignment& assignment,
 }
 
 Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
-                             BlockRange range) {
+                             BlockRange range, bool has_bases) {
   RETURN_IF_ERROR(CheckSessionAndGroup(assignment, request));
   const Status room = CheckRoom(*assignment.row);
-  return room.ok() || TakesRoom(request, range) ? room : OkStatus();
+  return room.ok() || TakesRoom(request, range, has_bases) ? room : OkStatus();
 }
 
 // Members hold the same blocks, so what is present here has its room everywhere.
-bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range) {
-  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE && request.below().empty()) return false;
+bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range,
+                               bool has_bases) {
+  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE) return false;
   if (parts_.disk.space().copies_on_write()) return true;
-  const Result<std::optional<ChunkBlocks>> blocks =
-      parts_.disk.store().Blocks(IdOf(request.chunk()));
-  if (!blocks.has_value() || !blocks->has_value()) return true;
-  const std::vector<bool>& present = (*blocks)->present;
-  if (range.end > present.size()) return true;
-  return std::find(present.begin() + range.first, present.begin() + range.end, false) !=
-         present.begin() + range.end;
+  const Result<ChunkPresencePtr> presence = parts_.disk.store().LoadPresence(IdOf(request.chunk()));
+  if (!presence.has_value()) return true;
+  for (uint32_t block = range.first; block < range.end; ++block) {
+    // Zeros above a base may be a hole.
+    if (!(*presence)->Has(block) || (has_bases && (*presence)->MayBeZeros(block))) return true;
+  }
+  return false;
 }
 
 Status WriteAdmission::CheckRoom(const GroupRow& group) {

@@ -16,15 +16,15 @@ class WriteAdmission {
   // kFenced, kNotPrimary, kBelowMinActive; kNoSpace: here or on a member; kUnavailable: a member
   // was full a while ago, and is asked again. A write that makes a hole or only overwrites takes
   // no room, and passes full disks.
-  Status Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
-               BlockRange range);
+  Status Admit(const Assignment& assignment, const v1::WriteChunkRequest& request, BlockRange range,
+               bool has_bases);
   // Makes those of the checks that need no disk.
   Status CheckSessionAndGroup(const Assignment& assignment,
                               const v1::WriteChunkRequest& request) const;
 
  private:
   Status CheckRoom(const GroupRow& group);
-  bool TakesRoom(const v1::WriteChunkRequest& request, BlockRange range);
+  bool TakesRoom(const v1::WriteChunkRequest& request, BlockRange range, bool has_bases);
   void AskSpace(ServerId server);
 
   const ReplicationParts& parts_;

@@ -115,6 +115,14 @@ void WritePath::TurnOverBases(const Attempt& attempt, const EpochOperation& oper
                             next.gate->Order([this, next] { Turn(next); });
                           });
   }
+  // A hole uncovers the bases. Other members may still have blocks that were just pruned here.
+  const auto is_changing = [&](const LayerChunk& layer) {
+    return layer.is_frozen && !parts_.disk.GateOf(layer.id)->IsClear(RangeOf(call));
+  };
+  if (call.request().fill() == v1::WriteChunkRequest::FILL_HOLE &&
+      std::ranges::any_of(view->layers(), is_changing)) {
+    return call.Fail({ErrorCode::kUnavailable, "a lower layer is being changed"});
+  }
   const LayeredWrite write = WriteOverBases(store, *view, call);
   if (write.call.has_value()) return Order(attempt, *write.call, operation);
   const ErrorCode code = write.call.error().code();
@@ -167,7 +175,11 @@ uint32_t WritePath::CountBlocks(const Attempt& attempt) {
   const v1::ChunkAddress& chunk = attempt.call.request().chunk();
   if (attempt.access.is_layered()) {
     const Result<LayerView> view = LayerView::Load(parts_.disk.store(), chunk, attempt.access);
-    if (view.has_value()) return view->CountShown();
+    if (view.has_value()) {
+      uint32_t count = view->CountShown();
+      for (const BlockRange hole : view->FindHoles(parts_.disk.store())) count -= hole.count();
+      return count;
+    }
   }
   return parts_.disk.store().PresentBlocks(IdOf(chunk)).value_or(0);
 }
@@ -219,7 +231,7 @@ Status WritePath::CheckMayOrder(const Attempt& attempt, const WriteCall& call,
     return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was trimmed", IdOf(chunk));
   }
   if (attempt.is_fold) return admission_.CheckSessionAndGroup(assignment, call.request());
-  return admission_.Admit(assignment, call.request(), RangeOf(call));
+  return admission_.Admit(assignment, call.request(), RangeOf(call), attempt.access.is_layered());
 }
 
 Status WritePath::WriteHere(const OrderedWrite& write, bool uses_reserve) {

@@ -74,6 +74,12 @@ class WatchedFiles final : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override {
     return Watched(watcher_, {"rename", from}, [&] { return below_.Rename(from, to); });
   }
+  Status Link(const std::string& from, const std::string& to) override {
+    return Watched(watcher_, {"link", to}, [&] { return below_.Link(from, to); });
+  }
+  Result<bool> HasOtherLinks(const std::string& path) override {
+    return below_.HasOtherLinks(path);
+  }
   Result<std::vector<std::string>> List(const std::string& path) override {
     return below_.List(path);
   }

@@ -83,5 +83,37 @@ TEST_F(RuleS6Fold, ItTakesHalfOfTheReserveOfAFullDiskAndNoMore) {
   EXPECT_EQ(Fold()->code(), ErrorCode::kOk);
 }
 
+TEST_F(RuleS6Fold, TheSpaceThatItBorrowsStaysAvailableToWriters) {
+  Put(kMiddle, 0, "bb");
+  OwnSpace& space = cluster_.replication(kB).parts().disk.space();
+  cluster_.store(kB).SetAvailable(AdmissionReserve(*cluster_.store(kB).Space()) +
+                                  OwnSpace::kAdmittedUnseen);
+  ASSERT_TRUE(Eventually([&] { return space.available_bytes() == 0; }));
+  ASSERT_EQ(Fold()->code(), ErrorCode::kOk);  // The fake disk's space does not shrink.
+  EXPECT_TRUE(Eventually([&] { return space.available_bytes() == uint64_t{2} * kBlockSize; }));
+}
+
+TEST_F(RuleS6Fold, AReaderSkipsTheChunksBeforeTheCursor) {
+  Put(kLowest, 0, "a");
+  Put(kMiddle, 0, "b");
+  claims_.mutable_bases(0)->set_first_chunk(1);
+  EXPECT_EQ(Read(1), Blocks("a"));
+}
+
+TEST_F(RuleS6Fold, RuleS10APruneFreesOnlyWhatEveryViewerHidesAndSyncsThatFirst) {
+  Put(kLowest, 0, "aaaaaa");
+  Put(kMiddle, 0, "bbbb");
+  Put(kTop, 1, "cccc");
+  fold_.clear_upper();
+  request_.set_prune(true);
+  for (const ChunkId upper : {kMiddle, kTop}) {
+    fold_.add_viewers()->add_layers()->set_id(upper.inode.value);
+  }
+  fold_.add_viewers()->set_length(kBlockSize + 1);
+  ASSERT_EQ(Fold()->code(), ErrorCode::kOk);
+  ExpectEverywhere(Blocks("aa..aa"));
+  for (const ChunkId upper : {kMiddle, kTop}) EXPECT_TRUE(cluster_.store(kC).IsDurable(upper));
+}
+
 }  // namespace
 }  // namespace cairn
