@@ -242,6 +242,7 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
 FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
                                                   v1::EntryResponse response, int flags) {
   auto handle = std::make_shared<FileHandle>(file, flags);
+  if ((flags & O_ACCMODE) == O_RDONLY) file->writer().MakeHandleReader();
   if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
   // Without a lease the version may not show what sharers write, and nobody would recall the pages.
   const bool knows_version = mount_.cache.MayRead(file->id());
@@ -417,7 +418,8 @@ Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
 
 void FileOperations::Release(FileHandle& handle) {
   handle.file().reader().Release(handle.readahead());
-  handle.writer().RemoveHandle();
+  const bool is_reader = (handle.flags & O_ACCMODE) == O_RDONLY;
+  is_reader ? handle.writer().RemoveReader() : handle.writer().RemoveHandle();
   handle.writer().StartFlush();
 }
 

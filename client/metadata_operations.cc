@@ -69,6 +69,11 @@ v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,
   return request;
 }
 
+// Such a name may stand for snapshots from above, which differ by caller and have no lease.
+bool MayBeInherited(InodeId parent, std::string_view name) {
+  return IsInSnapshot(parent) ? SlotOf(parent) == kListingSlot : name == kSnapshotsName;
+}
+
 }  // namespace
 
 // ---- Lookups and attributes ----
@@ -127,6 +132,7 @@ Result<v1::EntryResponse> MetadataOperations::FetchEntry(const Identity& who, In
   request.set_name(std::string(name));
   request.set_session(mount_.session.Current().value);
   request.set_may_be_absent(true);
+  request.set_with_inherited(MayBeInherited(parent, name));
   request.set_wants_token(mount_.session.may_open_under_lease());
   return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_LOOKUP, request);
 }
@@ -189,8 +195,7 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
                                                         std::string_view name) {
   const std::optional<DelegatedName> known = FindKnownName(parent, name);
   // Where no real entry has this name, it stands for the directory's snapshots.
-  const bool is_listing = known && known->child == InodeId(0) && name == kSnapshotsName &&
-                          known->directory.snapshots() > 0;
+  const bool is_listing = known && known->child == InodeId(0) && MayBeInherited(parent, name);
   if (known && !is_listing) {
     RETURN_IF_ERROR(cairn::CheckAccess(known->directory, ToCaller(who), kMayExecute));
     if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
@@ -201,7 +206,7 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   }
   ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
   const InodeId inode(found.attributes().inode());
-  CacheName(found.also(), parent, name, inode);
+  if (!found.is_inherited()) CacheName(found.also(), parent, name, inode);
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such name");
   if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
   return found;
@@ -227,11 +232,12 @@ Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(const Identit
   *request.mutable_caller() = ToCaller(who);
   request.set_session(mount_.session.Current().value);
   request.set_wants_tokens(request.attributes() && mount_.session.may_open_under_lease());
+  request.set_with_inherited(SlotOf(InodeId(request.inode())) == kListingSlot);
   const uint64_t ticket = mount_.cache.Ticket();
   ASSIGN_OR_RETURN(auto response,
                    mount_.metadata.Query<v1::ReadDirectoryResponse>(
                        v1::METADATA_READ_DIRECTORY, request, Deadline::After(timeout)));
-  if (response.directory().has_attributes()) {
+  if (response.directory().has_attributes() && !request.with_inherited()) {
     mount_.cache.Learn(ticket, response, InodeId(request.inode()));
   }
   return response;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/await.h"
+#include "common/shown_inode.h"
 
 namespace cairn::fuse {
 
@@ -213,6 +214,8 @@ DirectoryNodes::Choice DirectoryNodes::Choose(const Lookup& lookup, InodeId dire
 
 bool DirectoryNodes::MayOffer(const Lookup& lookup, NodeId node) const {
   if (lookup.is_retry || nodes_.at(node).old_parents.size() >= kMaxOldParents) return false;
+  // It has not moved: the `.snapshots` of several directories lead to it.
+  if (nodes_.at(node).inode.value >= shown_inode::kIdsPerSlot) return false;
   // A retry may meet another moved directory before it repeats the lookup that has failed.
   const auto caller = callers_.find(lookup.thread);
   if (caller != callers_.end() && !caller->second.offers.empty()) {

@@ -46,7 +46,8 @@ void SyncDirectory(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
 using Append = size_t (*)(fuse_req_t, char* to, size_t room, const DirectoryItem&);
 
 size_t AppendPlain(fuse_req_t request, char* to, size_t room, const DirectoryItem& item) {
-  return fuse_add_direntry(request, to, room, item.name.c_str(), &item.attributes,
+  const struct stat shown = EntryParameters(item.attributes).attr;
+  return fuse_add_direntry(request, to, room, item.name.c_str(), &shown,
                            static_cast<off_t>(item.cookie));
 }
 
@@ -55,7 +56,7 @@ size_t AppendPlain(fuse_req_t request, char* to, size_t room, const DirectoryIte
 // fetched for an earlier answer. They would save no lookup: the kernel keeps no file names.
 size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem& item) {
   fuse_entry_param parameters{};
-  parameters.attr = item.attributes;
+  parameters.attr = EntryParameters(item.attributes).attr;
   return fuse_add_direntry_plus(request, to, room, item.name.c_str(), &parameters,
                                 static_cast<off_t>(item.cookie));
 }

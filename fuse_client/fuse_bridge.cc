@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/shown_inode.h"
 #include "fuse_client/kernel_link.h"
 
 namespace cairn::fuse {
@@ -95,6 +96,7 @@ fuse_entry_param EntryParameters(const struct stat& attributes) {
   fuse_entry_param parameters{};
   parameters.ino = attributes.st_ino;
   parameters.attr = attributes;
+  parameters.attr.st_ino = ToShownInode(attributes.st_ino);
   return parameters;
 }
 
@@ -133,7 +135,8 @@ double AttributeTimeout(fuse_req_t request, const Entry& entry) {
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry) {
   if (!entry.has_value()) return ReplyStatus(request, entry.error());
   KernelLinkOf(request).nodes().SetAttributes(KernelLink::RequestNode(), entry->attributes);
-  fuse_reply_attr(request, &entry->attributes, AttributeTimeout(request, *entry));
+  const struct stat shown = EntryParameters(entry->attributes).attr;
+  fuse_reply_attr(request, &shown, AttributeTimeout(request, *entry));
 }
 
 }  // namespace cairn::fuse

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "common/proc_file.h"
+#include "common/shown_inode.h"
 #include "fuse_client/killed_caller.h"
 
 namespace cairn::fuse {
@@ -72,7 +73,7 @@ OpenInodes ProcDirectory::OpenInodesOf(uint32_t process) const {
       if (::statx(AT_FDCWD, link.c_str(), AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) {
         open.complete = open.complete && errno == ENOENT;
       } else if (fmt::format("{}:{}", file.stx_dev_major, file.stx_dev_minor) == device_) {
-        open.inodes.emplace(file.stx_ino);
+        open.inodes.emplace(FromShownInode(file.stx_ino));
       }
     }
     if (!descriptors.empty()) break;

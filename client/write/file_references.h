@@ -6,33 +6,37 @@
 
 namespace cairn::client {
 
-// The change feed must report a file as written only after its last handle is gone. If the write
-// intent ends earlier, that event is owed, and the last handle takes it over. Thread-compatible.
+// The change feed must report a file as written only after its last writable handle is gone. If the
+// write intent ends earlier, that event is owed, and that handle takes it over. Thread-compatible.
 class FileReferences {
  public:
   void AddHandle() { ++handles_; }
   void RemoveHandle() { --handles_; }
-  bool has_handles() const { return handles_ > 0; }
+  void AddReader() { ++readers_; }
+  void RemoveReader() { --readers_; }
+  bool has_handles() const { return handles_ + readers_ > 0; }
+  bool has_writers() const { return handles_ > 0; }
   void OnUnlinked() { unlinked_ = true; }
   bool unlinked() const { return unlinked_; }
   // Returns whether nobody can read the file's writes any more.
   bool IsAbandoned() const { return unlinked_ && !has_handles(); }
 
   // After a descriptor of the only handle is closed, no write is expected until one arrives.
-  void OnClose(bool may_end_intent) { closing_ = may_end_intent && handles_ == 1; }
+  void OnClose(bool may_end_intent) { closing_ = may_end_intent && handles_ + readers_ == 1; }
   void OnWrite() { closing_ = false; }
   bool closing() const { return closing_; }
 
   // Returns whether the event is owed from now on.
   bool OnIntentEnding(bool has_feed) {
-    owes_event_ = has_feed && has_handles();
+    owes_event_ = has_feed && has_writers();
     return owes_event_;
   }
   // Returns true once, if the handle that is about to be removed must cause the event.
   bool TakeOwedEvent() { return handles_ == 1 && std::exchange(owes_event_, false) && !unlinked_; }
 
  private:
-  uint64_t handles_ = 0;
+  uint64_t handles_ = 0;  // Those that may write.
+  uint64_t readers_ = 0;
   bool unlinked_ = false;
   bool closing_ = false;
   bool owes_event_ = false;

@@ -502,9 +502,15 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
 
 // ---- Committed ----
 
+bool FileWriter::IsEmptyCommitDue() const {
+  const bool ends_intent = must_end_intent_ && references_.has_handles() &&
+                           !references_.has_writers() && intent_.state() == IntentState::kActive;
+  return (ends_intent || must_report_loss_) && commits_.MayBegin() && rounds_.IsClean();
+}
+
 void FileWriter::MaybeCommit() {
   absl::ReleasableMutexLock lock(&mu_);
-  if (!commits_.IsDue() && !PromotionIsDue()) return;
+  if (!commits_.IsDue() && !PromotionIsDue() && !IsEmptyCommitDue()) return;
   const bool promotes = contents_.MustPromote();
   v1::CommitWriteRequest begun = BeginCommit();
   lock.Release();
@@ -526,12 +532,14 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
 
   // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
   // commit begins before the kernel has released the handle.
-  const bool closed = !references_.has_handles() ||
+  const bool closed = !references_.has_writers() ||
                       (references_.closing() && fits_inline && !admission_.rest_of_append());
   const bool complete = contents_.buffer().empty() && !contents_.commits().has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
   const bool has_feed = context_.metadata->session().cluster_version() >= kBooksClusterVersion;
   if (request.last() && references_.OnIntentEnding(has_feed)) request.set_keeps_open(true);
+  if (complete && !promotes) must_end_intent_ = false;
+  if (!promotes) request.set_has_lost_writes(std::exchange(must_report_loss_, false));
   ReleaseLeaseIfLast(request);
   return request;
 }

@@ -180,6 +180,9 @@ class FileWriter final : public ReadableFile {
   // of a small file `may_end_intent`. Returns whether the file is small.
   bool OnClose(bool may_end_intent = true);
   void RemoveHandle();
+  // The handle is read-only. It keeps no write intent alive, and ends with RemoveReader().
+  void MakeHandleReader();
+  void RemoveReader();
   bool HasHandles() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.
   void OnUnlinked();
@@ -283,6 +286,7 @@ class FileWriter final : public ReadableFile {
 
   // Committed.
   bool SyncNeedsCommit(SyncScope scope) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool IsEmptyCommitDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void MaybeCommit();
   v1::CommitWriteRequest BeginCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Commit(v1::CommitWriteRequest request);
@@ -337,6 +341,10 @@ class FileWriter final : public ReadableFile {
   SyncTracker syncs_ ABSL_GUARDED_BY(mu_);
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
   FileReferences references_ ABSL_GUARDED_BY(mu_);
+  // Each of these needs a commit, even one without writes.
+  bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;    // Only readers are left.
+  bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The trash keeps an incomplete file.
+  bool has_lost_unlinked_ ABSL_GUARDED_BY(mu_) = false;  // That is reported once.
 
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // Number of callers in AwaitProgress.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/write/file_writer.h"
+#include "common/cluster_version.h"
 #include "common/logging.h"
 
 namespace cairn::client {
@@ -70,6 +71,11 @@ void FileWriter::OnPageRefused(const Status& cause) {
 
 void FileWriter::RecordLoss(const Status& cause) {
   context_.kernel->OnWriteFailed(owner_.kernel_pages());
+  if (references_.unlinked() && !std::exchange(has_lost_unlinked_, true) &&
+      context_.metadata->session().cluster_version() >= kDeletionsClusterVersion) {
+    must_report_loss_ = true;
+    context_.pool->Submit([self = Shared()] { self->Advance(); });
+  }
   if (abandoned()) return;
   errors_.Record(cause);
   if (references_.unlinked()) return;
@@ -125,9 +131,31 @@ void FileWriter::RemoveHandle() {
     return TellWritten();
   }
   references_.RemoveHandle();
-  if (!references_.has_handles()) admission_.ForgetRestOfAppend();
+  if (!references_.has_writers()) admission_.ForgetRestOfAppend();
+  if (references_.has_handles()) {
+    must_end_intent_ = !references_.has_writers() && intent_.state() == IntentState::kActive;
+    if (must_end_intent_) context_.pool->Submit([self = Shared()] { self->Advance(); });
+    return;
+  }
   set_abandoned(references_.IsAbandoned());
   lock.Release();
+  owner_.OnMaybeIdle();
+}
+
+void FileWriter::MakeHandleReader() {
+  {
+    absl::MutexLock lock(&mu_);
+    references_.AddReader();
+  }
+  RemoveHandle();
+}
+
+void FileWriter::RemoveReader() {
+  {
+    absl::MutexLock lock(&mu_);
+    references_.RemoveReader();
+    set_abandoned(references_.IsAbandoned());
+  }
   owner_.OnMaybeIdle();
 }
 
@@ -176,7 +204,9 @@ bool FileWriter::HasHandles() const {
 
 std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
   absl::MutexLock lock(&mu_);
-  if (references_.has_handles() || !rounds_.IsClean() || commits_.paused()) return std::nullopt;
+  if (references_.has_handles() || !rounds_.IsClean() || commits_.paused() || must_report_loss_) {
+    return std::nullopt;
+  }
   return IdleState{contents_.attributes(), intent_.state(), syncs_.pending(), errors_.unreported()};
 }
 

@@ -6,7 +6,8 @@ namespace cairn {
 
 bool TellsOnlyOfReading(const v1::CommitWriteRequest& request) {
   const bool wrote = request.end() > 0 || !request.runs().empty() || !request.present().empty() ||
-                     request.has_modify_time() || request.has_inline_data();
+                     request.has_modify_time() || request.has_inline_data() ||
+                     request.has_lost_writes();
   return request.has_access_time() && !wrote && !request.clear_set_id() && !request.last();
 }
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "common/cluster_version.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/operations/file_cuts.h"
@@ -118,7 +119,10 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
     const SessionId session(request.id().session());
     ASSIGN_OR_RETURN(cut, RemoveExtender(session, inode, txn, request.keeps_open()));
   }
-  const bool changed = added || grew || counted || cut || strips || was_read;
+  const bool lost = request.has_lost_writes() && attributes.links() == 0 &&
+                    txn.state().cluster_version() >= kDeletionsClusterVersion;
+  if (lost) inode.set_has_lost_writes(true);
+  const bool changed = added || grew || counted || cut || strips || was_read || lost;
   if (!changed && !request.has_modify_time()) return outcome;
 
   // The change was the write, which may lie a while back, not this telling of it.

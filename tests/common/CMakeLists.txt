@@ -3,7 +3,7 @@ cairn_test(cairn_common_test
           shifted_clocks.cc
           disk_room_test.cc durable_env_test.cc failing_disk_database_test.cc durable_leveldb_test.cc
           exit_code_test.cc fault_plan_test.cc faulty_file_test.cc file_env_test.cc file_test.cc forgetful_files.cc
-          sha256_test.cc calendar_test.cc
+          sha256_test.cc calendar_test.cc shown_inode_test.cc
           hash_test.cc leveldb_log_test.cc logging_test.cc mount_table_test.cc mutex_checks_test.cc posix_file_test.cc
           printable_test.cc rising_clock_test.cc run_apart_test.cc status_test.cc thread_test.cc utab_test.cc
           ../support/test_main_test.cc range_crcs_test.cc proc_file_test.cc config_keys_test.cc format_test.cc
