@@ -44,6 +44,7 @@ enum class HealthCode {
   kWritesLost,
   kQuotaNearlyFull,
   kQuotaFull,
+  kTrashPurgedEarly,
   kSnapshotMissed,
 };
 

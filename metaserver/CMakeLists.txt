@@ -38,6 +38,9 @@ cairn_library(cairn_metadata
           access/snapshot_rights.cc layers/clone_file.cc layers/cold_files.cc requests/clone_handlers.cc
           requests/snapshot_handlers.cc requests/token_handlers.cc requests/write_gate.cc sessions/lease_snapshots.cc
           snapshots/retention.cc snapshots/schedules.cc snapshots/snapshot_taker.cc snapshots/snapshots.cc
+          jobs/directory_settings.cc jobs/entry_exchange.cc jobs/entry_moves.cc jobs/job_proposer.cc
+          jobs/replaced_tree.cc jobs/restore_in_place.cc jobs/surviving_links.cc trash/trash_shares.cc
+          snapshots/inherited_snapshots.cc snapshots/snapshot_listing.cc snapshots/sync_wait.cc
           snapshots/task_loop.cc snapshots/writer_pauses.cc
           trash/trash_entries.cc trash/trash_handlers.cc trash/trash_keeper.cc trash/trash_purger.cc
           trash/trash_reader.cc trash/trash_rows.cc trash/trash_source.cc trash/trash_steps.cc
@@ -69,6 +72,8 @@ cairn_library(cairn_metacluster
           service/upgrade_admin.cc reclaim/chunk_need.cc books/books_admin.cc quotas/quota_admin.cc
           reclaim/fold_round.cc reclaim/freeze_queue.cc reclaim/layer_check.cc reclaim/layer_collector.cc
           reclaim/layer_folder.cc reclaim/removal_meter.cc reclaim/removal_plan.cc reclaim/removal_round.cc
+          reclaim/fold_budget.cc retained/group_retirement.cc retained/layer_pruner.cc retained/layer_viewers.cc
+          retained/paced_scan.cc retained/retained_space.cc retained/snapshot_space.cc retained/trash_census.cc
           search/layer_holders.cc
           quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc
   DEPS cairn_metadata cairn_health absl::strings)

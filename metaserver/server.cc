@@ -22,6 +22,7 @@
 #include "common/logging.h"
 #include "common/periodic_thread.h"
 #include "common/retired_mark.h"
+#include "health/item.h"
 #include "metaserver/access/token_issuer.h"
 #include "metaserver/backup/backup_service.h"
 #include "metaserver/ballast.h"
@@ -36,6 +37,7 @@
 #include "metaserver/cluster/server_channel.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/dashboard/dashboard.h"
+#include "metaserver/diagnosis/schedule_health.h"
 #include "metaserver/diagnosis/timeline.h"
 #include "metaserver/frozen/leader_query.h"
 #include "metaserver/group/metaserver_address.h"
@@ -57,6 +59,7 @@
 #include "metaserver/repair/repair_watch.h"
 #include "metaserver/replicated_state.h"
 #include "metaserver/requests/metadata_service.h"
+#include "metaserver/retained/retained_space.h"
 #include "metaserver/search/file_census.h"
 #include "metaserver/service/admin_service.h"
 #include "metaserver/service/check_chunks.h"
@@ -145,6 +148,7 @@ class RunningMetaserver final : public Metaserver {
   void MakeServices();
   void MakeReclaimers();
   void MakeBooks();
+  std::vector<v1::HealthItem> FindEventConditions();
   void AskLeaderForRevision(const std::function<void(const Result<uint64_t>&)>& done);
   std::shared_ptr<Channel> ChannelToOtherLeader();
   AdminServiceParts AdminParts();
@@ -199,6 +203,7 @@ class RunningMetaserver final : public Metaserver {
   std::unique_ptr<ChunkRemover> remover_;
   std::unique_ptr<LayerCollector> collector_;
   std::unique_ptr<DiskRemovalMeter> removal_meter_;
+  std::unique_ptr<RetainedSpace> retained_;
   std::unique_ptr<Reaper> reaper_;
   std::unique_ptr<ChunkInspector> inspector_;
   std::unique_ptr<ChunkCheck> check_;
@@ -268,12 +273,15 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   eras_->Start();
   monitor_->Start([this] { moves_->Consider(); });
   collector_->Start();
+  retained_->Start();
   reaper_->Start([this] { collector_->LookForWork(); });
   checks_->Start();
   census_->Start();
-  repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_)]() mutable {
+  const auto conditions = [this] { return FindEventConditions(); };
+  repairs_->Start([this, timeline = Timeline(*state_, *maps_, *registry_, conditions)]() mutable {
     backups_->Tick();
     books_->Tick();
+    retained_->Tick();
     trash_->Tick();
     metadata_->coordination().freshness().Tick();
     GuardMetadata();
@@ -488,6 +496,10 @@ void RunningMetaserver::MakeReclaimers() {
       LayerCollectorParts{*state_, RemovalParts{*maps_, *registry_, *remover_}, *eras_,
                           MakeFoldCall(*channels_), propose_quietly, clock_});
   removal_meter_ = std::make_unique<DiskRemovalMeter>(*state_, *maps_, MakeFoldCall(*channels_));
+  retained_ = std::make_unique<RetainedSpace>(
+      ScanParts{*state_, *maps_, MakeFoldCall(*channels_), clock_}, *eras_,
+      metadata_->snapshots().held_space());
+  retained_->Register(services_, *registry_);
   metadata_->snapshots().SetEras(eras_.get());
   metadata_->snapshots().SetRemovalMeter(removal_meter_.get());
 }
@@ -495,19 +507,32 @@ void RunningMetaserver::MakeReclaimers() {
 void RunningMetaserver::MakeBooks() {
   books_ = std::make_unique<BooksAdmin>(*state_);
   books_->Register(services_);
-  const auto excess_bytes = [this]() -> uint64_t {
+  const auto shortage = [this] {
     const auto map = maps_->Get();
-    return map ? FindExcessBytes(**map, *registry_) : 0;
+    return map ? FindShortage(**map, *registry_) : SpaceShortage();
   };
   trash_ = std::make_unique<TrashPurger>(TrashPurger::Parts{
-      *state_, clock_, excess_bytes, [this] { return reserve_->Writable(); },
-      [this](std::optional<uint64_t> bytes) { registry_->SetRoomInTrash(bytes); }});
+      *state_, clock_, shortage, [this] { return reserve_->Writable(); },
+      [this](std::optional<uint64_t> bytes) { registry_->SetRoomInTrash(bytes); },
+      &retained_->trash_shares(), [this] { retained_->RecountTrashSoon(); }});
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
   metadata_->coordination().freshness().SetLeaderQuery(MakeLeaderQuery(
       *state_, [this] { return membership_->metadata_guard().CheckServesMounts(); },
       [this] { return ChannelToOtherLeader(); }));
+}
+
+std::vector<v1::HealthItem> RunningMetaserver::FindEventConditions() {
+  const std::unique_ptr<ReadView> view = state_->View();
+  auto items = DiagnoseSchedules(*view, metadata_->snapshots().schedules().Troubles());
+  const Result<v1::StateRecord> state = LoadState(*view);
+  const auto room = state && state->books().quotas().count() > 0 ? room_->Get() : nullptr;
+  if (room == nullptr) return items;
+  for (v1::HealthItem& item : DiagnoseQuotas(*room)) {
+    if (item.code() == HealthCodeName(HealthCode::kQuotaFull)) items.push_back(std::move(item));
+  }
+  return items;
 }
 
 // Returns null if no other metaserver is known to lead.
@@ -540,7 +565,8 @@ AdminServiceParts RunningMetaserver::AdminParts() {
           [this](SessionId id) { return leases_->LeasesOf(id); },
           [this] { return sessions_->Troubles(); }, tls_.get(),
           [this] { return sessions_->Certificates(); }, census_.get(), room_.get(),
-          [this] { return metadata_->snapshots().schedules().Troubles(); }};
+          [this] { return metadata_->snapshots().schedules().Troubles(); },
+          [this] { return trash_->FindTrouble(); }, &metadata_->snapshots().held_space()};
 }
 
 void RunningMetaserver::MakeMonitoring(const MetaserverConfig& config) {
@@ -694,6 +720,7 @@ Status RunningMetaserver::StopServing() {
   if (checks_ != nullptr) checks_->Stop();
   if (census_ != nullptr) census_->Stop();
   if (removal_meter_ != nullptr) removal_meter_->Stop();
+  if (retained_ != nullptr) retained_->Stop();
   if (backups_ != nullptr) backups_->Stop();
   if (books_ != nullptr) books_->Stop();
   if (metadata_ != nullptr) metadata_->feed().Stop();

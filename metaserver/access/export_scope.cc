@@ -2,7 +2,9 @@
 
 #include <vector>
 
+#include "metaserver/snapshots/inherited_snapshots.h"
 #include "namespace/rows/rows.h"
+#include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
 #include "permissions/confinement.h"
 
@@ -11,12 +13,19 @@ namespace {
 
 constexpr size_t kMostCachedLinks = size_t{1} << 20;
 
+// It may lie in a snapshot that was taken above the export.
+bool IsTopOfExport(const ReadView& view, const v1::Export& rule, InodeId inode) {
+  return LiveInodeOf(inode).value == rule.inode() &&
+         (!IsInSnapshot(inode) ||
+          ExportPrecedesSnapshot(view, rule, SlotOf(inode)).value_or(false));
+}
+
 Result<bool> IsExportedDirectory(const ReadView& view, const v1::Export& rule, uint64_t directory) {
   for (uint64_t at = directory; at != 0;) {
     ASSIGN_OR_RETURN(const auto record,
                      LoadRow<v1::InodeRecord>(view, schema::InodeKey(InodeId(at))));
     if (!record || !SomeCallerMay(rule, record->attributes(), kMayExecute)) return false;
-    if (at == rule.inode()) return true;
+    if (IsTopOfExport(view, rule, InodeId(at))) return true;
     at = at == kRootInode.value ? 0 : record->parent();
   }
   return false;
@@ -71,7 +80,7 @@ InodeId LinkCache::DirectoryOf(const v1::Export& rule, InodeId inode) const {
 Result<bool> IsInExport(const ReadView& view, const v1::Export& rule, const LinkCache& links,
                         const v1::InodeRecord& inode) {
   const InodeId id(inode.attributes().inode());
-  if (id.value == rule.inode()) return true;
+  if (IsTopOfExport(view, rule, id)) return true;
   if (inode.attributes().links() == 0) return false;
   std::vector<uint64_t> parents{inode.parent()};
   for (const uint64_t parent : inode.other_parents()) parents.push_back(parent);

@@ -33,7 +33,9 @@ EraTally::Report EraTally::ReportOf(uint32_t server, uint64_t incarnation) const
   return counts ? found->second : Report();
 }
 
-std::string EraTally::FindUnsyncedGroup(const MapSnapshot& map, uint64_t era) const {
+std::map<PgId, std::string> EraTally::FindUnsyncedGroups(const MapSnapshot& map, uint64_t era,
+                                                         size_t most) const {
+  std::map<PgId, std::string> unsynced;
   for (const auto& [id, group] : map.groups) {
     if (group.lost() || group.members().empty()) continue;
     // The disks that answer have flushed by now, so such a member is away.
@@ -44,11 +46,12 @@ std::string EraTally::FindUnsyncedGroup(const MapSnapshot& map, uint64_t era) co
     const auto missed = std::ranges::find_if(group.members(), is_missed);
     const bool is_waiting = missed != group.members().end();
     if (!is_waiting && IsActivated(group) && PrimaryOf(group) != nullptr) continue;
-    return fmt::format(
-        "placement group {} does not serve{}, and all must, whatever they hold: see 'cairn health'",
-        id, is_waiting ? fmt::format(" while its disk {} is silent", missed->server()) : "");
+    unsynced[id] = fmt::format(
+        "placement group {} does not serve{}: see 'cairn health'", id,
+        is_waiting ? fmt::format(" while its disk {} is silent", missed->server()) : "");
+    if (unsynced.size() == most) break;
   }
-  return {};
+  return unsynced;
 }
 
 EraProgress EraTally::Advance(EraProgress progress, uint64_t era, uint64_t sync_era,
@@ -80,11 +83,12 @@ EraProgress EraTally::Advance(EraProgress progress, uint64_t era, uint64_t sync_
     progress.obstacle = fmt::format(
         "disk {} has not {}", id, has_passed ? "flushed" : "said that its older writes have ended");
   }
+  progress.flushed = std::max(progress.flushed, synced);
   if (synced <= progress.synced) return progress;
-  std::string unsynced = FindUnsyncedGroup(map, synced);
+  const auto unsynced = FindUnsyncedGroups(map, synced, 1);
   if (unsynced.empty()) progress.synced = synced;
   // The oldest era has the longest waiters. A disk that is late may only just have got the newest.
-  if (!unsynced.empty()) progress.obstacle = std::move(unsynced);
+  if (!unsynced.empty()) progress.obstacle = unsynced.begin()->second;
   return progress;
 }
 
@@ -93,6 +97,7 @@ uint64_t EraTally::NoteLosses(const MapSnapshot& map) {
   for (const auto& [id, group] : map.groups) {
     if (group.power_lost_epoch() == 0) continue;
     if (std::exchange(lost_epochs_[id], group.power_lost_epoch()) != group.power_lost_epoch()) {
+      losses_[id] = group.changed_at();
       last_loss_ = std::max(last_loss_, group.changed_at());
     }
   }

@@ -20,6 +20,7 @@ struct EraProgress {
   // still send them an older write. The next one waits here, so that later eras cannot starve it.
   uint64_t next_flush = 0;
   uint64_t flush = 0;
+  uint64_t flushed = 0;
   uint64_t synced = 0;
   std::vector<ServerId> late;  // These disks have something to learn or to tell.
   std::string obstacle;        // It names what is waited for, if anything is.
@@ -38,8 +39,14 @@ class EraTally {
   EraProgress Advance(EraProgress progress, uint64_t era, uint64_t sync_era, const MapSnapshot& map,
                       const ServerRegistry& registry) const;
 
+  // Returns the groups that do not count as synced in `era`, each with the cause.
+  std::map<PgId, std::string> FindUnsyncedGroups(const MapSnapshot& map, uint64_t era,
+                                                 size_t most = SIZE_MAX) const;
+
   // Returns a version of the map that is not older than the last loss of power in any group.
   uint64_t NoteLosses(const MapSnapshot& map);
+  // The same for each group that has lost power, as of the last NoteLosses().
+  const std::map<PgId, uint64_t>& losses() const { return losses_; }
 
  private:
   struct Report {
@@ -50,11 +57,10 @@ class EraTally {
 
   // It is empty unless this start of the disk has made one.
   Report ReportOf(uint32_t server, uint64_t incarnation) const;
-  // Returns what keeps a group from counting as synced in `era`, or nothing.
-  std::string FindUnsyncedGroup(const MapSnapshot& map, uint64_t era) const;
 
   absl::flat_hash_map<ServerId, Report> reports_;
   std::map<PgId, uint64_t> lost_epochs_;
+  std::map<PgId, uint64_t> losses_;
   uint64_t losses_noted_at_ = 0;  // These two are versions of the map.
   uint64_t last_loss_ = 0;
 };

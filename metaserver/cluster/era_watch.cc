@@ -3,6 +3,8 @@
 #include <memory>
 #include <string>
 
+#include "metaserver/map/file_groups.h"
+
 namespace cairn {
 namespace {
 
@@ -15,7 +17,15 @@ constexpr Duration kPromptAgainAfter = std::chrono::milliseconds(250);
 constexpr Duration kPromptTime = std::chrono::milliseconds(100);
 
 uint64_t EraAt(const EraProgress& progress, Eras::Stage stage) {
+  if (stage == Eras::Stage::kFlushed) return progress.flushed;
   return stage == Eras::Stage::kPassed ? progress.passed : progress.synced;
+}
+
+Status CheckGroupsOfFile(const v1::FileMap& file, const MapSnapshot& map,
+                         const std::map<PgId, std::string>& unsynced) {
+  const std::optional<PgId> group =
+      FindGroupOfFile(map, file, [&](PgId id) { return unsynced.contains(id); });
+  return group ? Status(ErrorCode::kDeadlineExceeded, unsynced.at(*group)) : OkStatus();
 }
 
 Status NoLeaderForEras() {
@@ -63,6 +73,22 @@ void EraWatch::Await(Stage stage, uint64_t era, Deadline deadline,
   waiters_.push_back({stage, era, deadline, std::move(done)});
   lock.Release();
   thread_.Wake();
+}
+
+Eras::SyncCheck EraWatch::MakeSyncCheck(uint64_t era, uint64_t map_version) {
+  const Result<std::shared_ptr<const MapSnapshot>> map = maps_.Get();
+  if (!map) return [cause = map.error()](const v1::FileMap&) { return cause; };
+  absl::MutexLock lock(&mu_);
+  if (tally_.NoteLosses(**map) <= map_version && progress_.synced >= era) return nullptr;
+  std::map<PgId, uint64_t> losses = tally_.losses();
+  std::erase_if(losses, [&](const auto& loss) { return loss.second <= map_version; });
+  return [map = *map, losses = std::move(losses), unsynced = tally_.FindUnsyncedGroups(**map, era),
+          synced = progress_.synced](const v1::FileMap& file) {
+    if (FindGroupOfFile(*map, file, [&](PgId id) { return losses.contains(id); })) {
+      return PowerWasLost();
+    }
+    return file.write_era() < synced ? OkStatus() : CheckGroupsOfFile(file, *map, unsynced);
+  };
 }
 
 bool EraWatch::LostPowerSince(uint64_t map_version) {

@@ -43,6 +43,7 @@ class EraWatch final : public Eras {
   uint64_t Reached(Stage stage) override;
   void Await(Stage stage, uint64_t era, Deadline deadline,
              std::function<void(const Status&)> done) override;
+  SyncCheck MakeSyncCheck(uint64_t era, uint64_t map_version) override;
   bool LostPowerSince(uint64_t map_version) override;
 
  private:

@@ -9,6 +9,7 @@
 #include "metaserver/queues/queue_status.h"
 #include "metaserver/quotas/room_census.h"
 #include "metaserver/search/file_search.h"
+#include "metaserver/snapshots/snapshot_listing.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -62,6 +63,9 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   *overview.mutable_activity() = ListActivity(overview.status(), sessions_.Activity(), servers);
   if (const auto room = parts_.room != nullptr ? parts_.room->Get() : nullptr) {
     *overview.mutable_room() = *room;
+    if (parts_.held_space != nullptr) {
+      AddLargestSnapshots(*parts_.state->View(), *parts_.held_space, *overview.mutable_room());
+    }
   }
   AddQueues(*parts_.state->View(), parts_.state->Now(), overview);
   overview.set_led(true);

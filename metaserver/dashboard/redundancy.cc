@@ -26,6 +26,7 @@ void AddRedundancy(const MapSnapshot& map, const ServersHealth& servers, const C
   std::map<std::pair<uint32_t, uint32_t>, v1::RedundancyCell> cells;
   std::map<ServerId, uint64_t> only_copies;
   for (const auto& [id, group] : map.groups) {
+    if (group.is_retired()) continue;
     const std::vector<ServerId> disks = ServingDisks(group, servers);
     const auto present = static_cast<uint32_t>(disks.size());
     v1::RedundancyCell& cell = cells[{map.CopiesOf(group), present}];

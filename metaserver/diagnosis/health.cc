@@ -105,7 +105,7 @@ GroupCounts CountGroups(const MapSnapshot& map, const ServersHealth& servers) {
   GroupCounts counts;
   for (const auto& [id, group] : map.groups) {
     if (group.lost()) {
-      ++counts.lost;
+      if (!group.is_retired()) ++counts.lost;
       continue;
     }
     const uint32_t wanted = map.CopiesOf(group);

@@ -24,6 +24,7 @@ constexpr char kDiskFullEvent[] = "DISK_FULL";
 constexpr char kDiskHasRoomEvent[] = "DISK_HAS_ROOM";
 // A disk that stays nearly full must have room for so long, or it would flood the timeline.
 constexpr int kTicksWithRoom = 60;
+constexpr int kTicksWithoutCondition = 600;  // The same for quotas and schedules.
 constexpr int kEventsPerTick = 100;  // A command takes no more; the rest follows at the next tick.
 
 // A disk that has just gone down is no longer active, but it is still a member of its groups.
@@ -60,6 +61,7 @@ Status Timeline::ReplayEvents() {
   down_.clear();
   slow_.clear();
   full_.clear();
+  reported_.clear();
   const auto replay = [&](std::string_view, const v1::EventRecord& event) {
     if (event.code() == kServerDownEvent) down_.insert(event.subject());
     if (event.code() == kServerUpEvent) down_.erase(event.subject());
@@ -135,6 +137,23 @@ void Timeline::AddRoomEvents(const MapSnapshot& map, v1::Command& command) {
   }
 }
 
+void Timeline::AddConditionEvents(v1::Command& command) {
+  if (!conditions_) return;
+  for (auto& [condition, ticks] : reported_) ++ticks;
+  std::erase_if(reported_, [](const auto& each) { return each.second > kTicksWithoutCondition; });
+  for (const v1::HealthItem& item : conditions_()) {
+    if (command.note_repair().events_size() == kEventsPerTick) return;
+    if (!reported_.insert_or_assign({item.code(), item.subject()}, 0).second) continue;
+    // The dashboard shows subjects to everybody, and paths to nobody.
+    const size_t path = item.subject().find('/');
+    AddEventTo(command, "warning", item.code().c_str(),
+               path == std::string::npos ? item.subject() : "a directory", item.text());
+    if (path == std::string::npos) continue;
+    command.mutable_note_repair()->mutable_events()->rbegin()->add_paths(
+        item.subject().substr(path));
+  }
+}
+
 Status Timeline::Tick(ServerId self) {
   const Term term = state_.ServingTerm();
   if (term == Term() || !state_.IsBorn()) return OkStatus();
@@ -149,6 +168,7 @@ Status Timeline::Tick(ServerId self) {
   AddServerEvents(*map, command);
   AddSpeedEvents(*map, command);
   AddRoomEvents(*map, command);
+  AddConditionEvents(command);
   if (!command.has_note_repair()) return OkStatus();
   Status recorded = StatusOfOutcome(state_.ProposeAndWait(std::move(command)));
   if (!recorded.ok()) {

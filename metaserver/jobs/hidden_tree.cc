@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "common/printable.h"
+#include "metaserver/jobs/directory_settings.h"
+#include "metaserver/jobs/step_recall.h"
+#include "metaserver/jobs/surviving_links.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/layers/file_layers.h"
 #include "namespace/operations/drop_link.h"
@@ -38,7 +41,9 @@ class TreeGrowth {
       : source_(source), copier_(copier), now_(now), job_(job), txn_(txn) {}
 
   Status Run(size_t most) {
-    while (work_ < most && job_.head() < job_.tail()) RETURN_IF_ERROR(FillFirst(most));
+    while (work_ < most && !needs_recall_ && job_.head() < job_.tail()) {
+      RETURN_IF_ERROR(FillFirst(most));
+    }
     return OkStatus();
   }
 
@@ -50,6 +55,15 @@ class TreeGrowth {
     const InodeId directory(unfilled->inode());
     ASSIGN_OR_RETURN(SourcePage page,
                      source_.List(unfilled->place(), unfilled->cursor(), most - work_));
+    // From the next step on, the leader recalls what a step changes.
+    const auto is_unrecalled = [&](const SourceEntry& entry) {
+      return !job_.has_live_links() && MayRelink(entry, job_.order(), txn_);
+    };
+    needs_recall_ = std::ranges::any_of(page.entries, is_unrecalled);
+    if (needs_recall_) {
+      job_.set_has_live_links(true);
+      return OkStatus();
+    }
     uint32_t subdirectories = 0;
     for (const SourceEntry& entry : page.entries) {
       if (const Status added = Add(directory, entry); !added.ok()) {
@@ -91,6 +105,11 @@ class TreeGrowth {
         return AddName(directory, entry.name, InodeId(schema::KeyNumber(*known)));
       }
     }
+    if (MayRelink(entry, job_.order(), txn_)) {
+      if (!link_key.empty()) txn_.PutNumber(std::move(link_key), entry.survivor.value);
+      job_.set_done_inodes(job_.done_inodes() + 1);
+      return AddName(directory, entry.name, entry.survivor);
+    }
     RETURN_IF_ERROR(copier_.CheckRights(entry.inode));
     ASSIGN_OR_RETURN(v1::InodeRecord copy, copier_.Copy(entry, txn_));
     const InodeId id(copy.attributes().inode());
@@ -98,6 +117,8 @@ class TreeGrowth {
     txn_.AddInode(copy);
     txn_.AddEntry(directory, entry.name, id, copy.attributes().mode());
     EndHiddenChange(now_, txn_);
+    RestoreSettings(entry, id, txn_);
+    if (job_.order().is_in_place()) NoteOwnerQuotas(copy, txn_, job_);
     if (IsDirectory(copy)) NoteUnfilled(copy, entry, job_, txn_);
     if (!link_key.empty()) txn_.PutNumber(std::move(link_key), id.value);
     job_.set_done_inodes(job_.done_inodes() + 1);
@@ -131,22 +152,23 @@ class TreeGrowth {
   v1::TreeJobRecord& job_;
   MetadataTransaction& txn_;
   size_t work_ = 0;
+  bool needs_recall_ = false;
 };
 
 // A file has chunks of its own if it has become the only user of a layer, and the reaper removes
 // those.
-Status RemoveHiddenFile(InodeId directory, const v1::DentryRecord& entry, const v1::Time& now,
-                        MetadataTransaction& txn) {
+Status RemoveHiddenFile(InodeId directory, const v1::DentryRecord& entry, bool may_be_open,
+                        const v1::Time& now, MetadataTransaction& txn) {
   const InodeId id(entry.inode());
   ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(txn, id));
   txn.RemoveEntry(directory, entry.name(), id);
-  if (IsRegularFile(file) && file.attributes().links() == 1 &&
+  if (!may_be_open && IsRegularFile(file) && file.attributes().links() == 1 &&
       TopLayerOf(id, file.file()) == InodeId()) {
     txn.RemoveInode(file);
   } else {
     v1::Command unlink;
     *unlink.mutable_time() = now;
-    unlink.set_expected_victim(id.value);  // Nobody holds it.
+    if (!may_be_open) unlink.set_expected_victim(id.value);
     RemoveParent(directory, entry.name(), file);
     RETURN_IF_ERROR(DropLink(unlink, file, txn));
   }
@@ -177,8 +199,9 @@ Status RemoveEmptiedDirectory(const v1::Time& now, v1::TreeJobRecord& job,
 }
 
 // Removes the files up to the next subdirectory, and then enters that. Returns the work done.
-Result<size_t> EmptyHiddenDirectory(size_t most, const v1::Time& now, v1::TreeJobRecord& job,
+Result<size_t> EmptyHiddenDirectory(size_t most, const v1::Command& command, v1::TreeJobRecord& job,
                                     MetadataTransaction& txn) {
+  const v1::Time& now = command.time();
   if (job.emptied_directory() == 0) job.set_emptied_directory(job.top());
   const InodeId directory(job.emptied_directory());
   const std::string prefix = schema::DentryPrefix(directory);
@@ -194,7 +217,8 @@ Result<size_t> EmptyHiddenDirectory(size_t most, const v1::Time& now, v1::TreeJo
       job.set_emptied_directory(entry.inode());
       job.clear_emptied_key();
     } else {
-      RETURN_IF_ERROR(RemoveHiddenFile(directory, entry, now, txn));
+      const bool may_be_open = job.has_live_links() && MayBeOpen(command, entry.inode());
+      RETURN_IF_ERROR(RemoveHiddenFile(directory, entry, may_be_open, now, txn));
       job.set_emptied_key(schema::DentryKey(directory, entry.name()));
     }
   }
@@ -231,6 +255,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   txn.AddInode(copy);
   EndHiddenChange(now, txn);
   job.set_top(copy.attributes().inode());
+  if (!job.order().name().empty()) RestoreSettings(top, InodeId(job.top()), txn);
   job.set_done_inodes(1);
   NoteUnfilled(copy, top, job, txn);
   return OkStatus();
@@ -241,11 +266,11 @@ Status GrowHiddenTree(TreeSource& source, const InodeCopier& copier, size_t most
   return TreeGrowth(source, copier, now, job, txn).Run(most);
 }
 
-Result<bool> ShrinkHiddenTree(size_t most, const v1::Time& now, v1::TreeJobRecord& job,
+Result<bool> ShrinkHiddenTree(size_t most, const v1::Command& command, v1::TreeJobRecord& job,
                               MetadataTransaction& txn) {
   size_t work = 0;
   while (work < most && job.top() != 0) {
-    ASSIGN_OR_RETURN(const size_t done, EmptyHiddenDirectory(most - work, now, job, txn));
+    ASSIGN_OR_RETURN(const size_t done, EmptyHiddenDirectory(most - work, command, job, txn));
     work += done;
   }
   for (; work < most && job.head() < job.tail(); ++work) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 
+#include "cairn/v1/command.pb.h"
 #include "metaserver/jobs/inode_copier.h"
 
 namespace cairn {
@@ -17,7 +18,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
 Status GrowHiddenTree(TreeSource& source, const InodeCopier& copier, size_t most,
                       const v1::Time& now, v1::TreeJobRecord& job, MetadataTransaction& txn);
 // Removes about so many inodes and rows of the job, and returns true when none is left.
-Result<bool> ShrinkHiddenTree(size_t most, const v1::Time& now, v1::TreeJobRecord& job,
+Result<bool> ShrinkHiddenTree(size_t most, const v1::Command& command, v1::TreeJobRecord& job,
                               MetadataTransaction& txn);
 
 // Ends a change that the feed and the trash are not to tell of.

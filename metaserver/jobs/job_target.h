@@ -9,8 +9,7 @@
 
 namespace cairn {
 
-// One command moves at most so many entries out of a directory, and as many into it. Only a
-// job that replaces nothing and has no hard links may take several commands.
+// One command moves at most so many entries out of a directory, and as many into it.
 inline constexpr size_t kMostEntriesReplaced = 4096;
 
 // Returns the target's directory if the caller could put the result there now.
@@ -18,9 +17,6 @@ Result<v1::InodeRecord> CheckJobTarget(const v1::TreeJobOrder& order,
                                        const MetadataTransaction& txn);
 // Returns kQuotaExceeded if what the order expects cannot fit.
 Status CheckRoomForJob(const v1::TreeJobOrder& order, const v1::Time& now, const ReadView& view);
-// Returns the inodes that placing the result changes. The leader recalls them first.
-std::vector<InodeId> FindInodesAtTarget(const v1::TreeJobOrder& order, const ReadView& view);
-
 // `result` is the top of the job's hidden tree, or a file that has not been added yet. The
 // job keeps its top if some entries are left for another command.
 Status PlaceResult(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobRecord& job,

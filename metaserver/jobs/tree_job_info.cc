@@ -21,6 +21,7 @@ v1::TreeJobInfo DescribeTreeJob(const v1::TreeJobRecord& job, const v1::Time& no
   info.set_code(job.code());
   info.set_message(job.message());
   info.set_kept_name(job.kept_name());
+  info.set_is_kept_in_trash(job.is_kept_in_trash());
   info.set_keeps_inside(job.order().name().empty());
   if (job.state() != v1::TreeJobRecord::BUILDING || job.done_inodes() <= 1) return info;
   if (info.total_inodes() == 0) return info;

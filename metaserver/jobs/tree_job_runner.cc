@@ -24,7 +24,6 @@ constexpr Duration kLookForJobsAfter = std::chrono::milliseconds(100);
 constexpr Duration kPauseAfterJobStep = std::chrono::milliseconds(250);
 constexpr Duration kLongestJobPause = std::chrono::seconds(5);
 constexpr int kMostJobStepFailures = 30;
-constexpr int kMostLooksAtTarget = 16;
 
 // The changes of others wait while a step is applied, so it is short while there are any.
 constexpr uint32_t kInodesPerQuietStep = 1000;
@@ -43,13 +42,6 @@ v1::Command TreeJobFailure(uint64_t id, const Status& cause) {
   command.mutable_tree_job()->set_code(static_cast<uint32_t>(cause.code()));
   command.mutable_tree_job()->set_message(Printable(cause.message()));
   return command;
-}
-
-Status TryTreeJobStep(v1::Command command, ReplicatedState& state) {
-  const std::unique_ptr<ReadView> view = state.View();
-  ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*view));
-  *command.mutable_time() = state.Now();
-  return internal::StatusOf(RunTreeJobCommand(command, txn));
 }
 
 }  // namespace
@@ -80,13 +72,14 @@ void TreeJobRunner::StartJob(v1::TreeJobOrder order, Done done) {
   order.DiscardUnknownFields();  // A later release would apply them otherwise (rule M7).
   v1::Command start = TreeJobStep(v1::TreeJobCommand::START, 0);
   *start.mutable_tree_job()->mutable_order() = order;
+  start.mutable_tree_job()->set_is_in_place(order.is_in_place());
   const InodeId source(order.inode());
   const Proposer::Done answer = AnswerWithJob(std::move(done));
   if (IsInSnapshot(source) || !LoadRegularFile(*parts_.state.View(), source)) {
-    return ProposeUnderRecall(std::move(start), order, kMostLooksAtTarget, answer);
+    return recalling_proposer_.Propose(std::move(start), order, answer);
   }
   // Making a file cold makes every disk flush, so a request that must fail does not get so far.
-  const Status tried = TryTreeJobStep(start, parts_.state);
+  const Status tried = internal::StatusOf(TryTreeJobStep(start, parts_.state));
   if (!tried.ok() && tried.code() != ErrorCode::kBusy) return answer(Fail(tried));
   StartWithLiveFile(std::move(start), answer);
 }
@@ -105,24 +98,6 @@ void TreeJobRunner::StartWithLiveFile(v1::Command start, const Proposer::Done& d
     parts_.proposer.Propose(std::move(start), done, std::move(hold->change));
   };
   parts_.cold_files.Hold(InodeId(order.inode()), {InodeId(order.directory())}, propose);
-}
-
-void TreeJobRunner::ProposeUnderRecall(v1::Command command, const v1::TreeJobOrder& order,
-                                       int tries_left, const Proposer::Done& done) {
-  const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
-  command.set_only_in_term(term.value);
-  const std::vector<InodeId> inodes = FindInodesAtTarget(order, *parts_.state.View());
-  const auto propose = [=, this](LeaseTable::Change change) {
-    if (FindInodesAtTarget(order, *parts_.state.View()) == inodes) {
-      return parts_.proposer.Propose(command, done, std::move(change));
-    }
-    // Other inodes have come under the names while the leases were recalled.
-    change.reset();
-    if (tries_left == 0) return done(Fail(ErrorCode::kBusy, "the target keeps changing"));
-    ProposeUnderRecall(command, order, tries_left - 1, done);
-  };
-  parts_.leases.BeginRemoval(SessionId(), inodes, propose);
 }
 
 void TreeJobRunner::Cancel(uint64_t id, Done done) {
@@ -191,6 +166,7 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
   const bool has_turn = !fails && !takes && !removes && job.state() != Job::BUILT;
   v1::Command step =
       TreeJobStep(IsDecided(job) ? v1::TreeJobCommand::CLEAN : v1::TreeJobCommand::BUILD, job.id());
+  step.mutable_tree_job()->set_is_in_place(job.order().is_in_place());
   {
     absl::MutexLock lock(&mu_);
     if (has_turn) {
@@ -210,11 +186,11 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
     parts_.taker.Take(InodeId(job.order().inode()), SnapshotOriginOf(job), end);
   } else if (snapshot && removes) {
     parts_.taker.Remove(*snapshot, end);
-  } else if (has_turn) {
+  } else if (has_turn && !job.has_live_links()) {
     parts_.proposer.Propose(std::move(step), end);
   } else {
-    ProposeUnderRecall(TreeJobStep(v1::TreeJobCommand::PUBLISH, job.id()), job.order(),
-                       kMostLooksAtTarget, end);
+    if (!has_turn) step.mutable_tree_job()->set_kind(v1::TreeJobCommand::PUBLISH);
+    recalling_proposer_.Propose(std::move(step), job.order(), end);
   }
   return kNoTreeJobDue;
 }

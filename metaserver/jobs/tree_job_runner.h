@@ -12,6 +12,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/job_records.pb.h"
 #include "common/periodic_thread.h"
+#include "metaserver/jobs/job_proposer.h"
 #include "metaserver/requests/proposer.h"
 
 namespace cairn {
@@ -33,6 +34,8 @@ class TreeJobRunner {
     SnapshotTaker& taker;
     ColdFiles& cold_files;
     const Clock& clock;
+    SessionTable& sessions;
+    OrphanRelease& orphans;
   };
   using Done = std::function<void(const Result<v1::TreeJobRecord>&)>;
 
@@ -63,8 +66,6 @@ class TreeJobRunner {
   };
 
   void StartWithLiveFile(v1::Command start, const Proposer::Done& done);
-  void ProposeUnderRecall(v1::Command command, const v1::TreeJobOrder& order, int tries_left,
-                          const Proposer::Done& done);
   Proposer::Done AnswerWithJob(Done done);
   void ForgetEnded(const std::vector<v1::TreeJobRecord>& running);
   // Returns the time until it is to be called again, if it could begin none.
@@ -75,6 +76,8 @@ class TreeJobRunner {
   void EndStep(uint64_t id, const Status& status, bool had_turn);
 
   const Parts parts_;
+  JobProposer recalling_proposer_{
+      {parts_.state, parts_.sessions, parts_.leases, parts_.proposer, parts_.orphans}};
   std::atomic<bool> is_leader_{false};
   absl::Mutex mu_;
   std::map<uint64_t, Drive> drives_ ABSL_GUARDED_BY(mu_);

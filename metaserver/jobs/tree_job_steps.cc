@@ -9,6 +9,8 @@
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/jobs/hidden_tree.h"
 #include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/restore_in_place.h"
+#include "metaserver/jobs/surviving_links.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_rows.h"
@@ -99,8 +101,12 @@ Status CopyAtOnce(const v1::Command& command, TreeSource& source, const SourceEn
       !IsCold(file, command.tree_job().synced_era())) {
     return {ErrorCode::kBusy, "the source is being written"};
   }
-  ASSIGN_OR_RETURN(v1::InodeRecord copy, copier.Copy(top, txn));
-  RETURN_IF_ERROR(PlaceResult(copy, command.time(), job, txn));
+  const bool relinks = MayRelink(top, job.order(), txn);
+  ASSIGN_OR_RETURN(v1::InodeRecord copy,
+                   relinks ? LoadInode(txn, top.survivor) : copier.Copy(top, txn));
+  if (relinks) copy.mutable_attributes()->set_links(copy.attributes().links() + 1);
+  RETURN_IF_ERROR(job.order().is_in_place() ? ReplaceWithFile(command, copy, job, txn)
+                                            : PlaceResult(copy, command.time(), job, txn));
   job.set_state(TreeJob::ENDED);
   job.set_is_instant(true);
   job.set_done_inodes(1);
@@ -134,7 +140,7 @@ Status StartTreeJob(const v1::Command& command, TreeJob& job, MetadataTransactio
   if (!IsDirectory(top.inode)) return CopyAtOnce(command, *source, top, copier, job, txn);
   RETURN_IF_ERROR(CheckFewJobs(jobs, order.caller()));
   RETURN_IF_ERROR(MeasureJobSource(txn, job));
-  RETURN_IF_ERROR(CheckRoomForJob(order, command.time(), txn));
+  if (!order.is_in_place()) RETURN_IF_ERROR(CheckRoomForJob(order, command.time(), txn));
   AddToTreeJobCount(1, txn);
   if (HasLiveSource(job)) return OkStatus();
   job.set_state(TreeJob::BUILDING);
@@ -168,9 +174,14 @@ Status BuildTreeJob(const v1::Command& command, TreeJob& job, MetadataTransactio
 }
 
 Status PublishTreeJob(const v1::Command& command, TreeJob& job, MetadataTransaction& txn) {
-  ASSIGN_OR_RETURN(v1::InodeRecord top, LoadDirectory(txn, InodeId(job.top())));
-  RETURN_IF_ERROR(PlaceResult(top, command.time(), job, txn));
-  if (job.top() != 0) return OkStatus();
+  if (job.order().is_in_place()) {
+    ASSIGN_OR_RETURN(const bool is_done, PublishInPlace(command, job, txn));
+    if (!is_done) return OkStatus();
+  } else {
+    ASSIGN_OR_RETURN(v1::InodeRecord top, LoadDirectory(txn, InodeId(job.top())));
+    RETURN_IF_ERROR(PlaceResult(top, command.time(), job, txn));
+    if (job.top() != 0) return OkStatus();
+  }
   job.set_total_inodes(job.done_inodes());
   job.set_state(TreeJob::CLEANING);
   *job.mutable_ended() = command.time();
@@ -183,8 +194,16 @@ Status FailTreeJob(const v1::Command& command, TreeJob& job) {
     return Status::Error(ErrorCode::kNotFound, "job {} has {} already", job.id(),
                          job.code() == 0 ? "finished" : "failed");
   }
+  std::string message = command.tree_job().message();
+  if (job.has_replacement()) {
+    if (command.tree_job().code() == static_cast<uint32_t>(ErrorCode::kCancelled)) {
+      return Status::Error(ErrorCode::kTextBusy, "job {} has begun to replace its target",
+                           job.id());
+    }
+    message += "; the target was changed already, and its old entries are in " + job.kept_name();
+  }
   job.set_code(command.tree_job().code());
-  job.set_message(Printable(command.tree_job().message(), kMostJobTextBytes));
+  job.set_message(Printable(message, kMostJobTextBytes));
   job.set_state(TreeJob::CLEANING);
   *job.mutable_ended() = command.time();
   return OkStatus();
@@ -193,8 +212,7 @@ Status FailTreeJob(const v1::Command& command, TreeJob& job) {
 Status CleanTreeJob(const v1::Command& command, TreeJob& job, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const auto snapshot, FindSnapshotOfJob(txn, job));
   if (snapshot) return {ErrorCode::kBusy, "the snapshot of the source is still there"};
-  ASSIGN_OR_RETURN(bool is_clean,
-                   ShrinkHiddenTree(SizeOfJobStep(command), command.time(), job, txn));
+  ASSIGN_OR_RETURN(bool is_clean, ShrinkHiddenTree(SizeOfJobStep(command), command, job, txn));
   if (is_clean && job.code() == 0) {
     ASSIGN_OR_RETURN(const std::unique_ptr<TreeSource> source, OpenTreeSource(job, txn));
     ASSIGN_OR_RETURN(is_clean, source->AfterAppearing(*job.mutable_source_cursor(), txn));
@@ -228,10 +246,14 @@ Status RunTreeJobStep(const v1::Command& command, TreeJob& job, MetadataTransact
 
 Result<v1::Outcome> RunTreeJobCommand(const v1::Command& command, MetadataTransaction& txn) {
   TreeJob job;
+  const uint64_t quota_epoch = txn.state().books().quotas().limits_epoch();
   RETURN_IF_ERROR(RunTreeJobStep(command, job, txn));
   txn.Put(TreeJobKey(job.id()), job);
   v1::Outcome outcome;
   outcome.set_tree_job(job.id());
+  if (txn.state().books().quotas().limits_epoch() != quota_epoch) {
+    outcome.mutable_quotas()->set_has_new_epoch(true);
+  }
   return outcome;
 }
 

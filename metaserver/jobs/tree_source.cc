@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "metaserver/jobs/surviving_links.h"
 #include "metaserver/snapshots/past_view.h"
+#include "metaserver/transactions/lives.h"
 #include "metaserver/trash/trash_source.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
@@ -15,7 +17,8 @@ constexpr size_t kMostSourcePageBytes = 1u << 20;
 // It reads an inode and all below it, in a snapshot or live. A place is the number of a directory.
 class InodeSource final : public TreeSource {
  public:
-  InodeSource(const ReadView& view, InodeId top) : view_(view), top_(top) {}
+  InodeSource(const ReadView& view, InodeId top, v1::TreeJobOrder order)
+      : view_(view), top_(top), order_(std::move(order)) {}
 
   Result<SourceEntry> Top() override {
     RETURN_IF_ERROR(CheckStillThere());
@@ -33,12 +36,15 @@ class InodeSource final : public TreeSource {
     RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, prefix, prefix + std::string(cursor), add));
     SourcePage page;
     size_t bytes = 0;
+    size_t seen = 0;
     for (auto& [key, name] : names) {
-      if (page.entries.size() == most || bytes > kMostSourcePageBytes) {
+      if (seen++ == most || bytes > kMostSourcePageBytes) {
         page.next = std::move(key);
         break;
       }
       ASSIGN_OR_RETURN(SourceEntry entry, Load(InodeId(name.inode())));
+      if (IsRegistration(entry.inode)) continue;
+      if (order_.relinks()) entry.survivor = FindSurvivor(view_, entry.inode, order_);
       entry.name = name.name();
       entry.next = std::move(key);
       entry.next.push_back('\0');
@@ -49,6 +55,13 @@ class InodeSource final : public TreeSource {
   }
 
  private:
+  // A restored ephemeral file would announce a service forever.
+  bool IsRegistration(const v1::InodeRecord& inode) const {
+    if (!order_.is_in_place() && !order_.relinks()) return false;
+    return inode.was_ephemeral() ||
+           IsEphemeral(view_, LiveInodeOf(InodeId(inode.attributes().inode())));
+  }
+
   // The directories of a removed snapshot would pass for empty ones.
   Status CheckStillThere() {
     if (is_there_) return OkStatus();
@@ -75,6 +88,7 @@ class InodeSource final : public TreeSource {
 
   const PastView view_;
   const InodeId top_;
+  const v1::TreeJobOrder order_;
   bool is_there_ = false;
 };
 
@@ -88,7 +102,9 @@ size_t BytesOf(const SourceEntry& entry) {
 
 Result<std::unique_ptr<TreeSource>> OpenTreeSource(const v1::TreeJobRecord& job,
                                                    const ReadView& view) {
-  if (job.order().has_inode()) return std::make_unique<InodeSource>(view, InodeId(job.source()));
+  if (job.order().has_inode()) {
+    return std::make_unique<InodeSource>(view, InodeId(job.source()), job.order());
+  }
   if (job.order().has_trash()) return OpenTrashSource(job.order(), view);
   return Fail(ErrorCode::kInvalidArgument, "job {} has no source", job.id());
 }

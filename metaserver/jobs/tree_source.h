@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,9 @@ struct SourceEntry {
   std::vector<v1::XattrRecord> xattrs;
   std::string place;  // List() gets this for a directory.
   std::string next;   // List() goes on after this entry with this cursor.
+  InodeId survivor;   // A live file with the same contents, to which the name may be linked again.
+  std::optional<v1::QuotaRecord> quota;
+  std::optional<v1::QueueRecord> queue;
 };
 
 // Returns about how much its rows take.

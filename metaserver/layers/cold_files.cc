@@ -6,6 +6,7 @@
 
 #include "common/logging.h"
 #include "metaserver/layers/file_layers.h"
+#include "metaserver/snapshots/sync_wait.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -66,20 +67,17 @@ void ColdFiles::Freeze(InodeId file, const QuietScope& quiet, const ColdHold& ho
   step.set_id(file.value);
   const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
   if (!state) return go(Fail(state.error()));
-  const auto hand_over = [this, go, term = quiet.term, map_version = state->map_version()](
-                             const ColdHold& cold, Status status) {
+  const uint64_t map_version = state->map_version();
+  const auto hand_over = [this, go, term = quiet.term](const ColdHold& cold, Status status) {
     if (status.ok()) status = parts_.CheckLeadsIn(term);
-    if (status.ok() && parts_.eras->LostPowerSince(map_version)) {
-      status = {ErrorCode::kIoError, "disks have lost power before they had flushed"};
-    }
     status.ok() ? go(cold) : go(Fail(status));
   };
   parts_.proposer.Propose(std::move(command), [=, this](const Result<v1::Outcome>& outcome) {
     if (!outcome) return go(Fail(outcome.error()));
     const ColdHold cold{hold.change, outcome->era()};
-    parts_.eras->Await(
-        Eras::Stage::kSynced, cold.synced_era, Deadline::After(kColdSyncPatience),
-        [=, this](const Status& synced) { parts_.loop.Post([=] { hand_over(cold, synced); }); });
+    AwaitTreeSynced(parts_, {file, cold.synced_era, map_version},
+                    Deadline::After(kColdSyncPatience),
+                    [=](const Status& synced) { hand_over(cold, synced); });
   });
 }
 

@@ -5,17 +5,23 @@
 #include <cstdint>
 #include <functional>
 
+#include "cairn/v1/common.pb.h"
 #include "common/clock.h"
 #include "common/status.h"
 
 namespace cairn {
 
+inline Status PowerWasLost() {
+  return {ErrorCode::kIoError, "disks have lost power before they had flushed"};
+}
+
 // Thread-safe. No call blocks. cluster/era_watch.h has the implementation.
 class Eras {
  public:
   enum class Stage {
-    kPassed,  // No token of an earlier era is in use for a write, or will be (rule S3).
-    kSynced,  // All that was written with such tokens is on disk as well (rule S4).
+    kPassed,   // No token of an earlier era is in use for a write, or will be (rule S3).
+    kFlushed,  // Every disk that is up has flushed too. Groups that do not serve may not have.
+    kSynced,   // All that was written with such tokens is on disk as well (rule S4).
   };
 
   virtual ~Eras() = default;
@@ -29,6 +35,15 @@ class Eras {
   // raised, with a sync for kSynced. The disks are prompted, so nobody waits for their heartbeats.
   virtual void Await(Stage stage, uint64_t era, Deadline deadline,
                      std::function<void(const Status&)> done) = 0;
+
+  // Returns a check that fails for a file which may have writes from before `era` in a group that
+  // has not synced them (kDeadlineExceeded), or that has lost power since the map had this version
+  // (kIoError). It is null if no file can. REQUIRES: the era has reached kFlushed.
+  using SyncCheck = std::function<Status(const v1::FileMap&)>;
+  virtual SyncCheck MakeSyncCheck(uint64_t /*era*/, uint64_t map_version) {
+    if (!LostPowerSince(map_version)) return nullptr;
+    return [](const v1::FileMap&) { return PowerWasLost(); };
+  }
 
   // Returns whether a group may have lost writes to a power cut since the map had this version. An
   // era that was raised before that counts as synced, but with what is left. It may also say so of

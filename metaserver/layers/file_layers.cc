@@ -148,6 +148,7 @@ Status DescribeLayers(const ReadView& view, InodeId inode, const v1::FileMap& fi
       v1::BaseLayer& base = *claims.add_bases();
       base.set_id(link.base());
       base.set_generation(layer.generation());
+      base.set_first_chunk(layer.folded_chunks());
       base.mutable_cuts()->Swap(layer.mutable_cuts());
       if (link.has_base_length()) base.set_length(link.base_length());
     }

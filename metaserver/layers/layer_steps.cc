@@ -45,6 +45,10 @@ Result<bool> IsBeingCopiedDown(const ReadView& view, InodeId id, const v1::Layer
 
 // Cuts that were pending when the layer was frozen are trimmed first, in a fold of their own.
 Status PlanForFrozenLayer(const ReadView& view, InodeId id, LayerPlan& plan) {
+  if (plan.layer.released_chunks() < plan.layer.folded_chunks()) {
+    plan.step.set_kind(StepKind::RELEASE);
+    return OkStatus();
+  }
   ASSIGN_OR_RETURN(const bool is_copied, IsBeingCopiedDown(view, id, plan.layer));
   ASSIGN_OR_RETURN(const SoleUser sole, FindSoleUser(view, id, plan.layer));
   if (is_copied || (!sole.layer && !sole.file)) return OkStatus();
@@ -142,6 +146,19 @@ Status BeginFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
   return OkStatus();
 }
 
+// The lower layer's row stays as it is, so that its fold goes on meanwhile.
+Status AdvanceFold(uint64_t cursor, LayerPlan& plan, MetadataTransaction& txn) {
+  v1::LayerRecord& upper = plan.upper_layer;
+  if (plan.upper == InodeId() || cursor <= upper.folded_chunks()) {
+    return {ErrorCode::kBusy, "the fold is past this cursor"};
+  }
+  upper.set_folded_chunks(cursor);
+  AwaitTokens(upper, txn);
+  StoreLayer(plan.upper, upper, txn);
+  MarkLayer(plan.upper, txn);
+  return OkStatus();
+}
+
 // A deposed leader may still be folding. The next era stops that, before anything else happens
 // here.
 void EndFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
@@ -203,7 +220,8 @@ Status ThawLayer(InodeId id, const v1::LayerRecord& layer, MetadataTransaction& 
 Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
   const InodeId id(step.id());
   ASSIGN_OR_RETURN(LayerPlan plan, PlanLayerStep(txn, id));
-  if (plan.step.kind() != step.kind() || plan.step.version() != step.version()) {
+  const auto kind = step.kind() == StepKind::ADVANCE ? StepKind::END_FOLD : step.kind();
+  if (plan.step.kind() != kind || plan.step.version() != step.version()) {
     return Status::Error(ErrorCode::kBusy, "layer {} has changed since the step was planned", id);
   }
   switch (step.kind()) {
@@ -213,6 +231,12 @@ Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
       return BeginFold(id, plan, txn);
     case StepKind::END_FOLD:
       EndFold(id, plan, txn);
+      return OkStatus();
+    case StepKind::ADVANCE:
+      return AdvanceFold(step.cursor(), plan, txn);
+    case StepKind::RELEASE:
+      plan.layer.set_released_chunks(plan.layer.folded_chunks());
+      StoreLayer(id, plan.layer, txn);
       return OkStatus();
     case StepKind::EMPTY:
       plan.layer.set_state(v1::LayerRecord::EMPTY);

@@ -4,6 +4,8 @@
 //   REMOVE      nobody uses it                          remove its chunks
 //   BEGIN_FOLD  one layer or one file alone uses it
 //   END_FOLD    it is folding                           trim it, copy `upper` into it, and sync it
+//   ADVANCE     in place of END_FOLD                    do that for the chunks before the cursor
+//   RELEASE     its cursor has advanced                 remove its chunks before the cursor
 //   EMPTY       it is folded                            remove its chunks
 //   SPLICE      it is empty, and has one such user
 //   THAW        its one user is a file without a top

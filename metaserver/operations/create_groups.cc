@@ -75,6 +75,7 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
   }
   v1::StateRecord& state = txn.mutable_state();
   state.set_map_version(state.map_version() + 1);
+  pool->clear_is_removed();
   pool->set_first_group(state.next_group());
   pool->set_group_count(static_cast<uint32_t>(groups.count()));
   for (int index = 0; index < groups.count(); ++index) {

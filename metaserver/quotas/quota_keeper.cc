@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "metaserver/jobs/tree_job_steps.h"
+#include "metaserver/quotas/quota_status.h"
 #include "metaserver/quotas/standing.h"
 #include "namespace/operations/new_entry.h"
 
@@ -21,6 +22,13 @@ bool MayRefuseForQuota(const v1::Command& command) {
   const v1::SetAttributesRequest& set = command.set_attributes();
   return MakesInode(command) || command.has_link() || command.has_rename() || set.has_uid() ||
          set.has_gid();
+}
+
+// A restore in place checks its result. A hidden directory has a quota only if it comes from the
+// trash, and may have exceeded it before.
+bool IsLeftToJob(const v1::TreeJobCommand& step, QuotaId quota) {
+  return step.is_in_place() ||
+         (step.kind() == v1::TreeJobCommand::BUILD && quota.kind() == QuotaId::Kind::kDirectory);
 }
 
 QuotaId QuotaOfOwner(uint64_t owner) {
@@ -110,6 +118,10 @@ void QuotaKeeper::FollowUse(QuotaId quota, const Amount& added) {
     if (static_cast<int64_t>(growth.*part) <= 0) continue;
     Status room = standing->CheckRoom(part, 0, command_.time());
     if (room.ok()) continue;
+    if (IsLeftToJob(command_.tree_job(), quota)) continue;
+    if (command_.has_tree_job() && room.code() == ErrorCode::kQuotaExceeded) {
+      room = JobExceedsQuota(txn_, *standing, part, standing->used.*part, command_.time());
+    }
     if (MayRefuseForQuota(command_)) {
       if (room.code() == ErrorCode::kBusy) news_.add_contended(quota.value);
       Refuse(std::move(room));

@@ -96,6 +96,20 @@ void AddSubjectPath(const ReadView& view, v1::QuotaSubject& subject) {
   subject.set_path(path.empty() ? "/" : Printable(path));
 }
 
+Status JobExceedsQuota(const ReadView& view, const Standing& standing, RoomPart part,
+                       uint64_t needed, const v1::Time& now) {
+  const auto amount = [part](uint64_t value) {
+    if (part == &Room::inodes) return fmt::format("{} inodes", value);
+    return value < (10u << 20) ? fmt::format("{} KiB", (value + 1023) >> 10)
+                               : fmt::format("{} MiB", (value + (1u << 20) - 1) >> 20);
+  };
+  v1::QuotaSubject subject = SubjectOf(standing.id);
+  AddSubjectPath(view, subject);
+  return Status::Error(ErrorCode::kQuotaExceeded, "{} would use {}, and its limit is {}",
+                       subject.path().empty() ? QuotaName(standing.id) : subject.path(),
+                       amount(needed), amount(standing.Limit(part, now)));
+}
+
 Result<v1::GetQuotasResponse> ReadQuotas(const ReadView& view, const v1::GetQuotasRequest& request,
                                          bool sees_all_owners, const v1::Time& now) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));

@@ -15,6 +15,10 @@ v1::QuotaStatus DescribeQuota(const Standing& standing, const v1::Time& now);
 // Gives the subject its path if it is a directory. Of a very long one only the end is kept.
 void AddSubjectPath(const ReadView& view, v1::QuotaSubject& subject);
 
+// Returns kQuotaExceeded for a job that would raise the usage to `needed`.
+Status JobExceedsQuota(const ReadView& view, const Standing& standing, RoomPart part,
+                       uint64_t needed, const v1::Time& now);
+
 // Only if `sees_all_owners` may the request name an owner that the caller is not.
 Result<v1::GetQuotasResponse> ReadQuotas(const ReadView& view, const v1::GetQuotasRequest& request,
                                          bool sees_all_owners, const v1::Time& now);

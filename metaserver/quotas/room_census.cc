@@ -169,6 +169,7 @@ void HideRoomPaths(v1::Overview& overview) {
   if (!overview.has_room()) return;
   v1::RoomUse& room = *overview.mutable_room();
   for (v1::RoomUse::Part& part : *room.mutable_directories()) part.mutable_subject()->clear_path();
+  for (auto& snapshots : *room.mutable_snapshots()) snapshots.mutable_subject()->clear_path();
   for (v1::QuotaStatus& quota : *room.mutable_quotas()) quota.mutable_subject()->clear_path();
   for (v1::HealthItem& item : DiagnoseQuotas(room)) *items.Add() = std::move(item);
 }

@@ -49,6 +49,11 @@ Result<FileChunks> ChunksOfFrozenLayer(const ReadView& view, InodeId number,
   ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, number, 2));
   if (users.empty() || IsSpentLayer(layer)) return file;
   file.shared_runs = layer.required();
+  if (layer.folded_chunks() > 0) {
+    file.need = ChunkNeed::kFolding;
+    file.shared_runs = RunsFrom(layer.required(), layer.folded_chunks());
+    return file;
+  }
   if (layer.state() == v1::LayerRecord::FOLDING) {
     file.need = ChunkNeed::kFolding;
     const LayerUser::Kind kind = users.front().kind;

@@ -20,7 +20,7 @@ enum class ChunkNeed {
   kOpenFile,  // It has no name, but a session holds it open. Its chunks may go at any moment.
   kFile,      // It has a name, so every chunk that it lists must exist.
   kLayer,     // The same holds for a frozen layer that has users.
-  kFolding,   // The layer has users, but a fold is adding chunks to it and trimming others.
+  kFolding,   // The layer has users, but a fold is adding, trimming or removing its chunks.
 };
 
 // `record` is the inode's row in `view`, or null if it has none.

@@ -38,24 +38,31 @@ Result<std::optional<uint64_t>> FoldRound::Add(const LayerFold& fold, uint64_t f
   for (const v1::ChunkRun& run : fold.runs) {
     for (uint64_t index = std::max<uint64_t>(first, run.first()); index < EndOfRun(run); ++index) {
       if (is_full_) return std::optional(index);
-      v1::FoldChunksRequest::Fold one = fold.fold;
-      one.mutable_chunk()->set_index(static_cast<uint32_t>(index));
-      one.set_must_exist(RunsHold(fold.must_exist, index));
-      ASSIGN_OR_RETURN(const v1::PlacementGroup* group,
-                       AddressChunk(map_, fold.layout, *one.mutable_chunk()));
-      if (group == nullptr) continue;
-      const v1::Member* primary = PrimaryOf(*group);
-      if (primary == nullptr || map_.FindServer(ServerId(primary->server())) == nullptr) {
-        return Fail(ErrorCode::kUnavailable, "group {} has no primary", group->id());
-      }
-      Frame& frame = frames_[ServerId(primary->server())];
-      if (frame.tags.empty()) frame.request = head_;
-      frame.tags.insert(tag);
-      *frame.request.add_folds() = std::move(one);
-      is_full_ = frame.request.folds_size() >= most_per_frame_;
+      RETURN_IF_ERROR(AddChunk(fold, index, tag));
     }
   }
   return std::optional<uint64_t>();
+}
+
+Status FoldRound::AddChunk(const LayerFold& fold, uint64_t index, size_t tag, bool link) {
+  v1::FoldChunksRequest::Fold one = fold.fold;
+  one.mutable_chunk()->set_index(static_cast<uint32_t>(index));
+  one.set_must_exist(RunsHold(fold.must_exist, index));
+  one.set_link(link);
+  ASSIGN_OR_RETURN(const v1::PlacementGroup* group,
+                   AddressChunk(map_, fold.layout, *one.mutable_chunk()));
+  if (group == nullptr) return OkStatus();
+  const v1::Member* primary = PrimaryOf(*group);
+  if (primary == nullptr || map_.FindServer(ServerId(primary->server())) == nullptr) {
+    return Status::Error(ErrorCode::kUnavailable, "group {} has no primary", group->id());
+  }
+  Frame& frame = frames_[ServerId(primary->server())];
+  if (frame.chunks.empty()) frame.request = head_;
+  frame.chunks.push_back(chunks_.size());
+  chunks_.push_back({tag, index, group});
+  *frame.request.add_folds() = std::move(one);
+  is_full_ |= frame.request.folds_size() >= most_per_frame_;
+  return OkStatus();
 }
 
 FoldRound::Answer FoldRound::Send(const FoldCall& call, Deadline deadline) {
@@ -69,10 +76,16 @@ FoldRound::Answer FoldRound::Send(const FoldCall& call, Deadline deadline) {
   }
   left->Wait();
   Answer answer;
+  answer.chunks = chunks_;
   for (const auto& [primary, frame] : frames_) {
     if (!frame.response) {
-      for (const size_t tag : frame.tags) answer.failures.emplace(tag, frame.response.error());
+      for (const size_t at : frame.chunks) {
+        answer.failures.emplace(chunks_[at].tag, frame.response.error());
+      }
       continue;
+    }
+    for (int i = 0; i < std::min(frame.response->counts_size(), frame.request.folds_size()); ++i) {
+      answer.chunks[frame.chunks[static_cast<size_t>(i)]].count = frame.response->counts(i);
     }
     answer.sums.set_lower_blocks(answer.sums.lower_blocks() + frame.response->lower_blocks());
     answer.sums.set_hidden_blocks(answer.sums.hidden_blocks() + frame.response->hidden_blocks());

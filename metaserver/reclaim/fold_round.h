@@ -6,8 +6,8 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
+#include <vector>
 
 #include "cairn/v1/chunk.pb.h"
 #include "cairn/v1/snapshot_records.pb.h"
@@ -38,7 +38,14 @@ LayerFold MakeLayerFold(InodeId lower, const v1::LayerRecord& layer);
 // One frame for each primary. Thread-compatible. `map` must outlive it.
 class FoldRound {
  public:
+  struct Chunk {
+    size_t tag = 0;
+    uint64_t index = 0;
+    const v1::PlacementGroup* group = nullptr;
+    v1::FoldChunksResponse::Count count{};
+  };
   struct Answer {
+    std::vector<Chunk> chunks;          // In the order in which they were added.
     std::map<size_t, Status> failures;  // They are listed under the tags of their chunks.
     v1::FoldChunksResponse sums;
   };
@@ -50,6 +57,8 @@ class FoldRound {
   // Adds chunks from `first` on until a frame is full. Returns the first that is left, or nullopt
   // if there is none. After an error, some of them may have been added.
   Result<std::optional<uint64_t>> Add(const LayerFold& fold, uint64_t first, size_t tag);
+  // Adds one chunk, even to a full frame.
+  Status AddChunk(const LayerFold& fold, uint64_t index, size_t tag, bool link = false);
   bool is_full() const { return is_full_; }
   // Blocks until all have answered.
   Answer Send(const FoldCall& call, Deadline deadline);
@@ -57,7 +66,7 @@ class FoldRound {
  private:
   struct Frame {
     v1::FoldChunksRequest request;
-    std::set<size_t> tags;
+    std::vector<size_t> chunks;  // Positions in `chunks_`.
     Result<v1::FoldChunksResponse> response;
   };
 
@@ -65,6 +74,7 @@ class FoldRound {
   const v1::FoldChunksRequest head_;
   const int most_per_frame_;
   std::map<ServerId, Frame> frames_;
+  std::vector<Chunk> chunks_;
   bool is_full_ = false;
 };
 

@@ -254,6 +254,9 @@ Status LayerCollector::Visit(InodeId layer, Round& round) {
       if (progress_[layer].version != 0) progress_[layer] = {};
       AddRemoval(plan, progress_[layer].next_chunk, round);
       return OkStatus();
+    case v1::LayerCommand::RELEASE:
+      ConsiderRelease(plan, round);
+      return OkStatus();
     case v1::LayerCommand::END_FOLD:
       ConsiderFold(plan, round);
       return OkStatus();
@@ -294,6 +297,15 @@ void LayerCollector::ConsiderFold(const LayerPlan& plan, Round& round) {
     progress = {plan.step.version(), shortest / std::max(1U, plan.layer.layout().chunk_size())};
   }
   if (progress.is_trimmed) return folder_.Add(layer, plan.step.version());
+  AddRemoval(plan, progress.next_chunk, round);
+}
+
+void LayerCollector::ConsiderRelease(LayerPlan plan, Round& round) {
+  Progress& progress = progress_[InodeId(plan.step.id())];
+  if (progress.version != plan.step.version()) {
+    progress = {plan.step.version(), plan.layer.released_chunks()};
+  }
+  CutRuns(*plan.layer.mutable_runs(), plan.layer.folded_chunks());
   AddRemoval(plan, progress.next_chunk, round);
 }
 

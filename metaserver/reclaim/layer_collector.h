@@ -74,6 +74,7 @@ class LayerCollector {
   Status Visit(InodeId layer, Round& round);
   Status ConsiderFreeze(InodeId layer, InodeId file, Round& round);
   void ConsiderFold(const LayerPlan& plan, Round& round);
+  void ConsiderRelease(LayerPlan plan, Round& round);
   void AddRemoval(const LayerPlan& plan, uint64_t first, Round& round);
   Status RemoveChunks(Round& round);
   Status ProposeSteps(Round& round);

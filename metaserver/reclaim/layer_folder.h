@@ -12,6 +12,7 @@
 #include "common/periodic_thread.h"
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/layers/layer_steps.h"
+#include "metaserver/reclaim/fold_budget.h"
 #include "metaserver/reclaim/fold_round.h"
 
 namespace cairn {
@@ -41,17 +42,25 @@ class LayerFolder {
     uint64_t version = 0;
     uint64_t next_chunk = 0;
     int failures = 0;  // So many tries in a row have failed.
-    BootTime not_before;
+    BootTime not_before{};
+    InodeId upper{};
+    uint64_t cursor = 0;     // As last committed.
+    bool must_copy = false;  // A disk could not link a chunk.
   };
   // A layer's part in a round.
   struct Share {
     v1::LayerCommand::Step step;
+    LayerFold fold;
     std::optional<uint64_t> next_chunk;
   };
 
   void TakeAdded();
   Status RunRound();
   std::vector<Share> FillRound(const ReadView& view, const MapSnapshot& map, FoldRound& round);
+  // Adds those counted chunks to `round` that fit the budget, and ends each share before the rest.
+  void Admit(const FoldRound::Answer& counted, std::vector<Share>& shares, FoldRound& round);
+  void Fold(FoldRound& round, const std::vector<Share>& shares, v1::LayerCommand& steps);
+  void AdvanceCursors(const ReadView& view, v1::LayerCommand& steps);
   void PutOff(InodeId layer, const Status& why);
 
   ReplicatedState& state_;
@@ -66,6 +75,10 @@ class LayerFolder {
   size_t failing_ = 0;  // So many of those have failed.
   InodeId last_layer_;  // The next round begins after this one.
   int chunks_per_frame_ = 1;
+  bool has_cursors_ = false;  // The cluster version allows them.
+  FoldBudget budget_;
+  bool is_over_budget_ = false;
+  BootTime next_advance_;
   bool has_worked_ = false;  // It tells of the last round.
   PeriodicThread thread_;
 };

@@ -7,11 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/jobs/tree_job_info.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_runner.h"
 #include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/inherited_snapshots.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/names.h"
 #include "namespace/snapshot_ids.h"
@@ -73,8 +75,16 @@ Status CheckNoMountBelow(const ReadView& view, const v1::CloneRequest& request,
   return OkStatus();
 }
 
-// A directory with snapshots stays where it is, because they could not follow a new one.
-Status SetCloneTarget(const ClonePlace& target, v1::TreeJobOrder& order) {
+// Returns whether the source had the target's name, in the same directory.
+bool IsOriginalPlace(const ClonePlace& source, const ClonePlace& target) {
+  if (!source.inode) return false;
+  const InodeId live = LiveInodeOf(InodeId(source.inode->attributes().inode()));
+  return (target.inode && target.inode->attributes().inode() == live.value) ||
+         (source.name == target.name && LiveInodeOf(source.directory) == target.directory);
+}
+
+// What is replaced is kept inside the target if that has snapshots, or if it cannot go beside it.
+Status SetCloneTarget(const ReadView& view, const ClonePlace& target, v1::TreeJobOrder& order) {
   const InodeId old(target.inode ? target.inode->attributes().inode() : 0);
   if (IsInSnapshot(target.directory) || IsInSnapshot(old)) {
     return {ErrorCode::kReadOnly, "the target lies in a snapshot"};
@@ -82,7 +92,11 @@ Status SetCloneTarget(const ClonePlace& target, v1::TreeJobOrder& order) {
   const bool has_name = target.directory != InodeId();
   if (!has_name && !order.replaces()) return {ErrorCode::kExists, "the target exists"};
   const bool has_snapshots = target.inode && target.inode->attributes().snapshots() > 0;
-  const bool stays = order.replaces() && (!has_name || has_snapshots);
+  bool stays = order.replaces() && (!has_name || has_snapshots);
+  if (!stays && order.is_in_place() && target.inode && IsDirectory(*target.inode)) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, target.directory));
+    stays = !CheckAccess(parent.attributes(), order.caller(), kMayWrite).ok();
+  }
   order.set_directory(stays ? old.value : target.directory.value);
   if (!stays) order.set_name(target.name);
   return OkStatus();
@@ -117,7 +131,11 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   order.set_shown_target(request.shown_target().substr(0, kMostClonePathBytes));
   if (order.shown_source().empty()) order.set_shown_source(request.source());
   if (order.shown_target().empty()) order.set_shown_target(request.target());
-  RETURN_IF_ERROR(SetCloneTarget(target, order));
+  if (request.is_restore() && state.cluster_version() >= kInPlaceRestoreClusterVersion) {
+    order.set_is_in_place(request.replaces() && target.inode);
+    order.set_relinks(IsOriginalPlace(source, target));
+  }
+  RETURN_IF_ERROR(SetCloneTarget(view, target, order));
   return order;
 }
 
@@ -135,7 +153,9 @@ TreeJobRunner::Done ReplyWithJob(const HandlerParts& parts, const Call& call) {
 void HandleClone(const HandlerParts& parts, const CloneCall& call) {
   if (call.IsOverdue()) return call.Fail({ErrorCode::kDeadlineExceeded, "the paths keep changing"});
   std::vector<InodeId> passed{InodeId(call.request().inode())};
-  Result<v1::TreeJobOrder> order = OrderOfClone(*parts.state.View(), call.request(), passed);
+  Result<v1::TreeJobOrder> order = OrderOfClone(
+      InheritedView(*parts.state.View(), call.request().caller(), call.principal().export_rule()),
+      call.request(), passed);
   const auto again = [&parts, call] { HandleClone(parts, call); };
   if (parts.leases.DeferIfDelegated(SessionId(), passed, again)) return;
   if (!order) return call.Fail(order.error());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metaserver/requests/pipeline.h"
+#include "metaserver/snapshots/inherited_snapshots.h"
 #include "namespace/names.h"
 #include "namespace/operations/queries.h"
 #include "namespace/rows/rows.h"
@@ -17,18 +18,26 @@ constexpr int kMostLooks = 3;
 struct FoundName {
   v1::Attributes parent;
   InodeId inode;  // It is 0 if the name is absent.
+  bool is_inherited = false;
 };
 
-Result<FoundName> FindName(const ReadView& view, const v1::LookupRequest& request) {
+Result<FoundName> FindName(const ReadView& view, const v1::LookupRequest& request,
+                           const v1::Export* rule) {
   RETURN_IF_ERROR(CheckName(request.name()));
   const InodeId parent_id(request.parent());
   ASSIGN_OR_RETURN(v1::InodeRecord parent, LoadDirectory(view, parent_id));
   RETURN_IF_ERROR(CheckAccess(parent.attributes(), request.caller(), kMayExecute));
-  ASSIGN_OR_RETURN(const auto entry, FindEntry(view, parent_id, request.name()));
+  ASSIGN_OR_RETURN(auto entry, FindEntry(view, parent_id, request.name()));
+  const bool inherits = !entry && request.with_inherited();
+  if (inherits) {
+    const InheritedView inherited(view, request.caller(), rule);
+    ASSIGN_OR_RETURN(entry, FindEntry(inherited, parent_id, request.name()));
+  }
   if (!entry && !request.may_be_absent()) {
     return Fail(ErrorCode::kNotFound, "no such name in directory {}", parent_id);
   }
-  return FoundName{std::move(*parent.mutable_attributes()), InodeId(entry ? entry->inode() : 0)};
+  return FoundName{std::move(*parent.mutable_attributes()), InodeId(entry ? entry->inode() : 0),
+                   inherits};
 }
 
 void HandleLookup(const HandlerParts& parts,
@@ -39,7 +48,7 @@ void HandleLookup(const HandlerParts& parts,
   Result<v1::EntryResponse> entry;
   // An inode may lose its name between the two reads, and another may take its place.
   for (int looks = 0; looks == 0 || (!entry && looks <= kMostLooks); ++looks) {
-    found = FindName(*parts.state.View(), request);
+    found = FindName(*parts.state.View(), request, call.principal().export_rule());
     if (!found) {
       parts.replies.ForgetIfGone(InodeId(request.parent()));
       return call.Fail(found.error());
@@ -48,6 +57,7 @@ void HandleLookup(const HandlerParts& parts,
                                       : parts.replies.LeasedEntry(call.session(), found->inode);
   }
   if (!entry) return call.Fail(entry.error());
+  entry->set_is_inherited(found->is_inherited);
   v1::Witness& parent = *entry->add_also();
   *parent.mutable_attributes() = std::move(found->parent);
   parent.set_lease(parent_lease);
@@ -62,9 +72,13 @@ void HandleLookup(const HandlerParts& parts,
 // Leases come before the view that answers, so the entries are read twice: first which they are,
 // and then how they are.
 Result<v1::ReadDirectoryResponse> ListLeased(const HandlerParts& parts, SessionId session,
-                                             const v1::ReadDirectoryRequest& request) {
+                                             const v1::ReadDirectoryRequest& request,
+                                             const v1::Export* rule) {
   const auto list = [&](const v1::ReadDirectoryRequest& wanted) {
-    return ListDirectory(*parts.state.View(), wanted, /*may_read=*/wanted.by_open_handle());
+    const std::unique_ptr<ReadView> view = parts.state.View();
+    const InheritedView inherited(*view, request.caller(), rule);
+    const ReadView& shown = request.with_inherited() ? inherited : std::as_const(*view);
+    return ListDirectory(shown, wanted, /*may_read=*/wanted.by_open_handle());
   };
   if (session == SessionId()) return list(request);
   const v1::LeaseMode lease = parts.leases.Grant(session, InodeId(request.inode()));
@@ -100,7 +114,8 @@ void HandleReadDirectory(
     return call.Fail(Status(ErrorCode::kInvalidArgument, "a cookie of more than 63 bits"));
   }
   const SessionId session = call.session();
-  Result<v1::ReadDirectoryResponse> listed = ListLeased(parts, session, request);
+  Result<v1::ReadDirectoryResponse> listed =
+      ListLeased(parts, session, request, call.principal().export_rule());
   if (!listed || !request.attributes()) return call.Finish(listed);
 
   // The writers of all files are asked at once, and the last answer sends the reply.

@@ -28,7 +28,7 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
           std::make_unique<Snapshots>(state, sessions.clock(), notices, leases, proposer_, space)),
       tree_jobs_(std::make_unique<TreeJobRunner>(
           TreeJobRunner::Parts{state, leases, proposer_, snapshots_->taker(),
-                               snapshots_->cold_files(), sessions.clock()})),
+                               snapshots_->cold_files(), sessions.clock(), sessions, orphans_})),
       parts_{state,         sessions,    notices,        leases,      space,
              groups,        authorizer_, quotas_,        proposer_,   replies_,
              tokens_,       orphans_,    keeper_,        grants_,     batches_,

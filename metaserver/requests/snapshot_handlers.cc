@@ -9,7 +9,9 @@
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/requests/pipeline.h"
 #include "metaserver/snapshots/diff.h"
+#include "metaserver/snapshots/inherited_snapshots.h"
 #include "metaserver/snapshots/retention.h"
+#include "metaserver/snapshots/snapshot_listing.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "metaserver/snapshots/snapshots.h"
 #include "namespace/snapshot_ids.h"
@@ -45,17 +47,6 @@ Status CheckExportIsWritable(const Principal& principal) {
   return Status::Error(ErrorCode::kReadOnly, "the export of \"{}\" is read-only", rule->name());
 }
 
-v1::SnapshotInfo DescribeSnapshot(const v1::SnapshotRow& snapshot) {
-  v1::SnapshotInfo info;
-  info.set_name(snapshot.origin().name());
-  *info.mutable_time() = snapshot.time();
-  info.set_uid(snapshot.origin().uid());
-  info.set_is_scheduled(snapshot.origin().maker() == v1::SnapshotOrigin::SCHEDULE);
-  *info.mutable_sums() = snapshot.sums();
-  info.set_revision(snapshot.revision());
-  return info;
-}
-
 Status CheckCreateSnapshot(const ReadView& view, const CreateSnapshotCall& call) {
   const v1::CreateSnapshotRequest& request = call.request();
   RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
@@ -82,9 +73,13 @@ bool SupportsCalendar(const ReadView& view) {
 }
 
 Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
-                                                const v1::ListSnapshotsRequest& request) {
+                                                const v1::ListSnapshotsRequest& request,
+                                                const v1::Export* rule) {
   const std::unique_ptr<ReadView> view = parts.state.View();
   RETURN_IF_ERROR(CheckSnapshotRequest(*view, request, kMayRead));
+  if (request.is_recursive()) {
+    return ListSnapshotsBelow(*view, request, parts.snapshots.held_space());
+  }
   const InodeId directory(request.inode());
   ASSIGN_OR_RETURN(const std::vector<v1::SnapshotRow> snapshots, FindSnapshots(*view, directory));
   v1::ListSnapshotsResponse response;
@@ -93,6 +88,12 @@ Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
     if (IsShown(snapshot)) *response.add_snapshots() = DescribeSnapshot(snapshot);
     if (snapshot.state() == v1::SnapshotRow::REMOVING)
       response.set_removing(response.removing() + 1);
+  }
+  ASSIGN_OR_RETURN(auto inherited,
+                   InheritedView(*view, request.caller(), rule).FindInherited(directory));
+  std::ranges::sort(inherited, {}, &v1::SnapshotRow::era);
+  for (const v1::SnapshotRow& snapshot : inherited) {
+    (*response.add_inherited() = DescribeSnapshot(snapshot)).clear_sums();
   }
   ASSIGN_OR_RETURN(auto schedule, LoadRow<v1::SnapshotSchedule>(*view, ScheduleKey(directory)));
   if (!schedule) return response;
@@ -104,7 +105,7 @@ Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
 void HandleListSnapshots(
     const HandlerParts& parts,
     const PendingRequest<v1::ListSnapshotsRequest, v1::ListSnapshotsResponse>& call) {
-  call.Finish(ListSnapshots(parts, call.request()));
+  call.Finish(ListSnapshots(parts, call.request(), call.principal().export_rule()));
 }
 
 Result<v1::SnapshotRow> FindSnapshotToRemove(const ReadView& view, const RemoveSnapshotCall& call) {

@@ -113,6 +113,7 @@ bool IsNotUpYet(const v1::PlacementGroup& group, const ServersHealth& servers) {
 DataRisks LookAtRisks(const MapSnapshot& map, const ServersHealth& servers, v1::Risk least) {
   DataRisks risks;
   for (const auto& [id, group] : map.groups) {
+    if (group.is_retired()) continue;
     const GroupRisk risk = RiskOfGroup(group, map.CopiesOf(group), servers);
     if (risk.risk != v1::RISK_NONE && risk.risk >= least) risks.groups[id] = risk;
   }

@@ -65,6 +65,11 @@ Status AdminService::AddRows(const ReadView& view, v1::GetStatusResponse& respon
   response.set_file_bytes(state->file_bytes());
   const v1::TrashSums& trash = state->books().trash().sums();
   if (trash.entries() > 0) *response.mutable_trash() = trash;
+  if (state->books().snapshot_count() > 0) {
+    response.mutable_snapshots()->set_count(state->books().snapshot_count());
+    const auto held = parts_.held_space == nullptr ? std::nullopt : parts_.held_space->Total();
+    if (held) response.mutable_snapshots()->set_disk_bytes(*held);
+  }
   response.mutable_metaserver()->set_term(state->applied_term());
   response.mutable_metaserver()->set_applied_index(state->applied_index());
   ASSIGN_OR_RETURN(const auto repair, LoadRow<v1::RepairRecord>(view, schema::RepairKey()));
@@ -101,7 +106,9 @@ Result<v1::GetStatusResponse> AdminService::GetStatus() {
   metaserver.set_role(parts_.state->IsBorn() ? group.role() : "unborn");
   metaserver.set_leader(group.leader());
   metaserver.set_leader_silent_ms(group.leader_silent_ms());
-  for (const auto& [id, pool] : map->pools) *response.add_pools() = pool;
+  for (const auto& [id, pool] : map->pools) {
+    if (!pool.is_removed()) *response.add_pools() = pool;
+  }
   // Chunkservers speak to the leader alone: nobody else knows how they are.
   if (parts_.state->Serves()) {
     DescribeDisksAndGroups(*map, LookAtServers(*map, *parts_.registry), response);
@@ -156,6 +163,9 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   if (parts_.schedule_troubles) {
     auto items = DiagnoseSchedules(*parts_.state->View(), parts_.schedule_troubles());
     for (v1::HealthItem& item : items) *response.add_items() = std::move(item);
+  }
+  if (std::string trouble = parts_.trash_trouble ? parts_.trash_trouble() : ""; !trouble.empty()) {
+    *response.add_items() = MakeHealthItem(HealthCode::kTrashPurgedEarly, "trash", trouble);
   }
   if (!parts_.troubles) return response;
   for (v1::HealthItem& item : DiagnoseMounts(*parts_.state->View(), parts_.troubles())) {

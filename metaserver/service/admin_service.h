@@ -16,6 +16,7 @@
 #include "metaserver/group/metaserver_group.h"
 #include "metaserver/map/map_cache.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/snapshots/held_space.h"
 #include "rpc/dispatcher.h"
 #include "rpc/tls.h"
 
@@ -46,6 +47,8 @@ struct AdminServiceParts {
   RoomCensus* room = nullptr;    // null: quotas are not judged
   // Why schedules of snapshots have failed, by their directories.
   std::function<std::map<InodeId, std::string>()> schedule_troubles = nullptr;
+  std::function<std::string()> trash_trouble = nullptr;  // See TrashPurger::FindTrouble().
+  const HeldSpace* held_space = nullptr;
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

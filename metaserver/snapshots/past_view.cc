@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -41,10 +42,11 @@ std::string EntryRow(InodeId inode, std::string_view name) {
   return entry.SerializeAsString();
 }
 
-Result<std::optional<v1::SnapshotRow>> FindSnapshotOfSlot(const ReadView& live, uint32_t slot) {
-  ASSIGN_OR_RETURN(const MaybeRow key, live.Get(SnapshotSlotKey(slot)));
-  if (!key) return std::nullopt;
-  ASSIGN_OR_RETURN(auto snapshot, LoadRow<v1::SnapshotRow>(live, *key));
+Result<std::optional<v1::SnapshotRow>> FindReadableSnapshot(const ReadView& live, uint32_t slot,
+                                                            PastView::Shows shows) {
+  ASSIGN_OR_RETURN(auto snapshot, FindSnapshotOfSlot(live, slot));
+  const bool is_unfinished = snapshot && snapshot->state() == v1::SnapshotRow::TAKING;
+  if (is_unfinished && shows == PastView::Shows::kAlsoUnfinished) return snapshot;
   if (snapshot && snapshot->state() != v1::SnapshotRow::READY) return std::nullopt;
   return snapshot;
 }
@@ -208,17 +210,29 @@ Result<std::optional<v1::InodeRecord>> FindDirectoryWithSnapshots(const ReadView
   return directory;
 }
 
+bool HasSnapshotsAbove(const ReadView& live, v1::InodeRecord directory) {
+  for (std::set<uint64_t> seen{directory.attributes().inode()};
+       seen.insert(directory.parent()).second;) {
+    directory = LoadDirectory(live, InodeId(directory.parent())).value_or(v1::InodeRecord());
+    if (directory.attributes().snapshots() > 0) return true;
+  }
+  return false;
+}
+
 // Whoever may list the directory may list its snapshots.
 Result<MaybeRow> GetListingInode(const ReadView& live, InodeId listing) {
-  ASSIGN_OR_RETURN(const auto directory, FindDirectoryWithSnapshots(live, LiveInodeOf(listing)));
-  if (!directory) return std::nullopt;
+  const std::string key = schema::InodeKey(LiveInodeOf(listing));
+  ASSIGN_OR_RETURN(const auto directory, LoadRow<v1::InodeRecord>(live, key));
+  if (!directory || !IsDirectory(*directory)) return std::nullopt;
+  const bool inherits = HasSnapshotsAbove(live, *directory);
+  if (directory->attributes().snapshots() == 0 && !inherits) return std::nullopt;
   v1::InodeRecord record;
   record.set_parent(LiveInodeOf(listing).value);
   record.set_name(std::string(kSnapshotsName));
   v1::Attributes& attributes = *record.mutable_attributes() = directory->attributes();
   attributes.set_inode(listing.value);
   attributes.set_mode(attributes.mode() & ~kWriteBits);
-  attributes.set_links(2 + attributes.snapshots());
+  attributes.set_links(inherits ? 1 : 2 + attributes.snapshots());  // 1: the count is not known.
   attributes.clear_snapshots();
   attributes.clear_frozen_top();
   attributes.clear_xattrs();
@@ -255,7 +269,7 @@ Result<std::optional<std::string>> PastView::Get(std::string_view key) const {
   const InodeId owner = OwnerInKey(key);
   if (SlotOf(owner) == kListingSlot) return GetListingRow(live_, key);
   if (IsInSnapshot(owner)) {
-    ASSIGN_OR_RETURN(const auto snapshot, FindSnapshotOfSlot(live_, SlotOf(owner)));
+    ASSIGN_OR_RETURN(const auto snapshot, FindReadableSnapshot(live_, SlotOf(owner), shows_));
     return snapshot ? GetPastRow(live_, *snapshot, key) : MaybeRow();
   }
   Result<MaybeRow> row = live_.Get(key);
@@ -278,7 +292,7 @@ Status PastView::Scan(std::string_view prefix, std::string_view from, const Visi
   if (SlotOf(owner) == kListingSlot) {
     ASSIGN_OR_RETURN(rows, FindListingEntries(live_, owner));
   } else {
-    ASSIGN_OR_RETURN(const auto snapshot, FindSnapshotOfSlot(live_, SlotOf(owner)));
+    ASSIGN_OR_RETURN(const auto snapshot, FindReadableSnapshot(live_, SlotOf(owner), shows_));
     if (!snapshot) return OkStatus();
     if (prefix[0] == 'd') return ScanPastEntries(live_, *snapshot, from, visit_within);
     ASSIGN_OR_RETURN(rows, FindPastXattrs(live_, *snapshot, owner));

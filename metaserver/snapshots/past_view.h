@@ -20,13 +20,17 @@ class PastView final : public ReadView {
  public:
   using Visit = std::function<bool(std::string_view key, std::string_view value)>;
 
-  explicit PastView(const ReadView& live) : live_(live) {}
+  enum class Shows { kReady, kAlsoUnfinished };
+
+  explicit PastView(const ReadView& live, Shows shows = Shows::kReady)
+      : live_(live), shows_(shows) {}
 
   Result<std::optional<std::string>> Get(std::string_view key) const override;
   Status Scan(std::string_view prefix, std::string_view from, const Visit& visit) const override;
 
  private:
   const ReadView& live_;
+  const Shows shows_;
 };
 
 }  // namespace cairn

@@ -5,10 +5,12 @@
 #include <tuple>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_bug.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/transactions/lives.h"
 
 namespace cairn {
 namespace {
@@ -132,6 +134,10 @@ Status RowHistory::SaveInode(const v1::InodeRecord& stored, v1::InodeRecord* nex
   ASSIGN_OR_RETURN(*row.mutable_inode(),
                    KeepBytes(stored, next, {LayerUser::Kind::kSnapshot, inode, era()}, txn_));
   row.mutable_inode()->clear_former_covers();
+  if (txn_.state().books().life_count() > 0 &&
+      txn_.state().cluster_version() >= kInPlaceRestoreClusterVersion) {
+    row.mutable_inode()->set_was_ephemeral(IsEphemeral(txn_, inode));
+  }
   if (stored.attributes().xattrs() > 0) RETURN_IF_ERROR(AddFormerXattrs(txn_, inode, xattrs, row));
   Save(schema::InodeKey(inode), holders, row);
   return OkStatus();

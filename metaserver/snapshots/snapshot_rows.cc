@@ -52,6 +52,12 @@ std::string SavedRowListPrefix(InodeId directory, uint64_t era) {
   return "I" + DirectoryAndEra(directory, era);
 }
 
+Result<std::optional<v1::SnapshotRow>> FindSnapshotOfSlot(const ReadView& view, uint32_t slot) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> key, view.Get(SnapshotSlotKey(slot)));
+  if (!key) return std::nullopt;
+  return LoadRow<v1::SnapshotRow>(view, *key);
+}
+
 Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory) {
   std::vector<v1::SnapshotRow> snapshots;
   const std::string prefix = SnapshotPrefix(directory);

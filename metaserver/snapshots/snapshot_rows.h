@@ -34,6 +34,7 @@ std::string SavedRowPrefix(std::string_view key);
 std::string SavedRowKey(std::string_view key, uint64_t until);
 std::string SavedRowListPrefix(InodeId directory, uint64_t era);
 
+Result<std::optional<v1::SnapshotRow>> FindSnapshotOfSlot(const ReadView& view, uint32_t slot);
 // These two return the oldest first, in any state.
 Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory);
 Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view, size_t most);

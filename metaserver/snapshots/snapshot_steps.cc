@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/layers/file_layers.h"
@@ -86,6 +87,9 @@ Result<bool> TakeSnapshot(const v1::Command& command, const SnapshotStep& step,
   snapshot.set_slot(slot);
   *snapshot.mutable_origin() = step.origin();
   *snapshot.mutable_time() = command.time();
+  if (txn.state().cluster_version() >= kInPlaceRestoreClusterVersion) {
+    snapshot.set_last_export_serial(txn.state().last_export_serial());
+  }
   snapshot.set_revision(books.revision());
   snapshot.set_map_version(txn.state().map_version());
   const InodeId parent(top == kRootInode ? 0 : directory.parent());

@@ -8,6 +8,7 @@
 #include "common/printable.h"
 #include "metaserver/snapshots/retention.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/snapshots/sync_wait.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -204,6 +205,11 @@ void SnapshotTaker::AwaitEra(const AttemptPtr& attempt, Eras::Stage stage) {
     stage == Eras::Stage::kPassed ? AwaitEra(attempt, Eras::Stage::kSynced) : Finish(attempt);
   };
   if (parts_.loop.IsStopped()) return go_on(OkStatus());
+  if (stage == Eras::Stage::kSynced) {
+    return AwaitTreeSynced(
+        parts_, {RootOf(attempt->row), attempt->row.era() + 1, attempt->row.map_version()},
+        Deadline::After(kEraPatience), go_on);
+  }
   parts_.eras->Await(stage, attempt->row.era() + 1, Deadline::After(kEraPatience),
                      [this, go_on](const Status& reached) {
                        parts_.loop.Post([go_on, reached] { go_on(reached); });
@@ -211,9 +217,6 @@ void SnapshotTaker::AwaitEra(const AttemptPtr& attempt, Eras::Stage stage) {
 }
 
 void SnapshotTaker::Finish(const AttemptPtr& attempt) {
-  if (parts_.eras->LostPowerSince(attempt->row.map_version())) {
-    return Discard(attempt, {ErrorCode::kIoError, "disks have lost power before they had flushed"});
-  }
   ChangeDirectory(attempt->row, v1::SnapshotCommand::FINISH, [this, attempt](const Status& done) {
     if (!done.ok() && parts_.CheckLeadsIn(attempt->term).ok()) return Discard(attempt, done);
     if (!done.ok()) return End(attempt, Fail(done));

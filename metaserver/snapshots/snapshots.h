@@ -7,6 +7,7 @@
 
 #include "metaserver/layers/cold_files.h"
 #include "metaserver/requests/clone_tries.h"
+#include "metaserver/snapshots/held_space.h"
 #include "metaserver/snapshots/removal_size.h"
 #include "metaserver/snapshots/schedules.h"
 #include "metaserver/snapshots/snapshot_taker.h"
@@ -32,11 +33,13 @@ class Snapshots {
   CloneTries& clone_tries() { return clone_tries_; }
   Schedules& schedules() { return schedules_; }
   RemovalMeter* removal_meter() const { return meter_; }  // It may be null.
+  HeldSpace& held_space() { return held_space_; }
 
   // The applying thread calls it when the leader changes, after the leases are restored.
   void NoteLeadership(Term term);
 
  private:
+  HeldSpace held_space_;
   void Resume(uint64_t reign, TaskLoop::Task recover);
 
   TaskLoop loop_;

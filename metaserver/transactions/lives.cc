@@ -16,6 +16,11 @@ std::optional<v1::LifeRecord> FindLife(const ReadView& view, InodeId inode) {
   return LoadRow<v1::LifeRecord>(view, schema::LifeKey(inode)).value_or(std::nullopt);
 }
 
+bool IsEphemeral(const ReadView& view, InodeId inode) {
+  const std::optional<v1::LifeRecord> life = FindLife(view, inode);
+  return life && life->lock_index() != 0;
+}
+
 void SetLife(InodeId inode, const v1::LifeRecord& life, const v1::Time& now,
              MetadataTransaction& txn) {
   EraseLife(inode, txn);

@@ -10,6 +10,7 @@ namespace cairn {
 
 // A row that does not parse counts as absent, as in all of the books.
 std::optional<v1::LifeRecord> FindLife(const ReadView& view, InodeId inode);
+bool IsEphemeral(const ReadView& view, InodeId inode);
 // These two keep the timer in step.
 void SetLife(InodeId inode, const v1::LifeRecord& life, const v1::Time& now,
              MetadataTransaction& txn);

@@ -13,6 +13,7 @@ namespace {
 // Repairs need the first of these shares of the room, and writes the second of a disk.
 constexpr double kPercentForRepairs = 15;
 constexpr double kPercentForWrites = 1;
+constexpr double kPercentOfLowSpace = 25;
 
 // It asks for one percent more, so that not every write begins another round.
 double BytesToFree(double available, double percent, double whole) {
@@ -21,7 +22,7 @@ double BytesToFree(double available, double percent, double whole) {
 
 }  // namespace
 
-uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry) {
+SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registry) {
   std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
     PlacementTarget disk = LookAtTarget(map, registry, record, WallTime());
@@ -33,7 +34,9 @@ uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry)
   double of_fullest = 0;
   for (const PlacementTarget& disk : disks) {
     const auto available = static_cast<double>(disk.available_bytes);
-    rooms.push_back({&disk, available + static_cast<double>(disk.stored_bytes.value_or(0))});
+    // Holes and linked chunks count as stored, so the sum may exceed the disk.
+    const double room = available + static_cast<double>(disk.stored_bytes.value_or(0));
+    rooms.push_back({&disk, std::min(room, static_cast<double>(disk.total_bytes))});
     free_rooms.push_back({&disk, available});
     if (registry.HasRoomElsewhere(disk.id)) continue;
     of_fullest = std::max(of_fullest, BytesToFree(available, kPercentForWrites,
@@ -41,12 +44,15 @@ uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry)
   }
   const v1::Pool* pool = map.FindPool(kDefaultPool);
   const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
-  const double of_files =
-      BytesToFree(FailureDomains(free_rooms).RoomForFiles(copies), kPercentForRepairs,
-                  FailureDomains(rooms).RoomForFiles(copies));
+  const double free_bytes = FailureDomains(free_rooms).RoomForFiles(copies);
+  const double whole = FailureDomains(rooms).RoomForFiles(copies);
   // The chunks of a file lie on any disk, so all have to free as much as the fullest one.
-  const double bytes = std::max(of_files * copies, of_fullest * static_cast<double>(disks.size()));
-  return static_cast<uint64_t>(std::min(bytes, 1.8e19));
+  const double urgent = of_fullest * static_cast<double>(disks.size());
+  const double bytes =
+      std::max(BytesToFree(free_bytes, kPercentForRepairs, whole) * copies, urgent);
+  return {static_cast<uint64_t>(std::min(bytes, 1.8e19)),
+          static_cast<uint64_t>(std::min(urgent, 1.8e19)),
+          bytes > 0 || BytesToFree(free_bytes, kPercentOfLowSpace, whole) > 0};
 }
 
 }  // namespace cairn

@@ -5,12 +5,13 @@
 
 #include "metaserver/cluster/server_registry.h"
 #include "metaserver/map/map_cache.h"
+#include "metaserver/trash/trash_purger.h"
 
 namespace cairn {
 
 // Returns how many bytes the disks together have to free. That is 0 unless Cairn's chunks take more
 // than 85 % of the room that the cluster has for them (decision 0040), or a disk that writes cannot
 // pass by is more than 99 % full.
-uint64_t FindExcessBytes(const MapSnapshot& map, const ServerRegistry& registry);
+SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registry);
 
 }  // namespace cairn

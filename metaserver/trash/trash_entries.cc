@@ -21,6 +21,7 @@ LayerUser TrashAsUser(const v1::InodeRecord& file) {
 }
 
 // Something else keeps the lower layers too, or all of them if a snapshot has just taken the top.
+// The leader corrects this estimate (../retained/trash_census.h).
 uint64_t DiskBytesOnlyInTrash(const v1::InodeRecord& stored, const v1::InodeRecord* next,
                               const ReadView& view) {
   if (stored.file().runs().empty() || next == nullptr || next->file().layers().base() != 0)

@@ -88,13 +88,14 @@ std::optional<v1::TreeJobRecord> FindEarlierRestore(const ReadView& view,
 
 void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, bool has_new_era);
 
+// It does not wait for groups that are down: a restored file is as safe there as the removed one.
 void SyncEraForRestore(const HandlerParts& parts, const RestoreTrashCall& call) {
   v1::Command command;
   command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
   command.mutable_layer()->set_with_sync(true);
   parts.proposer.Propose(std::move(command), [&parts, call](const Result<v1::Outcome>& outcome) {
     if (!outcome) return call.Fail(outcome.error());
-    parts.snapshots.parts().eras->Await(Eras::Stage::kSynced, outcome->era(),
+    parts.snapshots.parts().eras->Await(Eras::Stage::kFlushed, outcome->era(),
                                         Deadline::After(kEraOfRestoreSyncsWithin),
                                         [&parts, call](const Status& synced) {
                                           if (!synced.ok())
@@ -111,7 +112,7 @@ void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, b
   const std::unique_ptr<ReadView> view = parts.state.View();
   if (const auto earlier = FindEarlierRestore(*view, call.request())) return answer(*earlier);
   Result<TrashRestorePlan> plan = PlanTrashRestore(
-      *view, call.request(), parts.snapshots.parts().eras->Reached(Eras::Stage::kSynced));
+      *view, call.request(), parts.snapshots.parts().eras->Reached(Eras::Stage::kFlushed));
   if (!plan) return call.Fail(plan.error());
   if (plan->needs_era && !has_new_era) return SyncEraForRestore(parts, call);
   if (const v1::Export* rule = call.principal().export_rule()) {

@@ -6,11 +6,28 @@
 #include "metaserver/queues/jobs.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/transactions/timers.h"
+#include "namespace/quota_id.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {
 
 constexpr size_t kMaxProgramNameBytes = 16;  // As in Linux.
+
+// What a restore has replaced is kept at least this long, even with the trash off.
+constexpr uint32_t kReplacedTreeSeconds = 7 * kDefaultTrashSeconds;
+
+void KeepDirectorySettings(const ReadView& view, InodeId directory, const v1::Books& books,
+                           v1::TrashedInode& kept) {
+  if (books.quotas().count() > 0) {
+    const std::string key = schema::QuotaKey(QuotaId::OfDirectory(directory));
+    const auto quota = LoadRow<v1::QuotaRecord>(view, key).value_or(std::nullopt);
+    if (quota) *kept.mutable_quota()->mutable_limits() = quota->limits();
+  }
+  if (const auto queue = books.queue_count() > 0 ? FindQueue(view, directory) : std::nullopt) {
+    *kept.mutable_queue()->mutable_settings() = queue->settings();
+  }
+}
 
 // Copies field by field, because the message comes from a mount.
 void RecordDeletion(const v1::Deletion& deletion, v1::TrashEntry& entry) {
@@ -26,7 +43,8 @@ void RecordDeletion(const v1::Deletion& deletion, v1::TrashEntry& entry) {
 void TrashKeeper::BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRecord* next) {
   // A directory that goes is still kept by the retention above it, so its own may end first.
   FollowRetention(stored, next);
-  if (stored == nullptr || (!IsTrashInUse(trash()) && trash().sums().entries() == 0)) return;
+  const bool may_keep = IsTrashInUse(trash()) || command_.tree_job().is_in_place();
+  if (stored == nullptr || (!may_keep && trash().sums().entries() == 0)) return;
   if (!IsDirectory(*stored)) return FollowFile(*stored, next);
   if (next == nullptr) FollowDirectory(*stored);
 }
@@ -61,6 +79,9 @@ void TrashKeeper::FollowDirectory(const v1::InodeRecord& stored) {
     entry.set_began_ms(std::min(burst->began_ms(), entry.removed_ms()));
     entry.set_names_inside(burst->names());
     *kept.mutable_inode()->mutable_attributes()->mutable_modify_time() = burst->modify_time();
+  }
+  if (txn_.state().cluster_version() >= kInPlaceRestoreClusterVersion) {
+    KeepDirectorySettings(txn_, inode, txn_.state().books(), kept);
   }
   kept.set_entries(1);
   txn_.Put(TrashedInodeKey(inode), kept);
@@ -117,6 +138,7 @@ uint32_t TrashKeeper::SecondsToKeep(const NameChange& name) {
   if (trash().is_suspended()) return 0;
   const auto [known, is_new] = retentions_.try_emplace(name.directory);
   if (is_new) known->second = FindRetention(txn_, trash(), name.directory);
+  if (command_.tree_job().is_in_place()) return std::max(known->second, kReplacedTreeSeconds);
   return known->second == 0 || GoesByItself(name) ? 0 : known->second;
 }
 
@@ -144,6 +166,7 @@ v1::TrashEntry TrashKeeper::NewEntry(const v1::InodeRecord& stored, uint32_t sec
     entry.set_remover(removal->uid);
     if (RecordsDeletions(txn_.state())) RecordDeletion(removal->deletion, entry);
   }
+  entry.set_is_protected(command_.tree_job().is_in_place());
   entry.set_inode(attributes.inode());
   entry.set_mode(attributes.mode());
   entry.set_uid(attributes.uid());

@@ -21,6 +21,7 @@ constexpr Duration kReleaseIsAwaitedFor = std::chrono::seconds(60);
 // The store gives room back only when it compacts its tables.
 constexpr Duration kPauseForCompaction = std::chrono::seconds(5);
 constexpr Duration kPauseBetweenTrashEvents = std::chrono::minutes(10);
+constexpr Duration kEarlyPurgeIsReportedFor = std::chrono::hours(1);
 // The trash's clock is set so often that it loses no time.
 constexpr uint64_t kSetTrashClockAfterMs = kLongestTrashClockStepMs * 2 / 3;
 
@@ -74,7 +75,9 @@ void TrashPurger::TellRoom(const ReadView& view, const v1::TrashBooks& trash) {
     last_release_.reset();
   }
   if (!last_release_ || now - *last_release_ > kReleaseCountsFor) released_bytes_ = 0;
-  const bool has_room = trash.large().rows() > 0 || last_release_.has_value();
+  const bool frees_nothing =
+      is_fair_ && trash.sums().disk_bytes() == 0 && parts_.shares->IsExhausted(now);
+  const bool has_room = (trash.large().rows() > 0 && !frees_nothing) || last_release_.has_value();
   const uint64_t bytes = has_told_room_ ? trash.sums().disk_bytes() + released_bytes_ : 0;
   parts_.tell_room(has_room ? std::optional(bytes) : std::nullopt);
   has_told_room_ = has_room;
@@ -85,20 +88,46 @@ void TrashPurger::Tick() {
   const std::unique_ptr<ReadView> view = parts_.state.View();
   const Result<v1::StateRecord> state = LoadState(*view);
   if (!state || !state->books().has_trash()) return;
+  is_fair_ = parts_.shares != nullptr && state->cluster_version() >= kRetainedSpaceClusterVersion;
   TellRoom(*view, state->books().trash());
   if (!parts_.state.Serves() || state->has_restore() || is_purging_) return;
   std::optional<v1::TrashCommand::Purge> purge = Plan(state->books().trash());
   if (purge && !is_purging_.exchange(true)) Propose(*std::move(purge));
 }
 
+std::string TrashPurger::FindTrouble() {
+  const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
+  if (!state || !IsTrashInUse(state->books().trash())) return "";
+  const DiskSpace room = parts_.metadata_room();
+  if (room.available_bytes < MetadataReserveOf(room.total_bytes)) {
+    return "the leader's disk is nearly full, so entries are purged early";
+  }
+  const SpaceShortage shortage = parts_.shortage();
+  if (shortage.excess_bytes > 0) return "disk space is low, so removed files are purged at once";
+  absl::MutexLock lock(&mu_);
+  if (!shortage.is_low || !last_early_purge_ ||
+      parts_.clock.Now() - *last_early_purge_ > kEarlyPurgeIsReportedFor) {
+    return "";
+  }
+  return "disk space is low, and files were purged early within the last hour";
+}
+
 // A shortage counts when two ticks have seen it, because the planner needs a moment to find out
 // that writes can pass a full disk by.
 void TrashPurger::PlanForDisks(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
-  const uint64_t seen = trash.large().rows() == 0 ? 0 : parts_.excess_bytes();
+  const SpaceShortage shortage = trash.large().rows() == 0 ? SpaceShortage() : parts_.shortage();
+  const uint64_t seen = shortage.excess_bytes;
+  if (is_fair_ && seen > 0) parts_.recount();
   const uint64_t excess = std::exchange(was_short_, seen > 0) ? seen : 0;
   if (excess <= released_bytes_) return;
+  if (is_fair_) {
+    const uint64_t urgent = std::max(shortage.urgent_bytes, released_bytes_) - released_bytes_;
+    parts_.shares->Take(excess - released_bytes_, urgent, parts_.clock.Now(), purge);
+    if (purge.victims().empty()) return;
+  }
+  last_early_purge_ = parts_.clock.Now();
   purge.set_disk_bytes(excess - released_bytes_);
-  purge.set_event("the disks are short of room, so the oldest large files leave the trash early");
+  purge.set_event("disk space is low, so large files are purged from the trash early");
 }
 
 // With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve
@@ -150,6 +179,7 @@ std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& t
 void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
   v1::Command command;
   *command.mutable_trash()->mutable_purge() = purge;
+  if (is_fair_) command.mutable_trash()->mutable_purge()->clear_disk_bytes();
   const auto go_on = [this, last = std::move(purge)](const Result<v1::Outcome>& outcome) {
     const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
     if (!outcome || !state || outcome->purged().entries() + outcome->purged().bytes() == 0) {
@@ -160,6 +190,8 @@ void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
     v1::TrashCommand::Purge next;
     next.set_entries(last.entries() - std::min(last.entries(), purged.entries()));
     next.set_disk_bytes(last.disk_bytes() - std::min(last.disk_bytes(), purged.disk_bytes()));
+    if (is_fair_) parts_.shares->Take(next.disk_bytes(), 0, parts_.clock.Now(), next);
+    if (is_fair_ && next.victims().empty()) next.clear_disk_bytes();
     const v1::TrashBooks& trash = state->books().trash();
     const bool has_more = (next.entries() > 0 && trash.sums().entries() > 0) ||
                           (next.disk_bytes() > 0 && trash.large().rows() > 0) ||

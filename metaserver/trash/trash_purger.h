@@ -5,12 +5,20 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/trash/trash_shares.h"
 
 namespace cairn {
+
+struct SpaceShortage {
+  uint64_t excess_bytes = 0;  // The disks together have to free this much.
+  uint64_t urgent_bytes = 0;  // The part of that without which writes fail.
+  bool is_low = false;        // There is an excess, or there may soon be one.
+};
 
 // It has no thread. Thread-safe, and must outlive the proposals of its state.
 class TrashPurger {
@@ -18,17 +26,21 @@ class TrashPurger {
   struct Parts {
     ReplicatedState& state;
     const Clock& clock;
-    // Returns how many bytes the disks together have to free, so that none is too full.
-    std::function<uint64_t()> excess_bytes;
+    std::function<SpaceShortage()> shortage;
     std::function<DiskSpace()> metadata_room;  // It is as DiskReserve::Writable() tells it.
     // It is told how many bytes of the disks count as free, or nothing if no room is to come.
     std::function<void(std::optional<uint64_t>)> tell_room;
+    // Without these, and before cluster version 4, files go in the order of their expiry.
+    TrashShares* shares = nullptr;
+    std::function<void()> recount = nullptr;  // Asks for new shares, and does not block.
   };
 
   explicit TrashPurger(Parts parts);
 
   // Every metaserver calls it each second, so that a new leader knows at once of the room to come.
   void Tick();
+  // Returns why the trash cannot keep files for their retention time, or nothing.
+  std::string FindTrouble();
 
  private:
   void Follow(const ReplicatedState::AppliedCommand& applied);
@@ -44,6 +56,7 @@ class TrashPurger {
 
   const Parts parts_;
   std::atomic<bool> is_purging_{false};
+  std::atomic<bool> is_fair_{false};       // The shares choose the files.
   std::atomic<bool> awaits_large_{false};  // The trash is on, and the disks expect no room from it.
   absl::Mutex mu_;
   // The chunks of these bytes are still being removed, or the disks have not said so yet.
@@ -51,6 +64,7 @@ class TrashPurger {
   std::optional<BootTime> last_release_ ABSL_GUARDED_BY(mu_);
   BootTime last_busy_ ABSL_GUARDED_BY(mu_){};  // The collector of layers had work then.
   bool has_told_room_ ABSL_GUARDED_BY(mu_) = false;
+  std::optional<BootTime> last_early_purge_ ABSL_GUARDED_BY(mu_);
   bool was_short_ ABSL_GUARDED_BY(mu_) = false;
   BootTime next_for_metadata_ ABSL_GUARDED_BY(mu_){};
   BootTime next_event_ ABSL_GUARDED_BY(mu_){};

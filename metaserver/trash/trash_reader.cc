@@ -216,8 +216,10 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   v1::InodeRecord record = FindTrashedInode(view_, inode).value_or(v1::TrashedInode()).inode();
   if (!record.has_attributes()) record = LoadInode(view_, inode).value_or(v1::InodeRecord());
   if (S_ISDIR(entry.mode())) {
+    item.set_had_trash_off(record.has_trash_seconds() && record.trash_seconds() == 0);
     item.set_is_unlisted(!MayList({inode, record.attributes()}));
   } else if (item.may_restore()) {
+    item.set_has_lost_writes(record.has_lost_writes());
     *item.mutable_modify_time() = record.attributes().modify_time();
   }
   return item;

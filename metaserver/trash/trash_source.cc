@@ -101,8 +101,11 @@ class TrashSource final : public TreeSource {
   std::optional<v1::TrashEntry> top_;
 };
 
-SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept) {
+SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept, bool is_live = false) {
   SourceEntry entry;
+  if (is_live) entry.survivor = InodeId(kept.inode().attributes().inode());
+  if (kept.has_quota()) entry.quota = kept.quota();
+  if (kept.has_queue()) entry.queue = kept.queue();
   entry.name = std::move(name);
   entry.inode = std::move(*kept.mutable_inode());
   entry.xattrs.assign(kept.xattrs().begin(), kept.xattrs().end());
@@ -133,7 +136,7 @@ Result<SourceEntry> TrashSource::Top() {
   if (!IsAtRest(view_, found, selection_.synced_era())) {
     return Fail(ErrorCode::kTextBusy, "a program is still writing the file");
   }
-  return SourceEntryOf("", std::move(found.kept));
+  return SourceEntryOf("", std::move(found.kept), found.is_live);
 }
 
 // Whoever may restore a directory also gets what its remover has removed inside it.
@@ -169,7 +172,8 @@ Result<SourcePage> TrashSource::List(std::string_view place, std::string_view cu
     ASSIGN_OR_RETURN(InodeToRestore found, LoadInodeToRestore(view_, *entry));
     if (!IsAtRest(view_, found, selection_.synced_era())) continue;
     bytes += found.kept.ByteSizeLong();
-    page.entries.push_back(SourceEntryOf(std::move(name.name), std::move(found.kept)));
+    page.entries.push_back(
+        SourceEntryOf(std::move(name.name), std::move(found.kept), found.is_live));
     page.entries.back().next = page.next;
   }
   if (names.size() < most) page.next.clear();
@@ -377,6 +381,8 @@ Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
   order.set_nonce(request.nonce());
   order.set_trash(selection.SerializeAsString());
   order.set_keeps_owners(true);
+  order.set_relinks(state.cluster_version() >= kInPlaceRestoreClusterVersion &&
+                    request.source() == request.target());
   order.set_shown_source(request.shown_source());
   order.set_shown_target(request.shown_target());
   return plan;

@@ -126,7 +126,21 @@ Status PurgeTrash(const v1::Command& command, MetadataTransaction& txn) {
     event.set_text(purge.event());
     AddEvent(std::move(event), command.time(), txn);
   }
+  for (const v1::TrashCommand::Erase::Entry& victim : purge.victims()) {
+    PurgeFileOfEntry(InodeId(victim.directory()), victim.name(), victim.id(), txn);
+  }
   return TrashPurge(purge, SetTrashClock(command.time(), txn), txn).Run();
+}
+
+void RecountTrash(const v1::TrashCommand::Recount& recount, MetadataTransaction& txn) {
+  for (const v1::TrashCommand::Recount::File& file : recount.files()) {
+    std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, InodeId(file.inode()));
+    if (!kept || !kept->has_inode()) continue;
+    v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
+    sums.set_disk_bytes(sums.disk_bytes() - kept->disk_bytes() + file.disk_bytes());
+    kept->set_disk_bytes(file.disk_bytes());
+    txn.Put(TrashedInodeKey(InodeId(file.inode())), *kept);
+  }
 }
 
 Status SetRetention(const v1::TrashCommand::Set& set, MetadataTransaction& txn) {
@@ -163,6 +177,7 @@ Result<v1::Outcome> RunTrashCommand(const v1::Command& command, MetadataTransact
     return outcome;
   }
   if (!txn.state().books().has_trash()) return outcome;
+  RecountTrash(step.recount(), txn);
   const v1::TrashSums before = TrashBooksOf(txn).sums();
   if (step.has_purge()) RETURN_IF_ERROR(PurgeTrash(command, txn));
   for (const v1::TrashCommand::Erase::Entry& entry : step.erase().entries()) {

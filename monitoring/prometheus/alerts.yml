@@ -213,7 +213,7 @@ groups:
         labels: {code: NEAR_FULL, severity: warning}
         annotations:
           summary: "A disk is more than 95 % full."
-          description: "Delete files, or add a disk or a chunkserver."
+          description: "Delete files and empty the trash, remove snapshots, or add a disk. 'cairn df' shows what holds the space."
       - alert: CairnNewLeader
         expr: max by (job) (cairn_health_items{code="NEW_LEADER"}) > 0
         for: 5m
@@ -277,6 +277,13 @@ groups:
         annotations:
           summary: "A schedule takes no snapshots."
           description: "Remove the cause. The schedule tries again by itself. Manual: operations/snapshots.md"
+      - alert: CairnTrashPurgedEarly
+        expr: max by (job) (cairn_health_items{code="TRASH_PURGED_EARLY"}) > 0
+        for: 15m
+        labels: {code: TRASH_PURGED_EARLY, severity: warning}
+        annotations:
+          summary: "The trash cannot keep removed files for their retention time."
+          description: "Free space, add disks, or shorten the retention where files change often."
       - alert: CairnUnderReplicated
         expr: max by (job) (cairn_health_items{code="UNDER_REPLICATED"}) > 0
         for: 15m

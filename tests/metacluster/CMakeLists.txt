@@ -54,6 +54,7 @@ cairn_test(cairn_risks_test
 # How the room of layers comes back, and what the checks make of them.
 cairn_test(cairn_layer_reclaim_test
   SOURCES ${tests}/cluster/fake_state.cc ${tests}/reclaim/layer_check_test.cc ${tests}/reclaim/layer_collector_test.cc
+          ${tests}/retained/layer_pruner_test.cc
           ${tests}/reclaim/removal_meter_test.cc
   DEPS cairn_metacluster)
 # A binary of its own: gRPC is slow to link.

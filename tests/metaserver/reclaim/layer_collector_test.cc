@@ -186,5 +186,25 @@ TEST(FreezeQueueTest, FilesThatHaveFailedOrHaveWritersHoldUpNoOthers) {
   EXPECT_EQ(chosen[0].file, InodeId(3));
 }
 
+TEST_F(LayerCollectorTest, AFoldStaysWithinItsBudgetAndFreesChunksOnlyAfterAnEra) {
+  constexpr size_t kWindow = kMaxFoldBytes / kChunkBytes;
+  added_blocks_ = kChunkBytes / kBlockSize;
+  MakeLayer(100, 1);
+  MakeLayer(101, 100, /*below=*/100);
+  MakeFile(7, 100, /*base=*/101);
+  eras_pass_ = false;
+  EXPECT_TRUE(Collect(30s));
+  EXPECT_THAT(folded_[101], SizeIs(kWindow));
+  EXPECT_THAT(removed_[101], IsEmpty());
+  eras_pass_ = true;
+  passed_era_ = Era();
+  for (int round = 0; round < 200 && Collect(500ms); ++round) {
+    ASSERT_TRUE(std::ranges::includes(folded_[101], removed_[101]));
+    ASSERT_LE(folded_[101].size() - removed_[101].size(), kWindow);
+  }
+  EXPECT_THAT(removed_[101], SizeIs(100));
+  EXPECT_FALSE(HasLayer(101));
+}
+
 }  // namespace
 }  // namespace cairn

@@ -21,6 +21,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
   void SetUp() override {
     Build(3, 3);
     v1::StateRecord state = state_.State();
+    state.set_cluster_version(kMaxClusterVersion);
     state.mutable_books()->set_era(passed_era_);
     state_.Put(schema::StateKey(), state);
   }
@@ -115,9 +116,13 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
   FoldCall Folds() {
     return [this](const auto&, const v1::FoldChunksRequest& request, Deadline, const auto& done) {
       if (!disk_status_.ok()) return done(Fail(disk_status_));
-      for (const auto& fold : request.folds())
-        folded_[fold.upper().id()].insert(fold.chunk().index());
       v1::FoldChunksResponse response;
+      for (const auto& fold : request.folds()) {
+        if (!request.only_count()) folded_[fold.upper().id()].insert(fold.chunk().index());
+        v1::FoldChunksResponse::Count& count = *response.add_counts();
+        count.set_added_blocks(added_blocks_);
+        count.set_hidden_blocks(3);
+      }
       response.set_lower_blocks(10 * static_cast<uint64_t>(request.folds_size()));
       response.set_hidden_blocks(3 * static_cast<uint64_t>(request.folds_size()));
       done(response);
@@ -125,6 +130,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
   }
   uint64_t Reached(Stage) override { return passed_era_; }
   void Await(Stage, uint64_t era, Deadline, std::function<void(const Status&)> done) override {
+    while_era_passes_();
     if (eras_pass_) passed_era_ = era;
     done(OkStatus());
   }
@@ -133,7 +139,9 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
   using Chunks = std::map<uint64_t, std::set<uint32_t>>;
   Chunks removed_;
   Chunks trimmed_;
-  Chunks folded_;  // They are listed under the upper layer.
+  Chunks folded_;              // They are listed under the upper layer.
+  uint32_t added_blocks_ = 0;  // By the fold of each chunk.
+  std::function<void()> while_era_passes_ = [] {};
   Status disk_status_;
   uint64_t passed_era_ = 10;
   bool eras_pass_ = true;

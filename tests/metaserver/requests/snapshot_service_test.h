@@ -22,7 +22,7 @@ class FakeEras final : public Eras {
   void Await(Stage stage, uint64_t era, Deadline,
              std::function<void(const Status&)> done) override {
     if (are_late) return waiters.push_back(std::move(done));
-    if (stage == Stage::kSynced) reached = era;
+    if (stage != Stage::kPassed) reached = era;
     done(OkStatus());
   }
   bool LostPowerSince(uint64_t) override { return have_lost_power; }

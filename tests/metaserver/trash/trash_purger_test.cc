@@ -44,7 +44,7 @@ class TrashPurgerTest : public ::testing::Test {
   uint64_t metadata_bytes_ = kDiskBytes;
   std::optional<uint64_t> room_;
   MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, {.trash_seconds = 3600}};
-  TrashPurger purger_{{leader_.state(), clock_, [this] { return excess_bytes_; },
+  TrashPurger purger_{{leader_.state(), clock_, [this] { return SpaceShortage{excess_bytes_}; },
                        [this] {
                          DiskSpace space;
                          space.total_bytes = kDiskBytes;

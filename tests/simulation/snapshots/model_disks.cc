@@ -29,7 +29,7 @@ ModelDisks::Chunk ModelDisks::AfterCuts(Chunk chunk, uint64_t generation, const 
 
 bool ModelDisks::AddLayer(const v1::BaseLayer& layer, uint32_t index, Blocks& shown) const {
   const auto chunk = chunks_.find({InodeId(layer.id()), index});
-  if (chunk == chunks_.end()) return true;
+  if (chunk == chunks_.end() || index < layer.first_chunk()) return true;
   if (chunk->second.stamp > layer.generation()) return false;
   const Chunk cut = AfterCuts(chunk->second, layer.generation(), layer.cuts());
   for (const auto& [offset, value] : cut.blocks) {

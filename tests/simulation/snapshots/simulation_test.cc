@@ -54,9 +54,10 @@ TEST(SnapshotSimulation, EverySnapshotAndCloneEqualsAFullCopy) {
   std::printf("\n");
   if (seeds < kUsualSnapshotSeeds) return;
   // A run proves nothing unless each of these has happened.
-  for (const char* what : {"snapshots", "clones", "writes", "truncations", "renames", "links",
-                           "differences", "refused tokens", "REMOVE", "END_FOLD", "EMPTY", "SPLICE",
-                           "FREEZE", "THAW", "purged entries", "reads in the trash"}) {
+  for (const char* what :
+       {"snapshots", "clones", "writes", "truncations", "renames", "links", "differences",
+        "refused tokens", "REMOVE", "END_FOLD", "RELEASE", "EMPTY", "SPLICE", "FREEZE", "THAW",
+        "purged entries", "reads in the trash"}) {
     EXPECT_GE(counts[what], seeds) << what;
   }
 }

@@ -180,10 +180,19 @@ void SnapshotWorld::StepLayer(InodeId layer) {
   const v1::LayerRecord& record = plan->layer;
   if (step.kind() == v1::LayerCommand::REMOVE || step.kind() == v1::LayerCommand::EMPTY) {
     disks.Remove(layer, record.runs());
+  } else if (step.kind() == v1::LayerCommand::RELEASE) {
+    ChunkRuns folded = record.runs();
+    CutRuns(folded, record.folded_chunks());
+    disks.Remove(layer, folded);
   } else if (step.kind() == v1::LayerCommand::END_FOLD) {
-    for (uint32_t index = 0; index < EndOfRuns(plan->upper_layer.runs()); ++index) {
+    for (auto index = static_cast<uint32_t>(plan->upper_layer.folded_chunks());
+         index < EndOfRuns(plan->upper_layer.runs()); ++index) {
       disks.Fold(layer, record, plan->upper, plan->upper_layer, index);
       if (random.Chance(100)) return;
+      if (!random.Chance(300)) continue;
+      step.set_kind(v1::LayerCommand::ADVANCE);
+      step.set_cursor(index + 1);
+      break;
     }
     if (!record.cuts().empty())
       disks.Trim(layer, record.runs(), record.generation(), record.cuts());

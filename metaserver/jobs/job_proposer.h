@@ -1,0 +1,45 @@
+// Proposes the steps of jobs that mounts can see, after a recall of all that they change (rule S9).
+// A trial run on the leader finds those inodes.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "metaserver/requests/orphan_release.h"
+#include "metaserver/requests/proposer.h"
+#include "metaserver/sessions/lease_table.h"
+#include "metaserver/sessions/session_table.h"
+
+namespace cairn {
+
+// Runs a step on the leader's rows, and stores nothing.
+Result<std::vector<ChangeSet>> TryTreeJobStep(v1::Command command, ReplicatedState& state);
+
+// Thread-safe. Its parts must outlive it.
+class JobProposer {
+ public:
+  struct Parts {
+    ReplicatedState& state;
+    SessionTable& sessions;
+    LeaseTable& leases;
+    Proposer& proposer;
+    OrphanRelease& orphans;
+  };
+
+  explicit JobProposer(const Parts& parts) : parts_(parts) {}
+
+  // Does not block.
+  void Propose(v1::Command command, const v1::TreeJobOrder& order, Proposer::Done done);
+
+ private:
+  struct Attempt;
+  using AttemptPtr = std::shared_ptr<Attempt>;
+
+  void Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes);
+  void TryAgain(const AttemptPtr& attempt);
+  void Commit(const AttemptPtr& attempt, const std::vector<InodeId>& unlinked);
+
+  const Parts parts_;
+};
+
+}  // namespace cairn

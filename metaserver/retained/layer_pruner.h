@@ -1,0 +1,37 @@
+// Frees the blocks of shared layers that every user has overwritten or truncated (rule S10).
+// A layer with one user needs none of this, because it is folded.
+#pragma once
+
+#include "metaserver/layers/eras.h"
+#include "metaserver/retained/layer_viewers.h"
+#include "metaserver/retained/paced_scan.h"
+
+namespace cairn {
+
+// Thread-compatible.
+class LayerPruner {
+ public:
+  LayerPruner(ScanParts parts, Eras& eras, PacedScan& scan)
+      : parts_(std::move(parts)), eras_(eras), scan_(scan) {}
+
+  // kBusy: something may be left for the next pass.
+  Status RunPass();
+
+ private:
+  struct Candidate {
+    InodeId shared;
+    LayerFold prune;
+  };
+
+  Status FindCandidates(const ReadView& view, const PacedScan::Page<v1::LayerRecord>& page,
+                        std::vector<Candidate>& candidates);
+  Status EndOlderTokens();
+  Status Prune(const Candidate& candidate);
+
+  const ScanParts parts_;
+  Eras& eras_;
+  PacedScan& scan_;
+  BootTime next_era_;
+};
+
+}  // namespace cairn
