@@ -141,6 +141,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   pool.require_subcommand(1);
   AddPoolLsVerb(pool, chosen);
   AddPoolSetVerb(pool, chosen);
+  AddPoolRmVerb(pool, chosen);
   CLI::App& cluster = *app.add_subcommand("cluster", "Creating a cluster on real machines");
   cluster.require_subcommand(1);
   AddClusterInitVerb(cluster, chosen);

@@ -90,6 +90,7 @@ void AddScrubResolveVerb(CLI::App& scrub, Action& chosen);
 void AddLayoutSetVerb(CLI::App& layout, Action& chosen);
 void AddLayoutShowVerb(CLI::App& layout, Action& chosen);
 void AddPoolLsVerb(CLI::App& pool, Action& chosen);
+void AddPoolRmVerb(CLI::App& pool, Action& chosen);
 void AddPoolSetVerb(CLI::App& pool, Action& chosen);
 void AddMetaLsVerb(CLI::App& meta, Action& chosen);
 void AddMetaAddVerb(CLI::App& meta, Action& chosen);

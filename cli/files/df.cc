@@ -37,6 +37,14 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
   }
   table.Add(SpaceRow("total", "-", SumSpace(status)));
   table.Print(console);
+  if (const v1::SnapshotSpace& snapshots = status.snapshots(); snapshots.count() > 0) {
+    const std::string held = snapshots.has_disk_bytes()
+                                 ? fmt::format("Of CHUNKS, {} are held only by snapshots",
+                                               FormatBytes(snapshots.disk_bytes()))
+                                 : "The space is not measured yet";
+    console.out << fmt::format("The cluster has {}. {}: see 'cairn snapshot ls --all'.\n",
+                               CountText(snapshots.count(), "snapshot"), held);
+  }
   if (!status.has_trash()) return;
   const v1::TrashSums& trash = status.trash();
   console.out << fmt::format("The trash has {} with {}. Of CHUNKS, {} go when room is needed.\n",
@@ -62,6 +70,10 @@ Json SpaceJson(const v1::GetStatusResponse& status) {
   space["trash"] = {{"entries", std::to_string(status.trash().entries())},
                     {"bytes", std::to_string(status.trash().bytes())},
                     {"stored_bytes", std::to_string(status.trash().disk_bytes())}};
+  space["snapshots"] = {{"count", std::to_string(status.snapshots().count())}};
+  if (status.snapshots().has_disk_bytes() || !status.has_snapshots()) {
+    space["snapshots"]["stored_bytes"] = std::to_string(status.snapshots().disk_bytes());
+  }
   return space;
 }
 

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/mount_table.h"
+#include "common/shown_inode.h"
 
 namespace cairn {
 
@@ -37,7 +38,7 @@ Result<LocalFile> FindLocalFile(const std::string& path) {
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kInvalidArgument, "{} is not on a Cairn mount", path);
   }
-  return LocalFile{attributes.st_ino, attributes.st_mode, mount->source};
+  return LocalFile{FromShownInode(attributes.st_ino), attributes.st_mode, mount->source};
 }
 
 Status CheckDirectory(const std::string& path, const LocalFile& file) {

@@ -21,7 +21,7 @@ std::string JobStateName(const v1::TreeJobInfo& job) {
 }
 
 std::string CauseOfJob(ErrorCode code, const std::string& message) {
-  return (code == ErrorCode::kQuotaExceeded ? "a quota has no room: " : "") + Printable(message);
+  return (code == ErrorCode::kQuotaExceeded ? "quota exceeded: " : "") + Printable(message);
 }
 
 std::string JobProgressText(const v1::TreeJobInfo& job) {
@@ -58,6 +58,7 @@ Json JobJson(const v1::TreeJobInfo& job) {
   if (job.has_ended()) json["ended"] = std::to_string(job.ended().seconds());
   if (job.code() != 0) json["cause"] = job.message();
   if (!job.kept_name().empty()) json["kept"] = KeptPathOf(job);
+  if (job.is_kept_in_trash()) json["kept_in_trash"] = true;
   return json;
 }
 

@@ -123,7 +123,12 @@ Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
     console.out << fmt::format("{} {} ({}).\n",
                                job.kind() == v1::TreeJobOrder::CLONE ? "Cloned to" : "Restored",
                                Printable(job.target()), JobProgressText(job));
-    if (!job.kept_name().empty()) {
+    if (job.is_kept_in_trash()) {
+      console.out << fmt::format(
+          "Keeping what was there would exceed a quota, so it is in the trash for at least 7 days, "
+          "as {}.\n",
+          Printable(KeptPathOf(job)));
+    } else if (!job.kept_name().empty()) {
       console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
     }
   }

@@ -14,6 +14,7 @@
 #include "cli/jobs/job_wait.h"
 #include "common/descriptor.h"
 #include "common/hash.h"
+#include "common/mount_table.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -62,6 +63,26 @@ Result<bool> HasSnapshot(const std::filesystem::path& directory, const std::stri
   return false;
 }
 
+// An inherited snapshot is read from the highest directory that shows it, so that the path means
+// what it meant then.
+void ClimbWithinSnapshot(PlaceInSnapshot& place) {
+  const auto slot_in = [&](const std::filesystem::path& directory) {
+    const Result<LocalFile> top = FindLocalFile((directory / place.snapshot).string());
+    return top ? top->inode / kFirstInodeInSnapshots : 0;
+  };
+  const std::vector<MountEntry> mounts = ListMounts();
+  while (place.directory.has_relative_path()) {
+    const std::filesystem::path parent = place.directory.parent_path();
+    if (MountOf(mounts, parent.string()) != MountOf(mounts, place.directory.string()) ||
+        ::access(parent.c_str(), R_OK) != 0 || slot_in(parent) != slot_in(place.directory)) {
+      return;
+    }
+    // A directory that was renamed since is found only from itself.
+    if (!FindLocalFile((parent / place.snapshot / place.directory.filename()).string())) return;
+    place.directory = parent;
+  }
+}
+
 // The nearest directory with a snapshot of that name counts.
 Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
                                             const std::string& name) {
@@ -76,6 +97,7 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
     }
     if (directory && S_ISDIR(directory->mode)) {
       ASSIGN_OR_RETURN(const bool has_it, HasSnapshot(place.directory, name));
+      if (has_it) ClimbWithinSnapshot(place);
       if (has_it && place.directory != path) place.rest = path.lexically_relative(place.directory);
       if (has_it) return place;
     }

@@ -1,17 +1,16 @@
-// `cairn snapshot create`, `ls`, `rm`, `diff` and `schedule` (docs/operations/snapshots.md).
+// `cairn snapshot create`, `rm`, `diff` and `schedule` (docs/operations/snapshots.md).
 #include <sys/stat.h>
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "absl/strings/escaping.h"
 #include "cairn/v1/snapshots.pb.h"
 #include "cli/files/change_text.h"
 #include "cli/files/mount_caller.h"
-#include "cli/files/owner_names.h"
 #include "cli/output/quantities.h"
 #include "cli/snapshots/schedule.h"
+#include "cli/snapshots/snapshot_ls.h"
 #include "cli/verb.h"
 #include "common/hash.h"
 
@@ -30,26 +29,6 @@ struct TreeSnapshotOptions {
 Status AboutDirectory(const TreeSnapshotOptions& options, const Status& status) {
   if (status.ok()) return status;
   return Status::Error(status.code(), "{}: {}", QuotedPath(options.directory), status.message());
-}
-
-Json JsonWithName(const std::string& name) {
-  Json object = {{"name", name}};
-  if (Json::parse(JsonText(name), nullptr, /*allow_exceptions=*/false) != Json(name)) {
-    object["name_base64"] = absl::Base64Escape(name);
-  }
-  return object;
-}
-
-Json JsonOfSnapshot(const v1::SnapshotInfo& snapshot) {
-  Json object = JsonWithName(snapshot.name());
-  object["time"] = snapshot.time().seconds();
-  object["uid"] = snapshot.uid();
-  object["scheduled"] = snapshot.is_scheduled();
-  object["bytes"] = std::to_string(snapshot.sums().bytes());
-  object["files"] = std::to_string(snapshot.sums().files());
-  object["directories"] = std::to_string(snapshot.sums().directories());
-  object["revision"] = std::to_string(snapshot.revision());
-  return object;
 }
 
 Result<ExitCode> RunSnapshotCreate(const TreeSnapshotOptions& options, const MountCaller& mount,
@@ -79,34 +58,6 @@ Result<v1::ListSnapshotsResponse> FetchSnapshotList(const TreeSnapshotOptions& o
   RETURN_IF_ERROR(AboutDirectory(
       options, mount.Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list)));
   return list;
-}
-
-Result<ExitCode> RunSnapshotLs(const TreeSnapshotOptions& options, const MountCaller& mount,
-                               const Console& console) {
-  ASSIGN_OR_RETURN(const v1::ListSnapshotsResponse list, FetchSnapshotList(options, mount));
-  if (options.json) {
-    Json snapshots = Json::array();
-    for (const v1::SnapshotInfo& each : list.snapshots()) snapshots.push_back(JsonOfSnapshot(each));
-    PrintJson({{"snapshots", snapshots},
-               {"schedule", JsonOfSchedule(list)},
-               {"removing", list.removing()}},
-              console);
-    return ExitCode::kOk;
-  }
-  Table table({"NAME", "TAKEN", "BY", "SIZE", "FILES"});
-  for (const v1::SnapshotInfo& each : list.snapshots()) {
-    table.Add({QuotedPath(each.name()), LocalTime(each.time().seconds()),
-               each.is_scheduled() ? "schedule" : OwnerName(each.uid(), /*is_user=*/true),
-               FormatBytes(each.sums().bytes()), std::to_string(each.sums().files())});
-  }
-  if (table.empty()) console.out << QuotedPath(options.directory) << " has no snapshots.\n";
-  if (!table.empty()) table.Print(console);
-  if (list.has_schedule()) PrintSnapshotSchedule(list, /*unkept_snapshots=*/0, console);
-  if (list.removing() > 0) {
-    console.out << fmt::format("The room of {} is still being freed.\n",
-                               CountText(list.removing(), "removed snapshot"));
-  }
-  return ExitCode::kOk;
 }
 
 Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCaller& mount,
@@ -213,7 +164,8 @@ void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
   };
   CLI::App& create = add("create", "Take one, and print where it is read", RunSnapshotCreate);
   AddTextOption(create, "name", options->name, "Its name (default: the time)");
-  add("ls", "List the snapshots of a directory", RunSnapshotLs);
+  AddSnapshotLsVerb(group, chosen);
+  AddSnapshotVersionsVerb(group, chosen);
   CLI::App& remove = add("rm", "Remove one, and free what only it keeps", RunSnapshotRm);
   AddTextOption(remove, "name", options->name, "Its name")->required();
   remove.add_flag("--dry-run", options->dry_run, "Only say how much room that would free");

@@ -129,6 +129,14 @@ class UndoPlanner {
     plan_.steps[step].items.push_back(&item);
     placed_[item.path()] = {&item, step};
     if (item.is_purged()) plan_.missing[item.path()] = "it was purged early because space was low";
+    if (item.had_trash_off()) {
+      plan_.missing[item.path()] =
+          "the trash was off in it, so any files that it had were not kept";
+    }
+    if (item.has_lost_writes()) {
+      plan_.missing[item.path()] =
+          "it comes back incomplete: it was removed before its last writes could be stored";
+    }
     if (const uint64_t gone = CountVanished(item); gone > 0) {
       plan_.missing[item.path()] =
           fmt::format("{} below it left the trash earlier (expired, purged or restored)",

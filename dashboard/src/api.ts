@@ -145,6 +145,7 @@ export interface RoomUse {
   groups: RoomPart[];
   quotas: Quota[];
   quota_count: Int64;
+  snapshots?: {subject: RoomPart['subject'], count: Int64, disk_bytes?: Int64}[];
   is_partial: boolean;
 }
 
@@ -171,6 +172,7 @@ export interface Overview {
     sessions: Session[],
     repair?: Repair,
     rebalance?: Rebalance,
+    snapshots?: {count: Int64, disk_bytes?: Int64},
     trash?: {entries: Int64, bytes: Int64},
   };
   health: HealthItem[];

@@ -30,7 +30,7 @@ const operations = new Chart('Operations per second over time', [
 ], {format: count, least: 10, steps: DECIMAL_STEPS});
 
 function totals(led: LedOverview) {
-  const {chunkservers: disks, sessions, inodes, file_bytes, trash} = led.status;
+  const {chunkservers: disks, sessions, inodes, file_bytes, trash, snapshots} = led.status;
   const up = disks.filter((disk) => disk.up);
   const members = led.group.members;
   const room = led.room_bytes;
@@ -41,6 +41,9 @@ function totals(led: LedOverview) {
       ${figure('inodes', 'Inodes', count(inodes))}
       ${figure('room', 'Room for files', room === undefined ? 'not known' : bytes(room),
                `with ${counted(defaultCopies(led), 'copy', 'copies')} each`)}
+      ${snapshots && figure('snapshots', 'Only in snapshots',
+                            snapshots.disk_bytes === undefined ? '–' : bytes(snapshots.disk_bytes),
+                            counted(Number(snapshots.count), 'snapshot', 'snapshots'))}
       ${trash && figure('trash', 'In the trash', bytes(trash.bytes),
                         counted(Number(trash.entries), 'entry', 'entries'))}
       ${figure('disks-up', 'Disks up', `${count(up.length)} of ${count(disks.length)}`)}

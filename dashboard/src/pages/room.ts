@@ -70,6 +70,20 @@ function partsCard(id: string, title: string, parts: RoomPart[], room: RoomUse) 
     </section>`;
 }
 
+function snapshotsCard({snapshots = []}: RoomUse) {
+  if (snapshots.length === 0) return nothing;
+  const rows = snapshots.map((each) => [
+    nameOf(each.subject), count(each.count),
+    each.disk_bytes === undefined ? 'not measured' : bytes(each.disk_bytes),
+  ]);
+  return html`
+    <section id="snapshot-space" class="card">
+      <h2>Snapshots</h2>
+      ${table('Snapshots', ['Directory', 'Snapshots', 'Held only by them'], 1, rows)}
+      <p class="quiet">The space counts all copies. “cairn snapshot ls --all” lists every snapshot.</p>
+    </section>`;
+}
+
 function remarks(room: RoomUse) {
   const hidesPaths = room.directories.some((part) => !part.subject.path);
   return html`
@@ -88,6 +102,7 @@ export function roomPage({room}: LedOverview) {
     <div id="room">
       ${quotasCard(room)}
       ${partsCard('directories', 'Largest directories', room.directories, room)}
+      ${snapshotsCard(room)}
       <div class="columns">
         ${partsCard('users', 'Largest users', room.users, room)}
         ${partsCard('groups', 'Largest groups', room.groups, room)}

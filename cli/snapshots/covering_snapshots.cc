@@ -1,0 +1,37 @@
+#include "cli/snapshots/covering_snapshots.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "cli/files/mount_caller.h"
+
+namespace cairn {
+
+Result<std::vector<CoveringSnapshot>> FindCoveringSnapshots(const std::filesystem::path& path) {
+  std::vector<CoveringSnapshot> found;
+  for (std::filesystem::path at = path;; at = at.parent_path()) {
+    const Result<LocalFile> directory = FindLocalFile(at.string());
+    if (!directory && directory.error().code() == ErrorCode::kUnavailable) {
+      return Fail(directory.error());
+    }
+    v1::ListSnapshotsResponse list;
+    if (directory && S_ISDIR(directory->mode) && directory->inode < kFirstInodeInSnapshots) {
+      // The user may be unable to list it.
+      const Result<MountCaller> mount = MountCaller::OpenDirectory(at.string());
+      if (mount)
+        RETURN_IF_ERROR(mount->Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list));
+    }
+    for (const auto* snapshots : {&list.snapshots(), &list.inherited()}) {
+      for (const v1::SnapshotInfo& info : *snapshots) {
+        std::erase_if(found, [&](const CoveringSnapshot& lower) {
+          return lower.is_inherited && lower.info.name() == info.name();
+        });
+        found.push_back({info, at, snapshots == &list.inherited()});
+      }
+    }
+    if (!at.has_relative_path()) return found;
+  }
+}
+
+}  // namespace cairn

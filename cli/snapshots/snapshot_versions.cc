@@ -1,0 +1,109 @@
+// `cairn snapshot versions` lists the distinct versions of a file in all snapshots.
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <tuple>
+
+#include "cairn/v1/snapshots.pb.h"
+#include "cli/files/change_text.h"
+#include "cli/files/mount_caller.h"
+#include "cli/output/quantities.h"
+#include "cli/snapshots/covering_snapshots.h"
+#include "cli/snapshots/snapshot_ls.h"
+#include "cli/verb.h"
+#include "common/shown_inode.h"
+
+namespace cairn {
+namespace {
+
+struct VersionsOptions {
+  std::string path;
+  bool json = false;
+};
+
+struct FileVersion {
+  struct stat attributes{};
+  std::string path;                    // In the newest snapshot that has it.
+  std::vector<std::string> snapshots;  // The oldest comes first.
+};
+
+// The change time also shows a rewrite that has kept the size and the modification time.
+bool IsSameVersion(const struct stat& a, const struct stat& b) {
+  const auto key = [](const struct stat& s) {
+    return std::tuple(FromShownInode(s.st_ino) % kFirstInodeInSnapshots, s.st_size,
+                      s.st_mtim.tv_sec, s.st_mtim.tv_nsec, s.st_ctim.tv_sec, s.st_ctim.tv_nsec);
+  };
+  return key(a) == key(b);
+}
+
+Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path) {
+  ASSIGN_OR_RETURN(std::vector<CoveringSnapshot> snapshots, FindCoveringSnapshots(path));
+  std::ranges::stable_sort(snapshots, {}, [](const CoveringSnapshot& each) {
+    return std::tuple(each.info.revision(), each.info.time().seconds(),
+                      each.info.time().nanoseconds());
+  });
+  std::vector<FileVersion> versions;
+  for (const auto& [info, directory, is_inherited] : snapshots) {
+    const std::filesystem::path past =
+        (directory / ".snapshots" / info.name() / path.lexically_relative(directory))
+            .lexically_normal();
+    struct stat attributes{};
+    if (::lstat(past.c_str(), &attributes) != 0) {
+      if (errno == ENOENT || errno == ENOTDIR || errno == EACCES || errno == ESTALE) continue;
+      return Fail(Status::FromErrno(errno, QuotedPath(past.string())));
+    }
+    if (versions.empty() || !IsSameVersion(versions.back().attributes, attributes)) {
+      versions.emplace_back().attributes = attributes;
+    }
+    versions.back().path = past.string();
+    versions.back().snapshots.push_back(info.name());
+  }
+  return versions;
+}
+
+Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Console& console) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(options.path, error);
+  if (!error) path = std::filesystem::weakly_canonical(path, error);
+  if (error) return Fail(Status::FromErrno(error.value(), QuotedPath(options.path)));
+  ASSIGN_OR_RETURN(const std::vector<FileVersion> versions, FindVersions(path));
+  if (versions.empty())
+    return Fail(ErrorCode::kNotFound, "no snapshot has {}", QuotedPath(path.string()));
+  struct stat live{};
+  const bool exists = ::lstat(path.c_str(), &live) == 0;
+  Json array = Json::array();
+  Table table({"MODIFIED", "SIZE", "SNAPSHOTS", "CURRENT", "PATH"});
+  for (const FileVersion& version : versions) {
+    const struct stat& attributes = version.attributes;
+    const bool is_current = exists && IsSameVersion(attributes, live);
+    table.Add({LocalTime(attributes.st_mtime),
+               FormatBytes(static_cast<uint64_t>(attributes.st_size)),
+               std::to_string(version.snapshots.size()), is_current ? "yes" : "no",
+               QuotedPath(version.path)});
+    Json item = JsonWithName(version.path, "path");
+    item["modified"] = attributes.st_mtime;
+    item["size"] = std::to_string(attributes.st_size);
+    item["snapshots"] = version.snapshots;
+    item["current"] = is_current;
+    array.push_back(std::move(item));
+  }
+  options.json ? PrintJson({{"versions", array}}, console) : table.Print(console);
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddSnapshotVersionsVerb(CLI::App& snapshot, Action& chosen) {
+  CLI::App& verb = *snapshot.add_subcommand("versions", "List the versions of a file in snapshots");
+  auto options = std::make_shared<VersionsOptions>();
+  verb.add_option("path", options->path, "A file below a mount, which may be deleted")->required();
+  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunSnapshotVersions(*options, console); };
+  });
+}
+
+}  // namespace cairn
