@@ -216,6 +216,12 @@ cairn_cluster_test(trash_speed nightly ALONE SCRIPT trash CASES
   removing_costs_no_more_and_the_purge_outruns_it)
 cairn_cluster_test(trash full 3 SCALES)
 cairn_cluster_test(undo ci 2)
+cairn_cluster_test(restore_in_place_large full 2 SCRIPT restore_in_place CASES
+  a_directory_of_many_entries_is_replaced_in_parts)
+cairn_cluster_test(restore_in_place ci 2)
+cairn_cluster_test(retained_space_quick ci 2 SCRIPT retained_space CASES
+  appended_chunks_are_not_copied_and_unseen_blocks_are_freed)
+cairn_cluster_test(retained_space full 3)
 
 # storage/
 cairn_cluster_test(ailing full 1)

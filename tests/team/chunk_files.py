@@ -1,9 +1,9 @@
 """Reads the chunkservers' disks directly. docs/formats/chunk_store.md describes the layout."""
 
+import contextlib
 import hashlib
 import pathlib
 import struct
-from collections.abc import Iterable
 from typing import Any
 
 from machines import Disk
@@ -57,15 +57,16 @@ def mix_bits(value: int) -> int:
     return value ^ value >> 31
 
 
-def stored_bytes(disks: dict[str, Disk], layers: Iterable[int], file_size: int) -> int:
+def stored_bytes(disks: dict[str, Disk], layers: list[int], file_size: int) -> int:
     """The space that one copy of a file takes on the disks that are mounted now."""
-    def allocated(disk: Disk, layer: int, index: int) -> int:
-        folder = mix_bits(mix_bits(layer) + index) % 256
-        path = disk.data / f"chunks/{folder:02x}/{layer:016x}-{index:08x}"
-        try:
-            return path.stat().st_blocks * 512
-        except OSError:
-            return 0
+    def allocated(disk: Disk, index: int) -> int:
+        by_inode = {}  # Layers may share a file.
+        for layer in layers:
+            folder = mix_bits(mix_bits(layer) + index) % 256
+            with contextlib.suppress(OSError):
+                status = (disk.data / f"chunks/{folder:02x}/{layer:016x}-{index:08x}").stat()
+                by_inode[status.st_ino] = status.st_blocks * 512
+        return sum(by_inode.values())
 
-    return sum(max(allocated(disk, layer, index) for disk in disks.values())
-               for layer in layers for index in range(file_size // CHUNK_BYTES + 1))
+    return sum(max(allocated(disk, index) for disk in disks.values())
+               for index in range(file_size // CHUNK_BYTES + 1))

@@ -241,7 +241,7 @@ def users_exports_quotas_and_frozen_trees_keep_their_rules():
         told("clone", source, c.mount / "q/first")
         (c.mount / "q/first/is not frozen").touch()
         for refused in (source, source / "big"):
-            assert_fails(cairn("clone", refused, c.mount / "q/second"), 1, "a quota has no room")
+            assert_fails(cairn("clone", refused, c.mount / "q/second"), 1, "/q would use")
         assert_fails(cairn("clone", c.mount / "q/first", source / "in"), 4, "frozen")
         assert_sound(c)
 

@@ -310,7 +310,7 @@ def a_restore_respects_a_quota_and_overwrites_nothing():
         run("rm", "-r", top / "tree")
         fill(top / "second", 2)
         refused = cairn("trash", "restore", top / "tree")
-        assert refused.returncode != 0 and "may have" in refused.stderr, refused
+        assert refused.returncode != 0 and "/top would use" in refused.stderr, refused
         assert os.listdir(top) == ["second"] and listed(top) == ["tree", "tree/first"]
 
         (top / "tree").touch()

@@ -9,7 +9,7 @@ from team_cluster import LOGIN_NODE, WORKSTATION
 from workload import MIB, Workload, expect
 
 SIZE = 40 * MIB
-MERGE_SPACE = 16 * MIB  # One chunk.
+MERGE_SPACE = 32 * MIB  # The bound in docs/operations/snapshots.md.
 WATCH_SECONDS = 25
 
 
@@ -30,7 +30,7 @@ class Recording(Workload):
         ada("cairn snapshot rm . hourly")
         end = time.monotonic() + WATCH_SECONDS
         while time.monotonic() < end:
-            stored = stored_bytes(self.cluster.disks("chunk"), map(int, layers), SIZE)
+            stored = stored_bytes(self.cluster.disks("chunk"), list(map(int, layers)), SIZE)
             assert stored <= SIZE + MERGE_SPACE, \
                 f"removing a snapshot raised a copy from {SIZE // MIB} to {stored // MIB} MiB"
             time.sleep(0.05)

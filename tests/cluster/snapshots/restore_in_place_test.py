@@ -1,0 +1,196 @@
+"""A restore keeps directories and their settings, and users reach the snapshots above them."""
+
+import json
+import os
+import pathlib
+import subprocess
+
+from access import export_test
+from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
+from hand_made import hand_made_cluster
+from harness import cluster, main, run, wait_until
+from snapshots.trash_test import MIB, as_user, assert_equal_trees, describe, fill, trash
+from snapshots.undo_test import make, names
+
+
+def snapshot(*words):
+    return run(CAIRN, "snapshot", *words).stdout
+
+
+def replace(path, name="good"):
+    return json.loads(snapshot("restore", path, name, "--replace", "--json"))
+
+
+def fits(directory, mebibytes):
+    written = run("dd", "if=/dev/zero", f"of={directory}/probe", "bs=1M", f"count={mebibytes}",
+                  "conv=fsync", check=False)
+    (directory / "probe").unlink()
+    return written.returncode == 0
+
+
+def settings_and_open_directories_stay():
+    with cluster(mounts=2, **SMALL) as c:
+        web = make(c.mount / "teams/web", "page", "deep/db/table", "members/readme", "plain/file")
+        c.cairn("quota", "set", web / "deep/db", "--bytes", "2M")
+        run(CAIRN, "queue", "create", web / "jobs")
+        os.setxattr(web, "user.state", b"good")
+        run(CAIRN, "register", web / "members/ended", "x", "--",
+            CAIRN, "snapshot", "create", web.parent, "good")
+        wait_until(lambda: not (web / "members/ended").exists(), 20, "the registration to end")
+        before = describe(web)
+        snapshot("schedule", web / "deep", "--every", "1h", "--keep", "2h")
+        make(web, "extra", "deep/db/extra")
+        (web / "page").write_text("bad")
+        os.setxattr(web, "user.state", b"bad")
+        web.chmod(0o700)
+        elsewhere = os.open(c.mounts[1] / "teams/web", os.O_RDONLY)
+        with subprocess.Popen([CAIRN, "register", web / "members/running", "y", "--", "cat"],
+                              stdin=subprocess.PIPE):
+            wait_until((web / "members/running").exists, 20, "the registration")
+            kept = pathlib.Path(replace(web)["kept"])
+            now = describe(web)
+        del now["members/running"], now["members"], before["members"]
+        assert_equal_trees(now, before)
+        assert sorted(os.listdir(elsewhere)) == ["deep", "jobs", "members", "page", "plain"]
+        os.close(elsewhere)
+        assert (kept / "page").read_text() == "bad" and (kept / "deep/db/extra").exists()
+        assert not fits(web / "deep/db", 3) and "every 1h" in snapshot("schedule", web / "deep")
+        run(CAIRN, "queue", "put", web / "jobs", "job")
+        c.cairn("fsck")
+
+
+def only_the_result_counts_for_quotas():
+    with cluster(trash="off", **SMALL) as c:
+        c.root.chmod(0o755)
+        for number, subject in enumerate((None, ["--user", USER + 1])):
+            home, uid = make(c.mount / f"home{number}", "work/log", "locked/file"), USER + number
+            fill(home / "work/data", 6)
+            os.link(home / "work/data", home / "link")
+            (home / "locked").chmod(0o555)
+            run("chown", "-R", f"{uid}:{uid}", home)
+            c.cairn("quota", "set", *(subject or [home]), "--bytes", "10M")
+            snapshot("create", c.mount, f"good{number}")
+            before = names(home)
+            with open(home / "work/log", "wb", buffering=0) as log:
+                done = as_user(uid, f"cairn snapshot restore {home} good{number} --replace --json")
+                log.write(b"written after the restore")
+            assert done.returncode == 0, done
+            job = json.loads(done.stdout)
+            assert job["kept_in_trash"] and names(home) == before
+            assert (home / "link").samefile(home / "work/data")
+            run(CAIRN, "sync", c.mount)
+            trash("restore", f"{job['kept']}/work/log", "--to", home / "log")
+            assert (home / "log").read_text() == "written after the restore"
+            (home / "link").unlink()
+            assert replace(home / "work/data", f"good{number}")["kept_in_trash"]
+
+            (home / "work/data").unlink()
+            c.cairn("quota", "set", *(subject or [home]), "--bytes", "3M")
+            before = names(home)
+            refused = cairn("snapshot", "restore", home, f"good{number}", "--replace")
+            assert refused.returncode != 0 and "its limit is 3072 KiB" in refused.stderr, refused
+            assert names(home) == before
+        c.cairn("fsck")
+
+
+def hard_links_quotas_and_queues_come_back():
+    with cluster(**SMALL) as c:
+        home = make(c.mount / "home", "env/limited/file")
+        env = home / "env"
+        fill(home / "package", 4)
+        os.link(home / "package", env / "library")
+        c.cairn("quota", "set", home, "--bytes", "7M")
+        c.cairn("quota", "set", env / "limited", "--bytes", "1M")
+        run(CAIRN, "queue", "create", env / "jobs")
+        run(CAIRN, "queue", "put", env / "jobs", "job")
+        snapshot("create", home, "good")
+        run("rm", "-r", env)
+        trash("restore", env)
+        assert (env / "library").samefile(home / "package")
+        assert fits(env, 2) and not fits(env / "limited", 2)
+        run(CAIRN, "queue", "put", env / "jobs", "job")
+        replace(env)
+        assert (env / "library").samefile(home / "package")
+
+        # A file that has changed since the snapshot is not linked, even with its old time.
+        old, times = (env / "library").read_bytes(), (env / "library").stat()
+        with open(home / "package", "r+b") as file:
+            file.write(b"changed")
+        os.utime(home / "package", ns=(times.st_atime_ns, times.st_mtime_ns))
+        c.cairn("quota", "rm", home)
+        replace(env)
+        assert (env / "library").read_bytes() == old != (home / "package").read_bytes()
+        c.cairn("fsck")
+
+
+def a_directory_of_many_entries_is_replaced_in_parts():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", *map(str, range(5000)))
+        for number in range(50):
+            os.link(top / str(number), top / f"link{number}")
+        c.cairn("quota", "set", top, "--inodes", "6000")
+        snapshot("create", top, "good")
+        before = names(top)
+        make(top, "extra")
+        assert replace(top)["kept_in_trash"] and names(top) == before
+        assert all((top / f"link{number}").samefile(top / str(number)) for number in range(50))
+        c.cairn("fsck")
+
+
+def snapshots_from_above_show_only_to_those_who_could_reach_the_directory():
+    with hand_made_cluster(metaservers=1) as c:
+        c.root.chmod(0o755)
+        top = make(c.mount / "srv", "web/page", "private/project/secret")
+        (top / "private").chmod(0o700)
+        snapshot("create", top, "before-export")
+        c.cairn("export", "set", "tenant", "--path", "/srv/web")
+        tenant = export_test.mount(c, "tenant", "/srv/web")
+        assert not (tenant / ".snapshots").exists()
+        snapshot("create", top, "monday")
+        (top / "web/page").write_text("second")
+        project = (top / "private/project").rename(top / "web/project")
+        (project / "secret").unlink()
+        snapshot("create", top, "tuesday")
+
+        assert sorted(os.listdir(tenant / ".snapshots")) == ["monday", "tuesday"]
+        assert os.listdir(tenant / "project/.snapshots") == ["tuesday"]
+        assert not (tenant / "project/.snapshots/monday").exists()
+        assert (project / ".snapshots/monday/secret").exists()  # This must not be cached.
+        assert as_user(USER, f"ls {project}/.snapshots").stdout == "tuesday\n"
+        assert as_user(USER, f"cat {project}/.snapshots/monday/secret").returncode != 0
+
+        versions = json.loads(snapshot("versions", top / "web/page", "--json"))["versions"]
+        assert [(each["snapshots"], each["current"]) for each in versions] == [
+            (["before-export", "monday"], False), (["tuesday"], True)], versions
+        replace(tenant / "page", "monday")
+        assert (top / "web/page").read_text() == "web/page"
+        snapshot("rm", top, "monday")
+        assert os.listdir(tenant / ".snapshots") == ["tuesday"]
+        assert (tenant / ".snapshots").stat().st_ino < 2 ** 53
+
+
+def a_reader_is_no_writer_and_lost_writes_are_reported():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "log")
+        with open(top / "log", "rb"):
+            fill(top / "log", 16)  # Its fsync leaves nothing to commit at the close.
+            run(CAIRN, "freeze", top)
+        project = make(c.mount / "project", "kept", "cache/dropped")
+        trash("set", project / "cache", "--keep", "off")
+        run("rm", "-r", project)
+        assert_fails(cairn("trash", "restore", project), 7, "the trash was off")
+        c.kill("chunk", 1)
+        with open(c.mount / "late", "wb", buffering=0) as file:
+            file.write(bytes(MIB))
+            (c.mount / "late").unlink()
+        wait_until(lambda: "incomplete" in cairn("trash", "restore", file.name, "--dry-run").stderr,
+                   60, "the mount to give the writes up")
+        c.start("chunk", 1)
+        assert_fails(cairn("trash", "restore", file.name), 7, "incomplete")
+
+
+if __name__ == "__main__":
+    main(settings_and_open_directories_stay, only_the_result_counts_for_quotas,
+         hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
+         snapshots_from_above_show_only_to_those_who_could_reach_the_directory,
+         a_reader_is_no_writer_and_lost_writes_are_reported)

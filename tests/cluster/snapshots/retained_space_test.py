@@ -1,0 +1,214 @@
+"""The space that snapshots, clones and the trash hold is counted, and comes back without cost."""
+
+import json
+import os
+import random
+import re
+import threading
+
+from accounting.books_test import CAIRN, SMALL, USER, cairn
+from harness import cluster, main, run, sha256, wait_until
+from snapshots.restore_in_place_test import fits, snapshot
+from snapshots.trash_test import MIB, fill, free_mebibytes, held, listed, trash
+
+FOLD_MIB = 32  # The bound in docs/operations/snapshots.md.
+INDEX_MIB = 4  # The index's log and journal grow meanwhile.
+
+
+def stored_mib(c):
+    usage = run("du", "-sk", c.directory / "chunk1/chunks", check=False)
+    return int(usage.stdout.split()[0]) / 1024
+
+
+def used_mib(disk):
+    space = os.statvfs(disk)
+    return (space.f_blocks - space.f_bfree) * space.f_frsize / MIB
+
+
+def write_at(path, offset, data):
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT)
+    assert os.pwrite(descriptor, data, offset) == len(data)
+    os.fsync(descriptor)
+    os.close(descriptor)
+
+
+def is_merged(path):
+    return len(json.loads(run(CAIRN, "where", path, "--json").stdout).get("layers", [])) <= 1
+
+
+def change_files(top, seed, take_snapshot):
+    """`sparse` gains blocks in chunks that it has already, so its merges have to copy."""
+    source = random.Random(seed)
+    write_at(top / "overwritten", 0, source.randbytes(24 * MIB))
+    write_at(top / "trimmed", 0, source.randbytes(48 * MIB))
+    for step in range(4):
+        write_at(top / "growing", step * 25 * MIB, source.randbytes(25 * MIB))
+        for chunk in range(12):
+            write_at(top / "sparse", (chunk * 16 + step * 4) * MIB, source.randbytes(4 * MIB))
+        write_at(top / "overwritten", source.randrange(20 * MIB), source.randbytes(4 * MIB))
+        run("fallocate", "-p", "-o", step * 11 * MIB + 100, "-l", 9 * MIB, top / "trimmed")
+        if step < 3:
+            take_snapshot(str(step))
+    return {path.name: sha256(path) for path in top.iterdir()}
+
+
+def removing_snapshots_at_90_percent_needs_bounded_space():
+    seed = int(os.environ.get("CAIRN_SEED", 1))
+    with cluster(meta=1, mounts=2, trash="off") as c:
+        c.give_disks(640)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        top, empty = c.mount / "top", stored_mib(c)
+        top.mkdir()
+        digests = change_files(top, seed, lambda name: None)
+        control = stored_mib(c) - empty
+        run("find", top, "-type", "f", "-delete")
+        wait_until(lambda: stored_mib(c) < empty + 1, 60, "the control's chunks to go")
+
+        assert change_files(top, seed, lambda name: snapshot("create", top, name)) == digests
+        ballast = int(capacity * 0.9 - (stored_mib(c) - empty))
+        fill(c.mount / "ballast", ballast)
+        run(CAIRN, "sync", c.mount)
+        rises, done = [], threading.Event()
+
+        def watch():
+            lowest = [used_mib(disk) for disk in c.loops]
+            while not done.wait(0.005):
+                now = [used_mib(disk) for disk in c.loops]
+                lowest = list(map(min, lowest, now))
+                rises.append(max(used - low for used, low in zip(now, lowest)))
+
+        watcher = threading.Thread(target=watch, daemon=True)
+        watcher.start()
+        order = os.environ.get("CAIRN_REMOVAL_ORDER", "120")
+        for name in order:
+            snapshot("rm", top, name)
+            wait_until(lambda: not json.loads(snapshot("ls", top, "--json"))["removing"], 60, name)
+
+        def are_merged():
+            assert {name: sha256(c.mounts[1] / "top" / name) for name in digests} == digests
+            run("find", c.mounts[1] / "top", "-type", "f", "-exec", "dd", "if={}", "iflag=nocache",
+                "count=0", ";")
+            return all(map(is_merged, top.iterdir()))
+
+        wait_until(are_merged, 300, "the layers to be merged")
+        wait_until(lambda: stored_mib(c) - empty - ballast < control * 1.02, 60, "the space")
+        done.set()
+        watcher.join()
+        print(f"  order {order}: a disk rose by {max(rises):.1f} MiB; the files end at "
+              f"{stored_mib(c) - empty - ballast:.1f} MiB, and at {control:.1f} without snapshots")
+        assert max(rises) <= FOLD_MIB + INDEX_MIB and are_merged()
+        c.cairn("fsck")
+
+
+def appended_chunks_are_not_copied_and_unseen_blocks_are_freed():
+    with cluster(mounts=2, **SMALL) as c:
+        top, empty = c.mount / "deep/top", stored_mib(c)
+        top.mkdir(parents=True)
+        fill(top / "log", 16)
+        fill(top / "image", 8)
+        fill(c.mount / "one", 8)
+        run(CAIRN, "clone", c.mount / "one", c.mount / "two")
+        snapshot("create", top, "early")
+        before = {path.stat().st_ino for path in c.chunk_files(1)}
+        write_at(top / "log", 16 * MIB, os.urandom(4 * MIB))
+        appended, = (os.open(path, os.O_RDONLY) for path in c.chunk_files(1)
+                     if path.stat().st_ino not in before)
+        run("fallocate", "-p", "-o", MIB, "-l", 6 * MIB, top / "image")
+        assert (top / "image").stat().st_blocks * 512 == 2 * MIB and stored_mib(c) - empty < 37
+        write_at(c.mount / "one", 0, os.urandom(6 * MIB))
+        write_at(c.mount / "two", 2 * MIB, os.urandom(6 * MIB))
+        files = ["deep/top/log", "deep/top/image", "one", "two"]
+        digests = [sha256(c.mount / name) for name in files]
+
+        def held_by_snapshots():
+            found, = json.loads(snapshot("ls", "--all", c.mount, "--json"))["directories"]
+            return found["path"], found.get("stored_bytes")
+
+        wait_until(lambda: held_by_snapshots() == (str(top), str(6 * MIB)), 60, "the measurement")
+        assert "6.0 MiB are held only by snapshots" in c.cairn("df").stdout
+        snapshot("rm", top, "early")
+        wait_until(lambda: is_merged(top / "log") and stored_mib(c) - empty < 20 + 2 + 16 + 1
+                   and os.fstat(appended).st_nlink < 2, 120, "the space")
+        assert os.fstat(appended).st_nlink == 1, "the appended chunk was copied"
+        assert [sha256(c.mounts[1] / name) for name in files] == digests
+        c.cairn("fsck")
+
+
+def the_trash_purges_what_frees_space_from_whoever_holds_most():
+    with cluster(**SMALL) as c:
+        c.give_disks(250)
+        top = c.mount / "top"
+        top.mkdir()
+        for name in ("top/pinned", "thesis"):
+            fill(c.mount / name, 8)
+        os.chown(c.mount / "thesis", USER, USER)
+        snapshot("create", top, "stays")
+        snapshot("create", c.mount, "goes")
+        run("rm", top / "pinned", c.mount / "thesis")
+        snapshot("rm", c.mount, "goes")
+        wait_until(lambda: held(c)["stored_bytes"] == 8 * MIB, 60, "the thesis to count")
+        for step in range(20):
+            fill(c.mount / f"step{step}", 16)
+            (c.mount / f"step{step}").unlink()
+        left = listed(c.mount)
+        assert {"thesis", "top/pinned", "step19"} <= set(left) and "step0" not in left, left
+
+        # With nothing left to free, a writer gets ENOSPC and does not wait for the trash.
+        full = run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        assert "No space left" in full.stderr and listed(c.mount) == ["top/pinned"], full
+        assert "TRASH_PURGED_EARLY" in c.health_codes()
+
+
+def a_dead_host_stops_only_the_trees_that_need_it():
+    with cluster(meta=1) as c:
+        home, scratch = c.mount / "home", c.mount / "scratch"
+        (home / "old").mkdir(parents=True)
+        scratch.mkdir()
+        c.cairn("layout", "set", scratch, "--copies", 1, "--chunk-size", "1M")
+        fill(scratch / "spread", 32)
+        fill(home / "old/file", 1)
+        run(CAIRN, "sync", c.mount)
+        c.kill("chunk", 3)
+        fill(home / "new", 1)
+        snapshot("create", home, "hourly")
+        run(CAIRN, "clone", home / "new", home / "clone")
+        run("rm", "-r", home / "old")
+        trash("restore", home / "old")
+        assert "may have unsynced writes" in cairn("snapshot", "create", scratch).stderr
+
+        dead, = (each["server"] for each in c.status()["chunkservers"] if not each["up"])
+        groups = re.search(r"give-up (\d+)", c.cairn("server", "remove", dead, check=False).stderr)
+        c.cairn("server", "remove", dead, "--give-up", groups[1])
+        assert "LOST" in c.health_codes()
+        run("rm", "-r", scratch)
+        assert "(in the trash)" in c.cairn("pool", "rm", 2, check=False).stderr
+        c.empty_trash()
+        wait_until(lambda: "LOST" not in c.health_codes(), 60, "LOST to end")
+        wait_until(lambda: c.cairn("pool", "rm", 2, check=False).returncode == 0, 60, "the removal")
+        assert len(c.status()["pools"]) == 1
+        scratch.mkdir()
+        c.cairn("layout", "set", scratch, "--copies", 1)
+        assert fits(scratch, 2) and len(c.status()["pools"]) == 2
+
+
+def missed_snapshots_and_full_quotas_raise_events():
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        top = c.mount / "top"
+        top.mkdir()
+        c.cairn("quota", "set", top, "--bytes", "2M")
+        fill(top / "file", 2)
+        run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        snapshot("schedule", top, "--every", "1s", "--keep", "2s")
+        for code in ("QUOTA_FULL", "SNAPSHOT_MISSED"):
+            wait_until(lambda: code in c.cairn("events").stdout, 30, code)
+        events = c.cairn("events").stdout
+        assert events.count("QUOTA_FULL") == 1 and events.count("/top") == 2, events
+
+
+if __name__ == "__main__":
+    main(removing_snapshots_at_90_percent_needs_bounded_space,
+         appended_chunks_are_not_copied_and_unseen_blocks_are_freed,
+         the_trash_purges_what_frees_space_from_whoever_holds_most,
+         a_dead_host_stops_only_the_trees_that_need_it,
+         missed_snapshots_and_full_quotas_raise_events)
