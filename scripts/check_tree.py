@@ -118,7 +118,10 @@ COVERED_BY = {
     "metaserver/jobs/entry_exchange.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/entry_moves.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/job_proposer.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/jobs/kept_directories.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/replaced_tree.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/jobs/restore_usage.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "cli/jobs/restored_journals.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/restore_in_place.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/surviving_links.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/snapshots/inherited_snapshots.cc":

@@ -59,7 +59,19 @@ Json JobJson(const v1::TreeJobInfo& job) {
   if (job.code() != 0) json["cause"] = job.message();
   if (!job.kept_name().empty()) json["kept"] = KeptPathOf(job);
   if (job.is_kept_in_trash()) json["kept_in_trash"] = true;
+  if (job.lost_files() > 0) json["lost_files"] = std::to_string(job.lost_files());
   return json;
+}
+
+std::string LostFilesText(const v1::TreeJobInfo& job) {
+  const std::string files =
+      job.first_lost_file().empty()
+          ? "it"
+          : fmt::format("{} in it, first {},", CountText(job.lost_files(), "file"),
+                        Printable(job.first_lost_file()));
+  return files +
+         " cannot be read completely, because the servers with the data were given up: see 'cairn "
+         "copies --only unreadable'";
 }
 
 }  // namespace cairn

@@ -20,4 +20,7 @@ std::string JobProgressText(const v1::TreeJobInfo& job);
 std::string KeptPathOf(const v1::TreeJobInfo& job);
 Json JobJson(const v1::TreeJobInfo& job);
 
+// Says which files of the result cannot be read. REQUIRES: there are some.
+std::string LostFilesText(const v1::TreeJobInfo& job);
+
 }  // namespace cairn

@@ -101,9 +101,14 @@ Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneReques
                                  const JobOptions& options, const Console& console) {
   v1::TreeJobInfo job;
   const Status started = mount.Change(v1::FILES_CLONE, request, job);
-  if (started.ok()) return FollowJob(mount, job, options, console);
-  return Fail(started.code(), "cannot make {}: {}", Printable(request.shown_target()),
-              CauseOfJob(started.code(), started.message()));
+  if (!started.ok()) {
+    return Fail(started.code(), "cannot make {}: {}", Printable(request.shown_target()),
+                CauseOfJob(started.code(), started.message()));
+  }
+  RETURN_IF_ERROR(FollowJob(mount, job, options, console));
+  if (job.lost_files() == 0) return ExitCode::kOk;
+  console.err << fmt::format("cairn: {}: {}\n", Printable(job.target()), LostFilesText(job));
+  return ExitCode::kPartial;
 }
 
 Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
@@ -125,9 +130,11 @@ Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
                                Printable(job.target()), JobProgressText(job));
     if (job.is_kept_in_trash()) {
       console.out << fmt::format(
-          "Keeping what was there would exceed a quota, so it is in the trash for at least 7 days, "
-          "as {}.\n",
+          "Keeping what was there would exceed a quota, so it is in the trash as {}. It stays for "
+          "7 days, unless the disks fill up.\n",
           Printable(KeptPathOf(job)));
+      if (FindLocalFile(KeptPathOf(job)))
+        console.out << "What could not be removed is still at that path.\n";
     } else if (!job.kept_name().empty()) {
       console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
     }

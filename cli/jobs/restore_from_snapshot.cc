@@ -11,7 +11,9 @@
 #include <string>
 
 #include "cairn/v1/snapshots.pb.h"
+#include "cli/files/links_on_path.h"
 #include "cli/jobs/job_wait.h"
+#include "cli/jobs/restored_journals.h"
 #include "common/descriptor.h"
 #include "common/hash.h"
 #include "common/mount_table.h"
@@ -159,6 +161,14 @@ Result<MountCaller> OpenForRestore(const SnapshotRestoreOptions& options,
   return MountCaller::OpenDirectory(place.directory.string());
 }
 
+v1::CloneRequest WithSuffix(v1::CloneRequest request, const std::string& suffix) {
+  for (std::string* path : {request.mutable_source(), request.mutable_target(),
+                            request.mutable_shown_source(), request.mutable_shown_target()})
+    path->append(suffix);
+  request.set_nonce(RandomBits());
+  return request;
+}
+
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                                         const Console& console) {
   if (options.path.empty() || (options.to && options.to->empty())) {
@@ -166,6 +176,10 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   }
   ASSIGN_OR_RETURN(const std::filesystem::path path, ResolveRestoredPath(options.path));
   ASSIGN_OR_RETURN(const PlaceInSnapshot place, FindPlaceInSnapshot(path, options.name));
+  if (const auto link = FindLinkOnPath(place.directory / place.snapshot, place.rest)) {
+    return Fail(ErrorCode::kNotDirectory, "{} is a symbolic link: restore it, or what it leads to",
+                Printable(link->string()));
+  }
   v1::CloneRequest request;
   request.set_is_restore(true);
   request.set_replaces(options.replace);
@@ -183,8 +197,17 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                 "--replace, which keeps what is there under another name",
                 Printable(request.shown_target()));
   }
+  ASSIGN_OR_RETURN(const auto journals,
+                   FindJournalsToRestore(request.shown_source(), request.shown_target()));
   ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));
-  return RunCloneRequest(mount, request, options.job, console);
+  ASSIGN_OR_RETURN(ExitCode code, RunCloneRequest(mount, request, options.job, console));
+  for (const std::string& suffix : journals) {
+    // Standard output has one document at most.
+    ASSIGN_OR_RETURN(const ExitCode of_journal, RunCloneRequest(mount, WithSuffix(request, suffix),
+                                                                {}, {console.err, console.err}));
+    if (code == ExitCode::kOk) code = of_journal;
+  }
+  return code;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "cairn/v1/snapshots.pb.h"
 #include "cli/files/change_text.h"
+#include "cli/files/links_on_path.h"
 #include "cli/files/mount_caller.h"
 #include "cli/output/quantities.h"
 #include "cli/snapshots/covering_snapshots.h"
@@ -47,9 +48,10 @@ Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path)
   });
   std::vector<FileVersion> versions;
   for (const auto& [info, directory, is_inherited] : snapshots) {
-    const std::filesystem::path past =
-        (directory / ".snapshots" / info.name() / path.lexically_relative(directory))
-            .lexically_normal();
+    const std::filesystem::path top = directory / ".snapshots" / info.name();
+    const std::filesystem::path relative = path.lexically_relative(directory);
+    if (FindLinkOnPath(top, relative)) continue;
+    const std::filesystem::path past = (top / relative).lexically_normal();
     struct stat attributes{};
     if (::lstat(past.c_str(), &attributes) != 0) {
       if (errno == ENOENT || errno == ENOTDIR || errno == EACCES || errno == ESTALE) continue;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cairn/v1/trash.pb.h"
+#include "cli/jobs/restored_journals.h"
 
 namespace cairn {
 
@@ -28,8 +29,6 @@ struct TrashDeletion {
 
 // Returns the newest first. The result points into `items`.
 std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& items);
-
-inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
 
 // Returns the path of the database if `path` is named like its journal, and otherwise "".
 std::string_view DatabaseOfJournal(std::string_view path);

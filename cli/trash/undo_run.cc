@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/files/change_text.h"
+#include "cli/jobs/job_text.h"
 #include "cli/trash/trash_text.h"
 #include "common/hash.h"
 #include "common/printable.h"
@@ -76,6 +77,7 @@ Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits
   if (!started.ok()) return ExplainTrashRefusal(started, request);
   has_merged_ = has_merged_ || request.is_merge();
   RETURN_IF_ERROR(FollowJob(mount, job, {.no_wait = !waits, .json = options_.json}, console_));
+  if (job.lost_files() > 0) missing_[scope.SourceOf(step.path)] = LostFilesText(job);
   job.has_ended() ? CheckResult(scope, step, job) : NoteWrittenFiles(scope, step);
   return OkStatus();
 }

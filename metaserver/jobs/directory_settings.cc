@@ -78,15 +78,4 @@ void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTrans
   }
 }
 
-void NoteOwnerQuotas(const v1::InodeRecord& inode, const MetadataTransaction& txn,
-                     v1::TreeJobRecord& job) {
-  if (txn.state().books().quotas().count() == 0) return;
-  const v1::Attributes& attributes = inode.attributes();
-  for (const QuotaId quota :
-       {QuotaId::OfUser(attributes.uid()), QuotaId::OfGroup(attributes.gid())}) {
-    if (std::ranges::count(job.owner_quotas(), quota.value) > 0) continue;
-    if (txn.Get(schema::QuotaKey(quota)).value_or(std::nullopt)) job.add_owner_quotas(quota.value);
-  }
-}
-
 }  // namespace cairn

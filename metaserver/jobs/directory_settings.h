@@ -17,8 +17,4 @@ Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const R
 // Gives a new, empty directory the quota and the queue of its source.
 void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTransaction& txn);
 
-// Adds the quotas of the inode's user and group to those that the job has to check.
-void NoteOwnerQuotas(const v1::InodeRecord& inode, const MetadataTransaction& txn,
-                     v1::TreeJobRecord& job);
-
 }  // namespace cairn

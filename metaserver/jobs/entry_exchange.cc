@@ -105,6 +105,9 @@ class EntryExchange {
 
   Status MoveOut() {
     ASSIGN_OR_RETURN(const auto entries, TakeEntries(pair().live()));
+    // The replaced tree has its empty directories too.
+    while (progress_.next_directory() > 0 && pair().aside() == 0)
+      RETURN_IF_ERROR(MakeHighestMissingAside());
     for (const v1::DentryRecord& entry : entries) RETURN_IF_ERROR(SetAside(entry));
     return OkStatus();
   }
@@ -146,7 +149,9 @@ class EntryExchange {
     }
     ASSIGN_OR_RETURN(const auto taken, FindEntry(txn_, place.directory, place.name));
     if (taken) return {ErrorCode::kExists, "a program has changed the replaced tree"};
-    ASSIGN_OR_RETURN(const InodeId aside, MakeKeptDirectory(live, place, now(), job_, txn_));
+    ASSIGN_OR_RETURN(auto xattrs, LoadAllXattrs(txn_, live.attributes()));
+    ASSIGN_OR_RETURN(const InodeId aside,
+                     MakeKeptDirectory(live, place, now(), job_, txn_, std::move(xattrs)));
     PairAt(at).set_aside(aside.value);
     if (at == 0) progress_.set_aside(aside.value);
     return OkStatus();

@@ -68,11 +68,12 @@ Status ShowUnder(InodeId directory, const std::string& name, v1::InodeRecord& in
 
 Result<InodeId> MakeKeptDirectory(const v1::InodeRecord& directory, const EntryPlace& place,
                                   const v1::Time& now, const v1::TreeJobRecord& job,
-                                  MetadataTransaction& txn) {
+                                  MetadataTransaction& txn, std::vector<v1::XattrRecord> xattrs) {
   v1::TreeJobOrder order = job.order();
   order.set_keeps_owners(true);
   SourceEntry model;
   model.inode = directory;
+  model.xattrs = std::move(xattrs);
   ASSIGN_OR_RETURN(v1::InodeRecord kept, InodeCopier(order, directory, now).Copy(model, txn));
   RETURN_IF_ERROR(ShowUnder(place.directory, place.name, kept, now, txn));
   return InodeId(kept.attributes().inode());

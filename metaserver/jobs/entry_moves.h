@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cairn/v1/job_records.pb.h"
 #include "namespace/rows/transaction.h"
@@ -19,7 +20,8 @@ struct EntryPlace {
 // Creates a directory that guards its entries as `directory` does.
 Result<InodeId> MakeKeptDirectory(const v1::InodeRecord& directory, const EntryPlace& place,
                                   const v1::Time& now, const v1::TreeJobRecord& job,
-                                  MetadataTransaction& txn);
+                                  MetadataTransaction& txn,
+                                  std::vector<v1::XattrRecord> xattrs = {});
 
 // The caller needs the permissions for rename(2). REQUIRES: the new name is free.
 Status MoveAside(const v1::Caller& caller, InodeId parent, const v1::DentryRecord& entry,

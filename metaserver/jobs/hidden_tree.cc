@@ -9,6 +9,8 @@
 
 #include "common/printable.h"
 #include "metaserver/jobs/directory_settings.h"
+#include "metaserver/jobs/lost_data_check.h"
+#include "metaserver/jobs/restore_usage.h"
 #include "metaserver/jobs/step_recall.h"
 #include "metaserver/jobs/surviving_links.h"
 #include "metaserver/jobs/tree_job_rows.h"
@@ -105,6 +107,10 @@ class TreeGrowth {
         return AddName(directory, entry.name, InodeId(schema::KeyNumber(*known)));
       }
     }
+    if (lost_data_.HasLostData(entry.inode.file())) {
+      if (job_.lost_files() == 0) job_.set_first_lost_file(PathOf(directory, entry.name));
+      job_.set_lost_files(job_.lost_files() + 1);
+    }
     if (MayRelink(entry, job_.order(), txn_)) {
       if (!link_key.empty()) txn_.PutNumber(std::move(link_key), entry.survivor.value);
       job_.set_done_inodes(job_.done_inodes() + 1);
@@ -118,7 +124,8 @@ class TreeGrowth {
     txn_.AddEntry(directory, entry.name, id, copy.attributes().mode());
     EndHiddenChange(now_, txn_);
     RestoreSettings(entry, id, txn_);
-    if (job_.order().is_in_place()) NoteOwnerQuotas(copy, txn_, job_);
+    source_.NoteCopy(entry, id, txn_);
+    if (job_.order().is_in_place()) CountAdded(copy, txn_, job_);
     if (IsDirectory(copy)) NoteUnfilled(copy, entry, job_, txn_);
     if (!link_key.empty()) txn_.PutNumber(std::move(link_key), id.value);
     job_.set_done_inodes(job_.done_inodes() + 1);
@@ -151,6 +158,7 @@ class TreeGrowth {
   const v1::Time& now_;
   v1::TreeJobRecord& job_;
   MetadataTransaction& txn_;
+  LostDataCheck lost_data_{txn_};
   size_t work_ = 0;
   bool needs_recall_ = false;
 };
@@ -256,6 +264,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   EndHiddenChange(now, txn);
   job.set_top(copy.attributes().inode());
   if (!job.order().name().empty()) RestoreSettings(top, InodeId(job.top()), txn);
+  if (job.order().is_in_place()) CountAdded(copy, txn, job);
   job.set_done_inodes(1);
   NoteUnfilled(copy, top, job, txn);
   return OkStatus();

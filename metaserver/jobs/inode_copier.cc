@@ -4,10 +4,24 @@
 
 #include "common/hash.h"
 #include "metaserver/layers/file_layers.h"
+#include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
 #include "permissions/xattr_rules.h"
 
 namespace cairn {
+namespace {
+
+constexpr int kMaxFormerInodes = 8;
+
+// Lets the directory's `.snapshots` show the snapshots from before the restore.
+void RecordFormerInodes(const v1::InodeRecord& source, v1::InodeRecord& directory) {
+  directory.add_former_inodes(LiveInodeOf(InodeId(source.attributes().inode())).value);
+  for (const uint64_t former : source.former_inodes()) {
+    if (directory.former_inodes_size() < kMaxFormerInodes) directory.add_former_inodes(former);
+  }
+}
+
+}  // namespace
 
 InodeId TakeInodeNumber(MetadataTransaction& txn) {
   const InodeId inode(txn.state().next_inode());
@@ -88,6 +102,7 @@ Result<v1::InodeRecord> InodeCopier::Copy(const SourceEntry& source,
     RETURN_IF_ERROR(ShareBytes(source.inode, from.size(), copy, txn));
     return copy;
   }
+  if (order_.relinks() && IsDirectory(copy)) RecordFormerInodes(source.inode, copy);
   to.set_size(from.size());
   copy.set_symlink_target(source.inode.symlink_target());
   if (source.inode.has_trash_seconds()) copy.set_trash_seconds(source.inode.trash_seconds());

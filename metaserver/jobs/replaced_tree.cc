@@ -3,13 +3,15 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "common/hash.h"
+#include "metaserver/books/name_rows.h"
 #include "metaserver/frozen/frozen_trees.h"
+#include "metaserver/jobs/restore_usage.h"
 #include "metaserver/jobs/step_recall.h"
-#include "metaserver/quotas/quota_status.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/parents.h"
@@ -22,134 +24,110 @@
 namespace cairn {
 namespace {
 
-constexpr size_t kEntriesDiscardedPerStep = 500;
+constexpr size_t kReplacedEntriesPerStep = 500;
 
-// Walks the replaced tree for one command. Users may change the tree between two commands.
-class Discard {
- public:
-  Discard(const v1::Command& command, v1::TreeJobRecord& job, MetadataTransaction& txn)
-      : command_(command), job_(job), progress_(*job.mutable_replacement()), txn_(txn) {
-    remover_.set_uid(job.order().caller().uid());
-    remover_.mutable_deletion()->set_id(MixBits(job.order().nonce() + job.id()) | 1);
-    remover_.mutable_deletion()->set_program("cairn");
-  }
+using ReplacedVisit =
+    std::function<Status(InodeId parent, const std::string& name, v1::InodeRecord inode)>;
 
-  Result<bool> Run() {
-    const InodeId parent(job_.order().directory());
-    ASSIGN_OR_RETURN(const auto top, FindEntry(txn_, parent, job_.kept_name()));
-    if (!top || top->inode() != progress_.aside() || txn_.state().books().trash().is_suspended()) {
-      return true;
-    }
-    if (!S_ISDIR(top->mode())) {
-      RETURN_IF_ERROR(Pass(parent, top->name(), InodeId(top->inode())));
-      return true;
-    }
-    ASSIGN_OR_RETURN(
-        const bool is_inside,
-        LiesInTree(txn_, InodeId(progress_.discarded_directory()), InodeId(top->inode())));
-    if (!is_inside) Enter(top->inode(), "");
-    while (work_ < kEntriesDiscardedPerStep && progress_.discarded_directory() != parent.value) {
-      RETURN_IF_ERROR(GoOn());
-    }
-    return progress_.discarded_directory() == parent.value;
-  }
+void MoveTo(uint64_t directory, std::string key, v1::EntryCursor& at) {
+  at.set_directory(directory);
+  at.set_next_key(std::move(key));
+}
 
- private:
-  void Enter(uint64_t directory, std::string key) {
-    progress_.set_discarded_directory(directory);
-    progress_.set_next_key(std::move(key));
-  }
+// Returns the next files, and the subdirectory that follows them.
+Result<std::vector<v1::DentryRecord>> ListUpToSubdirectory(const ReadView& view,
+                                                           const v1::EntryCursor& at, size_t most) {
+  std::vector<v1::DentryRecord> entries;
+  const auto add = [&](std::string_view, v1::DentryRecord entry) {
+    return !S_ISDIR(entries.emplace_back(std::move(entry)).mode()) && entries.size() < most;
+  };
+  const std::string prefix = schema::DentryPrefix(InodeId(at.directory()));
+  RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view, prefix, std::max(prefix, at.next_key()), add));
+  return entries;
+}
 
-  // Removes the files up to the next subdirectory and enters that, or else leaves the directory.
-  Status GoOn() {
-    const InodeId id(progress_.discarded_directory());
-    ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(txn_, id));
-    std::vector<v1::DentryRecord> entries;
-    const auto add = [&](std::string_view, v1::DentryRecord entry) {
-      return !S_ISDIR(entries.emplace_back(std::move(entry)).mode()) &&
-             ++work_ < kEntriesDiscardedPerStep;
-    };
-    if (MayEmptyDirectory(directory, job_.order().caller())) {
-      const std::string prefix = schema::DentryPrefix(id);
-      RETURN_IF_ERROR(
-          ScanRows<v1::DentryRecord>(txn_, prefix, std::max(prefix, progress_.next_key()), add));
+// Visits a directory after its entries, and skips those that the caller could not remove. Returns
+// true after the top. REQUIRES: `at` lies in the tree.
+Result<bool> WalkReplaced(const ReadView& view, InodeId top, const v1::Caller& caller,
+                          v1::EntryCursor& at, const ReplacedVisit& visit) {
+  const auto pass = [&](InodeId parent, const std::string& name, InodeId id) -> Status {
+    MoveTo(parent.value, schema::DentryKey(parent, name) + '\0', at);
+    ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadInode(view, id));
+    return visit(parent, name, std::move(inode));
+  };
+  for (size_t work = 0; work < kReplacedEntriesPerStep; ++work) {
+    const InodeId id(at.directory());
+    ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, id));
+    ASSIGN_OR_RETURN(const auto entries,
+                     ListUpToSubdirectory(view, at, kReplacedEntriesPerStep - work));
+    work += entries.size();
+    if (entries.empty() || !MayEmptyDirectory(directory, caller)) {
+      RETURN_IF_ERROR(pass(InodeId(directory.parent()), directory.name(), id));
+      if (id == top) return true;
+      continue;
     }
-    ++work_;
-    if (entries.empty()) return Pass(InodeId(directory.parent()), directory.name(), id);
     for (const v1::DentryRecord& entry : entries) {
       if (S_ISDIR(entry.mode())) {
-        Enter(entry.inode(), "");
+        MoveTo(entry.inode(), "", at);
       } else {
-        RETURN_IF_ERROR(Pass(id, entry.name(), InodeId(entry.inode())));
+        RETURN_IF_ERROR(pass(id, entry.name(), InodeId(entry.inode())));
       }
     }
+  }
+  return false;
+}
+
+// Returns whether this is the first name of a file that has none outside the tree.
+bool EndsWithTree(const ReadView& view, InodeId top, InodeId parent, const std::string& name,
+                  const v1::InodeRecord& file) {
+  if (file.attributes().links() == 1) return true;
+  const auto first = FindNameRows(view, InodeId(file.attributes().inode()), 1);
+  if (first.empty() || first[0].directory != parent || first[0].name != name) return false;
+  const auto parents = FindAllParents(view, file);
+  return parents && std::ranges::all_of(*parents, [&](InodeId each) {
+           return LiesInTree(view, each, top).value_or(false);
+         });
+}
+
+v1::Caller RemoverOf(const v1::TreeJobRecord& job) {
+  v1::Caller remover;
+  remover.set_uid(job.order().caller().uid());
+  remover.mutable_deletion()->set_id(MixBits(job.order().nonce() + job.id()) | 1);
+  remover.mutable_deletion()->set_program("cairn");
+  return remover;
+}
+
+Status DiscardName(const v1::Command& command, InodeId parent_id, const std::string& name,
+                   v1::InodeRecord inode, v1::TreeJobRecord& job, MetadataTransaction& txn) {
+  const InodeId id(inode.attributes().inode());
+  ASSIGN_OR_RETURN(const bool is_empty, IsDirectory(inode) ? IsEmptyDirectory(txn, id) : true);
+  if (!is_empty || inode.attributes().snapshots() > 0 || !CheckNotFrozen(txn, inode).ok()) {
     return OkStatus();
   }
-
-  // Removes the name if that is possible, and goes on after it.
-  Status Pass(InodeId parent_id, const std::string& name, InodeId id) {
-    Enter(parent_id.value, schema::DentryKey(parent_id, name) + '\0');
-    ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadInode(txn_, id));
-    ASSIGN_OR_RETURN(const bool is_empty, IsDirectory(inode) ? IsEmptyDirectory(txn_, id) : true);
-    if (!is_empty || inode.attributes().snapshots() > 0 || !CheckNotFrozen(txn_, inode).ok()) {
-      return OkStatus();
-    }
-    if (!IsRecalled(command_, parent_id.value) || !IsRecalled(command_, id.value)) {
-      return {ErrorCode::kBusy, "the replaced tree is being changed"};
-    }
-    ASSIGN_OR_RETURN(v1::InodeRecord parent, LoadDirectory(txn_, parent_id));
-    txn_.RemoveEntry(parent_id, name, id);
-    txn_.NoteRemoval(remover_, parent);
-    if (IsDirectory(inode)) {
-      txn_.RemoveInode(inode);
-      parent.mutable_attributes()->set_links(parent.attributes().links() - 1);
-    } else {
-      v1::Command unlink;
-      *unlink.mutable_time() = command_.time();
-      if (!MayBeOpen(command_, id.value)) unlink.set_expected_victim(id.value);
-      RemoveParent(parent_id, name, inode);
-      RETURN_IF_ERROR(DropLink(unlink, inode, txn_));
-    }
-    MarkModified(parent, command_.time());
-    txn_.StoreInode(parent);
-    txn_.EndChange(command_.time());
-    job_.set_is_kept_in_trash(true);
-    return OkStatus();
+  if (!IsRecalled(command, parent_id.value) || !IsRecalled(command, id.value)) {
+    return {ErrorCode::kBusy, "the replaced tree is being changed"};
   }
-
-  const v1::Command& command_;
-  v1::TreeJobRecord& job_;
-  v1::Replacement& progress_;
-  MetadataTransaction& txn_;
-  v1::Caller remover_;
-  size_t work_ = 0;
-};
+  ASSIGN_OR_RETURN(v1::InodeRecord parent, LoadDirectory(txn, parent_id));
+  txn.RemoveEntry(parent_id, name, id);
+  txn.NoteRemoval(RemoverOf(job), parent);
+  if (IsDirectory(inode)) {
+    txn.RemoveInode(inode);
+    parent.mutable_attributes()->set_links(parent.attributes().links() - 1);
+  } else {
+    v1::Command unlink;
+    *unlink.mutable_time() = command.time();
+    if (!MayBeOpen(command, id.value)) unlink.set_expected_victim(id.value);
+    RemoveParent(parent_id, name, inode);
+    RETURN_IF_ERROR(DropLink(unlink, inode, txn));
+  }
+  MarkModified(parent, command.time());
+  txn.StoreInode(parent);
+  txn.EndChange(command.time());
+  job.set_is_kept_in_trash(true);
+  return OkStatus();
+}
 
 }  // namespace
-
-Room UsageOf(const ReadView& view, const v1::InodeRecord& inode) {
-  if (!IsDirectory(inode)) return {SummaryOf(inode).allocated_bytes, 1};
-  const InodeId id(inode.attributes().inode());
-  const std::string key = schema::TreeSumsKey(InodeId(id == kRootInode ? 0 : inode.parent()), id);
-  const v1::Sums sums = LoadRow<v1::Sums>(view, key).value_or(std::nullopt).value_or(v1::Sums());
-  return {sums.allocated_bytes(), sums.files() + sums.directories()};
-}
-
-Result<bool> CheckSwap(const ReadView& view, QuotaId quota, const UsageSwap& swap,
-                       const v1::Time& now) {
-  ASSIGN_OR_RETURN(const std::optional<Standing> standing, LoadStanding(view, quota));
-  bool is_exceeded = false;
-  for (const RoomPart part : kRoomParts) {
-    if (!standing) break;
-    const uint64_t both = standing->used.*part + (swap.is_counted ? 0 : swap.added.*part);
-    const uint64_t result = both - std::min(both, swap.replaced.*part);
-    if (result > standing->Limit(part, now) && swap.added.*part > swap.replaced.*part) {
-      return Fail(JobExceedsQuota(view, *standing, part, result, now));
-    }
-    is_exceeded |= both > standing->Limit(part, now);
-  }
-  return is_exceeded;
-}
 
 bool MayEmptyDirectory(const v1::InodeRecord& directory, const v1::Caller& caller) {
   const v1::Attributes& attributes = directory.attributes();
@@ -158,9 +136,54 @@ bool MayEmptyDirectory(const v1::InodeRecord& directory, const v1::Caller& calle
           CheckAccess(attributes, caller, kMayRead | kMayWrite | kMayExecute).ok());
 }
 
+Result<bool> SurveyReplaced(const v1::InodeRecord& old, v1::TreeJobRecord& job,
+                            const MetadataTransaction& txn) {
+  if (txn.state().books().trash().is_suspended()) return true;
+  if (!IsDirectory(old)) {
+    if (old.attributes().links() == 1) CountFreed(old, job);
+    return true;
+  }
+  const InodeId top(old.attributes().inode());
+  const v1::Caller& caller = job.order().caller();
+  v1::RestoreUsage& usage = *job.mutable_usage();
+  ASSIGN_OR_RETURN(const bool is_inside,
+                   LiesInTree(txn, InodeId(usage.position().directory()), top));
+  if (!is_inside) {  // This is the first step, or a user has moved or removed that directory.
+    MoveTo(top.value, "", *usage.mutable_position());
+    usage.clear_freed();
+    for (v1::RestoreUsage::Owner& owner : *usage.mutable_owners()) owner.clear_freed();
+  }
+  const auto count = [&](InodeId parent, const std::string& name, const v1::InodeRecord& inode) {
+    if (!CheckNotFrozen(txn, inode).ok() ||
+        (IsDirectory(inode) && !MayEmptyDirectory(inode, caller))) {
+      if (usage.unremovable().empty()) usage.set_unremovable(name);
+    } else if (IsDirectory(inode) || EndsWithTree(txn, top, parent, name, inode)) {
+      CountFreed(inode, job);
+    }
+    return OkStatus();
+  };
+  return WalkReplaced(txn, top, caller, *usage.mutable_position(), count);
+}
+
 Result<bool> DiscardReplaced(const v1::Command& command, v1::TreeJobRecord& job,
                              MetadataTransaction& txn) {
-  return Discard(command, job, txn).Run();
+  const InodeId above(job.order().directory());
+  const InodeId top(job.replacement().aside());
+  ASSIGN_OR_RETURN(const auto entry, FindEntry(txn, above, job.kept_name()));
+  if (!entry || entry->inode() != top.value || txn.state().books().trash().is_suspended())
+    return true;
+  const auto discard = [&](InodeId parent, const std::string& name, v1::InodeRecord inode) {
+    return DiscardName(command, parent, name, std::move(inode), job, txn);
+  };
+  if (!S_ISDIR(entry->mode())) {
+    ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(txn, top));
+    RETURN_IF_ERROR(discard(above, entry->name(), std::move(file)));
+    return true;
+  }
+  v1::EntryCursor& at = *job.mutable_replacement()->mutable_discarded();
+  ASSIGN_OR_RETURN(const bool is_inside, LiesInTree(txn, InodeId(at.directory()), top));
+  if (!is_inside) MoveTo(top.value, "", at);
+  return WalkReplaced(txn, top, job.order().caller(), at, discard);
 }
 
 }  // namespace cairn

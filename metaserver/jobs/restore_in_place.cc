@@ -1,16 +1,13 @@
 #include "metaserver/jobs/restore_in_place.h"
 
-#include <sys/stat.h>
-
-#include <algorithm>
 #include <optional>
 
 #include "common/printable.h"
-#include "metaserver/frozen/frozen_trees.h"
-#include "metaserver/jobs/directory_settings.h"
 #include "metaserver/jobs/entry_exchange.h"
 #include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/kept_directories.h"
 #include "metaserver/jobs/replaced_tree.h"
+#include "metaserver/jobs/restore_usage.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -26,69 +23,34 @@ Result<std::optional<v1::InodeRecord>> FindReplaced(const v1::TreeJobOrder& orde
   return replaced;
 }
 
-// Checks the quotas that count both trees. The replaced one is not broken down by owner.
-Status CheckSharedQuotas(const v1::InodeRecord& result, Room replaced, const v1::Time& now,
-                         v1::TreeJobRecord& job, const ReadView& view) {
-  ASSIGN_OR_RETURN(auto quotas, FindQuotasAbove(view, InodeId(job.order().directory())));
-  for (const uint64_t owner : job.owner_quotas()) quotas.push_back({QuotaId{owner}});
-  UsageSwap swap{UsageOf(view, result), replaced};
-  for (const QuotaAbove& above : quotas) {
-    swap.is_counted = IsDirectory(result) && above.quota.kind() != QuotaId::Kind::kDirectory;
-    ASSIGN_OR_RETURN(const bool is_exceeded, CheckSwap(view, above.quota, swap, now));
-    if (is_exceeded) job.mutable_replacement()->set_must_discard(true);
+// For a quota that has no space for both trees. Returns false until the old one has been surveyed.
+Result<bool> PlanDiscard(const v1::InodeRecord& result, const v1::InodeRecord& old,
+                         const v1::Time& now, v1::TreeJobRecord& job,
+                         const MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(const bool is_surveyed, SurveyReplaced(old, job, txn));
+  if (!is_surveyed) return false;
+  const Result<bool> is_exceeded = CheckSharedQuotas(result, UsageOf(txn, old), now, job, txn);
+  if (!is_exceeded) {
+    const Status& error = is_exceeded.error();
+    if (job.usage().unremovable().empty()) return Fail(error);
+    return Fail(error.code(), "{}, because user {} cannot remove the present {}", error.message(),
+                job.order().caller().uid(), Printable(job.usage().unremovable()));
   }
-  return OkStatus();
+  job.mutable_replacement()->set_must_discard(*is_exceeded);
+  return true;
 }
 
-Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::Caller& caller,
-                    const v1::Time& now, const MetadataTransaction& txn) {
-  ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, InodeId(pair.live())));
-  RETURN_IF_ERROR(CheckNotFrozen(txn, live));
-  if (!MayEmptyDirectory(live, caller)) {
-    return Status::Error(ErrorCode::kPermission, "user {} may not replace the entries of {}",
-                         caller.uid(), Printable(live.name()));
-  }
-  if (pair.restored() == 0) return OkStatus();
-  ASSIGN_OR_RETURN(const v1::InodeRecord restored, LoadDirectory(txn, InodeId(pair.restored())));
-  const UsageSwap swap{UsageOf(txn, restored), UsageOf(txn, live)};
-  return internal::StatusOf(CheckSwap(txn, QuotaId::OfDirectory(InodeId(pair.live())), swap, now));
-}
-
-// A directory with settings that the snapshot lacks stays too, and is emptied. None stays if the
-// caller can only rename the target and that loses no setting.
-Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::TreeJobRecord& job,
-                       const MetadataTransaction& txn) {
-  const InodeId top_id(top.attributes().inode());
-  ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id));
-  const bool may_change =
-      MayEmptyDirectory(top, job.order().caller()) && CheckNotFrozen(txn, top).ok();
-  if (children.empty() && !may_change) return OkStatus();
-  auto& pairs = *job.mutable_replacement()->mutable_directories();
-  pairs.Add()->set_live(top_id.value);
-  pairs[0].set_restored(job.top());
-  for (int i = 0; i < pairs.size(); ++i) {
-    RETURN_IF_ERROR(CheckMayStay(pairs[i], job.order().caller(), now, txn));
-    for (const InodeId child : children[InodeId(pairs[i].live())]) {
-      ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, child));
-      ASSIGN_OR_RETURN(const auto restored,
-                       FindEntry(txn, InodeId(pairs[i].restored()), live.name()));
-      if (restored && !S_ISDIR(restored->mode())) continue;
-      v1::Replacement::Directory& pair = *pairs.Add();
-      pair.set_live(child.value);
-      pair.set_restored(restored ? restored->inode() : 0);
-      pair.set_parent(static_cast<uint32_t>(i));
-    }
-  }
-  return OkStatus();
-}
-
+// The job has a replacement afterwards, unless the survey needs another step.
 Status BeginReplacement(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobRecord& job,
                         MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const auto old, FindReplaced(job.order(), txn));
   // The job of a file ends at once, so it cannot discard a tree.
   const bool may_discard = old && (IsDirectory(result) || !IsDirectory(*old));
-  RETURN_IF_ERROR(
-      CheckSharedQuotas(result, may_discard ? UsageOf(txn, *old) : Room(), now, job, txn));
+  if (const Result<bool> with_both = CheckSharedQuotas(result, Room(), now, job, txn); !with_both) {
+    if (!old || !may_discard) return with_both.error();
+    ASSIGN_OR_RETURN(const bool is_planned, PlanDiscard(result, *old, now, job, txn));
+    if (!is_planned) return OkStatus();
+  }
   if (old && IsDirectory(*old) && IsDirectory(result)) {
     RETURN_IF_ERROR(PairDirectories(*old, now, job, txn));
   }
@@ -108,6 +70,7 @@ Result<bool> PublishInPlace(const v1::Command& command, v1::TreeJobRecord& job,
   if (!job.has_replacement()) {
     ASSIGN_OR_RETURN(v1::InodeRecord result, LoadDirectory(txn, InodeId(job.top())));
     RETURN_IF_ERROR(BeginReplacement(result, command.time(), job, txn));
+    if (!job.has_replacement()) return false;
   }
   RETURN_IF_ERROR(ExchangeEntries(command, job, txn));
   if (job.replacement().phase() == v1::Replacement::DISCARDING)
@@ -118,7 +81,7 @@ Result<bool> PublishInPlace(const v1::Command& command, v1::TreeJobRecord& job,
 
 Status ReplaceWithFile(const v1::Command& command, v1::InodeRecord& file, v1::TreeJobRecord& job,
                        MetadataTransaction& txn) {
-  NoteOwnerQuotas(file, txn, job);
+  CountAdded(file, txn, job);
   RETURN_IF_ERROR(BeginReplacement(file, command.time(), job, txn));
   if (!job.replacement().must_discard()) return OkStatus();
   return internal::StatusOf(DiscardReplaced(command, job, txn));

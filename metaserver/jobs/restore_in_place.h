@@ -1,5 +1,5 @@
-// Publishes a restore in place (decision 0059). The target directory keeps its inode, and so do the
-// directories below it that have settings. Only their entries are exchanged. Pure.
+// Publishes a restore in place (decision 0059). The target directory keeps its inode, and so do
+// directories below it. Only their entries are exchanged. Pure.
 #pragma once
 
 #include "cairn/v1/command.pb.h"

@@ -22,6 +22,8 @@ v1::TreeJobInfo DescribeTreeJob(const v1::TreeJobRecord& job, const v1::Time& no
   info.set_message(job.message());
   info.set_kept_name(job.kept_name());
   info.set_is_kept_in_trash(job.is_kept_in_trash());
+  info.set_lost_files(job.lost_files());
+  info.set_first_lost_file(job.first_lost_file());
   info.set_keeps_inside(job.order().name().empty());
   if (job.state() != v1::TreeJobRecord::BUILDING || job.done_inodes() <= 1) return info;
   if (info.total_inodes() == 0) return info;

@@ -9,6 +9,7 @@
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/jobs/hidden_tree.h"
 #include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/lost_data_check.h"
 #include "metaserver/jobs/restore_in_place.h"
 #include "metaserver/jobs/surviving_links.h"
 #include "metaserver/jobs/tree_job_rows.h"
@@ -107,6 +108,8 @@ Status CopyAtOnce(const v1::Command& command, TreeSource& source, const SourceEn
   if (relinks) copy.mutable_attributes()->set_links(copy.attributes().links() + 1);
   RETURN_IF_ERROR(job.order().is_in_place() ? ReplaceWithFile(command, copy, job, txn)
                                             : PlaceResult(copy, command.time(), job, txn));
+  source.NoteCopy(top, InodeId(copy.attributes().inode()), txn);
+  if (LostDataCheck(txn).HasLostData(file)) job.set_lost_files(1);
   job.set_state(TreeJob::ENDED);
   job.set_is_instant(true);
   job.set_done_inodes(1);

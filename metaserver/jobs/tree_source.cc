@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "metaserver/jobs/surviving_links.h"
+#include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/snapshots/past_view.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/trash/trash_source.h"
@@ -72,10 +73,39 @@ class InodeSource final : public TreeSource {
             IsInSnapshot(top_) ? "the snapshot was removed" : "the source was removed"};
   }
 
+  // Returns whether the directory still has the same path below the top.
+  bool IsInPlace(InodeId past) const {
+    while (past != top_) {
+      const auto then = LoadDirectory(view_, past);
+      const auto now = LoadDirectory(view_, LiveInodeOf(past));
+      if (!then || !now || then->name() != now->name()) return false;
+      past = InodeId(then->parent());
+      if (LiveInodeOf(past).value != now->parent()) return false;
+    }
+    return true;
+  }
+
+  // A directory that was renamed has its present settings, and a removed one those that were saved.
+  Status AddSettings(InodeId past, SourceEntry& entry) const {
+    v1::InodeRecord& kept = entry.inode;
+    if (LoadDirectory(view_, LiveInodeOf(past))) {
+      kept.clear_quota();
+      kept.clear_queue();
+      ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view_));
+      KeepDirectorySettings(view_, LiveInodeOf(past), state.books(), kept);
+    }
+    if (!kept.has_quota() && !kept.has_queue()) return OkStatus();
+    if (order_.is_in_place() && IsInPlace(past)) return OkStatus();  // The live directory stays.
+    if (kept.has_quota()) entry.quota = kept.quota();
+    if (kept.has_queue()) entry.queue = kept.queue();
+    return OkStatus();
+  }
+
   Result<SourceEntry> Load(InodeId inode) const {
     SourceEntry entry;
     ASSIGN_OR_RETURN(entry.inode, LoadInode(view_, inode));
     if (IsDirectory(entry.inode)) entry.place = schema::NumberValue(inode.value);
+    if (IsDirectory(entry.inode) && order_.relinks()) RETURN_IF_ERROR(AddSettings(inode, entry));
     if (entry.inode.attributes().xattrs() == 0) return entry;
     const auto add = [&](std::string_view, v1::XattrRecord xattr) {
       entry.xattrs.push_back(std::move(xattr));

@@ -45,6 +45,8 @@ class TreeSource {
   // The cursor of the first page is empty. No name may come twice in a directory. The job may use
   // only the first entries of a page.
   virtual Result<SourcePage> List(std::string_view place, std::string_view cursor, size_t most) = 0;
+  // Tells which new inode an entry has become.
+  virtual void NoteCopy(const SourceEntry&, InodeId /*copy*/, MetadataTransaction&) {}
   // Once the result has appeared, this is called in command after command until it returns true.
   // Each call may change about a thousand rows. `cursor` is empty at first, and is kept. If the top
   // is no directory, the first call is the only one.

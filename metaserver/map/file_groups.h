@@ -11,10 +11,9 @@ namespace cairn {
 
 // Returns the first such group that `is_wanted`.
 template <typename Predicate>
-std::optional<PgId> FindGroupOfFile(const MapSnapshot& map, const v1::FileMap& file,
+std::optional<PgId> FindGroupOfFile(const v1::Pool* pool, const v1::FileMap& file,
                                     const Predicate& is_wanted) {
   const v1::Layout& layout = file.layout();
-  const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
   const GroupRange groups = pool == nullptr ? GroupRange() : GroupsOf(*pool, layout.generation());
   for (const v1::ChunkRun& run : file.runs()) {
     for (uint64_t i = 0; i < std::min<uint64_t>(run.count(), groups.count); ++i) {
@@ -23,6 +22,12 @@ std::optional<PgId> FindGroupOfFile(const MapSnapshot& map, const v1::FileMap& f
     }
   }
   return std::nullopt;
+}
+
+template <typename Predicate>
+std::optional<PgId> FindGroupOfFile(const MapSnapshot& map, const v1::FileMap& file,
+                                    const Predicate& is_wanted) {
+  return FindGroupOfFile(map.FindPool(PoolId(file.layout().pool())), file, is_wanted);
 }
 
 }  // namespace cairn

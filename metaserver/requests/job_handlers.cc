@@ -76,11 +76,15 @@ Status CheckNoMountBelow(const ReadView& view, const v1::CloneRequest& request,
 }
 
 // Returns whether the source had the target's name, in the same directory.
-bool IsOriginalPlace(const ClonePlace& source, const ClonePlace& target) {
+bool IsOriginalPlace(const ReadView& view, const ClonePlace& source, const ClonePlace& target) {
   if (!source.inode) return false;
-  const InodeId live = LiveInodeOf(InodeId(source.inode->attributes().inode()));
-  return (target.inode && target.inode->attributes().inode() == live.value) ||
-         (source.name == target.name && LiveInodeOf(source.directory) == target.directory);
+  const auto was = [](const v1::InodeRecord& now, InodeId past) {
+    const uint64_t id = LiveInodeOf(past).value;
+    return now.attributes().inode() == id || std::ranges::count(now.former_inodes(), id) > 0;
+  };
+  if (target.inode && was(*target.inode, InodeId(source.inode->attributes().inode()))) return true;
+  const Result<v1::InodeRecord> parent = LoadDirectory(view, target.directory);
+  return source.name == target.name && parent && was(*parent, source.directory);
 }
 
 // What is replaced is kept inside the target if that has snapshots, or if it cannot go beside it.
@@ -133,7 +137,7 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   if (order.shown_target().empty()) order.set_shown_target(request.target());
   if (request.is_restore() && state.cluster_version() >= kInPlaceRestoreClusterVersion) {
     order.set_is_in_place(request.replaces() && target.inode);
-    order.set_relinks(IsOriginalPlace(source, target));
+    order.set_relinks(IsOriginalPlace(view, source, target));
   }
   RETURN_IF_ERROR(SetCloneTarget(view, target, order));
   return order;

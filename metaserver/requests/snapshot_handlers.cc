@@ -91,9 +91,9 @@ Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
   }
   ASSIGN_OR_RETURN(auto inherited,
                    InheritedView(*view, request.caller(), rule).FindInherited(directory));
-  std::ranges::sort(inherited, {}, &v1::SnapshotRow::era);
-  for (const v1::SnapshotRow& snapshot : inherited) {
-    (*response.add_inherited() = DescribeSnapshot(snapshot)).clear_sums();
+  std::ranges::sort(inherited, {}, [](const InheritedSnapshot& each) { return each.row.era(); });
+  for (const InheritedSnapshot& snapshot : inherited) {
+    (*response.add_inherited() = DescribeSnapshot(snapshot.row)).clear_sums();
   }
   ASSIGN_OR_RETURN(auto schedule, LoadRow<v1::SnapshotSchedule>(*view, ScheduleKey(directory)));
   if (!schedule) return response;

@@ -23,9 +23,9 @@ InodeId DirectoryInKey(std::string_view key) {
   return is_name ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
 }
 
-std::string InheritedEntry(uint32_t slot, InodeId directory, std::string_view name) {
+std::string InheritedEntry(InodeId directory, std::string_view name) {
   v1::DentryRecord entry;
-  entry.set_inode(InodeInSlot(slot, directory).value);
+  entry.set_inode(directory.value);
   entry.set_mode(S_IFDIR);
   entry.set_name(std::string(name));
   return entry.SerializeAsString();
@@ -61,14 +61,26 @@ Result<bool> InheritedView::CouldReach(const v1::SnapshotRow& snapshot, InodeId 
   return false;
 }
 
-Result<std::vector<v1::SnapshotRow>> InheritedView::FindInherited(InodeId directory, size_t most,
-                                                                  std::string_view name) const {
-  std::vector<v1::SnapshotRow> inherited;
+Result<InodeId> InheritedView::FindInSnapshot(const v1::SnapshotRow& snapshot,
+                                              const v1::InodeRecord& directory) const {
+  for (int i = 0; i <= directory.former_inodes_size(); ++i) {
+    const InodeId id(i == 0 ? directory.attributes().inode() : directory.former_inodes(i - 1));
+    ASSIGN_OR_RETURN(const bool could_reach, CouldReach(snapshot, id));
+    if (could_reach) return InodeInSlot(snapshot.slot(), id);
+  }
+  return InodeId();
+}
+
+Result<std::vector<InheritedSnapshot>> InheritedView::FindInherited(InodeId directory, size_t most,
+                                                                    std::string_view name) const {
+  std::vector<InheritedSnapshot> inherited;
+  v1::InodeRecord start;
   std::set<std::string> names;
   std::set<InodeId> seen;
   for (InodeId at = directory; seen.insert(at).second;) {
     ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(past_, schema::InodeKey(at)));
     if (!record || !IsDirectory(*record)) break;
+    if (at == directory) start = *record;
     std::vector<v1::SnapshotRow> snapshots;
     if (record->attributes().snapshots() > 0) {
       ASSIGN_OR_RETURN(snapshots, FindSnapshots(past_, at));
@@ -76,9 +88,11 @@ Result<std::vector<v1::SnapshotRow>> InheritedView::FindInherited(InodeId direct
     for (; !snapshots.empty(); snapshots.pop_back()) {
       const v1::SnapshotRow& snapshot = snapshots.back();
       if (!IsShown(snapshot) || (!name.empty() && snapshot.origin().name() != name)) continue;
-      ASSIGN_OR_RETURN(const bool shows, at == directory ? true : CouldReach(snapshot, directory));
-      if (!shows || !names.insert(snapshot.origin().name()).second || at == directory) continue;
-      inherited.push_back(snapshot);
+      ASSIGN_OR_RETURN(const InodeId past,
+                       at == directory ? RootOf(snapshot) : FindInSnapshot(snapshot, start));
+      if (past == InodeId() || !names.insert(snapshot.origin().name()).second || at == directory)
+        continue;
+      inherited.push_back({snapshot, past});
       if (inherited.size() == most) return inherited;
     }
     at = InodeId(record->parent());
@@ -96,7 +110,8 @@ Result<std::optional<std::string>> InheritedView::Get(std::string_view key) cons
   const InodeId directory = LiveInodeOf(parent);
   ASSIGN_OR_RETURN(const auto found, FindInherited(directory, 1, is_listing ? "" : name));
   if (found.empty()) return row;
-  return InheritedEntry(is_listing ? kListingSlot : found.front().slot(), directory, name);
+  return InheritedEntry(is_listing ? InodeInSlot(kListingSlot, directory) : found.front().directory,
+                        name);
 }
 
 Status InheritedView::Scan(
@@ -109,10 +124,9 @@ Status InheritedView::Scan(
     return rows.emplace(key, value).second;
   }));
   ASSIGN_OR_RETURN(const auto inherited, FindInherited(LiveInodeOf(listing)));
-  for (const v1::SnapshotRow& snapshot : inherited) {
+  for (const auto& [snapshot, directory] : inherited) {
     const std::string& name = snapshot.origin().name();
-    rows[schema::DentryKey(listing, name)] =
-        InheritedEntry(snapshot.slot(), LiveInodeOf(listing), name);
+    rows[schema::DentryKey(listing, name)] = InheritedEntry(directory, name);
   }
   auto row = rows.lower_bound(std::max(prefix, from));
   while (row != rows.end() && row->first.starts_with(prefix) && visit(row->first, row->second))

@@ -15,6 +15,11 @@ namespace cairn {
 // Returns whether the export, as it is now, existed when the snapshot of this slot was taken.
 Result<bool> ExportPrecedesSnapshot(const ReadView& view, const v1::Export& rule, uint32_t slot);
 
+struct InheritedSnapshot {
+  v1::SnapshotRow row;
+  InodeId directory;  // As it is in that snapshot.
+};
+
 // Thread-safe. Its arguments must outlive it.
 class InheritedView final : public ReadView {
  public:
@@ -28,11 +33,15 @@ class InheritedView final : public ReadView {
 
   // Returns up to `most` snapshots from above in which the caller could reach the directory. Of
   // several with one name, the nearest counts. A `name` selects that one.
-  Result<std::vector<v1::SnapshotRow>> FindInherited(InodeId directory, size_t most = SIZE_MAX,
-                                                     std::string_view name = {}) const;
+  Result<std::vector<InheritedSnapshot>> FindInherited(InodeId directory, size_t most = SIZE_MAX,
+                                                       std::string_view name = {}) const;
 
  private:
   Result<bool> CouldReach(const v1::SnapshotRow& snapshot, InodeId directory) const;
+  // Returns the inode that the directory has in the snapshot, or 0 if the caller could not reach
+  // it.
+  Result<InodeId> FindInSnapshot(const v1::SnapshotRow& snapshot,
+                                 const v1::InodeRecord& directory) const;
 
   const ReadView& past_;
   const v1::Caller& caller_;

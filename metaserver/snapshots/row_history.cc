@@ -8,6 +8,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/layers/file_layers.h"
+#include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/snapshots/snapshot_bug.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "metaserver/transactions/lives.h"
@@ -134,9 +135,10 @@ Status RowHistory::SaveInode(const v1::InodeRecord& stored, v1::InodeRecord* nex
   ASSIGN_OR_RETURN(*row.mutable_inode(),
                    KeepBytes(stored, next, {LayerUser::Kind::kSnapshot, inode, era()}, txn_));
   row.mutable_inode()->clear_former_covers();
-  if (txn_.state().books().life_count() > 0 &&
-      txn_.state().cluster_version() >= kInPlaceRestoreClusterVersion) {
-    row.mutable_inode()->set_was_ephemeral(IsEphemeral(txn_, inode));
+  if (txn_.state().cluster_version() >= kInPlaceRestoreClusterVersion) {
+    const v1::Books& books = txn_.state().books();
+    row.mutable_inode()->set_was_ephemeral(books.life_count() > 0 && IsEphemeral(txn_, inode));
+    if (IsDirectory(stored)) KeepDirectorySettings(txn_, inode, books, *row.mutable_inode());
   }
   if (stored.attributes().xattrs() > 0) RETURN_IF_ERROR(AddFormerXattrs(txn_, inode, xattrs, row));
   Save(schema::InodeKey(inode), holders, row);

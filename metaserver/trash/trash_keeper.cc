@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "metaserver/queues/jobs.h"
+#include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/transactions/timers.h"
-#include "namespace/quota_id.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -16,18 +16,6 @@ constexpr size_t kMaxProgramNameBytes = 16;  // As in Linux.
 
 // What a restore has replaced is kept at least this long, even with the trash off.
 constexpr uint32_t kReplacedTreeSeconds = 7 * kDefaultTrashSeconds;
-
-void KeepDirectorySettings(const ReadView& view, InodeId directory, const v1::Books& books,
-                           v1::TrashedInode& kept) {
-  if (books.quotas().count() > 0) {
-    const std::string key = schema::QuotaKey(QuotaId::OfDirectory(directory));
-    const auto quota = LoadRow<v1::QuotaRecord>(view, key).value_or(std::nullopt);
-    if (quota) *kept.mutable_quota()->mutable_limits() = quota->limits();
-  }
-  if (const auto queue = books.queue_count() > 0 ? FindQueue(view, directory) : std::nullopt) {
-    *kept.mutable_queue()->mutable_settings() = queue->settings();
-  }
-}
 
 // Copies field by field, because the message comes from a mount.
 void RecordDeletion(const v1::Deletion& deletion, v1::TrashEntry& entry) {

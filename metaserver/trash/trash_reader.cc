@@ -219,6 +219,7 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
     item.set_had_trash_off(record.has_trash_seconds() && record.trash_seconds() == 0);
     item.set_is_unlisted(!MayList({inode, record.attributes()}));
   } else if (item.may_restore()) {
+    if (record.has_attributes()) item.set_size(record.attributes().size());
     item.set_has_lost_writes(record.has_lost_writes());
     *item.mutable_modify_time() = record.attributes().modify_time();
   }

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/printable.h"
 #include "metaserver/layers/file_layers.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "metaserver/trash/trash_entries.h"
 #include "metaserver/trash/trash_reader.h"
 #include "namespace/names.h"
@@ -79,6 +81,7 @@ class TrashSource final : public TreeSource {
 
   Result<SourceEntry> Top() override;
   Result<SourcePage> List(std::string_view place, std::string_view cursor, size_t most) override;
+  void NoteCopy(const SourceEntry& entry, InodeId copy, MetadataTransaction& txn) override;
   Result<bool> AfterAppearing(std::string& cursor, MetadataTransaction& txn) override;
 
  private:
@@ -89,6 +92,7 @@ class TrashSource final : public TreeSource {
 
   InodeId directory() const { return InodeId(selection_.directory()); }
   bool is_merge() const { return selection_.name().empty(); }
+  SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept, bool is_live = false) const;
   Status CheckTopIsThere() const;
   const v1::TrashEntry* Choose(InodeId parent, const v1::TrashedName& row) const;
   bool WasRestored(InodeId parent, std::string_view name, const v1::TrashEntry& entry) const;
@@ -101,9 +105,26 @@ class TrashSource final : public TreeSource {
   std::optional<v1::TrashEntry> top_;
 };
 
-SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept, bool is_live = false) {
+// Returns the file that an earlier restore has made for another name, if it is still unchanged.
+InodeId FindRestoredLink(const ReadView& view, const v1::TrashedInode& kept) {
+  const InodeId id(kept.restored_as());
+  if (id == InodeId()) return {};
+  const auto state_of = [](const v1::InodeRecord& inode) {
+    const v1::Attributes& a = inode.attributes();
+    return std::tuple(a.mode(), a.uid(), a.gid(), a.size(), a.modify_time().SerializeAsString(),
+                      inode.file().inline_data());
+  };
+  const Result<v1::InodeRecord> file = LoadInode(view, id);
+  const bool is_same =
+      file && state_of(*file) == state_of(kept.inode()) && !HasWriter(view, id).value_or(true);
+  return is_same && LiesInTree(view, id, kRootInode).value_or(false) ? id : InodeId();
+}
+
+SourceEntry TrashSource::SourceEntryOf(std::string name, v1::TrashedInode kept,
+                                       bool is_live) const {
   SourceEntry entry;
-  if (is_live) entry.survivor = InodeId(kept.inode().attributes().inode());
+  entry.survivor =
+      is_live ? InodeId(kept.inode().attributes().inode()) : FindRestoredLink(view_, kept);
   if (kept.has_quota()) entry.quota = kept.quota();
   if (kept.has_queue()) entry.queue = kept.queue();
   entry.name = std::move(name);
@@ -180,6 +201,15 @@ Result<SourcePage> TrashSource::List(std::string_view place, std::string_view cu
   return page;
 }
 
+void TrashSource::NoteCopy(const SourceEntry& entry, InodeId copy, MetadataTransaction& txn) {
+  const v1::Attributes& attributes = entry.inode.attributes();
+  if (!order_.relinks() || IsDirectory(entry.inode) || attributes.links() < 2) return;
+  std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, InodeId(attributes.inode()));
+  if (!kept || !kept->has_inode()) return;
+  kept->set_restored_as(copy.value);
+  txn.Put(TrashedInodeKey(InodeId(attributes.inode())), *kept);
+}
+
 // In doubt the entry stays. A merge has left out the names that were taken.
 bool TrashSource::WasRestored(InodeId parent, std::string_view name,
                               const v1::TrashEntry& entry) const {
@@ -192,6 +222,7 @@ bool TrashSource::WasRestored(InodeId parent, std::string_view name,
   if (closed_era != 0 && closed_era >= selection_.synced_era()) return false;
   if (!is_merge() || parent != directory()) return true;
   const Result<v1::DentryRecord> now = LoadEntry(view_, InodeId(order_.directory()), name);
+  if (now && now->inode() == found->kept.restored_as()) return true;
   if (!now || now->inode() < selection_.first_inode()) return false;
   const Result<v1::InodeRecord> made = LoadInode(view_, InodeId(now->inode()));
   const v1::Time& modified = found->kept.inode().attributes().modify_time();

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import sqlite3
 import subprocess
 
 from access import export_test
@@ -123,6 +124,74 @@ def hard_links_quotas_and_queues_come_back():
         c.cairn("fsck")
 
 
+def what_cannot_be_removed_frees_no_quota():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        for number, subject in enumerate((None, ["--user", USER + 1])):
+            home, uid = make(c.mount / f"home{number}", "work/log"), USER + number
+            work = home / "work"
+            fill(work / "data", 6)
+            run("chown", "-R", f"{uid}:{uid}", home)
+            snapshot("create", home, "good")
+            (work / "data").unlink()
+            fill(make(work / "of-root", "note") / "data", 7)
+            c.cairn("quota", "set", *(subject or [home]), "--bytes", "3M" if subject else "10M")
+            before = names(home)
+            refused = as_user(0 if subject else uid,
+                              f"cairn snapshot restore {work} good --replace")
+            assert refused.returncode != 0 and "quota exceeded" in refused.stderr, refused
+            assert (subject or "of-root" in refused.stderr) and names(home) == before, refused
+
+
+def subdirectories_keep_their_identity_settings_and_history():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "plain/deep/file", "renamed/file", "removed/sub/file")
+        for name in ("renamed", "removed"):
+            c.cairn("quota", "set", top / name, "--bytes", "1M")
+        run(CAIRN, "queue", "create", top / "jobs")
+        snapshot("create", c.mount, "good")
+        (top / "new").mkdir()
+        assert not (top / "new/.snapshots/good").exists()
+        inode = (top / "plain/deep").stat().st_ino
+        os.setxattr(top / "plain", "user.note", b"later")
+        (top / "renamed").rename(top / "other")
+        run("rm", "-r", top / "removed", top / "jobs")
+        kept = pathlib.Path(replace(top)["kept"])
+        assert (top / "plain/deep").stat().st_ino == inode
+        assert os.getxattr(kept / "plain", "user.note") == b"later"
+        assert not fits(top / "renamed", 2) and not fits(top / "removed", 2)
+        run(CAIRN, "queue", "put", top / "jobs", "job")
+
+        links = (top / "plain/deep/file", top / "removed/link")
+        c.cairn("quota", "rm", top / "removed")
+        os.link(*links)
+        run("rm", "-r", top / "plain", top / "removed")
+        trash("restore", top / "plain", top / "removed")
+        assert os.path.samefile(*links)
+        for path in ("plain/deep", "removed/sub"):
+            assert (top / path / ".snapshots/good/file").read_text() == f"{path}/file"
+        c.cairn("fsck")
+
+
+def a_file_comes_back_with_its_own_journal_and_through_no_link():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "release/file")
+        (top / "current").symlink_to("release")
+        database = sqlite3.connect(top / "db", isolation_level=None)
+        database.executescript("pragma journal_mode=wal; create table t(x); insert into t select 1")
+        snapshot("create", top, "good")
+        database.execute("insert into t select 2")
+        refused = cairn("snapshot", "restore", top / "db", "good", "--replace")
+        assert refused.returncode != 0 and "db-wal is a journal" in refused.stderr, refused
+        database.close()
+        replace(top / "db")
+        assert run("sqlite3", top / "db", "select x from t").stdout == "1\n"
+
+        (top / "current").unlink()
+        refused = cairn("snapshot", "restore", top / "current/file", "good")
+        assert "symbolic link" in refused.stderr and not (top / "current").exists(), refused
+
+
 def a_directory_of_many_entries_is_replaced_in_parts():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", *map(str, range(5000)))
@@ -183,7 +252,8 @@ def a_reader_is_no_writer_and_lost_writes_are_reported():
         with open(c.mount / "late", "wb", buffering=0) as file:
             file.write(bytes(MIB))
             (c.mount / "late").unlink()
-        wait_until(lambda: "incomplete" in cairn("trash", "restore", file.name, "--dry-run").stderr,
+        dry_run = ("trash", "restore", file.name, "--dry-run")
+        wait_until(lambda: "last writes" in cairn(*dry_run).stderr,
                    60, "the mount to give the writes up")
         c.start("chunk", 1)
         assert_fails(cairn("trash", "restore", file.name), 7, "incomplete")
@@ -192,5 +262,8 @@ def a_reader_is_no_writer_and_lost_writes_are_reported():
 if __name__ == "__main__":
     main(settings_and_open_directories_stay, only_the_result_counts_for_quotas,
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
+         what_cannot_be_removed_frees_no_quota,
+         subdirectories_keep_their_identity_settings_and_history,
+         a_file_comes_back_with_its_own_journal_and_through_no_link,
          snapshots_from_above_show_only_to_those_who_could_reach_the_directory,
          a_reader_is_no_writer_and_lost_writes_are_reported)

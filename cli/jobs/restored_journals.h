@@ -1,0 +1,20 @@
+// Keeps a database file and its journals together in a restore. A database applies whatever journal
+// it finds, so one of another time corrupts it, and a missing one loses transactions.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/status.h"
+
+namespace cairn {
+
+inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
+
+// Returns the suffixes of the journals that must be restored with the file `source` of a snapshot.
+// kExists: a journal of another time lies beside `target`.
+Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
+                                                       const std::string& target);
+
+}  // namespace cairn

@@ -1,0 +1,149 @@
+#include "metaserver/jobs/kept_directories.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "common/printable.h"
+#include "metaserver/frozen/frozen_trees.h"
+#include "metaserver/jobs/directory_settings.h"
+#include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/replaced_tree.h"
+#include "metaserver/jobs/restore_usage.h"
+#include "metaserver/queues/jobs.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
+#include "permissions/access.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMaxPlainDirectoriesTried = 256;
+
+Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::Caller& caller,
+                    const v1::Time& now, const MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, InodeId(pair.live())));
+  RETURN_IF_ERROR(CheckNotFrozen(txn, live));
+  if (!MayEmptyDirectory(live, caller)) {
+    return Status::Error(ErrorCode::kPermission, "user {} may not replace the entries of {}",
+                         caller.uid(), Printable(live.name()));
+  }
+  if (pair.restored() == 0) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::InodeRecord restored, LoadDirectory(txn, InodeId(pair.restored())));
+  const UsageSwap swap{UsageOf(txn, restored), UsageOf(txn, live)};
+  return internal::StatusOf(CheckSwap(txn, QuotaId::OfDirectory(InodeId(pair.live())), swap, now));
+}
+
+// Adds directories without settings, the highest first. Mounts and programs may have them open.
+class PlainDirectories {
+ public:
+  PlainDirectories(v1::TreeJobRecord& job, const MetadataTransaction& txn)
+      : caller_(job.order().caller()), progress_(*job.mutable_replacement()), txn_(txn) {}
+
+  Status Add() {
+    for (const Pair& pair : progress_.directories()) paired_.insert(pair.live());
+    for (int i = 0; i < progress_.directories_size(); ++i) {
+      ASSIGN_OR_RETURN(const bool fits, Reserve(progress_.directories(i), i));
+      if (!fits) return OkStatus();
+    }
+    for (size_t i = 0; i < std::min(candidates_.size(), kMaxPlainDirectoriesTried); ++i) {
+      const Pair pair = candidates_[i];
+      if (!MayStay(pair)) continue;
+      ASSIGN_OR_RETURN(const bool fits, Reserve(pair, progress_.directories_size()));
+      if (!fits) break;
+      *progress_.add_directories() = pair;
+    }
+    return OkStatus();
+  }
+
+ private:
+  using Pair = v1::Replacement::Directory;
+
+  // The live directory must be able to become what the restored one is.
+  bool MayStay(const Pair& pair) const {
+    const InodeId id(pair.restored());
+    const auto live = LoadDirectory(txn_, InodeId(pair.live()));
+    const auto restored = LoadDirectory(txn_, id);
+    return live && restored && IsOwner(live->attributes(), caller_) &&
+           IsOwner(restored->attributes(), caller_) && CheckNotFrozen(txn_, *live).ok() &&
+           !FindQueue(txn_, id) &&
+           !txn_.Get(schema::QuotaKey(QuotaId::OfDirectory(id))).value_or(std::nullopt);
+  }
+
+  Result<std::vector<v1::DentryRecord>> List(uint64_t directory) const {
+    std::vector<v1::DentryRecord> entries;
+    const std::string prefix = schema::DentryPrefix(InodeId(directory));
+    RETURN_IF_ERROR(
+        ScanRows<v1::DentryRecord>(txn_, prefix, prefix, [&](auto, v1::DentryRecord entry) {
+          entries.push_back(std::move(entry));
+          return entries.size() < left_;
+        }));
+    return entries;
+  }
+
+  bool IsFrozenFile(const v1::DentryRecord& entry) const {
+    if (S_ISDIR(entry.mode()) || txn_.state().books().frozen_count() == 0) return false;
+    const auto file = LoadInode(txn_, InodeId(entry.inode()));
+    return !file || !CheckNotFrozen(txn_, *file).ok();
+  }
+
+  // Returns whether the same command can move the pair's entries too, and notes its subdirectories.
+  Result<bool> Reserve(const Pair& pair, int index) {
+    ASSIGN_OR_RETURN(const auto live, List(pair.live()));
+    ASSIGN_OR_RETURN(const auto restored, List(pair.restored()));
+    const size_t moves = std::max(live.size(), restored.size());
+    if (moves >= left_) return false;
+    left_ -= moves;
+    for (const v1::DentryRecord& entry : live) {
+      if (IsFrozenFile(entry)) return false;
+      if (!S_ISDIR(entry.mode()) || paired_.contains(entry.inode())) continue;
+      ASSIGN_OR_RETURN(const auto other, FindEntry(txn_, InodeId(pair.restored()), entry.name()));
+      if (!other || !S_ISDIR(other->mode())) continue;
+      Pair& candidate = candidates_.emplace_back();
+      candidate.set_live(entry.inode());
+      candidate.set_restored(other->inode());
+      candidate.set_parent(static_cast<uint32_t>(index));
+    }
+    return true;
+  }
+
+  const v1::Caller& caller_;
+  v1::Replacement& progress_;
+  const MetadataTransaction& txn_;
+  std::set<uint64_t> paired_;
+  std::vector<Pair> candidates_;
+  size_t left_ = kMostEntriesReplaced;
+};
+
+}  // namespace
+
+Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::TreeJobRecord& job,
+                       const MetadataTransaction& txn) {
+  const InodeId top_id(top.attributes().inode());
+  ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id));
+  const bool may_change =
+      MayEmptyDirectory(top, job.order().caller()) && CheckNotFrozen(txn, top).ok();
+  if (children.empty() && !may_change) return OkStatus();
+  auto& pairs = *job.mutable_replacement()->mutable_directories();
+  pairs.Add()->set_live(top_id.value);
+  pairs[0].set_restored(job.top());
+  for (int i = 0; i < pairs.size(); ++i) {
+    RETURN_IF_ERROR(CheckMayStay(pairs[i], job.order().caller(), now, txn));
+    for (const InodeId child : children[InodeId(pairs[i].live())]) {
+      ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, child));
+      ASSIGN_OR_RETURN(const auto restored,
+                       FindEntry(txn, InodeId(pairs[i].restored()), live.name()));
+      if (restored && !S_ISDIR(restored->mode())) continue;
+      v1::Replacement::Directory& pair = *pairs.Add();
+      pair.set_live(child.value);
+      pair.set_restored(restored ? restored->inode() : 0);
+      pair.set_parent(static_cast<uint32_t>(i));
+    }
+  }
+  return PlainDirectories(job, txn).Add();
+}
+
+}  // namespace cairn
