@@ -24,6 +24,9 @@ if [[ $output != *.[gp]ch ]] && command -v ccache >/dev/null; then
     "CCACHE_BASEDIR=${0%/cmake/*}" ccache)
 fi
 
+# clang would build a precompiled header on top of its old version, and then refuse the result.
+[[ $output != *.[gp]ch ]] || rm -f "$output"
+
 # The compilers are quicker with their heap in huge pages.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 
