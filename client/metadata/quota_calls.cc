@@ -42,6 +42,8 @@ Result<Charge> SpendAllowance(MetadataClient& metadata, const QuotaNeed& need, D
   Allowances& allowances = session.allowances();
   ASSIGN_OR_RETURN(QuotaIds quotas, FetchQuotas(metadata, need, deadline));
   Status cause(ErrorCode::kBusy, "its allowances keep being recalled");
+  // A removed file counts for its owner until the leader has heard that it is closed.
+  bool may_free_space = session.HasPendingCloses();
   for (Backoff backoff; !deadline.Passed();) {
     RETURN_IF_ERROR(session.CheckAlive(need.session, need.inode));
     if (std::optional<Charge> charge = allowances.TrySpend(need, quotas)) return *std::move(charge);
@@ -59,6 +61,10 @@ Result<Charge> SpendAllowance(MetadataClient& metadata, const QuotaNeed& need, D
     }
     cause = reply.error();
     if (cause.code() == ErrorCode::kUnknownSession) session.Lost(need.session);
+    if (cause.code() == ErrorCode::kQuotaExceeded && std::exchange(may_free_space, false)) {
+      session.FlushCloses(deadline);
+      continue;
+    }
     if (cause.code() != ErrorCode::kBusy) return Fail(std::move(cause));
     if (!backoff.Sleep(deadline)) break;
   }

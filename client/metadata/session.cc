@@ -255,6 +255,17 @@ Status Session::ReportOpens(InodeId inode, Deadline deadline) {
   return Status(ErrorCode::kDeadlineExceeded, "no metaserver takes the report of open files");
 }
 
+void Session::FlushCloses(Deadline deadline) {
+  const uint64_t rounds = opens_.close_rounds();
+  const uint64_t after_next = rounds + rounds % 2 + 2;
+  absl::MutexLock lock(&mu_);
+  report_now_ = true;
+  const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return stopping_ || !HasPendingCloses() || opens_.close_rounds() >= after_next;
+  };
+  AwaitUntil(mu_, ended, deadline);
+}
+
 void Session::RunRenewalLoop() {
   pthread_setname_np(pthread_self(), "client-session");
   const Duration look_interval =

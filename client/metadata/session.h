@@ -90,6 +90,9 @@ class Session {
   // Waits until the leader knows of the open under lease of this inode, or of all for 0. Without
   // this call it hears of them with the next batch of closes.
   Status ReportOpens(InodeId inode, Deadline deadline);
+  bool HasPendingCloses() const { return opens_.queued() > 0 || opens_.close_rounds() % 2 == 1; }
+  // Sends the next batch of closes at once, and waits for it.
+  void FlushCloses(Deadline deadline);
 
   // The leader says these two in every reply to a Listen. One of release 0.2 or older says neither.
   void OnLeaderFeatures(uint32_t cluster_version, bool may_open_under_lease) {
