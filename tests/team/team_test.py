@@ -34,6 +34,8 @@ def parse_arguments() -> argparse.Namespace:
                         default=os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=WORKLOADS,
                         metavar="NAME", help="only these: %(choices)s")
+    parser.add_argument("--busy", nargs="+", choices=WORKLOADS, default=[], metavar="NAME",
+                        help="these workloads make no pause between their steps")
     parser.add_argument("--faults", nargs="*", choices=Faults.NAMES, default=list(Faults.NAMES),
                         metavar="NAME", help="only these, or none: %(choices)s")
     parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY",
@@ -80,10 +82,11 @@ def main() -> int:
     report.log(f"CAIRN_SEED={arguments.seed}, cluster in {root}, logs in {logs}")
     sanitizers.report_into(logs / "sanitizers")
     is_sanitized = sanitizers.is_sanitized()
+    pause_factor = SANITIZED_PAUSE_FACTOR if is_sanitized else 1
     with Hosts(SERVER_HOSTS, len(MOUNTS)) as network:
         cluster = TeamCluster(root, logs, network)
         workers = [Worker(load_workload(name)(cluster, arguments.seed), report,
-                          SANITIZED_PAUSE_FACTOR if is_sanitized else 1)
+                          0 if name in arguments.busy else pause_factor)
                    for name in dict.fromkeys(arguments.workloads)]
         faults = Faults(cluster, report, arguments.seed).schedule(arguments.faults)
         try:

@@ -23,8 +23,11 @@ SCRATCH = "/scratch"  # Has one copy.
 
 KIB, MIB = 1 << 10, 1 << 20
 HANG_SECONDS = 600
+# It skips the snapshots from above, which are named by date and may be pruned at any time.
 EVICT_PAGES = b"""import os
-for directory, _, names in [*os.walk("."), *os.walk(".snapshots")]:
+snapshots = next(os.walk(".snapshots"), ("", []))[1]
+tops = [".", *(f".snapshots/{name}" for name in snapshots if not name[0].isdigit())]
+for directory, _, names in [each for top in tops for each in os.walk(top)]:
     for name in names:
         path = f"{directory}/{name}"
         if os.path.isfile(path) and os.access(path, os.R_OK):
