@@ -1,7 +1,5 @@
 // `cairn snapshot restore` (docs/operations/clones.md).
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -10,19 +8,19 @@
 #include <optional>
 #include <string>
 
+#include "absl/cleanup/cleanup.h"
 #include "cairn/v1/snapshots.pb.h"
 #include "cli/files/links_on_path.h"
+#include "cli/jobs/directory_copy.h"
+#include "cli/jobs/job_text.h"
 #include "cli/jobs/job_wait.h"
 #include "cli/jobs/restored_journals.h"
-#include "common/descriptor.h"
 #include "common/hash.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
-
-constexpr size_t kMostAclBytes = 64u << 10;
 
 struct SnapshotRestoreOptions {
   std::string path;
@@ -73,15 +71,15 @@ void ClimbWithinSnapshot(PlaceInSnapshot& place) {
     return top ? top->inode / kFirstInodeInSnapshots : 0;
   };
   const std::vector<MountEntry> mounts = ListMounts();
-  while (place.directory.has_relative_path()) {
-    const std::filesystem::path parent = place.directory.parent_path();
-    if (MountOf(mounts, parent.string()) != MountOf(mounts, place.directory.string()) ||
-        ::access(parent.c_str(), R_OK) != 0 || slot_in(parent) != slot_in(place.directory)) {
-      return;
+  const std::filesystem::path start = place.directory;
+  for (std::filesystem::path above = start; above.has_relative_path();) {
+    above = above.parent_path();
+    if (MountOf(mounts, above.string()) != MountOf(mounts, start.string())) return;
+    // A directory whose path is new is found only from itself.
+    if (::access(above.c_str(), R_OK) == 0 && slot_in(above) == slot_in(start) &&
+        FindLocalFile((above / place.snapshot / start.lexically_relative(above)).string())) {
+      place.directory = above;
     }
-    // A directory that was renamed since is found only from itself.
-    if (!FindLocalFile((parent / place.snapshot / place.directory.filename()).string())) return;
-    place.directory = parent;
   }
 }
 
@@ -110,40 +108,14 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
               Printable(path.string()), Printable(name));
 }
 
-// An ACL that the new directory has inherited goes, if the old one had none.
-bool CopyAcls(const std::filesystem::path& from, int to) {
-  std::string acl(kMostAclBytes, '\0');
-  for (const char* name : {"system.posix_acl_access", "system.posix_acl_default"}) {
-    const ssize_t size = ::lgetxattr(from.c_str(), name, acl.data(), acl.size());
-    if (size < 0 && errno != ENODATA && errno != EOPNOTSUPP) return false;
-    if (size < 0) {
-      (void)::fremovexattr(to, name);
-    } else if (::fsetxattr(to, name, acl.data(), static_cast<size_t>(size), 0) != 0) {
-      return false;
-    }
-  }
-  return true;
-}
-
-// They get the modes and ACLs that they had, and from root also the owners.
 Status MakeMissingParents(const PlaceInSnapshot& place) {
   std::filesystem::path now = place.directory;
   std::filesystem::path then = place.directory / place.snapshot;
   for (const std::filesystem::path& name : place.rest.parent_path()) {
     now /= name;
     then /= name;
-    struct stat was{};
-    if (::lstat(now.c_str(), &was) == 0) continue;
-    if (::lstat(then.c_str(), &was) != 0 || ::mkdir(now.c_str(), S_IRWXU) != 0) {
-      return Status::FromErrno(errno, Printable(now.string()));
-    }
-    const Descriptor made(::open(now.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    // Others than root may be unable to give it away, and must be able to write it.
-    const bool is_given = made.is_open() && ::fchown(made.get(), was.st_uid, was.st_gid) == 0;
-    const mode_t mode = (was.st_mode & 07777) | (is_given && ::geteuid() == 0 ? 0 : S_IRWXU);
-    if (!CopyAcls(then, made.get()) || ::fchmod(made.get(), mode) != 0) {
-      return Status::FromErrno(errno, Printable(now.string()));
-    }
+    if (struct stat found{}; ::lstat(now.c_str(), &found) != 0)
+      RETURN_IF_ERROR(MakeDirectoryLike(then, now));
   }
   return OkStatus();
 }
@@ -161,12 +133,40 @@ Result<MountCaller> OpenForRestore(const SnapshotRestoreOptions& options,
   return MountCaller::OpenDirectory(place.directory.string());
 }
 
-v1::CloneRequest WithSuffix(v1::CloneRequest request, const std::string& suffix) {
-  for (std::string* path : {request.mutable_source(), request.mutable_target(),
-                            request.mutable_shown_source(), request.mutable_shown_target()})
-    path->append(suffix);
-  request.set_nonce(RandomBits());
-  return request;
+// The journals are restored under other names first, so that a failure leaves the database as it
+// is.
+Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRequest& request,
+                                     const std::vector<std::string>& suffixes,
+                                     const JobOptions& options, const Console& console) {
+  const std::string staged =
+      fmt::format(".restoring-{:08x}", static_cast<uint32_t>(request.nonce()));
+  absl::Cleanup remove_staged = [&] {
+    for (const std::string& suffix : suffixes)
+      (void)::unlink(fmt::format("{}{}{}", request.shown_target(), suffix, staged).c_str());
+  };
+  for (const std::string& suffix : suffixes) {
+    v1::CloneRequest journal = request;
+    journal.mutable_source()->append(suffix);
+    journal.mutable_target()->append(suffix).append(staged);
+    journal.set_nonce(RandomBits());
+    v1::TreeJobInfo job;
+    Status status = mount.Change(v1::FILES_CLONE, journal, job);
+    if (job.lost_files() > 0) status = {ErrorCode::kIoError, LostFilesText(job)};
+    if (!status.ok())
+      return Fail(status.code(), "cannot restore the journal {}{}: {}",
+                  Printable(request.shown_target()), suffix,
+                  CauseOfJob(status.code(), status.message()));
+  }
+  ASSIGN_OR_RETURN(const ExitCode code, RunCloneRequest(mount, request, options, console));
+  std::move(remove_staged).Cancel();
+  for (const std::string& suffix : suffixes) {
+    const std::string path = request.shown_target() + suffix;
+    if (::rename((path + staged).c_str(), path.c_str()) != 0)
+      return Fail(
+          Status::FromErrno(errno, "cannot rename the journal " + Printable(path + staged)));
+    console.err << fmt::format("Restored its journal {} too.\n", Printable(path));
+  }
+  return code;
 }
 
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
@@ -186,10 +186,15 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   request.set_nonce(RandomBits());
   request.set_shown_source(ShownPath((place.directory / place.snapshot / place.rest).string()));
   request.set_shown_target(options.to ? ShownPath(*options.to) : path.string());
-  if (const auto source = FindLocalFile(request.shown_source()); !source) {
+  const Result<LocalFile> source = FindLocalFile(request.shown_source());
+  if (!source) {
     if (source.error().code() != ErrorCode::kNotFound) return Fail(source.error());
     return Fail(ErrorCode::kNotFound, "the snapshot {} of {} has no {}", Printable(options.name),
                 Printable(place.directory.string()), Printable(place.rest.string()));
+  }
+  if (options.to && options.to->ends_with('/') && !S_ISDIR(source->mode)) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "--to takes the new path of the file, not a directory");
   }
   if (!options.replace && FindLocalFile(request.shown_target())) {
     return Fail(ErrorCode::kExists,
@@ -200,14 +205,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   ASSIGN_OR_RETURN(const auto journals,
                    FindJournalsToRestore(request.shown_source(), request.shown_target()));
   ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));
-  ASSIGN_OR_RETURN(ExitCode code, RunCloneRequest(mount, request, options.job, console));
-  for (const std::string& suffix : journals) {
-    // Standard output has one document at most.
-    ASSIGN_OR_RETURN(const ExitCode of_journal, RunCloneRequest(mount, WithSuffix(request, suffix),
-                                                                {}, {console.err, console.err}));
-    if (code == ExitCode::kOk) code = of_journal;
-  }
-  return code;
+  return RestoreWithJournals(mount, request, journals, options.job, console);
 }
 
 }  // namespace

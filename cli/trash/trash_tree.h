@@ -22,6 +22,7 @@ struct TrashTree {
   bool is_in_place = true;
   bool supports_filters = true;  // As in ListTrashResponse.
   std::function<std::optional<struct stat>(const std::string& path)> stat_target;
+  std::function<std::string(const std::string& path)> acl_of_target;
   // Whether the target has a database for this journal, or a journal for this database.
   std::function<bool(const v1::TrashItem& item)> has_foreign_partner;
 

@@ -14,14 +14,20 @@ namespace {
 constexpr size_t kMaxDeletionsInFilter = 1024;
 constexpr char kNameIsTaken[] = "the name is taken: restore to another place with --to PATH";
 constexpr char kDirectoryDiffers[] =
-    "a directory with another owner or a wider mode has the name: change that, or use --to PATH";
+    "a directory with another owner or a wider mode, group or ACL has the name: change that, or "
+    "use --to PATH";
 constexpr char kIsOfEarlierDirectory[] =
     "it was in an earlier directory of this path: repeat the command to add it";
 
 // A directory that was created again must not expose the files of the removed one.
-bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item) {
-  return S_ISDIR(existing.st_mode) && S_ISDIR(item.mode()) && existing.st_uid == item.uid() &&
-         (existing.st_mode & ~item.mode() & (S_IXGRP | S_IXOTH)) == 0;
+bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const TrashTree& tree) {
+  const mode_t others = existing.st_mode & (S_IXGRP | S_IXOTH);
+  if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || existing.st_uid != item.uid() ||
+      (others & ~item.mode()) != 0)
+    return false;
+  const bool was_public = (~item.mode() & (S_IXGRP | S_IXOTH)) == 0 && item.access_acl().empty();
+  return others == 0 || was_public || !item.has_gid() ||
+         (existing.st_gid == item.gid() && tree.acl_of_target(item.path()) == item.access_acl());
 }
 
 // The entry of a file that was open, or has other names, outlasts its restore.
@@ -83,7 +89,7 @@ class UndoPlanner {
 
   Status PlaceInExistingDirectory(const v1::TrashItem& item) {
     if (const std::optional<struct stat> existing = tree_.FindAtTarget(item)) {
-      if (MayMergeInto(*existing, item) && tree_.supports_filters) return OkStatus();
+      if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) return OkStatus();
       const bool differs =
           S_ISDIR(existing->st_mode) && S_ISDIR(item.mode()) && tree_.supports_filters;
       const char* cause = differs ? kDirectoryDiffers : kNameIsTaken;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/files/change_text.h"
+#include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_text.h"
 #include "cli/trash/trash_text.h"
 #include "common/hash.h"
@@ -29,13 +30,15 @@ Status ExplainTrashRefusal(const Status& refusal, const v1::RestoreTrashRequest&
                        refusal.message());
 }
 
-// Each gets the mode of the directory that it stands for, or is private if that is gone.
+// Each gets the permissions of the directory that it stands for, or is private if that is gone.
 Status MakeTargetDirectories(const UndoScope& scope, const std::string& path) {
   if (!path.empty()) RETURN_IF_ERROR(MakeTargetDirectories(scope, ParentInTrashTree(path)));
-  struct stat source{};
-  const mode_t mode = ::stat(scope.SourceOf(path).c_str(), &source) == 0 ? source.st_mode : S_IRWXU;
   const std::string target = scope.TargetOf(path);
-  if (::mkdir(target.c_str(), mode) == 0 || errno == EEXIST) return OkStatus();
+  std::error_code error;
+  if (std::filesystem::exists(target, error)) return OkStatus();
+  if (std::filesystem::is_directory(scope.SourceOf(path), error))
+    return MakeDirectoryLike(scope.SourceOf(path), target);
+  if (::mkdir(target.c_str(), S_IRWXU) == 0) return OkStatus();
   return Status::FromErrno(errno, Printable(target));
 }
 

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_wait.h"
 #include "cli/trash/deletions.h"
 #include "cli/trash/trash_pages.h"
@@ -85,6 +86,7 @@ Status UndoScope::Load(const std::string& path, const std::optional<std::string>
   tree_.is_live_directory = IsExistingDirectory(path);
   tree_.is_in_place = source_ == target_;
   tree_.stat_target = [this](const std::string& below) { return StatTarget(below); };
+  tree_.acl_of_target = [this](const std::string& below) { return ReadAccessAcl(TargetOf(below)); };
   tree_.has_foreign_partner = [this](const v1::TrashItem& item) {
     return HasForeignPartner(TargetOf(item.path()), item);
   };

@@ -3,19 +3,24 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/printable.h"
 #include "metaserver/quotas/quota_keeper.h"
 #include "metaserver/quotas/standing.h"
+#include "metaserver/snapshots/past_view.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn {
 namespace {
 
-Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view) {
+// Quotas and queues are the settings that can be copied.
+Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, bool with_copyable) {
   std::set<InodeId> found;
   for (const std::string_view prefix : {kSchedulePrefix, kSnapshotPrefix, schema::kQueuePrefix}) {
+    if (prefix == schema::kQueuePrefix && !with_copyable) continue;
     RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, auto) {
       found.emplace(schema::KeyNumber(key.substr(1)));
       return true;
@@ -24,7 +29,7 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view) {
   RETURN_IF_ERROR(
       view.Scan(schema::kQuotaPrefix, schema::kQuotaPrefix, [&](std::string_view key, auto) {
         const QuotaId quota{schema::KeyNumber(key.substr(1))};
-        if (quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
+        if (with_copyable && quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
         return true;
       }));
   const auto add_export = [&](std::string_view, const v1::Export& rule) {
@@ -42,11 +47,8 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view) {
   return found;
 }
 
-}  // namespace
-
-Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const ReadView& view,
-                                                                         InodeId top) {
-  ASSIGN_OR_RETURN(const std::set<InodeId> all, FindAllWithSettings(view));
+std::map<InodeId, std::set<InodeId>> FindPathsFrom(const ReadView& view, InodeId top,
+                                                   const std::set<InodeId>& all) {
   std::map<InodeId, std::set<InodeId>> children;
   std::set<InodeId> seen;
   for (InodeId at : all) {
@@ -63,6 +65,14 @@ Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const R
   return children;
 }
 
+}  // namespace
+
+Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const ReadView& view,
+                                                                         InodeId top) {
+  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, /*with_copyable=*/true));
+  return FindPathsFrom(view, top, all);
+}
+
 void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTransaction& txn) {
   v1::Books& books = *txn.mutable_state().mutable_books();
   if (source.queue) {
@@ -76,6 +86,43 @@ void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTrans
     BeginQuotaEpoch(txn);
     quotas.set_limits_epoch(quotas.epoch());
   }
+}
+
+Status MergeSettings(SourceEntry source, const v1::TreeJobOrder& order, MetadataTransaction& txn) {
+  if (!order.has_trash() || !order.relinks() || (!source.quota && !source.queue)) return OkStatus();
+  const InodeId id(order.directory());
+  ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(txn, id));
+  if (directory.attributes().uid() != source.inode.attributes().uid()) return OkStatus();
+  ASSIGN_OR_RETURN(const auto quota, txn.Get(schema::QuotaKey(QuotaId::OfDirectory(id))));
+  ASSIGN_OR_RETURN(const auto queue, txn.Get(schema::QueueKey(id)));
+  ASSIGN_OR_RETURN(const bool is_empty, IsEmptyDirectory(txn, id));
+  if (quota) source.quota.reset();
+  if (queue || !is_empty) source.queue.reset();
+  RestoreSettings(source, id, txn);
+  return OkStatus();
+}
+
+Status CheckNoSettingsStranded(const ReadView& view, InodeId top, const v1::TreeJobOrder& order) {
+  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, /*with_copyable=*/false));
+  const PastView past(view);
+  const InodeId source(order.inode());
+  for (const auto& [id, children] : FindPathsFrom(view, top, all)) {
+    const InodeId past_id = InodeInSlot(SlotOf(source), id);
+    const auto then = LoadDirectory(past, past_id);
+    if (id == top || !then || !LiesInTree(past, past_id, source).value_or(false)) continue;
+    ASSIGN_OR_RETURN(const v1::InodeRecord now, LoadDirectory(view, id));
+    ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, InodeId(now.parent())));
+    ASSIGN_OR_RETURN(const auto past_parent, LoadDirectory(past, InodeId(then->parent())));
+    const bool has_same_parent = then->parent() == source.value
+                                     ? now.parent() == top.value
+                                     : parent.name() == past_parent.name();
+    if (has_same_parent && now.name() == then->name()) continue;
+    return Status::Error(ErrorCode::kTextBusy,
+                         "{} was moved or renamed from {}, and the exports, schedules, snapshots "
+                         "or registrations in it would stay behind: move it back first",
+                         Printable(now.name()), Printable(then->name()));
+  }
+  return OkStatus();
 }
 
 }  // namespace cairn

@@ -157,11 +157,10 @@ class EntryExchange {
     return OkStatus();
   }
 
-  // It is stored in any case, so that the leader recalls it. A target that holds the replaced tree
-  // keeps its attributes.
+  // It is stored in any case, so that the leader recalls it.
   Status UpdateDirectory(bool is_complete) {
     ASSIGN_OR_RETURN(v1::InodeRecord live, LoadDirectory(txn_, InodeId(pair().live())));
-    if (is_complete && pair().restored() != 0 && pair().live() != job_.order().directory()) {
+    if (is_complete && pair().restored() != 0) {
       ASSIGN_OR_RETURN(const auto restored, LoadDirectory(txn_, InodeId(pair().restored())));
       const v1::Caller& caller = job_.order().caller();
       if (IsOwner(live.attributes(), caller) && IsOwner(restored.attributes(), caller)) {

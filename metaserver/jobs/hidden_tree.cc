@@ -9,6 +9,7 @@
 
 #include "common/printable.h"
 #include "metaserver/jobs/directory_settings.h"
+#include "metaserver/jobs/hot_journals.h"
 #include "metaserver/jobs/lost_data_check.h"
 #include "metaserver/jobs/restore_usage.h"
 #include "metaserver/jobs/step_recall.h"
@@ -99,6 +100,7 @@ class TreeGrowth {
   }
 
   Status Add(InodeId directory, const SourceEntry& entry) {
+    RETURN_IF_ERROR(NoteHotJournal(entry, directory, job_, txn_));
     std::string link_key;
     if (!IsDirectory(entry.inode) && entry.inode.attributes().links() > 1) {
       link_key = LinkedCopyKey(job_.id(), InodeId(entry.inode.attributes().inode()));
@@ -263,6 +265,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   txn.AddInode(copy);
   EndHiddenChange(now, txn);
   job.set_top(copy.attributes().inode());
+  if (job.order().name().empty()) RETURN_IF_ERROR(MergeSettings(top, job.order(), txn));
   if (!job.order().name().empty()) RestoreSettings(top, InodeId(job.top()), txn);
   if (job.order().is_in_place()) CountAdded(copy, txn, job);
   job.set_done_inodes(1);

@@ -4,6 +4,9 @@
 
 #include <set>
 
+#include "common/printable.h"
+#include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_steps.h"
 
 namespace cairn {
@@ -11,15 +14,31 @@ namespace {
 
 // A busy directory has new files at every look. The step itself fails if it matters.
 constexpr size_t kMaxRecallsOfStep = 6;
+// A mount closes its idle files at a recall, and reports that with its next batch.
+constexpr Duration kClosePoll = std::chrono::milliseconds(100);
+constexpr int kMaxClosePolls = 20;
+
+Status CheckTrashCanKeep(const ClusterSpace& cluster) {
+  const Result<ClusterSpace::Space> space = cluster.CurrentSpace();
+  if (!space || space->available_bytes >= space->total_bytes / 100) return OkStatus();
+  return {ErrorCode::kNoSpace,
+          "a quota has no space for the present files, and the disks are too full to keep them in "
+          "the trash: free some space, or remove those files first"};
+}
 
 }  // namespace
 
-Result<std::vector<ChangeSet>> TryTreeJobStep(v1::Command command, ReplicatedState& state) {
+Result<TriedStep> TryTreeJobStep(v1::Command command, ReplicatedState& state) {
   const std::unique_ptr<ReadView> view = state.View();
   ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*view));
   *command.mutable_time() = state.Now();
-  RETURN_IF_ERROR(RunTreeJobCommand(command, txn));
-  return txn.TakeChangeSets();
+  ASSIGN_OR_RETURN(const v1::Outcome outcome, RunTreeJobCommand(command, txn));
+  const auto discards = [&](const ReadView& rows) {
+    const Result<v1::TreeJobRecord> job = LoadTreeJob(rows, outcome.tree_job());
+    return job && job->replacement().must_discard();
+  };
+  const bool begins_discard = command.tree_job().is_in_place() && discards(txn) && !discards(*view);
+  return TriedStep{txn.TakeChangeSets(), begins_discard};
 }
 
 struct JobProposer::Attempt {
@@ -27,17 +46,23 @@ struct JobProposer::Attempt {
   Proposer::Done done;
   std::set<InodeId> recalled;
   std::vector<LeaseTable::Change> changes;
+  std::vector<InodeId> databases;  // As in hot_journals.h.
+  int close_polls = 0;
 };
 
 void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Proposer::Done done) {
   const Term term = parts_.state.ServingTerm();
   if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  auto inodes = FindEndangeredDatabases(*parts_.state.View(), command.tree_job());
+  if (!inodes) return done(Fail(inodes.error()));
   const auto attempt = std::make_shared<Attempt>();
+  attempt->databases = *inodes;
   attempt->command = std::move(command);
   attempt->command.set_only_in_term(term.value);
   attempt->done = std::move(done);
   // Until then, queued changes of the directory could make the trial run fail.
-  Recall(attempt, {InodeId(order.directory())});
+  inodes->emplace_back(order.directory());
+  Recall(attempt, *std::move(inodes));
 }
 
 void JobProposer::Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes) {
@@ -49,16 +74,36 @@ void JobProposer::Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes)
                              });
 }
 
+Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const {
+  for (const InodeId file : databases) {
+    if (parts_.leases.PresumedHolders(file).empty() &&
+        !parts_.sessions.OthersMayHold(SessionId(), file))
+      continue;
+    ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*parts_.state.View(), file));
+    return Status::Error(ErrorCode::kTextBusy,
+                         "the database {} is open, and the snapshot's journal would corrupt it: "
+                         "stop its program first, or use --to PATH",
+                         Printable(record.name()));
+  }
+  return OkStatus();
+}
+
 void JobProposer::TryAgain(const AttemptPtr& attempt) {
-  const Result<std::vector<ChangeSet>> tried = TryTreeJobStep(attempt->command, parts_.state);
-  if (!tried) {
+  Status status = CheckAreClosed(attempt->databases);
+  if (!status.ok() && ++attempt->close_polls < kMaxClosePolls) {
+    return parts_.loop.RunAfter(kClosePoll, [this, attempt] { TryAgain(attempt); });
+  }
+  const Result<TriedStep> tried = TryTreeJobStep(attempt->command, parts_.state);
+  if (!tried) status = tried.error();
+  if (status.ok() && tried->begins_discard) status = CheckTrashCanKeep(parts_.space);
+  if (!status.ok()) {
     attempt->changes.clear();
-    return attempt->done(Fail(tried.error()));
+    return attempt->done(Fail(std::move(status)));
   }
   std::set<InodeId> known = attempt->recalled;
   std::vector<InodeId> missing;
   std::set<InodeId> unlinked;
-  for (const ChangeSet& changes : *tried) {
+  for (const ChangeSet& changes : tried->changes) {
     for (const auto& [inode, before, after] : changes.inodes) {
       if (known.insert(inode).second && before) missing.push_back(inode);
       if (before && S_ISREG(before->mode) && (!after || after->links == 0)) unlinked.insert(inode);

@@ -5,15 +5,22 @@
 #include <memory>
 #include <vector>
 
+#include "metaserver/requests/cluster_view.h"
 #include "metaserver/requests/orphan_release.h"
 #include "metaserver/requests/proposer.h"
 #include "metaserver/sessions/lease_table.h"
 #include "metaserver/sessions/session_table.h"
+#include "metaserver/snapshots/task_loop.h"
 
 namespace cairn {
 
+struct TriedStep {
+  std::vector<ChangeSet> changes;
+  bool begins_discard = false;  // It decides that replaced data goes to the trash.
+};
+
 // Runs a step on the leader's rows, and stores nothing.
-Result<std::vector<ChangeSet>> TryTreeJobStep(v1::Command command, ReplicatedState& state);
+Result<TriedStep> TryTreeJobStep(v1::Command command, ReplicatedState& state);
 
 // Thread-safe. Its parts must outlive it.
 class JobProposer {
@@ -24,6 +31,8 @@ class JobProposer {
     LeaseTable& leases;
     Proposer& proposer;
     OrphanRelease& orphans;
+    const ClusterSpace& space;
+    TaskLoop& loop;
   };
 
   explicit JobProposer(const Parts& parts) : parts_(parts) {}
@@ -37,6 +46,7 @@ class JobProposer {
 
   void Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes);
   void TryAgain(const AttemptPtr& attempt);
+  Status CheckAreClosed(const std::vector<InodeId>& databases) const;
   void Commit(const AttemptPtr& attempt, const std::vector<InodeId>& unlinked);
 
   const Parts parts_;

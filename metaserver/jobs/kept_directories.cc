@@ -123,6 +123,7 @@ class PlainDirectories {
 Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::TreeJobRecord& job,
                        const MetadataTransaction& txn) {
   const InodeId top_id(top.attributes().inode());
+  if (job.order().relinks()) RETURN_IF_ERROR(CheckNoSettingsStranded(txn, top_id, job.order()));
   ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id));
   const bool may_change =
       MayEmptyDirectory(top, job.order().caller()) && CheckNotFrozen(txn, top).ok();

@@ -36,6 +36,8 @@ class TreeJobRunner {
     const Clock& clock;
     SessionTable& sessions;
     OrphanRelease& orphans;
+    const ClusterSpace& space;
+    TaskLoop& loop;
   };
   using Done = std::function<void(const Result<v1::TreeJobRecord>&)>;
 
@@ -76,8 +78,8 @@ class TreeJobRunner {
   void EndStep(uint64_t id, const Status& status, bool had_turn);
 
   const Parts parts_;
-  JobProposer recalling_proposer_{
-      {parts_.state, parts_.sessions, parts_.leases, parts_.proposer, parts_.orphans}};
+  JobProposer recalling_proposer_{{parts_.state, parts_.sessions, parts_.leases, parts_.proposer,
+                                   parts_.orphans, parts_.space, parts_.loop}};
   std::atomic<bool> is_leader_{false};
   absl::Mutex mu_;
   std::map<uint64_t, Drive> drives_ ABSL_GUARDED_BY(mu_);

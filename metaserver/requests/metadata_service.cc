@@ -26,9 +26,9 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
           Transactor::Parts{state, sessions, leases, proposer_, orphans_})),
       snapshots_(
           std::make_unique<Snapshots>(state, sessions.clock(), notices, leases, proposer_, space)),
-      tree_jobs_(std::make_unique<TreeJobRunner>(
-          TreeJobRunner::Parts{state, leases, proposer_, snapshots_->taker(),
-                               snapshots_->cold_files(), sessions.clock(), sessions, orphans_})),
+      tree_jobs_(std::make_unique<TreeJobRunner>(TreeJobRunner::Parts{
+          state, leases, proposer_, snapshots_->taker(), snapshots_->cold_files(), sessions.clock(),
+          sessions, orphans_, space, snapshots_->loop()})),
       parts_{state,         sessions,    notices,        leases,      space,
              groups,        authorizer_, quotas_,        proposer_,   replies_,
              tokens_,       orphans_,    keeper_,        grants_,     batches_,

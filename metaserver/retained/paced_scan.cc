@@ -23,7 +23,9 @@ void PacedScan::Start(const std::string& name, std::function<Status()> pass) {
     is_running_ = false;
     if (!status.ok()) scanned_index_ = 0;
     ended_ = clock_.Now();
-    worked_ = ended_ - began - std::exchange(waited_, {});
+    // One pass that a stalled server has held up must not delay the next.
+    const Duration took = ended_ - began - std::exchange(waited_, {});
+    worked_ = std::min(took, std::exchange(last_took_, took));
   });
 }
 

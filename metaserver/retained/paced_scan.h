@@ -73,6 +73,7 @@ class PacedScan {
   uint64_t latest_index_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t scanned_index_ ABSL_GUARDED_BY(mu_) = 0;
   BootTime ended_ ABSL_GUARDED_BY(mu_);
+  Duration last_took_ ABSL_GUARDED_BY(mu_){};
   Duration worked_ ABSL_GUARDED_BY(mu_){};
   PeriodicThread thread_;
 };

@@ -217,6 +217,8 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   if (!record.has_attributes()) record = LoadInode(view_, inode).value_or(v1::InodeRecord());
   if (S_ISDIR(entry.mode())) {
     item.set_had_trash_off(record.has_trash_seconds() && record.trash_seconds() == 0);
+    item.set_gid(record.attributes().gid());
+    item.set_access_acl(record.attributes().access_acl());
     item.set_is_unlisted(!MayList({inode, record.attributes()}));
   } else if (item.may_restore()) {
     if (record.has_attributes()) item.set_size(record.attributes().size());

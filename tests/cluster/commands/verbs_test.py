@@ -78,6 +78,7 @@ snapshot schedule {mount}/jobs --every 1h --keep 24h,7d
 snapshot ls {mount}/set
 put {mount}/set/more hello
 snapshot diff {mount}/set one
+snapshot versions {mount}/set/note ~
 snapshot restore {mount}/set one --to {mount}/restored
 clone {mount}/file {mount}/clone
 job ls --mount {mount} ~
@@ -128,6 +129,7 @@ dev up --dir {root}/other --meta 1 --chunk 1 --copies 1
 # injection, or they need a place of their own (monitoring_test.py, shortage_test.py, job_test.py),
 # or their output is that of another command (lock_run_test.py).
 NOT_ON_THE_TOUR = [
+    "pool rm 2",
     "meta backup restore {root}/snapshot --meta {meta} --tls-dir {dev}/tls",
     "meta rebuild {root}/stopped --meta {meta} --tls-dir {dev}/tls",
     "meta backup check",

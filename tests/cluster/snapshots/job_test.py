@@ -180,10 +180,10 @@ def a_restore_destroys_nothing():
                          "another mount lies below")
         finally:
             run("umount", top / "a/b")
-        (top / "a/.snapshots").mkdir()
-        told("snapshot", "create", top / "a", "hidden")
-        assert_fails(cairn("snapshot", "restore", top / "a/b", "hidden"), 1, "a real entry")
-        told("snapshot", "rm", top / "a", "hidden")
+        (top / "a/new/.snapshots").mkdir(parents=True)
+        told("snapshot", "create", top / "a/new", "hidden")
+        assert_fails(cairn("snapshot", "restore", top / "a/new/b", "hidden"), 1, "a real entry")
+        told("snapshot", "rm", top / "a/new", "hidden")
         run("rm", "-r", top / "a")
         told("snapshot", "restore", top / "a/b/empty", "then")
         assert os.getxattr(top / "a/b", "system.posix_acl_access") == ACL

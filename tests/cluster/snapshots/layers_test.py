@@ -220,7 +220,7 @@ def many_files_go_at_once_and_the_collector_then_sleeps():
         idle = wake_ups(c)
         for number in range(FILES):
             (top / str(number)).write_bytes(bytes(5 * BLOCK))
-        assert len(idle) == 2 and wake_ups(c) == idle, (idle, wake_ups(c))
+        assert len(idle) == 3 and wake_ups(c) == idle, (idle, wake_ups(c))
         take(top, "one")
         for number in range(FILES):
             if number % 10 == 0:

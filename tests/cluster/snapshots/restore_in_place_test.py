@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shutil
 import sqlite3
 import subprocess
 
@@ -184,12 +185,83 @@ def a_file_comes_back_with_its_own_journal_and_through_no_link():
         refused = cairn("snapshot", "restore", top / "db", "good", "--replace")
         assert refused.returncode != 0 and "db-wal is a journal" in refused.stderr, refused
         database.close()
+        c.cairn("quota", "set", top, "--bytes", "16K")
+        assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1, "journal")
+        assert sorted(os.listdir(top)) == ["current", "db", "release"]
+        c.cairn("quota", "rm", top)
         replace(top / "db")
         assert run("sqlite3", top / "db", "select x from t").stdout == "1\n"
 
         (top / "current").unlink()
         refused = cairn("snapshot", "restore", top / "current/file", "good")
         assert "symbolic link" in refused.stderr and not (top / "current").exists(), refused
+
+
+def an_open_database_never_meets_a_restored_journal():
+    with cluster(mounts=2, **SMALL) as c:
+        app = make(c.mount / "app", "data/readme")
+        database = sqlite3.connect(c.mounts[1] / "app/data/db", isolation_level=None)
+        database.executescript("""pragma cache_size=1; create table t(x); insert into t select 1;
+                                  begin; insert into t select zeroblob(100000)""")
+        snapshot("create", c.mount, "good")
+        database.execute("commit")
+        for path in (app, app / "data/db"):
+            refused = cairn("snapshot", "restore", path, "good", "--replace")
+            assert refused.returncode != 0 and "database db is open" in refused.stderr, refused
+            assert database.execute("select count(*) from t").fetchall() == [(2,)]
+        database.close()
+        assert sorted(os.listdir(app / "data")) == ["db", "readme"]
+        for path in (app, app / "data/db"):
+            replace(path)
+            checked = run("sqlite3", app / "data/db", "pragma integrity_check; select x from t")
+            assert checked.stdout == "ok\n1\n"
+        c.cairn("fsck")
+
+
+def renames_and_full_disks_cause_no_false_success():
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        top = make(c.mount / "top", "prod/conf/file", "next/file", "team/file")
+        fill(top / "team/data", 3)
+        snapshot("schedule", top / "team", "--every", "1h", "--keep", "2h")
+        snapshot("create", top, "good")
+        run("sh", "-ec", "rm -r prod; mkdir prod; mv next prod/conf; mv team renamed", cwd=top)
+        replace(top / "prod/conf/file")
+        assert (top / "prod/conf/file").read_text() == "prod/conf/file"
+        restore = ("snapshot", "restore", top, "good", "--replace")
+        assert "move it back first" in cairn(*restore).stderr
+        (top / "renamed").rename(top / "team")
+
+        c.cairn("quota", "set", top, "--bytes", "5M")
+        fill(top / "new", 1)
+        run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        wait_until(lambda: shutil.disk_usage(c.mount).free < MIB, 30, "the disk's report")
+        assert "too full" in cairn(*restore).stderr and (top / "new").exists()
+
+
+def restored_files_are_guarded_as_before():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        top = make(c.mount / "top", "private/key")
+        private = top / "private"
+        run("setfacl", "-m", f"u:{USER}:-", private)
+        c.cairn("quota", "set", private, "--bytes", "1M")
+        (private / "key").unlink()
+        trash("restore", top, "--to", c.mount / "copy")
+        assert "denied" in as_user(USER, f"cat {c.mount}/copy/private/key").stderr
+
+        run("rm", "-r", make(private, "key"))
+        private.mkdir()
+        assert "ACL" in cairn("trash", "restore", private).stderr and not os.listdir(private)
+        run("setfacl", "-m", f"u:{USER}:-", private)
+        trash("restore", private)
+        assert not fits(private, 2)
+
+        snapshot("create", private, "good")
+        run("setfacl", "-b", private)
+        replace(private)
+        assert "denied" in as_user(USER, f"cat {private}/key").stderr
+        c.cairn("fsck")
 
 
 def a_directory_of_many_entries_is_replaced_in_parts():
@@ -262,7 +334,8 @@ def a_reader_is_no_writer_and_lost_writes_are_reported():
 if __name__ == "__main__":
     main(settings_and_open_directories_stay, only_the_result_counts_for_quotas,
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
-         what_cannot_be_removed_frees_no_quota,
+         what_cannot_be_removed_frees_no_quota, an_open_database_never_meets_a_restored_journal,
+         renames_and_full_disks_cause_no_false_success, restored_files_are_guarded_as_before,
          subdirectories_keep_their_identity_settings_and_history,
          a_file_comes_back_with_its_own_journal_and_through_no_link,
          snapshots_from_above_show_only_to_those_who_could_reach_the_directory,

@@ -347,12 +347,13 @@ def all_that_needs_a_flush_names_the_group_that_does_not_serve():
         top = c.mount / "top"
         (top / "removed").mkdir(parents=True)
         (top / "removed").rmdir()
-        (c.mount / "file").write_bytes(bytes(1 << 20))
+        c.cairn("layout", "set", top, "--chunk-size", "1M")
+        (top / "file").write_bytes(b"x" * (32 << 20))  # It lies on both servers.
         run(CAIRN, "sync", c.mount)
         c.kill("chunk", 2)
+        run(CAIRN, "trash", "restore", top / "removed")  # It needs neither.
         verbs = (("snapshot", "create", top), ("clone", top, c.mount / "tree"),
-                 ("clone", c.mount / "file", c.mount / "twin"),
-                 ("trash", "restore", top / "removed"))
+                 ("clone", top / "file", c.mount / "twin"))
         with concurrent.futures.ThreadPoolExecutor(len(verbs)) as pool:
             results = list(pool.map(lambda words: run(CAIRN, *words, check=False), verbs))
         for result in results:

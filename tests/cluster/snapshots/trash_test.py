@@ -336,11 +336,11 @@ def open_and_linked_files_and_a_removal_that_was_interrupted():
         trash("restore", top)
         after = describe(top)
         assert {name: after[name][-1] for name in after} == {n: before[n][-1] for n in before}
-        # The name of a file that lives on comes back as a copy, and the two go their own ways.
+        # The name of a file that lives on comes back as a hard link.
         for name, mark in (("twin", b"a"), ("in/large", b"b")):
             backup_test.write_at(top / name, 0, mark)
         assert [(c.mounts[1] / "top" / name).read_bytes() for name in ("twin", "in/large")] == [
-            mark + before["twin"][-1][1:] for mark in (b"a", b"b")]
+            b"b" + before["twin"][-1][1:]] * 2
 
         with open(top / "log", "wb", buffering=0) as log:
             log.write(data)

@@ -1,0 +1,75 @@
+#include "metaserver/jobs/hot_journals.h"
+
+#include <string>
+
+#include "metaserver/jobs/tree_job_rows.h"
+#include "metaserver/snapshots/past_view.h"
+#include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn {
+namespace {
+
+// SQLite does not reopen a WAL by its path.
+constexpr std::string_view kRollbackJournalSuffix = "-journal";
+
+InodeId ChildOrNone(const ReadView& view, InodeId directory, std::string_view name) {
+  return InodeId(LoadEntry(view, directory, name).value_or(v1::DentryRecord()).inode());
+}
+
+InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order) {
+  const InodeId directory(order.directory());
+  return order.name().empty() ? directory : ChildOrNone(view, directory, order.name());
+}
+
+bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
+  const PastView past(view);
+  const auto file = LoadRegularFile(past, source);
+  if (!file) return false;
+  const std::string name = file->name() + std::string(kRollbackJournalSuffix);
+  const auto journal = LoadRegularFile(past, ChildOrNone(past, InodeId(file->parent()), name));
+  return journal && journal->attributes().size() > 0;
+}
+
+}  // namespace
+
+Status NoteHotJournal(const SourceEntry& entry, InodeId directory, const v1::TreeJobRecord& job,
+                      MetadataTransaction& txn) {
+  if (!job.order().is_in_place() || !entry.name.ends_with(kRollbackJournalSuffix) ||
+      !IsRegularFile(entry.inode) || entry.inode.attributes().size() == 0)
+    return OkStatus();
+  std::vector<std::string> path{
+      entry.name.substr(0, entry.name.size() - kRollbackJournalSuffix.size())};
+  while (directory.value != job.top()) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord hidden, LoadDirectory(txn, directory));
+    path.push_back(hidden.name());
+    directory = InodeId(hidden.parent());
+  }
+  InodeId live = LiveTargetOf(txn, job.order());
+  for (; !path.empty(); path.pop_back()) live = ChildOrNone(txn, live, path.back());
+  if (LoadRegularFile(txn, live)) txn.PutNumber(LinkedCopyKey(job.id(), live), live.value);
+  return OkStatus();
+}
+
+Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
+                                                     const v1::TreeJobCommand& step) {
+  std::vector<InodeId> databases;
+  if (!step.is_in_place()) return databases;
+  if (step.kind() == v1::TreeJobCommand::START &&
+      HasJournalInSnapshot(view, InodeId(step.order().inode()))) {
+    databases.push_back(LiveTargetOf(view, step.order()));
+  }
+  if (step.kind() != v1::TreeJobCommand::PUBLISH) return databases;
+  ASSIGN_OR_RETURN(const v1::TreeJobRecord job, LoadTreeJob(view, step.id()));
+  if (job.has_replacement()) return databases;
+  const std::string prefix = LinkedCopyPrefix(job.id());
+  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
+    const InodeId inode(schema::KeyNumber(key.substr(prefix.size())));
+    if (!IsInSnapshot(inode)) databases.push_back(inode);
+    return !IsInSnapshot(inode);
+  }));
+  return databases;
+}
+
+}  // namespace cairn
