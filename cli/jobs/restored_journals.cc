@@ -15,11 +15,6 @@ std::optional<struct stat> StatRegularFile(const std::string& path) {
   return found;
 }
 
-bool IsSameJournal(const struct stat& a, const struct stat& b) {
-  return a.st_size == b.st_size && a.st_mtim.tv_sec == b.st_mtim.tv_sec &&
-         a.st_mtim.tv_nsec == b.st_mtim.tv_nsec;
-}
-
 }  // namespace
 
 Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
@@ -31,19 +26,14 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
     const std::string path = target + std::string(suffix);
     const auto then = StatRegularFile(source + std::string(suffix));
     const auto now = StatRegularFile(path);
-    const bool is_needed = then && then->st_size > 0;
-    if (!now) {
-      if (is_needed) suffixes.emplace_back(suffix);
-      continue;
-    }
     // An empty WAL belongs to a running program, but an empty rollback journal may be left over.
-    if (then && is_needed ? IsSameJournal(*then, *now) : now->st_size == 0 && suffix == "-journal")
-      continue;
-    return Fail(
-        ErrorCode::kExists,
-        "{} is a journal of another time, and would corrupt the restored file: stop the program "
-        "and move the database and its journal away, or restore their directory, or use --to PATH",
-        Printable(path));
+    if (now && (now->st_size > 0 || suffix != "-journal")) {
+      return Fail(ErrorCode::kExists,
+                  "{} is a journal of the present database, and would corrupt the restored one: "
+                  "stop its program and move both away, or use --to PATH",
+                  Printable(path));
+    }
+    if (then && then->st_size > 0) suffixes.emplace_back(suffix);
   }
   return suffixes;
 }

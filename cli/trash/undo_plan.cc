@@ -32,7 +32,10 @@ bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const 
 
 // The entry of a file that was open, or has other names, outlasts its restore.
 bool IsRestoredAlready(const struct stat& existing, const v1::TrashItem& item) {
-  return item.has_modify_time() && existing.st_mtim.tv_sec == item.modify_time().seconds() &&
+  if (item.inode() != 0 && existing.st_ino == item.inode()) return true;
+  // Package managers give different files one time, in whole seconds.
+  return item.modify_time().nanoseconds() != 0 &&
+         existing.st_mtim.tv_sec == item.modify_time().seconds() &&
          existing.st_mtim.tv_nsec == item.modify_time().nanoseconds() &&
          static_cast<uint64_t>(existing.st_size) == item.size();
 }

@@ -88,9 +88,8 @@ void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTrans
   }
 }
 
-Status MergeSettings(SourceEntry source, const v1::TreeJobOrder& order, MetadataTransaction& txn) {
-  if (!order.has_trash() || !order.relinks() || (!source.quota && !source.queue)) return OkStatus();
-  const InodeId id(order.directory());
+Status MergeSettings(SourceEntry source, InodeId id, MetadataTransaction& txn) {
+  if (!source.quota && !source.queue) return OkStatus();
   ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(txn, id));
   if (directory.attributes().uid() != source.inode.attributes().uid()) return OkStatus();
   ASSIGN_OR_RETURN(const auto quota, txn.Get(schema::QuotaKey(QuotaId::OfDirectory(id))));

@@ -17,9 +17,9 @@ Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const R
 // Gives a new, empty directory the quota and the queue of its source.
 void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTransaction& txn);
 
-// Does the same for a directory that was created again, and into which the trash is merged. Its own
+// Does the same for a directory that was created again, and receives the source's entries. Its own
 // settings win, and it becomes a queue only if it is empty.
-Status MergeSettings(SourceEntry source, const v1::TreeJobOrder& order, MetadataTransaction& txn);
+Status MergeSettings(SourceEntry source, InodeId id, MetadataTransaction& txn);
 
 // Fails if a directory below `top` was renamed since the order's snapshot, and has settings that
 // cannot be copied. They would stay with an empty directory.

@@ -5,10 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "metaserver/jobs/directory_settings.h"
 #include "metaserver/jobs/entry_moves.h"
 #include "metaserver/jobs/hidden_tree.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/step_recall.h"
+#include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/transactions/lives.h"
 #include "namespace/names.h"
 #include "namespace/rows/rows.h"
@@ -45,6 +47,16 @@ Status RestoreAttributes(const v1::Attributes& from, v1::Attributes& to, Metadat
   to.set_default_acl(from.default_acl());
   *to.mutable_modify_time() = from.modify_time();
   return OkStatus();
+}
+
+Status TakeOverSettings(const v1::InodeRecord& hidden, InodeId live, MetadataTransaction& txn) {
+  SourceEntry source;
+  source.inode = hidden;
+  KeepDirectorySettings(txn, InodeId(hidden.attributes().inode()), txn.state().books(),
+                        source.inode);
+  if (source.inode.has_quota()) source.quota = source.inode.quota();
+  if (source.inode.has_queue()) source.queue = source.inode.queue();
+  return MergeSettings(std::move(source), live, txn);
 }
 
 // It lives for one command.
@@ -117,6 +129,7 @@ class EntryExchange {
     if (pair().restored() == 0) return OkStatus();
     const InodeId live(pair().live());
     ASSIGN_OR_RETURN(v1::InodeRecord hidden, LoadDirectory(txn_, InodeId(pair().restored())));
+    if (progress_.next_key().empty()) RETURN_IF_ERROR(TakeOverSettings(hidden, live, txn_));
     ASSIGN_OR_RETURN(const auto entries, TakeEntries(pair().restored()));
     for (const v1::DentryRecord& entry : entries) {
       ASSIGN_OR_RETURN(const auto taken, FindEntry(txn_, live, entry.name()));

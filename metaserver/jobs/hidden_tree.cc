@@ -265,8 +265,11 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   txn.AddInode(copy);
   EndHiddenChange(now, txn);
   job.set_top(copy.attributes().inode());
-  if (job.order().name().empty()) RETURN_IF_ERROR(MergeSettings(top, job.order(), txn));
-  if (!job.order().name().empty()) RestoreSettings(top, InodeId(job.top()), txn);
+  if (!job.order().name().empty()) {
+    RestoreSettings(top, InodeId(job.top()), txn);
+  } else if (job.order().has_trash() && job.order().relinks()) {
+    RETURN_IF_ERROR(MergeSettings(top, InodeId(job.order().directory()), txn));
+  }
   if (job.order().is_in_place()) CountAdded(copy, txn, job);
   job.set_done_inodes(1);
   NoteUnfilled(copy, top, job, txn);

@@ -23,8 +23,18 @@ namespace {
 
 constexpr size_t kMaxPlainDirectoriesTried = 256;
 
-Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::Caller& caller,
+// Returns whether the live directory will guard the restored entries as the snapshot did.
+bool WillGuardAlike(const v1::Attributes& live, const v1::Attributes& restored,
+                    const v1::TreeJobOrder& order) {
+  if (IsOwner(live, order.caller()) && IsOwner(restored, order.caller())) return true;
+  return live.mode() == restored.mode() && live.gid() == restored.gid() &&
+         live.access_acl() == restored.access_acl() &&
+         (!order.keeps_owners() || live.uid() == restored.uid());
+}
+
+Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::TreeJobOrder& order,
                     const v1::Time& now, const MetadataTransaction& txn) {
+  const v1::Caller& caller = order.caller();
   ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, InodeId(pair.live())));
   RETURN_IF_ERROR(CheckNotFrozen(txn, live));
   if (!MayEmptyDirectory(live, caller)) {
@@ -33,6 +43,11 @@ Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::Caller& ca
   }
   if (pair.restored() == 0) return OkStatus();
   ASSIGN_OR_RETURN(const v1::InodeRecord restored, LoadDirectory(txn, InodeId(pair.restored())));
+  if (!WillGuardAlike(live.attributes(), restored.attributes(), order)) {
+    return Status::Error(ErrorCode::kPermission,
+                         "user {} may not give {} its former owner and permissions", caller.uid(),
+                         Printable(live.name()));
+  }
   const UsageSwap swap{UsageOf(txn, restored), UsageOf(txn, live)};
   return internal::StatusOf(CheckSwap(txn, QuotaId::OfDirectory(InodeId(pair.live())), swap, now));
 }
@@ -125,14 +140,16 @@ Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::Tree
   const InodeId top_id(top.attributes().inode());
   if (job.order().relinks()) RETURN_IF_ERROR(CheckNoSettingsStranded(txn, top_id, job.order()));
   ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id));
-  const bool may_change =
-      MayEmptyDirectory(top, job.order().caller()) && CheckNotFrozen(txn, top).ok();
-  if (children.empty() && !may_change) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::InodeRecord result, LoadDirectory(txn, InodeId(job.top())));
+  const bool may_change = WillGuardAlike(top.attributes(), result.attributes(), job.order()) &&
+                          MayEmptyDirectory(top, job.order().caller()) &&
+                          CheckNotFrozen(txn, top).ok();
+  if (children.empty() && !may_change && !job.order().name().empty()) return OkStatus();
   auto& pairs = *job.mutable_replacement()->mutable_directories();
   pairs.Add()->set_live(top_id.value);
   pairs[0].set_restored(job.top());
   for (int i = 0; i < pairs.size(); ++i) {
-    RETURN_IF_ERROR(CheckMayStay(pairs[i], job.order().caller(), now, txn));
+    RETURN_IF_ERROR(CheckMayStay(pairs[i], job.order(), now, txn));
     for (const InodeId child : children[InodeId(pairs[i].live())]) {
       ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, child));
       ASSIGN_OR_RETURN(const auto restored,

@@ -73,7 +73,7 @@ class InodeSource final : public TreeSource {
             IsInSnapshot(top_) ? "the snapshot was removed" : "the source was removed"};
   }
 
-  // Returns whether the directory still has the same path below the top.
+  // Returns whether the directory still has the same path.
   bool IsInPlace(InodeId past) const {
     while (past != top_) {
       const auto then = LoadDirectory(view_, past);
@@ -82,7 +82,9 @@ class InodeSource final : public TreeSource {
       past = InodeId(then->parent());
       if (LiveInodeOf(past).value != now->parent()) return false;
     }
-    return true;
+    if (order_.name().empty()) return true;
+    const auto target = LoadEntry(view_, InodeId(order_.directory()), order_.name());
+    return target && target->inode() == LiveInodeOf(top_).value;
   }
 
   // A directory that was renamed has its present settings, and a removed one those that were saved.

@@ -79,6 +79,11 @@ uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queue
   return trash.last_entry();
 }
 
+// Entries have no deletion before cluster version 4.
+bool IsRemoval(const v1::TrashEntry& entry) {
+  return entry.deletion().id() != 0 && entry.deletion().kind() == v1::Deletion::REMOVED;
+}
+
 bool IsOfBurst(const v1::TrashEntry& entry, const v1::TrashedDirectory::Burst& burst) {
   return burst.remover() == entry.remover() && burst.deletion() == entry.deletion().id();
 }
@@ -176,8 +181,12 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   if (entries.size() < kMostTrashEntriesOfName) {
     directory.set_entries(directory.entries() + 1);
   } else {
-    ReleaseTrashEntry(entries[0], txn);
-    entries.erase(entries.begin());
+    // Saving a new file of that name must not displace the last one that was removed.
+    const bool is_last_removed = IsRemoval(entries[0]) && !IsRemoval(entry) &&
+                                 std::ranges::count_if(entries, IsRemoval) == 1;
+    const auto dropped = entries.begin() + (is_last_removed ? 1 : 0);
+    ReleaseTrashEntry(*dropped, txn);
+    entries.erase(dropped);
   }
   *entries.Add() = std::move(entry);
   std::string name_key = TrashedNameKey(parent, queued.name());

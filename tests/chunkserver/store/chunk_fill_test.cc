@@ -43,12 +43,12 @@ TEST_F(ChunkFillTest, ZerosTakeRoomOnDisk) {
   EXPECT_EQ(ReadText(0, 128 * kBlockSize), std::string(128 * kBlockSize, '\0'));
 }
 
-TEST_F(ChunkFillTest, OnlyBlocksThatHideALowerLayerTakeRoomInAHoleAndOnlyOthersAreAllocated) {
+TEST_F(ChunkFillTest, OnlyBlocksThatHideALowerLayerStayInAHoleAndOnlyOthersAreAllocated) {
   ASSERT_OK(Fill(0, size_t{2} * kBlockSize, 'a'));
   below_ = "\x12";
   ASSERT_OK(FillWith(FillKind::kHole, 0, 8 * kBlockSize));
   EXPECT_THAT(store_->LoadPresence(kChunk).value()->rows, testing::ElementsAre(0x12));
-  EXPECT_EQ(RoomTaken(), 2u * kBlockSize);
+  EXPECT_EQ(RoomTaken(), 0u);
   EXPECT_EQ(ReadText(0, 8 * kBlockSize), std::string(size_t{8} * kBlockSize, '\0'));
   below_ = "\x1e";
   ASSERT_OK(FillWith(FillKind::kAllocate, 0, 6 * kBlockSize));

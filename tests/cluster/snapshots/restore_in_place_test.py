@@ -181,9 +181,10 @@ def a_file_comes_back_with_its_own_journal_and_through_no_link():
         database = sqlite3.connect(top / "db", isolation_level=None)
         database.executescript("pragma journal_mode=wal; create table t(x); insert into t select 1")
         snapshot("create", top, "good")
-        database.execute("insert into t select 2")
-        refused = cairn("snapshot", "restore", top / "db", "good", "--replace")
-        assert refused.returncode != 0 and "db-wal is a journal" in refused.stderr, refused
+        for statement in ("select 1", "insert into t select 2"):
+            database.execute(statement)
+            assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1,
+                         "db-wal is a journal")
         database.close()
         c.cairn("quota", "set", top, "--bytes", "16K")
         assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1, "journal")
@@ -264,6 +265,35 @@ def restored_files_are_guarded_as_before():
         c.cairn("fsck")
 
 
+def what_was_created_again_hides_nothing():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        top = make(c.mount / "top", "private/key", "notes/a", "notes/b")
+        top.chmod(0o777)
+        run("sh", "-ec", f"chown -R {USER} private; chmod 700 private", cwd=top)
+        run(CAIRN, "queue", "create", top / "jobs")
+        run(CAIRN, "queue", "put", top / "jobs", "payload")
+        c.cairn("quota", "set", top / "jobs", "--bytes", "1M")
+        snapshot("create", top, "good")
+        run("sh", "-ec", "rm -r private jobs; mkdir -m 777 private jobs", cwd=top)
+        assert as_user(USER, f"cairn snapshot restore {top}/private good --replace").returncode == 0
+        assert "denied" in as_user(USER + 1, f"cat {top}/private/key").stderr
+        replace(top / "jobs")
+        worked = run(CAIRN, "queue", "work", top / "jobs", "--once", "cat", timeout=20)
+        assert "payload" in worked.stdout
+        assert not fits(top / "jobs", 2)
+
+        run("sh", "-ec", "rm a b; echo >a; for i in $(seq 11); do sed -i s/$/x/ a; done",
+            cwd=top / "notes")
+        trash("restore", top / "notes", "--program", "rm", "--to", top / "out")
+        assert (top / "out/a").read_text() == "notes/a"
+        run("sh", "-ec", """ln out/a link; touch -d @1 link; rm -r out
+                            mkdir out; printf differs >out/a; touch -d @1 out/a""", cwd=top)
+        partial = cairn("trash", "restore", top / "out")
+        assert partial.returncode == 7 and "the name is taken" in partial.stderr, partial
+        c.cairn("fsck")
+
+
 def a_directory_of_many_entries_is_replaced_in_parts():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", *map(str, range(5000)))
@@ -336,6 +366,7 @@ if __name__ == "__main__":
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
          what_cannot_be_removed_frees_no_quota, an_open_database_never_meets_a_restored_journal,
          renames_and_full_disks_cause_no_false_success, restored_files_are_guarded_as_before,
+         what_was_created_again_hides_nothing,
          subdirectories_keep_their_identity_settings_and_history,
          a_file_comes_back_with_its_own_journal_and_through_no_link,
          snapshots_from_above_show_only_to_those_who_could_reach_the_directory,
