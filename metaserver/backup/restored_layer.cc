@@ -91,18 +91,25 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
                                           const ChunkCopies& copies, bool is_rebuild) {
   using Kind = ChunkVerdict::Kind;
   const uint32_t index = copies.begin()->second.index();
-  v1::PlacementGroup before_any_write;
   if (is_frozen() && group != nullptr && !RunsHold(file_.file().runs(), index)) {
     // A fold has brought it down, and a file above would lose it for nothing.
     ASSIGN_OR_RETURN(const bool is_wanted, IsWantedAbove(view, index));
     if (is_wanted) {
       AddRun(*file_.mutable_file()->mutable_runs(), index, uint64_t{index} + 1);
       AddRun(taken_from_above_, index, uint64_t{index} + 1);
-      // A linked chunk has a new stamp and its old version, which would otherwise mean a truncate.
-      before_any_write = *group;
-      before_any_write.clear_epoch();
-      group = &before_any_write;
     }
+  }
+  // Where the layer may have had no chunk, a fold may have linked one. That has a new stamp and its
+  // old version, which would otherwise mean a truncate.
+  v1::PlacementGroup before_any_write;
+  const auto has_new_stamp = [&](const auto& copy) {
+    return copy.second.summary().generation() > file_.file().generation();
+  };
+  if (is_frozen() && group != nullptr && (has_base_ || !RunsHold(chunks_.runs, index)) &&
+      std::ranges::any_of(copies, has_new_stamp)) {
+    before_any_write = *group;
+    before_any_write.clear_epoch();
+    group = &before_any_write;
   }
   ChunkVerdict verdict = group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
   ++verdicts_[is_rebuild && group != nullptr ? KindInRebuild(file_, *group, copies, verdict)
