@@ -95,7 +95,8 @@ void FollowNamesOfJobs(const ChangeSet& changes, const v1::Time& now, MetadataTr
     const std::optional<Job> job = FindJob(txn, name.inode);
     if (!job || job->queue() != name.directory.value || job->name() != name.name) continue;
     EraseJob(name.inode, *job, txn);
-    ended.push_back(name.inode);
+    // The row of a file that leaves a hidden tree still has the old name.
+    if (!changes.is_hidden) ended.push_back(name.inode);
   }
   for (const NameChange& name : changes.added_names) {
     const InodeSummary* inode = SummaryAfter(changes, name.inode);
