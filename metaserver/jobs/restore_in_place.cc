@@ -15,7 +15,7 @@ namespace {
 
 Result<std::optional<v1::InodeRecord>> FindReplaced(const v1::TreeJobOrder& order,
                                                     const MetadataTransaction& txn) {
-  ASSIGN_OR_RETURN(const v1::InodeRecord directory, CheckJobTarget(order, txn));
+  ASSIGN_OR_RETURN(v1::InodeRecord directory, CheckJobTarget(order, txn));
   if (order.name().empty()) return directory;
   ASSIGN_OR_RETURN(const auto entry, FindEntry(txn, InodeId(order.directory()), order.name()));
   if (!entry) return std::nullopt;

@@ -22,10 +22,9 @@ using InodeVisit = std::function<bool(const v1::InodeRecord&, const LayerUser& h
 // One view serves all rows, so that an inode cannot slip from one kind of row to another.
 Status VisitAllInodes(const ReadView& view, const std::function<bool()>& is_wanted,
                       const InodeVisit& visit) {
-  using Kind = LayerUser::Kind;
   bool goes_on = true;
   bool is_aborted = false;
-  const auto look = [&](const v1::InodeRecord& inode, Kind kind, uint64_t serial = 0) {
+  const auto look = [&](const v1::InodeRecord& inode, LayerUser::Kind kind, uint64_t serial = 0) {
     is_aborted = is_aborted || !is_wanted();
     goes_on =
         goes_on && !is_aborted &&
@@ -34,19 +33,20 @@ Status VisitAllInodes(const ReadView& view, const std::function<bool()>& is_want
   };
   const std::string_view live = schema::kInodePrefix;
   RETURN_IF_ERROR(ScanRows<v1::InodeRecord>(
-      view, live, live, [&](auto, const auto& row) { return look(row, Kind::kFile); }));
+      view, live, live, [&](auto, const auto& row) { return look(row, LayerUser::Kind::kFile); }));
   const std::string saved = SavedRowPrefix(live).substr(0, 1 + live.size());
   RETURN_IF_ERROR(
       ScanRows<v1::SavedRow>(view, saved, saved, [&](std::string_view key, const auto& row) {
-        return look(row.inode(), Kind::kSnapshot,
+        return look(row.inode(), LayerUser::Kind::kSnapshot,
                     schema::KeyNumber(key.substr(key.size() - sizeof(uint64_t))));
       }));
   const std::string large = TrashedInodeKey(InodeId()).substr(0, 1);
-  RETURN_IF_ERROR(ScanRows<v1::TrashedInode>(
-      view, large, large, [&](auto, const auto& row) { return look(row.inode(), Kind::kTrash); }));
+  RETURN_IF_ERROR(ScanRows<v1::TrashedInode>(view, large, large, [&](auto, const auto& row) {
+    return look(row.inode(), LayerUser::Kind::kTrash);
+  }));
   const std::string small = TrashQueuePrefix(/*is_large=*/false);
   RETURN_IF_ERROR(ScanRows<v1::QueuedTrash>(view, small, small, [&](auto, const auto& row) {
-    return look(row.kept().inode(), Kind::kTrash);
+    return look(row.kept().inode(), LayerUser::Kind::kTrash);
   }));
   return is_aborted ? Status(ErrorCode::kNotLeader, "this metaserver no longer leads") : OkStatus();
 }
