@@ -225,7 +225,13 @@ Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payl
       (request.remove() || request.only_mend() || !payload.empty() || request.crcs().empty())) {
     return Invalid("a source for something else than blocks that are not sent");
   }
-  if (request.remove() || (request.link_from() != 0 && !has_source)) return OkStatus();
+  if (request.link_from() != 0) {
+    if (request.link_from() == request.summary().inode()) return Invalid("a link to itself");
+    const bool has_blocks = !payload.empty() || !request.crcs().empty() ||
+                            request.first_block() != 0 || !request.absent_blocks().empty();
+    return has_blocks || request.remove() ? Invalid("a link with another change") : OkStatus();
+  }
+  if (request.remove()) return OkStatus();
   RETURN_IF_ERROR(CheckRun(request.chunk_size(), request.first_block(), request.crcs_size()));
   if (!has_source && payload.size() != BytesOfBlocks(request.crcs_size())) {
     return Invalid("{} CRCs for {} bytes", request.crcs_size(), payload.size());
