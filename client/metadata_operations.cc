@@ -420,7 +420,10 @@ Result<v1::RemovedResponse> MetadataOperations::Remove(MetadataClient& admitted,
   auto removed = admitted.Change<v1::RemovedResponse>(method, std::move(request));
   answered = removed.has_value() || !IsTransient(removed.error().code());
   if (closed) opens.FinishAlone(victim, answered);
-  if (removed && removed->links() == 0) mount_.files.OnUnlinked(InodeId(removed->inode()));
+  if (removed && removed->links() == 0) {
+    mount_.files.OnUnlinked(InodeId(removed->inode()));
+    if (removed->inode() != 0) mount_.near_full.NoteRelease();
+  }
   const bool gone = removed.has_value() && removed->links() == 0 && !removed->still_open();
   if (gone) {
     mount_.files.OnRemoved(InodeId(removed->inode()));

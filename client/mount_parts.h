@@ -16,7 +16,7 @@ struct MountParts {
   MetadataCache& cache;
   KernelInvalidator& kernel;
   AccessTimes& access_times;
-  const NearFull& near_full;
+  NearFull& near_full;
   ChunkClient& chunks;
   FileTable& files;
 

@@ -87,7 +87,20 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
     RETURN_IF_ERROR(handle.file().WithWriteLease(charged));
     return handle.TakeError();  // The metaserver may have refused the commit.
   };
-  if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) return fill();
+  if (filling.fill == v1::WriteChunkRequest::FILL_HOLE) {
+    Status punched = fill();
+    const uint64_t first = BlockEnd(offset);
+    const uint64_t last = BlockStart(offset + length);
+    if (punched.code() != ErrorCode::kNoSpace || first >= last) return punched;
+    // Zeroing a part of a shared block needs space, which the whole blocks may provide.
+    const RangeWriter::Filling all = filling;
+    filling.offset = first;
+    filling.length = last - first;
+    RETURN_IF_ERROR(fill());
+    mount_.near_full.NoteRelease();
+    filling = all;
+    return fill();
+  }
   // The range is filled in parts, so that other users of the file get a turn in between.
   const uint64_t end = offset + length;
   while (end - filling.offset > kMostFilledAtOnce) {

@@ -262,7 +262,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
         !client_->metadata_->leases().IsRenewed()) {
       return OnOutage(status);
     }
-    if (status.code() == ErrorCode::kNoSpace) client_->near_full_->HeardOfDisk();
+    if (status.code() == ErrorCode::kNoSpace) return OnFullDisk(status);
     if (write_.keep && IsOutage(status.code())) return OnOutage(status);
     // A kept write runs out of time only if the same refusal comes again after a refresh.
     if (write_.keep && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
@@ -270,6 +270,17 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     const Duration pause = backoff_.Next();
     if (!IsRetryable(status.code()) || deadline_.Left() <= pause) return End(status, {});
     RetryAfter(pause, status);
+  }
+
+  // A write that follows `rm` gets one more try, when the disk has learned of the removal.
+  void OnFullDisk(const Status& status) {
+    client_->near_full_->HeardOfDisk();
+    const Duration pause = client_->near_full_->TimeUntilReleased();
+    if (pause == Duration::zero() || deadline_.Left() <= pause ||
+        std::exchange(has_awaited_release_, true)) {
+      return End(status, {});
+    }
+    client_->pool_->RunAfter(pause, [self = shared_from_this()] { self->Send(); });
   }
 
   void RetryAfter(Duration pause, const Status& status) {
@@ -311,6 +322,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   v1::WriteChunkRequest request_;
   FrameLoad load_;
   bool is_sending_ = false;
+  bool has_awaited_release_ = false;
   BootTime began_;
   Backoff backoff_;
   std::optional<uint64_t> confirmed_generation_;  // The leader was asked after a miss in it.

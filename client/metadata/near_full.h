@@ -2,6 +2,7 @@
 // only when the chunkservers have its data, so that the write itself fails if space runs out.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -15,6 +16,9 @@ class NearFull {
   // A report holds for this long unless it is repeated. Writes to other disks do not update it.
   static constexpr Duration kCounts = std::chrono::seconds(10);
   static constexpr Duration kMetaserverLag = timing::kChunkLease;
+
+  // Time until a full disk learns that a removal will free space.
+  static constexpr Duration kReleaseLag = 4 * timing::kChunkHeartbeat;
 
   explicit NearFull(const Clock& clock) : clock_(clock) {}
 
@@ -37,6 +41,11 @@ class NearFull {
     const int64_t until = until_.load(std::memory_order_relaxed);
     return until != 0 && After(Duration(0)) < until;
   }
+  // This mount has removed a file or a part of one.
+  void NoteRelease() { release_until_ = After(kReleaseLag); }
+  Duration TimeUntilReleased() const {
+    return Duration(std::max<int64_t>(release_until_ - After(Duration(0)), 0));
+  }
 
  private:
   int64_t After(Duration time) const { return (clock_.Now() + time).since_boot.count(); }
@@ -44,6 +53,7 @@ class NearFull {
   const Clock& clock_;
   std::atomic<int64_t> until_{0};
   std::atomic<int64_t> disk_until_{0};
+  std::atomic<int64_t> release_until_{0};
 };
 
 }  // namespace cairn::client

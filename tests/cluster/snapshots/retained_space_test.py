@@ -194,6 +194,28 @@ def a_dead_host_stops_only_the_trees_that_need_it():
         assert fits(scratch, 2) and len(c.status()["pools"]) == 2
 
 
+def an_unaligned_hole_frees_space_on_a_full_disk():
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        image = c.mount / "image"
+        write_at(c.mount / "base", 0, os.urandom(32 * MIB))
+        run(CAIRN, "clone", c.mount / "base", image)
+        write_at(image, 4 * MIB, os.urandom(24 * MIB))
+        before = image.read_bytes()
+        full = run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        assert "No space left" in full.stderr, full
+        run("fallocate", "-p", "-o", 100, "-l", 30 * MIB, image)
+        assert image.read_bytes() == before[:100] + bytes(30 * MIB) + before[30 * MIB + 100:]
+
+
+def a_write_right_after_a_removal_gets_the_space():
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        (c.mount / "all").unlink()
+        write_at(c.mount / "new", 0, bytes(8 * MIB))
+
+
 def missed_snapshots_and_full_quotas_raise_events():
     with cluster(**SMALL) as c:
         c.give_disks(200)
@@ -214,4 +236,6 @@ if __name__ == "__main__":
          appended_chunks_are_not_copied_and_unseen_blocks_are_freed,
          the_trash_purges_what_frees_space_from_whoever_holds_most,
          a_dead_host_stops_only_the_trees_that_need_it,
+         an_unaligned_hole_frees_space_on_a_full_disk,
+         a_write_right_after_a_removal_gets_the_space,
          missed_snapshots_and_full_quotas_raise_events)
