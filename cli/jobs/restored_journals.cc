@@ -23,6 +23,13 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
   if (!StatRegularFile(source)) return suffixes;
   for (const std::string_view suffix : kJournalSuffixes) {
     if (suffix == "-shm") continue;  // SQLite rebuilds this index.
+    if (target.ends_with(suffix) &&
+        StatRegularFile(target.substr(0, target.size() - suffix.size()))) {
+      return Fail(ErrorCode::kExists,
+                  "{} is a journal, and would corrupt the present database: restore the database, "
+                  "which brings it along",
+                  Printable(target));
+    }
     const std::string path = target + std::string(suffix);
     const auto then = StatRegularFile(source + std::string(suffix));
     const auto now = StatRegularFile(path);

@@ -13,7 +13,7 @@ namespace cairn {
 inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
 
 // Returns the suffixes of the journals that must be restored with the file `source` of a snapshot.
-// kExists: a journal lies beside `target`.
+// kExists: a journal lies beside `target`, or `target` is the journal of an existing database.
 Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
                                                        const std::string& target);
 

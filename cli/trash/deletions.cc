@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <tuple>
 
 namespace cairn {
@@ -29,9 +30,9 @@ bool IsStateOfGit(const v1::TrashItem* item) {
 }
 
 // Once a program has begun to delete other files, its own are a part of that.
-bool IsTemporaryItem(const v1::TrashItem* item, bool has_begun_deleting) {
+bool IsTemporaryItem(const v1::TrashItem* item, bool has_begun_deleting, bool removes_repository) {
   const v1::Deletion::Kind kind = item->deletion().kind();
-  if (IsStateOfGit(item)) return true;
+  if (IsStateOfGit(item) && !removes_repository) return true;
   if (kind == v1::Deletion::TEMPORARY) return !has_begun_deleting || IsJournalOrLock(item);
   return kind == v1::Deletion::REPLACED;
 }
@@ -43,8 +44,8 @@ bool TrashDeletion::HasName(std::string_view text) const {
   return is_guessed() ? std::ranges::find(items, text, NameOfGuess) != items.end() : text == name;
 }
 
-bool TrashDeletion::IsByCommand() const {
-  const std::string& program = newest().deletion().program();
+bool IsRemovedByCommand(const v1::TrashItem& item) {
+  const std::string& program = item.deletion().program();
   return program == "rm" || program == "unlink" || program == "find" || program == "xargs";
 }
 
@@ -57,11 +58,17 @@ std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& item
   for (const v1::TrashItem& item : items) sorted.push_back(&item);
   std::ranges::sort(sorted, {}, &v1::TrashItem::id);
 
+  std::set<uint64_t> remove_repositories;  // As `git clean` may.
+  for (const v1::TrashItem& item : items) {
+    if (item.path().ends_with(".git")) remove_repositories.insert(item.deletion().id());
+  }
+
   std::vector<TrashDeletion> deletions;
   std::map<std::tuple<uint32_t, uint64_t, bool>, size_t> indexes;  // User, id, is_temporary.
   for (const v1::TrashItem* item : sorted) {
     const uint64_t id = item->deletion().id();
-    const bool is_temporary = IsTemporaryItem(item, indexes.contains({item->remover(), id, false}));
+    const bool is_temporary = IsTemporaryItem(item, indexes.contains({item->remover(), id, false}),
+                                              remove_repositories.contains(id));
     size_t& index =
         indexes.try_emplace({item->remover(), id, is_temporary}, deletions.size()).first->second;
     if (id == 0 && index < deletions.size() &&
@@ -88,8 +95,32 @@ bool MayBeDatabase(const v1::TrashItem& item) {
 }
 
 bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database) {
-  return journal.deletion().id() != 0 && journal.deletion().id() == database.deletion().id() &&
-         journal.deletion().kind() == v1::Deletion::REMOVED;
+  if (journal.deletion().id() == 0 || journal.deletion().kind() != v1::Deletion::REMOVED)
+    return false;
+  if (journal.deletion().id() == database.deletion().id()) return true;
+  // A shell loop removes the journal right after the database.
+  return IsRemovedByCommand(journal) && IsRemovedByCommand(database) &&
+         journal.remover() == database.remover() && journal.directory() == database.directory() &&
+         journal.id() > database.id() &&
+         journal.removed_ms() <= database.removed_ms() + kPauseThatEndsGuessMs;
+}
+
+bool HasRivalDatabase(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
+                      const v1::TrashItem& database) {
+  if (journal.deletion().id() == database.deletion().id()) return false;
+  return std::ranges::any_of(items, [&](const v1::TrashItem& other) {
+    if (other.path() != database.path() || other.id() == database.id()) return false;
+    const bool is_between = (other.id() < journal.id()) != (other.id() < database.id());
+    return is_between || other.deletion().id() == journal.deletion().id() ||
+           (WentWithDatabase(journal, other) && !WentWithDatabase(journal, database));
+  });
+}
+
+bool IsOlderThanRemoval(const struct stat& file, const v1::TrashItem& item) {
+  // An entry has the time of its commit, which follows a queued removal.
+  constexpr int64_t kMarginMs = 2000;
+  const int64_t changed_ms = file.st_ctim.tv_sec * 1000 + file.st_ctim.tv_nsec / 1'000'000;
+  return changed_ms + kMarginMs < static_cast<int64_t>(item.removed_ms());
 }
 
 bool IsJournalOrLock(const v1::TrashItem* item) {

@@ -1,6 +1,8 @@
 // Groups entries of the trash into deletions (decision 0057). Pure.
 #pragma once
 
+#include <sys/stat.h>
+
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +14,9 @@ namespace cairn {
 
 using TrashItems = std::vector<const v1::TrashItem*>;
 
+// Returns whether a program whose purpose is to delete has removed it, such as rm.
+bool IsRemovedByCommand(const v1::TrashItem& item);
+
 struct TrashDeletion {
   std::string name;           // As in `--id`: "d" and digits.
   TrashItems items;           // Oldest first; never empty.
@@ -20,8 +25,7 @@ struct TrashDeletion {
   const v1::TrashItem& newest() const { return *items.back(); }
   // Its process was not recorded, so it is what one user removed without a pause.
   bool is_guessed() const { return newest().deletion().id() == 0; }
-  // Returns whether a program whose purpose is to delete has made it, such as rm.
-  bool IsByCommand() const;
+  bool IsByCommand() const { return IsRemovedByCommand(newest()); }
   bool HasName(std::string_view text) const;
   // Returns whether it looks like a program's normal work rather than an accident.
   bool IsRoutine() const;
@@ -36,6 +40,11 @@ std::string_view DatabaseOfJournal(std::string_view path);
 bool MayBeDatabase(const v1::TrashItem& item);
 // Returns whether the journal was deleted with the database, which is incomplete without it.
 bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database);
+// Returns whether another entry of the database's path is the more likely owner of the journal.
+bool HasRivalDatabase(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
+                      const v1::TrashItem& database);
+// Returns whether the file has certainly not changed since the item was removed.
+bool IsOlderThanRemoval(const struct stat& file, const v1::TrashItem& item);
 // The absence of such a file has a meaning, so reviving it does harm.
 bool IsJournalOrLock(const v1::TrashItem* item);
 

@@ -125,7 +125,8 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
     RETURN_IF_ERROR(journals);
     const TrashTree& tree = (*journals)->tree();
     const auto journal = std::ranges::find_if(tree.items, [&](const v1::TrashItem& item) {
-      return item.path().empty() && WentWithDatabase(item, database);
+      return item.path().empty() && WentWithDatabase(item, database) &&
+             !HasRivalDatabase(scope.tree().items, item, database);
     });
     if (journal == tree.items.end() || planned.contains(journal->id()) || tree.stat_target(""))
       continue;
@@ -136,12 +137,28 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
   return OkStatus();
 }
 
+// A copy in another place lacks the transactions of a journal that was never deleted.
+void ReportSurvivingJournals(const v1::TrashItem& database, PathUndo& undo) {
+  if (undo.scope->tree().is_in_place || !MayBeDatabase(database) || database.is_taken() ||
+      database.is_in_removed_directory())
+    return;
+  for (const std::string_view suffix : kJournalSuffixes) {
+    const std::string path = undo.scope->SourceOf(database.path()).append(suffix);
+    struct stat journal{};
+    if (suffix == "-shm" || ::stat(path.c_str(), &journal) != 0 || journal.st_size == 0) continue;
+    undo.plan.missing.try_emplace(
+        database.path(),
+        fmt::format("its last transactions may be in {}: copy that beside it", QuotedPath(path)));
+  }
+}
+
 // Committed transactions may be only in a database's write-ahead log.
 Status AddJournals(std::vector<PathUndo>& undos) {
   std::set<uint64_t> planned;
   std::vector<std::pair<const UndoScope*, const v1::TrashItem*>> databases;
-  for (const PathUndo& undo : undos) {
+  for (PathUndo& undo : undos) {
     for (const UndoStep& step : undo.plan.steps) {
+      for (const v1::TrashItem* item : step.items) ReportSurvivingJournals(*item, undo);
       planned.insert(step.request.id());
       if (step.request.is_merge() || !MayBeDatabase(*step.items.front())) continue;
       databases.emplace_back(undo.scope.get(), step.items.front());
@@ -173,6 +190,20 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
   return ExitCode::kRefused;
 }
 
+Status CheckAllAreChosen(const std::vector<std::string>& names,
+                         const std::vector<PathUndo>& undos) {
+  for (const std::string& name : names) {
+    const auto has_it = [&](const PathUndo& undo) {
+      return std::ranges::any_of(undo.choice.chosen,
+                                 [&](const auto& each) { return each.HasName(name); });
+    };
+    if (std::ranges::any_of(undos, has_it)) continue;
+    return Status::Error(ErrorCode::kNotFound, "the trash has no deletion {} there",
+                         Printable(name));
+  }
+  return OkStatus();
+}
+
 // All paths are planned before any is restored.
 Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const UndoCriteria criteria, ParseUndoCriteria(options));
@@ -185,6 +216,7 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
     }
     undos.push_back(*std::move(undo));
   }
+  RETURN_IF_ERROR(CheckAllAreChosen(criteria.deletions, undos));
   RETURN_IF_ERROR(AddJournals(undos));
   UndoRun run(options.job, options.dry_run, console);
   for (const PathUndo& undo : undos) {

@@ -17,10 +17,12 @@ struct TrashTree {
   // Their paths are relative to the top, whose own entries have the path "". For a pattern, the
   // top is the directory before its first wildcard.
   std::vector<v1::TrashItem> items;
+  std::vector<v1::TrashGap> gaps;
   size_t named_depth = 0;  // Number of names in the pattern, or 0.
   bool is_live_directory = false;
   bool is_in_place = true;
-  bool supports_filters = true;  // As in ListTrashResponse.
+  bool is_in_repository = false;  // The top is a directory such as .git, or lies in one.
+  bool supports_filters = true;   // As in ListTrashResponse.
   std::function<std::optional<struct stat>(const std::string& path)> stat_target;
   std::function<std::string(const std::string& path)> acl_of_target;
   // Whether the target has a database for this journal, or a journal for this database.

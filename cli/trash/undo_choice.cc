@@ -1,6 +1,7 @@
 #include "cli/trash/undo_choice.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string_view>
@@ -57,9 +58,11 @@ class UndoChooser {
     }
     NoteNewestEntries();
     UndoChoice choice = top != nullptr ? ChooseDeletionOf(*top) : ChooseOnlyCandidate();
+    AddJournalsOfLoop(choice);
     for (const TrashDeletion& other : deletions_) {
-      if (choice.chosen.empty() || !IsSideEffectOf(choice.chosen.front(), other)) continue;
-      choice.others.push_back(other);
+      const bool is_side_effect =
+          !choice.chosen.empty() && IsSideEffectOf(choice.chosen.front(), other);
+      if (is_side_effect || IsUnmentionedCommand(choice, other)) choice.others.push_back(other);
     }
     return choice;
   }
@@ -121,16 +124,63 @@ class UndoChooser {
     return has_place && !tree_.FindAtTarget(*item);
   }
 
+  // Adds the deletions that have removed only journals of the chosen databases.
+  void AddJournalsOfLoop(UndoChoice& choice) const {
+    TrashItems databases;
+    for (const TrashDeletion& each : choice.chosen) {
+      std::ranges::copy_if(each.items, std::back_inserter(databases),
+                           [](const auto* item) { return MayBeDatabase(*item); });
+    }
+    const auto belongs = [&](const v1::TrashItem* journal) {
+      const std::string_view path = DatabaseOfJournal(journal->path());
+      return !path.empty() && std::ranges::any_of(databases, [&](const v1::TrashItem* database) {
+        return database->path() == path && WentWithDatabase(*journal, *database);
+      });
+    };
+    for (const TrashDeletion& other : deletions_) {
+      if (other.IsByCommand() &&
+          std::ranges::count(choice.chosen, other.name, &TrashDeletion::name) == 0 &&
+          std::ranges::all_of(other.items, belongs))
+        choice.chosen.push_back(other);
+    }
+  }
+
+  // `rm Cargo.lock` looks like a script that releases its lock, but the user should hear of it.
+  bool IsUnmentionedCommand(const UndoChoice& choice, const TrashDeletion& deletion) const {
+    const auto is_absent = [&](const v1::TrashItem* item) {
+      return !IsSuperseded(item) && !tree_.IsNamed(*item) && !tree_.FindAtTarget(*item);
+    };
+    return deletion.IsRoutine() && deletion.IsByCommand() &&
+           std::ranges::any_of(deletion.items, is_absent) &&
+           std::ranges::count(choice.chosen, deletion.name, &TrashDeletion::name) == 0 &&
+           std::ranges::count(choice.others, deletion.name, &TrashDeletion::name) == 0;
+  }
+
+  // No restore in place brings back a file that was replaced, because its name is taken.
+  void AddReplacements(UndoChoice& choice) const {
+    if (!tree_.is_in_place) return;
+    std::vector<TrashDeletion> removals = choice.chosen;
+    std::erase_if(removals, std::mem_fn(&TrashDeletion::is_temporary));
+    for (const TrashDeletion& other : choice.chosen) {
+      if (!other.is_temporary || std::ranges::none_of(other.items, &v1::TrashItem::is_taken))
+        continue;
+      if (std::ranges::any_of(removals,
+                              [&](const auto& each) { return IsSideEffectOf(each, other); }))
+        choice.others.push_back(other);
+    }
+  }
+
   Result<UndoChoice> ChooseNamed() const {
     UndoChoice choice;
     for (const std::string& name : criteria_.deletions) {
       const auto has_name = [&](const TrashDeletion& each) { return each.HasName(name); };
       const auto found = std::ranges::find_if(deletions_, has_name);
-      if (found == deletions_.end()) {
-        return Fail(ErrorCode::kNotFound, "the trash has no deletion {} there", Printable(name));
-      }
-      choice.chosen.push_back(*found);
+      if (found != deletions_.end()) choice.chosen.push_back(*found);
     }
+    if (choice.chosen.empty())
+      return Fail(ErrorCode::kNotFound, "the trash has no deletion {} there",
+                  Printable(criteria_.deletions.front()));
+    AddJournalsOfLoop(choice);
     return choice;
   }
 
@@ -138,6 +188,9 @@ class UndoChooser {
     KeepItems([&](const auto* item) { return item == top || item->removed_ms() >= since_ms; });
     UndoChoice choice;
     for (const TrashDeletion& deletion : deletions_) {
+      if (tree_.is_in_repository && deletion.newest().deletion().program() == "git" &&
+          !HasItem(deletion, top))
+        continue;
       TrashDeletion wanted = deletion;
       const bool is_routine = deletion.IsRoutine() && !deletion.IsByCommand();
       std::erase_if(wanted.items, [&](const v1::TrashItem* item) {
@@ -150,6 +203,7 @@ class UndoChooser {
         choice.others.push_back(deletion);
       }
     }
+    AddReplacements(choice);
     return choice;
   }
 

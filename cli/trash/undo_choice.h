@@ -26,7 +26,7 @@ struct UndoChoice {
 };
 
 // Both lists are empty if there is nothing to restore. The result points into `tree`.
-// kNotFound: an id does not occur. kPermission: the caller may not restore the named entry.
+// kNotFound: none of the ids occurs. kPermission: the caller may not restore the named entry.
 Result<UndoChoice> ChooseUndo(const TrashTree& tree, const UndoCriteria& criteria);
 
 }  // namespace cairn

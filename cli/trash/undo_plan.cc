@@ -16,16 +16,20 @@ constexpr char kNameIsTaken[] = "the name is taken: restore to another place wit
 constexpr char kDirectoryDiffers[] =
     "a directory with another owner or a wider mode, group or ACL has the name: change that, or "
     "use --to PATH";
+constexpr char kMeetsForeignJournal[] =
+    "a database could meet a journal that is not its own: use --to PATH, and put them together "
+    "only if you know that they match";
 constexpr char kIsOfEarlierDirectory[] =
     "it was in an earlier directory of this path: repeat the command to add it";
 
 // A directory that was created again must not expose the files of the removed one.
 bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const TrashTree& tree) {
-  const mode_t others = existing.st_mode & (S_IXGRP | S_IXOTH);
+  constexpr mode_t kReadAndSearch = S_IRGRP | S_IXGRP | S_IROTH | S_IXOTH;
+  const mode_t others = existing.st_mode & kReadAndSearch;
   if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || existing.st_uid != item.uid() ||
       (others & ~item.mode()) != 0)
     return false;
-  const bool was_public = (~item.mode() & (S_IXGRP | S_IXOTH)) == 0 && item.access_acl().empty();
+  const bool was_public = (~item.mode() & kReadAndSearch) == 0 && item.access_acl().empty();
   return others == 0 || was_public || !item.has_gid() ||
          (existing.st_gid == item.gid() && tree.acl_of_target(item.path()) == item.access_acl());
 }
@@ -45,6 +49,20 @@ bool MayBeEarlierVersion(const v1::TrashItem& item) {
   return !item.is_in_removed_directory() && !S_ISDIR(item.mode());
 }
 
+std::string DescribeGap(const v1::TrashGap& gap) {
+  const std::string names =
+      CountText(gap.names(), "entry", "entries") +
+      (gap.has_path() ? " below it" : " of this deletion, here or elsewhere,");
+  switch (gap.cause()) {
+    case v1::TrashGap::TRASH_OFF:
+      return names + " did not reach the trash, because the trash was off";
+    case v1::TrashGap::UNLISTED:
+      return names + " cannot be restored until you can list it";
+    default:
+      return names + " left the trash earlier (expired, emptied or displaced by newer versions)";
+  }
+}
+
 class UndoPlanner {
  public:
   UndoPlanner(const TrashTree& tree, const UndoCriteria& criteria)
@@ -60,12 +78,18 @@ class UndoPlanner {
         if (newest == nullptr || item->id() > newest->id()) newest = item;
       }
     }
-    for (const auto& [path, item] : wanted) RETURN_IF_ERROR(Place(*item));
+    for (const auto& [path, item] : wanted) {
+      const std::string_view name = DatabaseOfJournal(path);
+      const auto database = name.empty() ? wanted.end() : wanted.find(name);
+      const bool is_foreign = database != wanted.end() && !MayJoin(*item, *database->second);
+      RETURN_IF_ERROR(is_foreign ? LeaveOut(*item, kMeetsForeignJournal) : Place(*item));
+    }
     for (UndoStep& step : plan_.steps) {
       RETURN_IF_ERROR(Select(step));
       std::erase_if(step.items, std::mem_fn(&v1::TrashItem::is_purged));
     }
     std::erase_if(plan_.steps, [](const UndoStep& step) { return step.items.empty(); });
+    ReportGaps(chosen);
     return std::move(plan_);
   }
 
@@ -74,6 +98,15 @@ class UndoPlanner {
     const v1::TrashItem* item = nullptr;
     size_t step = 0;
   };
+
+  // A database that outlived its journal may have been changed since.
+  bool MayJoin(const v1::TrashItem& journal, const v1::TrashItem& database) const {
+    if (!MayBeDatabase(database) || journal.deletion().id() == database.deletion().id())
+      return true;
+    const auto modified_ms = static_cast<uint64_t>(database.modify_time().seconds()) * 1000 +
+                             database.modify_time().nanoseconds() / 1'000'000;
+    return modified_ms <= journal.removed_ms() && !HasRivalDatabase(tree_.items, journal, database);
+  }
 
   // REQUIRES: the item's parent was placed before.
   Status Place(const v1::TrashItem& item) {
@@ -92,7 +125,13 @@ class UndoPlanner {
 
   Status PlaceInExistingDirectory(const v1::TrashItem& item) {
     if (const std::optional<struct stat> existing = tree_.FindAtTarget(item)) {
-      if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) return OkStatus();
+      if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) {
+        if (existing->st_mode != item.mode() || existing->st_gid != item.gid() ||
+            tree_.acl_of_target(item.path()) != item.access_acl()) {
+          plan_.differing_directories.push_back(&item);
+        }
+        return OkStatus();
+      }
       const bool differs =
           S_ISDIR(existing->st_mode) && S_ISDIR(item.mode()) && tree_.supports_filters;
       const char* cause = differs ? kDirectoryDiffers : kNameIsTaken;
@@ -108,7 +147,7 @@ class UndoPlanner {
       return LeaveOut(item, "another deletion has removed its directory");
     }
     if (S_ISREG(item.mode()) && tree_.has_foreign_partner(item)) {
-      return LeaveOut(item, "a database would meet a journal that is not its own: use --to PATH");
+      return LeaveOut(item, kMeetsForeignJournal);
     }
     return Add(item, StepFor(item));
   }
@@ -152,6 +191,19 @@ class UndoPlanner {
                       CountText(gone, "entry", "entries"));
     }
     return OkStatus();
+  }
+
+  void ReportGaps(const std::vector<TrashDeletion>& chosen) {
+    std::set<uint64_t> deletions;
+    for (const TrashDeletion& deletion : chosen) {
+      if (!deletion.is_temporary) deletions.insert(deletion.newest().deletion().id());
+    }
+    for (const v1::TrashGap& gap : tree_.gaps) {
+      if (deletions.contains(gap.deletion()) &&
+          gap.last_removed_ms() >= criteria_.since_ms.value_or(0)) {
+        plan_.missing.try_emplace(gap.path(), DescribeGap(gap));
+      }
+    }
   }
 
   // A directory's entry has the number of names that were removed with it.

@@ -46,6 +46,12 @@ Status MakeTargetDirectories(const UndoScope& scope, const std::string& path) {
 
 Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_plan) {
   for (const auto& [path, cause] : plan.missing) missing_[scope.SourceOf(path)] = cause;
+  for (const v1::TrashItem* item : plan.differing_directories) {
+    console_.err << fmt::format(
+        "cairn: {} keeps its present permissions and ACLs; the removed directory had mode {:o} and "
+        "group {}\n",
+        QuotedPath(scope.TargetOf(item->path())), item->mode() & ALLPERMS, item->gid());
+  }
   has_merged_ = false;
   for (const UndoStep& step : plan.steps) {
     const bool waits = !(options_.no_wait && is_last_plan && &step == &plan.steps.back());

@@ -1,10 +1,10 @@
 #include "cli/trash/undo_scope.h"
 
-#include <fcntl.h>
 #include <fnmatch.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <utility>
 
 #include "cli/jobs/directory_copy.h"
@@ -33,28 +33,29 @@ void GuessDirectories(std::vector<v1::TrashItem>& items) {
   }
 }
 
-// An earlier restore may have brought the partner back. It is then younger than its contents.
-bool IsForeignPartner(const std::string& path, const v1::TrashItem& item) {
-  struct statx file{};
-  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_MTIME | STATX_BTIME, &file) != 0) {
-    return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
-  }
-  const auto ms_of = [](const statx_timestamp& time) {
-    return static_cast<uint64_t>(time.tv_sec) * 1000 + time.tv_nsec / 1'000'000;
+// A partner fits only in the original place, and if it has not changed since the removal.
+bool HasForeignPartner(const std::string& target, const v1::TrashItem& item, bool is_in_place) {
+  const auto is_foreign = [&](const std::string& path, bool may_fit) {
+    struct stat file{};
+    if (::stat(path.c_str(), &file) != 0)
+      return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
+    return !S_ISDIR(file.st_mode) && !(is_in_place && may_fit && IsOlderThanRemoval(file, item));
   };
-  const bool is_restored =
-      (file.stx_mask & STATX_BTIME) != 0 &&
-      ms_of(file.stx_btime) > std::max(ms_of(file.stx_mtime), item.removed_ms());
-  return !is_restored || item.deletion().id() == 0 ||
-         item.deletion().kind() != v1::Deletion::REMOVED;
+  const std::string database(DatabaseOfJournal(target));
+  // A database that removes its own journal commits by that.
+  if (!database.empty()) return is_foreign(database, IsRemovedByCommand(item));
+  return MayBeDatabase(item) && std::ranges::any_of(kJournalSuffixes, [&](std::string_view suffix) {
+           return is_foreign(target + std::string(suffix), /*may_fit=*/true);
+         });
 }
 
-bool HasForeignPartner(const std::string& target, const v1::TrashItem& item) {
-  const std::string database(DatabaseOfJournal(target));
-  if (!database.empty()) return !IsExistingDirectory(database) && IsForeignPartner(database, item);
-  return MayBeDatabase(item) && std::ranges::any_of(kJournalSuffixes, [&](std::string_view suffix) {
-           return IsForeignPartner(target + std::string(suffix), item);
-         });
+bool MayHoldMatches(const std::filesystem::path& directory, const std::filesystem::path& pattern) {
+  auto part = pattern.begin();
+  for (auto name = directory.begin(); name != directory.end() && part != pattern.end();
+       ++name, ++part) {
+    if (::fnmatch(part->c_str(), name->c_str(), FNM_PERIOD) != 0) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -85,10 +86,12 @@ Status UndoScope::Load(const std::string& path, const std::optional<std::string>
   ASSIGN_OR_RETURN(base_, FindTrashBase({&source_, &target_}));
   tree_.is_live_directory = IsExistingDirectory(path);
   tree_.is_in_place = source_ == target_;
+  tree_.is_in_repository = (source_ + "/").find(".git/") != std::string::npos;
   tree_.stat_target = [this](const std::string& below) { return StatTarget(below); };
   tree_.acl_of_target = [this](const std::string& below) { return ReadAccessAcl(TargetOf(below)); };
   tree_.has_foreign_partner = [this](const v1::TrashItem& item) {
-    return HasForeignPartner(TargetOf(item.path()), item);
+    return HasForeignPartner(TargetOf(item.path()), item,
+                             tree_.is_in_place && !item.is_in_removed_directory());
   };
   ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(base_));
   RETURN_IF_ERROR(LoadItems(mount));
@@ -107,6 +110,10 @@ Status UndoScope::LoadItems(const MountCaller& mount) {
     tree_.supports_filters = page.supports_filters();
     for (const v1::TrashItem& item : page.items()) {
       tree_.items.emplace_back(item).mutable_path()->erase(0, prefix);
+    }
+    for (v1::TrashGap gap : page.gaps()) {
+      if (gap.has_path()) gap.mutable_path()->erase(0, prefix);
+      tree_.gaps.push_back(std::move(gap));
     }
   };
   // Listing a tree scans all directories that have entries, which a single file does not need.
@@ -129,6 +136,8 @@ void UndoScope::KeepMatches(const std::string& pattern) {
     return item.path().empty() || ::fnmatch(pattern.c_str(), item.path().c_str(),
                                             FNM_PATHNAME | FNM_PERIOD | FNM_LEADING_DIR) != 0;
   });
+  std::erase_if(tree_.gaps,
+                [&](const v1::TrashGap& gap) { return !MayHoldMatches(gap.path(), pattern); });
 }
 
 // It follows no symbolic link below the top, because the job does not either.

@@ -8,6 +8,7 @@
 
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/transactions/timers.h"
+#include "metaserver/trash/deletion_gaps.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -15,6 +16,8 @@ namespace {
 
 // Number of concurrent deletions in a directory whose names are counted.
 constexpr int kMostBurstsOfDirectory = 4;
+// How long the row of a deletion waits for a first entry. Nothing sets the clock of an empty trash.
+constexpr uint64_t kDeletionHoldMs = kLongestTrashClockStepMs;
 
 LayerUser TrashAsUser(const v1::InodeRecord& file) {
   return {LayerUser::Kind::kTrash, InodeId(file.attributes().inode())};
@@ -53,6 +56,7 @@ void DropEntryOfInode(InodeId inode, MetadataTransaction& txn) {
 void ReleaseTrashEntry(const v1::TrashEntry& entry, MetadataTransaction& txn) {
   v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
   sums.set_entries(sums.entries() - 1);
+  if (IsRemoval(entry)) ReleaseDeletion(TrashedDeletionKey(entry), txn);
   std::string key = TrashQueueKey(entry);
   const auto queued = LoadRow<v1::QueuedTrash>(txn, key).value_or(std::nullopt);
   EraseQueuedTrash(entry.is_large(), std::move(key), txn);
@@ -79,9 +83,15 @@ uint64_t QueueTrash(bool is_large, uint64_t due_ms, const v1::QueuedTrash& queue
   return trash.last_entry();
 }
 
-// Entries have no deletion before cluster version 4.
-bool IsRemoval(const v1::TrashEntry& entry) {
-  return entry.deletion().id() != 0 && entry.deletion().kind() == v1::Deletion::REMOVED;
+// A restore takes only the newest entry of a name, so the loss of an older one leaves no gap.
+void RecordDiscard(InodeId directory, const v1::TrashedName& name, const v1::TrashEntry& entry,
+                   MetadataTransaction& txn) {
+  const auto supersedes = [&](const v1::TrashEntry& other) {
+    return other.id() > entry.id() && IsRemoval(other) &&
+           other.deletion().id() == entry.deletion().id();
+  };
+  if (!IsRemoval(entry) || std::ranges::any_of(name.entries(), supersedes)) return;
+  AddDeletionGap(directory, entry, /*had_trash_off=*/false, txn);
 }
 
 bool IsOfBurst(const v1::TrashEntry& entry, const v1::TrashedDirectory::Burst& burst) {
@@ -168,6 +178,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   entry.set_id(QueueTrash(entry.is_large(), entry.due_ms(), queued, txn));
   v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
   sums.set_entries(sums.entries() + 1);
+  if (IsRemoval(entry)) ReferenceDeletion(TrashedDeletionKey(entry), txn);
 
   std::string directory_key = TrashedDirectoryKey(parent);
   RefreshDirectory(directory_key, txn, cache);
@@ -186,6 +197,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
                                  std::ranges::count_if(entries, IsRemoval) == 1;
     const auto dropped = entries.begin() + (is_last_removed ? 1 : 0);
     ReleaseTrashEntry(*dropped, txn);
+    RecordDiscard(parent, name, *dropped, txn);
     entries.erase(dropped);
   }
   *entries.Add() = std::move(entry);
@@ -195,13 +207,27 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   txn.PutBytes(std::move(directory_key), *cache.value);
 }
 
-void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
+void RecordUnkeptRemoval(InodeId directory, const v1::TrashEntry& entry, MetadataTransaction& txn) {
+  if (!IsRemoval(entry)) return;
+  const std::string key = TrashedDeletionKey(entry);
+  if (!FindTrashedDeletion(txn, key)) {
+    if (TrashBooksOf(txn).is_suspended()) return;
+    v1::QueuedTrash hold;
+    hold.set_held_deletion(key);
+    QueueTrash(/*is_large=*/false, entry.due_ms() + kDeletionHoldMs, hold, txn);
+    ReferenceDeletion(key, txn);
+  }
+  AddDeletionGap(directory, entry, /*had_trash_off=*/true, txn);
+}
+
+void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
                      MetadataTransaction& txn) {
   v1::TrashedName row = FindTrashedName(txn, directory, name);
   auto& entries = *row.mutable_entries();
   const auto entry = std::ranges::find(entries, id, &v1::TrashEntry::id);
   if (entry == entries.end()) return;
   ReleaseTrashEntry(*entry, txn);
+  if (fate == EntryFate::kDiscarded) RecordDiscard(directory, row, *entry, txn);
   entries.erase(entry);
   std::string key = TrashedNameKey(directory, name);
   entries.empty() ? txn.Erase(std::move(key)) : txn.Put(std::move(key), row);
@@ -212,13 +238,13 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id,
   txn.Put(TrashedDirectoryKey(directory), *counts);
 }
 
-void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id,
+void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
                     MetadataTransaction& txn) {
   const v1::TrashedName row = FindTrashedName(txn, directory, name);
   const auto entry = std::ranges::find(row.entries(), id, &v1::TrashEntry::id);
   if (entry == row.entries().end()) return;
   if (S_ISDIR(entry->mode()) && FindTrashedDirectory(txn, InodeId(entry->inode()))) return;
-  EraseTrashEntry(directory, name, id, txn);
+  EraseTrashEntry(directory, name, id, fate, txn);
 }
 
 void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,

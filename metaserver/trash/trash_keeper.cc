@@ -55,7 +55,7 @@ void TrashKeeper::FollowDirectory(const v1::InodeRecord& stored) {
   if (name == nullptr) return AbandonTrashOf(inode, txn_);
   const std::optional<v1::TrashedDirectory> inside = FindTrashedDirectory(txn_, inode);
   const uint32_t seconds = SecondsToKeep(*name);
-  if (seconds == 0 && !inside) return;
+  if (seconds == 0 && !inside) return NoteUnkept(stored, *name);
 
   v1::TrashedInode kept;
   KeepInodeInTrash(stored, nullptr, kept, txn_);
@@ -84,6 +84,7 @@ void TrashKeeper::FollowFile(const v1::InodeRecord& stored, v1::InodeRecord* nex
   const bool loses_name = ends || next->attributes().links() < stored.attributes().links();
   const NameChange* name = loses_name ? FindRemovedName(inode) : nullptr;
   const uint32_t seconds = name == nullptr ? 0 : SecondsToKeep(*name);
+  if (name != nullptr && seconds == 0) NoteUnkept(stored, *name);
   if (!ends && seconds == 0) return;
   std::optional<v1::TrashedInode> awaited;
   if (trash().awaited() > 0) awaited = FindTrashedInode(txn_, inode);
@@ -141,6 +142,11 @@ bool TrashKeeper::GoesByItself(const NameChange& name) const {
   if (books.queue_count() == 0) return false;
   const std::optional<v1::JobRecord> job = FindJob(txn_, name.inode);
   return job && (job->state() == v1::JobRecord::TAKEN || job->state() == v1::JobRecord::LOCKED);
+}
+
+void TrashKeeper::NoteUnkept(const v1::InodeRecord& stored, const NameChange& name) {
+  if (!RecordsDeletions(txn_.state()) || GoesByItself(name)) return;
+  RecordUnkeptRemoval(name.directory, NewEntry(stored, 0), txn_);
 }
 
 // The time is the leader's, also for a change that a mount has queued.

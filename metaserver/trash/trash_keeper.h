@@ -30,6 +30,7 @@ class TrashKeeper {
   // Returns 0 if the name is not to be kept.
   uint32_t SecondsToKeep(const NameChange& name);
   bool GoesByItself(const NameChange& name) const;
+  void NoteUnkept(const v1::InodeRecord& stored, const NameChange& name);
   v1::TrashEntry NewEntry(const v1::InodeRecord& stored, uint32_t seconds);
   void AddEntry(v1::TrashEntry entry, const NameChange& name, std::optional<v1::TrashedInode> kept);
 

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/strip.h"
 #include "common/printable.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/transactions/request_check.h"
 #include "metaserver/transactions/timers.h"
+#include "metaserver/trash/deletion_gaps.h"
 #include "namespace/names.h"
 #include "permissions/access.h"
 
@@ -109,6 +111,7 @@ const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
     InodeId inode;
     std::string name;
     bool is_live = false;
+    bool is_open = false;
   };
   std::vector<Step> way;
   InodeId at = directory;
@@ -117,17 +120,18 @@ const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
     Result<v1::InodeRecord> record = LoadDirectory(view_, at);
     const bool is_live = record.has_value();
     if (!is_live) record = FindTrashedInode(view_, at).value_or(v1::TrashedInode()).inode();
-    const bool is_open = IsDirectory(*record) && MayList({at, record->attributes()}) &&
-                         std::ranges::count(barriers_, at.value) == 0;
-    if (!is_open) return nullptr;
-    way.push_back({at, record->name(), is_live});
+    if (!IsDirectory(*record)) return nullptr;
+    const bool is_open =
+        MayList({at, record->attributes()}) && std::ranges::count(barriers_, at.value) == 0;
+    way.push_back({at, record->name(), is_live, is_open});
     at = InodeId(record->parent());
   }
   const std::optional<Place>* place = &places_[at];
   for (auto step = way.rbegin(); step != way.rend(); ++step) {
     if (!place->has_value() || (*place)->path.size() > kLongestTrashPath) return nullptr;
-    std::string path = (*place)->path + step->name + "/";
-    place = &(places_[step->inode] = Place{std::move(path), step->is_live});
+    Place next{(*place)->path, step->is_live, (*place)->is_hidden || !step->is_open};
+    if (!(*place)->is_hidden) next.path += step->name + "/";
+    place = &(places_[step->inode] = std::move(next));
   }
   return place->has_value() ? &**place : nullptr;
 }
@@ -168,15 +172,17 @@ Result<std::string> TrashReader::WalkNames(const Scope& scope, InodeId directory
                                            std::string_view from, const Visit& visit) {
   const Place* place = FindPlace(directory);
   if (place == nullptr) return std::string();
+  if (place->is_hidden) {
+    AddGapsOfHidden(scope, directory, *place);
+    return std::string();
+  }
   if (scope.depth == v1::ListTrashRequest::LIVE_TREE && !place->is_live) return std::string();
   if (!scope.name.empty() && tops_.contains(directory)) {
     visit(directory, *place,
           {std::string(scope.name), FindTrashedName(view_, directory, scope.name)});
     return std::string();
   }
-  if (!scope.name.empty() && !place->path.starts_with(std::string(scope.name) + "/")) {
-    return std::string();
-  }
+  if (!scope.Contains(*place)) return std::string();
   // The last name is only the cursor, so each page has at least one.
   const size_t most = 2 + kTrashRowsPerPage - std::min(work_, kTrashRowsPerPage);
   ASSIGN_OR_RETURN(const auto names, FindTrashedNames(view_, directory, from, most));
@@ -189,6 +195,49 @@ Result<std::string> TrashReader::WalkNames(const Scope& scope, InodeId directory
     work_ += weight * static_cast<size_t>(std::max(name.row.entries_size(), 1));
   }
   return std::string();
+}
+
+void TrashReader::AddGap(const Scope& scope, const Place* place, v1::TrashGap gap) {
+  if (place != nullptr) {
+    if (!scope.Contains(*place)) return;
+    gap.set_path(std::string(absl::StripSuffix(place->path, "/")));
+  }
+  work_ += 1 + gap.path().size() / kTrashPathBytesPerRow;
+  *scope.gaps->add_gaps() = std::move(gap);
+}
+
+// Only the remover and root learn of gaps in directories that they cannot list.
+void TrashReader::AddGapsOfDeletion(const Scope& scope, const v1::TrashEntry& entry) {
+  if (scope.gaps == nullptr || !IsRemoval(entry)) return;
+  const auto [key, is_new] = seen_deletions_.insert(TrashedDeletionKey(entry));
+  const auto deletion = is_new ? FindTrashedDeletion(view_, *key) : std::nullopt;
+  if (!deletion) return;
+  const bool sees_all = IsRoot(caller_) || caller_.uid() == entry.remover();
+  for (const v1::TrashedDeletion::Gap& stored : deletion->gaps()) {
+    const Place* place = FindPlace(InodeId(stored.directory()));
+    if (place == nullptr ? stored.directory() != 0 : place->is_hidden && !sees_all) continue;
+    v1::TrashGap gap;
+    gap.set_deletion(entry.deletion().id());
+    gap.set_cause(stored.had_trash_off() ? v1::TrashGap::TRASH_OFF : v1::TrashGap::LEFT_TRASH);
+    gap.set_names(stored.names());
+    gap.set_last_removed_ms(stored.last_removed_ms());
+    AddGap(scope, place, std::move(gap));
+  }
+}
+
+// The entries of a removed directory come back with it, listed or not.
+void TrashReader::AddGapsOfHidden(const Scope& scope, InodeId directory, const Place& place) {
+  if (scope.gaps == nullptr || !place.is_live) return;
+  const auto row = FindTrashedDirectory(view_, directory).value_or(v1::TrashedDirectory());
+  for (const v1::TrashedDirectory::Burst& burst : row.bursts()) {
+    if (burst.deletion() == 0 || (!IsRoot(caller_) && burst.remover() != caller_.uid())) continue;
+    v1::TrashGap gap;
+    gap.set_deletion(burst.deletion());
+    gap.set_cause(v1::TrashGap::UNLISTED);
+    gap.set_names(burst.names());
+    gap.set_last_removed_ms(burst.last_ms());
+    AddGap(scope, &place, std::move(gap));
+  }
 }
 
 v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::string_view name,
@@ -240,6 +289,9 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
   response.set_is_suspended(trash.is_suspended());
   response.set_supports_filters(request.is_complete() && RecordsDeletions(state));
   if (request.only_written() && trash.awaited() == 0) return response;
+  const bool wants_gaps = request.is_complete() && !request.only_written() &&
+                          request.depth() == v1::ListTrashRequest::TREE;
+  const Scope scope{request.depth(), request.name(), wants_gaps ? &response : nullptr};
   const auto add = [&](InodeId directory, const Place& place, const NameInTrash& name) {
     for (auto entry = name.row.entries().rbegin(); entry != name.row.entries().rend(); ++entry) {
       if (entry->is_purged() && !request.is_complete()) continue;
@@ -248,10 +300,10 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
       }
       v1::TrashItem& item = *response.add_items() = Describe(directory, place, name.name, *entry);
       item.set_expires_ms(MillisecondsAfter(now) + std::max(entry->due_ms(), clock_ms) - clock_ms);
+      AddGapsOfDeletion(scope, *entry);
     }
   };
-  ASSIGN_OR_RETURN(*response.mutable_cursor(),
-                   Walk({request.depth(), request.name()}, request.cursor(), add));
+  ASSIGN_OR_RETURN(*response.mutable_cursor(), Walk(scope, request.cursor(), add));
   return response;
 }
 

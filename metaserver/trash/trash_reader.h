@@ -45,14 +45,21 @@ class TrashReader {
                                               const v1::Time& now, v1::TrashCommand::Erase& erase);
 
  private:
-  // A directory whose names the caller may see.
+  // A directory at or below the top.
   struct Place {
     std::string path;  // It is relative to the top, and ends with a slash unless it is empty.
     bool is_live = false;
+    bool is_hidden =
+        false;  // The path then ends at the first directory that the caller may not list.
   };
   struct Scope {
     v1::ListTrashRequest::Depth depth = v1::ListTrashRequest::TREE;
     std::string_view name;
+    v1::ListTrashResponse* gaps = nullptr;  // Receives the gaps, if they are wanted.
+
+    bool Contains(const Place& place) const {
+      return name.empty() || place.path.starts_with(std::string(name) + "/");
+    }
   };
   using Visit = std::function<void(InodeId directory, const Place& place, const NameInTrash& name)>;
 
@@ -65,6 +72,10 @@ class TrashReader {
   Result<std::string> Walk(const Scope& scope, std::string_view cursor, const Visit& visit);
   Result<std::string> WalkNames(const Scope& scope, InodeId directory, std::string_view from,
                                 const Visit& visit);
+  // A null place is an unknown one.
+  void AddGap(const Scope& scope, const Place* place, v1::TrashGap gap);
+  void AddGapsOfDeletion(const Scope& scope, const v1::TrashEntry& entry);
+  void AddGapsOfHidden(const Scope& scope, InodeId directory, const Place& place);
   v1::TrashItem Describe(InodeId directory, const Place& place, std::string_view name,
                          const v1::TrashEntry& entry) const;
 
@@ -73,6 +84,7 @@ class TrashReader {
   const v1::Caller& caller_;
   const Barriers& barriers_;
   std::set<InodeId> tops_;
+  std::set<std::string> seen_deletions_;
   absl::node_hash_map<InodeId, std::optional<Place>> places_;
   size_t work_ = 0;  // The page has taken about so many rows.
 };

@@ -5,6 +5,7 @@
 //   V <large:1> <due:8> <entry:8>   QueuedTrash: the order in which entries go
 //   M <inode:8>                     TrashedInode, unless the row above has it
 //   K <directory:8>                 TrashedDirectory: it has entries
+//   n <remover:8> <deletion:8>      TrashedDeletion (deletion_gaps.h)
 #pragma once
 
 #include <cstdint>

@@ -11,6 +11,7 @@
 #include "common/printable.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/recreated_directories.h"
 #include "metaserver/trash/trash_entries.h"
 #include "metaserver/trash/trash_reader.h"
 #include "namespace/names.h"
@@ -243,7 +244,7 @@ Result<bool> TrashSource::EraseSome(Position& at, size_t& left, MetadataTransact
       at = {InodeId(entry->inode()), ""};
       return true;
     }
-    EraseTrashEntry(at.directory, name.name, entry->id(), txn);
+    EraseTrashEntry(at.directory, name.name, entry->id(), EntryFate::kRestored, txn);
   }
   return names.size() == kTrashNamesScannedAtOnce;
 }
@@ -255,7 +256,7 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
     // A program may go on writing an open file, and only the entry keeps those bytes.
     const Result<InodeToRestore> found = LoadInodeToRestore(view_, *top_);
     if (RecordsDeletions(txn.state()) && found && found->is_live) return true;
-    EraseTrashEntry(directory(), selection_.name(), top_->id(), txn);
+    EraseTrashEntry(directory(), selection_.name(), top_->id(), EntryFate::kRestored, txn);
     return true;
   }
   const InodeId top = top_ ? InodeId(top_->inode()) : directory();
@@ -270,7 +271,8 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
     const std::string& name = kept->inode().name();
     const v1::TrashedName row = FindTrashedName(txn, parent, name);
     const auto entry = std::ranges::find(row.entries(), at.directory.value, &v1::TrashEntry::inode);
-    if (entry != row.entries().end()) EraseTrashLeaf(parent, name, entry->id(), txn);
+    if (entry != row.entries().end())
+      EraseTrashLeaf(parent, name, entry->id(), EntryFate::kRestored, txn);
     if (at.directory == top) return true;
     at = {parent, AfterTrashedName(name)};
   }
@@ -348,11 +350,14 @@ Status AdoptFilter(const v1::RestoreTrashRequest& request, const v1::StateRecord
   return OkStatus();
 }
 
-Status PlanTrashMerge(const TrashReader& reader, const v1::RestoreTrashRequest& request,
-                      v1::TrashSelection& selection, TrashRestorePlan& plan) {
+Status PlanTrashMerge(const ReadView& view, const TrashReader& reader,
+                      const v1::RestoreTrashRequest& request, v1::TrashSelection& selection,
+                      TrashRestorePlan& plan) {
   ASSIGN_OR_RETURN(const auto source, FindMergeSource(reader, request));
   if (!reader.MayList(source)) return {ErrorCode::kAccessDenied, "the directory may not be listed"};
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, request.target()));
+  if (request.source() == request.target())
+    RETURN_IF_ERROR(CheckIsGuardedAsBefore(view, source.inode, target.inode));
   selection.set_directory(source.inode.value);
   selection.set_since_ms(request.since_ms());
   if (request.has_remover()) selection.set_remover(request.remover());
@@ -379,6 +384,8 @@ Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
   const auto [above, name] = SplitOffLastName(request.target());
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, above));
+  if (request.source() == request.target())
+    RETURN_IF_ERROR(CheckIsGuardedAsBefore(view, found.directory, target.inode));
   plan.order.set_directory(target.inode.value);
   plan.order.set_name(std::string(name));
   plan.order.set_guessed_inodes(1 + entry.names_inside());
@@ -402,7 +409,7 @@ Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
   if (request.has_filter()) RETURN_IF_ERROR(AdoptFilter(request, state, selection));
   TrashRestorePlan plan;
   const TrashReader reader(view, request);
-  RETURN_IF_ERROR(request.is_merge() ? PlanTrashMerge(reader, request, selection, plan)
+  RETURN_IF_ERROR(request.is_merge() ? PlanTrashMerge(view, reader, request, selection, plan)
                                      : PlanTrashEntry(view, reader, request, selection, plan));
   // A new leader may not know yet of the era that an earlier merge has had synced.
   if (request.is_merge() && synced_era < state.books().sync_era()) plan.needs_era = true;

@@ -8,6 +8,7 @@
 
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/add_event.h"
+#include "metaserver/trash/deletion_gaps.h"
 #include "metaserver/trash/trash_entries.h"
 #include "permissions/access.h"
 
@@ -83,10 +84,12 @@ class TrashPurge {
         txn_.Put(std::move(key), row.queued);
         return false;
       }
+    } else if (!row.queued.held_deletion().empty()) {
+      ReleaseDeletion(row.queued.held_deletion(), txn_);
     } else if (RecordsDeletions(txn_.state()) && !MustErase(row)) {
       PurgeFileOfEntry(directory, row.queued.name(), row.id, txn_);
     } else {
-      EraseTrashEntry(directory, row.queued.name(), row.id, txn_);
+      EraseTrashEntry(directory, row.queued.name(), row.id, EntryFate::kDiscarded, txn_);
     }
     left_ -= std::min<size_t>(left_, 1);
     EraseQueuedTrash(row.is_large, std::move(key), txn_);
@@ -99,7 +102,7 @@ class TrashPurge {
     for (const NameInTrash& name : names) {
       if (left_ == 0) return false;
       for (const v1::TrashEntry& entry : name.row.entries()) {
-        EraseTrashEntry(directory, name.name, entry.id(), txn_);
+        EraseTrashEntry(directory, name.name, entry.id(), EntryFate::kDiscarded, txn_);
       }
       left_ -= std::clamp<size_t>(static_cast<size_t>(name.row.entries_size()), 1, left_);
       from = AfterTrashedName(name.name);
@@ -181,7 +184,8 @@ Result<v1::Outcome> RunTrashCommand(const v1::Command& command, MetadataTransact
   const v1::TrashSums before = TrashBooksOf(txn).sums();
   if (step.has_purge()) RETURN_IF_ERROR(PurgeTrash(command, txn));
   for (const v1::TrashCommand::Erase::Entry& entry : step.erase().entries()) {
-    EraseTrashLeaf(InodeId(entry.directory()), entry.name(), entry.id(), txn);
+    EraseTrashLeaf(InodeId(entry.directory()), entry.name(), entry.id(), EntryFate::kDiscarded,
+                   txn);
   }
   const v1::TrashSums& after = TrashBooksOf(txn).sums();
   v1::TrashSums& purged = *outcome.mutable_purged();

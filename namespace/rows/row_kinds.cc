@@ -65,6 +65,7 @@ constexpr RowKind kRowKinds[] = {
     {'V',      17,      false, true,   MountCopy::kNone},     // its place in the order of purging
     {'M',      8,       false, true,   MountCopy::kNone},     // removed inode
     {'K',      8,       false, true,   MountCopy::kNone},     // directory with removed names
+    {'n',      16,      false, true,   MountCopy::kNone},     // deletion
 };
 // clang-format on
 

@@ -21,6 +21,7 @@ class UndoPlanTest : public ::testing::Test {
       found.st_mode = path.empty() ? S_IFDIR : S_IFREG;
       return existing_.contains(path) ? std::optional(found) : std::nullopt;
     };
+    tree_.acl_of_target = [](const std::string&) { return std::string(); };
     tree_.has_foreign_partner = [this](const v1::TrashItem& item) {
       return item.path().starts_with("db-") && existing_.contains("db");
     };

@@ -7,6 +7,7 @@ import re
 import shutil
 import sqlite3
 import subprocess
+import time
 
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from harness import cluster, main, run, wait_until
@@ -70,6 +71,8 @@ def a_database_comes_back_with_its_own_log_and_no_other():
         for number, script in enumerate((
                 f"rm db*; {restore} db", f"rm db*; {restore} 'd?'", f"rm db*; {restore} db db-wal",
                 f"for name in *; do rm $name; done; {restore} . --since 1h --program rm",
+                f"for name in db*; do rm $name; done; {restore} .",
+                f"for name in db*; do rm $name; done; {restore} db",
                 f"rm -r $PWD; {restore} .")):
             top = make(c.mount / str(number), "Cargo.lock")
             shell(f"{with_log}; {script}", top)
@@ -117,7 +120,7 @@ def find_and_xargs_are_one_deletion_and_a_loop_is_several():
             assert names(top) == before
         shell("for name in */*; do rm $name; done", top)
         third, _, first = candidates(top)
-        trash("restore", "--id", f"{first},{third}", top)
+        trash("restore", "--id", f"{first},{third}", top / "a", top / "b")
         assert names(top) == ["a", "a/1", "b", "b/3"]
 
 
@@ -174,6 +177,82 @@ def purged_and_emptied_files_are_reported():
         c.cairn("fsck")
 
 
+def gaps_in_surviving_directories_are_reported():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        paths = [f"{name}/file" for name in "off brief emptied displaced hidden whole kept".split()]
+        top = make(c.mount / "top", *paths)
+        run("chown", "-R", USER, top)
+        (top / "hidden").chmod(0o300)
+        trash("set", top / "off", "--keep", "off")
+        trash("set", top / "brief", "--keep", "1s")
+        assert as_user(USER, f"cd {top}; rm {' '.join(paths)}").returncode == 0
+        trash("empty", top / "emptied")
+        shell("for i in $(seq 10); do touch file; unlink file; done", top / "displaced")
+        wait_until(lambda: "brief/file" not in listed(top), 30, "the expiry")
+        trash("restore", top / "w*/file")
+        partial = as_user(USER, f"cairn trash restore {top} --json")
+        missing = {os.path.basename(line["path"])
+                   for line in map(json.loads, partial.stdout.splitlines()) if "cause" in line}
+        assert missing == {"off", "brief", "emptied", "displaced", "hidden"}, partial
+        assert partial.returncode == 7 and (top / "kept/file").exists()
+        c.cairn("fsck")
+
+
+def repositories_and_lock_files_are_not_skipped_silently():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "lib/a")
+        shell("git init -q; git init -q lib; git init -q --bare backup.git", top)
+        before = names(top)
+        shell("git clean -qffdx", top)
+        trash("restore", top)
+        assert names(top) == before
+
+        shell("git symbolic-ref OLD refs/heads/x; git symbolic-ref -d OLD; rm -r .git", top)
+        trash("restore", top / ".git", "--since", "1h")
+        assert names(top) == before
+
+        top = make(c.mount / "other", "Cargo.lock", "right/a", "right/b", "wrong/a")
+        shell("rm Cargo.lock; rm right/b", top)
+        assert re.search("not undoing .*Cargo.lock", trash("restore", top).stderr)
+        shell("rsync -aI --delete wrong/ right", top)
+        assert "right/a" in trash("restore", top / "right", "--since", "1h").stderr
+
+
+def a_surviving_log_joins_only_its_own_database():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "readme")
+        shell(f"""sqlite3 db 'PRAGMA journal_mode = WAL' 'CREATE TABLE t(n)'
+                  {CAIRN} snapshot create . old; sqlite3 db 'CREATE TABLE later(n)'
+                  sqlite3 db '.dbconfig no_ckpt_on_close on' 'INSERT INTO later VALUES (1)'
+                  {CAIRN} snapshot create . new; cp -r . ../one; cp -r . ../two""", top)
+        time.sleep(2.5)  # A partner must be 2 s older than the removal.
+        shell("rm one/db two/db-wal", c.mount)
+        assert cairn("trash", "restore", c.mount / "one/db", "--to", c.mount / "db",
+                     "--dry-run").returncode == 7
+        for name in ("one", "two"):
+            trash("restore", c.mount / name / ("db" if name == "one" else "db-wal"))
+            assert shell("sqlite3 db 'SELECT n FROM later'", c.mount / name) == "1\n"
+        shell(f"rm *; {CAIRN} snapshot restore db old", top)
+        assert cairn("trash", "restore", top).returncode == 7
+        assert_fails(cairn("snapshot", "restore", top / "db-wal", "new"), 1, "would corrupt")
+        assert names(top) == ["db", "readme"]
+        shell("rm db", top)
+        assert cairn("trash", "restore", top, "--since", "1h").returncode == 7
+        assert names(top) == ["db", "readme"]
+
+
+def a_recreated_directory_exposes_no_named_file():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "sub/key", "note")
+        shell("chmod 711 top; rm -r top; mkdir -p top/sub", c.mount)
+        for path in (top, top / "sub", top / "sub/key"):
+            assert "--to PATH" in cairn("trash", "restore", path).stderr and names(top) == ["sub"]
+        top.chmod(0o700)
+        trash("restore", top / "sub/key")
+        assert "had mode 711" in trash("restore", top).stderr
+
+
 def files_that_a_reader_closes_meanwhile_come_back():
     with cluster(mounts=2, **SMALL) as c:
         top = c.mount / "top"
@@ -197,4 +276,7 @@ if __name__ == "__main__":
          what_a_restore_leaves_in_the_trash_is_named_and_stays_there,
          find_and_xargs_are_one_deletion_and_a_loop_is_several,
          a_user_restores_patterns_several_paths_and_into_recreated_directories,
+         gaps_in_surviving_directories_are_reported, a_surviving_log_joins_only_its_own_database,
+         repositories_and_lock_files_are_not_skipped_silently,
+         a_recreated_directory_exposes_no_named_file,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)

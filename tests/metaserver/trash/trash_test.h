@@ -73,7 +73,7 @@ class TrashTest : public ::testing::Test {
   v1::TrashBooks Trash() { return fs_.State().books().trash(); }
   bool IsWhollyEmpty() {
     const v1::TrashBooks trash = Trash();
-    return RowsOf("rVMKy") == 0 && trash.sums().ByteSizeLong() == 0 && trash.awaited() == 0 &&
+    return RowsOf("rVMKny") == 0 && trash.sums().ByteSizeLong() == 0 && trash.awaited() == 0 &&
            trash.small().rows() == 0 && trash.large().rows() == 0;
   }
 

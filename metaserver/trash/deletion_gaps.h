@@ -1,0 +1,27 @@
+// Records where the trash lacks names of a deletion, so that its restore can report them. The row
+// of a deletion lives for as long as entries refer to it. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cairn/v1/trash_records.pb.h"
+#include "common/ids.h"
+#include "namespace/rows/transaction.h"
+
+namespace cairn {
+
+// Only such entries refer to a deletion's row. There are none before cluster version 4.
+bool IsRemoval(const v1::TrashEntry& entry);
+std::string TrashedDeletionKey(const v1::TrashEntry& entry);
+std::optional<v1::TrashedDeletion> FindTrashedDeletion(const ReadView& view,
+                                                       const std::string& key);
+
+void ReferenceDeletion(const std::string& key, MetadataTransaction& txn);
+void ReleaseDeletion(const std::string& key, MetadataTransaction& txn);
+
+// Counts a name of the directory as missing. Does nothing if its deletion has no row.
+void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, bool had_trash_off,
+                    MetadataTransaction& txn);
+
+}  // namespace cairn
