@@ -96,7 +96,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   // The same id resumes a session. Only the process that has its buffers and locks may do that.
   session.client_id = RandomHex(16);
   session.host = HostName();
-  session.mount_point = options.mount_point;
+  session.place = options.place;
   session.hard = options.transport.hard;
   session.takes_leases = !Lags(options);
   // Such a mount has no Listen, by which a leader would hear it and it would find the next leader.

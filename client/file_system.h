@@ -17,6 +17,7 @@
 #include "cairn/v1/common.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/mount_location.h"
 #include "common/status.h"
 #include "rpc/address.h"
 #include "rpc/payload.h"
@@ -94,9 +95,9 @@ struct BufferLimits {
 struct MountOptions {
   std::vector<Address> metaservers;
   TransportOptions transport;
-  std::string cluster_id;   // If this is empty, the mount accepts the id that the cluster reports.
-  std::string client_id;    // A label for the log. It does not select a session.
-  std::string mount_point;  // This is only shown to operators.
+  std::string cluster_id;  // If this is empty, the mount accepts the id that the cluster reports.
+  std::string client_id;   // A label for the log. It does not select a session.
+  MountLocation place;
   Duration timeout = timing::kMountTimeout;
   bool sync_close = false;  // If set, close(2) waits for the servers.
   bool read_only = false;

@@ -118,7 +118,7 @@ Result<MountArguments> Prepare(const CommandLine& line) {
 // The mount answers: puts it where it is to be seen, in the tables too.
 Status Settle(const CommandLine& line, const MountArguments& arguments,
               const fuse::StagingPoint& staging) {
-  const std::string& mount_point = arguments.mount.mount_point;
+  const std::string& mount_point = arguments.mount.place.mount_point;
   if (line.IsForOthers()) return staging.MoveMount(line.mount_namespace, mount_point);
   const bool mount8_does = line.helper && arguments.netdev;
   if (!mount8_does) AddToUtab(line.ListedSource(), mount_point);
@@ -127,9 +127,10 @@ Status Settle(const CommandLine& line, const MountArguments& arguments,
 
 Status Serve(MountedFileSystem& files, const MountArguments& arguments, const CommandLine& line,
              fuse::BackgroundStart& background, fuse::RequestMeter& meter, fuse::MountEnd& end) {
+  const auto& directory = arguments.mount.place.directory;
   ASSIGN_OR_RETURN(const InodeId root,
-                   fuse::FindSubdirectory(files, fuse::OwnIdentity(), arguments.directory));
-  const std::string& mount_point = arguments.mount.mount_point;
+                   fuse::FindSubdirectory(files, fuse::OwnIdentity(), directory));
+  const std::string& mount_point = arguments.mount.place.mount_point;
   LOG_INFO("mounting mount_point={} pid={}", mount_point, getpid());
   RETURN_IF_ERROR(background.CheckAwaited());
   fuse::StagingPoint staging;
@@ -186,17 +187,19 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   fuse::MountEnd end(*files, arguments.mount.timeout);
   const Status served = Serve(*files, arguments, line, background, meter, end);
   http.reset();  // The next mount may want the port while this one still writes back.
-  if (served.ok()) LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.mount_point);
+  if (served.ok()) {
+    LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.place.mount_point);
+  }
   const Status finished = end.Finish();
   files.reset();  // This may wait for calls, so `end` still watches over it.
   return served.ok() ? finished : served;
 }
 
 Status Mount(const CommandLine& line, MountArguments arguments, fuse::BackgroundStart& background) {
-  arguments.mount.mount_point = line.mount_point;
+  arguments.mount.place.mount_point = line.mount_point;
   if (!line.IsForOthers()) {
     // Now, for after chdir("/") a relative path would name something else.
-    ASSIGN_OR_RETURN(arguments.mount.mount_point,
+    ASSIGN_OR_RETURN(arguments.mount.place.mount_point,
                      fuse::FindMountPoint(line.mount_point, line.source));
   }
   if (!line.foreground) {

@@ -303,7 +303,7 @@ Result<MountArguments> ParseMountArguments(std::string_view source, std::string_
     ASSIGN_OR_RETURN(Address address, ParseAddress(server, kMetaserverPort));
     arguments.mount.metaservers.push_back(std::move(address));
   }
-  arguments.directory = std::move(what.directory);
+  arguments.mount.place.directory = std::move(what.directory);
   for (const std::string& word : SplitMountWords(options)) {
     Status applied = ApplyWord(arguments, word);
     if (!sloppy) RETURN_IF_ERROR(applied);

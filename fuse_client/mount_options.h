@@ -16,7 +16,6 @@ namespace cairn {
 
 struct MountArguments {
   MountOptions mount;              // without tls and mount_point
-  std::string directory;           // of the cluster, "/..."; empty: the whole
   fuse::Squash squash;
   TlsFiles tls;
   LogOptions log;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "cairn/v1/snapshots.pb.h"
@@ -83,13 +84,14 @@ void ClimbWithinSnapshot(PlaceInSnapshot& place) {
   }
 }
 
-// The nearest directory with a snapshot of that name counts.
+// Of the snapshots with that name, the nearest one that has the path counts, or else the nearest.
 Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
                                             const std::string& name) {
   if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos) {
     return Fail(ErrorCode::kInvalidArgument, "'{}' is no name of a snapshot", Printable(name));
   }
   PlaceInSnapshot place{path, std::filesystem::path(".snapshots") / name, {}};
+  std::optional<PlaceInSnapshot> nearest;
   while (true) {
     const Result<LocalFile> directory = FindLocalFile(place.directory.string());
     if (!directory && directory.error().code() == ErrorCode::kUnavailable) {
@@ -99,23 +101,52 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
       ASSIGN_OR_RETURN(const bool has_it, HasSnapshot(place.directory, name));
       if (has_it) ClimbWithinSnapshot(place);
       if (has_it && place.directory != path) place.rest = path.lexically_relative(place.directory);
-      if (has_it) return place;
+      if (has_it && (place.rest.empty() ||
+                     FindLocalFile((place.directory / place.snapshot / place.rest).string())))
+        return place;
+      if (has_it && !nearest) nearest = place;
     }
     if (!place.directory.has_relative_path()) break;
     place.directory = place.directory.parent_path();
   }
+  if (nearest) return *nearest;
   return Fail(ErrorCode::kNotFound, "neither {} nor a directory above it has a snapshot {}",
               Printable(path.string()), Printable(name));
 }
 
-Status MakeMissingParents(const PlaceInSnapshot& place) {
+// Adds the directories that it creates to `made`.
+Status MakeMissingParents(const PlaceInSnapshot& place, std::vector<std::filesystem::path>& made) {
   std::filesystem::path now = place.directory;
   std::filesystem::path then = place.directory / place.snapshot;
   for (const std::filesystem::path& name : place.rest.parent_path()) {
     now /= name;
     then /= name;
-    if (struct stat found{}; ::lstat(now.c_str(), &found) != 0)
-      RETURN_IF_ERROR(MakeDirectoryLike(then, now));
+    if (struct stat found{}; ::lstat(now.c_str(), &found) == 0) continue;
+    RETURN_IF_ERROR(MakeDirectoryLike(then, now));
+    made.push_back(now);
+  }
+  return OkStatus();
+}
+
+// After such a failure of the command, its job may still succeed.
+bool MayStillSucceed(const Status& failure) {
+  const ErrorCode code = failure.code();
+  return code == ErrorCode::kCancelled || code == ErrorCode::kOutcomeUnknown ||
+         code == ErrorCode::kDeadlineExceeded || ExitCodeOf(failure) == ExitCode::kUnavailable;
+}
+
+// A link that has replaced a directory would lead to the history of another path.
+Status CheckNoParentBecameLink(const std::string& typed, const std::string& name) {
+  for (std::filesystem::path link = ShownPath(typed); link.has_relative_path();) {
+    link = link.parent_path();
+    std::error_code error;
+    if (!std::filesystem::is_symlink(link, error)) continue;
+    const std::filesystem::path then = link.parent_path() / ".snapshots" / name / link.filename();
+    if (!std::filesystem::is_directory(std::filesystem::symlink_status(then, error))) continue;
+    return Status::Error(ErrorCode::kNotDirectory,
+                         "{} was a directory and is now a symbolic link: name the path that it "
+                         "leads to, or copy from {}",
+                         Printable(link.string()), Printable(then.string()));
   }
   return OkStatus();
 }
@@ -129,7 +160,6 @@ Result<MountCaller> OpenForRestore(const SnapshotRestoreOptions& options,
   }
   request.set_source((place.snapshot / place.rest).string());
   request.set_target(place.rest.string());
-  RETURN_IF_ERROR(MakeMissingParents(place));
   return MountCaller::OpenDirectory(place.directory.string());
 }
 
@@ -157,8 +187,16 @@ Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRe
                   Printable(request.shown_target()), suffix,
                   CauseOfJob(status.code(), status.message()));
   }
-  ASSIGN_OR_RETURN(const ExitCode code, RunCloneRequest(mount, request, options, console));
+  Result<ExitCode> code = RunCloneRequest(mount, request, options, console);
+  if (!code && (suffixes.empty() || !MayStillSucceed(code.error()))) return code;
   std::move(remove_staged).Cancel();
+  if (!code) {
+    return Fail(code.error().code(),
+                "{}. If the file was restored, it lacks its journal, which is {}{}{}: repeat the "
+                "restore with --replace before you open it",
+                code.error().message(), Printable(request.shown_target()), suffixes.front(),
+                staged);
+  }
   for (const std::string& suffix : suffixes) {
     const std::string path = request.shown_target() + suffix;
     if (::rename((path + staged).c_str(), path.c_str()) != 0)
@@ -174,6 +212,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   if (options.path.empty() || (options.to && options.to->empty())) {
     return Fail(ErrorCode::kInvalidArgument, "a path is empty");
   }
+  RETURN_IF_ERROR(CheckNoParentBecameLink(options.path, options.name));
   ASSIGN_OR_RETURN(const std::filesystem::path path, ResolveRestoredPath(options.path));
   ASSIGN_OR_RETURN(const PlaceInSnapshot place, FindPlaceInSnapshot(path, options.name));
   if (const auto link = FindLinkOnPath(place.directory / place.snapshot, place.rest)) {
@@ -205,7 +244,14 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   ASSIGN_OR_RETURN(const auto journals,
                    FindJournalsToRestore(request.shown_source(), request.shown_target()));
   ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));
-  return RestoreWithJournals(mount, request, journals, options.job, console);
+  std::vector<std::filesystem::path> made;
+  const Status prepared = options.to ? OkStatus() : MakeMissingParents(place, made);
+  Result<ExitCode> code = prepared.ok()
+                              ? RestoreWithJournals(mount, request, journals, options.job, console)
+                              : Fail(prepared);
+  if (code || MayStillSucceed(code.error())) return code;
+  for (; !made.empty(); made.pop_back()) (void)::rmdir(made.back().c_str());
+  return code;
 }
 
 }  // namespace

@@ -24,9 +24,16 @@ Result<std::vector<CoveringSnapshot>> FindCoveringSnapshots(const std::filesyste
     }
     for (const auto* snapshots : {&list.snapshots(), &list.inherited()}) {
       for (const v1::SnapshotInfo& info : *snapshots) {
-        std::erase_if(found, [&](const CoveringSnapshot& lower) {
-          return lower.is_inherited && lower.info.name() == info.name();
+        const auto lower = std::ranges::find_if(found, [&](const CoveringSnapshot& each) {
+          return each.is_inherited && each.info.name() == info.name();
         });
+        if (lower != found.end()) {
+          // A directory whose path is new is found only from itself.
+          const std::filesystem::path past =
+              at / ".snapshots" / info.name() / lower->directory.lexically_relative(at);
+          if (!FindLocalFile(past.string())) continue;
+          found.erase(lower);
+        }
         found.push_back({info, at, snapshots == &list.inherited()});
       }
     }

@@ -131,8 +131,9 @@ Status Session::SendOpen(Deadline deadline) {
   v1::OpenSessionRequest request;
   request.set_client_id(options_.client_id);
   request.set_host(Printable(options_.host));
-  request.set_mount_point(Printable(options_.mount_point));
+  request.set_mount_point(Printable(options_.place.mount_point));
   request.set_leases(options_.takes_leases);
+  request.set_directory(options_.place.directory);
   request.set_hard(options_.hard);
   request.set_known_rules(kKnownRules);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.

@@ -21,6 +21,7 @@
 #include "client/metadata/open_registry.h"
 #include "client/metadata/request_numbers.h"
 #include "common/ids.h"
+#include "common/mount_location.h"
 #include "common/rising_clock.h"
 #include "rpc/tls.h"
 
@@ -34,7 +35,7 @@ class Delegation;
 struct SessionOptions {
   std::string client_id;
   std::string host;
-  std::string mount_point;
+  MountLocation place;
   Duration renew_interval = timing::kSessionLife / 3;
   NearFull* near_full = nullptr;              // It receives the metaserver's disk reports.
   const ConnectFailures* troubles = nullptr;  // Every renewal reports them.

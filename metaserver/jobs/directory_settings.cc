@@ -17,8 +17,10 @@ namespace cairn {
 namespace {
 
 // Quotas and queues are the settings that can be copied.
-Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, bool with_copyable) {
+Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::TreeJobOrder& order,
+                                              bool with_copyable) {
   std::set<InodeId> found;
+  for (const uint64_t mounted : order.mounted_directories()) found.emplace(mounted);
   for (const std::string_view prefix : {kSchedulePrefix, kSnapshotPrefix, schema::kQueuePrefix}) {
     if (prefix == schema::kQueuePrefix && !with_copyable) continue;
     RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, auto) {
@@ -67,9 +69,9 @@ std::map<InodeId, std::set<InodeId>> FindPathsFrom(const ReadView& view, InodeId
 
 }  // namespace
 
-Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(const ReadView& view,
-                                                                         InodeId top) {
-  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, /*with_copyable=*/true));
+Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(
+    const ReadView& view, InodeId top, const v1::TreeJobOrder& order) {
+  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, order, /*with_copyable=*/true));
   return FindPathsFrom(view, top, all);
 }
 
@@ -102,7 +104,7 @@ Status MergeSettings(SourceEntry source, InodeId id, MetadataTransaction& txn) {
 }
 
 Status CheckNoSettingsStranded(const ReadView& view, InodeId top, const v1::TreeJobOrder& order) {
-  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, /*with_copyable=*/false));
+  ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, order, /*with_copyable=*/false));
   const PastView past(view);
   const InodeId source(order.inode());
   for (const auto& [id, children] : FindPathsFrom(view, top, all)) {
@@ -116,10 +118,11 @@ Status CheckNoSettingsStranded(const ReadView& view, InodeId top, const v1::Tree
                                      ? now.parent() == top.value
                                      : parent.name() == past_parent.name();
     if (has_same_parent && now.name() == then->name()) continue;
-    return Status::Error(ErrorCode::kTextBusy,
-                         "{} was moved or renamed from {}, and the exports, schedules, snapshots "
-                         "or registrations in it would stay behind: move it back first",
-                         Printable(now.name()), Printable(then->name()));
+    return Status::Error(
+        ErrorCode::kTextBusy,
+        "{} was moved or renamed from {}, and the mounts, exports, schedules, snapshots "
+        "or registrations in it would stay behind: move it back first",
+        Printable(now.name()), Printable(then->name()));
   }
   return OkStatus();
 }

@@ -3,6 +3,7 @@
 #include "common/printable.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/jobs/hidden_tree.h"
+#include "metaserver/queues/jobs.h"
 #include "namespace/names.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/operations.h"
@@ -87,7 +88,9 @@ Status ShowEntry(v1::InodeRecord& hidden, const v1::DentryRecord& entry, InodeId
   ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadInode(txn, InodeId(entry.inode())));
   if (IsDirectory(inode)) hidden.mutable_attributes()->set_links(hidden.attributes().links() - 1);
   RemoveParent(from, entry.name(), inode);
-  return ShowUnder(directory, entry.name(), inode, now, txn);
+  RETURN_IF_ERROR(ShowUnder(directory, entry.name(), inode, now, txn));
+  OrderRestoredJob(inode.attributes(), now, txn);
+  return OkStatus();
 }
 
 }  // namespace cairn

@@ -16,6 +16,7 @@
 #include "metaserver/jobs/surviving_links.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/layers/file_layers.h"
+#include "metaserver/queues/jobs.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/parents.h"
 #include "namespace/rows/scan_rows.h"
@@ -126,6 +127,7 @@ class TreeGrowth {
     txn_.AddEntry(directory, entry.name, id, copy.attributes().mode());
     EndHiddenChange(now_, txn_);
     RestoreSettings(entry, id, txn_);
+    OrderRestoredJob(copy.attributes(), now_, txn_);
     source_.NoteCopy(entry, id, txn_);
     if (job_.order().is_in_place()) CountAdded(copy, txn_, job_);
     if (IsDirectory(copy)) NoteUnfilled(copy, entry, job_, txn_);

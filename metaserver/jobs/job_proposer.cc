@@ -19,8 +19,8 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(100);
 constexpr int kMaxClosePolls = 20;
 
 Status CheckTrashCanKeep(const ClusterSpace& cluster) {
-  const Result<ClusterSpace::Space> space = cluster.CurrentSpace();
-  if (!space || space->available_bytes >= space->total_bytes / 100) return OkStatus();
+  ASSIGN_OR_RETURN(const ClusterSpace::Space space, cluster.CurrentSpace());
+  if (!space.has_full_disk && space.available_bytes >= space.total_bytes / 100) return OkStatus();
   return {ErrorCode::kNoSpace,
           "a quota has no space for the present files, and the disks are too full to keep them in "
           "the trash: free some space, or remove those files first"};

@@ -139,7 +139,7 @@ Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::Tree
                        const MetadataTransaction& txn) {
   const InodeId top_id(top.attributes().inode());
   if (job.order().relinks()) RETURN_IF_ERROR(CheckNoSettingsStranded(txn, top_id, job.order()));
-  ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id));
+  ASSIGN_OR_RETURN(auto children, FindDirectoriesWithSettings(txn, top_id, job.order()));
   ASSIGN_OR_RETURN(const v1::InodeRecord result, LoadDirectory(txn, InodeId(job.top())));
   const bool may_change = WillGuardAlike(top.attributes(), result.attributes(), job.order()) &&
                           MayEmptyDirectory(top, job.order().caller()) &&

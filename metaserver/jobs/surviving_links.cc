@@ -66,6 +66,7 @@ InodeId FindSurvivor(const ReadView& view, const v1::InodeRecord& past,
   if (!order.name().empty()) {
     target = InodeId(LoadEntry(view, target, order.name()).value_or(v1::DentryRecord()).inode());
   }
+  if (target == id) return {};  // It is about to be moved aside.
   // The name must have been outside in the snapshot too, or it belongs to a copy of the target.
   const InodeId source(order.inode());
   const auto is_outside = [&](InodeId parent) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/jobs/surviving_links.h"
 #include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/snapshots/past_view.h"
@@ -18,8 +19,8 @@ constexpr size_t kMostSourcePageBytes = 1u << 20;
 // It reads an inode and all below it, in a snapshot or live. A place is the number of a directory.
 class InodeSource final : public TreeSource {
  public:
-  InodeSource(const ReadView& view, InodeId top, v1::TreeJobOrder order)
-      : view_(view), top_(top), order_(std::move(order)) {}
+  InodeSource(const ReadView& view, InodeId top, v1::TreeJobOrder order, bool keeps_access_times)
+      : view_(view), top_(top), order_(std::move(order)), keeps_access_times_(keeps_access_times) {}
 
   Result<SourceEntry> Top() override {
     RETURN_IF_ERROR(CheckStillThere());
@@ -45,7 +46,6 @@ class InodeSource final : public TreeSource {
       }
       ASSIGN_OR_RETURN(SourceEntry entry, Load(InodeId(name.inode())));
       if (IsRegistration(entry.inode)) continue;
-      if (order_.relinks()) entry.survivor = FindSurvivor(view_, entry.inode, order_);
       entry.name = name.name();
       entry.next = std::move(key);
       entry.next.push_back('\0');
@@ -103,9 +103,17 @@ class InodeSource final : public TreeSource {
     return OkStatus();
   }
 
+  // The hidden snapshot of a clone's source has no access times.
+  void AddAccessTime(v1::Attributes& past) const {
+    const Result<v1::InodeRecord> live = LoadInode(view_, LiveInodeOf(InodeId(past.inode())));
+    if (live) *past.mutable_access_time() = live->attributes().access_time();
+  }
+
   Result<SourceEntry> Load(InodeId inode) const {
     SourceEntry entry;
     ASSIGN_OR_RETURN(entry.inode, LoadInode(view_, inode));
+    if (order_.relinks()) entry.survivor = FindSurvivor(view_, entry.inode, order_);
+    if (keeps_access_times_) AddAccessTime(*entry.inode.mutable_attributes());
     if (IsDirectory(entry.inode)) entry.place = schema::NumberValue(inode.value);
     if (IsDirectory(entry.inode) && order_.relinks()) RETURN_IF_ERROR(AddSettings(inode, entry));
     if (entry.inode.attributes().xattrs() == 0) return entry;
@@ -121,6 +129,7 @@ class InodeSource final : public TreeSource {
   const PastView view_;
   const InodeId top_;
   const v1::TreeJobOrder order_;
+  const bool keeps_access_times_;
   bool is_there_ = false;
 };
 
@@ -135,7 +144,11 @@ size_t BytesOf(const SourceEntry& entry) {
 Result<std::unique_ptr<TreeSource>> OpenTreeSource(const v1::TreeJobRecord& job,
                                                    const ReadView& view) {
   if (job.order().has_inode()) {
-    return std::make_unique<InodeSource>(view, InodeId(job.source()), job.order());
+    ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+    const bool keeps_access_times = state.cluster_version() >= kInPlaceRestoreClusterVersion &&
+                                    job.source() != job.order().inode();
+    return std::make_unique<InodeSource>(view, InodeId(job.source()), job.order(),
+                                         keeps_access_times);
   }
   if (job.order().has_trash()) return OpenTrashSource(job.order(), view);
   return Fail(ErrorCode::kInvalidArgument, "job {} has no source", job.id());

@@ -153,6 +153,11 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) con
                  RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
   const uint64_t used = space.total_bytes - std::min(space.total_bytes, space.available_bytes);
   space.available_bytes += std::min(used, registry_.RoomInTrash() / copies);
+  const uint64_t trash_per_disk = registry_.RoomInTrash() / disks.size();
+  space.has_full_disk = std::ranges::any_of(disks, [&](const PlacementTarget& disk) {
+    return disk.available_bytes + trash_per_disk < disk.total_bytes / 100 &&
+           !registry_.HasRoomElsewhere(disk.id);
+  });
   return {space, has_full_disk, 0};
 }
 

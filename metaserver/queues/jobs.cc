@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/feed_writer.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/operations/locked_file.h"
@@ -261,6 +262,29 @@ void GiveJobUp(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTr
   job.set_due_ms(MillisecondsAfter(now));
   job.clear_lock_index();
   SetJob(inode, std::move(job), now, txn);
+}
+
+void OrderRestoredJob(const v1::Attributes& file, const v1::Time& now, MetadataTransaction& txn) {
+  if (txn.state().books().queue_count() == 0 ||
+      txn.state().cluster_version() < kInPlaceRestoreClusterVersion)
+    return;
+  const InodeId inode(file.inode());
+  std::optional<Job> job = FindJob(txn, inode);
+  const v1::Time& time = file.modify_time();
+  if (!job || job->state() != Job::READY || time.seconds() < 0 || time.seconds() > now.seconds())
+    return;
+  const InodeId directory(job->queue());
+  std::optional<v1::QueueRecord> queue = FindQueue(txn, directory);
+  const uint64_t position =
+      static_cast<uint64_t>(time.seconds()) * 1'000'000'000 + time.nanoseconds();
+  if (!queue || txn.Get(schema::ReadyJobKey(directory, position)).value_or(std::nullopt)) return;
+  txn.Erase(schema::ReadyJobKey(directory, job->position()));
+  txn.PutNumber(schema::ReadyJobKey(directory, position), inode.value);
+  job->set_position(position);
+  queue->set_head(std::min(queue->head(), position));
+  queue->set_tail(std::max(queue->tail(), position + 1));
+  txn.Put(schema::JobKey(inode), *job);
+  txn.Put(schema::QueueKey(directory), *queue);
 }
 
 void FollowJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn) {

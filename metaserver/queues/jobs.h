@@ -34,6 +34,10 @@ void AwaitWriter(InodeId inode, v1::JobRecord job, const v1::Time& now, Metadata
 // The job is to move to the dead letters.
 void GiveJobUp(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTransaction& txn);
 
+// Gives a ready job the position of its modification time, because a restore adds files in no
+// useful order. Does nothing before cluster version 4.
+void OrderRestoredJob(const v1::Attributes& file, const v1::Time& now, MetadataTransaction& txn);
+
 void FollowJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn);
 
 }  // namespace cairn

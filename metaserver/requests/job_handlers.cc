@@ -143,6 +143,23 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   return order;
 }
 
+void AddMountedDirectories(const ReadView& view, const SessionTable& sessions,
+                           v1::TreeJobOrder& order) {
+  const auto child = [&](InodeId directory, std::string_view name) {
+    const Result<v1::DentryRecord> entry = LoadEntry(view, directory, name);
+    return InodeId(entry && S_ISDIR(entry->mode()) ? entry->inode() : 0);
+  };
+  const InodeId above(order.directory());
+  const InodeId top = order.name().empty() ? above : child(above, order.name());
+  if (top == InodeId()) return;
+  for (const std::string& path : sessions.MountedPaths()) {
+    InodeId mounted = kRootInode;
+    for (const std::string_view name : NamesOnPath(path)) mounted = child(mounted, name);
+    if (LiesInTree(view, mounted, top).value_or(false))
+      order.add_mounted_directories(mounted.value);
+  }
+}
+
 uint64_t ExportSerialOf(const Principal& principal) {
   return principal.export_rule() == nullptr ? 0 : principal.export_rule()->serial();
 }
@@ -164,6 +181,7 @@ void HandleClone(const HandlerParts& parts, const CloneCall& call) {
   if (parts.leases.DeferIfDelegated(SessionId(), passed, again)) return;
   if (!order) return call.Fail(order.error());
   order->set_export_serial(ExportSerialOf(call.principal()));
+  if (order->is_in_place()) AddMountedDirectories(*parts.state.View(), parts.sessions, *order);
   parts.tree_jobs.StartJob(*std::move(order), ReplyWithJob(parts, call));
 }
 

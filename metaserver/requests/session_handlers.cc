@@ -33,13 +33,18 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
   parts.sessions.NoteKnownRules(session, call.request().known_rules());
   if (parts.sessions.Reclaim(session, files.held)) parts.orphans.ReleaseOrphansOf(session);
   parts.sessions.SetHard(session, call.request().hard());
+  const v1::Export* rule = call.principal().export_rule();
+  const std::string& path = call.request().directory();
+  if (rule == nullptr || rule->path() == "/" || path.starts_with(rule->path() + "/")) {
+    parts.sessions.NoteMountedPath(session, path);
+  }
   // The mount has forgotten its read leases, and the rows say what it writes.
   if (call.request().leases()) parts.leases.Admit(session);
   const Result<v1::StateRecord> state = LoadState(*view);
   if (!state) return call.Fail(state.error());
   v1::OpenSessionResponse response;
   response.set_session(session.value);
-  if (const v1::Export* rule = call.principal().export_rule()) {
+  if (rule != nullptr) {
     *response.mutable_export_rule() = *rule;
   }
   response.set_cluster_id(state->cluster_id());

@@ -1,6 +1,7 @@
 #include "metaserver/sessions/session_table.h"
 
 #include <algorithm>
+#include <climits>
 #include <tuple>
 #include <utility>
 
@@ -263,6 +264,19 @@ void SessionTable::SetHard(SessionId session, bool hard) {
   absl::MutexLock lock(&mu_);
   const auto entry = sessions_.find(session);
   if (entry != sessions_.end()) entry->second.hard = hard;
+}
+
+void SessionTable::NoteMountedPath(SessionId session, const std::string& path) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end() && path.size() < PATH_MAX) entry->second.mounted_path = path;
+}
+
+std::set<std::string> SessionTable::MountedPaths() const {
+  absl::MutexLock lock(&mu_);
+  std::set<std::string> paths;
+  for (const auto& [session, entry] : sessions_) paths.insert(entry.mounted_path);
+  return paths;
 }
 
 void SessionTable::NoteLockWanted(SessionId session) {

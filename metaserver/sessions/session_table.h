@@ -96,6 +96,9 @@ class SessionTable {
   std::vector<SessionId> TakeSilent(const std::set<SessionId>& blocks_others = {});
   // From now on TakeSilent() allows the session kHardSessionLife, unless it `blocks_others`.
   void SetHard(SessionId session, bool hard);
+  // A mount tells each leader the path of its directory.
+  void NoteMountedPath(SessionId session, const std::string& path);
+  std::set<std::string> MountedPaths() const;
   // Another session wants to lock a file that this one has locked. That counts as blocking others
   // until this one is heard again.
   void NoteLockWanted(SessionId session);
@@ -140,6 +143,7 @@ class SessionTable {
     uint32_t known_rules = 0;
     uint64_t uninvited_bytes = 0;
     std::vector<std::string> troubles;
+    std::string mounted_path{};
     std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
     BootTime activity_heard;
     v1::CertificateExpiry certificate{};

@@ -147,8 +147,8 @@ TEST(MountOptionsTest, TheDirectoryIsPartOfTheSource) {
   auto arguments = ParseMountArguments("m1,[::1]:7500:/home/ann", "");
   ASSERT_TRUE(arguments.has_value()) << arguments.error().ToString();
   EXPECT_EQ(arguments->mount.metaservers.size(), 2u);
-  EXPECT_EQ(arguments->directory, "/home/ann");
-  EXPECT_EQ(ParseMountArguments("m1", "")->directory, "");
+  EXPECT_EQ(arguments->mount.place.directory, "/home/ann");
+  EXPECT_EQ(ParseMountArguments("m1", "")->mount.place.directory, "");
 }
 
 TEST(MountOptionsTest, SquashesRootOrAllToSomebody) {

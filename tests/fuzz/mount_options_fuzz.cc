@@ -17,10 +17,11 @@ void CheckAccepted(const MountArguments& arguments) {
 }
 
 bool Same(const MountArguments& a, const MountArguments& b) {
-  return a.mount.metaservers == b.mount.metaservers && a.directory == b.directory &&
-         a.mount.timeout == b.mount.timeout && a.mount.access_times == b.mount.access_times &&
-         a.squash.whom == b.squash.whom && a.squash.uid == b.squash.uid && a.kernel == b.kernel &&
-         a.tls.ca == b.tls.ca && a.only_owner == b.only_owner;
+  return a.mount.metaservers == b.mount.metaservers &&
+         a.mount.place.directory == b.mount.place.directory && a.mount.timeout == b.mount.timeout &&
+         a.mount.access_times == b.mount.access_times && a.squash.whom == b.squash.whom &&
+         a.squash.uid == b.squash.uid && a.kernel == b.kernel && a.tls.ca == b.tls.ca &&
+         a.only_owner == b.only_owner;
 }
 
 }  // namespace

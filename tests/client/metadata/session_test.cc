@@ -50,7 +50,7 @@ TEST_F(SessionTest, NeverSendsACloseBehindANewerOpen) {
 // Any bytes can name a directory, and a request with a text that is not UTF-8 does not parse.
 TEST_F(SessionTest, TellsOfAMountPointThatIsNoText) {
   MountOptions options = cluster_.Options();
-  options.mount_point = "/srv/caf\xe9";
+  options.place.mount_point = "/srv/caf\xe9";
   Mount(options);
   Close(Create("a"));
 }

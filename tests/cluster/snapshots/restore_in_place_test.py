@@ -294,6 +294,63 @@ def what_was_created_again_hides_nothing():
         c.cairn("fsck")
 
 
+def a_mounted_directory_stays_in_a_large_tree():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "deep/er/file", *(f"{number}/file" for number in range(300)))
+        snapshot("create", top, "good")
+        (top / "deep/er/file").write_text("bad")
+        place = c.root / "place"
+        place.mkdir()
+        c.cairn("mount", ":/top/deep/er", place)
+        try:
+            replace(top)
+            assert (place / "file").read_text() == "deep/er/file"
+        finally:
+            run("umount", place)
+
+
+def a_path_is_found_after_renames_and_a_refusal_leaves_nothing():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a/file", "b/file", "c/file", "d/e/file")
+        fill(top / "d/e/large", 3)
+        os.link(top / "c/file", top / "link")
+        snapshot("create", top, "good")
+        run("sh", "-ec", "mv a moved; ln -s b a; rm -r c/file d", cwd=top)
+        assert "moved/.snapshots/good/file" in snapshot("versions", top / "moved/file")
+        refused = cairn("snapshot", "restore", top / "a/file", "good", "--replace")
+        assert "now a symbolic link" in refused.stderr and names(top / "b") == ["file"], refused
+        snapshot("create", top / "c", "good")
+        snapshot("restore", top / "c/file", "good")
+        assert (top / "c/file").samefile(top / "link")
+        c.cairn("quota", "set", top, "--bytes", "1M")
+        assert "quota" in cairn("snapshot", "restore", top / "d/e/large", "good").stderr
+        assert not (top / "d").exists()
+        c.cairn("fsck")
+
+
+def restored_jobs_keep_their_order():
+    with cluster(**SMALL) as c:
+        jobs = c.mount / "jobs"
+        run(CAIRN, "queue", "create", jobs)
+        for payload in "12345":
+            run(CAIRN, "queue", "put", jobs, payload)
+        snapshot("create", c.mount, "good")
+        for _ in ("into the live queue", "as a new one"):
+            snapshot("restore", jobs, "good", "--replace")
+            run(CAIRN, "queue", "put", jobs, "6")
+            assert [run(CAIRN, "queue", "work", jobs, "--once", "cat", timeout=20).stdout[0]
+                    for _ in range(6)] == list("123456")
+            c.cairn("fsck")
+            run("rm", "-r", jobs)
+
+
+def the_clone_of_a_tree_keeps_access_times():
+    with cluster(**SMALL) as c:
+        os.utime(make(c.mount / "top", "file") / "file", (2000, 1000))
+        run(CAIRN, "clone", c.mount / "top", c.mount / "clone")
+        assert (c.mount / "clone/file").stat().st_atime == 2000
+
+
 def a_directory_of_many_entries_is_replaced_in_parts():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", *map(str, range(5000)))
@@ -366,7 +423,9 @@ if __name__ == "__main__":
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
          what_cannot_be_removed_frees_no_quota, an_open_database_never_meets_a_restored_journal,
          renames_and_full_disks_cause_no_false_success, restored_files_are_guarded_as_before,
-         what_was_created_again_hides_nothing,
+         what_was_created_again_hides_nothing, a_mounted_directory_stays_in_a_large_tree,
+         a_path_is_found_after_renames_and_a_refusal_leaves_nothing,
+         the_clone_of_a_tree_keeps_access_times, restored_jobs_keep_their_order,
          subdirectories_keep_their_identity_settings_and_history,
          a_file_comes_back_with_its_own_journal_and_through_no_link,
          snapshots_from_above_show_only_to_those_who_could_reach_the_directory,
