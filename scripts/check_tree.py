@@ -82,7 +82,7 @@ COVERED_BY = {
          "metaserver/trash/full_disks.cc", "metaserver/trash/trash_handlers.cc"],
         "tests/cluster/snapshots/trash_test.py"),
     **dict.fromkeys(["cli/trash/undo_run.cc", "cli/trash/undo_scope.cc",
-                     "metaserver/trash/recreated_directories.cc"],
+                     "cli/trash/journal_pairs.cc", "metaserver/trash/recreated_directories.cc"],
                     "tests/cluster/snapshots/undo_test.py"),
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),

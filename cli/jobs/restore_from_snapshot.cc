@@ -241,6 +241,10 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                 "--replace, which keeps what is there under another name",
                 Printable(request.shown_target()));
   }
+  if (S_ISLNK(source->mode) && options.replace) {
+    console.err << fmt::format("cairn: {} is a symbolic link: what it leads to is not restored\n",
+                               Printable(options.path));
+  }
   ASSIGN_OR_RETURN(const auto journals,
                    FindJournalsToRestore(request.shown_source(), request.shown_target()));
   ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));

@@ -86,6 +86,8 @@ Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCa
     console.out << fmt::format("Removing {} would free {} on each copy, and {}.\n",
                                QuotedPath(request.name()), FormatBytes(bytes),
                                CountText(files, "file"));
+    console.out
+        << "Files that the trash or a clone shares may free more: see 'cairn snapshot ls --all'.\n";
   } else {
     console.out << fmt::format("{} is removed. Its room comes back in the background.\n",
                                QuotedPath(request.name()));

@@ -27,6 +27,7 @@ struct VersionsOptions {
 
 struct FileVersion {
   struct stat attributes{};
+  struct stat log{};
   std::string path;                    // In the newest snapshot that has it.
   std::vector<std::string> snapshots;  // The oldest comes first.
 };
@@ -38,6 +39,15 @@ bool IsSameVersion(const struct stat& a, const struct stat& b) {
                       s.st_mtim.tv_sec, s.st_mtim.tv_nsec, s.st_ctim.tv_sec, s.st_ctim.tv_nsec);
   };
   return key(a) == key(b);
+}
+
+// A database commits to its write-ahead log, and its own file stays as it is.
+struct stat StatLogOf(const std::string& path) {
+  for (const char* suffix : {"-wal", ".wal"}) {
+    if (struct stat log{}; ::lstat((path + suffix).c_str(), &log) == 0 && log.st_size > 0)
+      return log;
+  }
+  return {};
 }
 
 Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path) {
@@ -57,8 +67,10 @@ Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path)
       if (errno == ENOENT || errno == ENOTDIR || errno == EACCES || errno == ESTALE) continue;
       return Fail(Status::FromErrno(errno, QuotedPath(past.string())));
     }
-    if (versions.empty() || !IsSameVersion(versions.back().attributes, attributes)) {
-      versions.emplace_back().attributes = attributes;
+    const struct stat log = StatLogOf(past.string());
+    if (versions.empty() || !IsSameVersion(versions.back().attributes, attributes) ||
+        !IsSameVersion(versions.back().log, log)) {
+      versions.push_back({attributes, log, {}, {}});
     }
     versions.back().path = past.string();
     versions.back().snapshots.push_back(info.name());
@@ -80,7 +92,8 @@ Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Conso
   Table table({"MODIFIED", "SIZE", "SNAPSHOTS", "CURRENT", "PATH"});
   for (const FileVersion& version : versions) {
     const struct stat& attributes = version.attributes;
-    const bool is_current = exists && IsSameVersion(attributes, live);
+    const bool is_current = exists && IsSameVersion(attributes, live) &&
+                            IsSameVersion(version.log, StatLogOf(path.string()));
     table.Add({LocalTime(attributes.st_mtime),
                FormatBytes(static_cast<uint64_t>(attributes.st_size)),
                std::to_string(version.snapshots.size()), is_current ? "yes" : "no",

@@ -91,36 +91,7 @@ std::string_view DatabaseOfJournal(std::string_view path) {
 }
 
 bool MayBeDatabase(const v1::TrashItem& item) {
-  return S_ISREG(item.mode()) && item.size() > 0 && item.size() % 512 == 0;
-}
-
-bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database) {
-  if (journal.deletion().id() == 0 || journal.deletion().kind() != v1::Deletion::REMOVED)
-    return false;
-  if (journal.deletion().id() == database.deletion().id()) return true;
-  // A shell loop removes the journal right after the database.
-  return IsRemovedByCommand(journal) && IsRemovedByCommand(database) &&
-         journal.remover() == database.remover() && journal.directory() == database.directory() &&
-         journal.id() > database.id() &&
-         journal.removed_ms() <= database.removed_ms() + kPauseThatEndsGuessMs;
-}
-
-bool HasRivalDatabase(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
-                      const v1::TrashItem& database) {
-  if (journal.deletion().id() == database.deletion().id()) return false;
-  return std::ranges::any_of(items, [&](const v1::TrashItem& other) {
-    if (other.path() != database.path() || other.id() == database.id()) return false;
-    const bool is_between = (other.id() < journal.id()) != (other.id() < database.id());
-    return is_between || other.deletion().id() == journal.deletion().id() ||
-           (WentWithDatabase(journal, other) && !WentWithDatabase(journal, database));
-  });
-}
-
-bool IsOlderThanRemoval(const struct stat& file, const v1::TrashItem& item) {
-  // An entry has the time of its commit, which follows a queued removal.
-  constexpr int64_t kMarginMs = 2000;
-  const int64_t changed_ms = file.st_ctim.tv_sec * 1000 + file.st_ctim.tv_nsec / 1'000'000;
-  return changed_ms + kMarginMs < static_cast<int64_t>(item.removed_ms());
+  return S_ISREG(item.mode()) && item.size() > 0 && item.size() % kMinPageBytes == 0;
 }
 
 bool IsJournalOrLock(const v1::TrashItem* item) {

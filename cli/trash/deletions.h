@@ -1,8 +1,6 @@
 // Groups entries of the trash into deletions (decision 0057). Pure.
 #pragma once
 
-#include <sys/stat.h>
-
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +9,9 @@
 #include "cli/jobs/restored_journals.h"
 
 namespace cairn {
+
+inline constexpr uint64_t kRelatedDeletionMs = 60'000;
+inline constexpr int kMinPageBytes = 512;  // Of a database.
 
 using TrashItems = std::vector<const v1::TrashItem*>;
 
@@ -38,13 +39,6 @@ std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& item
 std::string_view DatabaseOfJournal(std::string_view path);
 // Judges by the size, which is a multiple of the smallest page.
 bool MayBeDatabase(const v1::TrashItem& item);
-// Returns whether the journal was deleted with the database, which is incomplete without it.
-bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database);
-// Returns whether another entry of the database's path is the more likely owner of the journal.
-bool HasRivalDatabase(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
-                      const v1::TrashItem& database);
-// Returns whether the file has certainly not changed since the item was removed.
-bool IsOlderThanRemoval(const struct stat& file, const v1::TrashItem& item);
 // The absence of such a file has a meaning, so reviving it does harm.
 bool IsJournalOrLock(const v1::TrashItem* item);
 

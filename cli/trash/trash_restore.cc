@@ -1,6 +1,7 @@
 // `cairn trash restore` (docs/operations/trash.md).
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/files/change_text.h"
+#include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_text.h"
 #include "cli/trash/undo_run.h"
 #include "common/printable.h"
@@ -126,7 +128,7 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
     const TrashTree& tree = (*journals)->tree();
     const auto journal = std::ranges::find_if(tree.items, [&](const v1::TrashItem& item) {
       return item.path().empty() && WentWithDatabase(item, database) &&
-             !HasRivalDatabase(scope.tree().items, item, database);
+             MayJoin(scope.tree().items, item, database);
     });
     if (journal == tree.items.end() || planned.contains(journal->id()) || tree.stat_target(""))
       continue;
@@ -183,7 +185,7 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
   const Status unclear = Status::Error(
       ErrorCode::kInvalidArgument,
       "{}: it is unclear which deletion to undo, so nothing was restored. Choose with --id ID[,ID] "
-      "or --since TIME, and check with --dry-run",
+      "or --since TIME, and check with --dry-run. Files whose names are taken need --to PATH",
       Printable(path));
   PrintFailure(unclear, ExitCode::kRefused, json, console);
   PrintDeletions(*undo.scope, undo.choice.others, "  ", console.err);
@@ -204,6 +206,21 @@ Status CheckAllAreChosen(const std::vector<std::string>& names,
   return OkStatus();
 }
 
+// One path may lie below another.
+void DropRepeatedSteps(std::vector<PathUndo>& undos) {
+  std::multimap<size_t, UndoPlan*> by_length;
+  for (PathUndo& undo : undos)
+    by_length.emplace(ShownPath(undo.scope->SourceOf("")).size(), &undo.plan);
+  std::set<uint64_t> planned;
+  for (const auto& [length, plan] : by_length) {
+    std::erase_if(plan->steps, [&](const UndoStep& step) {
+      const size_t before = planned.size();
+      for (const v1::TrashItem* item : step.items) planned.insert(item->id());
+      return planned.size() == before;
+    });
+  }
+}
+
 // All paths are planned before any is restored.
 Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const UndoCriteria criteria, ParseUndoCriteria(options));
@@ -218,6 +235,7 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
   }
   RETURN_IF_ERROR(CheckAllAreChosen(criteria.deletions, undos));
   RETURN_IF_ERROR(AddJournals(undos));
+  DropRepeatedSteps(undos);
   UndoRun run(options.job, options.dry_run, console);
   for (const PathUndo& undo : undos) {
     if (!options.job.json) {

@@ -1,5 +1,6 @@
 // `cairn trash ls`, `empty` and `set` (docs/operations/trash.md).
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -55,11 +56,14 @@ void PrintTrashJson(const std::vector<v1::TrashItem>& items, const TrashOptions&
   }
 }
 
-Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
+// A `name` selects the entries of one file, which must have some.
+Result<ExitCode> ListTrash(const TrashOptions& options, const std::string& name,
+                           const Console& console) {
   ASSIGN_OR_RETURN(const TrashPlace place, OpenTrashPlace(options.directory, /*with_former=*/true));
   v1::ListTrashRequest request;
   request.set_below(place.below);
   request.set_is_complete(true);
+  request.set_name(name);
   if (options.recursive) request.set_depth(v1::ListTrashRequest::TREE);
   std::vector<v1::TrashItem> items;
   v1::ListTrashResponse last;
@@ -67,6 +71,7 @@ Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console)
     items.insert(items.end(), page.items().begin(), page.items().end());
     if (page.cursor().empty()) last = page;
   }));
+  if (items.empty() && !name.empty()) return Fail(ErrorCode::kNotFound, "no such entry");
   if (options.json) {
     PrintTrashJson(items, options, console);
     return ExitCode::kOk;
@@ -81,6 +86,17 @@ Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console)
     console.out << RetentionSentence(options.directory, last.keep_seconds()) << "\n";
   }
   return ExitCode::kOk;
+}
+
+Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
+  Result<ExitCode> of_directory = ListTrash(options, "", console);
+  const std::filesystem::path path = options.directory;
+  if (of_directory || of_directory.error().code() != ErrorCode::kNotFound || !path.has_filename())
+    return of_directory;
+  TrashOptions parent = options;
+  parent.directory = path.has_parent_path() ? path.parent_path().string() : ".";
+  const Result<ExitCode> of_file = ListTrash(parent, path.filename().string(), console);
+  return of_file ? of_file : of_directory;
 }
 
 // The entry of a directory goes in the pass after those inside it.
@@ -154,7 +170,7 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
     });
     return verb;
   };
-  CLI::App& list = add("ls", "List the deletions in a directory", RunTrashLs);
+  CLI::App& list = add("ls", "List the deletions in a directory, or of a file", RunTrashLs);
   AddTrashRestoreVerb(group, chosen);
   CLI::App& empty = add("empty", "Remove for good what the trash has of a tree", RunTrashEmpty);
   CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);

@@ -7,12 +7,11 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/trash/journal_pairs.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
-
-constexpr uint64_t kRelatedDeletionMs = 60'000;
 
 bool HasJournalOrLock(const TrashDeletion& deletion) {
   return std::ranges::any_of(deletion.items, IsJournalOrLock);
@@ -51,6 +50,7 @@ class UndoChooser {
       if (!top->may_restore()) {
         return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
       }
+      if (criteria_.entry == 0 && IsPlaceholder(*top)) return UndoChoice{{}, deletions_};
       if (criteria_.entry != 0 || !criteria_.since_ms) KeepItemsOf(*top);
     }
     if (const std::optional<uint64_t> since_ms = criteria_.since_ms) {
@@ -100,6 +100,16 @@ class UndoChooser {
       }
     }
     return top;
+  }
+
+  // A program creates a deleted file again, empty, and the user removes that to free the name.
+  bool IsPlaceholder(const v1::TrashItem& top) const {
+    const auto has_data = [&](const v1::TrashItem& item) {
+      return item.path() == top.path() && item.size() > 0 && IsRemovedByCommand(item) &&
+             item.removed_ms() >= criteria_.since_ms.value_or(0);
+    };
+    return S_ISREG(top.mode()) && top.size() == 0 && deletions_.size() > 1 &&
+           std::ranges::any_of(tree_.items, has_data);
   }
 
   void NoteNewestEntries() {
@@ -207,23 +217,49 @@ class UndoChooser {
     return choice;
   }
 
-  // After `rm -r d/*; rmdir d`, the deletion of the directory itself is hardly what is meant.
   UndoChoice ChooseDeletionOf(const v1::TrashItem& top) const {
     const TrashDeletion& own =
         *std::ranges::find_if(deletions_, [&](const auto& each) { return HasItem(each, &top); });
+    return ChooseUnlessUnclear(own, FindDeletionsInside({own}));
+  }
+
+  // Returns the other deletions that have removed entries from the directories of these.
+  std::vector<TrashDeletion> FindDeletionsInside(const std::vector<TrashDeletion>& outer) const {
+    std::set<uint64_t> directories;
+    std::set<std::string_view> names;
+    for (const TrashDeletion& deletion : outer) {
+      names.insert(deletion.name);
+      for (const v1::TrashItem* item : deletion.items) directories.insert(item->inode());
+    }
+    std::vector<TrashDeletion> inside;
+    for (const TrashDeletion& other : deletions_) {  // A directory goes after its entries.
+      if (names.contains(other.name)) continue;
+      bool is_inside = false;
+      for (auto item = other.items.rbegin(); item != other.items.rend(); ++item) {
+        if (!directories.contains((*item)->directory())) continue;
+        directories.insert((*item)->inode());
+        is_inside = is_inside || !IsSuperseded(*item);
+      }
+      if (is_inside && !other.IsRoutine()) inside.push_back(other);
+    }
+    return inside;
+  }
+
+  // After `rm -r d/*; rmdir d`, the deletion of the directory itself is hardly what is meant.
+  UndoChoice ChooseUnlessUnclear(const TrashDeletion& own,
+                                 std::vector<TrashDeletion> inside) const {
+    const auto has_files = [](const v1::TrashItem* item) { return !S_ISDIR(item->mode()); };
+    const bool is_weak = own.is_guessed() || std::ranges::none_of(own.items, has_files);
     bool is_unclear = own.is_guessed() && HasJournalOrLock(own);
-    UndoChoice choice;
-    for (const TrashDeletion& other : deletions_) {
-      if (&other == &own || other.IsRoutine()) continue;
+    for (const TrashDeletion& other : inside) {
       const auto entries = static_cast<size_t>(std::ranges::count_if(
           other.items, [&](const v1::TrashItem* item) { return !IsSuperseded(item); }));
-      if (entries == 0) continue;
-      choice.others.push_back(other);
       const bool is_related =
-          other.newest().remover() == top.remover() &&
+          other.newest().remover() == own.newest().remover() &&
           other.newest().removed_ms() + kRelatedDeletionMs >= own.items.front()->removed_ms();
-      if (is_related && (own.is_guessed() || entries >= own.items.size())) is_unclear = true;
+      if (is_related && (is_weak || entries >= own.items.size())) is_unclear = true;
     }
+    UndoChoice choice{{}, std::move(inside)};
     auto& list = is_unclear && criteria_.entry == 0 ? choice.others : choice.chosen;
     list.insert(list.begin(), own);
     return choice;
@@ -237,12 +273,17 @@ class UndoChooser {
     });
     const bool are_routine = std::ranges::all_of(candidates, &TrashDeletion::IsRoutine);
     if (!are_routine) std::erase_if(candidates, std::mem_fn(&TrashDeletion::IsRoutine));
-    const bool is_clear =
-        candidates.size() == 1 &&
-        !((are_routine || candidates.front().is_guessed()) && HasJournalOrLock(candidates.front()));
-    UndoChoice choice;
-    (is_clear ? choice.chosen : choice.others) = std::move(candidates);
-    return choice;
+    std::vector<TrashDeletion> inside = FindDeletionsInside(candidates);
+    if (candidates.size() == 1 && !(are_routine && HasJournalOrLock(candidates.front()))) {
+      return ChooseUnlessUnclear(candidates.front(), std::move(inside));
+    }
+    if (are_routine && !candidates.empty()) {  // The user may want files whose names are taken.
+      std::ranges::copy_if(deletions_, std::inserter(candidates, candidates.begin()),
+                           std::not_fn(&TrashDeletion::IsRoutine));
+    } else {
+      candidates.insert(candidates.end(), inside.begin(), inside.end());
+    }
+    return {{}, std::move(candidates)};
   }
 
   const TrashTree& tree_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/output/output.h"
+#include "cli/trash/journal_pairs.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -63,6 +64,22 @@ std::string DescribeGap(const v1::TrashGap& gap) {
   }
 }
 
+using ItemsByPath = std::map<std::string_view, const v1::TrashItem*>;
+
+// Takes the newest entry of each path, but a deleted file before any that was only saved over.
+ItemsByPath FindWanted(const std::vector<TrashDeletion>& chosen) {
+  ItemsByPath deleted;
+  ItemsByPath temporary;
+  for (const TrashDeletion& deletion : chosen) {
+    for (const v1::TrashItem* item : deletion.items) {
+      const v1::TrashItem*& newest = (deletion.is_temporary ? temporary : deleted)[item->path()];
+      if (newest == nullptr || item->id() > newest->id()) newest = item;
+    }
+  }
+  deleted.merge(temporary);
+  return deleted;
+}
+
 class UndoPlanner {
  public:
   UndoPlanner(const TrashTree& tree, const UndoCriteria& criteria)
@@ -71,17 +88,12 @@ class UndoPlanner {
   }
 
   Result<UndoPlan> Plan(const std::vector<TrashDeletion>& chosen) {
-    std::map<std::string_view, const v1::TrashItem*> wanted;
-    for (const TrashDeletion& deletion : chosen) {
-      for (const v1::TrashItem* item : deletion.items) {
-        const v1::TrashItem*& newest = wanted[item->path()];
-        if (newest == nullptr || item->id() > newest->id()) newest = item;
-      }
-    }
+    const ItemsByPath wanted = FindWanted(chosen);
     for (const auto& [path, item] : wanted) {
       const std::string_view name = DatabaseOfJournal(path);
       const auto database = name.empty() ? wanted.end() : wanted.find(name);
-      const bool is_foreign = database != wanted.end() && !MayJoin(*item, *database->second);
+      const bool is_foreign =
+          database != wanted.end() && !MayJoin(tree_.items, *item, *database->second);
       RETURN_IF_ERROR(is_foreign ? LeaveOut(*item, kMeetsForeignJournal) : Place(*item));
     }
     for (UndoStep& step : plan_.steps) {
@@ -90,6 +102,7 @@ class UndoPlanner {
     }
     std::erase_if(plan_.steps, [](const UndoStep& step) { return step.items.empty(); });
     ReportGaps(chosen);
+    NoteOlderVersions();
     return std::move(plan_);
   }
 
@@ -98,15 +111,6 @@ class UndoPlanner {
     const v1::TrashItem* item = nullptr;
     size_t step = 0;
   };
-
-  // A database that outlived its journal may have been changed since.
-  bool MayJoin(const v1::TrashItem& journal, const v1::TrashItem& database) const {
-    if (!MayBeDatabase(database) || journal.deletion().id() == database.deletion().id())
-      return true;
-    const auto modified_ms = static_cast<uint64_t>(database.modify_time().seconds()) * 1000 +
-                             database.modify_time().nanoseconds() / 1'000'000;
-    return modified_ms <= journal.removed_ms() && !HasRivalDatabase(tree_.items, journal, database);
-  }
 
   // REQUIRES: the item's parent was placed before.
   Status Place(const v1::TrashItem& item) {
@@ -128,7 +132,10 @@ class UndoPlanner {
       if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) {
         if (existing->st_mode != item.mode() || existing->st_gid != item.gid() ||
             tree_.acl_of_target(item.path()) != item.access_acl()) {
-          plan_.differing_directories.push_back(&item);
+          plan_.notes[item.path()] = fmt::format(
+              "it keeps its present permissions and ACLs; the removed directory had mode {:o} and "
+              "group {}",
+              item.mode() & ALLPERMS, item.gid());
         }
         return OkStatus();
       }
@@ -191,6 +198,25 @@ class UndoPlanner {
                       CountText(gone, "entry", "entries"));
     }
     return OkStatus();
+  }
+
+  void NoteOlderVersions() {
+    if (criteria_.entry != 0 || !criteria_.deletions.empty()) return;
+    for (const v1::TrashItem& item : tree_.items) {
+      const auto placed = placed_.find(item.path());
+      if (placed == placed_.end() || !IsRemovedByCommand(item) || item.is_purged()) continue;
+      const v1::TrashItem& restored = *placed->second.item;
+      const bool differs =
+          S_ISDIR(item.mode())
+              ? tree_.IsNamed(item) && item.names_inside() > restored.names_inside()
+              : item.inode() != restored.inode() && item.directory() == restored.directory();
+      if (item.id() >= restored.id() || !differs ||
+          item.removed_ms() < criteria_.since_ms.value_or(0))
+        continue;
+      plan_.notes.try_emplace(
+          item.path(),
+          fmt::format("an older version stays in the trash: use --id {} --to PATH", item.id()));
+    }
   }
 
   void ReportGaps(const std::vector<TrashDeletion>& chosen) {

@@ -19,7 +19,7 @@ struct UndoStep {
 struct UndoPlan {
   std::vector<UndoStep> steps;                 // In the order in which they must run.
   std::map<std::string, std::string> missing;  // Path and cause.
-  TrashItems differing_directories;            // They exist again, with other permissions.
+  std::map<std::string, std::string> notes;    // Path and what else the user should know.
 };
 
 // kExists: the top's name is taken. kNotSupported: a cluster or mount of 0.3 would restore other

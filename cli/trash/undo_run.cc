@@ -13,7 +13,9 @@
 namespace cairn {
 namespace {
 
-constexpr char kIsBeingWritten[] = "a program is still writing it: restore it when it is closed";
+constexpr size_t kMaxNoteLines = 20;
+constexpr char kIsBeingWritten[] =
+    "a program or its mount is still writing it: restore it when it is closed and stored";
 
 Status ExplainTrashRefusal(const Status& refusal, const v1::RestoreTrashRequest& request) {
   const std::string target = Printable(request.shown_target());
@@ -46,11 +48,13 @@ Status MakeTargetDirectories(const UndoScope& scope, const std::string& path) {
 
 Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_plan) {
   for (const auto& [path, cause] : plan.missing) missing_[scope.SourceOf(path)] = cause;
-  for (const v1::TrashItem* item : plan.differing_directories) {
-    console_.err << fmt::format(
-        "cairn: {} keeps its present permissions and ACLs; the removed directory had mode {:o} and "
-        "group {}\n",
-        QuotedPath(scope.TargetOf(item->path())), item->mode() & ALLPERMS, item->gid());
+  size_t shown = 0;
+  for (const auto& [path, note] : plan.notes) {
+    if (++shown > kMaxNoteLines) {
+      console_.err << fmt::format("cairn: {} more such notes\n", plan.notes.size() - kMaxNoteLines);
+      break;
+    }
+    console_.err << fmt::format("cairn: {}: {}\n", QuotedPath(scope.TargetOf(path)), note);
   }
   has_merged_ = false;
   for (const UndoStep& step : plan.steps) {

@@ -9,7 +9,7 @@
 
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_wait.h"
-#include "cli/trash/deletions.h"
+#include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_pages.h"
 #include "common/hash.h"
 #include "common/printable.h"
@@ -31,22 +31,6 @@ void GuessDirectories(std::vector<v1::TrashItem>& items) {
                                                   : NameHash(parent) | kLiveBit);
     if (S_ISDIR(item.mode())) removed[item.path()] = item.id();
   }
-}
-
-// A partner fits only in the original place, and if it has not changed since the removal.
-bool HasForeignPartner(const std::string& target, const v1::TrashItem& item, bool is_in_place) {
-  const auto is_foreign = [&](const std::string& path, bool may_fit) {
-    struct stat file{};
-    if (::stat(path.c_str(), &file) != 0)
-      return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
-    return !S_ISDIR(file.st_mode) && !(is_in_place && may_fit && IsOlderThanRemoval(file, item));
-  };
-  const std::string database(DatabaseOfJournal(target));
-  // A database that removes its own journal commits by that.
-  if (!database.empty()) return is_foreign(database, IsRemovedByCommand(item));
-  return MayBeDatabase(item) && std::ranges::any_of(kJournalSuffixes, [&](std::string_view suffix) {
-           return is_foreign(target + std::string(suffix), /*may_fit=*/true);
-         });
 }
 
 bool MayHoldMatches(const std::filesystem::path& directory, const std::filesystem::path& pattern) {

@@ -1,5 +1,6 @@
 #include "metaserver/jobs/hot_journals.h"
 
+#include <algorithm>
 #include <string>
 
 #include "metaserver/jobs/tree_job_rows.h"
@@ -11,8 +12,8 @@
 namespace cairn {
 namespace {
 
-// SQLite does not reopen a WAL by its path.
-constexpr std::string_view kRollbackJournalSuffix = "-journal";
+// Of SQLite and DuckDB. SQLite does not reopen its own WAL by its path.
+constexpr std::string_view kHotJournalSuffixes[] = {"-journal", ".wal"};
 
 InodeId ChildOrNone(const ReadView& view, InodeId directory, std::string_view name) {
   return InodeId(LoadEntry(view, directory, name).value_or(v1::DentryRecord()).inode());
@@ -27,20 +28,23 @@ bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
   const PastView past(view);
   const auto file = LoadRegularFile(past, source);
   if (!file) return false;
-  const std::string name = file->name() + std::string(kRollbackJournalSuffix);
-  const auto journal = LoadRegularFile(past, ChildOrNone(past, InodeId(file->parent()), name));
-  return journal && journal->attributes().size() > 0;
+  return std::ranges::any_of(kHotJournalSuffixes, [&](std::string_view suffix) {
+    const std::string name = file->name() + std::string(suffix);
+    const auto journal = LoadRegularFile(past, ChildOrNone(past, InodeId(file->parent()), name));
+    return journal && journal->attributes().size() > 0;
+  });
 }
 
 }  // namespace
 
 Status NoteHotJournal(const SourceEntry& entry, InodeId directory, const v1::TreeJobRecord& job,
                       MetadataTransaction& txn) {
-  if (!job.order().is_in_place() || !entry.name.ends_with(kRollbackJournalSuffix) ||
+  const auto* suffix = std::ranges::find_if(
+      kHotJournalSuffixes, [&](std::string_view each) { return entry.name.ends_with(each); });
+  if (!job.order().is_in_place() || suffix == std::end(kHotJournalSuffixes) ||
       !IsRegularFile(entry.inode) || entry.inode.attributes().size() == 0)
     return OkStatus();
-  std::vector<std::string> path{
-      entry.name.substr(0, entry.name.size() - kRollbackJournalSuffix.size())};
+  std::vector<std::string> path{entry.name.substr(0, entry.name.size() - suffix->size())};
   while (directory.value != job.top()) {
     ASSIGN_OR_RETURN(const v1::InodeRecord hidden, LoadDirectory(txn, directory));
     path.push_back(hidden.name());

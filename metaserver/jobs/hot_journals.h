@@ -1,4 +1,4 @@
-// Finds the live databases beside which a restore in place would put a rollback journal. A program
+// Finds the live databases beside which a restore in place would put a journal. A program
 // that has one open would apply that journal to its old file and delete it, which corrupts both
 // databases. So the leader refuses such a restore while they are open. Pure.
 #pragma once

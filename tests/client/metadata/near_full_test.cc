@@ -102,7 +102,8 @@ TEST(NearFullSessionTest, ARenewalTakesItBack) {
   cluster.metadata().SetNearFull(true);
   const SystemClock clock;
   client::NearFull near_full(clock);
-  BareSession bare(cluster, {"id", "host", "/mnt", std::chrono::milliseconds(10), &near_full});
+  BareSession bare(cluster, {"id", "host", {"/mnt", ""}, std::chrono::milliseconds(10),
+                             &near_full});
   ASSERT_TRUE(bare.session.Start(Deadline::After(std::chrono::seconds(20))).ok());
   EXPECT_TRUE(near_full.Now());
   cluster.metadata().SetNearFull(false);

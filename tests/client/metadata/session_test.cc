@@ -77,7 +77,7 @@ TEST_F(SlowClockSessionTest, StampsWritesByTheMetaserversClock) {
 // A mount that nobody uses must find the group again, whoever is in it by then.
 TEST(SessionKeeperTest, AsksForTheMembersAlsoWithoutASession) {
   FakeCluster cluster;
-  BareSession bare(cluster, {"id", "host", "/mnt", std::chrono::milliseconds(10)});
+  BareSession bare(cluster, {"id", "host", {"/mnt", ""}, std::chrono::milliseconds(10)});
   client::Session& session = bare.session;
   ASSERT_TRUE(session.Start(Deadline::After(std::chrono::seconds(20))).ok());
   session.Lost(session.Current());

@@ -185,6 +185,8 @@ def a_file_comes_back_with_its_own_journal_and_through_no_link():
             database.execute(statement)
             assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1,
                          "db-wal is a journal")
+        snapshot("create", top, "later")
+        assert len(json.loads(snapshot("versions", top / "db", "--json"))["versions"]) == 2
         database.close()
         c.cairn("quota", "set", top, "--bytes", "16K")
         assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1, "journal")
@@ -216,6 +218,9 @@ def an_open_database_never_meets_a_restored_journal():
             replace(path)
             checked = run("sqlite3", app / "data/db", "pragma integrity_check; select x from t")
             assert checked.stdout == "ok\n1\n"
+        with open(make(app, "duck", "duck.wal") / "duck"):
+            snapshot("create", c.mount, "duck")
+            assert "duck is open" in cairn("snapshot", "restore", app, "duck", "--replace").stderr
         c.cairn("fsck")
 
 

@@ -73,6 +73,8 @@ def a_database_comes_back_with_its_own_log_and_no_other():
                 f"for name in *; do rm $name; done; {restore} . --since 1h --program rm",
                 f"for name in db*; do rm $name; done; {restore} .",
                 f"for name in db*; do rm $name; done; {restore} db",
+                f"mkdir w; echo >w/db; cp *.lock w; rsync -a --delete --exclude w w/ .; "
+                f"{restore} db --to w/old; mv w/old db; mv w/old-wal db-wal",
                 f"rm -r $PWD; {restore} .")):
             top = make(c.mount / str(number), "Cargo.lock")
             shell(f"{with_log}; {script}", top)
@@ -122,6 +124,11 @@ def find_and_xargs_are_one_deletion_and_a_loop_is_several():
         third, _, first = candidates(top)
         trash("restore", "--id", f"{first},{third}", top / "a", top / "b")
         assert names(top) == ["a", "a/1", "b", "b/3"]
+
+        top = make(c.mount / "emptied", "a/b/1")
+        shell("rm a/b/1; rmdir a/b a", top)
+        trash("restore", top / "a/b/1", top, "--id", ",".join(candidates(top)))
+        assert names(top) == ["a", "a/b", "a/b/1"]
 
 
 def a_user_restores_patterns_several_paths_and_into_recreated_directories():
@@ -237,9 +244,25 @@ def a_surviving_log_joins_only_its_own_database():
         assert cairn("trash", "restore", top).returncode == 7
         assert_fails(cairn("snapshot", "restore", top / "db-wal", "new"), 1, "would corrupt")
         assert names(top) == ["db", "readme"]
-        shell("rm db", top)
-        assert cairn("trash", "restore", top, "--since", "1h").returncode == 7
-        assert names(top) == ["db", "readme"]
+        for script in ("rm db", ": >db; rm db"):
+            shell(script, top)
+            partial = cairn("trash", "restore", top, "--since", "1h")
+            assert partial.returncode == 7 and "an older version" in partial.stderr, partial
+            assert names(top) == ["db", "readme"]
+
+
+def saving_over_a_name_does_not_hide_its_deletion():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a", "travel", "travel-journal")
+        shell("rm a *-journal; echo new >a; sed -i s/n/N/ a", top)
+        assert trash("ls", top / "a").stdout.count("top/a") == 2
+        partial = cairn("trash", "restore", top, "--since", "1h")
+        assert partial.returncode == 7 and (top / "travel-journal").exists(), partial
+        trash("restore", top, "--since", "1h", "--to", c.mount / "out")
+        assert (c.mount / "out/a").read_text() == "a"
+        shell("rm travel; touch travel; rm travel", top)
+        trash("restore", top / "travel", "--id", candidates(top / "travel")[1])
+        assert (top / "travel").read_text() == "travel"
 
 
 def a_recreated_directory_exposes_no_named_file():
@@ -278,5 +301,5 @@ if __name__ == "__main__":
          a_user_restores_patterns_several_paths_and_into_recreated_directories,
          gaps_in_surviving_directories_are_reported, a_surviving_log_joins_only_its_own_database,
          repositories_and_lock_files_are_not_skipped_silently,
-         a_recreated_directory_exposes_no_named_file,
+         a_recreated_directory_exposes_no_named_file, saving_over_a_name_does_not_hide_its_deletion,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
